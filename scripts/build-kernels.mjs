@@ -31,6 +31,8 @@ function compile(name, outputFile, extraFlags) {
     '3',
     '--noAssert',
     '--converge',
+    // Keeps the names of functions, for profiles and stack traces.
+    '--debug',
     '--enable',
     'simd',
     '--enable',
