@@ -10,7 +10,8 @@ import {
   samplesMax,
   valuesAt,
 } from './layout.ts';
-import { readVarint, writeVarint } from './integers.ts';
+import { writeVarint } from './integers.ts';
+import { readVarint } from './varints.ts';
 
 const mantissaMax: f64 = 9007199254740992;
 /** The counter for values without a decimal form. */
@@ -170,7 +171,13 @@ export function fillNearMantissas(count: u32, exponent: u32): u32 {
 export function divideMantissas(count: u32, exponent: u32): void {
   const bytes = <usize>count << 3;
   if (exponent === 0) {
-    for (let i: usize = 0; i < bytes; i += 8) store<f64>(valuesAt + i, <f64>load<i64>(mantissasAt + i));
+    // Four at a time. The last ones may go into the slack.
+    for (let i: usize = 0; i < bytes; i += 32) {
+      store<f64>(i, <f64>load<i64>(i, mantissasAt), valuesAt);
+      store<f64>(i, <f64>load<i64>(i, mantissasAt + 8), valuesAt + 8);
+      store<f64>(i, <f64>load<i64>(i, mantissasAt + 16), valuesAt + 16);
+      store<f64>(i, <f64>load<i64>(i, mantissasAt + 24), valuesAt + 24);
+    }
     return;
   }
   const power = powerOfTen(exponent);

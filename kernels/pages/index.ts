@@ -1,4 +1,4 @@
-// The pages kernel: the codecs of parts. Its only state is a table of powers and the base slots. The binding is src/wasm/pages.ts. Invalid
+// The pages kernel: the codecs of parts. Its only state is two tables and the base slots. The binding is src/wasm/pages.ts. Invalid
 // input never causes a trap: the kernel returns a number, and the binding turns it into an error.
 import { sipHash128 } from '../common/siphash.ts';
 import { fillPowers } from './decimals.ts';
@@ -18,9 +18,11 @@ import {
 } from './layout.ts';
 import { decodeTimesPage, encodeTimesPage } from './times.ts';
 import { decodePage, encodePage, findStale } from './values.ts';
+import { fillShuffles } from './varints.ts';
 
 export function initialize(): void {
   fillPowers();
+  fillShuffles();
 }
 
 // Addresses of the views that the binding creates.

@@ -1,6 +1,7 @@
 // Streams of 64-bit integers (docs/formats/pages.md, "Integer streams"). They store the differences from a predictor, as zigzag LEB128
 // numbers. Writers trust their input. Readers never read past `end`, and return 0 if a stream is too short or a number too long. Sums wrap
 // around, so an invalid stream gives wrong numbers but no trap.
+import { readSigned, readVarint, unzigzag } from './varints.ts';
 
 /** Predicts the previous value. */
 export const predictDelta: u32 = 0;
@@ -11,10 +12,6 @@ export const predictLine: u32 = 2;
 
 export function zigzag(value: i64): u64 {
   return (<u64>value << 1) ^ <u64>(value >> 63);
-}
-
-export function unzigzag(value: u64): i64 {
-  return <i64>(value >> 1) ^ -<i64>(value & 1);
 }
 
 /** Approximate cost of a residual after entropy coding, in bits: 0 for the value 0, otherwise its bits and one for their number. */
@@ -35,25 +32,6 @@ export function writeVarint(target: usize, value: u64): usize {
 
 export function varintBytes(value: u64): u32 {
   return (70 - <u32>clz<u64>(value | 1)) / 7;
-}
-
-/**
- * Reads one number to `result`. Returns the position after it, or 0. This does not read past `end`, but the callers' fast paths need eight
- * readable bytes after it.
- */
-export function readVarint(source: usize, end: usize, result: usize): usize {
-  let at = source;
-  let value: u64 = 0;
-  for (let shift: u64 = 0; shift < 70; shift += 7) {
-    if (at >= end) return 0;
-    const byte: u64 = load<u8>(at++);
-    value |= (byte & 127) << shift;
-    if (byte < 128) {
-      store<u64>(result, value);
-      return at;
-    }
-  }
-  return 0;
 }
 
 /**
@@ -122,102 +100,48 @@ export function readIntegers(
   if (!at) return 0;
   const first = unzigzag(load<u64>(scratch));
   store<i64>(target, first);
-  if (predictor === predictDelta) {
-    at = readDeltas(at, end, first, count, target, scratch);
-  } else if (predictor === predictSlope) {
-    at = readSlopes(at, end, first, count, target, scratch);
-  } else {
-    at = readLine(at, end, first, count, target, scratch);
-  }
+  if (predictor === predictLine && count > 1) at = readVarint(at, end, scratch);
+  if (at) at = readSigned(at, end, count - 1, target + 8);
   if (!at) return 0;
+  const bytes = <usize>count << 3;
+  if (predictor === predictDelta) addDeltas(target, bytes);
+  else if (predictor === predictSlope) addSlopes(target, bytes);
+  else addLine(target, bytes, unzigzag(load<u64>(scratch)));
   if (shift) {
-    for (let i: usize = 0; i < <usize>count << 3; i += 8) store<i64>(target + i, load<i64>(target + i) << shift);
+    for (let i: usize = 0; i < bytes; i += 16) v128.store(target + i, i64x2.shl(v128.load(target + i), shift));
   }
   if (base) {
-    for (let i: usize = 0; i < <usize>count << 3; i += 8) {
-      store<i64>(target + i, load<i64>(target + i) + load<i64>(base + i));
-    }
+    for (let i: usize = 0; i < bytes; i += 16) v128.store(target + i, i64x2.add(v128.load(target + i), v128.load(base + i)));
   }
   return at;
 }
 
-// The three readers differ in only one line, but a shared loop would have to test the predictor for every sample. In the usual case, eight
-// residuals have one byte each, and are read without a branch for each sample.
+// These replace the residuals after the first integer of a column by the integers themselves. They may go on into the slack of the column.
 
-function readDeltas(source: usize, end: usize, first: i64, count: u32, target: usize, scratch: usize): usize {
-  let at = source;
-  let value = first;
-  let i: u32 = 1;
-  while (i < count) {
-    if (i + 8 <= count && at + 8 <= end) {
-      const word = load<u64>(at);
-      if ((word & 0x8080808080808080) === 0) {
-        let to = target + (<usize>i << 3);
-        for (let shift: u64 = 0; shift < 64; shift += 8) {
-          const byte = (word >> shift) & 127;
-          value += <i64>(byte >> 1) ^ -<i64>(byte & 1);
-          store<i64>(to, value);
-          to += 8;
-        }
-        at += 8;
-        i += 8;
-        continue;
-      }
-    }
-    at = readVarint(at, end, scratch);
-    if (!at) return 0;
-    value += unzigzag(load<u64>(scratch));
-    store<i64>(target + (<usize>i << 3), value);
-    i++;
+function addDeltas(column: usize, bytes: usize): void {
+  let value: i64 = 0;
+  for (let at = column; at < column + bytes; at += 32) {
+    store<i64>(at, (value += load<i64>(at)));
+    store<i64>(at, (value += load<i64>(at, 8)), 8);
+    store<i64>(at, (value += load<i64>(at, 16)), 16);
+    store<i64>(at, (value += load<i64>(at, 24)), 24);
   }
-  return at;
 }
 
-function readSlopes(source: usize, end: usize, first: i64, count: u32, target: usize, scratch: usize): usize {
-  let at = source;
-  let value = first;
+function addSlopes(column: usize, bytes: usize): void {
+  let value = load<i64>(column);
   let step: i64 = 0;
-  let i: u32 = 1;
-  while (i < count) {
-    if (i + 8 <= count && at + 8 <= end) {
-      const word = load<u64>(at);
-      if ((word & 0x8080808080808080) === 0) {
-        let to = target + (<usize>i << 3);
-        for (let shift: u64 = 0; shift < 64; shift += 8) {
-          const byte = (word >> shift) & 127;
-          step += <i64>(byte >> 1) ^ -<i64>(byte & 1);
-          value += step;
-          store<i64>(to, value);
-          to += 8;
-        }
-        at += 8;
-        i += 8;
-        continue;
-      }
-    }
-    at = readVarint(at, end, scratch);
-    if (!at) return 0;
-    step += unzigzag(load<u64>(scratch));
-    value += step;
-    store<i64>(target + (<usize>i << 3), value);
-    i++;
+  for (let at = column + 8; at < column + bytes; at += 32) {
+    store<i64>(at, (value += step += load<i64>(at)));
+    store<i64>(at, (value += step += load<i64>(at, 8)), 8);
+    store<i64>(at, (value += step += load<i64>(at, 16)), 16);
+    store<i64>(at, (value += step += load<i64>(at, 24)), 24);
   }
-  return at;
 }
 
-function readLine(source: usize, end: usize, first: i64, count: u32, target: usize, scratch: usize): usize {
-  if (count === 1) return source;
-  let at = readVarint(source, end, scratch);
-  if (!at) return 0;
-  const step = unzigzag(load<u64>(scratch));
-  let onLine = first;
-  for (let i: u32 = 1; i < count; i++) {
-    at = readVarint(at, end, scratch);
-    if (!at) return 0;
-    onLine += step;
-    store<i64>(target + (<usize>i << 3), onLine + unzigzag(load<u64>(scratch)));
-  }
-  return at;
+function addLine(column: usize, bytes: usize, step: i64): void {
+  let onLine = load<i64>(column);
+  for (let at = column + 8; at < column + bytes; at += 8) store<i64>(at, (onLine += step) + load<i64>(at));
 }
 
 /**

@@ -1,5 +1,5 @@
-// The memory map of the kernel. Each call overwrites everything except the table of powers and the base slots. There are no static data and
-// no mutable globals. Every region ends with some slack, because streams are read and written eight bytes at a time.
+// The memory map of the kernel. Each call overwrites everything except two tables and the base slots. There are no static data and
+// no mutable globals. Every region ends with some slack, because streams are read and written several numbers at a time.
 
 /** Maximum number of samples in a page. */
 export const samplesMax: u32 = 2048;
@@ -17,9 +17,12 @@ export const fingerprintAt: usize = 2128;
 /** Number of samples by the decimal places that they need: 32 counters of u32. */
 export const placesAt: usize = 2176;
 
+/** The shuffles of varints.ts: 256 of 16 bytes. */
+export const shufflesAt: usize = 4096;
+
 const columnBytes: usize = 2048 * 8 + 64;
 /** The bits of a page's values. */
-export const valuesAt: usize = 4096;
+export const valuesAt: usize = 8192;
 /** The timestamps of a page, as f64 in ms. */
 export const timesAt: usize = valuesAt + columnBytes;
 /** The integers from which a page's values are computed: i64. */

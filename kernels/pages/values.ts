@@ -17,12 +17,12 @@ import {
   predictSlope,
   readExactLine,
   readIntegers,
-  readVarint,
   residualCost,
   writeIntegers,
   writeVarint,
   zigzag,
 } from './integers.ts';
+import { readVarint } from './varints.ts';
 
 // The first byte of a page has its kind and flags. Kinds 8 to 15 are reserved (histograms, start timestamps).
 const kindSame: u32 = 0;
@@ -272,23 +272,38 @@ function decodeSame(length: u32, count: u32): u32 {
 
 function decodePlanes(length: u32, count: u32): u32 {
   if (length !== 1 + (count << 3)) return 9;
-  const planes = pageAt + 1;
   const n = <usize>count;
-  let previous: u64 = 0;
-  for (let i: usize = 0; i < n; i++) {
-    const from = planes + i;
-    const high =
-      (<u64>load<u8>(from) << 56) |
-      (<u64>load<u8>(from + n) << 48) |
-      (<u64>load<u8>(from + 2 * n) << 40) |
-      (<u64>load<u8>(from + 3 * n) << 32);
-    const low =
-      (<u64>load<u8>(from + 4 * n) << 24) |
-      (<u64>load<u8>(from + 5 * n) << 16) |
-      (<u64>load<u8>(from + 6 * n) << 8) |
-      <u64>load<u8>(from + 7 * n);
-    previous ^= high | low;
-    store<u64>(valuesAt + (i << 3), previous);
+  // Transposes eight values at a time. The last ones may go into the slack.
+  for (let i: usize = 0; i < n; i += 8) {
+    const from = pageAt + 1 + i;
+    const bytes01 = zipPlanes(from + 6 * n, n);
+    const bytes23 = zipPlanes(from + 4 * n, n);
+    const bytes45 = zipPlanes(from + 2 * n, n);
+    const bytes67 = zipPlanes(from, n);
+    const to = valuesAt + (i << 3);
+    storeHalves(to, zipFirst(bytes01, bytes23), zipFirst(bytes45, bytes67));
+    storeHalves(to + 32, zipLast(bytes01, bytes23), zipLast(bytes45, bytes67));
   }
+  let bits: u64 = 0;
+  for (let at = valuesAt; at < valuesAt + (n << 3); at += 8) store<u64>(at, (bits ^= load<u64>(at)));
   return 0;
+}
+
+/** Eight pairs of bytes: the high ones from the plane at `high`, the low ones from the next plane. */
+function zipPlanes(high: usize, planeBytes: usize): v128 {
+  return v128.shuffle<u8>(v128.load(high + planeBytes), v128.load(high), 0, 16, 1, 17, 2, 18, 3, 19, 4, 20, 5, 21, 6, 22, 7, 23);
+}
+
+function zipFirst(low: v128, high: v128): v128 {
+  return v128.shuffle<u16>(low, high, 0, 8, 1, 9, 2, 10, 3, 11);
+}
+
+function zipLast(low: v128, high: v128): v128 {
+  return v128.shuffle<u16>(low, high, 4, 12, 5, 13, 6, 14, 7, 15);
+}
+
+/** Stores four values, given their low and their high halves. */
+function storeHalves(target: usize, low: v128, high: v128): void {
+  v128.store(target, v128.shuffle<u32>(low, high, 0, 4, 1, 5));
+  v128.store(target, v128.shuffle<u32>(low, high, 2, 6, 3, 7), 16);
 }

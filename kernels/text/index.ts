@@ -46,7 +46,7 @@ function writeTime(at: usize, timeMs: i64): usize {
     magnitudeMs = -magnitudeMs;
   }
   const seconds = magnitudeMs / 1000;
-  const end = writeInteger(at, seconds);
+  const end = writeSeconds(at, seconds);
   const milliseconds = <u32>(magnitudeMs - seconds * 1000);
   if (milliseconds == 0) return end;
   // The three digits come after five zeros.
@@ -55,7 +55,14 @@ function writeTime(at: usize, timeMs: i64): usize {
   return end + 4;
 }
 
-function writeInteger(at: usize, value: u64): usize {
+function writeSeconds(at: usize, value: u64): usize {
+  // Seconds have ten digits from the year 2001 on, and 32 bits until 2106.
+  if (value >= 1000000000 && value <= 0xffffffff) {
+    const upper = <u32>value / 100000000;
+    store<u16>(at, (upper / 10) | (upper % 10 << 8) | 0x3030);
+    store<u64>(at, eightDigits(<u32>value - upper * 100000000) | zeros, 2);
+    return at + 10;
+  }
   spreadDigits(value);
   const first = firstDigit();
   copyDigits(at, first, digitsCount - first);

@@ -63,6 +63,16 @@ test('values with any bits survive a round trip', () => {
   }
 });
 
+test('residuals of all lengths are read in any order', () => {
+  const random = new SeededRandom(14);
+  for (let round = 0; round < 2000; round++) {
+    const bitsMax = [7, 14, 16, 44][round % 4] as number;
+    let value = 0;
+    const step = (): number => (value += Math.round((random.float() - 0.5) * 2 ** (1 + random.below(bitsMax))));
+    roundTrip(Float64Array.from({ length: round < 8 ? 2048 : 1 + random.below(70) }, step));
+  }
+});
+
 test('a page uses the smallest encoding', () => {
   const range = (count: number, value: (i: number) => number) =>
     numbers(Array.from({ length: count }, (_, i) => value(i)));
