@@ -10,6 +10,7 @@ export function isUtf8(source: usize, bytesCount: u32): bool {
       at += 8;
       continue;
     }
+    if (end - at < 8 && bytesCount >= 8 && (load<u64>(end - 8) & 0x8080808080808080) == 0) return true;
     const lead = load<u8>(at);
     if (lead < 0x80) {
       at++;

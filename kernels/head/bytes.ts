@@ -1,4 +1,4 @@
-// Comparison and hashing of byte strings, and varints.
+// Comparison, hashing and copying of byte strings, and varints.
 import { HASH_SEED } from './layout';
 
 // These functions read eight bytes at a time, and therefore up to seven bytes past the end of a string. That is safe, because extents and
@@ -36,4 +36,15 @@ export function writeVarint(address: usize, value: u64): usize {
   }
   store<u8>(address, <u8>value);
   return address + 1;
+}
+
+/** Copies a few dozen bytes between places that do not overlap. `memory.copy` calls into the runtime, which costs more than such a copy. */
+export function copyShort(target: usize, source: usize, length: u32): void {
+  if (length < 8) {
+    for (let i: usize = 0; i < <usize>length; i++) store<u8>(target + i, load<u8>(source + i));
+    return;
+  }
+  const last = <usize>length - 8;
+  for (let i: usize = 0; i < last; i += 8) store<u64>(target + i, load<u64>(source + i));
+  store<u64>(target + last, load<u64>(source + last));
 }

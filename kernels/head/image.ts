@@ -10,6 +10,7 @@
 // frame   {outlines count u32, slot u32, offset u32 of each outline and of the end, padded to 8, outlines}
 // image   {chunks count u32, samples count u32, chunks}
 // chunk   {window i32, count u16, stream bytes u16, last offset u32, kind u32, stream padded to 8}
+import { copyShort } from './bytes';
 import { STATE_EXTRA, stateOf } from './generation';
 import { BUFFER_COUNT, BUFFER_SAMPLES, EXTRA_BUFFER, EXTRA_NEXT, SAMPLE_BYTES } from './series';
 import { sortColumns, STALE_MARKER } from './merge';
@@ -223,7 +224,7 @@ function copyStream(chunk: usize, target: usize, streamBytes: u32): void {
   let rest = streamBytes;
   while (true) {
     const bytes = min(rest, slabBytes);
-    memory.copy(target, source, bytes);
+    copyShort(target, source, bytes);
     rest -= bytes;
     if (rest == 0) return;
     target += bytes;

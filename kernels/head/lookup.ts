@@ -1,6 +1,6 @@
 // Lookups in the registry for readers in any thread. All data that they read was published before. Results are copied to the reader's
 // scratch region, because a thread may not see memory yet that another thread has added.
-import { hashBytes, writeVarint } from './bytes';
+import { copyShort, hashBytes, writeVarint } from './bytes';
 import { NEWEST_NAME } from './layout';
 import {
   hashPair,
@@ -64,18 +64,18 @@ export function pairTextBytes(pairId: u32, value: bool): u32 {
 
 export function copyPairText(pairId: u32, value: bool, target: usize): void {
   const symbol = <usize>load<u32>(pairAt(pairId) + (value ? PAIR_VALUE : PAIR_NAME));
-  memory.copy(target, symbolText(symbol), symbolLength(symbol));
+  copyShort(target, symbolText(symbol), symbolLength(symbol));
 }
 
 export function copyFingerprint(ref: u32, target: usize): void {
-  memory.copy(target, seriesAt(ref), SERIES_FINGERPRINT_BYTES);
+  copyShort(target, seriesAt(ref), <u32>SERIES_FINGERPRINT_BYTES);
 }
 
 /** Writes the pairs of a series to `target`, in canonical order of their names. Returns their number, at most LABELS_MAX. */
 export function copyPairs(ref: u32, target: usize): u32 {
   const series = seriesAt(ref);
   const count = load<u32>(series, SERIES_LABELS_COUNT);
-  memory.copy(target, series + SERIES_PAIRS, <usize>count << 2);
+  copyShort(target, series + SERIES_PAIRS, count << 2);
   return count;
 }
 
@@ -95,6 +95,6 @@ export function writeLabels(ref: u32, target: usize): u32 {
 function writeSymbol(target: usize, symbol: usize): usize {
   const length = symbolLength(symbol);
   const at = writeVarint(target, length);
-  memory.copy(at, symbolText(symbol), length);
+  copyShort(at, symbolText(symbol), length);
   return at + length;
 }

@@ -7,7 +7,7 @@
 //          and heads the list of the name's pairs.
 // series   {fingerprint 16, labels count u32, pair ids u32 each}, ids in canonical order of the names; identified by `ref`
 import { compareBytes } from '../common/bytes';
-import { bytesEqual, hashBytes, mix } from './bytes';
+import { bytesEqual, copyShort, hashBytes, mix } from './bytes';
 import { ensureExtents, takeRegistryExtent } from './memory';
 import {
   EXTENT_BITS,
@@ -211,9 +211,9 @@ export function register(labelBytes: u32): u32 {
   if (ref == REFS_MAX || !reserve(labelBytes, count)) return REGISTER_FULL;
   internPairs(count, ref);
   const series = registryAllocate(<u32>SERIES_PAIRS + (count << 2), 4);
-  memory.copy(series, INPUT, SERIES_FINGERPRINT_BYTES);
+  copyShort(series, INPUT, <u32>SERIES_FINGERPRINT_BYTES);
   store<u32>(series, count, SERIES_LABELS_COUNT);
-  memory.copy(series + SERIES_PAIRS, PARSED_LABELS, <usize>count << 2);
+  copyShort(series + SERIES_PAIRS, PARSED_LABELS, count << 2);
   const page = SERIES_PAGES + <usize>((ref >> REFS_PER_PAGE_BITS) << 2);
   if (load<u32>(page) == 0) store<u32>(page, <u32>takeRegistryExtent());
   store<u32>(<usize>load<u32>(page) + (<usize>(ref & ((1 << REFS_PER_PAGE_BITS) - 1)) << 2), <u32>series);
@@ -267,7 +267,7 @@ function internSymbol(text: usize, length: u32): u32 {
   const symbol = registryAllocate(<u32>SYMBOL_BYTES + length, 4);
   store<u32>(symbol, <u32>hash);
   store<u32>(symbol, length, SYMBOL_LENGTH);
-  memory.copy(symbol + SYMBOL_BYTES, text, length);
+  copyShort(symbol + SYMBOL_BYTES, text, length);
   insert(SYMBOLS, hash, <u32>symbol);
   atomic.store<u32>(SYMBOLS_COUNT, load<u32>(SYMBOLS_COUNT) + 1);
   return <u32>symbol;

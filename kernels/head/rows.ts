@@ -96,6 +96,7 @@ export function keepGroups(
 export function writePairs(rows: u32, refs: usize, samplesEnd: usize, timestamps: usize, target: usize): u32 {
   let count: u32 = 0;
   let sample: u32 = 0;
+  let window: i64 = 0;
   for (let row: u32 = 0; row < rows; row++) {
     const ref = load<u32>(refs + (<usize>row << 2));
     const end = load<u32>(samplesEnd + (<usize>row << 2));
@@ -104,13 +105,15 @@ export function writePairs(rows: u32, refs: usize, samplesEnd: usize, timestamps
       continue;
     }
     const partition = partitionOf(ref);
-    let windowStart = i64.MIN_VALUE;
+    const first = sample;
     for (; sample < end; sample++) {
       const timestamp = load<i64>(timestamps + (<usize>sample << 3));
-      if (timestamp >= windowStart && timestamp < windowStart + WINDOW_MS) continue;
-      let window = timestamp / WINDOW_MS;
-      if (window * WINDOW_MS > timestamp) window--;
-      windowStart = window * WINDOW_MS;
+      if (<u64>(timestamp - window * WINDOW_MS) >= <u64>WINDOW_MS) {
+        window = timestamp / WINDOW_MS;
+        if (window * WINDOW_MS > timestamp) window--;
+      } else if (sample != first) {
+        continue;
+      }
       store<f64>(target + (<usize>count << 3), <f64>(window * 65536 + partition));
       count++;
     }

@@ -64,20 +64,29 @@ export function openStreamBytes(run: usize): u32 {
   return load<u16>(run, RUN_BYTES_BEFORE) + ((<u32>load<u16>(run, RUN_BIT) + 7) >> 3) - start;
 }
 
+/** The byte to which the next sample of a run will be written. */
+export function nextByte(run: usize): u32 {
+  return load<u8>(<usize>load<u32>(run, RUN_SLAB) + (load<u16>(run, RUN_BIT) >> 3));
+}
+
 /**
  * Writes the low `bits` (1 to 64) of `value` at a bit position, most significant bit first. The memory after that position must be zero.
  */
 function writeBits(base: usize, position: u32, value: u64, bits: u32): void {
   const at = base + (position >> 3);
   const free: u32 = 64 - (position & 7);
-  const word = bswap(load<u64>(at));
   if (bits <= free) {
-    store<u64>(at, bswap(word | (value << (free - bits))));
+    store<u64>(at, load<u64>(at) | reverseBytes(value << (free - bits)));
     return;
   }
   const rest = bits - free;
-  store<u64>(at, bswap(word | (value >> rest)));
+  store<u64>(at, load<u64>(at) | reverseBytes(value >> rest));
   store<u8>(at + 8, <u8>(value << (8 - rest)));
+}
+
+/** WebAssembly has no instruction for `bswap`, which therefore takes a dozen. A shuffle is one. */
+function reverseBytes(word: u64): u64 {
+  return i64x2.extract_lane(i8x16.swizzle(i64x2.splat(word), i64x2(0x0001020304050607, 0)), 0);
 }
 
 /** Appends bits to the run's open chunk, and continues in a new slab if they do not fit. `value` must have no bits above `bits`. */
@@ -85,7 +94,8 @@ function putBits(generation: usize, run: usize, value: u64, bits: u32): void {
   const position: u32 = load<u16>(run, RUN_BIT);
   const free = <u32>load<u16>(run, RUN_BIT_END) - position;
   if (bits <= free) {
-    writeBits(load<u32>(run, RUN_SLAB), position, value, bits);
+    // Slabs begin as zeros, and zero is the code of a punctual scrape and of an unchanged value.
+    if (value != 0) writeBits(load<u32>(run, RUN_SLAB), position, value, bits);
     store<u16>(run, position + bits, RUN_BIT);
     return;
   }
@@ -206,6 +216,11 @@ function putValue(generation: usize, run: usize, value: u64): void {
   }
   store<u8>(run, <u8>leading, RUN_LEADING);
   store<u8>(run, <u8>length, RUN_LENGTH);
-  putBits(generation, run, (3 << 11) | (leading << 6) | (length - 1), 13);
-  putBits(generation, run, xor >> trailing, length);
+  const header: u64 = (3 << 11) | (leading << 6) | (length - 1);
+  if (length <= 51) {
+    putBits(generation, run, (header << length) | (xor >> trailing), length + 13);
+  } else {
+    putBits(generation, run, header, 13);
+    putBits(generation, run, xor >> trailing, length);
+  }
 }

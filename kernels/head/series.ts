@@ -22,10 +22,11 @@ import {
   hasRefPage,
   STATE_EXTRA,
   stateEntry,
+  stateOf,
 } from './generation';
 import { REF_REJECTED, SERIES_COUNT } from './layout';
 import { compareValues } from './merge';
-import { appendToRun, beginChunk, CHUNK_BYTES, RUN_BYTES, RUN_CHUNK, RUN_LAST, RUN_VALUE } from './run';
+import { appendToRun, beginChunk, CHUNK_BYTES, nextByte, RUN_BYTES, RUN_CHUNK, RUN_LAST, RUN_VALUE } from './run';
 
 export const EXTRA_NEXT: usize = RUN_BYTES;
 export const EXTRA_BUFFER: usize = RUN_BYTES + 4;
@@ -46,6 +47,9 @@ const TIMESTAMP_MAX: i64 = 9007199254740991;
 const CHUNK_SHARE_BYTES_MAX: u32 = CHUNK_BYTES + 32;
 const SAMPLE_BYTES_MAX: u32 = CHUNK_SHARE_BYTES_MAX + EXTRA_BYTES;
 const FLUSH_BYTES_MAX: u32 = BUFFER_SAMPLES_MAX * CHUNK_SHARE_BYTES_MAX;
+
+/** The states and slabs of this many rows fit into the processor's first cache. */
+const TOUCHED_ROWS: u32 = 64;
 
 // Results of `append`.
 export const APPENDED: u32 = 0;
@@ -81,6 +85,7 @@ export function append(
   let minTimestamp = load<i64>(generation, GENERATION_MIN);
   let maxTimestamp = load<i64>(generation, GENERATION_MAX);
   for (let row: u32 = 0; row < rows; row++) {
+    if (row % TOUCHED_ROWS == 0) store<u32>(counts, touchRows(slot, refs + (<usize>row << 2), min(rows - row, TOUCHED_ROWS)));
     const ref = load<u32>(refs + (<usize>row << 2));
     const end = load<u32>(samplesEnd + (<usize>row << 2));
     if (ref >= REF_REJECTED || sample == end) {
@@ -118,6 +123,20 @@ export function append(
   store<u32>(counts, duplicates, 4);
   store<u32>(counts, first, 8);
   return APPENDED;
+}
+
+/**
+ * Loads the states and slabs of some rows. In this short loop, the processor waits for many cache misses at once. WebAssembly has no
+ * prefetch, so the caller must store the result, or the compiler would remove the loads.
+ */
+function touchRows(slot: u32, refs: usize, count: u32): u32 {
+  let bits: u32 = 0;
+  for (let at = refs; at < refs + (<usize>count << 2); at += 4) {
+    const ref = load<u32>(at);
+    const state = ref < REF_REJECTED ? stateOf(slot, ref) : 0;
+    if (state != 0) bits |= nextByte(state);
+  }
+  return bits;
 }
 
 function allocatedMax(generation: usize, rows: u32, samples: u32): u64 {

@@ -58,6 +58,18 @@ export function clearCache(): void {
   publish();
 }
 
+/**
+ * Loads the memory that `lookUp` will read for a hash. In a short loop of these calls, the processor waits for many cache misses at once.
+ * WebAssembly has no prefetch, so the caller must store the result, or the compiler would remove the loads.
+ */
+export function touch(high: u64): u32 {
+  const buckets = pageOf(<u32>high) + bucketsOffset;
+  const bucket = firstBucket(<u32>(high >> 32));
+  const first = buckets + <usize>bucket * bucketBytes;
+  const second = buckets + <usize>otherBucket(bucket, <u32>high) * bucketBytes;
+  return load<u32>(first) | load<u32>(first, bucketBytes - 4) | load<u32>(second) | load<u32>(second, bucketBytes - 4);
+}
+
 /** The reference for a hash, or 0xFFFFFFFF if it is unknown. Free slots store 0, and 0 − 1 gives the same number. */
 export function lookUp(low: u64, high: u64): u32 {
   const page = pageOf(<u32>high);
@@ -67,8 +79,9 @@ export function lookUp(low: u64, high: u64): u32 {
   const firstMatches = matchesIn(page, first, low, <u32>high);
   const secondMatches = matchesIn(page, second, low, <u32>high);
   if ((firstMatches | secondMatches) == 0) return 0xffffffff;
-  const bucket = select(first, second, firstMatches != 0);
-  const slot = ctz<u32>(select(firstMatches, secondMatches, firstMatches != 0));
+  const match = ctz<u32>(firstMatches | (secondMatches << slotsCount));
+  const bucket = first + (match / slotsCount) * (second - first);
+  const slot = match % slotsCount;
   foundPartition = load<u16>(partitionAt(page, bucket, slot));
   return load<u32>(referenceAt(page, bucket, slot)) - 1;
 }
@@ -210,7 +223,9 @@ function firstBucket(choice: u32): u32 {
 /** The other bucket of an entry, given one of its two. */
 function otherBucket(bucket: u32, high: u32): u32 {
   const sum = ((high >> 16) * bucketsCount) >> 16;
-  return sum >= bucket ? sum - bucket : sum + bucketsCount - bucket;
+  // Without a branch, which the processor would guess wrong half of the time.
+  const difference = <i32>(sum - bucket);
+  return difference + ((difference >> 31) & bucketsCount);
 }
 
 /** The slots of a bucket that have these 96 bits, one bit for each slot. */

@@ -36,8 +36,23 @@ export let fieldWireType: u32 = 0;
 /** Start of the field's content; for a bytes field, after its length. */
 export let fieldContent: usize = 0;
 
-/** Reads the header of the field at `at`, and returns the end of the field, or 0 if it is malformed. Refuses groups. */
+/** Reads the header of the field at `at`, and returns the end of the field, or 0 if it is malformed or a group. May load from the slack. */
 export function readField(at: usize, end: usize): usize {
+  // Nearly all fields are messages or texts, with a tag of one byte and a length of one or two.
+  const head = load<u32>(at);
+  if ((head & 0x87) == wireBytes && (head & 0x78) != 0 && (head & 0x808000) != 0x808000) {
+    const isLong = (head >> 15) & 1;
+    const headBytes = 2 + isLong;
+    const bytesCount = headBytes + (((head >> 8) & 0x7f) | ((head >> 9) & 0x3f80 & -isLong));
+    fieldNumber = (head & 0x78) >> 3;
+    fieldWireType = wireBytes;
+    fieldContent = at + headBytes;
+    return at < end && <usize>bytesCount <= end - at ? at + bytesCount : 0;
+  }
+  return readAnyField(at, end);
+}
+
+function readAnyField(at: usize, end: usize): usize {
   const tag = readVarint(at, end);
   if (varintEnd == 0 || tag < 8 || tag > 0xffffffff) return 0;
   fieldNumber = <u32>tag >> 3;

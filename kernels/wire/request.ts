@@ -3,7 +3,7 @@
 //   resolveRows                  finds references in the raw-hash cache, in a separate loop, so that cache misses overlap
 //   registerRows                 checks the labels of unknown rows; makes canonical form and fingerprint (series-labels.ts)
 // The first attempt is fast, and assumes the form that senders usually write. If the request has another form, it is read again carefully.
-import { foundPartition, insert, lookUp } from './cache.ts';
+import { foundPartition, insert, lookUp, touch } from './cache.ts';
 import {
   beginHistograms, clearColumns, corrupt, histogramsOf, publishColumns, rowHash, rowLabels, rowLabelsEnd, rowMessage, rowMessageEnd,
   rowsCount, samplesEndOf, setBounds,
@@ -64,8 +64,18 @@ function readOnce(rawEnd: usize, isGuessing: bool): i32 {
   return registerRows(isGuessing);
 }
 
+/** The buckets of this many rows fit into the processor's first cache. */
+const touchedRowsMax: u32 = 64;
+
 function resolveRows(): void {
-  for (let i: u32 = 0; i < rowsCount; i++) {
+  for (let first: u32 = 0; first < rowsCount; first += touchedRowsMax) resolveSome(first, min(first + touchedRowsMax, rowsCount));
+}
+
+function resolveSome(first: u32, end: u32): void {
+  for (let i = first; i < end; i++) {
+    store<u32>(referencesAddress + (<usize>i << 2), touch(load<u64>(rowsAddress + <usize>i * rowBytes, rowHash + 8)));
+  }
+  for (let i = first; i < end; i++) {
     const row = rowsAddress + <usize>i * rowBytes;
     let reference = unknownReference;
     if (load<u32>(row, rowLabelsEnd) != 0) reference = lookUp(load<u64>(row, rowHash), load<u64>(row, rowHash + 8));

@@ -69,10 +69,12 @@ export function guarded(route: NodeRoute, rules: Rules): HttpRoute {
     }
   });
   const withHeaders: HttpHandler = async (request) => {
-    const { headers, ...rest }: HttpAnswer =
-      request.method === 'OPTIONS' ? { status: 204, headers: {} } : await answer(request);
+    const given: HttpAnswer = request.method === 'OPTIONS' ? { status: 204, headers: {} } : await answer(request);
+    const { headers } = given;
+    // The server adds `commonHeaders` to an answer that has none of its own.
+    if (!headers['vary'] && !request.header('origin')) return given;
     const vary = [headers['vary'], commonHeaders['vary']].filter(Boolean).join(', ');
-    return { ...rest, headers: { ...headers, ...corsHeaders(request, access, methods, rules.origins), vary } };
+    return { ...given, headers: { ...headers, ...corsHeaders(request, access, methods, rules.origins), vary } };
   };
   return { methods, path, handler: withHeaders };
 }

@@ -65,8 +65,6 @@ test('groups rows by their partitions, and keeps, appends and encodes only those
       const { head, reader } = createHead();
       head.setGroups(groupOf);
       const wantedGroups = new Set(wanted.map(groupOfRef));
-      const bitmap = new Uint8Array(8192);
-      for (const group of wantedGroups) bitmap[group >> 3] = (bitmap[group >> 3] ?? 0) | (1 << (group & 7));
       const samplesOf = (some: readonly Row[]): number =>
         some.reduce((sum, { timestampsMs }) => sum + timestampsMs.length, 0);
       stage(head, rows);
@@ -74,7 +72,10 @@ test('groups rows by their partitions, and keeps, appends and encodes only those
       const grouped = head.groupRows();
       assert.equal(grouped.samplesCount, samplesOf(filled));
       assert.deepEqual([...grouped.groups], [...new Set(filled.map(({ ref }) => groupOfRef(ref)))]);
-      const { refs, samplesCount } = head.keepGroups(bitmap);
+      // An earlier batch leaves nothing behind.
+      head.keepGroups(grouped.groups);
+      assert.deepEqual(head.groupRows(), grouped);
+      const { refs, samplesCount } = head.keepGroups(Uint16Array.from(wantedGroups));
       const kept = filled.filter(({ ref }) => wantedGroups.has(groupOfRef(ref)));
       assert.deepEqual(
         [...refs],

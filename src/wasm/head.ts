@@ -75,7 +75,7 @@ export class Head {
   /** A bitmap by reference; see `markPassing`. */
   #passing: ScratchRegion | undefined;
   #passingBits = 0;
-  /** The group of each partition, and two bitmaps for the kernel's work. */
+  /** The group of each partition, and two bitmaps for the kernel's work, which are zero between calls. */
   #grouping: ScratchRegion | undefined;
 
   private constructor(kernel: HeadKernel) {
@@ -361,6 +361,8 @@ export class Head {
     assert(groupOf.length === partitionsCount, 'each partition has a group');
     this.#grouping ??= this.#kernel.takeScratch(groupTableBytes + 2 * partitionsBytes);
     this.#kernel.bytes.set(new Uint8Array(groupOf.buffer, groupOf.byteOffset, groupTableBytes), this.#grouping.address);
+    const bitmaps = this.#grouping.address + groupTableBytes;
+    this.#kernel.bytes.fill(0, bitmaps, bitmaps + 2 * partitionsBytes);
   }
 
   /**
@@ -373,26 +375,27 @@ export class Head {
     const { address } = present(this.#grouping, 'table of groups');
     const kernel = this.#kernel;
     const seen = address + groupTableBytes;
-    kernel.bytes.fill(0, seen, seen + partitionsBytes);
     // Uses the column for first uses, which is free until the next append.
     kernel.exports.groupRows(rowsCount, refs, samplesEnd, address, groups, seen, firstUsed, counts);
     const { words, bytes } = kernel;
     const found = new Uint16Array(bytes.buffer, firstUsed, words[counts / 4] as number);
+    for (const group of found) bytes[seen + (group >> 3)] = 0;
     return { groups: Uint16Array.from(found), samplesCount: words[counts / 4 + 1] as number };
   }
 
   /**
-   * Keeps only the staged rows whose groups are in `bitmap` (8,192 bytes, little-endian). All others become rejected
+   * Keeps only the staged rows whose groups are among `kept`. All others become rejected
    * rows. Returns a copy of the remaining references.
    */
-  keepGroups(bitmap: Uint8Array): { readonly refs: Uint32Array<ArrayBuffer>; readonly samplesCount: number } {
-    assert(bitmap.length === partitionsBytes, 'a bitmap has a bit for each group');
+  keepGroups(kept: Uint16Array): { readonly refs: Uint32Array<ArrayBuffer>; readonly samplesCount: number } {
     const { rowsCount, addresses } = this.#staged();
     const { refs, samplesEnd, firstUsed, groups, counts } = addresses;
     const kernel = this.#kernel;
     const wanted = present(this.#grouping, 'table of groups').address + groupTableBytes + partitionsBytes;
-    kernel.bytes.set(bitmap, wanted);
+    const bitmap = kernel.bytes.subarray(wanted, wanted + partitionsBytes);
+    for (const group of kept) bitmap[group >> 3] = (bitmap[group >> 3] as number) | (1 << (group & 7));
     kernel.exports.keepGroups(rowsCount, refs, samplesEnd, groups, wanted, firstUsed, counts);
+    for (const group of kept) bitmap[group >> 3] = 0;
     const { words } = kernel;
     const keptCount = words[counts / 4] as number;
     return {

@@ -341,6 +341,7 @@ class Batch implements WireBatch {
   attach(memory: WebAssembly.Memory, exports: WireExports): void {
     this.#memory = memory;
     this.#exports = exports;
+    this.#words = new Uint32Array(0);
   }
 
   word(name: HeaderWord): number {
@@ -497,8 +498,9 @@ class Batch implements WireBatch {
   }
 
   #wordAt(address: number): number {
-    const { buffer } = this.#memory;
-    if (this.#words.buffer !== buffer) {
+    // If the memory grows, its views become empty. To ask the memory for its buffer would be a call into the runtime.
+    if (this.#words.length === 0) {
+      const { buffer } = this.#memory;
       this.#words = new Uint32Array(buffer);
       this.#bytes = new Uint8Array(buffer);
     }

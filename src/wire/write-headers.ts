@@ -22,6 +22,7 @@ const versions = new Map<string, WriteVersion>([
 
 /** Missing headers mean 1.0, because old senders omit them, and Prometheus accepts this. */
 export function readWriteHeaders(contentType: string | undefined, contentEncoding: string | undefined): WriteHeaders {
+  if (contentType === mediaType && contentEncoding === 'snappy') return { version: 1, refusal: undefined };
   const [type = '', ...parameters] = (contentType ?? '').split(';').map((part) => part.trim());
   const message = parameters.map(readParameter).find(([name]) => name === 'proto')?.[1];
   const version = message === undefined ? 1 : versions.get(message);

@@ -72,9 +72,10 @@ export class ReplayedSeries {
   /** Registers those series of `refs` that were defined before the present head replaced another. */
   #defineAgain(refs: Uint32Array, head: Head): void {
     const missing = new Map<number, Set<number>>();
-    for (const ref of refs) {
-      const frame = this.#frames[ref] ?? noFrame;
-      if (frame === noFrame || this.#refs[ref] !== unknownRef) continue;
+    for (let row = 0; row < refs.length; row++) {
+      const ref = refs[row] as number;
+      const frame = this.#refs[ref] === unknownRef ? (this.#frames[ref] ?? noFrame) : noFrame;
+      if (frame === noFrame) continue;
       const ofFrame = missing.get(frame);
       if (ofFrame) ofFrame.add(ref);
       else missing.set(frame, new Set([ref]));

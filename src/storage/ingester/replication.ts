@@ -17,7 +17,7 @@ import {
   type ReceivedSamples,
   type SamplesPayload,
 } from '../../model/index.ts';
-import { assert, hasCode, mib, partitionsBytes, TimbalaError } from '../../base/index.ts';
+import { assert, hasCode, mib, TimbalaError } from '../../base/index.ts';
 import { bodyBytesMax, rejectedRef, type SeriesBody, type WireBatch } from '../../wasm/index.ts';
 import type { AppendedCells, AppliedDeletes, DecodedRequest, GroupPayload, RegisteredSeries } from '../contracts.ts';
 import type { Generation, LiveHead } from '../head/generations.ts';
@@ -155,7 +155,7 @@ export class IngesterReplication {
   }
 
   #encodeSelected(groups: Uint16Array, live: LiveHead, bodies: readonly SeriesBody[]): SamplesPayload {
-    const { refs, samplesCount } = live.head.keepGroups(bitmapOf(groups));
+    const { refs, samplesCount } = live.head.keepGroups(groups);
     return encodeStaged(live, refs, samplesCount, bodiesOf(refs, bodies));
   }
 
@@ -173,7 +173,7 @@ export class IngesterReplication {
         throw new TimbalaError('LANE_BUSY', 'the request waited too long for a delete; send it again');
       }
       this.#stageKept(writeId, live);
-      const { refs } = live.head.keepGroups(bitmapOf(groups));
+      const { refs } = live.head.keepGroups(groups);
       const { record, bodies } = this.#kept.get(writeId);
       return {
         bodies: bodiesOf(refs, bodies),
@@ -214,7 +214,10 @@ export class IngesterReplication {
     const reader = this.#host.headOf(dictionary)?.reader;
     if (!reader) throw otherDictionary();
     const writer = new SeriesRecordWriter();
-    for (const ref of refs) writer.add(ref, reader.fingerprint(ref), reader.labelBytes(ref));
+    for (const ref of refs) {
+      const { fingerprint, labelBytes } = reader.identity(ref);
+      writer.add(ref, fingerprint, labelBytes);
+    }
     return writer.payload().slice();
   }
 
@@ -380,12 +383,6 @@ function asPeerPayload<Result>(decode: () => Result): Result {
 
 function otherDictionary(): TimbalaError {
   return new TimbalaError('PEER_DICTIONARY', 'references are of an earlier head; definitions must be sent anew');
-}
-
-function bitmapOf(groups: Uint16Array): Uint8Array {
-  const bitmap = new Uint8Array(partitionsBytes);
-  for (const group of groups) bitmap[group >> 3] = (bitmap[group >> 3] as number) | (1 << (group & 7));
-  return bitmap;
 }
 
 /** Whether two lists without repetitions have the same elements. */
