@@ -82,7 +82,10 @@ export class LogWriter {
   #durable = 0;
   #running = false;
   #inFlight: Group | undefined;
-  #gatheringMany = false;
+  /** Number of writers that waited for the last group. */
+  #lastWaitersCount = 0;
+  /** Set while the next group waits for more writers. */
+  #endLinger: (() => void) | undefined;
   #fatal: TimbalaError | undefined;
   #isMarkDue = false;
   /** Size of all segments of the present generation. */
@@ -210,6 +213,7 @@ export class LogWriter {
     if (!group) return Promise.resolve();
     const durable = new Promise<void>((resolve, reject) => group.waiters.push({ resolve, reject }));
     this.#schedule();
+    if (group.waiters.length >= this.#lastWaitersCount) this.#endLinger?.();
     return durable;
   }
 
@@ -261,11 +265,21 @@ export class LogWriter {
     void this.#commitGroups();
   }
 
-  // A single request is written in the tick in which it arrived. If several arrived together before, the group waits a moment for more.
-  async #commitGroups(): Promise<void> {
+  /** Waits until as many writers have come as the last group had, but only for a moment. So a single writer never waits. */
+  async #linger(): Promise<void> {
     const { clock, lingerMs } = this.#options;
-    if (this.#gatheringMany) await new Promise<void>((resolve) => clock.setTimer(lingerMs, resolve));
-    else await Promise.resolve();
+    if (this.#lastWaitersCount <= 1) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = clock.setTimer(lingerMs, resolve);
+    this.#endLinger = resolve;
+    await promise;
+    this.#endLinger = undefined;
+    timer.cancel();
+  }
+
+  async #commitGroups(): Promise<void> {
+    const { clock } = this.#options;
+    await this.#linger();
     for (let group = this.#groups[0]; group; group = this.#groups[0]) {
       this.#inFlight = group;
       const startMs = clock.monotonicMs();
@@ -282,7 +296,7 @@ export class LogWriter {
     assert(group.lastSequence > this.#durable, 'sequence numbers rise');
     this.#durable = group.lastSequence;
     this.#groups.shift();
-    this.#gatheringMany = group.waiters.length > 1;
+    this.#lastWaitersCount = group.waiters.length;
     this.commitsTotal++;
     this.#release(group);
     this.#scheduleMark();

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { SeededRandom, secondMs } from '../../base/index.ts';
 import type { Clock, Random } from '../../ports/index.ts';
@@ -36,7 +37,7 @@ interface Made {
   readonly failed: number[];
 }
 
-function makeLog(disk = new SimDisk(), segmentBytesMax = 1 << 20): Made {
+function makeLog(disk = new SimDisk(), segmentBytesMax = 1 << 20, lingerMs = 1): Made {
   const fatal: unknown[] = [];
   const failed: number[] = [];
   disk.makeDirectory('log');
@@ -47,7 +48,7 @@ function makeLog(disk = new SimDisk(), segmentBytesMax = 1 << 20): Made {
     random: seeded(1),
     ingester: 0,
     segmentBytesMax,
-    lingerMs: 1,
+    lingerMs,
     onFatal: (error) => fatal.push(error),
     onGenerationFailed: (generation) => failed.push(generation),
   });
@@ -94,6 +95,21 @@ suite('WAL', () => {
     assert.ok(listSegments(disk, 0).length > 4);
     assert.deepEqual(readBack(disk, 7), { texts: first, damage: [] });
     assert.deepEqual(readBack(disk, 8), { texts: ['next'], damage: [] });
+  });
+
+  test('a group stops waiting when it has as many writers as the one before', async () => {
+    const { writer } = makeLog(undefined, undefined, secondMs);
+    writer.beginGeneration(1);
+    const write = (): Promise<void> => {
+      writer.append(frameTypes.samples, payload('frame'));
+      return writer.commit();
+    };
+    await Promise.all([write(), write()]);
+    const first = write();
+    await nextTurn();
+    assert.equal(writer.commitsTotal, 1);
+    await Promise.all([first, write()]);
+    assert.equal(writer.commitsTotal, 2);
   });
 
   test('requests that arrive while a group is being written share the next sync', async () => {
