@@ -8,8 +8,6 @@ import {
   type LocalStore,
   type NodeName,
   type CellKey,
-  isOfWindow,
-  cellPartition,
   type StateHash,
   type StoreId,
   windowStartOf,
@@ -19,7 +17,7 @@ import { type Life, SeenLives } from './lives.ts';
 import { MarksTable } from './marks/index.ts';
 import { PartitionSet } from './partition-set.ts';
 import { ClusterState, type Member, soleActive } from './cluster-state/index.ts';
-import { type Place, Topology } from './topology.ts';
+import { type Place, type OwnerSet, Topology } from './topology.ts';
 
 export interface StateOptions {
   readonly name: NodeName;
@@ -68,6 +66,8 @@ export class NodeState {
   readonly #onClusterState: (clusterState: ClusterState) => void;
   #clusterState: ClusterState;
   #topology: Topology;
+  /** Results of `isOwner`, which loops over all partitions call. */
+  #owned: { readonly under: ClusterState; readonly by: Map<OwnerSet, boolean> } | undefined;
   #changes: Promise<void> = Promise.resolve();
   /** Position in the marks' history when a lost store became known. This node has cleared it when no older mark is left. */
   readonly #lostStoresHeardAt = new Map<StoreId, number>();
@@ -180,7 +180,14 @@ export class NodeState {
   }
 
   isOwner(partition: number): boolean {
-    return this.self?.state === 'active' && this.#topology.isOwner(this.name, partition);
+    if (this.#owned?.under !== this.#clusterState) this.#owned = { under: this.#clusterState, by: new Map() };
+    const { set } = this.#topology.ownersOf(partition);
+    let isOwner = this.#owned.by.get(set);
+    if (isOwner === undefined) {
+      isOwner = this.self?.state === 'active' && set.names.includes(this.name);
+      this.#owned.by.set(set, isOwner);
+    }
+    return isOwner;
   }
 
   /** Marks the cells of synced samples that a client wrote. Must be called before the write is acknowledged. */
@@ -190,13 +197,7 @@ export class NodeState {
   }
 
   noteCopied(cells: ArrayLike<CellKey>): void {
-    // Most cells are of one window, one after the other. A division for each would cost more than all the rest.
-    let firstOfWindow = Number.NaN;
-    for (let i = 0; i < cells.length; i++) {
-      const cell = cells[i] ?? 0;
-      if (!isOfWindow(cell, firstOfWindow)) firstOfWindow = cell - cellPartition(cell);
-      this.held.add(cell - firstOfWindow);
-    }
+    this.held.addCells(cells);
   }
 
   /** From now on the samples of the partition are ignored, and reads that were planned before are refused. */

@@ -1,4 +1,6 @@
 // A set of partitions with one byte for each: every request adds its partitions, so that must cost next to nothing.
+import { partitionsCount } from '../base/index.ts';
+import type { CellKey } from './contracts.ts';
 
 export class PartitionSet {
   #has = new Uint8Array(8);
@@ -14,6 +16,12 @@ export class PartitionSet {
 
   add(partition: number): void {
     if (this.#has[partition] !== 1) this.#insert(partition);
+  }
+
+  addCells(cells: ArrayLike<CellKey>): void {
+    // The partition is in the low bits of a cell, which `&` keeps even of numbers beyond 32 bits.
+    const mask = partitionsCount - 1;
+    for (let i = 0; i < cells.length; i++) this.add((cells[i] as number) & mask);
   }
 
   #insert(partition: number): void {

@@ -56,6 +56,8 @@ export class OwnerLists {
   }
 }
 
+export type MarkFilter = (partition: number, since: number) => boolean;
+
 export class MarkLayer {
   /** Undefined: marks of whole partitions. */
   readonly windowStartMs: number | undefined;
@@ -101,24 +103,46 @@ export class MarkLayer {
     return before !== list;
   }
 
+  /**
+   * Gives a new version to the marks of the cells from index `from` on, as long as they are in this layer and list no owner. In
+   * an open window nearly all are like that. Returns the index of the first other cell.
+   */
+  renew(cells: ArrayLike<number>, from: number, firstOfWindow: number, version: number): number {
+    const { lists, versions } = this;
+    for (let i = from; i < cells.length; i++) {
+      const partition = (cells[i] as number) - firstOfWindow;
+      if (partition < 0 || partition >= lists.length || lists[partition | 0] !== nobodyListed) return i;
+      versions[partition | 0] = version;
+    }
+    return cells.length;
+  }
+
   clear(partition: number): void {
     if (!this.isMarked(partition)) return;
     this.count--;
     this.lists[partition] = notMarked;
   }
 
-  *partitions(from = 0): Generator<number> {
-    // Read again at each step, because slots may be added during the iteration.
-    for (let partition = from; partition < this.lists.length; partition++) {
-      if (this.lists[partition] !== notMarked) yield partition;
+  *partitions(from = 0, keeps?: MarkFilter): Generator<number> {
+    for (let partition = this.#next(from, keeps); partition >= 0; partition = this.#next(partition + 1, keeps))
+      yield partition;
+  }
+
+  /** The first marked partition from `from` on, or −1. */
+  #next(from: number, keeps: MarkFilter | undefined): number {
+    const { lists, sinces } = this;
+    for (let partition = from; partition < lists.length; partition++) {
+      if (lists[partition] !== notMarked && (!keeps || keeps(partition, sinces[partition] as number))) return partition;
     }
+    return -1;
   }
 
   oldestSince(): number {
     let oldest = Number.POSITIVE_INFINITY;
     if (this.count === 0) return oldest;
-    for (const [partition, since] of this.sinces.entries()) {
-      if (since < oldest && this.lists[partition] !== notMarked) oldest = since;
+    const { lists, sinces } = this;
+    for (let partition = 0; partition < lists.length; partition++) {
+      if (lists[partition] !== notMarked) oldest = Math.min(oldest, sinces[partition] as number);
     }
     return oldest;
   }

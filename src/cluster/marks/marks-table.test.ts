@@ -162,3 +162,17 @@ test('marks are counted by group of partitions and by who has confirmed', () => 
     ],
   });
 });
+
+test('one write renews all its cells, whether they are new, marked, confirmed or of other windows', () => {
+  const scopes = [3, -1, 4].flatMap((window) =>
+    [0, 7, 65_535].map((partition) => ({ partition, windowStartMs: window * windowMs })),
+  );
+  const cells = scopes.map(({ partition, windowStartMs }) => cellKey(partition, windowStartMs));
+  const marks = new MarksTable();
+  marks.markWritten(cells.slice(0, -1));
+  marks.confirm(scope, marks.history, 'b');
+  marks.markWritten(cells);
+  for (const each of scopes)
+    assert.deepEqual([marks.get(each)?.version, marks.get(each)?.confirmed], [marks.history, []]);
+  assert.equal(marks.count, scopes.length);
+});

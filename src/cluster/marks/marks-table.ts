@@ -11,7 +11,7 @@ import { windowMs } from '../../base/index.ts';
 import { decode, encode, list, struct, text } from '../codec.ts';
 import { isOfWindow, type CellKey, cellPartition, cellWindowStartMs, type Scope } from '../contracts.ts';
 import type { OwnerToken } from '../decisions.ts';
-import { MarkLayer, nobodyListed, notMarked, OwnerLists, type ToldLayer } from './layer.ts';
+import { type MarkFilter, MarkLayer, nobodyListed, notMarked, OwnerLists, type ToldLayer } from './layer.ts';
 import { layerCodec, packLayer, unpackLayer } from './told.ts';
 
 const windowsMax = 16;
@@ -98,7 +98,7 @@ export class MarksTable {
     const version = ++this.#history;
     let firstOfWindow = Number.NaN;
     let layer: MarkLayer | undefined;
-    for (let i = 0; i < cells.length; i++) {
+    for (let i = 0; i < cells.length;) {
       const cell = cells[i] ?? 0;
       if (!isOfWindow(cell, firstOfWindow)) {
         firstOfWindow = cell - cellPartition(cell);
@@ -106,10 +106,9 @@ export class MarksTable {
         if (layer) layer.writtenAt = version;
       }
       const partition = cell - firstOfWindow;
-      // In an open window nearly all marks exist and list no owner. This takes two accesses to memory instead of six.
-      if (layer?.lists[partition] === nobodyListed) layer.versions[partition] = version;
-      else if (layer) this.#mark(layer, partition, version);
+      if (layer) this.#mark(layer, partition, version);
       else this.markPartition(partition);
+      i = layer ? layer.renew(cells, i + 1, firstOfWindow, version) : i + 1;
     }
   }
 
@@ -234,10 +233,10 @@ export class MarksTable {
       .sort((a, b) => (a.windowStartMs ?? Number.NEGATIVE_INFINITY) - (b.windowStartMs ?? Number.NEGATIVE_INFINITY));
   }
 
-  /** The marks of a layer from a partition on, ascending. */
-  *marksIn(windowStartMs: number | undefined, fromPartition = 0): Generator<ScopedMark> {
+  /** The marks of a layer from a partition on, ascending. `keeps` skips marks faster than the caller could. */
+  *marksIn(windowStartMs: number | undefined, fromPartition = 0, keeps?: MarkFilter): Generator<ScopedMark> {
     const layer = this.#layerOf(windowStartMs);
-    for (const partition of layer?.partitions(fromPartition) ?? []) if (layer) yield this.#at(layer, partition);
+    if (layer) for (const partition of layer.partitions(fromPartition, keeps)) yield this.#at(layer, partition);
   }
 
   #inRange(fromMs: number, toMs: number): MarkLayer[] {

@@ -18,20 +18,20 @@ function isOpen({ state, timing }: RepairContext, windowStartMs: number | undefi
  * Whether a mark is worked on now. Hints are sent at any time. An owner's open window still gets samples, and always differs.
  * It is compared once, though, while a lost store is not healed.
  */
-export function isDue(
-  context: RepairContext,
-  { partition, windowStartMs }: Scope,
-  { since }: Mark,
-  unsettledSince = context.state.unsettledSince,
-  isWindowOpen = isOpen(context, windowStartMs),
-): boolean {
-  return since <= unsettledSince || !isWindowOpen || !context.state.isOwner(partition);
+export function isDue(context: RepairContext, { partition, windowStartMs }: Scope, { since }: Mark): boolean {
+  return !isOpen(context, windowStartMs) || cannotWait(context)(partition, since);
+}
+
+/** Selects the marks that are due although their window still gets samples. */
+function cannotWait({ state }: RepairContext): (partition: number, since: number) => boolean {
+  const { unsettledSince } = state;
+  return (partition, since) => since <= unsettledSince || !state.isOwner(partition);
 }
 
 const urgentMax = 4096;
 /** Whole partitions are compared in smaller batches, because other nodes may fill those that are not in this one. */
 const partitionsOfBatchMax = 256;
-/** Limit of marks that are looked at for one batch, due or not. */
+/** Limit of due marks that are looked at for one batch. */
 const lookedAtMax = 32_768;
 
 /** A whole layer in which no mark was due. It is skipped until something changes. */
@@ -74,8 +74,7 @@ export class BatchPicker {
     for (const { windowStartMs, marksCount, shape } of marks.layers()) {
       if (!this.#isOpen(windowStartMs)) count += marksCount;
       else if (!this.#isIdle(windowStartMs, shape, unsettledSince)) {
-        for (const mark of marks.marksIn(windowStartMs))
-          if (isDue(this.#context, mark.scope, mark, unsettledSince, true)) count++;
+        count += [...marks.marksIn(windowStartMs, 0, cannotWait(this.#context))].length;
       }
     }
     return count;
@@ -119,7 +118,6 @@ export class BatchPicker {
       const first = step === 0 ? this.#partition : 0;
       if (this.#isIdle(windowStartMs, shape, unsettledSince)) continue;
       const isResting = this.#isResting(windowStartMs);
-      let restingCount = 0;
       const batch: ScopedMark[] = [];
       let isDone = true;
       let dueCount = 0;
@@ -127,17 +125,13 @@ export class BatchPicker {
       const openMs = isWindowOpen ? windowStartMs : undefined;
       if (first === 0) this.#passPosition = marks.history;
       const full = Math.min(windowStartMs === undefined ? partitionsOfBatchMax : digestsMax, sizeMax);
-      for (const mark of marks.marksIn(windowStartMs, first)) {
+      const keeps = isWindowOpen || isResting ? cannotWait(this.#context) : undefined;
+      for (const mark of marks.marksIn(windowStartMs, first, keeps)) {
         if (batch.length >= full || leftCount-- <= 0) {
           [this.#windowStartMs, this.#partition, isDone] = [windowStartMs, mark.scope.partition, false];
           break;
         }
-        if (!isDue(this.#context, mark.scope, mark, unsettledSince, isWindowOpen)) continue;
         dueCount++;
-        if (isResting && mark.since > unsettledSince && this.#context.state.isOwner(mark.scope.partition)) {
-          restingCount++;
-          continue;
-        }
         // In an open window only hints are due, unless a lost store is not healed.
         const hintsOfMs = mark.since > unsettledSince ? openMs : undefined;
         if (hintsOfMs !== undefined && this.#pauses.rests(hintsOfMs, mark)) continue;
@@ -148,7 +142,7 @@ export class BatchPicker {
       if (isDone) {
         const next = layers[(from + step + 1) % layers.length];
         [this.#windowStartMs, this.#partition] = [next?.windowStartMs, 0];
-        if (first === 0 && dueCount === restingCount && windowStartMs !== undefined) {
+        if (first === 0 && dueCount === 0 && windowStartMs !== undefined) {
           this.#idle.set(windowStartMs, { shape, topology, unsettledSince });
         }
         if (openMs !== undefined) this.#pauses.passed(openMs, this.#passPosition);
