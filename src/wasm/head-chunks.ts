@@ -15,7 +15,6 @@ const pieceBytesMax = 512 * kib;
 const pieceSamplesMax = 65_536;
 /** With so few chunks, each run has about one, and any division would still read all of them. */
 const pieceChunksMin = 8;
-/** A chunk never extends over two windows (docs/formats/chunk.md). */
 
 interface Image {
   readonly bytes: number;
@@ -70,7 +69,8 @@ export class ChunkReader {
   }
 
   /**
-   * Where to divide a range: at a bound between windows, if possible. Undefined if the range is a single millisecond.
+   * Where to divide a range: between windows if possible, because no chunk extends over two.
+   * Undefined if the range is a single millisecond.
    */
   #cut(slot: number, startMs: number, endMs: number): number | undefined {
     const stats = this.#kernel.generationStats(slot);
@@ -87,8 +87,8 @@ export class ChunkReader {
     const { address } = this.#room(outlineBytesMax, outlineBytesMax + bytesMax);
     const target = address + outlineBytesMax;
     const bytes = this.#kernel.exports.writeImage(slot, address, startMs, endMs, target, bytesMax) >>> 0;
-    const [chunksCount = 0, samplesCount = 0] = this.#kernel.words.subarray(target / 4, target / 4 + 2);
-    return { bytes, chunksCount, samplesCount };
+    const { words } = this.#kernel;
+    return { bytes, chunksCount: words[target / 4] as number, samplesCount: words[target / 4 + 1] as number };
   }
 
   #decode(slot: number, piece: Image, startMs: number, endMs: number, into: SampleSink): number {

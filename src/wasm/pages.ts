@@ -86,6 +86,10 @@ export class PagesKernel {
   #times: Float64Array<ArrayBuffer>;
   #page: Uint8Array<ArrayBuffer>;
   #result: Uint8Array<ArrayBuffer>;
+  #fingerprint: Uint8Array<ArrayBuffer>;
+  /** The last result of `valuesIn`, and the index at which it begins. */
+  #someValues: Float64Array<ArrayBuffer>;
+  #someValuesFrom = 0;
   #sums: BigUint64Array<ArrayBuffer>;
   #memoryBytes = 0;
   #digestLow = 0n;
@@ -97,8 +101,8 @@ export class PagesKernel {
     const instance = new WebAssembly.Instance(module, { env: { memory: this.#memory } });
     this.#exports = instance.exports as unknown as PagesExports;
     this.#exports.initialize();
-    this.#values = this.#times = new Float64Array(0);
-    this.#page = this.#result = new Uint8Array(0);
+    this.#values = this.#times = this.#someValues = new Float64Array(0);
+    this.#page = this.#result = this.#fingerprint = new Uint8Array(0);
     this.#sums = new BigUint64Array(0);
     this.#deriveViews();
   }
@@ -112,12 +116,23 @@ export class PagesKernel {
     this.#times = new Float64Array(buffer, this.#exports.timesAddress(), pageSamplesMax);
     this.#page = new Uint8Array(buffer, this.#exports.pageAddress(), pageBytesMax);
     this.#result = new Uint8Array(buffer, this.#exports.resultAddress(), 16);
+    this.#fingerprint = new Uint8Array(buffer, this.#exports.fingerprintAddress(), 16);
     this.#sums = new BigUint64Array(buffer, this.#exports.resultAddress(), 2);
   }
 
   /** The last values that were set or decoded, by index in their page. */
   get values(): Float64Array<ArrayBuffer> {
     return this.#values;
+  }
+
+  /** A part of `values` that is not empty. Most pages of a query need the same part, and a new view costs more than copying it. */
+  valuesIn(from: number, to: number): Float64Array<ArrayBuffer> {
+    // A view that was detached has the length 0.
+    if (this.#someValuesFrom !== from || this.#someValues.length !== to - from) {
+      this.#someValues = this.#values.subarray(from, to);
+      this.#someValuesFrom = from;
+    }
+    return this.#someValues;
   }
 
   /** The last timestamps that were set or decoded. */
@@ -215,7 +230,7 @@ export class PagesKernel {
 
   /** Begins a digest of one series. */
   beginDigest(fingerprint: Uint8Array): void {
-    new Uint8Array(this.#memory.buffer, this.#exports.fingerprintAddress(), 16).set(fingerprint);
+    this.#fingerprint.set(fingerprint);
     this.#digestLow = 0n;
     this.#digestHigh = 0n;
   }

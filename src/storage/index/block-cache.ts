@@ -30,10 +30,55 @@ export interface LazyFile {
 /** Enough for a few hundred series over a month. */
 const samplesBytesUsual = 32 * mib;
 
+const recentBits = 10;
+
+function recentSlot(key: number): number {
+  return Math.imul(Math.imul(key / 2 ** 32, 0x85ebca6b) ^ key, 0x9e3779b1) >>> (32 - recentBits);
+}
+
+/**
+ * Drops the least recently used blocks. A query asks for the same few hundred for each of its series, and a map is slow with keys of more
+ * than 32 bits. So a small table in front of it has the latest ones.
+ */
+class BlockCache {
+  readonly #all: LRUCache<number, Cached>;
+  readonly #recentKeys = new Float64Array(2 ** recentBits);
+  readonly #recent: (Cached | undefined)[] = Array.from({ length: 2 ** recentBits });
+
+  constructor(bytesMax: number) {
+    this.#all = new LRUCache({
+      // A size of 0 would mean that there is no limit.
+      maxSize: Math.max(1, bytesMax),
+      sizeCalculation: (block) => Math.max(1, block.sizeBytes),
+      dispose: (_block, key) => (this.#recent[recentSlot(key)] = undefined),
+    });
+  }
+
+  get sizeBytes(): number {
+    return this.#all.calculatedSize;
+  }
+
+  get(key: number): Cached | undefined {
+    const slot = recentSlot(key);
+    const recent = this.#recent[slot];
+    if (recent && this.#recentKeys[slot] === key) return recent;
+    this.#recentKeys[slot] = key;
+    return (this.#recent[slot] = this.#all.get(key));
+  }
+
+  set(key: number, block: Cached): void {
+    this.#all.set(key, block);
+  }
+
+  forget(serials: ReadonlySet<number>): void {
+    for (const key of this.#all.keys()) if (serials.has(Math.floor(key / 2 ** 32))) this.#all.delete(key);
+  }
+}
+
 export class PartCaches {
-  readonly #blocks: LRUCache<number, Cached>;
+  readonly #blocks: BlockCache;
   /** Frames of values, and timestamps. */
-  readonly samples: LRUCache<number, Cached>;
+  readonly samples: BlockCache;
   readonly #openFilesMax: number;
   readonly onCorrupt: (path: string) => void;
   /** Least recently used first. */
@@ -43,8 +88,8 @@ export class PartCaches {
   constructor(options: PartCachesOptions = {}) {
     const bytesMax = options.bytesMax ?? 256 * mib;
     const samplesBytesMax = Math.ceil(Math.min(samplesBytesUsual, bytesMax / 2));
-    this.samples = newCache(samplesBytesMax);
-    this.#blocks = newCache(bytesMax - samplesBytesMax);
+    this.samples = new BlockCache(samplesBytesMax);
+    this.#blocks = new BlockCache(bytesMax - samplesBytesMax);
     this.#openFilesMax = options.openFilesMax ?? 256;
     this.onCorrupt = options.onCorrupt ?? (() => undefined);
   }
@@ -66,7 +111,7 @@ export class PartCaches {
 
   /** Memory of all cached blocks and samples. */
   get sizeBytes(): number {
-    return this.#blocks.calculatedSize + this.samples.calculatedSize;
+    return this.#blocks.sizeBytes + this.samples.sizeBytes;
   }
 
   get openFilesCount(): number {
@@ -75,11 +120,8 @@ export class PartCaches {
 
   /** Removes all blocks whose keys have one of these serial numbers. */
   forget(serials: ReadonlySet<number>): void {
-    for (const cache of [this.#blocks, this.samples]) {
-      for (const key of cache.keys()) {
-        if (serials.has(Math.floor(key / 2 ** 32))) cache.delete(key);
-      }
-    }
+    this.#blocks.forget(serials);
+    this.samples.forget(serials);
   }
 
   /** Returns the open file. If too many are open, closes the least recently used ones. */
@@ -103,9 +145,4 @@ export class PartCaches {
     this.#open.get(file)?.close();
     this.#open.delete(file);
   }
-}
-
-function newCache(bytesMax: number): LRUCache<number, Cached> {
-  // A size of 0 would mean that there is no limit.
-  return new LRUCache({ maxSize: Math.max(1, bytesMax), sizeCalculation: (block) => Math.max(1, block.sizeBytes) });
 }

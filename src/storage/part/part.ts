@@ -223,7 +223,7 @@ export class Part {
         continue;
       }
       timestampsMs.set(piece.timesMs, at);
-      values.set(this.#kernel.values.subarray(piece.from, piece.to), at);
+      values.set(this.#kernel.valuesIn(piece.from, piece.to), at);
       at += piece.to - piece.from;
     }
     if (into.count === 0) into.timestampsKey = key;

@@ -49,6 +49,11 @@ class Frame implements Cached {
     this.sizeBytes = payload.length + 8 * count + 256;
   }
 
+  /** The first byte of a page: its kind and flags. */
+  head(index: number): number {
+    return this.#bytes[this.#starts[index] as number] as number;
+  }
+
   page(index: number): Uint8Array {
     const start = this.#starts[index];
     const end = this.#starts[index + 1];
@@ -124,10 +129,9 @@ export class TileReader {
     const frame = this.#frameOf(location);
     try {
       const index = frame.frame.indexOf(frame.ordinal, frame.nth);
-      const page = frame.frame.page(index);
-      const head = page[0] as number;
+      const head = frame.frame.head(index);
       if ((head & pageKindMask) === pageKind.reference) {
-        this.#decodeReferenced(page, location, samplesCount);
+        this.#decodeReferenced(frame.frame.page(index), location, samplesCount);
       } else {
         this.#decodeInFrame(frame.frame, index, samplesCount, readerSlots + (location.page % readerSlots), 0);
       }

@@ -38,11 +38,15 @@ interface Column extends Cached {
  */
 export class TimestampsKey {
   readonly #following = new WeakMap<object, TimestampsKey>();
+  /** The last call of `after`. The next one nearly always has the same argument. */
+  #last: { readonly previous: object; readonly key: TimestampsKey } | undefined;
 
   /** The key for the timestamps of `previous` followed by those of this key. */
   after(previous: object): TimestampsKey {
+    if (this.#last?.previous === previous) return this.#last.key;
     let key = this.#following.get(previous);
     if (!key) this.#following.set(previous, (key = new TimestampsKey()));
+    this.#last = { previous, key };
     return key;
   }
 }

@@ -37,30 +37,32 @@ interface Remembered<Value> {
 
 /** Finds a value by its timestamps, which are compared completely. The least recently used entries are dropped. */
 class TimestampsMap<Value> {
-  readonly #entries = new LRUCache<string, Remembered<Value>>({
+  readonly #entries = new LRUCache<number, Remembered<Value>>({
     maxSize: rememberedBytesMax,
     sizeCalculation: ({ timestamps }) => timestamps.byteLength + 256,
   });
 
-  /** The value that was set for equal timestamps. If two entries have the same key, the later one replaces the earlier. */
-  get(timestamps: Float64Array<ArrayBuffer>): Value | undefined {
-    const entry = this.#entries.get(keyOf(timestamps));
-    return entry && sameBytes(entry.timestamps, timestamps) ? entry.value : undefined;
+  /** Most neighbouring series have the same timestamps. */
+  #last: Remembered<Value> | undefined;
+
+  /** The value that was set for the first `count` timestamps. If two entries have the same key, the later one replaces the earlier. */
+  get(timestamps: Float64Array, count = timestamps.length): Value | undefined {
+    if (this.#last && startsWith(timestamps, count, this.#last.timestamps)) return this.#last.value;
+    this.#last = this.#entries.get(keyOf(timestamps, count));
+    return this.#last && startsWith(timestamps, count, this.#last.timestamps) ? this.#last.value : undefined;
   }
 
   set(timestamps: Float64Array<ArrayBuffer>, value: Value): void {
-    this.#entries.set(keyOf(timestamps), { timestamps: timestamps.slice(), value });
+    this.#last = { timestamps: timestamps.slice(), value };
+    this.#entries.set(keyOf(timestamps, timestamps.length), this.#last);
   }
 }
 
-/** The key includes a middle timestamp, because targets with the same interval often share the first and the last one of a window. */
-function keyOf(timestamps: Float64Array): string {
-  const { length } = timestamps;
-  return `${length} ${timestamps[0]} ${timestamps[length >>> 1]} ${timestamps[length - 1]}`;
-}
-
-function sameBytes(a: Float64Array, b: Float64Array): boolean {
-  return Buffer.compare(bytesOf(a), bytesOf(b)) === 0;
+/** A hash of the low 32 bits of all timestamps. Targets with the same interval may differ in a single late scrape. */
+function keyOf(timestamps: Float64Array, count: number): number {
+  let hash = count;
+  for (let i = 0; i < count; i++) hash = Math.imul(hash ^ (hash >>> 15) ^ (timestamps[i] as number), 0x9e3779b1);
+  return hash;
 }
 
 /** Whether the first `count` timestamps are exactly `these`. */
@@ -69,10 +71,6 @@ function startsWith(timestampsMs: Float64Array, count: number, these: Float64Arr
   // Compared from the end, where series of different scrapes differ most often.
   for (let i = count - 1; i >= 0; i--) if (timestampsMs[i] !== these[i]) return false;
   return true;
-}
-
-function bytesOf(array: Float64Array): Uint8Array {
-  return new Uint8Array(array.buffer, array.byteOffset, array.byteLength);
 }
 
 export class TimelineWriter {
@@ -84,8 +82,6 @@ export class TimelineWriter {
   readonly #timelinesTree: BlockTreeWriter;
   readonly #columns = new TimestampsMap<number>();
   readonly #timelines = new TimestampsMap<Timeline>();
-  /** The timeline of the previous series; most neighbours have the same. */
-  #last: Remembered<Timeline> | undefined;
   readonly #columnsLeaf = new LeafBuffer(columnsLeafBytesMax);
   readonly #timelinesLeaf = new LeafBuffer(timelinesLeafBytesMax);
   #columnsBytes = 0;
@@ -114,12 +110,8 @@ export class TimelineWriter {
   }
 
   /** Returns the timeline of these samples. Writes it if it is new. */
-  timelineOf(samples: SampleBuffer): Timeline {
-    if (this.#last && startsWith(samples.timestampsMs, samples.count, this.#last.timestamps)) return this.#last.value;
-    const timestamps = samples.timestampsMs.subarray(0, samples.count);
-    const value = this.#timelines.get(timestamps) ?? this.#addTimeline(timestamps);
-    this.#last = { timestamps: timestamps.slice(), value };
-    return value;
+  timelineOf({ timestampsMs, count }: SampleBuffer): Timeline {
+    return this.#timelines.get(timestampsMs, count) ?? this.#addTimeline(timestampsMs.subarray(0, count));
   }
 
   #addTimeline(timestamps: Float64Array<ArrayBuffer>): Timeline {

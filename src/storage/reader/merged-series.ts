@@ -6,20 +6,32 @@ import { maskSamples } from '../tombstones.ts';
 import type { FingerprintList, SeriesList, SeriesPlaces } from './series-list.ts';
 import type { Source } from './sources.ts';
 
+interface SelectionParts {
+  /** Ordered by their first samples. */
+  readonly sources: readonly Source[];
+  readonly places: SeriesPlaces;
+  readonly range: TimeInterval;
+  /** For deletes. Each part would have to compute the fingerprint from the labels again. */
+  readonly fingerprintOf: (series: number) => Uint8Array;
+  /** Undefined: timestamps of the head get no key. */
+  readonly keys?: TimestampKeys;
+}
+
 /** The sources and buffers that all series of a selection share. Belongs to one thread. */
 export class SelectionReader {
   readonly #sources: readonly Source[];
   readonly #places: SeriesPlaces;
   readonly #range: TimeInterval;
-  readonly #keys: TimestampKeys;
+  readonly #fingerprintOf: (series: number) => Uint8Array;
+  readonly #keys: TimestampKeys | undefined;
   readonly #other = new SampleBuffer();
   readonly #scratch = new SampleBuffer();
 
-  /** `sources` are ordered by their first samples, and `places` refer to them. */
-  constructor(sources: readonly Source[], places: SeriesPlaces, startMs: number, endMs: number, keys: TimestampKeys) {
+  constructor({ sources, places, range, fingerprintOf, keys }: SelectionParts) {
     this.#sources = sources;
     this.#places = places;
-    this.#range = { startMs, endMs };
+    this.#range = range;
+    this.#fingerprintOf = fingerprintOf;
     this.#keys = keys;
   }
 
@@ -45,21 +57,29 @@ export class SelectionReader {
     const { firstPlace, placeSource, placeIndex } = this.#places;
     into.clear();
     this.#other.countMax = into.countMax;
+    const fingerprint = (): Uint8Array => this.#fingerprintOf(series);
     const end = firstPlace[series + 1] as number;
     for (let place = firstPlace[series] as number; place < end; place++) {
       const source = this.#sources[placeSource[place] as number] as Source;
       if (source.minMs > endMs || source.maxMs < startMs) continue;
-      this.#add(source, placeIndex[place] as number, { startMs, endMs }, into);
+      const index = placeIndex[place] as number;
+      this.#add(source, index, { startMs, endMs }, source.deletedIntervals(index, fingerprint), into);
     }
   }
 
-  #add(source: Source, index: number, { startMs, endMs }: TimeInterval, into: SampleBuffer): void {
+  #add(
+    source: Source,
+    index: number,
+    { startMs, endMs }: TimeInterval,
+    deleted: readonly TimeInterval[],
+    into: SampleBuffer,
+  ): void {
     const before = into.count;
     const lastMs = before > 0 ? (into.timestampsMs[before - 1] as number) : Number.NEGATIVE_INFINITY;
     if (source.appendsAnywhere || source.minMs > lastMs) {
       const keyBefore = into.timestampsKey;
       source.read(index, startMs, endMs, into);
-      maskSamples(into, before, source.deletedIntervals(index));
+      maskSamples(into, before, deleted);
       if (into.count === before) into.timestampsKey = keyBefore;
       else if ((into.timestampsMs[before] as number) <= lastMs) this.#mergeTail(into, before);
       else if (!source.keepsTimestampsKey) this.#setKey(into, before, keyBefore, undefined);
@@ -68,7 +88,7 @@ export class SelectionReader {
     const other = this.#other;
     other.clear();
     source.read(index, startMs, endMs, other);
-    maskSamples(other, 0, source.deletedIntervals(index));
+    maskSamples(other, 0, deleted);
     if (other.count === 0) return;
     if ((other.timestampsMs[0] as number) > lastMs) {
       const keyBefore = into.timestampsKey;
@@ -94,14 +114,14 @@ export class SelectionReader {
 
   #merge(into: SampleBuffer, other: SampleBuffer): void {
     mergeSamples(into, other, this.#scratch);
-    into.timestampsKey = this.#keys.ofColumn(into.timestampsMs, 0, into.count);
+    into.timestampsKey = this.#keys?.ofColumn(into.timestampsMs, 0, into.count);
   }
 
   /** Sets the timestamps key after samples were appended from `before` on. */
   #setKey(into: SampleBuffer, before: number, keyBefore: object | undefined, tailKey: object | undefined): void {
-    const tail = tailKey ?? this.#keys.ofColumn(into.timestampsMs, before, into.count);
+    const tail = tailKey ?? this.#keys?.ofColumn(into.timestampsMs, before, into.count);
     if (before === 0 || !tail) into.timestampsKey = before === 0 ? tail : undefined;
-    else into.timestampsKey = keyBefore && this.#keys.ofPair(keyBefore, tail);
+    else into.timestampsKey = keyBefore && this.#keys?.ofPair(keyBefore, tail);
   }
 }
 

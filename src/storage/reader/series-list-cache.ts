@@ -1,5 +1,5 @@
 // Keeps lists of series between queries. Dashboards ask for the same series again and again, and to find and sort them costs more than to
-// read a short range. The key of a list contains everything that it depends on, so a list never becomes outdated. The least recently used
+// read a short range. The key of a list names its sources, so only new series in the head can make it outdated. The least recently used
 // lists are removed when they take too much memory.
 import { LRUCache } from 'lru-cache';
 import type { SeriesList } from './series-list.ts';
@@ -9,6 +9,8 @@ export interface CachedSelection {
   readonly list: SeriesList;
   /** For each source, the positions in the part or the references in the head. */
   readonly members: readonly Uint32Array<ArrayBufferLike>[];
+  /** The number of all series in its generations when the list was last found to be complete. */
+  headSeriesCount: number;
   /** Memory that the labels in the list take. */
   readonly labelsBytes: number;
 }

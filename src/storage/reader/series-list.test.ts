@@ -57,3 +57,17 @@ test('a list by fingerprints has each one once, in order of first appearance, wi
     }),
   );
 });
+
+test('fingerprints that differ in a single byte stay apart', () => {
+  const all = Array.from({ length: 16 }, (_, at) => new Uint8Array(16).fill(4, at, at + 1));
+  const sources = [all, all.toReversed()].map((list) => ({
+    seriesCount: list.length,
+    fingerprint: (index: number) => list[index] as Uint8Array,
+  }));
+  const { fingerprints, placeIndex } = uniteFingerprints(sources);
+  assert.deepEqual(fingerprints, all);
+  assert.deepEqual(
+    [...placeIndex],
+    all.flatMap((_, at) => [at, 15 - at]),
+  );
+});

@@ -1,5 +1,6 @@
 // Merges the series of several sources into one list: one entry for each label set, in label order, with its places in the sources. The
 // list depends on labels only. It can therefore be reused while the sources hold the same series.
+import { compareBytes } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 
 /** For each series, the sources that hold it and its index in each. */
@@ -61,13 +62,16 @@ interface FingerprintedSource {
 /** Does the same with fingerprints, without reading labels. */
 export function uniteFingerprints(sources: readonly FingerprintedSource[]): FingerprintList {
   const fingerprints: Uint8Array[] = [];
-  const numberOf = new Map<string, number>();
+  const numberOf = new Map<number, number>();
   const numbers = sources.map((source) => {
     const ofSource = new Uint32Array(source.seriesCount);
     for (let i = 0; i < ofSource.length; i++) {
       const fingerprint = source.fingerprint(i);
-      const key = String.fromCharCode(...fingerprint);
+      let key = shortKey(fingerprint);
       let number = numberOf.get(key);
+      // If another fingerprint has this key, the next free one is used.
+      while (number !== undefined && compareBytes(fingerprints[number] as Uint8Array, fingerprint) !== 0)
+        number = numberOf.get(++key);
       if (number === undefined) {
         number = fingerprints.push(fingerprint) - 1;
         numberOf.set(key, number);
@@ -78,6 +82,13 @@ export function uniteFingerprints(sources: readonly FingerprintedSource[]): Fing
   });
   const rank = Uint32Array.from({ length: fingerprints.length }, (_, number) => number);
   return { fingerprints, ...arrange(rank, numbers) };
+}
+
+/** 30 bits of a fingerprint, apart from those of its partition. A map finds such numbers much faster than strings. */
+function shortKey(fingerprint: Uint8Array): number {
+  let key = 0;
+  for (let i = 8; i < 12; i++) key = (key << 8) | (fingerprint[i] as number);
+  return key >>> 2;
 }
 
 interface Found {

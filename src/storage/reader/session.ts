@@ -20,6 +20,7 @@ import { type MergedSeries, type ReplicaSeries, SelectionReader } from './merged
 import { Found, labelSets, texts } from './found-labels.ts';
 import { membersOfBoth, partitionsOfBitmap, refsInPartitions } from './partition-index.ts';
 import type { HeadView, Reader } from './reader.ts';
+import type { CachedSelection } from './series-list-cache.ts';
 import { type SeriesList, uniteFingerprints, uniteSeries } from './series-list.ts';
 import { ActiveSource, FrozenSource, PartSource, seriesPerFrame, type Source } from './sources.ts';
 
@@ -152,16 +153,38 @@ export class ReadSession {
     control: ReadControl,
   ): Promise<{ series: MergedSeries[] }> {
     const key = this.#selectionKey(matchers, overlap);
-    const cached = this.#reader.lists.get(key);
+    const cached = this.#completeList(key, matchers, overlap, control);
     const members = cached?.members ?? this.#findMembers(matchers, overlap, control);
     const sources = await this.#sources(view, overlap, members, control);
     control.check();
-    const list = cached?.list ?? this.#listSeries(key, sources, members, control);
-    return { series: new SelectionReader(sources, list, startMs, endMs, this.#keys).series(list) };
+    const list = cached?.list ?? this.#listSeries(key, overlap, sources, members, control);
+    const fingerprintOf = (series: number): Uint8Array => this.#reader.fingerprint(list.labels[series] as Labels);
+    const parts = { sources, places: list, range: { startMs, endMs }, fingerprintOf, keys: this.#keys };
+    return { series: new SelectionReader(parts).series(list) };
+  }
+
+  /**
+   * The cached list, unless the head has new series that match. Most servers get new series all the time, but few of them belong to a given
+   * panel. Generations only grow, so a count shows whether they still hold the same series.
+   */
+  #completeList(
+    key: string,
+    matchers: readonly Matcher[],
+    { parts, generations }: Overlap,
+    control: ReadControl,
+  ): CachedSelection | undefined {
+    const cached = this.#reader.lists.get(key);
+    const headSeriesCount = seriesCountOf(generations);
+    if (!cached || cached.headSeriesCount === headSeriesCount) return cached;
+    const inHead = this.#findMembers(matchers, { parts: [], generations }, control);
+    if (inHead.some(({ length }, i) => length !== cached.members[parts.length + i]?.length)) return undefined;
+    cached.headSeriesCount = headSeriesCount;
+    return cached;
   }
 
   #listSeries(
     key: string,
+    { generations }: Overlap,
     sources: readonly Source[],
     members: readonly Uint32Array<ArrayBufferLike>[],
     control: ReadControl,
@@ -178,7 +201,7 @@ export class ReadSession {
       control.addBytes(bytes);
       labelsBytes += bytes;
     });
-    this.#reader.lists.set(key, { list, members, labelsBytes });
+    this.#reader.lists.set(key, { list, members, labelsBytes, headSeriesCount: seriesCountOf(generations) });
     return list;
   }
 
@@ -205,7 +228,10 @@ export class ReadSession {
     control.check();
     const sources = await this.#sources(view, overlap, members, control);
     const list = uniteFingerprints(sources);
-    return new SelectionReader(sources, list, startMs, range.endMs, this.#keys).replicaSeries(list);
+    const fingerprintOf = (series: number): Uint8Array => list.fingerprints[series] as Uint8Array;
+    return new SelectionReader({ sources, places: list, range: { ...range, startMs }, fingerprintOf }).replicaSeries(
+      list,
+    );
   }
 
   /** The number of series in the largest part or generation. */
@@ -262,10 +288,8 @@ export class ReadSession {
     return [...starts].sort((a, b) => a - b);
   }
 
-  // Generations only grow, so their series count shows whether they still hold the same series. The count must come from the snapshot: the
-  // ingester may have registered series since that cannot be found yet.
   #selectionKey(matchers: readonly Matcher[], { parts, generations }: Overlap): string {
-    const ofHeads = generations.map(({ headId, generation, seriesCount }) => `${headId}/${generation}/${seriesCount}`);
+    const ofHeads = generations.map(({ headId, generation }) => `${headId}/${generation}`);
     const ofParts = parts.map(({ id }) => id);
     return JSON.stringify([matchers.map(({ name, operator, value }) => [name, operator, value]), ofParts, ofHeads]);
   }
@@ -431,6 +455,11 @@ export class ReadSession {
     }
     return found.sorted();
   }
+}
+
+/** Counts as the snapshot does: the ingester may have registered series since that cannot be found yet. */
+function seriesCountOf(generations: readonly GenerationView[]): number {
+  return generations.reduce((sum, { seriesCount }) => sum + seriesCount, 0);
 }
 
 /** The sources together hold at least this many different series. */

@@ -25,8 +25,8 @@ export interface Source {
   readonly appendsAnywhere: boolean;
   /** True if `read` sets the timestamps key, or leaves a valid one. */
   readonly keepsTimestampsKey: boolean;
-  /** The deleted intervals of a series in this source. */
-  deletedIntervals(index: number): readonly TimeInterval[];
+  /** The deleted intervals of a series in this source. `fingerprint` is called only if anything is deleted. */
+  deletedIntervals(index: number, fingerprint: () => Uint8Array): readonly TimeInterval[];
 }
 
 const noIntervals: readonly TimeInterval[] = [];
@@ -77,10 +77,10 @@ export class PartSource implements Source {
     }
   }
 
-  deletedIntervals(index: number): readonly TimeInterval[] {
+  deletedIntervals(index: number, fingerprint: () => Uint8Array): readonly TimeInterval[] {
     if (!this.#deleted) return noIntervals;
     try {
-      return this.#deleted(this.fingerprint(index), () => this.labels(index));
+      return this.#deleted(fingerprint(), () => this.labels(index));
     } catch (error) {
       if (!this.#onDamage) throw error;
       this.#onDamage(error);
@@ -127,8 +127,8 @@ abstract class HeadSource implements Source {
     return this.reader.labelBytes(this.refs[index] as number);
   }
 
-  deletedIntervals(index: number): readonly TimeInterval[] {
-    return this.#deleted ? this.#deleted(this.fingerprint(index), () => this.labels(index)) : noIntervals;
+  deletedIntervals(index: number, fingerprint: () => Uint8Array): readonly TimeInterval[] {
+    return this.#deleted ? this.#deleted(fingerprint(), () => this.labels(index)) : noIntervals;
   }
 
   abstract read(index: number, startMs: number, endMs: number, into: SampleBuffer): void;

@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PartCaches } from './block-cache.ts';
+
+test('a block that was just read is gone when it is replaced, pushed out or forgotten', () => {
+  const key = 2 ** 32 + 5;
+  const [block, other] = [{ sizeBytes: 60 }, { sizeBytes: 70 }];
+  const after = (change: (caches: PartCaches) => void): unknown => {
+    const caches = new PartCaches({ bytesMax: 200 });
+    caches.set(key, block);
+    assert.equal(caches.get(key), block);
+    change(caches);
+    return caches.get(key);
+  };
+  assert.equal(
+    after((caches) => caches.set(key, other)),
+    other,
+  );
+  assert.equal(
+    after((caches) => caches.set(key, { sizeBytes: 1000 })),
+    undefined,
+  );
+  assert.equal(
+    after((caches) => caches.set(key + 1, other)),
+    undefined,
+  );
+  assert.equal(
+    after((caches) => caches.forget(new Set([1]))),
+    undefined,
+  );
+});
+
+test('each of thousands of keys finds its own block', () => {
+  const caches = new PartCaches();
+  const blocks = Array.from({ length: 5000 }, (_, i) => ({
+    key: (i % 50) * 2 ** 32 + Math.floor(i / 50),
+    sizeBytes: 1,
+  }));
+  for (const block of blocks) caches.set(block.key, block);
+  for (const block of [...blocks, ...blocks.toReversed()]) assert.equal(caches.get(block.key), block);
+});
