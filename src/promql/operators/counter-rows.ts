@@ -1,5 +1,5 @@
 // `rate` and `increase` over all windows of a series. The factors of extrapolation depend on timestamps only, so they are computed once for
-// all series with the same timestamps. One pass finds all resets. A window then needs a subtraction, a division and a multiplication, in
+// all series with the same timestamps. One pass finds all resets. A window then needs only a subtraction and a multiplication, in
 // the order of functions/rate.ts.
 import type { SampleBuffer } from '../../model/index.ts';
 import { durationSeconds } from '../numbers/index.ts';
@@ -79,11 +79,11 @@ function fillRow(
   { sampled, toStart, toEnd, factor }: Extrapolation,
   rangeSeconds: number,
 ): void {
-  const { presence } = row;
+  const { presence, values: results, stepsCount } = row;
   const resetsCount = resets.length;
   let presentCount = 0;
   let nextReset = 0;
-  for (let step = 0; step < row.stepsCount; step++) {
+  for (let step = 0; step < stepsCount; step++) {
     let stepFactor = factor[step] as number;
     if (Number.isNaN(stepFactor)) {
       presence[step] = 0;
@@ -97,7 +97,8 @@ function fillRow(
     for (let i = nextReset; i < resetsCount && (resets[i] as number) < end; i++) {
       increase += values[(resets[i] as number) - 1] as number;
     }
-    if (increase > 0 && firstValue >= 0) {
+    // `toStart` is less than twice the sampled time. So a counter that is higher than twice its increase needs no division.
+    if (firstValue <= 2 * increase && increase > 0 && firstValue >= 0) {
       const stepSampled = sampled[step] as number;
       const toZero = stepSampled * (firstValue / increase);
       // A counter is not extrapolated below zero.
@@ -105,7 +106,7 @@ function fillRow(
         stepFactor = (stepSampled + toZero + (toEnd[step] as number)) / stepSampled / rangeSeconds;
       }
     }
-    row.values[step] = increase * stepFactor;
+    results[step] = increase * stepFactor;
     presence[step] = 1;
     presentCount++;
   }

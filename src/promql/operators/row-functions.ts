@@ -19,9 +19,9 @@ export function rowFunction(
     case 'increase':
       return counterRows(false);
     case 'min_over_time':
-      return extremeRows(false, control);
+      return extremeRows(false);
     case 'max_over_time':
-      return extremeRows(true, control);
+      return extremeRows(true);
     case 'sum_over_time':
       return sumRows(false);
     case 'avg_over_time':

@@ -1,7 +1,7 @@
 // Removes metric names from results. Most functions and operators remove the name, with the reserved labels of type and unit. Series that
 // differ only in the name then have the same labels. They become one series, and it is an error if two of them have a value at the same
 // step. With delayed name removal, a function only marks the name, and it is removed when the query ends.
-import { Labels } from '../../model/index.ts';
+import { Labels, metricNameLabel } from '../../model/index.ts';
 import { duplicateLabelsError } from './errors.ts';
 import { metadataLabels } from './label-subset.ts';
 import { type Evaluation, type OutputSeries, Row, type VectorOperator } from './operator.ts';
@@ -12,6 +12,9 @@ export function isLabelName(name: string): boolean {
 }
 
 export function withoutName(labels: Labels): Labels {
+  const { pairs } = labels;
+  // The usual case: all other names begin with a small letter, and so come after those with an underscore.
+  if (pairs[0] === metricNameLabel && (pairs[2] ?? '') >= 'a') return new Labels(pairs.slice(2));
   // Few labels begin with two underscores, so this cheap test avoids most searches in the list.
   return labels.filter((name) => !name.startsWith('__') || !metadataLabels.includes(name));
 }
