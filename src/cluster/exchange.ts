@@ -3,7 +3,7 @@
 // So a node that receives samples knows every delete that the sender knows. Samples that are older than one of these deletes
 // are not sent.
 import type { ReceivedSamples, SamplesPayload } from '../model/index.ts';
-import { ByteReader, ByteWriter, errorMessage, type Span, TimbalaError, Trace } from '../base/index.ts';
+import { ByteReader, ByteWriter, discardIfLarge, errorMessage, type Span, TimbalaError, Trace } from '../base/index.ts';
 import type { Codec, Encoded } from './codec.ts';
 import type {
   MessageKind,
@@ -97,7 +97,7 @@ export class Exchange {
       const writer = this.#header('done', isSameTopology ? topologyHash : '', undefined);
       question.reply.write(writer, reply);
       if (trace) toldSpans.write(writer, trace.told());
-      return { kind: frame.kind, body: writer.copy() };
+      return { kind: frame.kind, body: writer.view() };
     });
   }
 
@@ -159,6 +159,7 @@ export class Exchange {
         const body = question.reply.read(reader);
         span?.end();
         if (isTraced) span.adopt(to, toldSpans.read(reader));
+        discardIfLarge(frame.body);
         return { body, store: header.store, topologyHash: header.topologyHash };
       }
     }
@@ -203,7 +204,7 @@ export class Exchange {
       life: this.#state.life,
     });
     question.request.write(writer, request);
-    return { kind: question.kind, body: writer.copy(), samples };
+    return { kind: question.kind, body: writer.view(), samples };
   }
 
   #header(status: Encoded<typeof replyHeader>['status'], topologyHash: string, refusal: unknown): ByteWriter {

@@ -50,7 +50,10 @@ export interface HttpAnswer {
   readonly status: number;
   /** Names are in lower case. The server adds content-length unless the body is a stream. */
   readonly headers: Readonly<Record<string, string>>;
-  /** A stream is read only as fast as the client receives it. If it throws, the connection is cut. */
+  /**
+   * A stream is read only as fast as the client receives it. If it throws, the connection is cut. The server owns the
+   * buffers of its chunks, and may free them.
+   */
   readonly body?: string | Uint8Array | AsyncIterable<Uint8Array>;
 }
 

@@ -2,7 +2,7 @@
 // It waits for the storage only once, in `Queryable.select`. The evaluation after that is synchronous, and checks `QueryControl` at every
 // series.
 import { hourMs, minuteMs, present } from '../base/index.ts';
-import type { Annotations, ToldAnnotations } from './annotations.ts';
+import { Annotations, type ToldAnnotations } from './annotations.ts';
 import type { ExplainedQuery } from './explanation.ts';
 import { buildVector } from './operators/build.ts';
 import type { BuildContext } from './operators/build-context.ts';
@@ -19,7 +19,7 @@ import { type Plan, planQuery, type TimedQuery } from './plan/planner.ts';
 import { collectSelectors } from './plan/selectors.ts';
 import { cutInto, stretchesOf, stretchMsUsual } from './plan/stretches.ts';
 import { CountedControl } from './query-control.ts';
-import type { QueryControl, Queryable, TimeRange } from './queryable.ts';
+import type { QueryControl, Queryable, SampleSource, TimeRange } from './queryable.ts';
 import type { MatrixSeries, QueryResult, QueryStats, QueryValue } from './result.ts';
 import {
   collectGridMatrix,
@@ -156,7 +156,9 @@ export class PromqlEngine {
   ): Promise<EvaluatedSteps> {
     const timed = this.#timed(query);
     const plan = { root: planQuery(timed).root, grid: new Grid(steps.startMs, steps.endMs, query.stepMs) };
-    const { value, annotations, stats } = await this.#execute(query, timed, plan, queryable, control, (context) =>
+    // Without `fragments`: other nodes would evaluate all steps of the query.
+    const samples = { select: queryable.select.bind(queryable) };
+    const { value, annotations, stats } = await this.#execute(query, timed, plan, samples, control, (context) =>
       seriesOver(plan.root, [plan.grid], context),
     );
     return { series: value, annotations: annotations.told(), samplesLoadedCount: stats.samplesLoadedCount };
@@ -170,13 +172,21 @@ export class PromqlEngine {
     return stretchesOf(root, grid, { lookbackDeltaMs: evaluation.lookbackDeltaMs, stretchMs: this.#stretchMs });
   }
 
+  /** This thread keeps the newest steps. In a cluster, it has compared their samples with those of other nodes already. */
   async #shareSteps({ root, grid }: Plan, context: BuildContext, others: Others): Promise<MatrixSeries[]> {
     const { evaluation } = context;
     const shares = cutInto(1 + (await others.countIdle()), root, grid, evaluation.lookbackDeltaMs);
-    const asked = shares.slice(1).map(({ startMs, lastMs }) => others.evaluateSteps({ startMs, endMs: lastMs }));
+    if (shares.length === 1) return seriesOver(root, shares, context);
+    const newest = shares.splice(-1);
+    const asked = shares.map(({ startMs, lastMs }) => others.evaluateSteps({ startMs, endMs: lastMs }));
+    // Errors and annotations of these steps come after those of earlier ones.
+    const annotations = new Annotations();
+    const evaluateOwn = async (): Promise<MatrixSeries[]> =>
+      seriesOver(root, newest, { ...context, evaluation: { ...evaluation, annotations } });
+    const [own] = await Promise.allSettled([evaluateOwn()]);
     const matrix = new StretchedMatrix(grid);
     for (const [index, share] of shares.entries()) {
-      const answer = await asked[index - 1];
+      const answer = await asked[index];
       if (answer) {
         evaluation.annotations.add(answer.annotations);
         evaluation.stats.samplesLoadedCount += answer.samplesLoadedCount;
@@ -189,6 +199,9 @@ export class PromqlEngine {
         matrix.add(seriesOver(root, [share], context));
       }
     }
+    if (own.status === 'rejected') throw own.reason;
+    evaluation.annotations.add(annotations.told());
+    matrix.add(own.value);
     return matrix.join();
   }
 
@@ -197,7 +210,7 @@ export class PromqlEngine {
     { lookbackDeltaMs = this.#lookbackDeltaMs, usesStartTimestamps = false, explainWith }: InstantQuery | RangeQuery,
     query: TimedQuery,
     plan: Plan,
-    queryable: Queryable,
+    queryable: SampleSource,
     control: QueryControl,
     evaluate: (context: BuildContext, readMs: number) => Value | Promise<Value>,
   ): Promise<Evaluated<Value>> {

@@ -106,3 +106,6 @@ export interface Queryable {
   /** Says which data the answers so far may lack, and why. Called when the query has ended. Left out if answers are always complete. */
   warnings?(): readonly string[];
 }
+
+/** What the evaluation of a query needs of a Queryable. */
+export type SampleSource = Pick<Queryable, 'select' | 'fragments'>;

@@ -65,30 +65,38 @@ export function collectGridMatrix(operator: VectorOperator, grid: Grid, evaluati
 /** Joins the matrices of consecutive stretches of a grid. */
 export class StretchedMatrix {
   readonly #grid: Grid;
-  readonly #byKey = new Map<string, MatrixSeries[]>();
+  /** The pieces of each series, sorted by labels. */
+  #series: [MatrixSeries, ...MatrixSeries[]][] = [];
 
   constructor(grid: Grid) {
     this.#grid = grid;
   }
 
+  /** `stretch` must be sorted by labels. */
   add(stretch: readonly MatrixSeries[]): void {
+    const earlier = this.#series.reverse();
+    this.#series = [];
     for (const series of stretch) {
-      const key = series.labels.key();
-      const earlier = this.#byKey.get(key);
-      if (earlier) earlier.push(series);
-      else this.#byKey.set(key, [series]);
+      let order = -1;
+      for (let pieces = earlier.at(-1); pieces && order < 0; pieces = earlier.at(-1)) {
+        order = Labels.compare(pieces[0].labels, series.labels);
+        if (order > 0) break;
+        if (order === 0) pieces.push(series);
+        this.#series.push(pieces);
+        earlier.pop();
+      }
+      if (order !== 0) this.#series.push([series]);
     }
+    this.#series = this.#series.concat(earlier.reverse());
   }
 
   /** Sorted by labels. To be called once, because it frees the stretches while it joins them. */
   join(): MatrixSeries[] {
     const spans = new GridSpans(this.#grid);
     const joined: MatrixSeries[] = [];
-    for (const [key, pieces] of this.#byKey) {
+    for (let pieces = this.#series.pop(); pieces; pieces = this.#series.pop())
       joined.push(joinPieces(pieces, this.#grid, spans));
-      this.#byKey.delete(key);
-    }
-    return joined.sort((a, b) => Labels.compare(a.labels, b.labels));
+    return joined.reverse();
   }
 }
 

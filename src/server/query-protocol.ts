@@ -44,9 +44,12 @@ export interface StepsCall extends QueryCall {
 
 /** EvaluatedSteps in a few buffers, which are transferred. */
 export interface StepsMessage {
-  readonly labelPairs: readonly (readonly string[])[];
-  /** End index of each series in the columns. */
+  /** The pairs of each series as JSON. One string crosses threads much faster than thousands. */
+  readonly labelPairs: string;
+  /** End index of each series in `values`. */
   readonly ends: Uint32Array<ArrayBuffer>;
+  /** Start index of each series in `timestampsMs`. Series with the same steps share them. */
+  readonly timestampsStarts: Uint32Array<ArrayBuffer>;
   readonly timestampsMs: Float64Array<ArrayBuffer>;
   readonly values: Float64Array<ArrayBuffer>;
   /** One array for each series. Undefined: no series has histograms. */

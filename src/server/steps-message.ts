@@ -7,19 +7,27 @@ import type { StepsMessage } from './query-protocol.ts';
 
 export function packSteps({ series, annotations, samplesLoadedCount }: EvaluatedSteps): StepsMessage {
   const count = series.reduce((sum, { values }) => sum + values.length, 0);
-  const timestampsMs = new Float64Array(count);
+  const startOf = new Map<Float64Array, number>();
+  let timestampsCount = 0;
+  for (const each of series) {
+    if (startOf.has(each.timestampsMs)) continue;
+    startOf.set(each.timestampsMs, timestampsCount);
+    timestampsCount += each.timestampsMs.length;
+  }
+  const timestampsMs = new Float64Array(timestampsCount);
+  for (const [column, start] of startOf) timestampsMs.set(column, start);
+  const timestampsStarts = Uint32Array.from(series, (each) => startOf.get(each.timestampsMs) ?? 0);
   const values = new Float64Array(count);
   const ends = new Uint32Array(series.length);
   let at = 0;
   for (const [index, each] of series.entries()) {
-    timestampsMs.set(each.timestampsMs, at);
     values.set(each.values, at);
     at += each.values.length;
     ends[index] = at;
   }
-  const labelPairs = series.map(({ labels }) => labels.pairs);
+  const labelPairs = JSON.stringify(series.map(({ labels }) => labels.pairs));
   const histograms = series.some((each) => each.histograms) ? series.map((each) => each.histograms) : undefined;
-  return { labelPairs, ends, timestampsMs, values, histograms, annotations, samplesLoadedCount };
+  return { labelPairs, ends, timestampsStarts, timestampsMs, values, histograms, annotations, samplesLoadedCount };
 }
 
 /** The message with its buffers in the transfer list. */
@@ -29,12 +37,14 @@ export function transferSteps(message: StepsMessage): Transferred<StepsMessage> 
 
 /** The returned series are views into the message's columns. */
 export function unpackSteps(message: StepsMessage): EvaluatedSteps {
-  const { labelPairs, ends, timestampsMs, values, histograms, annotations, samplesLoadedCount } = message;
-  const series = labelPairs.map((pairs, index) => {
-    const [from, to] = [ends[index - 1] ?? 0, ends[index]];
+  const { labelPairs, ends, timestampsStarts, timestampsMs, values, histograms, annotations, samplesLoadedCount } =
+    message;
+  const series = (JSON.parse(labelPairs) as string[][]).map((pairs, index) => {
+    const [from, to] = [ends[index - 1] ?? 0, ends[index] ?? 0];
+    const start = timestampsStarts[index] ?? 0;
     return {
       labels: new Labels(pairs),
-      timestampsMs: timestampsMs.subarray(from, to),
+      timestampsMs: timestampsMs.subarray(start, start + to - from),
       values: values.subarray(from, to),
       histograms: histograms?.[index],
     };

@@ -2,7 +2,7 @@
 // the other node answers them in any order (answering.ts). Both use this class.
 // Invariants: The handler gets a request at most once. What a peer sends takes no more memory than its window and one message.
 // When a connection ends, all its requests are settled, and no callback is called after `onEnded`.
-import { errorMessage, present, secondMs, TimbalaError } from '../../base/index.ts';
+import { discardIfLarge, errorMessage, present, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Clock, Log, NetworkStream, StreamHandlers, Timer } from '../../ports/index.ts';
 import {
   commonPeerVersion,
@@ -184,6 +184,7 @@ export class PeerConnection implements StreamHandlers {
         // A frame may end the connection. Later ones are ignored.
         if (!this.#isEnded) this.#take(header, body);
       });
+      discardIfLarge(bytes);
     } catch (error) {
       this.#giveUp(error);
     }

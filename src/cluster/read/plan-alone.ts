@@ -1,7 +1,6 @@
 // The plan of aggregations at the owners, which must count no sample twice. It finds a stretch of time in which a single owner
 // can serve each partition, and assigns each partition to one node. The dirty marks limit the stretch. The rest of the range is
 // read as samples.
-import type { ReadSegment } from '../../model/index.ts';
 import { TimbalaError } from '../../base/index.ts';
 import type { StepReach } from '../../promql/index.ts';
 import { type NodeName, type ReadSelection, windowStartOf } from '../contracts.ts';
@@ -29,6 +28,9 @@ interface Stretch {
 }
 
 export class AloneMemory extends SegmentMemory<Alone> {
+  /** The results of `sharesOf`. If the suspects change, so do the keys. */
+  readonly shares = new WeakMap<Uint8Array, ReadonlyMap<NodeName, Uint8Array>>();
+
   constructor() {
     super(aloneIn);
   }
@@ -75,8 +77,11 @@ export function planAlone(
   if (!best || bestStepsCount < stepsShareMin * reach.stepsCount) {
     throw new TimbalaError('READ_NOT_SHARED', 'few steps, if any, read only what single owners serve');
   }
-  const { fromMs, toMs } = best;
-  return { sources: sharesOf(input, best), ownerlessCount: 0, selection: { ...selection, fromMs, toMs } };
+  const { fromMs, toMs, alone } = best;
+  const shares = memory.shares.get(alone) ?? sharesOf(input, alone);
+  memory.shares.set(alone, shares);
+  const sources = new Map(Array.from(shares, ([name, partitions]) => [name, [{ fromMs, toMs, partitions }]]));
+  return { sources, ownerlessCount: 0, selection: { ...selection, fromMs, toMs } };
 }
 
 /** Joins segments as long as every partition has an owner that serves all of them. */
@@ -112,11 +117,7 @@ function stepsIn({ startMs, stepMs, stepsCount, beforeMs, afterMs }: StepReach, 
 }
 
 /** The first suitable owner in the order of the partition that has not failed recently. This spreads the work over all nodes. */
-function sharesOf(
-  { owners, partitionsCount, suspects }: PlanInput,
-  { fromMs, toMs, alone }: Stretch,
-): ReadPlan['sources'] {
-  const sources = new Map<NodeName, ReadSegment[]>();
+function sharesOf({ owners, partitionsCount, suspects }: PlanInput, alone: Uint8Array): Map<NodeName, Uint8Array> {
   const bitmaps = new Map<NodeName, Uint8Array>();
   for (let partition = 0; partition < partitionsCount; partition++) {
     const bits = alone[partition] as number;
@@ -128,9 +129,8 @@ function sharesOf(
     if (!partitions) {
       partitions = new Uint8Array((partitionsCount + 7) >> 3);
       bitmaps.set(name, partitions);
-      sources.set(name, [{ fromMs, toMs, partitions }]);
     }
     addTo(partitions, partition);
   }
-  return sources;
+  return bitmaps;
 }

@@ -22,6 +22,8 @@ export type ReadEvent =
       readonly own: readonly ReadSegment[];
       /** Whose frames follow. */
       readonly others: readonly NodeName[];
+      /** The earliest time that is read from one of them. Infinite if there are none. */
+      readonly othersFromMs: number;
       readonly shared: readonly Share[];
     }
   | { readonly kind: 'frame'; readonly from: NodeName; readonly isShared: boolean; readonly frame: Uint8Array }
@@ -209,7 +211,8 @@ export class ClusterReadStream implements ReadStream {
     // Ignores what comes with a request that follows an earlier plan.
     this.#isPlanTaken = false;
     const wanted = new Promise<WantedOfShared | undefined>((resolve) => (this.#afterPlan = resolve));
-    const told = this.#offer({ kind: 'plan', selection, own, others, shared });
+    const othersFromMs = Math.min(...shares.flatMap(({ segments }) => segments.map(({ fromMs }) => fromMs)));
+    const told = this.#offer({ kind: 'plan', selection, own, others, othersFromMs, shared });
     const reads = shares.map(async (share) => {
       const wantedHere = share.isShared ? (await wanted)?.get(share.from) : undefined;
       if (!signal.aborted) await this.#forward(planned, share, wantedHere ?? selection.wanted, signal);

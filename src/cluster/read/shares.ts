@@ -32,16 +32,26 @@ function split(segment: ReadSegment, own: readonly ReadSegment[], shared: ReadSe
   for (const other of own) {
     const [beginMs, endMs] = [Math.max(fromMs, other.fromMs), Math.min(toMs, other.toMs)];
     if (beginMs > endMs) continue;
-    const both = partitions.map((bits, i) => bits & (other.partitions[i] ?? 0));
+    const both = masked(partitions, other.partitions, 0);
     if (isEmpty(both)) continue;
     shared.push({ fromMs: beginMs, toMs: endMs, partitions: both });
     if (fromMs < beginMs) rest.push({ fromMs, toMs: beginMs - 1, partitions: both });
     if (endMs < toMs) rest.push({ fromMs: endMs + 1, toMs, partitions: both });
-    partitions = partitions.map((bits, i) => bits & ~(both[i] ?? 0));
+    partitions = masked(partitions, both, 0xff);
   }
   if (!isEmpty(partitions)) rest.push({ fromMs, toMs, partitions });
 }
 
+// These run for every query. Plain loops are several times as fast as the methods of typed arrays that take a function.
+
+/** The bits that are also in `mask`. With a `flip` of 0xff, those that are not. */
+function masked(bitmap: Uint8Array, mask: Uint8Array, flip: 0 | 0xff): Uint8Array {
+  const result = new Uint8Array(bitmap.length);
+  for (let i = 0; i < result.length; i++) result[i] = (bitmap[i] as number) & ((mask[i] ?? 0) ^ flip);
+  return result;
+}
+
 function isEmpty(bitmap: Uint8Array): boolean {
-  return bitmap.every((bits) => bits === 0);
+  for (let i = 0; i < bitmap.length; i++) if (bitmap[i] !== 0) return false;
+  return true;
 }

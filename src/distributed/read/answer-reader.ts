@@ -108,6 +108,7 @@ export class AnswerReader {
       }
     }
     if (!writer.isEmpty) yield writer.take();
+    writer.close();
   }
 
   #isKnown(known: KnownSeries, labels: Labels, samples: SampleBuffer): boolean {

@@ -264,5 +264,5 @@ function fill(buffer: SampleBuffer, { timestampsMs, values, bodies = [] }: Piece
   for (const [i, encoded] of bodies.entries()) {
     if (encoded.length > 0) addBodies(buffer, [{ timestampMs: timestampsMs[i] as number, encoded }]);
   }
-  buffer.mayHoldStale = true;
+  buffer.mayHoldStale = values.includes(Number.NaN);
 }

@@ -17,6 +17,7 @@ export function knownSeries(
   check: () => void,
 ): Uint8Array[] {
   const ranges = new SegmentRanges(segments);
+  const { extent } = ranges;
   const samples = new SampleBuffer();
   return requests.map((series) => {
     const entries = new Uint8Array(series.length * knownSeriesBytes);
@@ -26,7 +27,7 @@ export function knownSeries(
       const within = ranges.of(reader.partitionOf(one.labels));
       if (within.length === 0) continue;
       check();
-      one.read(samples);
+      one.read(samples, extent);
       keepRanges(samples, within);
       if (samples.count === 0) continue;
       const fingerprint = reader.fingerprint(one.labels);

@@ -97,12 +97,7 @@ export class ReadService {
   }
 }
 
-/**
- * Copies a frame out of its larger message. The copy can be transferred, and it begins at a multiple of eight, which
- * readers of columns need.
- */
+/** The decoder of messages gives each frame a buffer of its own, so it is aligned for readers of columns, and can be moved. */
 function transferred(event: ReadEvent): Transferred<ReadEvent> {
-  if (event.kind !== 'frame') return new Transferred(event, []);
-  const frame = event.frame.slice();
-  return new Transferred({ ...event, frame }, [frame.buffer]);
+  return new Transferred(event, event.kind === 'frame' ? [event.frame.buffer] : []);
 }

@@ -49,7 +49,7 @@ function sessionOver(events: (ReadEvent | Promise<ReadEvent>)[]) {
 
 const selection = { fromMs: 0, toMs: 9, wanted: new Uint8Array() };
 const segment = { fromMs: 0, toMs: 9, partitions: Uint8Array.of(1) };
-const plan: ReadEvent = { kind: 'plan', selection, own: [segment], others: [], shared: [] };
+const plan: ReadEvent = { kind: 'plan', selection, own: [segment], others: [], othersFromMs: Infinity, shared: [] };
 const end: ReadEvent = { kind: 'end', warnings: [] };
 const request = { matchers: [], startMs: 0, endMs: 9 };
 

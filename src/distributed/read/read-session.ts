@@ -62,6 +62,8 @@ export class ClusterSession implements Queryable {
   readonly #sessions = new Set<ReadSession>();
   readonly #warnings = new Set<string>();
   #isClosed = false;
+  /** False if other nodes were read for the older half of a selected range. Usually they are read for the current window only. */
+  isMostlyOwn = true;
 
   constructor(options: ClusterSessionOptions) {
     this.#options = options;
@@ -98,6 +100,7 @@ export class ClusterSession implements Queryable {
       let own: readonly { readonly series: readonly SelectedSeries[] }[] = [];
       return {
         begin: async (session, planned, attempt) => {
+          this.isMostlyOwn &&= planned.othersFromMs > (fromMs + toMs) / 2;
           if (planned.own.length > 0) own = await this.#shown(session, planned.own).select(requests, attempt);
           const series = own.map((selection) => selection.series);
           return new Map(

@@ -1,7 +1,7 @@
 // Frames with samples, which nodes send as answers to queries (docs/formats/answer.md). Each frame can be read on its
 // own, but the samples of a series may continue in the next one. Columns begin at multiples of eight bytes, so that
 // they can be read without a copy. Although connections have checksums, the reader checks all lengths.
-import { kib, TimbalaError } from '../../base/index.ts';
+import { discard, kib, TimbalaError } from '../../base/index.ts';
 import type { SampleBodies, SampleBuffer } from '../../model/index.ts';
 
 const version = 1;
@@ -12,8 +12,8 @@ const frameBytesMax = 1024 * kib;
 const entrySamplesMax = 32 * 1024;
 /** Flag in the field of the request: histograms or exemplars follow the samples. */
 const bodiesFlag = 0x8000_0000;
-/** Number of earlier timestamp columns that a new entry is compared with. */
-const columnsKeptMax = 4;
+/** Number of earlier timestamp columns that a new entry is compared with. In label order, series of many targets may alternate. */
+const columnsKeptMax = 32;
 
 interface WrittenColumn {
   readonly at: number;
@@ -101,8 +101,14 @@ export class SampleFrameWriter {
     if (this.#length + additionalBytes <= this.#bytes.length) return;
     const grown = new Uint8Array(Math.max(2 * this.#bytes.length, this.#length + additionalBytes));
     grown.set(this.#bytes.subarray(0, this.#length));
+    discard(this.#bytes);
     this.#bytes = grown;
     this.#view = new DataView(grown.buffer);
+  }
+
+  /** Frees the memory of the writer. */
+  close(): void {
+    discard(this.#bytes);
   }
 
   /** Returns the frame in a buffer of its own, and begins the next. */

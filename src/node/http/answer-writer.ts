@@ -1,7 +1,7 @@
 // Writes answers to sockets, only as fast as their clients read. Unread answers have a common limit in bytes. Above it,
 // the client that has read nothing for the longest time is disconnected.
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { mib, minuteMs, secondMs } from '../../base/index.ts';
+import { discardIfLarge, mib, minuteMs, secondMs } from '../../base/index.ts';
 import type { HttpAnswer, Log } from '../../ports/index.ts';
 
 /** A client that reads nothing for this long is disconnected. */
@@ -41,7 +41,7 @@ export class AnswerWriter {
     response.writeHead(status, headers);
     for await (const chunk of body) {
       if (response.destroyed) return;
-      if (!response.write(chunk)) await this.#taken(response, 'drain');
+      if (!response.write(chunk, () => discardIfLarge(chunk))) await this.#taken(response, 'drain');
     }
     response.end();
   }

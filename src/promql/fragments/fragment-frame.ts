@@ -30,7 +30,8 @@ const plainColumn = 1;
 
 /** Throws FRAGMENT_TOO_LARGE. */
 export function encodeFragment(fragment: Fragment): Uint8Array<ArrayBuffer> {
-  const writer = new ByteWriter(4096);
+  const valuesCount = fragment.series.reduce((sum, { columns }) => sum + columns.length * fragment.stepsCount, 0);
+  const writer = new ByteWriter(Math.min(fragmentBytesMax, 4096 + 9 * valuesCount));
   writer.u8(version);
   const { firstStep, stepsCount, samplesLoadedCount, seriesLoadedCount, annotations, series } = fragment;
   for (const count of [firstStep, stepsCount, samplesLoadedCount, seriesLoadedCount]) writer.uvarint(count);
@@ -49,7 +50,7 @@ export function encodeFragment(fragment: Fragment): Uint8Array<ArrayBuffer> {
       throw new TimbalaError('FRAGMENT_TOO_LARGE', `over ${fragmentBytesMax} bytes of groups; ask for samples instead`);
     }
   }
-  return writer.copy();
+  return writer.view();
 }
 
 function writeSeries(writer: ByteWriter, { labels, first, presence, columns }: PartialSeries): void {
@@ -57,17 +58,30 @@ function writeSeries(writer: ByteWriter, { labels, first, presence, columns }: P
   writeLabels(writer, first);
   const spanStart = presence.indexOf(1);
   const spanEnd = presence.lastIndexOf(1) + 1;
-  const gapsCount = presence.subarray(spanStart, spanEnd).reduce((count, present) => count + 1 - present, 0);
+  const gapsCount = spanEnd - spanStart - presentCountOf(presence);
   writer.uvarint(spanStart);
   writer.uvarint(spanEnd - spanStart);
   writer.uvarint(gapsCount);
   if (gapsCount > 0) writer.bytes(bitmapOf(presence.subarray(spanStart, spanEnd)));
   for (const column of columns) {
-    const values = column.subarray(spanStart, spanEnd).filter((_, i) => presence[spanStart + i] === 1);
-    const isConstant = values.every((value) => Object.is(value, values[0]));
+    const span = column.subarray(spanStart, spanEnd);
+    const values = gapsCount === 0 ? span : span.filter((_, i) => presence[spanStart + i] === 1);
+    const isConstant = areAllEqual(values);
     writer.u8(isConstant ? constantColumn : plainColumn);
-    writer.bytes(new Uint8Array(values.buffer, 0, (isConstant ? 1 : values.length) * 8));
+    writer.bytes(new Uint8Array(values.buffer, values.byteOffset, (isConstant ? 1 : values.length) * 8));
   }
+}
+
+function presentCountOf(presence: Uint8Array): number {
+  let count = 0;
+  for (let step = 0; step < presence.length; step++) count += presence[step] as number;
+  return count;
+}
+
+function areAllEqual(values: Float64Array): boolean {
+  const first = values[0] as number;
+  for (let i = 1; i < values.length; i++) if (!Object.is(values[i], first)) return false;
+  return true;
 }
 
 function writeLabels(writer: ByteWriter, labels: Labels): void {
@@ -146,26 +160,15 @@ function readPresence(reader: ByteReader, stepsCount: number): Uint8Array {
 function readColumn(reader: ByteReader, presence: Uint8Array): Float64Array {
   const column = new Float64Array(presence.length);
   const encoding = reader.u8();
-  if (encoding === constantColumn) {
-    const value = readValues(reader, 1)[0] as number;
-    return column.map((_, step) => (presence[step] === 1 ? value : 0));
-  }
-  if (encoding !== plainColumn) throw corrupt(`column of encoding ${encoding}`);
-  const values = readValues(
-    reader,
-    presence.reduce((count, present) => count + present, 0),
-  );
+  if (encoding !== constantColumn && encoding !== plainColumn) throw corrupt(`column of encoding ${encoding}`);
+  const bytes = reader.bytes(encoding === constantColumn ? 8 : 8 * presentCountOf(presence));
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const strideBytes = encoding === constantColumn ? 0 : 8;
   let next = 0;
-  for (let step = 0; step < presence.length; step++) if (presence[step] === 1) column[step] = values[next++] as number;
+  for (let step = 0; step < presence.length; step++) {
+    if (presence[step] === 1) column[step] = view.getFloat64(strideBytes * next++, true);
+  }
   return column;
-}
-
-/** Copies the floats, because they may begin at any byte. */
-function readValues(reader: ByteReader, count: number): Float64Array {
-  const bytes = reader.bytes(8 * count);
-  const values = new Float64Array(count);
-  new Uint8Array(values.buffer).set(bytes);
-  return values;
 }
 
 function bitmapOf(presence: Uint8Array): Uint8Array {

@@ -152,8 +152,10 @@ function replaceAt(
 
 /** Adds the other sum with Neumaier's method. The rounding errors of both are added up, too. */
 function addSums(held: Columns, addition: Columns, step: number): void {
-  const [sums, compensations] = held as [Float64Array, Float64Array];
-  const [value, compensation] = [addition[0]?.[step] as number, addition[1]?.[step] as number];
+  const sums = held[0] as Float64Array;
+  const compensations = held[1] as Float64Array;
+  const value = addition[0]?.[step] as number;
+  const compensation = addition[1]?.[step] as number;
   const sum = sums[step] as number;
   const total = sum + value;
   const error = Math.abs(sum) >= Math.abs(value) ? sum - total + value : value - total + sum;

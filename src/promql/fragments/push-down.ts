@@ -11,7 +11,7 @@ import type { Grid } from '../plan/grid.ts';
 import { type AggregationNode, mapChildren, type PlanNode } from '../plan/plan-node.ts';
 import type { Plan, TimedQuery } from '../plan/planner.ts';
 import { CountedControl } from '../query-control.ts';
-import type { FragmentAnswer, Queryable } from '../queryable.ts';
+import type { FragmentAnswer, SampleSource } from '../queryable.ts';
 import { candidatesOf, demandUntied } from './candidates.ts';
 import { decodeFragment, type Fragment } from './fragment-frame.ts';
 import { encodeFragmentRequest } from './fragment-request.ts';
@@ -45,7 +45,7 @@ const askedAtOnceMax = 4;
 export async function pushDown(
   query: TimedQuery,
   { root, grid }: Plan,
-  queryable: Queryable,
+  queryable: SampleSource,
   evaluation: Evaluation,
 ): Promise<PushedAggregations> {
   const pushed = new Map<AggregationNode, PushedAggregation>();
@@ -68,7 +68,7 @@ export async function pushDown(
 async function pushOne(
   query: TimedQuery,
   pushable: Pushable,
-  queryable: Queryable,
+  queryable: SampleSource,
   evaluation: Evaluation,
 ): Promise<PushedAggregation | undefined> {
   const { reach, aggregation } = pushable;

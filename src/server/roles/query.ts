@@ -112,7 +112,7 @@ class QueryRole {
 
   /** Serves `main` from now on. `cluster`: reads from the whole cluster; undefined on a single node. */
   constructor(main: Channel, reader: Reader, clock: Clock, start: StorageStart, cluster: Channel | undefined) {
-    this.#mayShare = cluster === undefined && start.memory.queryWorkersMax > 1;
+    this.#mayShare = start.memory.queryWorkersMax > 1;
     this.#engine = new PromqlEngine({ subqueryStepMs: start.evaluationIntervalMs });
     this.#reader = reader;
     this.#sampleText = new TextKernel(start.modules.text);
@@ -203,13 +203,11 @@ class QueryRole {
     release: () => void,
     hold: (held: Held) => void,
   ): ReturnType<typeof answerCall> {
-    const others = this.#mayShare ? this.#othersFor(call) : undefined;
     for (let isFirst = true; ; isFirst = false) {
       // The session reads one fixed state of the storage. It can close before the answer is sent, because the result
       // has its own memory.
-      const session = this.#cluster
-        ? new ClusterSession({ ...this.#cluster, reader: this.#reader, callId: call.id })
-        : this.#reader.openQuerySession();
+      const session = this.#openSession(call);
+      const others = this.#mayShare ? this.#othersFor(call, session) : undefined;
       let isHeld = false;
       try {
         const answer = await answerCall({ ...this.#context(session), others }, apiCall);
@@ -245,6 +243,12 @@ class QueryRole {
     );
   }
 
+  #openSession(call: QueryCall): Session {
+    return this.#cluster
+      ? new ClusterSession({ ...this.#cluster, reader: this.#reader, callId: call.id })
+      : this.#reader.openQuerySession();
+  }
+
   #context(session: Session): QueryContext {
     return {
       engine: this.#engine,
@@ -269,10 +273,12 @@ class QueryRole {
   }
 
   /** The other workers that have time for this call. */
-  #othersFor(call: QueryCall): Others {
+  #othersFor(call: QueryCall, session: Session): Others {
     const startMs = this.#clock.monotonicMs();
     return {
-      countIdle: () => this.#main.call('countIdle', undefined),
+      // Another worker would have to read again what this one has got from other nodes.
+      countIdle: async () =>
+        session instanceof ClusterSession && !session.isMostlyOwn ? 0 : this.#main.call('countIdle', undefined),
       evaluateSteps: async (steps) => {
         const queuedMs = call.queuedMs + this.#clock.monotonicMs() - startMs;
         const message = await this.#main.call('evaluateSteps', { ...call, queuedMs, steps });
@@ -287,7 +293,7 @@ class QueryRole {
    */
   async #evaluateSteps(call: StepsCall): Promise<Transferred<StepsMessage>> {
     const { apiCall, release } = this.#take(call);
-    const session = this.#reader.openQuerySession();
+    const session = this.#openSession(call);
     try {
       const steps = await evaluateSteps(this.#context(session), apiCall, call.steps);
       const [warning] = session.warnings();
