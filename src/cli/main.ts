@@ -1,9 +1,11 @@
 // The `timbala` program: starts a node and stops it on signals, or sends a request to a running node. Exit status: 0
 // after SIGTERM or SIGINT, 1 if the node could not start or continue, 2 for invalid options.
+import { flushCompileCache } from 'node:module';
 import { extname } from 'node:path';
-import { errorMessage, secondMs } from '../base/index.ts';
+import { errorMessage, gib, secondMs } from '../base/index.ts';
 import { SocketHttp } from '../node/http/index.ts';
 import {
+  collectBuffersWithHeap,
   FetchClient,
   hostName,
   loadKernels,
@@ -31,11 +33,7 @@ import {
 } from '../node/index.ts';
 import { type NodeConfig, parseConfig, planMemory, type StartedNode, startNode } from '../server/index.ts';
 import { type Command, parseArguments } from './arguments.ts';
-import { runClusterCommand } from './cluster.ts';
-import { runExportCommand } from './export.ts';
 import type { ImportCommand } from './import-arguments.ts';
-import { runTextImport } from './import-text.ts';
-import { runImportCommand } from './import.ts';
 import type { ProgressPorts } from './progress.ts';
 
 const packageFile = new URL('../../package.json', import.meta.url);
@@ -104,8 +102,13 @@ async function start(config: NodeConfig, log: PinoLog, workers: ThreadWorkers): 
 
 /** How long threads may take to end if the process can't wait for an orderly stop. */
 const exitPatienceMs = secondMs;
+/** With this much memory, a node can afford to keep unused buffers for longer. */
+const ampleMemoryBytes = 4 * gib;
 
 async function serve(config: NodeConfig, doubtfulVariables: readonly string[]): Promise<void> {
+  // Node would write the cache when the process exits. After a crash, the next start would have to compile everything again.
+  flushCompileCache();
+  if (memoryOf(config) >= ampleMemoryBytes) collectBuffersWithHeap();
   const log = PinoLog.open(config.logLevel);
   for (const variable of doubtfulVariables) log.warn('variable-unknown', { variable });
   const workers = new ThreadWorkers(
@@ -167,6 +170,10 @@ const progressPorts = (): ProgressPorts => ({
 });
 
 async function runImport(importCommand: ImportCommand): Promise<void> {
+  const [{ runTextImport }, { runImportCommand }] = await Promise.all([
+    import('./import-text.ts'),
+    import('./import.ts'),
+  ]);
   const file = openInputFile(importCommand.path);
   if (file) return await runTextImport(importCommand, { ...progressPorts(), print, file });
   await runImportCommand(importCommand, { ...progressPorts(), print, disk: new NodeDisk(importCommand.path) });
@@ -181,12 +188,16 @@ async function run(running: Promise<void>): Promise<void> {
   }
 }
 
+// Commands load their own code, so that a node does not keep it in memory.
 const { command, config } = readCommand();
 if (command.kind === 'help') print(command.text);
 else if (command.kind === 'version') print(`timbala ${packageVersion(packageFile)}\n`);
-else if (command.kind === 'cluster') await run(runClusterCommand(command).then(print));
-else if (command.kind === 'import') await run(runImport(command));
+else if (command.kind === 'cluster') {
+  const { runClusterCommand } = await import('./cluster.ts');
+  await run(runClusterCommand(command).then(print));
+} else if (command.kind === 'import') await run(runImport(command));
 else if (command.kind === 'export') {
+  const { runExportCommand } = await import('./export.ts');
   const ports = progressPorts();
   // A progress bar would appear between the lines of the exported text.
   const isTerminal = ports.isTerminal && !(command.output === undefined && process.stdout.isTTY);

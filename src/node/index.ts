@@ -10,6 +10,7 @@ export { type LogLevel, PinoLog } from './log.ts';
 export { NodeNetwork, type StreamSecurity } from './network.ts';
 export { writeTextFile } from './output-file.ts';
 export {
+  collectBuffersWithHeap,
   hostName,
   lowerThreadPriority,
   memoryBytes,

@@ -1,6 +1,7 @@
 // Process functions: signals, resource usage, thread priority, and facts for the status pages.
 import { readFileSync } from 'node:fs';
 import { availableParallelism, getPriority, hostname, networkInterfaces, setPriority, totalmem } from 'node:os';
+import { setFlagsFromString } from 'node:v8';
 import { secondMs } from '../base/index.ts';
 import type { ProcessUsage } from '../ports/index.ts';
 
@@ -79,4 +80,14 @@ const nicenessMax = 19;
  */
 export function lowerThreadPriority(niceness: number): void {
   if (process.platform === 'linux') setPriority(0, Math.min(nicenessMax, getPriority(0) + niceness));
+}
+
+/**
+ * Lets the garbage collector count array buffers together with the heap. Otherwise the V8 of Node 24 marks a thread's
+ * whole heap after every few dozen megabytes of buffers (docs/decisions/0018-buffers-between-nodes.md). Must be called
+ * before threads start.
+ */
+export function collectBuffersWithHeap(): void {
+  // Other versions may not know the flag, and would print an error.
+  if (process.versions.v8.startsWith('13.6.')) setFlagsFromString('--external-memory-accounted-in-global-limit');
 }
