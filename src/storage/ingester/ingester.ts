@@ -23,7 +23,7 @@ import { Companions } from './companions.ts';
 import { Flusher } from './flusher.ts';
 import { CompanionAllowance } from './companion-allowance.ts';
 import { Ingest } from './ingest.ts';
-import { defaultIngesterLimits, type IngesterLimits } from './limits.ts';
+import { defaultIngesterLimits, type IngesterLimits, limitReached } from './limits.ts';
 import { MetadataStore } from './metadata-store.ts';
 import { Replay } from './replay.ts';
 import { IngesterReplication } from './replication.ts';
@@ -259,10 +259,7 @@ export class Ingester {
     return isReplaced;
   }
 
-  /**
-   * Runs `work` on the present head. `work` appends nothing, so it also runs if the disk is slow or no generation is open. Throws
-   * LANE_BUSY.
-   */
+  /** Runs `work` on the present head. It appends nothing, so it needs neither a fast disk nor an open generation. Throws LANE_BUSY. */
   #withHead<Result>(work: (live: LiveHead) => Result): Result {
     if (this.#closing) throw this.#busy('the node is stopping');
     try {
@@ -326,9 +323,11 @@ export class Ingester {
   }
 
   #freezeIfFull(active: Generation): void {
-    const { generationSamplesMax, generationLogBytesMax } = this.#limits;
-    if (this.#activeSamplesCount >= generationSamplesMax) this.#freezeActive('samples');
-    else if (this.#log.generationBytes >= generationLogBytesMax) this.#freezeActive('log-size');
+    const { seriesCount } = active.live.head.generationStats(active.slot);
+    const { generationBytes: logBytes, seriesBytes } = this.#log;
+    const size = { seriesCount, samplesCount: this.#activeSamplesCount, logBytes, seriesBytes };
+    const reached = limitReached(this.#limits, size);
+    if (reached) this.#freezeActive(reached);
     else if (this.#isMemoryFull(active) && this.#isWorthFlush(active)) this.#freezeActive('memory');
   }
 

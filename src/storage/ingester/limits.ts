@@ -3,7 +3,7 @@ import { gib, hourMs, mib, minuteMs } from '../../base/index.ts';
 import type { WireLimits } from '../../wasm/index.ts';
 
 export interface IngesterLimits {
-  /** A generation is frozen when it reaches any of these four limits. */
+  /** A generation is frozen when it reaches any of these four limits. The first two grow with its series (`limitReached`). */
   readonly generationSamplesMax: number;
   readonly generationLogBytesMax: number;
   readonly generationAgeMsMax: number;
@@ -36,3 +36,27 @@ export const defaultIngesterLimits: IngesterLimits = {
   metadataBytesMax: 32 * mib,
   wire: {},
 };
+
+/** The limits of samples and of the WAL apply to this many series. */
+const seriesCountUsual = 1_000_000;
+/** With the labels of its series, the WAL may be this many times as large as its limit. */
+const withLabelsFactor = 4;
+
+export interface GenerationSize {
+  readonly seriesCount: number;
+  readonly samplesCount: number;
+  /** Size of its WAL, and of the frames in it that define series. */
+  readonly logBytes: number;
+  readonly seriesBytes: number;
+}
+
+/**
+ * The limit that a generation has reached, if any. Each generation writes the labels of all its series to the WAL and to a part again. So
+ * it must last for many scrapes, however many series there are: otherwise the compactor would never catch up.
+ */
+export function limitReached(limits: IngesterLimits, size: GenerationSize): 'samples' | 'log-size' | undefined {
+  const factor = Math.max(1, size.seriesCount / seriesCountUsual);
+  if (size.samplesCount >= factor * limits.generationSamplesMax) return 'samples';
+  const countedBytes = Math.max(size.logBytes - size.seriesBytes, size.logBytes / withLabelsFactor);
+  return countedBytes >= factor * limits.generationLogBytesMax ? 'log-size' : undefined;
+}

@@ -90,6 +90,8 @@ export class LogWriter {
   #isMarkDue = false;
   /** Size of all segments of the present generation. */
   generationBytes = 0;
+  /** The part of them that defines series. */
+  seriesBytes = 0;
   /** Bytes that were appended and are not durable yet. */
   pendingBytes = 0;
   commitsTotal = 0;
@@ -111,6 +113,7 @@ export class LogWriter {
     this.#segment = this.#createSegment(generation, 0);
     this.#sequence = firstSequence(generation);
     this.generationBytes = segmentHeaderBytes;
+    this.seriesBytes = 0;
   }
 
   #createSegment(generation: number, segment: number): Segment {
@@ -203,6 +206,7 @@ export class LogWriter {
     });
     segment.endOffset += frameHeaderBytes + payload.length;
     this.generationBytes += frameHeaderBytes + payload.length;
+    if (type === frameTypes.series) this.seriesBytes += frameHeaderBytes + payload.length;
     this.pendingBytes += frameHeaderBytes + payload.length;
   }
 
