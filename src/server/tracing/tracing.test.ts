@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import type { HttpRequest } from '../../ports/index.ts';
 import { TestCluster } from '../test-cluster.ts';
-import { oneSample, postWrite, until, writeBody, writeHeaders } from '../test-node.ts';
+import { clusterStatusOf, oneSample, postWrite, until, writeBody, writeHeaders } from '../test-node.ts';
 import { traceContextOf } from './trace-context.ts';
 
 interface SentSpan {
@@ -57,6 +57,8 @@ test('a collector gets one trace per query with spans of all three nodes, and on
     await cluster.start();
     await cluster.ready();
     const first = cluster.at(0);
+    // A node asks for spans only after a connection has shown that the other one can send them.
+    await until(async () => (await clusterStatusOf(first)).formats?.['spans'] !== undefined, 'all nodes are connected');
     const [write, query] = [traceId('a'), traceId('b')];
     const body = writeBody([oneSample({ __name__: 'traced' }, Date.now(), 1)]);
     const written = await postWrite(first.url, body, { ...writeHeaders, traceparent: traceparent(write) });
