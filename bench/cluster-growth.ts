@@ -11,13 +11,12 @@ import { send } from './load/sender.ts';
 import { type SteadyFigures, SteadyLoad } from './load/steady.ts';
 import { seriesPerTarget } from './load/target.ts';
 import { figure, progress, type Row } from './report.ts';
-import { type BenchOptions, scaled } from './run.ts';
+import { type BenchOptions, scaled, scrapeIntervalMs } from './run.ts';
 import { compareCopies } from '../test/cluster/copies.ts';
 
 const nodesCount = 5;
 const copiesCount = 3;
 const seriesCount = 30_000;
-const scrapeIntervalMs = 15 * secondMs;
 const historyMs = 6 * hourMs;
 const requestsPerSecond = 20;
 /** Longer than all that follows. */
@@ -46,8 +45,6 @@ async function counter(url: string, name: string): Promise<number> {
 function settledEndMs(): number {
   return Math.floor((Date.now() - graceMs) / windowMs) * windowMs;
 }
-
-export const growthServer = 'five nodes and one';
 
 export async function benchClusterGrowth(options: BenchOptions): Promise<Row[]> {
   const targetsCount = scaled(seriesCount / seriesPerTarget, options.scale);
@@ -152,7 +149,7 @@ function rowsOf({ moved, movedBytes, activeMs, doneMs, before, during }: Growth,
   const row = (what: string, unit: string, value: number): Row => ({
     what,
     unit,
-    figures: new Map([[growthServer, value]]),
+    figures: new Map([['timbala', value]]),
   });
   const million = 1e6;
   return [
@@ -170,6 +167,7 @@ function rowsOf({ moved, movedBytes, activeMs, doneMs, before, during }: Growth,
     row('write latency meanwhile, median', 'ms', during.medianMs),
     row('write latency meanwhile, p99', 'ms', during.p99Ms),
     row('write latency meanwhile, slowest', 'ms', during.slowestMs),
+    row('L1 write latency, p99, beside a rebalance, against writes alone', '×', during.p99Ms / before.p99Ms),
     row('writes sent again', '', retries),
   ];
 }

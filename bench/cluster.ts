@@ -1,37 +1,44 @@
-// C1 and C2: what three copies cost. Three nodes on this machine against one node alone, and against VictoriaMetrics' cluster where
-// its programs are found, under the same load: samples per CPU-second over all processes, and the ten queries of Q1.
-import { dayMs, secondMs } from '../src/base/index.ts';
-import { openClient } from './load/client.ts';
-import { loadDefaults, prepareLoad } from './load/generator.ts';
+// C1 and C2: what three copies cost, beside VictoriaMetrics' cluster. C1 counts samples per CPU-second of all processes. C2 asks the
+// queries of Q1: of three nodes, which each have all samples, and of five, which must ask each other.
+import { secondMs } from '../src/base/index.ts';
+import type { PreparedLoad } from './load/generator.ts';
 import { send } from './load/sender.ts';
-import { seriesPerTarget } from './load/target.ts';
-import { benchQueries, measureQuery, type NamedClient, queryName, withGeometricMean } from './query.ts';
+import { measureQueries, withGeometricMean } from './query.ts';
 import { progress, type Row } from './report.ts';
-import { type BenchOptions, loadEndMs, Measurements, scaled } from './run.ts';
-import { type Store, StoreKind } from './stores.ts';
+import {
+  type BenchOptions,
+  dayOfSeries,
+  fewSeries,
+  loadOf,
+  type LoadShape,
+  manySeries,
+  Measurements,
+  turns,
+} from './run.ts';
+import type { Store, StoreKind } from './stores.ts';
 
-/** A multiple of the nodes, so that each takes as many. */
-const connectionsCount = 6;
-const scrapeIntervalMs = 15 * secondMs;
+const ingestNodesCount = 3;
+const connections = 2 * ingestNodesCount;
 
-interface Scenario {
+interface Scenario extends LoadShape {
   readonly name: string;
-  readonly seriesCount: number;
-  readonly scrapesCount: number;
 }
 
 const scenarios: readonly Scenario[] = [
-  { name: 'C1 100k series × 60', seriesCount: 100_000, scrapesCount: 60 },
-  { name: 'C1 3k series × 5,760', seriesCount: 3000, scrapesCount: 5760 },
+  { name: 'C1 100k series × 60', ...manySeries, connections },
+  { name: 'C1 3k series × 2,000', ...fewSeries, connections },
 ];
 
-type Load = ReturnType<typeof prepareLoad>;
+const queried = [
+  { name: 'C2 three nodes, Q1', nodesCount: 3 },
+  { name: 'C2 five nodes, Q1', nodesCount: 5 },
+] as const;
 
 async function measureIngest(
   scenario: Scenario,
   name: string,
   store: Store,
-  load: Load,
+  load: PreparedLoad,
   into: Measurements,
 ): Promise<void> {
   const add = (what: string, unit: string, value: number): void =>
@@ -59,68 +66,49 @@ async function benchClusterIngest(
   into: Measurements,
 ): Promise<void> {
   for (const scenario of scenarios.filter(({ name }) => names.test(name))) {
-    progress(`${scenario.name}: preparing`);
-    const durationMs = scenario.scrapesCount * scrapeIntervalMs;
-    const load = prepareLoad({
-      ...loadDefaults,
-      seed: options.seed,
-      shardsCount: connectionsCount,
-      targetsCount: scaled(scenario.seriesCount / seriesPerTarget, options.scale),
-      startMs: loadEndMs() - durationMs,
-      durationMs,
-    });
-    for (let round = 0; round < options.rounds; round++) {
-      for (const kind of kinds) {
-        progress(`${scenario.name}: round ${round + 1} of ${options.rounds}, ${kind.name}`);
-        const store = await kind.start(options.workDirectory);
-        try {
-          await measureIngest(scenario, kind.name, store, load, into);
-        } finally {
-          await store.kill();
-        }
+    const load = loadOf(options, scenario);
+    for (const kind of turns(scenario.name, options.rounds, kinds)) {
+      const store = await kind.start(options.workDirectory, ingestNodesCount);
+      try {
+        await measureIngest(scenario, kind.name, store, load, into);
+      } finally {
+        await store.kill();
       }
     }
   }
 }
 
-async function benchClusterQueries(options: BenchOptions, kinds: readonly StoreKind[]): Promise<Row[]> {
-  progress('C2: preparing');
-  const endMs = loadEndMs();
-  const { bodies } = prepareLoad({
-    ...loadDefaults,
-    seed: options.seed,
-    shardsCount: connectionsCount,
-    targetsCount: scaled(3000 / seriesPerTarget, options.scale),
-    startMs: endMs - dayMs,
-    durationMs: dayMs,
-  });
-  const started: Store[] = [];
+async function benchClusterQueries(
+  options: BenchOptions,
+  kinds: readonly StoreKind[],
+  { name, nodesCount }: (typeof queried)[number],
+): Promise<Row[]> {
+  const { bodies } = loadOf(options, { ...dayOfSeries, connections });
+  const started: { readonly name: string; readonly url: string; readonly store: Store }[] = [];
   try {
-    const clients: NamedClient[] = [];
     for (const kind of kinds) {
-      progress(`C2: loading ${kind.name}`);
-      const store = await kind.start(options.workDirectory);
-      started.push(store);
+      progress(`${name}: loading ${kind.name}`);
+      const store = await kind.start(options.workDirectory, nodesCount);
+      started.push({ name: kind.name, url: store.queryUrl, store });
       await send(store.writeUrls, bodies);
       await store.flush();
       await store.quiet();
-      clients.push({ name: kind.name, client: openClient(store.queryUrl) });
     }
     const measurements = new Measurements();
-    for (const [index, query] of benchQueries.entries()) {
-      await measureQuery(query, queryName('C2', index, query), endMs, clients, measurements);
-    }
-    await Promise.all(clients.map(({ client }) => client.close()));
-    return withGeometricMean('C2', measurements.rows());
+    for (let round = 0; round < options.rounds; round++) await measureQueries(name, round, started, measurements);
+    return withGeometricMean(name, measurements.rows());
   } finally {
-    for (const store of started) await store.kill();
+    for (const { store } of started) await store.kill();
   }
 }
 
-/** Only scenarios whose name matches; queries are `C2`. */
+/** Runs the scenarios whose name matches. */
 export async function benchCluster(options: BenchOptions, kinds: readonly StoreKind[], names: RegExp): Promise<Row[]> {
   const measurements = new Measurements();
   await benchClusterIngest(options, kinds, names, measurements);
   const rows = measurements.rows();
-  return names.test('C2') ? [...rows, ...(await benchClusterQueries(options, kinds))] : rows;
+  for (const scenario of queried.filter(({ name }) => names.test(name))) {
+    rows.push(...(await benchClusterQueries(options, kinds, scenario)));
+  }
+  return rows;
 }

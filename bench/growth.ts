@@ -3,26 +3,27 @@
 import { dayMs, secondMs } from '../src/base/index.ts';
 import type { ServerProcess } from '../test/support/processes.ts';
 import { openClient } from './load/client.ts';
-import { loadDefaults, prepareLoad } from './load/generator.ts';
 import { send } from './load/sender.ts';
-import { seriesPerTarget } from './load/target.ts';
 import type { Peer } from './peers.ts';
 import { type BenchQuery, pathOf, timedRequest } from './query.ts';
-import { median, progress } from './report.ts';
-import { type BenchOptions, loadEndMs, Measurements, scaled, withServer } from './run.ts';
+import { median } from './report.ts';
+import {
+  type BenchOptions,
+  dayOfSeries,
+  loadEndMs,
+  loadOf,
+  type LoadShape,
+  Measurements,
+  turns,
+  withServer,
+} from './run.ts';
 
 const factor = 10;
-const scrapeIntervalMs = 15 * secondMs;
 const quietTimeoutMs = 60 * secondMs;
 const questionsCount = 7;
 
-interface Ingest {
-  readonly seriesCount: number;
-  readonly scrapesCount: number;
-}
-
-const small: Ingest = { seriesCount: 3000, scrapesCount: 400 };
-const larger: readonly (Ingest & { readonly name: string })[] = [
+const small: LoadShape = { seriesCount: 3000, scrapesCount: 200 };
+const larger: readonly (LoadShape & { readonly name: string })[] = [
   { name: 'ten times the series', seriesCount: factor * small.seriesCount, scrapesCount: small.scrapesCount },
   { name: 'ten times the samples', seriesCount: small.seriesCount, scrapesCount: factor * small.scrapesCount },
 ];
@@ -42,17 +43,9 @@ const smaller: readonly (BenchQuery & { readonly name: string })[] = [
 async function ingest(
   options: BenchOptions,
   peer: Peer,
-  { seriesCount, scrapesCount }: Ingest,
+  shape: LoadShape,
 ): Promise<{ readonly cpu: number; readonly bytes: number }> {
-  const durationMs = scrapesCount * scrapeIntervalMs;
-  const { bodies, samplesCount } = prepareLoad({
-    ...loadDefaults,
-    seed: options.seed,
-    shardsCount: options.connections,
-    targetsCount: scaled(seriesCount / seriesPerTarget, options.scale),
-    startMs: loadEndMs() - durationMs,
-    durationMs,
-  });
+  const { bodies, samplesCount } = loadOf(options, shape);
   return withServer(options, peer, async (server) => {
     const before = server.cpuSeconds();
     await send(server.url, bodies);
@@ -63,7 +56,7 @@ async function ingest(
 
 async function ask(server: ServerProcess, query: BenchQuery): Promise<number> {
   const client = openClient(server.url);
-  const path = pathOf(query, loadEndMs());
+  const path = pathOf(query, loadEndMs);
   const timesMs: number[] = [];
   for (let question = 0; question < questionsCount; question++) {
     timesMs.push((await timedRequest(client, path)).elapsedMs);
@@ -73,14 +66,7 @@ async function ask(server: ServerProcess, query: BenchQuery): Promise<number> {
 }
 
 async function measureQueries(options: BenchOptions, peer: Peer, into: Measurements): Promise<void> {
-  const { bodies } = prepareLoad({
-    ...loadDefaults,
-    seed: options.seed,
-    shardsCount: options.connections,
-    targetsCount: scaled(small.seriesCount / seriesPerTarget, options.scale),
-    startMs: loadEndMs() - dayMs,
-    durationMs: dayMs,
-  });
+  const { bodies } = loadOf(options, dayOfSeries);
   await withServer(options, peer, async (server) => {
     await send(server.url, bodies);
     await peer.flush?.(server.url);
@@ -95,17 +81,16 @@ async function measureQueries(options: BenchOptions, peer: Peer, into: Measureme
 
 export async function benchGrowth(options: BenchOptions): Promise<Measurements> {
   const measurements = new Measurements();
-  for (let round = 0; round < options.rounds; round++) {
-    for (const peer of options.peers) {
-      progress(`G1: round ${round + 1} of ${options.rounds}, ${peer.name}`);
-      const base = await ingest(options, peer, small);
-      for (const { name, ...work } of larger) {
-        const { cpu, bytes } = await ingest(options, peer, work);
-        measurements.add(`G1 ingest, ${name}: CPU time a sample`, '×', peer.name, cpu / base.cpu);
-        measurements.add(`G1 ingest, ${name}: memory`, '×', peer.name, bytes / base.bytes);
-      }
-      await measureQueries(options, peer, measurements);
+  // Each figure compares a server with itself, so peers would add nothing.
+  const ours = options.peers.filter(({ isOurs }) => isOurs);
+  for (const peer of turns('G1', options.rounds, ours)) {
+    const base = await ingest(options, peer, small);
+    for (const { name, ...work } of larger) {
+      const { cpu, bytes } = await ingest(options, peer, work);
+      measurements.add(`G1 ingest, ${name}: CPU time a sample`, '×', peer.name, cpu / base.cpu);
+      measurements.add(`G1 ingest, ${name}: memory a unit`, '×', peer.name, bytes / (factor * base.bytes));
     }
+    await measureQueries(options, peer, measurements);
   }
   return measurements;
 }

@@ -63,7 +63,7 @@ function* bodiesOf(targets: readonly Target[], startMs: number): Generator<Uint8
 export async function benchHistograms(options: BenchOptions): Promise<Measurements> {
   const measurements = new Measurements();
   const targets = targetsOf(options);
-  const endMs = loadEndMs();
+  const endMs = loadEndMs;
   const bodies = [...bodiesOf(targets, endMs - durationMs)];
   const histogramsCount = targets.length * bodies.length;
   for (let round = 0; round < options.rounds; round++) {

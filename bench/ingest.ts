@@ -3,55 +3,56 @@
 // CPU time counts until the server is quiet again, so that work put off (flushes, merges) is paid for.
 import { secondMs } from '../src/base/index.ts';
 import type { ServerProcess } from '../test/support/processes.ts';
-import { type LoadBody, loadDefaults, prepareLoad } from './load/generator.ts';
-import { send } from './load/sender.ts';
+import type { LoadBody, PreparedLoad } from './load/generator.ts';
+import { quantile, send, type SendReport } from './load/sender.ts';
 import { seriesPerTarget } from './load/target.ts';
 import type { Peer } from './peers.ts';
 import { progress } from './report.ts';
-import { type BenchOptions, loadEndMs, Measurements, scaled, withServer } from './run.ts';
+import {
+  type BenchOptions,
+  fewSeries,
+  loadOf,
+  type LoadShape,
+  manySeries,
+  Measurements,
+  rotated,
+  scaled,
+  turns,
+  withServer,
+} from './run.ts';
 
-const scrapeIntervalMs = 15 * secondMs;
 const quietTimeoutMs = 60 * secondMs;
 
-interface Scenario {
+interface Scenario extends LoadShape {
   readonly name: string;
-  readonly targetsCount: number;
-  readonly scrapesCount: number;
-  /** Undefined: as the options say. */
-  readonly connections?: number;
-  readonly samplesPerRequest: number;
   /** Read resident memory after the first scrape of all series, and the peak with a flush at the end (I3). */
-  readonly memory: boolean;
+  readonly memory?: boolean;
 }
 
 /** A steady load: how many series, scrapes, connections, and samples a request. */
 type Shape = readonly [name: string, series: number, scrapes: number, connections: number, samplesPerRequest: number];
 
 const shapes: readonly Shape[] = [
-  ['300 series × 6,000, 1 connection, 100 a request', 300, 6000, 1, 100],
-  ['3k series × 1,000, 10 connections, 100 a request', 3000, 1000, 10, 100],
-  ['3k series × 4,000, 2 connections, 500 a request', 3000, 4000, 2, 500],
-  ['100k series × 60, 50 connections, 500 a request', 100_000, 60, 50, 500],
-  ['100k series × 60, 10 connections, 10,000 a request', 100_000, 60, 10, 10_000],
+  ['300 series × 3,000, 1 connection, 100 a request', 300, 3000, 1, 100],
+  ['3k series × 800, 10 connections, 100 a request', 3000, 800, 10, 100],
+  ['3k series × 1,200, 2 connections, 500 a request', 3000, 1200, 2, 500],
+  ['100k series × 40, 50 connections, 500 a request', 100_000, 40, 50, 500],
+  ['100k series × 40, 10 connections, 10,000 a request', 100_000, 40, 10, 10_000],
 ];
 
-export function ingestScenarios(scale: number): Scenario[] {
-  const targets = (series: number): number => scaled(series / seriesPerTarget, scale);
-  const { samplesPerBody: samplesPerRequest } = loadDefaults;
-  const usual = { samplesPerRequest, memory: false };
+function ingestScenarios(scale: number): Scenario[] {
   return [
-    { name: 'I1 100k series × 60', targetsCount: targets(100_000), scrapesCount: 60, ...usual },
-    { name: 'I1 3k series × 5,760', targetsCount: targets(3000), scrapesCount: 5760, ...usual },
-    ...shapes.map(([name, series, scrapes, connections, perRequest]) => ({
+    { name: 'I1 100k series × 60', ...manySeries },
+    { name: 'I1 3k series × 2,000', ...fewSeries },
+    ...shapes.map(([name, seriesCount, scrapes, connections, samplesPerRequest]) => ({
       name: `I1 ${name}`,
-      // Where all series are those of one target, there is less to scrape instead.
-      targetsCount: targets(series),
-      scrapesCount: series === seriesPerTarget ? scaled(scrapes, scale) : scrapes,
+      seriesCount,
+      // A load cannot have less than one target, so a smaller one has fewer scrapes.
+      scrapesCount: seriesCount === seriesPerTarget ? scaled(scrapes, scale) : scrapes,
       connections,
-      samplesPerRequest: perRequest,
-      memory: false,
+      samplesPerRequest,
     })),
-    { name: 'I2 1M new series × 6', targetsCount: targets(1_000_000), scrapesCount: 6, ...usual, memory: true },
+    { name: 'I2 1M new series × 6', seriesCount: 1_000_000, scrapesCount: 6, memory: true },
   ];
 }
 
@@ -68,61 +69,91 @@ function splitFirstScrape(bodies: readonly LoadBody[], samplesPerShard: number):
   return [first, rest];
 }
 
+/** A server during one round. */
+interface Trial {
+  readonly peer: Peer;
+  readonly server: ServerProcess;
+  readonly cpuBefore: number;
+  readonly reports: SendReport[];
+}
+
+/** Several servers get the load in this many slices, in turns. The speed of a shared machine changes within seconds. */
+const slicesCount = 40;
+
+async function sendToAll(trials: readonly Trial[], bodies: readonly LoadBody[]): Promise<void> {
+  const length = trials.length === 1 ? bodies.length : Math.ceil(bodies.length / slicesCount);
+  for (let slice = 0; slice * length < bodies.length; slice++) {
+    const some = bodies.slice(slice * length, (slice + 1) * length);
+    for (const { server, reports } of rotated(trials, slice)) reports.push(await send(server.url, some));
+  }
+}
+
 async function measure(
   scenario: Scenario,
-  peer: Peer,
-  server: ServerProcess,
-  load: { readonly bodies: readonly LoadBody[]; readonly samplesCount: number },
+  trials: readonly Trial[],
+  load: PreparedLoad,
   into: Measurements,
 ): Promise<void> {
-  const add = (what: string, unit: string, value: number): void =>
-    into.add(`${scenario.name}: ${what}`, unit, peer.name, value);
-  const cpuBefore = server.cpuSeconds();
-  let bodies = load.bodies;
-  let elapsedMs = 0;
+  const add = (what: string, unit: string, valueOf: (trial: Trial) => number): void => {
+    for (const trial of trials) into.add(`${scenario.name}: ${what}`, unit, trial.peer.name, valueOf(trial));
+  };
+  let { bodies } = load;
   if (scenario.memory) {
+    add('resident, at rest before', 'MB', residentMb);
     const shardsCount = new Set(bodies.map(({ shard }) => shard)).size;
     const [first, rest] = splitFirstScrape(bodies, load.samplesCount / scenario.scrapesCount / shardsCount);
-    elapsedMs += (await send(server.url, first)).elapsedMs;
-    add('resident, just registered', 'MB', server.memory().residentBytes / 1e6);
+    await sendToAll(trials, first);
+    add('resident, just registered', 'MB', residentMb);
     bodies = rest;
   }
-  const report = await send(server.url, bodies);
-  elapsedMs += report.elapsedMs;
-  await server.quiet(quietTimeoutMs);
-  const cpu = server.cpuSeconds() - cpuBefore;
-  add('samples per CPU-second', 'M/s', load.samplesCount / cpu / 1e6);
-  add('samples per second', 'M/s', load.samplesCount / (elapsedMs / 1000) / 1e6);
-  add('write latency, median', 'ms', report.latencyMedianMs);
-  add('write latency, p99', 'ms', report.latencyP99Ms);
-  if (report.retriesCount > 0) progress(`${peer.name}: ${report.retriesCount} requests were sent again`);
-  add('resident at the end', 'MB', server.memory().residentBytes / 1e6);
-  if (scenario.memory) {
-    await peer.flush?.(server.url);
-    add('highest resident, with a flush', 'MB', server.memory().peakBytes / 1e6);
+  await sendToAll(trials, bodies);
+  await Promise.all(trials.map(({ server }) => server.quiet(quietTimeoutMs)));
+  const millions = load.samplesCount / 1e6;
+  add('samples per CPU-second', 'M/s', ({ server, cpuBefore }) => millions / (server.cpuSeconds() - cpuBefore));
+  add('samples per second', 'M/s', (trial) => (millions * secondMs) / total(trial, 'elapsedMs'));
+  add('write latency, median', 'ms', (trial) => latencyMs(trial, 0.5));
+  add('write latency, p99', 'ms', (trial) => latencyMs(trial, 0.99));
+  add('resident at the end', 'MB', residentMb);
+  for (const trial of trials) {
+    const retriesCount = total(trial, 'retriesCount');
+    if (retriesCount > 0) progress(`${trial.peer.name}: ${retriesCount} requests were sent again`);
   }
+  if (scenario.memory) {
+    await Promise.all(trials.map(async ({ peer, server }) => peer.flush?.(server.url)));
+    add('highest resident, with a flush', 'MB', ({ server }) => server.memory().peakBytes / 1e6);
+  }
+}
+
+const residentMb = ({ server }: Trial): number => server.memory().residentBytes / 1e6;
+
+const total = ({ reports }: Trial, field: 'elapsedMs' | 'retriesCount'): number =>
+  reports.reduce((sum, report) => sum + report[field], 0);
+
+function latencyMs({ reports }: Trial, rank: number): number {
+  const sorted = reports.flatMap(({ latenciesMs }) => latenciesMs).sort((a, b) => a - b);
+  return quantile(sorted, rank);
+}
+
+/** Versions of our node run side by side. A peer runs alone, because it would do the work that it puts off during the others' slices. */
+function groupsOf(peers: readonly Peer[]): { readonly name: string; readonly peers: readonly Peer[] }[] {
+  const groups = Map.groupBy(peers, ({ name, isOurs }) => (isOurs ? 'timbala' : name));
+  return Array.from(groups, ([name, members]) => ({ name, peers: members }));
 }
 
 export async function benchIngest(options: BenchOptions, names: RegExp): Promise<Measurements> {
   const measurements = new Measurements();
   for (const scenario of ingestScenarios(options.scale).filter(({ name }) => names.test(name))) {
-    progress(`${scenario.name}: preparing`);
-    const durationMs = scenario.scrapesCount * scrapeIntervalMs;
-    const load = prepareLoad({
-      ...loadDefaults,
-      seed: options.seed,
-      shardsCount: scenario.connections ?? options.connections,
-      samplesPerBody: scenario.samplesPerRequest,
-      targetsCount: scenario.targetsCount,
-      startMs: loadEndMs() - durationMs,
-      durationMs,
-    });
-    for (let round = 0; round < options.rounds; round++) {
-      for (const peer of options.peers) {
-        progress(`${scenario.name}: round ${round + 1} of ${options.rounds}, ${peer.name}`);
-        await withServer(options, peer, (server) => measure(scenario, peer, server, load, measurements));
-      }
-    }
+    const load = loadOf(options, scenario);
+    const run = async (
+      [peer, ...others]: readonly Peer[],
+      started: readonly Pick<Trial, 'peer' | 'server'>[],
+    ): Promise<void> => {
+      if (peer) return withServer(options, peer, (server) => run(others, [...started, { peer, server }]));
+      await Promise.all(started.map(({ server }) => server.quiet(quietTimeoutMs)));
+      const trials = started.map((each) => ({ ...each, cpuBefore: each.server.cpuSeconds(), reports: [] }));
+      return measure(scenario, trials, load, measurements);
+    };
+    for (const { peers } of turns(scenario.name, options.rounds, groupsOf(options.peers))) await run(peers, []);
   }
   return measurements;
 }

@@ -147,7 +147,7 @@ async function measureRange(
 }
 
 async function measureScenario(options: BenchOptions, scenario: Scenario, into: Measurements): Promise<void> {
-  const endMs = loadEndMs();
+  const endMs = loadEndMs;
   const launches = new Map<string, LaunchOptions>();
   try {
     for (const peer of options.peers) launches.set(peer.name, await load(options, peer, scenario, endMs));

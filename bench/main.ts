@@ -5,9 +5,9 @@ import { parseArgs } from 'node:util';
 import { removeDirectory, temporaryDirectory } from '../test/support/processes.ts';
 import { repositoryRoot } from '../test/support/servers.ts';
 import { benchCluster } from './cluster.ts';
-import { benchClusterGrowth, growthServer } from './cluster-growth.ts';
+import { benchClusterGrowth } from './cluster-growth.ts';
 import { benchBusyServer } from './busy.ts';
-import { benchCapacity, shareServer } from './capacity.ts';
+import { benchCapacity } from './capacity.ts';
 import { benchGrowth } from './growth.ts';
 import { benchHistograms } from './histograms.ts';
 import { benchIngest } from './ingest.ts';
@@ -21,6 +21,7 @@ import { machine, ratioTable, type Row } from './report.ts';
 import type { BenchOptions } from './run.ts';
 import { benchStorage } from './storage.ts';
 import { findStores } from './stores.ts';
+import { targetsTable } from './targets.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|storage|replay|all [options]
        npm run bench -- cluster|cluster-growth|capacity [options]
@@ -30,6 +31,7 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|
   --victoriametrics=PROGRAM  a single-node VictoriaMetrics (default: victoria-metrics on PATH)
   --vminsert=PROGRAM         of VictoriaMetrics' cluster, as are --vmstorage and --vmselect (default: by name on PATH)
   --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too
+  --twice                    measures this version twice, to show how much it differs from itself
   --only=NAME[,NAME]         timbala, prometheus, victoriametrics
   --scenario=PATTERN         of ingest, long and cluster: only scenarios whose name matches this regular expression
   --scale=FACTOR             0.1: a tenth of the load (default 1)
@@ -38,6 +40,8 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|
   --memory=SIZE[,SIZE]       limits of the benchmark of memory (default 512MiB,1GiB,2GiB)
   --label-length=N           of its new series: characters of the label that tells them apart, a multiple of 8 (default 32)
   --seed=N                   of the load (default 1)
+  --label-padding=N          characters added to the 250 bytes of labels of each series (default 0)
+  --request-scale=FACTOR     1.2: a fifth more samples in each request (default 1)
   --capture=FILE             recorded requests for the storage benchmark
   --directory=DIRECTORY      where servers keep their data (default: a temporary directory)`;
 
@@ -50,6 +54,7 @@ const { values: flags, positionals } = parseArgs({
     vmstorage: { type: 'string', default: 'vmstorage' },
     vmselect: { type: 'string', default: 'vmselect' },
     before: { type: 'string' },
+    twice: { type: 'boolean', default: false },
     only: { type: 'string', default: '' },
     scenario: { type: 'string', default: '' },
     scale: { type: 'string', default: '1' },
@@ -58,11 +63,18 @@ const { values: flags, positionals } = parseArgs({
     memory: { type: 'string', default: '512MiB,1GiB,2GiB' },
     'label-length': { type: 'string', default: '32' },
     seed: { type: 'string', default: '1' },
+    'label-padding': { type: 'string', default: '0' },
+    'request-scale': { type: 'string', default: '1' },
     capture: { type: 'string', default: join(repositoryRoot, '..', 'shared', 'data', 'capture-15s.rw.zst') },
     directory: { type: 'string' },
     help: { type: 'boolean', default: false },
   },
 });
+
+const before = flags.before === undefined ? undefined : resolve(flags.before);
+
+/** What `all` runs: the benchmarks of a single node that have targets. */
+const withTargets = ['ingest', 'query', 'busy', 'growth', 'storage', 'replay'];
 
 const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Row[]>>> = {
   ingest: async (options) => (await benchIngest(options, new RegExp(flags.scenario, 'i'))).rows(),
@@ -81,19 +93,20 @@ const ofClusters: Readonly<
 > = {
   async cluster(options) {
     const { vminsert, vmstorage, vmselect } = flags;
-    const stores = findStores({ vminsert, vmstorage, vmselect });
+    const stores = findStores({ vminsert, vmstorage, vmselect }, before);
     const rows = await benchCluster(options, stores, new RegExp(flags.scenario, 'i'));
     return { servers: stores.map(({ name }) => name), rows };
   },
-  'cluster-growth': async (options) => ({ servers: [growthServer], rows: await benchClusterGrowth(options) }),
-  capacity: async (options) => ({ servers: [shareServer], rows: await benchCapacity(options) }),
+  'cluster-growth': async (options) => ({ servers: ['timbala'], rows: await benchClusterGrowth(options) }),
+  capacity: async (options) => ({ servers: ['timbala'], rows: await benchCapacity(options) }),
 };
 
 function peers(): Peer[] {
   return findPeers({
     prometheus: flags.prometheus,
     victoriaMetrics: flags.victoriametrics,
-    before: flags.before === undefined ? undefined : resolve(flags.before),
+    before,
+    twice: flags.twice,
     only: flags.only.split(',').filter(Boolean),
   });
 }
@@ -107,16 +120,22 @@ async function run(names: readonly string[]): Promise<void> {
     scale: Number(flags.scale),
     rounds: Number(flags.rounds),
     connections: Number(flags.connections),
+    labelPadding: Number(flags['label-padding']),
+    requestScale: Number(flags['request-scale']),
     captureFile: flags.capture,
   };
   const peerNames = options.peers.map(({ name }) => name);
+  const measured: Row[] = [];
   try {
     for (const name of names) {
       const ofCluster = await ofClusters[name]?.(options);
       const rows = ofCluster?.rows ?? (await besidePeers[name]?.(options)) ?? [];
       console.log(`\n${name}, scale ${options.scale}, seed ${options.seed}; ${machine()}\n`);
       console.log(ratioTable(ofCluster?.servers ?? peerNames, rows, ofCluster?.servers[0]));
+      measured.push(...rows);
     }
+    const targets = targetsTable(measured);
+    if (targets) console.log(`\ntargets\n\n${targets}`);
   } finally {
     if (!flags.directory) removeDirectory(workDirectory);
   }
@@ -141,7 +160,7 @@ if (positionals[0] === 'memory') {
   }
   process.exit();
 }
-const chosen = positionals[0] === 'all' ? Object.keys(besidePeers) : positionals;
+const chosen = positionals.flatMap((name) => (name === 'all' ? withTargets : name));
 if (flags.help || chosen.length === 0 || chosen.some((name) => !(name in besidePeers || name in ofClusters))) {
   console.error(usage);
   process.exit(flags.help ? 0 : 2);

@@ -9,10 +9,10 @@ import {
   victoriaMetricsLaunch,
 } from '../test/support/servers.ts';
 
-export type PeerName = 'timbala' | 'before' | 'prometheus' | 'victoriametrics';
-
 export interface Peer {
-  readonly name: PeerName;
+  readonly name: string;
+  /** True for all versions of this repository's node. */
+  readonly isOurs?: boolean;
   launch(options: ServerOptions): Promise<LaunchOptions>;
   /** Makes the server write out what it holds in memory, where it has a way to be told. */
   flush?(url: string): Promise<void>;
@@ -30,8 +30,9 @@ async function post(url: string): Promise<void> {
   if (!response.ok) throw new Error(`${url} answered ${response.status}: ${text}`);
 }
 
-const timbala = (name: PeerName, checkout?: string): Peer => ({
+const timbala = (name: string, checkout?: string): Peer => ({
   name,
+  isOurs: true,
   keepsLog: true,
   launch: (options) => timbalaLaunch(options, checkout),
   flush: (url) => post(`${url}/internal/flush`),
@@ -74,6 +75,8 @@ const victoriaMetrics = (binary: string): Peer => ({
 export interface PeerChoice {
   /** Another checkout of this repository, where one is to be compared with. */
   readonly before: string | undefined;
+  /** Adds this version a second time. The difference between its two columns is the error of the measurement. */
+  readonly twice: boolean;
   /** Paths or names on PATH. */
   readonly prometheus: string;
   readonly victoriaMetrics: string;
@@ -84,8 +87,9 @@ export interface PeerChoice {
 /** Our node and every peer that is found; a missing one is named loudly, since its columns will be missing too. */
 export function findPeers(choice: PeerChoice): Peer[] {
   const peers: Peer[] = [];
-  const wanted = (name: PeerName): boolean => choice.only.length === 0 || choice.only.includes(name);
+  const wanted = (name: string): boolean => choice.only.length === 0 || choice.only.includes(name);
   if (wanted('timbala')) peers.push(timbala('timbala'));
+  if (choice.twice) peers.push(timbala('again'));
   if (choice.before !== undefined) peers.push(timbala('before', choice.before));
   const binaries = [
     ['victoriametrics', choice.victoriaMetrics, victoriaMetrics],

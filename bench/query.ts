@@ -3,18 +3,17 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Dispatcher } from 'undici';
 import { dayMs, hourMs, secondMs } from '../src/base/index.ts';
-import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
+import { type LaunchOptions, removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import { openClient } from './load/client.ts';
-import { type LoadBody, loadDefaults, prepareLoad } from './load/generator.ts';
 import { send } from './load/sender.ts';
-import { seriesPerTarget } from './load/target.ts';
 import type { Peer } from './peers.ts';
 import { geometricMean, progress, type Row } from './report.ts';
-import { type BenchOptions, loadEndMs, Measurements, scaled } from './run.ts';
+import { type BenchOptions, dayOfSeries, loadEndMs, loadOf, Measurements, rotated } from './run.ts';
 
 const quietTimeoutMs = 120 * secondMs;
-const warmUpRounds = 3;
-const roundsPerQuery = 5;
+/** Each server first answers the queries for this long, unmeasured. A server in use has read its files and compiled its code. */
+const warmUpMs = 4 * secondMs;
+const requestsPerRound = 5;
 
 export interface BenchQuery {
   readonly text: string;
@@ -45,8 +44,12 @@ export const benchQueries: readonly BenchQuery[] = [
   { text: 'sum by (pod)(rate(http_requests_total[5m]))', rangeMs: 0, stepMs: 0 },
 ];
 
+/** What every query costs at least. It is not one of the ten. */
+const emptyQuery: BenchQuery = { text: 'no_such_metric', rangeMs: 0, stepMs: 0 };
+const emptyQueryName = 'instant query that finds nothing';
+
 /** As it stands in a table. */
-export function queryName(benchmark: string, index: number, query: BenchQuery): string {
+function queryName(benchmark: string, index: number, query: BenchQuery): string {
   return `${benchmark}.${index + 1} \`${query.text.replaceAll('|', '\\|')}\``;
 }
 
@@ -64,37 +67,41 @@ export function pathOf(query: BenchQuery, endMs: number): string {
 
 interface Timed {
   readonly elapsedMs: number;
-  readonly answer: string;
+  readonly answer: Uint8Array;
 }
 
 export async function timedRequest(client: Dispatcher, path: string): Promise<Timed> {
   const startedMs = performance.now();
   const response = await client.request({ path, method: 'GET' });
-  const body = await response.body.bytes();
+  const answer = await response.body.bytes();
   const elapsedMs = performance.now() - startedMs;
-  const answer = new TextDecoder().decode(body);
-  if (response.statusCode !== 200) throw new Error(`${path} was answered by ${response.statusCode}: ${answer}`);
+  if (response.statusCode !== 200) {
+    throw new Error(`${path} was answered by ${response.statusCode}: ${new TextDecoder().decode(answer)}`);
+  }
   return { elapsedMs, answer };
 }
 
 /** How many series and points an answer holds: a server that answers less does not win. */
-export function extent(answer: string): string {
-  const { data } = JSON.parse(answer) as { data: { result: { values?: unknown[] }[] } };
+export function extent(answer: Uint8Array): string {
+  const { data } = JSON.parse(new TextDecoder().decode(answer)) as { data: { result: { values?: unknown[] }[] } };
   const points = data.result.reduce((sum, { values }) => sum + (values?.length ?? 1), 0);
   return `${data.result.length} series, ${points} points`;
 }
 
-async function load(options: BenchOptions, peer: Peer, bodies: readonly LoadBody[]): Promise<ServerProcess> {
+/** Fills a directory, and returns how to start the server on it. */
+async function load(options: BenchOptions, peer: Peer): Promise<LaunchOptions> {
   progress(`Q1: loading ${peer.name}`);
   const directory = join(options.workDirectory, peer.name);
   removeDirectory(directory);
   mkdirSync(directory, { recursive: true });
-  const server = await ServerProcess.start(await peer.launch({ directory }));
-  await send(server.url, bodies);
+  const launch = { ...(await peer.launch({ directory })), name: peer.name };
+  const server = await ServerProcess.start(launch);
+  await send(server.url, loadOf(options, dayOfSeries).bodies);
   // A day was sent in seconds: what a server would have written out of memory by now, it writes out now.
   await peer.flush?.(server.url);
   await server.quiet(quietTimeoutMs);
-  return server;
+  await server.stop();
+  return launch;
 }
 
 export interface NamedClient {
@@ -102,65 +109,67 @@ export interface NamedClient {
   readonly client: Dispatcher;
 }
 
-export async function measureQuery(
-  query: BenchQuery,
-  what: string,
-  endMs: number,
-  clients: readonly NamedClient[],
+/** Asks each server each query a few times, in turns. The first round also compares the answers. */
+export async function measureQueries(
+  benchmark: string,
+  round: number,
+  servers: readonly { readonly name: string; readonly url: string }[],
   into: Measurements,
 ): Promise<void> {
-  progress(what);
-  const path = pathOf(query, endMs);
-  // Unmeasured: first reads from disk, and code that has yet to be compiled in each of our query workers.
-  const extents = new Map<string, string>();
-  for (let round = 0; round < warmUpRounds; round++) {
-    for (const { name, client } of clients) extents.set(name, extent((await timedRequest(client, path)).answer));
-  }
-  if (new Set(extents.values()).size > 1) {
-    progress(`ANSWERS DIFFER: ${[...extents].map(([name, size]) => `${name}: ${size}`).join('; ')}`);
-  }
-  for (let round = 0; round < roundsPerQuery; round++) {
-    for (const { name, client } of clients) {
-      into.add(what, 'ms', name, (await timedRequest(client, path)).elapsedMs);
+  progress(`${benchmark}: round ${round + 1}`);
+  const clients = servers.map(({ name, url }) => ({ name, client: openClient(url) }));
+  for (const { client } of clients) await warmUp(client);
+  for (const [index, query] of [...benchQueries, emptyQuery].entries()) {
+    const what = query === emptyQuery ? `${benchmark} ${emptyQueryName}` : queryName(benchmark, index, query);
+    const path = pathOf(query, loadEndMs);
+    if (round === 0) await compareAnswers(what, path, clients);
+    for (let request = 0; request < requestsPerRound; request++) {
+      for (const { name, client } of rotated(clients, round)) {
+        const { elapsedMs } = await timedRequest(client, path);
+        into.add(what, 'ms', name, elapsedMs);
+      }
     }
   }
+  await Promise.all(clients.map(({ client }) => client.close()));
+}
+
+async function warmUp(client: Dispatcher): Promise<void> {
+  const endMs = performance.now() + warmUpMs;
+  while (performance.now() < endMs)
+    for (const query of benchQueries) await timedRequest(client, pathOf(query, loadEndMs));
+}
+
+async function compareAnswers(what: string, path: string, clients: readonly NamedClient[]): Promise<void> {
+  const extents = new Map<string, string>();
+  for (const { name, client } of clients) extents.set(name, extent((await timedRequest(client, path)).answer));
+  if (new Set(extents.values()).size === 1) return;
+  progress(`ANSWERS DIFFER: ${what}: ${[...extents].map(([name, size]) => `${name}: ${size}`).join('; ')}`);
 }
 
 export async function benchQueryLatency(options: BenchOptions): Promise<Row[]> {
-  const endMs = loadEndMs();
-  progress('Q1: preparing');
-  const { bodies } = prepareLoad({
-    ...loadDefaults,
-    seed: options.seed,
-    shardsCount: options.connections,
-    targetsCount: scaled(3000 / seriesPerTarget, options.scale),
-    startMs: endMs - dayMs,
-    durationMs: dayMs,
-  });
-  const servers: ServerProcess[] = [];
-  try {
-    const clients: NamedClient[] = [];
-    for (const peer of options.peers) {
-      const server = await load(options, peer, bodies);
-      servers.push(server);
-      clients.push({ name: peer.name, client: openClient(server.url) });
+  const launches: LaunchOptions[] = [];
+  for (const peer of options.peers) launches.push(await load(options, peer));
+  const measurements = new Measurements();
+  // Each round has new processes, because two processes of one program differ more than two requests to one process.
+  for (let round = 0; round < options.rounds; round++) {
+    const servers = await Promise.all(launches.map((launch) => ServerProcess.start(launch)));
+    try {
+      await Promise.all(servers.map((server) => server.quiet(quietTimeoutMs)));
+      await measureQueries('Q1', round, servers, measurements);
+    } finally {
+      await Promise.all(servers.map((server) => server.stop()));
     }
-    const measurements = new Measurements();
-    for (const [index, query] of benchQueries.entries()) {
-      await measureQuery(query, queryName('Q1', index, query), endMs, clients, measurements);
-    }
-    await Promise.all(clients.map(({ client }) => client.close()));
-    return withGeometricMean('Q1', measurements.rows());
-  } finally {
-    for (const server of servers) await server.kill();
   }
+  return withGeometricMean('Q1', measurements.rows());
 }
 
+/** Adds the mean of the ten queries, which are the first rows. */
 export function withGeometricMean(benchmark: string, rows: readonly Row[]): Row[] {
+  const ten = rows.slice(0, benchQueries.length);
   const servers = [...new Set(rows.flatMap(({ figures }) => [...figures.keys()]))];
   const means = servers.map((server) => {
-    const values = rows.map(({ figures }) => figures.get(server) ?? Number.NaN);
+    const values = ten.map(({ figures }) => figures.get(server) ?? Number.NaN);
     return [server, geometricMean(values)] as const;
   });
-  return [...rows, { what: `${benchmark} geometric mean`, unit: 'ms', figures: new Map(means) }];
+  return rows.toSpliced(ten.length, 0, { what: `${benchmark} geometric mean`, unit: 'ms', figures: new Map(means) });
 }

@@ -6,15 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'undici';
 import { secondMs } from '../src/base/index.ts';
 import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
-import { type LoadBody, loadDefaults, prepareLoad } from './load/generator.ts';
+import type { LoadBody } from './load/generator.ts';
 import { send, sendBody } from './load/sender.ts';
-import { seriesPerTarget } from './load/target.ts';
 import type { Peer } from './peers.ts';
-import { progress } from './report.ts';
-import { type BenchOptions, loadEndMs, Measurements, scaled } from './run.ts';
+import { type BenchOptions, loadOf, manySeries, Measurements, turns } from './run.ts';
 
-const scrapesCount = 60;
-const scrapeIntervalMs = 15 * secondMs;
 const writePollMs = 10;
 
 /** When the first write was acknowledged, after the process was started. */
@@ -64,22 +60,8 @@ async function measure(options: BenchOptions, peer: Peer, bodies: readonly LoadB
 
 export async function benchReplay(options: BenchOptions): Promise<Measurements> {
   const measurements = new Measurements();
-  progress('R1: preparing');
-  const durationMs = scrapesCount * scrapeIntervalMs;
-  const { bodies } = prepareLoad({
-    ...loadDefaults,
-    seed: options.seed,
-    shardsCount: options.connections,
-    targetsCount: scaled(100_000 / seriesPerTarget, options.scale),
-    startMs: loadEndMs() - durationMs,
-    durationMs,
-  });
+  const { bodies } = loadOf(options, manySeries);
   const peers = options.peers.filter(({ keepsLog }) => keepsLog);
-  for (let round = 0; round < options.rounds; round++) {
-    for (const peer of peers) {
-      progress(`R1: round ${round + 1} of ${options.rounds}, ${peer.name}`);
-      await measure(options, peer, bodies, measurements);
-    }
-  }
+  for (const peer of turns('R1', options.rounds, peers)) await measure(options, peer, bodies, measurements);
   return measurements;
 }

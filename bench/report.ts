@@ -41,6 +41,10 @@ export function ratioTable(servers: readonly string[], rows: readonly Row[], our
     });
     return [what, unit, ...cells, ...ratioCells];
   });
+  return markdownTable(header, lines);
+}
+
+export function markdownTable(header: readonly string[], lines: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
   return [line(header), line(header.map(() => '---')), ...lines.map(line)].join('\n');
 }

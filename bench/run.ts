@@ -2,9 +2,11 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
-import { hourMs } from '../src/base/index.ts';
+import { hourMs, secondMs } from '../src/base/index.ts';
+import { loadDefaults, type PreparedLoad, prepareLoad } from './load/generator.ts';
+import { seriesPerTarget } from './load/target.ts';
 import { type Peer } from './peers.ts';
-import { median, type Row } from './report.ts';
+import { median, progress, type Row } from './report.ts';
 
 export interface BenchOptions {
   readonly peers: readonly Peer[];
@@ -15,16 +17,75 @@ export interface BenchOptions {
   readonly scale: number;
   readonly rounds: number;
   readonly connections: number;
+  /** Characters that are added to the labels of each series. */
+  readonly labelPadding: number;
+  /** The number of samples in each request is multiplied by this. */
+  readonly requestScale: number;
   readonly captureFile: string;
 }
 
-/** Loads end at the last full hour: as a server in use sees them, neither in the future nor backfilled. */
-export function loadEndMs(): number {
-  return Math.floor(Date.now() / hourMs) * hourMs;
-}
+/** Loads end at the last full hour before the run, so that they are recent data for every server. */
+export const loadEndMs = Math.floor(Date.now() / hourMs) * hourMs;
+export const scrapeIntervalMs = 15 * secondMs;
 
 export function scaled(count: number, scale: number): number {
   return Math.max(1, Math.round(count * scale));
+}
+
+export interface LoadShape {
+  /** At scale 1. */
+  readonly seriesCount: number;
+  readonly scrapesCount: number;
+  /** Undefined: as the options say. */
+  readonly connections?: number;
+  /** Undefined: as many as Prometheus sends. */
+  readonly samplesPerRequest?: number;
+}
+
+/** The data that queries are measured on: 3,000 series over a day. */
+export const dayOfSeries: LoadShape = { seriesCount: 3000, scrapesCount: 5760 };
+export const fewSeries: LoadShape = { seriesCount: 3000, scrapesCount: 2000 };
+export const manySeries: LoadShape = { seriesCount: 100_000, scrapesCount: 60 };
+
+const preparedLoads = new Map<string, PreparedLoad>();
+
+/** Requests of this shape that end at `loadEndMs`. They are kept for the whole run: making them takes longer than storing them. */
+export function loadOf(options: BenchOptions, shape: LoadShape): PreparedLoad {
+  const durationMs = shape.scrapesCount * scrapeIntervalMs;
+  const wanted = {
+    ...loadDefaults,
+    seed: options.seed,
+    labelPadding: options.labelPadding,
+    shardsCount: shape.connections ?? options.connections,
+    samplesPerBody: scaled(shape.samplesPerRequest ?? loadDefaults.samplesPerBody, options.requestScale),
+    targetsCount: scaled(shape.seriesCount / seriesPerTarget, options.scale),
+    startMs: loadEndMs - durationMs,
+    durationMs,
+  };
+  const key = JSON.stringify(wanted);
+  const load = preparedLoads.get(key) ?? prepareLoad(wanted);
+  preparedLoads.set(key, load);
+  return load;
+}
+
+/** The servers in the order of a round. Another one is first in each round, because a server is affected by the one before it. */
+export function rotated<Server>(servers: readonly Server[], round: number): Server[] {
+  const first = round % servers.length;
+  return [...servers.slice(first), ...servers.slice(0, first)];
+}
+
+/** Each server once in each round. */
+export function* turns<Server extends { readonly name: string }>(
+  what: string,
+  rounds: number,
+  servers: readonly Server[],
+): Generator<Server> {
+  for (let round = 0; round < rounds; round++) {
+    for (const server of rotated(servers, round)) {
+      progress(`${what}: round ${round + 1} of ${rounds}, ${server.name}`);
+      yield server;
+    }
+  }
 }
 
 /** A server on a fresh directory for as long as `use` runs. */

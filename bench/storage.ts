@@ -7,6 +7,7 @@ import { hourMs, secondMs } from '../src/base/index.ts';
 import { directoryBytes } from '../test/support/usage.ts';
 import { type LoadBody, loadDefaults, prepareLoad } from './load/generator.ts';
 import { send } from './load/sender.ts';
+import type { Peer } from './peers.ts';
 import { progress } from './report.ts';
 import { type BenchOptions, loadEndMs, Measurements, scaled, withServer } from './run.ts';
 
@@ -45,7 +46,7 @@ function loadForStorage(options: BenchOptions): { name: string; bodies: readonly
     targetsCount: scaled(10, options.scale),
     intervalsMs: [15 * secondMs, 30 * secondMs, 60 * secondMs],
     lifetimeMs: 4 * hourMs,
-    startMs: loadEndMs() - durationMs,
+    startMs: loadEndMs - durationMs,
     durationMs,
   });
   return { name: 'generated, with churn', ...load };
@@ -64,9 +65,10 @@ async function settled(bytes: () => number): Promise<void> {
 export async function benchStorage(options: BenchOptions): Promise<Measurements> {
   const measurements = new Measurements();
   const load = loadForStorage(options);
-  for (const peer of options.peers) {
-    progress(`S1: ${peer.name}`);
-    await withServer(options, peer, async (server, directory) => {
+  progress('S1');
+  // Sizes do not depend on speed, so there is one round, with all servers at once.
+  const measure = (peer: Peer): Promise<void> =>
+    withServer(options, peer, async (server, directory) => {
       await send(server.url, load.bodies);
       await server.quiet(quietTimeoutMs);
       await peer.compact(server.url);
@@ -79,6 +81,6 @@ export async function benchStorage(options: BenchOptions): Promise<Measurements>
       measurements.add(`S1 ${load.name}: values and timestamps`, unit, peer.name, perSample(peer.disk.samples));
       measurements.add(`S1 ${load.name}: with index`, unit, peer.name, perSample(peer.disk.withIndex));
     });
-  }
+  await Promise.all(options.peers.map(measure));
   return measurements;
 }

@@ -1,14 +1,14 @@
-// What the benchmarks of clusters compare: three nodes of this repository, one node alone, and VictoriaMetrics' cluster as its
-// documentation sets one up for three copies of each sample. All of a store's processes run on this machine.
+// What the benchmarks of clusters compare: a cluster of this repository's nodes, and VictoriaMetrics' cluster with as many storage
+// nodes. Both keep three copies of each sample. All processes run on this machine.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { secondMs } from '../src/base/index.ts';
 import { LocalCluster } from '../test/support/local-cluster.ts';
 import { freePort, removeDirectory, ServerProcess } from '../test/support/processes.ts';
-import { findProgram, startTimbala } from '../test/support/servers.ts';
+import { findProgram } from '../test/support/servers.ts';
 
-const nodesCount = 3;
+const copiesCount = 3;
 const quietTimeoutMs = 60 * secondMs;
 /** Gossip and the record's exchange go on when nothing else does: some 3 % of a core. */
 const quietCoreShare = 0.08;
@@ -65,41 +65,39 @@ export class Store {
   }
 }
 
+type Launch = (directory: string, nodesCount: number) => Promise<StartedStore>;
+
 export class StoreKind {
   readonly name: string;
-  readonly #launch: (directory: string) => Promise<StartedStore>;
+  readonly #launch: Launch;
 
-  constructor(name: string, launch: (directory: string) => Promise<StartedStore>) {
+  constructor(name: string, launch: Launch) {
     this.name = name;
     this.#launch = launch;
   }
 
   /** Starts one on a fresh directory below `workDirectory`. */
-  async start(workDirectory: string): Promise<Store> {
-    const directory = join(workDirectory, this.name.replaceAll(/\W+/g, '-'));
+  async start(workDirectory: string, nodesCount: number): Promise<Store> {
+    const directory = join(workDirectory, this.name);
     removeDirectory(directory);
     mkdirSync(directory, { recursive: true });
-    return new Store(await this.#launch(directory));
+    return new Store(await this.#launch(directory, nodesCount));
   }
 }
 
-const threeNodes = new StoreKind('three nodes', async (directory) => {
-  const cluster = await LocalCluster.start({ directory, nodesCount });
-  const urls = cluster.nodes.map(({ url }) => url);
-  return {
-    processes: cluster.nodes.map(({ process }) => process),
-    writeUrls: urls,
-    queryUrl: urls[0] ?? '',
-    flushUrls: urls.map((url) => `${url}/internal/flush`),
-    // All copies that are due were compared.
-    isSettled: () => cluster.until(0, (statuses) => statuses.every(({ marks }) => marks.dueCount === 0)),
-  };
-});
-
-const oneNode = new StoreKind('one node', async (directory) => {
-  const node = await startTimbala({ directory });
-  return { processes: [node], writeUrls: [node.url], queryUrl: node.url, flushUrls: [`${node.url}/internal/flush`] };
-});
+const timbalaCluster = (name: string, checkout?: string): StoreKind =>
+  new StoreKind(name, async (directory, nodesCount) => {
+    const cluster = await LocalCluster.start({ directory, nodesCount, checkout });
+    const urls = cluster.nodes.map(({ url }) => url);
+    return {
+      processes: cluster.nodes.map(({ process }) => process),
+      writeUrls: urls,
+      queryUrl: urls[0] ?? '',
+      flushUrls: urls.map((url) => `${url}/internal/flush`),
+      // All copies that are due were compared.
+      isSettled: () => cluster.until(0, (statuses) => statuses.every(({ marks }) => marks.dueCount === 0)),
+    };
+  });
 
 const loopback = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
 
@@ -111,7 +109,7 @@ export interface VictoriaMetricsPrograms {
 }
 
 function victoriaMetricsCluster(programs: VictoriaMetricsPrograms): StoreKind {
-  return new StoreKind('VictoriaMetrics cluster', async (directory) => {
+  return new StoreKind('victoriametrics', async (directory, nodesCount) => {
     const start = async (name: string, command: string, ...more: readonly string[]): Promise<ServerProcess> => {
       const address = await loopback();
       return ServerProcess.start({
@@ -136,7 +134,7 @@ function victoriaMetricsCluster(programs: VictoriaMetricsPrograms): StoreKind {
       );
       storages.push({ process, insertAt, selectAt });
     }
-    const copies = `-replicationFactor=${nodesCount}`;
+    const copies = `-replicationFactor=${copiesCount}`;
     const insertNodes = `-storageNode=${storages.map(({ insertAt }) => insertAt).join()}`;
     const selectNodes = `-storageNode=${storages.map(({ selectAt }) => selectAt).join()}`;
     const insert = await start('vminsert', programs.vminsert, insertNodes, copies);
@@ -161,18 +159,15 @@ function victoriaMetricsCluster(programs: VictoriaMetricsPrograms): StoreKind {
 }
 
 /** The stores of this repository, and VictoriaMetrics' cluster if all its programs are found; a missing one is named. */
-export function findStores(programs: VictoriaMetricsPrograms): StoreKind[] {
+export function findStores(programs: VictoriaMetricsPrograms, before: string | undefined): StoreKind[] {
+  const ours = [timbalaCluster('timbala'), ...(before === undefined ? [] : [timbalaCluster('before', before)])];
   const found = Object.entries(programs).map(([name, program]) => [name, findProgram(program)] as const);
   const missing = found.filter(([, path]) => path === undefined).map(([name]) => name);
   if (missing.length === 0) {
-    return [
-      threeNodes,
-      oneNode,
-      victoriaMetricsCluster(Object.fromEntries(found) as unknown as VictoriaMetricsPrograms),
-    ];
+    return [...ours, victoriaMetricsCluster(Object.fromEntries(found) as unknown as VictoriaMetricsPrograms)];
   }
   console.error(
     `SKIPPED: VictoriaMetrics' cluster: no program ${missing.join(', ')}; put them on PATH or name them by --vminsert=PATH and so on`,
   );
-  return [threeNodes, oneNode];
+  return ours;
 }

@@ -19,6 +19,8 @@ export interface LoadOptions {
   readonly lifetimeMs: number;
   readonly shardsCount: number;
   readonly samplesPerBody: number;
+  /** Characters that are added to the labels of each series. */
+  readonly labelPadding: number;
 }
 
 export interface LoadBody {
@@ -34,6 +36,7 @@ export const loadDefaults = {
   lifetimeMs: 0,
   shardsCount: 4,
   samplesPerBody: 2000,
+  labelPadding: 0,
 } as const;
 
 const lateScrapeOneIn = 64;
@@ -64,7 +67,8 @@ class ScheduledTarget {
   }
 
   #begin(): Target {
-    return new Target({ seed: this.#options.seed, index: this.#index, generation: this.#generation });
+    const { seed, labelPadding } = this.#options;
+    return new Target({ seed, labelPadding, index: this.#index, generation: this.#generation });
   }
 
   /** Adds the scrape that is due in the tick that begins at `tickMs` (counted from the load's start). */
@@ -112,11 +116,13 @@ export function* generateLoad(options: LoadOptions): Generator<LoadBody> {
   yield* full;
 }
 
-/** The load with all its bodies in memory, so that sending costs no generation. */
-export function prepareLoad(options: LoadOptions): {
+export interface PreparedLoad {
   readonly bodies: readonly LoadBody[];
   readonly samplesCount: number;
-} {
+}
+
+/** The load with all its bodies in memory, so that sending costs no generation. */
+export function prepareLoad(options: LoadOptions): PreparedLoad {
   const bodies = [...generateLoad(options)];
   return { bodies, samplesCount: bodies.reduce((sum, { samplesCount }) => sum + samplesCount, 0) };
 }

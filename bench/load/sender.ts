@@ -26,6 +26,7 @@ export interface SendReport {
   /** Requests that were answered by 503 or 429 and sent again. */
   readonly retriesCount: number;
   /** Of acknowledged requests, retries included. */
+  readonly latenciesMs: readonly number[];
   readonly latencyMedianMs: number;
   readonly latencyP99Ms: number;
 }
@@ -96,7 +97,8 @@ export async function send(url: string | readonly string[], bodies: readonly Loa
       for (const [position, body] of shards.get(shard) ?? []) {
         await pace.reach(shard, position);
         const sentMs = performance.now();
-        retriesCount += await sendBody(client, body.body);
+        const retries = await sendBody(client, body.body);
+        retriesCount += retries;
         latenciesMs.push(performance.now() - sentMs);
         samplesCount += body.samplesCount;
       }
@@ -115,6 +117,7 @@ export async function send(url: string | readonly string[], bodies: readonly Loa
     samplesCount,
     elapsedMs,
     retriesCount,
+    latenciesMs,
     latencyMedianMs: quantile(latenciesMs, 0.5),
     latencyP99Ms: quantile(latenciesMs, 0.99),
   };

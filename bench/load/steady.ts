@@ -34,12 +34,14 @@ export class SteadyLoad {
   /** Until `stop`, or until the bodies come to their end; resolves when all is acknowledged. */
   async run(): Promise<void> {
     const inFlight = new Set<Promise<void>>();
-    const startedMs = performance.now();
+    let startedMs: number | undefined;
     try {
       for (let index = 0; !this.#isStopped; index++) {
         const { value, done } = this.#bodies.next();
         const pool = this.#pools[index % this.#pools.length];
         if (done || !pool) break;
+        // After the first body: the generator makes all series for it, which takes long if there are millions.
+        startedMs ??= performance.now();
         const dueMs = startedMs + (index * secondMs) / this.#requestsPerSecond;
         await sleep(Math.max(0, dueMs - performance.now()));
         const sending = this.#send(pool, value, dueMs).finally(() => inFlight.delete(sending));
@@ -52,7 +54,8 @@ export class SteadyLoad {
   }
 
   async #send(pool: Pool, { body, samplesCount }: LoadBody, dueMs: number): Promise<void> {
-    this.retriesCount += await sendBody(pool, body);
+    const retries = await sendBody(pool, body);
+    this.retriesCount += retries;
     this.#latenciesMs.push(performance.now() - dueMs);
     this.samplesCount += samplesCount;
   }

@@ -73,11 +73,20 @@ const shapes: readonly SeriesShape[] = [
 
 export const seriesPerTarget = shapes.length;
 
+/** Each label with its name, encoded alone. To encode all labels again for each of millions of series would take minutes. */
+function encodeEach(labels: SeriesShape['labels']): (readonly [name: string, field: Uint8Array])[] {
+  return labels.map((label) => [label[0], encodeLabelFields([label])]);
+}
+
+const shapeFields = shapes.map(({ metric, labels }) => encodeEach([['__name__', metric], ...labels]));
+
 export interface TargetOptions {
   readonly seed: number;
   readonly index: number;
   /** Counts the target's restarts: each has a new pod name, hence new series, and counters from zero. */
   readonly generation: number;
+  /** Characters that are added to the name of the pod, and so to the labels of each series. */
+  readonly labelPadding: number;
 }
 
 export class Target {
@@ -94,11 +103,19 @@ export class Target {
 
   constructor(options: TargetOptions) {
     this.#random = new SeededRandom(Math.imul(options.seed, 0x9e3779b1) ^ (options.index * 8191 + options.generation));
-    const parts = shapes.map((shape) => encodeLabelFields(targetLabels(shape, options)));
+    const common = encodeEach(targetLabels(options));
+    const fieldsOfSeries = shapeFields.map((own) => [...own, ...common].sort(([a], [b]) => (a < b ? -1 : 1)));
     this.offsets = new Uint32Array(seriesPerTarget + 1);
-    for (const [i, part] of parts.entries()) this.offsets[i + 1] = (this.offsets[i] as number) + part.length;
-    this.labelFields = new Uint8Array(this.offsets[seriesPerTarget] as number);
-    for (const [i, part] of parts.entries()) this.labelFields.set(part, this.offsets[i]);
+    const fields: Uint8Array[] = [];
+    let length = 0;
+    for (const [i, ofSeries] of fieldsOfSeries.entries()) {
+      for (const [, field] of ofSeries) {
+        fields.push(field);
+        length += field.length;
+      }
+      this.offsets[i + 1] = length;
+    }
+    this.labelFields = new Uint8Array(Buffer.concat(fields));
     for (let i = 0; i < seriesPerTarget; i++) this.#scales[i] = Math.exp(this.#random.float() * 7);
     for (const [i, shape] of shapes.entries()) this.values[i] = this.#firstValue(shape, this.#scales[i] as number);
   }
@@ -168,22 +185,18 @@ export class Target {
   }
 }
 
-function targetLabels(shape: SeriesShape, options: TargetOptions): (readonly [string, string])[] {
-  const { index, generation } = options;
+function targetLabels({ index, generation, labelPadding }: TargetOptions): SeriesShape['labels'] {
   // A pod's name ends in random letters, as Kubernetes makes them.
   const suffix = (Math.imul(index * 131 + generation + 1, 0x9e3779b1) >>> 0).toString(36).padStart(7, '0');
-  const labels: (readonly [string, string])[] = [
-    ['__name__', shape.metric],
+  return [
     ['cluster', `production-europe-${index % 2}`],
     ['container', 'web-frontend'],
     ['instance', `10.${(index >> 16) & 255}.${(index >> 8) & 255}.${index & 255}:9100`],
     ['job', 'node-exporter'],
     ['namespace', `team-${index % 7}-services`],
     ['node', `worker-${Math.floor(index / 8)}.example.internal`],
-    ['pod', `web-frontend-7d9c5b8f46-${suffix}`],
+    ['pod', `web-frontend-7d9c5b8f46-${suffix}${''.padEnd(labelPadding, suffix)}`],
     ['region', 'europe-west3'],
     ['zone', `europe-west3-${'abc'[index % 3]}`],
-    ...shape.labels,
   ];
-  return labels.sort(([a], [b]) => (a < b ? -1 : 1));
 }

@@ -38,6 +38,8 @@ export interface LocalNodeOptions {
   readonly directory: string;
   readonly gossipPort: number;
   readonly peers: readonly string[];
+  /** The checkout that the node runs from. Undefined: this one. */
+  readonly checkout?: string | undefined;
   readonly extraArguments?: readonly string[];
 }
 
@@ -60,15 +62,18 @@ export class LocalNode {
   /** A node that is not started yet. */
   static async prepare(options: LocalNodeOptions): Promise<LocalNode> {
     const gossipAddress = `${host}:${options.gossipPort}`;
-    const launch = await timbalaLaunch({
-      directory: options.directory,
-      port: await freePort(),
-      extraArguments: [
-        `--gossip-bind-addr=${gossipAddress}`,
-        `--peers=${options.peers.join(',')}`,
-        ...(options.extraArguments ?? []),
-      ],
-    });
+    const launch = await timbalaLaunch(
+      {
+        directory: options.directory,
+        port: await freePort(),
+        extraArguments: [
+          `--gossip-bind-addr=${gossipAddress}`,
+          `--peers=${options.peers.join(',')}`,
+          ...(options.extraArguments ?? []),
+        ],
+      },
+      options.checkout,
+    );
     return new LocalNode(options, gossipAddress, launch);
   }
 
@@ -119,6 +124,7 @@ export interface LocalClusterOptions {
   /** Each node gets a directory below it. */
   readonly directory: string;
   readonly nodesCount: number;
+  readonly checkout?: string | undefined;
   readonly extraArguments?: readonly string[];
 }
 
@@ -155,6 +161,7 @@ export class LocalCluster {
       directory: join(this.#options.directory, label),
       gossipPort,
       peers,
+      checkout: this.#options.checkout,
       ...(this.#options.extraArguments ? { extraArguments: this.#options.extraArguments } : {}),
     });
     this.nodes.push(node);

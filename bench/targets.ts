@@ -1,0 +1,55 @@
+// The targets of the project, and the table that shows each of them beside what a run has measured.
+import { figure, markdownTable, type Row } from './report.ts';
+
+/** A limit for our figure divided by that of a peer. Without a peer, it limits our figure itself. */
+type Bound = readonly [comparison: '≥' | '≤', limit: number, peer?: string];
+
+const vm = 'victoriametrics';
+const prometheus = 'prometheus';
+
+const target = (id: string, rows: RegExp, ...bounds: readonly Bound[]) => ({ id, rows, bounds });
+
+/** A row belongs to the first target that matches its name. */
+const targets = [
+  target('I1', /^I1 .*per CPU-second$/, ['≥', 4, vm], ['≥', 8, prometheus]),
+  // A single connection waits for every sync, and the peers do not sync.
+  target('I1w', /^I1 .* 1 connection,.*per second$/, ['≥', 1, vm], ['≥', 1, prometheus]),
+  target('I1w', /^I1 .*per second$/, ['≥', 2, vm], ['≥', 4, prometheus]),
+  target('I2', /^I2 .*per CPU-second$/, ['≥', 5, vm]),
+  target('I3', /^I2 .*with a flush$/, ['≤', 0.5, vm]),
+  target('S1', /^S1 capture.*with index$/, ['≤', 0.33, vm], ['≤', 0.16, prometheus]),
+  target('Q1', /^Q1 geometric mean$/, ['≤', 0.5, vm], ['≤', 0.15, prometheus]),
+  target('Q1', /^Q1\.\d/, ['≤', 1, vm], ['≤', 1, prometheus]),
+  target('Q2', /^Q2 panels a second$/, ['≥', 2, vm]),
+  target('Q2', /^Q2 panel, p99$/, ['≤', 0.5, vm]),
+  target('R1', /^R1 replayed/, ['≥', 2, prometheus]),
+  target('R1', /^R1 first write/, ['≤', 1000]),
+  target('C1', /^C1 .*until all are quiet$/, ['≥', 3, vm]),
+  target('C2', /^C2 .*geometric mean$/, ['≤', 0.5, vm]),
+  target('L1', /^L1 .*against writes alone$/, ['≤', 2]),
+  target('G1', /^G1 /, ['≤', 1.1]),
+];
+
+function judge({ figures, unit }: Row, [comparison, limit, peer]: Bound) {
+  const value = (figures.get('timbala') ?? Number.NaN) / (peer === undefined ? 1 : (figures.get(peer) ?? Number.NaN));
+  return {
+    wanted: `${comparison} ${limit} ${peer === undefined ? unit : `× ${peer}`}`,
+    value,
+    isMissed: comparison === '≥' ? value < limit : value > limit,
+  };
+}
+
+/** A line for each row that has a target. Undefined if there is no such row. */
+export function targetsTable(rows: readonly Row[]): string | undefined {
+  const lines = rows.flatMap((row) => {
+    const found = targets.find((each) => each.rows.test(row.what));
+    if (!found) return [];
+    const results = found.bounds.map((bound) => judge(row, bound));
+    const isComplete = results.every(({ value }) => Number.isFinite(value));
+    const verdict = results.some(({ isMissed }) => isMissed) ? '**no**' : isComplete ? 'yes' : 'not measured';
+    const wanted = results.map((result) => result.wanted).join(', ');
+    const measured = results.map(({ value }) => figure(value)).join(', ');
+    return [[found.id, row.what.replace(/^\w+ /, ''), wanted, measured, verdict]];
+  });
+  return lines.length > 0 ? markdownTable(['id', 'measurement', 'target', 'measured', 'reached'], lines) : undefined;
+}
