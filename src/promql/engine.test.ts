@@ -287,7 +287,7 @@ test('a series of any length can be read, and only the samples of a few steps ar
 test('the control is checked several times within a long series', async () => {
   const queryable = loaded(two);
   const inner = '(-vector(time()))[100s:10ms]';
-  for (const text of [`quantile_over_time(0.5, ${inner})`, `stddev_over_time(${inner})`]) {
+  for (const text of [`quantile_over_time(0.5, ${inner})`, `max_over_time(${inner})`, `stddev_over_time(${inner})`]) {
     let asked = 0;
     const state = (): 'run' | 'timeout' => (++asked > 50 ? 'timeout' : 'run');
     await assert.rejects(over(text, [0, 500], queryable, new LimitedQueryControl({ state })), {

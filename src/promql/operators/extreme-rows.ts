@@ -4,9 +4,12 @@
 // the samples after it is updated when the window moves. When the start of a window passes the cut, its end becomes the next cut.
 //
 // Of equal values, the first is the result. NaN is the result only if there is no number. A minimum is the maximum of the negated values.
+import type { QueryControl } from '../queryable.ts';
 import type { RowFunction } from './row-function.ts';
+import { WorkMeter } from './work-meter.ts';
 
-export function extremeRows(isMax: boolean): RowFunction {
+export function extremeRows(isMax: boolean, control: QueryControl): RowFunction {
+  const work = new WorkMeter(control);
   const sign = isMax ? 1 : -1;
   let untilCut = new Float64Array(0);
   return (row, { values }, { bounds }) => {
@@ -21,6 +24,7 @@ export function extremeRows(isMax: boolean): RowFunction {
         row.presence[step] = 0;
         continue;
       }
+      work.add(end - first);
       if (first >= cut) {
         if (untilCut.length <= end - first) untilCut = new Float64Array(2 * (end - first));
         fillUntilCut(untilCut, values, sign, first, end);

@@ -19,9 +19,9 @@ export function rowFunction(
     case 'increase':
       return counterRows(false);
     case 'min_over_time':
-      return extremeRows(false);
+      return extremeRows(false, control);
     case 'max_over_time':
-      return extremeRows(true);
+      return extremeRows(true, control);
     case 'sum_over_time':
       return sumRows(false);
     case 'avg_over_time':
