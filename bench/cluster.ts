@@ -2,7 +2,7 @@
 // queries of Q1: of three nodes, which each have all samples, and of five, which must ask each other.
 import { secondMs } from '../src/base/index.ts';
 import type { PreparedLoad } from './load/generator.ts';
-import { send } from './load/sender.ts';
+import { quantile, send } from './load/sender.ts';
 import { measureQueries, withGeometricMean } from './query.ts';
 import { progress, type Row } from './report.ts';
 import {
@@ -53,8 +53,8 @@ async function measureIngest(
   add('samples per CPU-second, until the last is acknowledged', 'M/s', load.samplesCount / cpuSending / million);
   add('samples per CPU-second, until all are quiet', 'M/s', load.samplesCount / cpuAll / million);
   add('samples per second', 'M/s', load.samplesCount / (report.elapsedMs / secondMs) / million);
-  add('write latency, median', 'ms', report.latencyMedianMs);
-  add('write latency, p99', 'ms', report.latencyP99Ms);
+  add('write latency, median', 'ms', quantile(report.latenciesMs, 0.5));
+  add('write latency, p99', 'ms', quantile(report.latenciesMs, 0.99));
   add('resident at the end', 'MB', store.residentBytes() / million);
   if (report.retriesCount > 0) progress(`${name}: ${report.retriesCount} requests were sent again`);
 }

@@ -25,10 +25,8 @@ export interface SendReport {
   readonly elapsedMs: number;
   /** Requests that were answered by 503 or 429 and sent again. */
   readonly retriesCount: number;
-  /** Of acknowledged requests, retries included. */
+  /** Of acknowledged requests, retries included; sorted. */
   readonly latenciesMs: readonly number[];
-  readonly latencyMedianMs: number;
-  readonly latencyP99Ms: number;
 }
 
 /** Sends one body until it is acknowledged; returns how often it had to be sent again. */
@@ -118,7 +116,5 @@ export async function send(url: string | readonly string[], bodies: readonly Loa
     elapsedMs,
     retriesCount,
     latenciesMs,
-    latencyMedianMs: quantile(latenciesMs, 0.5),
-    latencyP99Ms: quantile(latenciesMs, 0.99),
   };
 }

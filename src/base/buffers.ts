@@ -10,7 +10,7 @@ export function discard({ buffer }: ArrayBufferView): void {
   if (buffer instanceof ArrayBuffer && !buffer.detached) buffer.transfer(0);
 }
 
-/** Like `discard`, for bytes of any origin: short ones may share a buffer of Node's pool, and are not worth the call. */
+/** Like `discard`, but spares short arrays, which may share a buffer of Node's pool. The caller must own the buffer of a long one. */
 export function discardIfLarge(bytes: Uint8Array): void {
   if (bytes.length >= 64 * kib) discard(bytes);
 }

@@ -32,7 +32,8 @@ export type CellKey = number;
 export const cellKey = (partition: number, windowStartMs: number): CellKey =>
   Math.floor(windowStartMs / windowMs) * partitionsCount + partition;
 export const windowStartOf = (timestampMs: number): number => Math.floor(timestampMs / windowMs) * windowMs;
-export const cellPartition = (cell: CellKey): number => cell - Math.floor(cell / partitionsCount) * partitionsCount;
+/** `&` keeps the low bits of negative numbers and of those beyond 32 bits, too. */
+export const cellPartition = (cell: CellKey): number => cell & (partitionsCount - 1);
 /** Whether a cell is of the window whose partition 0 is the cell `firstOfWindow`. */
 export const isOfWindow = (cell: CellKey, firstOfWindow: CellKey): boolean =>
   cell >= firstOfWindow && cell < firstOfWindow + partitionsCount;

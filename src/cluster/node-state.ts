@@ -66,7 +66,7 @@ export class NodeState {
   readonly #onClusterState: (clusterState: ClusterState) => void;
   #clusterState: ClusterState;
   #topology: Topology;
-  /** Results of `isOwner`, which loops over all partitions call. */
+  /** Caches the results of `isOwner`, because repair calls it for every partition. */
   #owned: { readonly under: ClusterState; readonly by: Map<OwnerSet, boolean> } | undefined;
   #changes: Promise<void> = Promise.resolve();
   /** Position in the marks' history when a lost store became known. This node has cleared it when no older mark is left. */

@@ -1,6 +1,5 @@
 // A set of partitions with one byte for each: every request adds its partitions, so that must cost next to nothing.
-import { partitionsCount } from '../base/index.ts';
-import type { CellKey } from './contracts.ts';
+import { type CellKey, cellPartition } from './contracts.ts';
 
 export class PartitionSet {
   #has = new Uint8Array(8);
@@ -19,9 +18,7 @@ export class PartitionSet {
   }
 
   addCells(cells: ArrayLike<CellKey>): void {
-    // The partition is in the low bits of a cell, which `&` keeps even of numbers beyond 32 bits.
-    const mask = partitionsCount - 1;
-    for (let i = 0; i < cells.length; i++) this.add((cells[i] as number) & mask);
+    for (let i = 0; i < cells.length; i++) this.add(cellPartition(cells[i] as CellKey));
   }
 
   #insert(partition: number): void {

@@ -62,11 +62,18 @@ export function collectGridMatrix(operator: VectorOperator, grid: Grid, evaluati
   return result.sort((a, b) => Labels.compare(a.labels, b.labels));
 }
 
+type Pieces = [MatrixSeries, ...MatrixSeries[]];
+
+/** The end of a list, where there are no pieces, comes after every series. */
+function orderOf(pieces: Pieces | undefined, series: MatrixSeries): number {
+  return pieces ? Labels.compare(pieces[0].labels, series.labels) : 1;
+}
+
 /** Joins the matrices of consecutive stretches of a grid. */
 export class StretchedMatrix {
   readonly #grid: Grid;
   /** The pieces of each series, sorted by labels. */
-  #series: [MatrixSeries, ...MatrixSeries[]][] = [];
+  #series: Pieces[] = [];
 
   constructor(grid: Grid) {
     this.#grid = grid;
@@ -74,20 +81,19 @@ export class StretchedMatrix {
 
   /** `stretch` must be sorted by labels. */
   add(stretch: readonly MatrixSeries[]): void {
-    const earlier = this.#series.reverse();
-    this.#series = [];
+    const earlier = this.#series;
+    const merged: Pieces[] = [];
+    let next = 0;
     for (const series of stretch) {
-      let order = -1;
-      for (let pieces = earlier.at(-1); pieces && order < 0; pieces = earlier.at(-1)) {
-        order = Labels.compare(pieces[0].labels, series.labels);
-        if (order > 0) break;
-        if (order === 0) pieces.push(series);
-        this.#series.push(pieces);
-        earlier.pop();
+      let order = orderOf(earlier[next], series);
+      while (order < 0) {
+        merged.push(earlier[next++] as Pieces);
+        order = orderOf(earlier[next], series);
       }
-      if (order !== 0) this.#series.push([series]);
+      if (order === 0) (earlier[next] as Pieces).push(series);
+      merged.push(order === 0 ? (earlier[next++] as Pieces) : [series]);
     }
-    this.#series = this.#series.concat(earlier.reverse());
+    this.#series = merged.concat(earlier.slice(next));
   }
 
   /** Sorted by labels. To be called once, because it frees the stretches while it joins them. */

@@ -45,7 +45,7 @@ export interface StepsCall extends QueryCall {
 /** EvaluatedSteps in a few buffers, which are transferred. */
 export interface StepsMessage {
   /** The pairs of each series as JSON. One string crosses threads much faster than thousands. */
-  readonly labelPairs: string;
+  readonly labelPairsJson: string;
   /** End index of each series in `values`. */
   readonly ends: Uint32Array<ArrayBuffer>;
   /** Start index of each series in `timestampsMs`. Series with the same steps share them. */

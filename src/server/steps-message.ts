@@ -25,9 +25,9 @@ export function packSteps({ series, annotations, samplesLoadedCount }: Evaluated
     at += each.values.length;
     ends[index] = at;
   }
-  const labelPairs = JSON.stringify(series.map(({ labels }) => labels.pairs));
+  const labelPairsJson = JSON.stringify(series.map(({ labels }) => labels.pairs));
   const histograms = series.some((each) => each.histograms) ? series.map((each) => each.histograms) : undefined;
-  return { labelPairs, ends, timestampsStarts, timestampsMs, values, histograms, annotations, samplesLoadedCount };
+  return { labelPairsJson, ends, timestampsStarts, timestampsMs, values, histograms, annotations, samplesLoadedCount };
 }
 
 /** The message with its buffers in the transfer list. */
@@ -37,9 +37,9 @@ export function transferSteps(message: StepsMessage): Transferred<StepsMessage> 
 
 /** The returned series are views into the message's columns. */
 export function unpackSteps(message: StepsMessage): EvaluatedSteps {
-  const { labelPairs, ends, timestampsStarts, timestampsMs, values, histograms, annotations, samplesLoadedCount } =
+  const { labelPairsJson, ends, timestampsStarts, timestampsMs, values, histograms, annotations, samplesLoadedCount } =
     message;
-  const series = (JSON.parse(labelPairs) as string[][]).map((pairs, index) => {
+  const series = (JSON.parse(labelPairsJson) as string[][]).map((pairs, index) => {
     const [from, to] = [ends[index - 1] ?? 0, ends[index] ?? 0];
     const start = timestampsStarts[index] ?? 0;
     return {

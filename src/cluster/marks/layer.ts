@@ -56,6 +56,7 @@ export class OwnerLists {
   }
 }
 
+/** Whether a mark is wanted. `since` is the position in the table's history when the mark was made. */
 export type MarkFilter = (partition: number, since: number) => boolean;
 
 export class MarkLayer {

@@ -32,22 +32,27 @@ function split(segment: ReadSegment, own: readonly ReadSegment[], shared: ReadSe
   for (const other of own) {
     const [beginMs, endMs] = [Math.max(fromMs, other.fromMs), Math.min(toMs, other.toMs)];
     if (beginMs > endMs) continue;
-    const both = masked(partitions, other.partitions, 0);
+    const both = intersection(partitions, other.partitions);
     if (isEmpty(both)) continue;
     shared.push({ fromMs: beginMs, toMs: endMs, partitions: both });
     if (fromMs < beginMs) rest.push({ fromMs, toMs: beginMs - 1, partitions: both });
     if (endMs < toMs) rest.push({ fromMs: endMs + 1, toMs, partitions: both });
-    partitions = masked(partitions, both, 0xff);
+    partitions = difference(partitions, both);
   }
   if (!isEmpty(partitions)) rest.push({ fromMs, toMs, partitions });
 }
 
 // These run for every query. Plain loops are several times as fast as the methods of typed arrays that take a function.
 
-/** The bits that are also in `mask`. With a `flip` of 0xff, those that are not. */
-function masked(bitmap: Uint8Array, mask: Uint8Array, flip: 0 | 0xff): Uint8Array {
+function intersection(bitmap: Uint8Array, other: Uint8Array): Uint8Array {
   const result = new Uint8Array(bitmap.length);
-  for (let i = 0; i < result.length; i++) result[i] = (bitmap[i] as number) & ((mask[i] ?? 0) ^ flip);
+  for (let i = 0; i < result.length; i++) result[i] = (bitmap[i] as number) & (other[i] ?? 0);
+  return result;
+}
+
+function difference(bitmap: Uint8Array, other: Uint8Array): Uint8Array {
+  const result = new Uint8Array(bitmap.length);
+  for (let i = 0; i < result.length; i++) result[i] = (bitmap[i] as number) & ~(other[i] ?? 0);
   return result;
 }
 

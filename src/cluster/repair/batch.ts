@@ -2,7 +2,7 @@
 // that a batch covers one range of time. Open windows are skipped without a look at each of their many marks.
 import { windowMs } from '../../base/index.ts';
 import { digestsMax, type NodeName, type Scope } from '../contracts.ts';
-import type { Mark, ScopedMark } from '../marks/index.ts';
+import type { Mark, MarkFilter, ScopedMark } from '../marks/index.ts';
 import type { Topology } from '../topology.ts';
 import { HintPauses } from './hint-pauses.ts';
 import { LateWrites } from './late-writes.ts';
@@ -23,7 +23,7 @@ export function isDue(context: RepairContext, { partition, windowStartMs }: Scop
 }
 
 /** Selects the marks that are due although their window still gets samples. */
-function cannotWait({ state }: RepairContext): (partition: number, since: number) => boolean {
+function cannotWait({ state }: RepairContext): MarkFilter {
   const { unsettledSince } = state;
   return (partition, since) => since <= unsettledSince || !state.isOwner(partition);
 }

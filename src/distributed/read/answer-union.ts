@@ -264,5 +264,6 @@ function fill(buffer: SampleBuffer, { timestampsMs, values, bodies = [] }: Piece
   for (const [i, encoded] of bodies.entries()) {
     if (encoded.length > 0) addBodies(buffer, [{ timestampMs: timestampsMs[i] as number, encoded }]);
   }
+  // A stale marker is a NaN. Series without one can take the fast paths of the engine.
   buffer.mayHoldStale = values.includes(Number.NaN);
 }

@@ -31,6 +31,7 @@ const plainColumn = 1;
 /** Throws FRAGMENT_TOO_LARGE. */
 export function encodeFragment(fragment: Fragment): Uint8Array<ArrayBuffer> {
   const valuesCount = fragment.series.reduce((sum, { columns }) => sum + columns.length * fragment.stepsCount, 0);
+  // Eight bytes a value, and one more as a guess for labels and gaps: growing would copy everything.
   const writer = new ByteWriter(Math.min(fragmentBytesMax, 4096 + 9 * valuesCount));
   writer.u8(version);
   const { firstStep, stepsCount, samplesLoadedCount, seriesLoadedCount, annotations, series } = fragment;

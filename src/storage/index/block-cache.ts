@@ -32,13 +32,15 @@ const samplesBytesUsual = 32 * mib;
 
 const recentBits = 10;
 
+/** Hashes both halves of the key. */
 function recentSlot(key: number): number {
   return Math.imul(Math.imul(key / 2 ** 32, 0x85ebca6b) ^ key, 0x9e3779b1) >>> (32 - recentBits);
 }
 
 /**
  * Drops the least recently used blocks. A query asks for the same few hundred for each of its series, and a map is slow with keys of more
- * than 32 bits. So a small table in front of it has the latest ones.
+ * than 32 bits. So a small table in front of it has the latest ones. A hit there does not count as a use, so a busy block
+ * may be dropped and read once more.
  */
 class BlockCache {
   readonly #all: LRUCache<number, Cached>;

@@ -6,7 +6,7 @@ import { maskSamples } from '../tombstones.ts';
 import type { FingerprintList, SeriesList, SeriesPlaces } from './series-list.ts';
 import type { Source } from './sources.ts';
 
-interface SelectionParts {
+interface SelectionOptions {
   /** Ordered by their first samples. */
   readonly sources: readonly Source[];
   readonly places: SeriesPlaces;
@@ -27,7 +27,7 @@ export class SelectionReader {
   readonly #other = new SampleBuffer();
   readonly #scratch = new SampleBuffer();
 
-  constructor({ sources, places, range, fingerprintOf, keys }: SelectionParts) {
+  constructor({ sources, places, range, fingerprintOf, keys }: SelectionOptions) {
     this.#sources = sources;
     this.#places = places;
     this.#range = range;
@@ -50,7 +50,7 @@ export class SelectionReader {
     return (this.#sources[placeSource[place] as number] as Source).labelBytes(placeIndex[place] as number);
   }
 
-  /** `range` must lie within the selection's range; both ends are inclusive. */
+  /** `range` is clipped to the selection's range; both ends are inclusive. */
   read(series: number, into: SampleBuffer, range: TimeInterval = this.#range): void {
     const startMs = Math.max(range.startMs, this.#range.startMs);
     const endMs = Math.min(range.endMs, this.#range.endMs);
@@ -136,7 +136,7 @@ export class MergedSeries {
     this.#index = index;
   }
 
-  /** `range` must lie within the selection's range; both ends are inclusive. Samples past retention are left out. */
+  /** `range` is clipped to the selection's range; both ends are inclusive. Samples past retention are left out. */
   read(into: SampleBuffer, range?: TimeInterval): void {
     this.#reader.read(this.#index, into, range);
   }
