@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Clock, Log } from '../ports/index.ts';
 import type { LocalStore } from './contracts.ts';
 import { decisions } from './decisions.ts';
-import { ClusterState } from './cluster-state/index.ts';
+import { acksAlone, ClusterState, type Member, soleActive } from './cluster-state/index.ts';
 import { testMember } from './cluster-state/test-member.ts';
 import { NodeState } from './node-state.ts';
 
@@ -33,4 +33,26 @@ test('a node writes nothing into the entry of the store that has taken its name 
   await Promise.all([hearing, state.merge(clusterState.with(heir))]);
   await state.settle();
   assert.deepEqual(state.clusterState.member('a'), heir);
+});
+
+test('a founder serves only when it knows of a second active member, and from then on', async () => {
+  const founded = ClusterState.empty('c1').with(testMember('a', { alone: soleActive }));
+  const state = stateOf(founded);
+  state.isReady = true;
+  const isServingWith = async (second: Partial<Member>): Promise<boolean> => {
+    await state.merge(founded.with(testMember('b', second)));
+    return state.isServing;
+  };
+  assert.equal(state.isServing, false);
+  assert.equal(await isServingWith({ state: 'joining', version: 1 }), false, 'no write would reach a quorum');
+  assert.equal(await isServingWith({ state: 'active', version: 2 }), true);
+  assert.equal(await isServingWith({ state: 'removed', version: 3 }), true, 'it may have samples to answer with');
+});
+
+test('a node that has worked alone goes on serving while a second one joins', async () => {
+  const alone = ClusterState.empty('c1').with(testMember('a', { alone: acksAlone }));
+  const state = stateOf(alone);
+  state.isReady = true;
+  await state.merge(alone.with(testMember('b', { state: 'joining' })));
+  assert.equal(state.isServing, true);
 });

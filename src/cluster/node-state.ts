@@ -66,6 +66,7 @@ export class NodeState {
   readonly #onClusterState: (clusterState: ClusterState) => void;
   #clusterState: ClusterState;
   #topology: Topology;
+  #isWaitingForOthers: boolean;
   /** Caches the results of `isOwner`, because repair calls it for every partition. */
   #owned: { readonly under: ClusterState; readonly by: Map<OwnerSet, boolean> } | undefined;
   #changes: Promise<void> = Promise.resolve();
@@ -88,6 +89,7 @@ export class NodeState {
     this.#partitionsCount = options.partitionsCount;
     this.#onClusterState = options.onClusterState;
     this.#clusterState = clusterState;
+    this.#isWaitingForOthers = clusterState.onlyEntry?.alone === soleActive;
     this.#topology = new Topology(clusterState, this.#place, undefined);
     this.#setGroups();
   }
@@ -171,12 +173,12 @@ export class NodeState {
 
   /** Whether the node takes part fully. In a rolling restart the next node may then be stopped. */
   get isServing(): boolean {
-    return this.isReady && this.self?.state === 'active' && !this.isWaitingForOthers;
+    return this.isReady && this.self?.state === 'active' && !this.#isWaitingForOthers;
   }
 
-  /** It was founded for several nodes and never had another member. It acknowledges nothing, and has nothing to find. */
+  /** It has founded a cluster for several nodes, and no other is active yet. It acknowledges nothing, and has nothing to find. */
   get isWaitingForOthers(): boolean {
-    return this.#clusterState.onlyEntry?.alone === soleActive;
+    return this.#isWaitingForOthers;
   }
 
   isOwner(partition: number): boolean {
@@ -328,6 +330,7 @@ export class NodeState {
     const before = this.#topology;
     const after = next.topologyHash === before.hash ? before : new Topology(next, this.#place, before);
     this.#clusterState = next;
+    this.#isWaitingForOthers &&= next.entries.every(({ name, state }) => name === this.name || state === 'joining');
     this.#topology = after;
     this.#onClusterState(next);
     // Appends up to now belong to the old cluster state; later ones know of the deletes.

@@ -139,6 +139,18 @@ export class LocalCluster {
 
   /** Starts all nodes at once and waits until each is an active member. */
   static async start(options: LocalClusterOptions): Promise<LocalCluster> {
+    const cluster = await LocalCluster.spawn(options);
+    try {
+      await Promise.all(cluster.nodes.map((node) => node.ready()));
+    } catch (error) {
+      await cluster.kill();
+      throw error;
+    }
+    return cluster;
+  }
+
+  /** Starts all nodes at once. */
+  static async spawn(options: LocalClusterOptions): Promise<LocalCluster> {
     const cluster = new LocalCluster(options);
     const ports = new Set<number>();
     while (ports.size < options.nodesCount) ports.add(await freeGossipPort());
@@ -146,7 +158,6 @@ export class LocalCluster {
     try {
       for (const port of ports) await cluster.#prepare(port, peers);
       await Promise.all(cluster.nodes.map((node) => node.spawn()));
-      await Promise.all(cluster.nodes.map((node) => node.ready()));
     } catch (error) {
       await cluster.kill();
       throw error;

@@ -67,7 +67,7 @@ export class ClusterMember {
    * the join yet.
    */
   readonly joined: Promise<ClusterNode>;
-  /** Resolves when this node is an active member for the first time. */
+  /** Resolves when this node is an active member for the first time. A founder waits for a second one. */
   readonly active: Promise<void>;
   /** Rejects when the node can't continue. Never resolves. */
   readonly failed: Promise<never>;
@@ -154,7 +154,6 @@ export class ClusterMember {
     const { id, reason } = opened.identity;
     ports.log.info('store-identified', { store: id, reason, node: name, peers: formatHostPort(links.address) });
     this.joined = this.#join();
-    // The cluster state lists the node as active a moment before its protocols run.
     this.active = this.joined.then(() => this.#activated.promise);
     this.active.catch(() => {});
     this.failed = Promise.race([
@@ -209,6 +208,7 @@ export class ClusterMember {
         }
         this.#node = node;
         this.#ports.log.info('cluster-joined', { clusterId: node.state.clusterState.clusterId, node: this.#name });
+        this.#noteActive();
         this.#noteFixed(node);
         this.#noteAlone(node);
         return node;
@@ -253,11 +253,16 @@ export class ClusterMember {
   #onClusterState(clusterState: ClusterState): void {
     this.#clusterState = clusterState;
     this.#clusterStateLog.note(clusterState);
-    if (clusterState.isStore(this.#name, this.#opened.store.id, 'active')) this.#activated.resolve();
+    this.#noteActive();
     const peerAddress = peerAddressText(this.#options.config.gossipAdvertise);
     this.#gossip.setMetadata({ clusterId: clusterState.clusterId, stateHash: clusterState.hash, peerAddress, formats });
     const others = clusterState.members.filter(({ name }) => name !== this.#name);
     this.#gossip.remember(others.flatMap(({ address }) => gossipAddressOf(address) ?? []));
+  }
+
+  #noteActive(): void {
+    const state = this.#node?.state;
+    if (state?.self?.state === 'active' && !state.isWaitingForOthers) this.#activated.resolve();
   }
 
   /** A node keeps the zone with which it joined. Another one would change the placement of its data. */
