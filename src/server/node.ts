@@ -1,6 +1,7 @@
 // Starts one node from its configuration and ports, and stops it again. The main thread does HTTP and coordination, the
 // ingester accepts writes, the compactor maintains parts, and query workers answer queries. The node accepts writes as
-// soon as its socket is open. Queries get 503 until the WAL of earlier runs is in the head.
+// soon as its socket is open. Queries get 503 until the WAL of earlier runs is in the head. The cluster's code is
+// loaded only when it is used, so that a single node starts faster.
 import { type InterfaceFiles, prometheusVersion } from '../api/index.ts';
 import { errorMessage, hasCode, RpcPeer, TimbalaError, yearMs } from '../base/index.ts';
 import type { Matcher } from '../model/index.ts';
@@ -13,8 +14,8 @@ import {
   type ReplayReport,
 } from '../storage/index.ts';
 import type { BodyQueue } from './body-queue.ts';
-import { ClusterMember } from './cluster/member.ts';
-import { standaloneStatus } from './cluster/status.ts';
+import type { ClusterMember } from './cluster/member.ts';
+import type { ClusterStatusPage } from './cluster/status.ts';
 import { ClusterWriteQueue } from './cluster/write-queue.ts';
 import { formatHostPort, type NodeConfig } from './config.ts';
 import { HttpFront, type HttpFrontPorts } from './http-front.ts';
@@ -265,7 +266,8 @@ class Node implements StartedNode {
     };
     const isRetentionGiven = given.retention !== undefined && retention.namesTime;
     const start = this.#storageStart;
-    this.#member = await ClusterMember.open(
+    const { ClusterMember: Member } = await import('./cluster/member.ts');
+    this.#member = await Member.open(
       { config: cluster, retention, isRetentionGiven, start, actors, vitals: () => this.#vitals.current },
       this.#ports,
     );
@@ -297,6 +299,8 @@ class Node implements StartedNode {
     await this.#openMember();
     // Both answer once they have opened their files. If they can't, the node must not open its port.
     await this.#ingester.peer.call('status', undefined);
+    // Not earlier: the first write does not need this thread, and would wait for a processor while it loads its code.
+    this.#queries.start();
     const routes = nodeRoutes({
       ...front.dependencies,
       queue: this.#queue,
@@ -324,8 +328,7 @@ class Node implements StartedNode {
       }),
       metadata: (metric) => this.#ingester.peer.call('metadata', { metric }),
       cluster: {
-        status: async () =>
-          this.#config.cluster ? this.#joinedMember().status() : standaloneStatus(this.#isReady, this.#vitals.current),
+        status: () => this.#clusterStatus(),
         decommission: async (isForced) => this.#joinedMember().decommission(isForced),
         remove: async (target) => this.#joinedMember().remove(target),
       },
@@ -388,6 +391,12 @@ class Node implements StartedNode {
     };
     this.#vitals.note(collected, this.#queries.callsCount, this.#ports.clock.monotonicMs());
     return this.#metrics.families(collected);
+  }
+
+  async #clusterStatus(): Promise<ClusterStatusPage> {
+    if (this.#config.cluster) return this.#joinedMember().status();
+    const { standaloneStatus } = await import('./cluster/status.ts');
+    return standaloneStatus(this.#isReady, this.#vitals.current);
   }
 
   async #storageStatus(): Promise<StorageStatusPage> {

@@ -99,6 +99,7 @@ function newPool(): { pool: QueryPool; workers: ScriptedWorkers; log: TestLog; c
     ingester: deafPeer<IngesterHandlers>(),
     compactor: deafPeer<CompactorHandlers>(),
   });
+  pool.start();
   return { pool, workers, log, clock };
 }
 

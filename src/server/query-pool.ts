@@ -69,7 +69,11 @@ export class QueryPool {
     this.watched = new WatchedQueries(options.clock, options.log);
     this.#gate = new QueryGate(options.clock, options.start.memory.queriesActiveMax);
     this.#reads = options.clusterReads && new ReadService(options.clusterReads);
-    this.#spawn();
+  }
+
+  /** Starts the first worker. Calls wait for it. */
+  start(): void {
+    if (!this.#isClosed) this.#spawn();
   }
 
   get activeCount(): number {

@@ -184,6 +184,10 @@ async function answerRequest(route: HttpRoute, request: FastifyRequest, reply: F
   return { status: 405, headers: { ...plainText, allow }, body: 'Method Not Allowed\n' };
 }
 
+function noSchemas(): never {
+  throw new TimbalaError('INTERNAL', 'routes have no schemas');
+}
+
 export class SocketHttp implements Http {
   readonly #log: Log;
   readonly #answers: AnswerWriter;
@@ -205,6 +209,8 @@ export class SocketHttp implements Http {
     const server: FastifyInstance = fastify({
       ...(secure ? { https: secure.options } : {}),
       logger: false,
+      // Otherwise fastify loads two compilers of schemas, which delays the start.
+      schemaController: { compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas } },
       keepAliveTimeout: keepAliveTimeoutMs,
       requestTimeout: requestTimeoutMs,
       http: { headersTimeout: headersTimeoutMs, maxHeaderSize: headBytesMax },
