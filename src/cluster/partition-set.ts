@@ -1,5 +1,6 @@
 // A set of partitions with one byte for each: every request adds its partitions, so that must cost next to nothing.
-import { type CellKey, cellPartition } from './contracts.ts';
+import { partitionsCount } from '../base/index.ts';
+import type { CellKey } from './contracts.ts';
 
 export class PartitionSet {
   #has = new Uint8Array(8);
@@ -18,7 +19,14 @@ export class PartitionSet {
   }
 
   addCells(cells: ArrayLike<CellKey>): void {
-    for (let i = 0; i < cells.length; i++) this.add(cellPartition(cells[i] as CellKey));
+    const { length } = cells;
+    const mask = partitionsCount - 1;
+    // Written out, because V8 does not inline `add` here. If the array grows meanwhile, `add` looks into the new one.
+    const has = this.#has;
+    for (let i = 0; i < length; i++) {
+      const partition = (cells[i] as CellKey) & mask;
+      if (has[partition] !== 1) this.add(partition);
+    }
   }
 
   #insert(partition: number): void {

@@ -110,12 +110,13 @@ export class MarkLayer {
    */
   renew(cells: ArrayLike<number>, from: number, firstOfWindow: number, version: number): number {
     const { lists, versions } = this;
-    for (let i = from; i < cells.length; i++) {
+    const [cellsCount, slotsCount] = [cells.length, lists.length];
+    for (let i = from; i < cellsCount; i++) {
       const partition = (cells[i] as number) - firstOfWindow;
-      if (partition < 0 || partition >= lists.length || lists[partition | 0] !== nobodyListed) return i;
+      if (partition < 0 || partition >= slotsCount || lists[partition | 0] !== nobodyListed) return i;
       versions[partition | 0] = version;
     }
-    return cells.length;
+    return cellsCount;
   }
 
   clear(partition: number): void {
