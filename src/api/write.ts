@@ -21,8 +21,7 @@ export type WriteResult =
 export interface WriteQueue {
   takeBuffer(lengthBytes: number): SharedArrayBuffer;
   giveBuffer(buffer: SharedArrayBuffer): void;
-  /** Resolves when all accepted samples are on disk. Rejects only if the storage has ended. */
-  /** `span`: the span of the request, if it is traced. */
+  /** Resolves when all accepted samples are on disk. Rejects only if the storage has ended. `span`: of a traced request. */
   write(body: WriteBody, span?: Span): Promise<WriteResult>;
 }
 

@@ -5,6 +5,7 @@ import type { RpcPeer } from '../base/index.ts';
 import type { Clock } from '../ports/index.ts';
 import { BodyQueue } from './body-queue.ts';
 import type { IngesterHandlers } from './ingester-protocol.ts';
+import { packBody, type ResultMessage, unpackResult } from './write-messages.ts';
 
 interface WaitingWrite {
   readonly body: WriteBody;
@@ -37,9 +38,9 @@ export class IngesterClient extends BodyQueue {
     try {
       const results = await this.#peer.call(
         'write',
-        writes.map(({ body }) => body),
+        writes.map(({ body }) => packBody(body)),
       );
-      for (const [index, write] of writes.entries()) write.resolve(results[index] as WriteResult);
+      for (const [index, write] of writes.entries()) write.resolve(unpackResult(results[index] as ResultMessage));
     } catch (error) {
       for (const write of writes) write.reject(error);
     }

@@ -1,6 +1,5 @@
 // The calls of the main thread to the ingester and to the compactor. Bodies of writes lie in shared buffers that the
 // main thread owns. The ingester no longer reads a buffer after its answer.
-import type { WriteBody, WriteResult } from '../api/index.ts';
 import type { Channel } from '../ports/index.ts';
 import type {
   AppliedDeletes,
@@ -11,6 +10,7 @@ import type {
   ReplayReport,
   StoreIdentity,
 } from '../storage/index.ts';
+import type { BodyMessage, ResultMessage } from './write-messages.ts';
 
 /** Connects a query worker that reads from the ingester or the compactor. Removed when the worker has ended. */
 export interface ReaderConnection {
@@ -20,7 +20,7 @@ export interface ReaderConnection {
 
 export type IngesterHandlers = {
   /** One result per body. Resolves when all accepted samples are on disk. */
-  readonly write: (bodies: readonly WriteBody[]) => Promise<readonly WriteResult[]>;
+  readonly write: (bodies: readonly BodyMessage[]) => Promise<readonly ResultMessage[]>;
   readonly connectReader: (connection: ReaderConnection) => void;
   readonly disconnectReader: (argument: { readonly readerId: number }) => void;
   /** Resolves when the WAL of earlier runs is in the head. */

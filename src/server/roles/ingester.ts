@@ -1,11 +1,11 @@
 // The ingester worker: decodes writes, appends them to the WAL and keeps the head. If the WAL can't continue after a
 // failure, the error ends the thread and with it the process. With a channel `replica`, the worker also serves the
 // cluster's protocols.
-import type { WriteBody, WriteResult } from '../../api/index.ts';
 import { errorMessage, present, RpcPeer } from '../../base/index.ts';
 import { ingesterForReplica, serveReplicaIngester, watchLosses } from '../../distributed/index.ts';
 import { identifyStore, Ingester, type ReplicationOptions, type StoreIdentity } from '../../storage/index.ts';
 import type { IngesterHandlers } from '../ingester-protocol.ts';
+import { type BodyMessage, packResult, type ResultMessage } from '../write-messages.ts';
 import { ReaderConnections } from './readers.ts';
 import { type RoleContext, type StorageStart, storagePorts } from './role.ts';
 
@@ -36,9 +36,9 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     void watchLosses(ingester, storage, role.fail);
   }
 
-  const writeOne = async ({ buffer, lengthBytes, version }: WriteBody): Promise<WriteResult> => {
+  const writeOne = async ([buffer, lengthBytes, version]: BodyMessage): Promise<ResultMessage> => {
     try {
-      return { outcome: await ingester.write(new Uint8Array(buffer, 0, lengthBytes), version) };
+      return packResult({ outcome: await ingester.write(new Uint8Array(buffer, 0, lengthBytes), version) });
     } catch (error) {
       const errorCode = error instanceof Error && 'code' in error ? String(error.code) : 'INTERNAL';
       return { errorCode, errorMessage: errorMessage(error) };
