@@ -13,7 +13,9 @@ import { type BenchOptions, dayOfSeries, loadEndMs, loadOf, Measurements, rotate
 const quietTimeoutMs = 120 * secondMs;
 /** Each server first answers the queries for this long, unmeasured. A server in use has read its files and compiled its code. */
 const warmUpMs = 4 * secondMs;
-const requestsPerRound = 5;
+const requestsMin = 5;
+/** A round repeats each query for at least this long for each server, because the times of short queries scatter most. */
+const askingMsMin = 300;
 
 export interface BenchQuery {
   readonly text: string;
@@ -118,13 +120,14 @@ export async function measureQueries(
 ): Promise<void> {
   progress(`${benchmark}: round ${round + 1}`);
   const clients = servers.map(({ name, url }) => ({ name, client: openClient(url) }));
-  for (const { client } of clients) await warmUp(client);
+  for (const { client } of rotated(clients, round)) await warmUp(client);
   for (const [index, query] of [...benchQueries, emptyQuery].entries()) {
     const what = query === emptyQuery ? `${benchmark} ${emptyQueryName}` : queryName(benchmark, index, query);
     const path = pathOf(query, loadEndMs);
     if (round === 0) await compareAnswers(what, path, clients);
-    for (let request = 0; request < requestsPerRound; request++) {
-      for (const { name, client } of rotated(clients, round)) {
+    const endMs = performance.now() + askingMsMin * clients.length;
+    for (let request = 0; request < requestsMin || performance.now() < endMs; request++) {
+      for (const { name, client } of rotated(clients, round + request)) {
         const { elapsedMs } = await timedRequest(client, path);
         into.add(what, 'ms', name, elapsedMs);
       }

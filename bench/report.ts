@@ -25,6 +25,19 @@ export interface Row {
   readonly unit: string;
   /** By server; a server that could not be measured is missing. */
   readonly figures: ReadonlyMap<string, number>;
+  /** What the figures are the medians of. Values with the same index were measured in the same turn. */
+  readonly turns?: ReadonlyMap<string, readonly number[]>;
+}
+
+/**
+ * One server's figure divided by another's; NaN if one is missing. It is the median of the ratios within turns, in which the
+ * machine's drift cancels out. The quotient of two medians would rest on one or two turns, however many there are.
+ */
+export function ratioOf({ figures, turns }: Row, server: string, other: string): number {
+  const [values, others] = [turns?.get(server), turns?.get(other)];
+  if (values && values.length === others?.length)
+    return median(values.map((value, turn) => value / (others[turn] ?? Number.NaN)));
+  return (figures.get(server) ?? Number.NaN) / (figures.get(other) ?? Number.NaN);
 }
 
 /** A table with a column a server, and our figure divided by each peer's. */
@@ -32,11 +45,11 @@ export function ratioTable(servers: readonly string[], rows: readonly Row[], our
   const peers = servers.filter((server) => server !== ours);
   const ratios = servers.includes(ours) ? peers : [];
   const header = ['measurement', 'unit', ...servers, ...ratios.map((peer) => `${ours} / ${peer}`)];
-  const lines = rows.map(({ what, unit, figures }) => {
-    const value = (server: string): number => figures.get(server) ?? Number.NaN;
-    const cells = servers.map((server) => figure(value(server)));
+  const lines = rows.map((row) => {
+    const { what, unit, figures } = row;
+    const cells = servers.map((server) => figure(figures.get(server) ?? Number.NaN));
     const ratioCells = ratios.map((peer) => {
-      const ratio = value(ours) / value(peer);
+      const ratio = ratioOf(row, ours, peer);
       return Number.isFinite(ratio) ? `${figure(ratio)} ×` : '–';
     });
     return [what, unit, ...cells, ...ratioCells];

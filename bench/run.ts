@@ -68,10 +68,11 @@ export function loadOf(options: BenchOptions, shape: LoadShape): PreparedLoad {
   return load;
 }
 
-/** The servers in the order of a round. Another one is first in each round, because a server is affected by the one before it. */
+/** The servers in the order of a round. The first one and the direction change, because a server is affected by the one before it. */
 export function rotated<Server>(servers: readonly Server[], round: number): Server[] {
   const first = round % servers.length;
-  return [...servers.slice(first), ...servers.slice(0, first)];
+  const order = [...servers.slice(first), ...servers.slice(0, first)];
+  return Math.floor(round / servers.length) % 2 === 0 ? order : order.reverse();
 }
 
 /** Each server once in each round. */
@@ -122,6 +123,7 @@ export class Measurements {
       what,
       unit,
       figures: new Map([...byServer].map(([server, values]) => [server, median(values)])),
+      turns: byServer,
     }));
   }
 }

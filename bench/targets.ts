@@ -1,5 +1,5 @@
 // The targets of the project, and the table that shows each of them beside what a run has measured.
-import { figure, markdownTable, type Row } from './report.ts';
+import { figure, markdownTable, ratioOf, type Row } from './report.ts';
 
 /** A limit for our figure divided by that of a peer. Without a peer, it limits our figure itself. */
 type Bound = readonly [comparison: '≥' | '≤', limit: number, peer?: string];
@@ -30,10 +30,10 @@ const targets = [
   target('G1', /^G1 /, ['≤', 1.1]),
 ];
 
-function judge({ figures, unit }: Row, [comparison, limit, peer]: Bound) {
-  const value = (figures.get('timbala') ?? Number.NaN) / (peer === undefined ? 1 : (figures.get(peer) ?? Number.NaN));
+function judge(row: Row, [comparison, limit, peer]: Bound) {
+  const value = peer === undefined ? (row.figures.get('timbala') ?? Number.NaN) : ratioOf(row, 'timbala', peer);
   return {
-    wanted: `${comparison} ${limit} ${peer === undefined ? unit : `× ${peer}`}`,
+    wanted: `${comparison} ${limit} ${peer === undefined ? row.unit : `× ${peer}`}`,
     value,
     isMissed: comparison === '≥' ? value < limit : value > limit,
   };
