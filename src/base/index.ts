@@ -5,6 +5,7 @@ export { errorMessage, hasCode, TimbalaError } from './errors.ts';
 export { holdsPartition, partitionsBytes, partitionsCount, windowMs } from './partitions.ts';
 export { type Handlers, type MessageChannelLike, RpcPeer, type Served, Transferred } from './rpc.ts';
 export { SeededRandom } from './random.ts';
+export { runWithoutPause, type Steps } from './steps.ts';
 export { type Attributes, Span, type ToldSpan, Trace } from './trace.ts';
 export { withoutPassword } from './urls.ts';
 export { dayMs, gib, hourMs, kib, mib, minuteMs, secondMs, weekMs, yearMs } from './units.ts';

@@ -1,5 +1,5 @@
-// The latest status of the compactor. While the compactor writes a part, which can take many minutes, it answers no
-// calls. It sends reports instead, so that metrics and the storage page never wait for a merge.
+// The latest status of the compactor. While the compactor writes a part, it may answer no calls for
+// minutes. It sends reports instead, so that metrics and the storage page never wait.
 import type { CompactorReport } from '../storage/index.ts';
 
 export class CompactorReports {

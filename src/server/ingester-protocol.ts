@@ -52,6 +52,6 @@ export type CompactorHandlers = {
 
 /** Events that the compactor sends to the main thread. */
 export type CompactorEvents = {
-  /** Sent before, during and after the writing of a part, because the compactor answers no calls meanwhile. */
+  /** Sent before, during and after the writing of a part, because the compactor may answer no calls meanwhile. */
   readonly working: (report: CompactorReport) => void;
 };

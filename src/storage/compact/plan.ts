@@ -7,7 +7,7 @@ import { dayMs, gib, hourMs, present } from '../../base/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { alignedWindow, catalogWindow, containsWindow, type Window, windowSettleMs } from '../windows.ts';
 
-/** Size limit of a merge. A larger one would delay flushes for too long, and need twice its size on disk meanwhile. */
+/** Size limit of a merge. A larger one would delay deletes and retention for too long, and need twice its size on disk meanwhile. */
 export const mergeBytesMax = 32 * gib;
 const lateShareMin = 0.1;
 const latePartsMax = 4;

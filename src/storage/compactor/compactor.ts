@@ -3,9 +3,12 @@
 // name.
 //
 // Every change takes these steps: write parts/<id>.tmp and sync it, rename it, sync parts/, commit the edit of MANIFEST, publish the new
-// catalog, and delete the inputs when no reader uses them. The disk work is synchronous, in the compactor's own thread, one job at a time.
+// catalog, and delete the inputs when no reader uses them. The disk work is synchronous, in the compactor's own thread.
+//
+// Jobs run one after another, with one exception: a merge pauses for the calls of ingesters. These calls remove no part and no tombstone,
+// so the inputs of the merge stay valid. Its result has the tombstone number of its beginning, so later drops apply to it.
 import type { PastRetention } from '../../model/index.ts';
-import { gib, mib, RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
+import { gib, mib, RpcPeer, runWithoutPause, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
 import { HeadReader, PagesKernel } from '../../wasm/index.ts';
 import { mergeBytesMax, type MergePlan, planMerge, planRewrite } from '../compact/plan.ts';
@@ -37,6 +40,7 @@ import { Expiry } from './expiry.ts';
 import { FlushSource } from './flush-source.ts';
 import { sortedFingerprints } from './deletes.ts';
 import { refuseNewerFormats } from './format-check.ts';
+import { answerCalls, runWithPauses } from './merge-pauses.ts';
 import { PartChecks } from './part-checks.ts';
 import { PartFiles } from './part-files.ts';
 import { recoverParts } from './part-recovery.ts';
@@ -144,10 +148,10 @@ export class Compactor {
           const { mayHoldCompanions } = manifest;
           return { flushedGeneration, policy: this.#catalog.current, mayHoldCompanions };
         },
-        allowCompanions: () => this.#exclusive(() => withReserve(options.disk, () => manifest.allowCompanions())),
-        flush: (request) => this.#exclusive(() => this.#flush(request)),
-        drop: ({ partitions }) => this.#exclusive(() => this.#drop(partitions)),
-        settle: ({ throughSeq }) => this.#exclusive(() => this.#settle(throughSeq)),
+        allowCompanions: () => this.#whileOpen(() => withReserve(options.disk, () => manifest.allowCompanions())),
+        flush: (request) => this.#whileOpen(() => this.#flush(request)),
+        drop: ({ partitions }) => this.#whileOpen(() => this.#drop(partitions)),
+        settle: ({ throughSeq }) => this.#whileOpen(() => this.#settle(throughSeq)),
       };
       return new RpcPeer<IngesterForCompactor>(channel, handlers);
     });
@@ -169,12 +173,14 @@ export class Compactor {
     return this.#catalog.serve(reader, (partId) => this.#checks.suspect(partId));
   }
 
-  // Runs jobs one after another. Each job is synchronous, or pauses between its parts.
+  async #whileOpen<Result>(job: () => Result | Promise<Result>): Promise<Result> {
+    if (this.#closing) throw new TimbalaError('STORAGE_CLOSED', 'the compactor has been closed');
+    return job();
+  }
+
+  /** Runs a job when all earlier ones have ended. */
   #exclusive<Result>(job: () => Result | Promise<Result>): Promise<Result> {
-    const done = this.#jobs.then(() => {
-      if (this.#closing) throw new TimbalaError('STORAGE_CLOSED', 'the compactor has been closed');
-      return job();
-    });
+    const done = this.#jobs.then(() => this.#whileOpen(job));
     this.#jobs = done.catch(() => undefined);
     return done;
   }
@@ -204,12 +210,12 @@ export class Compactor {
 
   // ---- flush ----
 
-  async #flush(request: FlushRequest): Promise<{ catalogVersion: number }> {
+  #flush(request: FlushRequest): { catalogVersion: number } {
     const { clock, log, disk } = this.#options;
     const startMs = clock.monotonicMs();
     const { samplesCount, minMs, maxMs } = this.#headReader(request).generationStats(request.slot);
-    const work = { kind: 'flush', fromMs: minMs, toMs: maxMs, samplesCount } as const;
-    const parts = this.#work.during(work, () => withReserve(disk, () => this.#flushParts(request)));
+    using _report = this.#work.begin({ kind: 'flush', fromMs: minMs, toMs: maxMs, samplesCount });
+    const parts = withReserve(disk, () => this.#flushParts(request));
     this.#flushesTotal++;
     const { generation } = request;
     const durationMs = Math.round(clock.monotonicMs() - startMs);
@@ -218,6 +224,7 @@ export class Compactor {
   }
 
   #flushParts(request: FlushRequest): readonly PartEntry[] {
+    const { ingester, generation } = request;
     const reader = this.#headReader(request);
     const { samplesCount, minMs, maxMs } = reader.generationStats(request.slot);
     const add: PartEntry[] = [];
@@ -230,12 +237,12 @@ export class Compactor {
           const range = { startMs: window.startMs, endMs: window.endMs - 1 };
           const source = this.#work.following(new FlushSource(reader, request.slot, refs, range, tombstones));
           const { tombstoneSeq } = this.#manifest.state;
-          add.push(...this.#files.write(window, source, tombstoneSeq, { generation: request.generation }));
+          const steps = this.#files.write({ window, source, tombstoneSeq, generation });
+          add.push(...runWithoutPause(steps));
         }
       }
       this.#files.install(add);
-      const flushed = { ingester: request.ingester, generation: request.generation };
-      this.#commit(request.final ? { add, flushed } : { add });
+      this.#commit(request.final ? { add, flushed: { ingester, generation } } : { add });
       return add;
     } catch (error) {
       this.#files.removeFailed(add);
@@ -273,7 +280,7 @@ export class Compactor {
   }
 
   /** Applies retention, then merges at most once. Returns true after a merge, because there may be more to do. */
-  #maintain(eager: boolean): boolean {
+  async #maintain(eager: boolean): Promise<boolean> {
     this.#applyRetention();
     this.#renewReserve();
     this.#tellReach();
@@ -293,7 +300,7 @@ export class Compactor {
       indexBytesMax: this.#memory.partIndexBytesMax,
       mustRewrite: (part) => this.#drops.isMostlyDropped(part, eager) || this.#holdsDeleted(part),
     });
-    if (plan) this.#mergeAsWork(plan);
+    if (plan) await this.#mergeAsWork(plan);
     return plan !== undefined;
   }
 
@@ -309,15 +316,15 @@ export class Compactor {
     );
   }
 
-  #mergeAsWork(plan: MergePlan): void {
+  async #mergeAsWork(plan: MergePlan): Promise<void> {
     const { inputs } = plan;
-    const work = {
+    using _report = this.#work.begin({
       kind: 'merge',
       fromMs: Math.min(...inputs.map(({ minTimeMs }) => minTimeMs)),
       toMs: Math.max(...inputs.map(({ maxTimeMs }) => maxTimeMs)),
       samplesCount: inputs.reduce((sum, { samplesCount }) => sum + samplesCount, 0),
-    } as const;
-    this.#work.during(work, () => this.#merge(plan));
+    });
+    await this.#merge(plan);
   }
 
   /** Reserves space for the next flush, in case the disk becomes full. The estimate comes from earlier flushes. */
@@ -338,18 +345,18 @@ export class Compactor {
 
   /** Rewrites every part that holds deleted samples, including expired parts that have not been removed yet. */
   async cleanDeleted(): Promise<void> {
-    await this.#repeat(() => {
+    await this.#repeat(async () => {
       const nowMs = this.#options.clock.nowMs();
       const plan = planRewrite(this.#soundParts(), nowMs, (part) => this.#holdsDeleted(part));
-      if (plan) this.#mergeAsWork(plan);
+      if (plan) await this.#mergeAsWork(plan);
       return plan !== undefined;
     });
   }
 
-  async #repeat(job: () => boolean): Promise<void> {
+  async #repeat(job: () => Promise<boolean>): Promise<void> {
     while (await this.#exclusive(job)) {
       // Between two jobs, an ingester may have a generation flushed, and readers may release the inputs.
-      await new Promise<void>((resolve) => this.#options.clock.setTimer(0, resolve));
+      await answerCalls(this.#options.clock);
     }
   }
 
@@ -358,7 +365,7 @@ export class Compactor {
     return this.#exclusive(() => takeSnapshot(this.#options, this.#manifest));
   }
 
-  #merge({ inputs, window }: MergePlan): void {
+  async #merge({ inputs, window }: MergePlan): Promise<void> {
     const { disk, clock, log } = this.#options;
     const startMs = clock.monotonicMs();
     const caches = new PartCaches({ bytesMax: this.#memory.mergeCacheBytesMax });
@@ -376,7 +383,8 @@ export class Compactor {
       });
       const replaces = inputs.map(({ id }) => id);
       const { tombstoneSeq } = this.#manifest.state;
-      add.push(...this.#files.write(window, this.#work.following(source), tombstoneSeq, { replaces }));
+      const steps = this.#files.write({ window, source: this.#work.following(source), tombstoneSeq, replaces });
+      add.push(...(await runWithPauses(clock, steps)));
       this.#files.install(add);
       this.#commit({ add, remove: replaces });
     } catch (error) {
@@ -549,10 +557,7 @@ export class Compactor {
     return { status: this.status(), usage: this.#usage.usage, work: this.#work.current };
   }
 
-  /**
-   * `listener` is called before a part is written, regularly meanwhile, and afterwards. The compactor answers no calls while it writes a
-   * part.
-   */
+  /** `listener` is called before a part is written, regularly meanwhile, and afterwards. */
   watchWork(listener: (report: CompactorReport) => void): void {
     this.#work.onChange = () => {
       try {

@@ -3,12 +3,12 @@
 //
 // In a cluster, a damaged part is renamed to parts/<id>.damaged, and its peers still have its samples. Nothing removes such a directory, so
 // that an operator can examine it. It has the same effect as the edit that removes the part, since a crash may come between the two.
-import { TimbalaError } from '../../base/index.ts';
+import { type Steps, TimbalaError } from '../../base/index.ts';
 import type { Clock, Disk, Log, Random } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import type { Manifest } from '../manifest/manifest-file.ts';
-import { type PartOptions, type SeriesSource, writePart } from '../part/index.ts';
+import { type PartOptions, type PartSummary, PartWriter, type SeriesSource } from '../part/index.ts';
 import type { Window } from '../windows.ts';
 import { partPath } from './catalog.ts';
 import { asideSuffix } from './part-recovery.ts';
@@ -32,11 +32,19 @@ export interface PartFilesPorts {
 const compressionLevels = [1, 6, 6, 6];
 
 const indexBytesPerSeries = 250;
+/** A flush gets the memory for indexes that a paused merge leaves, but at least this share, so that its parts are not tiny. */
+const indexShareMin = 0.25;
+
+export interface PartRequest extends Pick<PartOptions, 'tombstoneSeq' | 'generation' | 'replaces'> {
+  readonly window: Window;
+  readonly source: SeriesSource;
+}
 
 export class PartFiles {
   readonly #ports: PartFilesPorts;
   readonly #manifest: Manifest;
   readonly #kernel: PagesKernel;
+  readonly #writers = new Set<PartWriter>();
   readonly #installedMs = new Map<number, number>();
   readonly #indexMemoryBytes = new Map<number, number>();
   #nextId: number;
@@ -62,15 +70,10 @@ export class PartFiles {
    * Writes the source under temporary names. If the index would take too much memory, it writes several parts, one after another in label
    * order. Writes none if the source has no samples. Throws STORAGE_CLOSED if the node stops.
    */
-  write(
-    window: Window,
-    source: SeriesSource,
-    tombstoneSeq: number,
-    extra: Pick<PartOptions, 'generation' | 'replaces'> = {},
-  ): PartEntry[] {
+  *write(request: PartRequest): Steps<PartEntry[]> {
     const written: PartEntry[] = [];
     try {
-      for (let isCut = true; isCut;) isCut = this.#writeOne(window, source, { tombstoneSeq, ...extra }, written);
+      for (let isCut = true; isCut;) isCut = yield* this.#writeOne(request, written);
       return written;
     } catch (error) {
       this.removeFailed(written);
@@ -79,19 +82,16 @@ export class PartFiles {
   }
 
   /** Returns true if there is more to write. */
-  #writeOne(
-    { level, startMs, endMs }: Window,
-    source: SeriesSource,
-    extra: Pick<PartOptions, 'tombstoneSeq' | 'generation' | 'replaces'>,
-    into: PartEntry[],
-  ): boolean {
-    const { disk, random, indexMemoryBytesMax } = this.#ports;
+  *#writeOne({ window, source, ...extra }: PartRequest, into: PartEntry[]): Steps<boolean> {
+    const { level, startMs, endMs } = window;
+    const { disk, random } = this.#ports;
+    const indexMemoryBytesMax = this.#freeIndexBytes();
     const id = this.#nextId++;
     const contentHashKey = new Uint8Array(16);
     random.fill(contentHashKey);
     const compressionLevel = compressionLevels[level] ?? 6;
     const options = { startMs, endMs, level, contentHashKey, compressionLevel, indexMemoryBytesMax, ...extra };
-    const summary = writePart(disk, `${partPath(id)}.tmp`, options, this.#interruptible(source), this.#kernel);
+    const summary = yield* this.#fill(new PartWriter(disk, `${partPath(id)}.tmp`, options, this.#kernel), source);
     if (!summary) return false;
     const { minTimeMs, maxTimeMs, seriesCount, samplesCount } = summary.meta;
     const { sizeBytes, indexMemoryBytes, isCut } = summary;
@@ -99,6 +99,21 @@ export class PartFiles {
     this.#indexMemoryBytes.set(id, indexMemoryBytes);
     into.push({ id, level, startMs, endMs, minTimeMs, maxTimeMs, seriesCount, samplesCount, sizeBytes, tombstoneSeq });
     return isCut;
+  }
+
+  #freeIndexBytes(): number {
+    const { indexMemoryBytesMax } = this.#ports;
+    const usedBytes = [...this.#writers].reduce((sum, writer) => sum + writer.indexMemoryBytes, 0);
+    return Math.max(indexMemoryBytesMax - usedBytes, indexShareMin * indexMemoryBytesMax);
+  }
+
+  *#fill(writer: PartWriter, source: SeriesSource): Steps<PartSummary | undefined> {
+    this.#writers.add(writer);
+    try {
+      return yield* writer.writeAll(this.#interruptible(source));
+    } finally {
+      this.#writers.delete(writer);
+    }
   }
 
   #interruptible(source: SeriesSource): SeriesSource {

@@ -21,11 +21,11 @@ test('work is reported before it begins, about once a second, and when it ends, 
     },
   };
   const write = (): void => {
+    using _report = work.begin({ kind: 'merge', fromMs: 0, toMs: 1, samplesCount: 50 });
     const followed = work.following(source);
     while (followed.next());
     throw new Error('the disk is full');
   };
-  const merge = { kind: 'merge', fromMs: 0, toMs: 1, samplesCount: 50 } as const;
-  assert.throws(() => work.during(merge, write), /the disk is full/);
+  assert.throws(write, /the disk is full/);
   assert.deepEqual(told, [0, 30, 50, undefined]);
 });

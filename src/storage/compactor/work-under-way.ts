@@ -1,5 +1,5 @@
-// Reports which part the compactor is writing, and how far it is. Writing is synchronous and may take many minutes. The compactor's thread
-// answers no calls in that time, so it reports before it begins and about once a second until it has finished.
+// Reports which part the compactor is writing, and how far it is. The compactor's thread may answer no calls for minutes in that time, so
+// it reports before it begins and about once a second until it has finished.
 import { secondMs } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { CompactorWork } from '../contracts.ts';
@@ -23,17 +23,19 @@ export class WorkUnderWay {
     return this.#work && { ...this.#work, samplesDoneCount: this.#samplesDoneCount };
   }
 
-  /** Runs `run`, and reports it as `work`. */
-  during<Result>(work: Omit<CompactorWork, 'startedMs' | 'samplesDoneCount'>, run: () => Result): Result {
+  /** Reports `work` until the result is disposed of. After that, the work that it has interrupted is reported again. */
+  begin(work: Omit<CompactorWork, 'startedMs' | 'samplesDoneCount'>): Disposable {
+    const interrupted = this.current;
     this.#work = { ...work, startedMs: this.#clock.nowMs() };
     this.#samplesDoneCount = 0;
     this.#tell();
-    try {
-      return run();
-    } finally {
-      this.#work = undefined;
-      this.#tell();
-    }
+    return {
+      [Symbol.dispose]: () => {
+        this.#work = interrupted;
+        this.#samplesDoneCount = interrupted?.samplesDoneCount ?? 0;
+        this.#tell();
+      },
+    };
   }
 
   /** Returns the same source, but counts the samples that are read from it as done. */

@@ -5,11 +5,11 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { hourMs } from '../../base/index.ts';
+import { hourMs, runWithoutPause } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import { NodeDisk } from '../../node/index.ts';
 import { pageKind, pageKindMask } from '../../wasm/index.ts';
-import { openPart, PartCaches, writePart } from './index.ts';
+import { openPart, PartCaches, PartWriter } from './index.ts';
 import {
   bitsOf,
   fillBuffer,
@@ -78,7 +78,8 @@ function digestLines(): string {
 
 if (process.env['TIMBALA_WRITE_GOLDEN'] === '1') {
   rmSync(join(golden, 'v1-partitions'), { recursive: true, force: true });
-  writePart(new NodeDisk(golden), 'v1-partitions', { ...testOptions, ...window }, sourceOf(goldenSeries()), kernel);
+  const writer = new PartWriter(new NodeDisk(golden), 'v1-partitions', { ...testOptions, ...window }, kernel);
+  runWithoutPause(writer.writeAll(sourceOf(goldenSeries())));
   writeFileSync(digestsFile, digestLines());
 }
 

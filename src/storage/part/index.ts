@@ -4,7 +4,7 @@ export { damagedPartId, isPartDamage } from './damage.ts';
 export { DigestTable, partitionOf } from './digests.ts';
 export { readWholeMeta } from './meta.ts';
 export { openPart, Part } from './part.ts';
-export { PartWriter, writePart } from './part-writer.ts';
+export { PartWriter } from './part-writer.ts';
 export type {
   MergeOptions,
   PartitionDigest,

@@ -8,7 +8,7 @@ import { lowerBound } from './slots.ts';
 import type { MergeOptions, PartSeries, SeriesSource, TimeInterval } from './types.ts';
 
 /**
- * Merges `inputs` into a source for `writePart` or a PartWriter. Inputs may overlap in time. Each series that it yields is valid until the
+ * Merges `inputs` into a source for a PartWriter. Inputs may overlap in time. Each series that it yields is valid until the
  * next call. Series without remaining samples are left out.
  */
 export function mergeParts(inputs: readonly Part[], options: MergeOptions = {}): SeriesSource {

@@ -1,6 +1,6 @@
 // Writes a part while its series arrive. Samples go to disk tile by tile; only the index stays in memory, with some ten bytes for each
 // series. See docs/formats/part.md.
-import { assert, present } from '../../base/index.ts';
+import { assert, present, type Steps } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { BlockFileWriter } from '../index/block-file.ts';
@@ -21,7 +21,8 @@ const compressionLevelUsual = 3;
  * Creates `directory`, whose name should end in .tmp. `add` the series in label order, then call `finish`, which syncs the files and the
  * directory. The caller renames the directory and syncs its parent.
  *
- * Throws DISK_FULL, DISK_IO; after an error, only `abort` may be called. The same series and options always give the same bytes.
+ * Throws DISK_FULL, DISK_IO; after an error, only `abort` may be called. The same series and options give the same bytes, unless
+ * another writer uses the kernel between two series. That is safe, but a few pages may be larger.
  */
 export class PartWriter {
   readonly #disk: Disk;
@@ -82,6 +83,29 @@ export class PartWriter {
   /** Statistics for benchmarks. */
   get pageStatistics(): TileWriter['statistics'] {
     return this.#tiles.statistics;
+  }
+
+  /**
+   * Adds the series of `source`, one in each step, until it ends or the index reaches `indexMemoryBytesMax`, and finishes the part. The
+   * caller writes the rest to another part. Without samples, or after an error, nothing stays on disk.
+   */
+  *writeAll(source: SeriesSource): Steps<PartSummary | undefined> {
+    try {
+      const { indexMemoryBytesMax = Number.POSITIVE_INFINITY } = this.#options;
+      let series = source.next();
+      while (series) {
+        this.add(series);
+        if (this.indexMemoryBytes >= indexMemoryBytesMax) break;
+        yield;
+        series = source.next();
+      }
+      if (this.#samplesCount > 0) return this.finish(series !== undefined);
+      this.abort();
+      return undefined;
+    } catch (error) {
+      removeLeftovers(() => this.abort());
+      throw error;
+    }
   }
 
   /** Adds a series. Ignores it if it has no samples. */
@@ -173,35 +197,6 @@ export class PartWriter {
     this.#pages.close();
     this.#index.close();
     this.#disk.removeTree(this.#directory);
-  }
-}
-
-/**
- * Writes the series of `source` until it ends or the index reaches `indexMemoryBytesMax`; the caller writes the rest to another part. If
- * there are no samples, returns undefined and leaves nothing on disk.
- */
-export function writePart(
-  disk: Disk,
-  directory: string,
-  options: PartOptions,
-  source: SeriesSource,
-  kernel: PagesKernel,
-): PartSummary | undefined {
-  const writer = new PartWriter(disk, directory, options, kernel);
-  try {
-    const { indexMemoryBytesMax = Number.POSITIVE_INFINITY } = options;
-    let series = source.next();
-    while (series) {
-      writer.add(series);
-      if (writer.indexMemoryBytes >= indexMemoryBytesMax) break;
-      series = source.next();
-    }
-    if (writer.samplesCount > 0) return writer.finish(series !== undefined);
-    writer.abort();
-    return undefined;
-  } catch (error) {
-    removeLeftovers(() => writer.abort());
-    throw error;
   }
 }
 

@@ -1,6 +1,7 @@
 // Helpers for the tests of parts: plain series, parts made from them on a simulated disk, and a way to read them back. Values are bits, so
 // that every comparison is exact.
 import { SimDisk } from '../../../sim/disk.ts';
+import { runWithoutPause } from '../../base/index.ts';
 import { encodeLabels, Labels, SampleBuffer } from '../../model/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
 import { loadTestModule } from '../../wasm/test-modules.ts';
@@ -10,8 +11,8 @@ import {
   PartCaches,
   type PartOptions,
   type PartSummary,
+  PartWriter,
   type SeriesSource,
-  writePart,
 } from './index.ts';
 
 export const kernel = new PagesKernel(loadTestModule('pages'));
@@ -69,7 +70,8 @@ export function writeTestPart(
   source: SeriesSource,
   options: Partial<PartOptions> = {},
 ): PartSummary | undefined {
-  return writePart(disk, directory, { ...testOptions, ...options, ...window }, source, kernel);
+  const writer = new PartWriter(disk, directory, { ...testOptions, ...options, ...window }, kernel);
+  return runWithoutPause(writer.writeAll(source));
 }
 
 /** Writes these series to a part on a new simulated disk, and opens it. */

@@ -1,0 +1,155 @@
+// Flushes, drops and the first histogram do not wait for a long merge. They lose nothing by that, whichever disk operation fails.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { hourMs, present, secondMs, SeededRandom } from '../../src/base/index.ts';
+import { countingHistograms } from '../../src/model/test-histograms.ts';
+import type { Timer } from '../../src/ports/index.ts';
+import { SimClock } from '../../sim/clock.ts';
+import { SimDisk } from '../../sim/disk.ts';
+import {
+  body,
+  histogramSample,
+  labelsOf,
+  openWorld,
+  readAll,
+  type Sample,
+  startMs,
+  type World,
+} from '../crash/world.ts';
+
+/** Time also passes during synchronous work, and in each pause, so that the ingester's timers fire. */
+class SlowClock extends SimClock {
+  workedMs = 0;
+
+  override monotonicMs(): number {
+    return super.monotonicMs() + this.workedMs;
+  }
+
+  override setTimer(delayMs: number, callback: () => void): Timer {
+    return super.setTimer(Math.max(1, delayMs), callback);
+  }
+}
+
+class ProcessEnded extends Error {}
+
+const seriesCount = 60;
+const scrapesCount = 20;
+/** The merge has written the first of them before the drop, and reaches the second after it. */
+const droppedSeries = [0, 8];
+const key = ({ series, timestampMs }: Sample): string => `${series} ${timestampMs}`;
+
+/** Noisy series that resemble each other, so that their pages are encoded against the pages of other series. */
+function scrapes(count: number, fromMs: number): Sample[] {
+  const random = new SeededRandom(fromMs % 1_000_003);
+  return Array.from({ length: scrapesCount }, () => random.below(1e9)).flatMap((noise, scrape) => {
+    const values = Float64Array.from({ length: count }, (_, series) => noise + series);
+    const timestampMs = fromMs + scrape * secondMs;
+    return Array.from(new BigUint64Array(values.buffer), (bits, series) => ({ series, timestampMs, bits }));
+  });
+}
+
+/** A store with two parts that can be merged, and a record of what it has promised. */
+class History {
+  readonly world: World;
+  /** Samples that may be found. */
+  readonly sent = new Map<string, bigint>();
+  /** Samples that must be found. */
+  readonly acknowledged = new Set<string>();
+
+  static async begin(): Promise<History> {
+    const clock = new SlowClock(startMs);
+    // The compactor asks this before each series that it writes.
+    const isInterrupted = (): boolean => {
+      clock.workedMs += secondMs;
+      return false;
+    };
+    const history = new History(await openWorld(new SimDisk(), { clock, isInterrupted }));
+    await history.store(scrapes(seriesCount, startMs - 5 * hourMs));
+    await history.store(scrapes(seriesCount, startMs - 3 * hourMs));
+    return history;
+  }
+
+  private constructor(world: World) {
+    this.world = world;
+  }
+
+  async until(work: Promise<unknown>): Promise<void> {
+    const { clock, disk, fatal } = this.world;
+    const state = { isSettled: false };
+    void Promise.allSettled([work]).then(() => (state.isSettled = true));
+    for (let turn = 0; !state.isSettled; turn++) {
+      // After an error, a flush is only repeated seconds later.
+      await clock.advance(turn < 100 ? 1 : secondMs);
+      if (disk.crashed || fatal.length > 0) throw new ProcessEnded();
+    }
+    await work;
+  }
+
+  async store(samples: readonly Sample[]): Promise<void> {
+    const { ingester } = this.world.storage;
+    for (const sample of samples) this.sent.set(key(sample), sample.bits);
+    await this.until(ingester.write(body(samples)));
+    for (const sample of samples) this.acknowledged.add(key(sample));
+    await this.until(ingester.flushNow());
+  }
+
+  async drop(): Promise<void> {
+    const { ingester, reader } = this.world.storage;
+    const keys = [...this.sent.keys()].filter((each) => droppedSeries.includes(Number.parseInt(each, 10)));
+    for (const each of keys) this.acknowledged.delete(each);
+    const partitions = Uint16Array.from(droppedSeries, (series) => reader.partitionOf(labelsOf(series)));
+    await this.until(ingester.dropPartitions(partitions.sort()));
+    for (const each of keys) this.sent.delete(each);
+  }
+
+  /** Calls `beforeEnd` when everything but the merge is done. */
+  async mergeWhileWriting(beforeEnd?: () => void): Promise<void> {
+    const merged = this.world.storage.compactor.compactNow();
+    merged.catch(() => undefined); // awaited below
+    await this.store(scrapes(3, startMs - hourMs));
+    await this.drop();
+    const histogram = present(countingHistograms(new SeededRandom(1), 1, 9)[0], 'a histogram');
+    await this.store([...scrapes(3, startMs - 4 * hourMs), histogramSample(seriesCount, startMs, histogram)]);
+    beforeEnd?.();
+    await this.until(merged);
+  }
+
+  async check(world: World, what: string): Promise<void> {
+    const found = await readAll(world);
+    const lost = [...this.acknowledged].filter((each) => !found.has(each));
+    const wrong = [...found].filter(([each, bits]) => this.sent.get(each) !== bits);
+    assert.deepEqual({ what, lost, wrong }, { what, lost: [], wrong: [] });
+  }
+}
+
+test('flushes, a drop and the first histogram are done while a merge is still running', async () => {
+  const history = await History.begin();
+  const { compactor } = history.world.storage;
+  await history.mergeWhileWriting(() => {
+    const { status, work } = compactor.report();
+    assert.deepEqual([status.flushesTotal, status.compactionsTotal, work?.kind], [4, 0, 'merge']);
+    assert.ok(work && work.samplesDoneCount > 0 && work.samplesDoneCount < work.samplesCount);
+  });
+  await history.check(history.world, 'after the merge');
+  const { status, work } = compactor.report();
+  assert.deepEqual([status.partsCount, status.partSamplesCount, work], [1, history.sent.size, undefined]);
+});
+
+for (const kind of ['crash', 'full'] as const) {
+  test(`a fault (${kind}) at any disk operation meanwhile loses nothing, and brings back nothing that was dropped`, async () => {
+    const faultless = await History.begin();
+    const first = faultless.world.disk.operationsCount + 1;
+    await faultless.mergeWhileWriting();
+    for (let atOperation = first; atOperation <= faultless.world.disk.operationsCount; atOperation++) {
+      const history = await History.begin();
+      const { disk } = history.world;
+      disk.fault = { atOperation, kind };
+      await history.mergeWhileWriting().catch((error: unknown) => {
+        if (!(error instanceof ProcessEnded)) assert.match(String(error), /DISK_FULL/);
+      });
+      disk.crash();
+      const restarted = await openWorld(disk.afterCrash(new SeededRandom(atOperation)));
+      await history.check(restarted, `operation ${atOperation}`);
+    }
+  });
+}
