@@ -10,7 +10,12 @@ export function discard({ buffer }: ArrayBufferView): void {
   if (buffer instanceof ArrayBuffer && !buffer.detached) buffer.transfer(0);
 }
 
-/** Like `discard`, but spares short arrays, which may share a buffer of Node's pool. The caller must own the buffer of a long one. */
+/** Shorter arrays may share a buffer of Node's pool. */
+export function isLarge(bytes: Uint8Array): boolean {
+  return bytes.length >= 64 * kib;
+}
+
+/** Like `discard`, but spares short arrays. The caller must own the buffer of a long one. */
 export function discardIfLarge(bytes: Uint8Array): void {
-  if (bytes.length >= 64 * kib) discard(bytes);
+  if (isLarge(bytes)) discard(bytes);
 }

@@ -1,5 +1,5 @@
 export { assert, present, unreachable } from './assert.ts';
-export { discard, discardIfLarge } from './buffers.ts';
+export { discard, discardIfLarge, isLarge } from './buffers.ts';
 export { ByteReader, ByteWriter, compareBytes, signed } from './bytes.ts';
 export { errorMessage, hasCode, TimbalaError } from './errors.ts';
 export { holdsPartition, partitionsBytes, partitionsCount, windowMs } from './partitions.ts';

@@ -180,7 +180,7 @@ export interface LocalStore {
   /**
    * Reads a selection in these segments, as opaque frames of a bounded size. The caller unites them with those of other nodes.
    * All frames show one state, taken after the call and before the first frame. `signal` aborts if nobody needs them any more;
-   * a frame in progress then fails soon.
+   * a frame in progress then fails soon. The caller owns the buffer of each frame.
    */
   read(selection: ReadSelection, segments: readonly ReadSegment[], signal?: AbortSignal): AsyncIterable<Uint8Array>;
 
@@ -200,6 +200,8 @@ export interface PeerFrame {
   readonly kind: MessageKind;
   readonly body: Uint8Array;
   readonly samples?: SamplesPayload | undefined;
+  /** Nobody else uses the buffer of the body, so the links may free it after sending. Only for answers, which are sent once. */
+  readonly mayFreeBody?: boolean;
 }
 
 /** A frame as it arrives. */

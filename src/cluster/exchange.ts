@@ -97,7 +97,7 @@ export class Exchange {
       const writer = this.#header('done', isSameTopology ? topologyHash : '', undefined);
       question.reply.write(writer, reply);
       if (trace) toldSpans.write(writer, trace.told());
-      return { kind: frame.kind, body: writer.view() };
+      return { kind: frame.kind, body: writer.view(), mayFreeBody: true };
     });
   }
 

@@ -1,7 +1,7 @@
 // Messages that wait to be sent on a connection. They are sent in order while there is credit. If the other node does not know
 // some series of a message, the message waits for their definitions. Later messages wait too, because they may rely on the same
 // definitions. Messages that need no credit are written directly (`write` in traffic.ts).
-import { TimbalaError } from '../../base/index.ts';
+import { discardIfLarge, TimbalaError } from '../../base/index.ts';
 import { encodePeerFrame, encodePeerSamples, peerBodyBytesMax, type PeerFrameType } from '../../wire/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { LocalStore, PeerFrame } from '../contracts.ts';
@@ -159,6 +159,7 @@ export class Outbox {
       patienceMs: patienceMs(),
     };
     const bytes = encodePeerFrame(header, parts);
+    if (frame.mayFreeBody) discardIfLarge(body);
     this.#creditBytes -= bytes.length;
     counters.samplesSent += samples?.samplesCount ?? 0;
     counters.definitionsBytesSent += definitions.length;

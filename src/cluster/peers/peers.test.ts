@@ -44,6 +44,16 @@ suite('requests', () => {
     assert.deepEqual(order, ['fast', 'slow']);
   });
 
+  test('get the whole of a large answer, whose body is freed only if its handler allows that', async () => {
+    const { b, ask } = await pair();
+    for (const mayFreeBody of [false, true]) {
+      const body = new Uint8Array(mib).fill(7);
+      b.peers.onRequest = async (_from, { kind }) => ({ kind, body, mayFreeBody });
+      assert.deepEqual((await ask(hello())).body, new Uint8Array(mib).fill(7));
+      assert.equal(body.buffer.detached, mayFreeBody);
+    }
+  });
+
   test('of every kind arrive as that kind, with one connection for each class', async () => {
     const { a, b, ask } = await pair();
     for (const kind of messageKinds) {

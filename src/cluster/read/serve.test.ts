@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
-import { TimbalaError } from '../../base/index.ts';
+import { mib, TimbalaError } from '../../base/index.ts';
 import { defaultClusterTiming } from '../timing.ts';
 import type { ReadOwn, ReadPiece } from './serve.ts';
 import { detachedReadServer } from './test-read-server.ts';
@@ -137,4 +137,19 @@ test('a read that was cancelled while waiting takes no place', async () => {
   await assert.rejects(open(AbortSignal.abort()), { code: 'PEER_CANCELLED' });
   await Promise.all(Array.from({ length: 64 }, () => open()));
   assert.equal(counters.served, 64);
+});
+
+test('a large frame is freed when it can no longer be requested, and not before', async () => {
+  const { clock, open, more } = serverOf(async function* () {
+    for (let i = 0; i < 3; i++) yield new Uint8Array(mib);
+  });
+  const first = await open();
+  const second = await more(first, 1);
+  await clock.advance(1);
+  assert.deepEqual([first.frame.length, (await more(first, 1)).frame.length], [0, mib]);
+  const last = await more(first, 2);
+  await settle();
+  assert.equal(last.frame.length, mib);
+  await clock.advance(1);
+  assert.deepEqual([second.frame.length, last.frame.length], [0, 0]);
 });

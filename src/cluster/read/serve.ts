@@ -2,7 +2,7 @@
 // limited. Each prepares at most two frames, and is forgotten if no more are requested. If all places are taken, a read waits:
 // a refusal would make the asking node leave this one out.
 import type { ReadSegment } from '../../model/index.ts';
-import { type Span, TimbalaError } from '../../base/index.ts';
+import { discard, isLarge, type Span, TimbalaError } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { NodeName, PeerWork, ReadSelection } from '../contracts.ts';
 import type { Exchange, Question } from '../exchange.ts';
@@ -185,6 +185,7 @@ export class ReadServer {
     }
     if (number > read.number) {
       read.number = number;
+      void this.#free(read.given);
       read.given = this.#give(id.readId, read);
     }
     try {
@@ -207,6 +208,12 @@ export class ReadServer {
     return { read: { epoch: this.#state.epoch, readId }, frame, isLast };
   }
 
+  /** Frees a frame that can no longer be requested. Its answer is encoded as soon as it is ready, and so before the timer fires. */
+  async #free(given: Promise<ReadPiece>): Promise<void> {
+    const piece = await given.catch(() => undefined);
+    if (piece && isLarge(piece.frame)) this.#state.clock.setTimer(0, () => discard(piece.frame));
+  }
+
   #close(readId: number): void {
     const read = this.#reads.get(readId);
     if (!read) return;
@@ -214,6 +221,7 @@ export class ReadServer {
     this.#leave();
     read.idle?.cancel();
     read.stop.abort();
+    void this.#free(read.given);
     // No caller waits for it, so its error is ignored.
     read.frames.return?.().then(undefined, () => undefined);
   }

@@ -133,12 +133,20 @@ function readSeries(reader: ByteReader, expected: ExpectedFragment, control: Que
   control.addBytes(stepsCount * (1 + 8 * columnsCount));
   const labels = decodeLabels(reader.bytes(reader.uvarint()));
   const first = decodeLabels(reader.bytes(reader.uvarint()));
-  const presence = readPresence(reader, stepsCount);
-  const columns = Array.from({ length: columnsCount }, () => readColumn(reader, presence));
-  return { labels, first, presence, columns };
+  const steps = readPresence(reader, stepsCount);
+  const columns = Array.from({ length: columnsCount }, () => readColumn(reader, steps));
+  return { labels, first, presence: steps.presence, columns };
 }
 
-function readPresence(reader: ByteReader, stepsCount: number): Uint8Array {
+/** The steps at which a series has values: `length` steps from `start` on, except for the gaps. */
+interface PresentSteps {
+  readonly start: number;
+  readonly length: number;
+  readonly gapsCount: number;
+  readonly presence: Uint8Array;
+}
+
+function readPresence(reader: ByteReader, stepsCount: number): PresentSteps {
   const start = reader.uvarint();
   const length = reader.uvarint();
   const gapsCount = reader.uvarint();
@@ -146,7 +154,7 @@ function readPresence(reader: ByteReader, stepsCount: number): Uint8Array {
     throw corrupt(`${length} steps from ${start} on with ${gapsCount} gaps, of ${stepsCount} steps`);
   }
   const presence = new Uint8Array(stepsCount);
-  if (gapsCount === 0) return presence.fill(1, start, start + length);
+  if (gapsCount === 0) return { start, length, gapsCount, presence: presence.fill(1, start, start + length) };
   const bitmap = reader.bytes((length + 7) >> 3);
   let presentCount = 0;
   for (let i = 0; i < length; i++) {
@@ -155,14 +163,18 @@ function readPresence(reader: ByteReader, stepsCount: number): Uint8Array {
     presentCount += present;
   }
   if (presentCount !== length - gapsCount) throw corrupt(`${presentCount} steps present, not ${length - gapsCount}`);
-  return presence;
+  return { start, length, gapsCount, presence };
 }
 
-function readColumn(reader: ByteReader, presence: Uint8Array): Float64Array {
+function readColumn(reader: ByteReader, { start, length, gapsCount, presence }: PresentSteps): Float64Array {
   const column = new Float64Array(presence.length);
   const encoding = reader.u8();
   if (encoding !== constantColumn && encoding !== plainColumn) throw corrupt(`column of encoding ${encoding}`);
-  const bytes = reader.bytes(encoding === constantColumn ? 8 : 8 * presentCountOf(presence));
+  const bytes = reader.bytes(encoding === constantColumn ? 8 : 8 * (length - gapsCount));
+  if (gapsCount === 0 && encoding === plainColumn) {
+    new Uint8Array(column.buffer).set(bytes, 8 * start);
+    return column;
+  }
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const strideBytes = encoding === constantColumn ? 0 : 8;
   let next = 0;
