@@ -1,9 +1,11 @@
-// Flushes, drops and the first histogram do not wait for a long merge. They lose nothing by that, whichever disk operation fails.
+// No other work waits for a long merge. Nothing is lost by that, whichever disk operation fails.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hourMs, present, secondMs, SeededRandom } from '../../src/base/index.ts';
+import { Matcher } from '../../src/model/index.ts';
 import { countingHistograms } from '../../src/model/test-histograms.ts';
 import type { Timer } from '../../src/ports/index.ts';
+import { encodeSelectors } from '../../src/storage/index.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import {
@@ -15,6 +17,7 @@ import {
   type Sample,
   startMs,
   type World,
+  type WorldOptions,
 } from '../crash/world.ts';
 
 /** Time also passes during synchronous work, and in each pause, so that the ingester's timers fire. */
@@ -36,6 +39,8 @@ const seriesCount = 60;
 const scrapesCount = 20;
 /** The merge has written the first of them before the drop, and reaches the second after it. */
 const droppedSeries = [0, 8];
+/** The same for the delete. */
+const deletedSeries = [1, 9];
 const key = ({ series, timestampMs }: Sample): string => `${series} ${timestampMs}`;
 
 /** Noisy series that resemble each other, so that their pages are encoded against the pages of other series. */
@@ -56,14 +61,14 @@ class History {
   /** Samples that must be found. */
   readonly acknowledged = new Set<string>();
 
-  static async begin(): Promise<History> {
+  static async begin(options: WorldOptions = {}): Promise<History> {
     const clock = new SlowClock(startMs);
     // The compactor asks this before each series that it writes.
     const isInterrupted = (): boolean => {
       clock.workedMs += secondMs;
       return false;
     };
-    const history = new History(await openWorld(new SimDisk(), { clock, isInterrupted }));
+    const history = new History(await openWorld(new SimDisk(), { ...options, clock, isInterrupted }));
     await history.store(scrapes(seriesCount, startMs - 5 * hourMs));
     await history.store(scrapes(seriesCount, startMs - 3 * hourMs));
     return history;
@@ -93,13 +98,26 @@ class History {
     await this.until(ingester.flushNow());
   }
 
+  /** The samples of these series may be missing while `removal` runs, and must be missing afterwards. */
+  async #remove(series: readonly number[], removal: Promise<void>): Promise<void> {
+    const keys = [...this.sent.keys()].filter((each) => series.includes(Number.parseInt(each, 10)));
+    for (const each of keys) this.acknowledged.delete(each);
+    await this.until(removal);
+    for (const each of keys) this.sent.delete(each);
+  }
+
   async drop(): Promise<void> {
     const { ingester, reader } = this.world.storage;
-    const keys = [...this.sent.keys()].filter((each) => droppedSeries.includes(Number.parseInt(each, 10)));
-    for (const each of keys) this.acknowledged.delete(each);
     const partitions = Uint16Array.from(droppedSeries, (series) => reader.partitionOf(labelsOf(series)));
-    await this.until(ingester.dropPartitions(partitions.sort()));
-    for (const each of keys) this.sent.delete(each);
+    await this.#remove(droppedSeries, ingester.dropPartitions(partitions.sort()));
+  }
+
+  async delete(): Promise<void> {
+    const { ingester, compactor } = this.world.storage;
+    const selectors = encodeSelectors([[new Matcher('series', '=~', deletedSeries.join('|'))]]);
+    const applied = compactor.applyRules([{ id: 'a', selectors, startMs: 0, endMs: startMs }]);
+    const settled = applied.then(({ throughSeq }) => ingester.settleDeletes(throughSeq));
+    await this.#remove(deletedSeries, settled);
   }
 
   /** Calls `beforeEnd` when everything but the merge is done. */
@@ -108,6 +126,7 @@ class History {
     merged.catch(() => undefined); // awaited below
     await this.store(scrapes(3, startMs - hourMs));
     await this.drop();
+    await this.delete();
     const histogram = present(countingHistograms(new SeededRandom(1), 1, 9)[0], 'a histogram');
     await this.store([...scrapes(3, startMs - 4 * hourMs), histogramSample(seriesCount, startMs, histogram)]);
     beforeEnd?.();
@@ -122,7 +141,7 @@ class History {
   }
 }
 
-test('flushes, a drop and the first histogram are done while a merge is still running', async () => {
+test('flushes, a drop, a delete and the first histogram are done while a merge is still running', async () => {
   const history = await History.begin();
   const { compactor } = history.world.storage;
   await history.mergeWhileWriting(() => {
@@ -135,8 +154,37 @@ test('flushes, a drop and the first histogram are done while a merge is still ru
   assert.deepEqual([status.partsCount, status.partSamplesCount, work], [1, history.sent.size, undefined]);
 });
 
+test('a snapshot is complete while a merge is still running', async () => {
+  const history = await History.begin();
+  const { disk, storage } = history.world;
+  const merged = storage.compactor.compactNow();
+  await history.store(scrapes(3, startMs - hourMs));
+  const name = storage.compactor.snapshot();
+  await history.until(name);
+  assert.equal(storage.compactor.status().compactionsTotal, 0);
+  await history.until(merged);
+  await history.check(await openWorld(disk.below(`snapshots/${await name}`)), 'the snapshot');
+});
+
+test("the cluster's retention applies during a merge, but leaves the inputs of the merge alone", async () => {
+  const history = await History.begin({ replication: { onLogCut: async () => new Uint8Array(0) } });
+  const { clock, storage } = history.world;
+  const { compactor } = storage;
+  await history.store(scrapes(3, startMs - 1000 * hourMs));
+  // Parts of the last hour are never removed.
+  (clock as SlowClock).workedMs += 2 * hourMs;
+  const merged = compactor.compactNow();
+  await history.store(scrapes(3, startMs - hourMs));
+  const bySizeMs = startMs - 4 * hourMs;
+  await history.until(compactor.dropBefore({ byTimeMs: 0, bySizeMs }, []));
+  const { compactionsTotal, horizonMs, minMs } = compactor.status();
+  assert.deepEqual([compactionsTotal, horizonMs, minMs], [0, bySizeMs, startMs - 5 * hourMs]);
+  await history.until(merged);
+  assert.equal((await readAll(history.world, bySizeMs)).size, (seriesCount + 3) * scrapesCount);
+});
+
 for (const kind of ['crash', 'full'] as const) {
-  test(`a fault (${kind}) at any disk operation meanwhile loses nothing, and brings back nothing that was dropped`, async () => {
+  test(`a fault (${kind}) at any disk operation meanwhile loses nothing, and brings back nothing that was removed`, async () => {
     const faultless = await History.begin();
     const first = faultless.world.disk.operationsCount + 1;
     await faultless.mergeWhileWriting();

@@ -5,8 +5,9 @@
 // Every change takes these steps: write parts/<id>.tmp and sync it, rename it, sync parts/, commit the edit of MANIFEST, publish the new
 // catalog, and delete the inputs when no reader uses them. The disk work is synchronous, in the compactor's own thread.
 //
-// Jobs run one after another, with one exception: a merge pauses for the calls of ingesters. These calls remove no part and no tombstone,
-// so the inputs of the merge stay valid. Its result has the tombstone number of its beginning, so later drops apply to it.
+// Merges run one after another, and pause for all other work. A merge can take hours, while writes wait for flushes, and the cluster state
+// waits for deletes and retention. Nothing removes the inputs of a running merge. Its result has the tombstone number of its beginning, so
+// later deletes and drops apply to it.
 import type { PastRetention } from '../../model/index.ts';
 import { gib, mib, RpcPeer, runWithoutPause, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
@@ -100,6 +101,7 @@ export class Compactor {
   #listener: CompactorListener | undefined;
   #reach: StoreReach | undefined;
   #jobs: Promise<unknown> = Promise.resolve();
+  #mergeInputs: readonly PartEntry[] = [];
   #timer: Timer | undefined;
   #closing = false;
   readonly #startedMs: number;
@@ -178,7 +180,7 @@ export class Compactor {
     return job();
   }
 
-  /** Runs a job when all earlier ones have ended. */
+  /** For jobs that must not run during a merge. They run one after another. */
   #exclusive<Result>(job: () => Result | Promise<Result>): Promise<Result> {
     const done = this.#jobs.then(() => this.#whileOpen(job));
     this.#jobs = done.catch(() => undefined);
@@ -362,7 +364,7 @@ export class Compactor {
 
   /** Makes a snapshot of all parts: a data directory in snapshots/. Returns its name. */
   snapshot(): Promise<string> {
-    return this.#exclusive(() => takeSnapshot(this.#options, this.#manifest));
+    return this.#whileOpen(() => takeSnapshot(this.#options, this.#manifest));
   }
 
   async #merge({ inputs, window }: MergePlan): Promise<void> {
@@ -373,6 +375,7 @@ export class Compactor {
     const deletions = new Deletions({ tombstones: [...tombstones.values()], drops: [] });
     const opened: Part[] = [];
     const add: PartEntry[] = [];
+    this.#mergeInputs = inputs;
     try {
       for (const { id } of inputs) opened.push(openPart(disk, partPath(id), this.#kernel, caches));
       const source = mergeParts(opened, {
@@ -394,6 +397,7 @@ export class Compactor {
       for (const { id } of inputs) this.#checks.suspect(id);
       return;
     } finally {
+      this.#mergeInputs = [];
       for (const part of opened) part.close();
     }
     this.#compactionsTotal++;
@@ -417,7 +421,7 @@ export class Compactor {
 
   /** Takes the cluster's retention limit. `rules`: all deletes of the cluster that are in force. */
   dropBefore(past: PastRetention, rules: readonly DeleteRuleRequest[]): Promise<void> {
-    return this.#exclusive(() => {
+    return this.#whileOpen(() => {
       const edit = this.#expiry.tell(past, rules);
       if (edit.addTombstones || edit.sizeHorizonMs !== undefined) this.#commit(edit);
       this.#applyRetention();
@@ -426,7 +430,7 @@ export class Compactor {
   }
 
   #applyRetention(): void {
-    const edit = this.#expiry.decide();
+    const edit = this.#expiry.decide(this.#mergeInputs);
     if (!edit) return;
     this.#commit(edit);
     const { remove = [], sizeHorizonMs } = edit;
@@ -491,7 +495,7 @@ export class Compactor {
 
   /** Deletes samples durably: queries no longer show them, and writes into the range are refused. */
   deleteSeries({ series, startMs, endMs }: SeriesDelete): Promise<void> {
-    return this.#exclusive(() => {
+    return this.#whileOpen(() => {
       if (series.length === 0) return;
       if (endMs > this.#options.clock.nowMs()) {
         throw new TimbalaError(
@@ -509,7 +513,7 @@ export class Compactor {
    * removed when its range is past retention.
    */
   applyRules(rules: readonly DeleteRuleRequest[]): Promise<AppliedDeletes> {
-    return this.#exclusive(() => {
+    return this.#whileOpen(() => {
       const addTombstones = this.#expiry.missingRules(rules);
       if (addTombstones.length > 0) this.#commit({ addTombstones });
       const { tombstoneSeq, tombstones } = this.#manifest.state;

@@ -152,12 +152,14 @@ export class Expiry {
     return [...this.#state.parts.values()].filter(({ maxTimeMs }) => maxTimeMs < horizonMs);
   }
 
-  /** Notes the present limit. Returns the edit that removes parts and deletes whose time is over. */
-  decide(): ManifestEdit | undefined {
+  /** Notes the present limit. Returns the edit that removes parts and deletes whose time is over, except parts that are `inUse`. */
+  decide(inUse: readonly PartEntry[]): ManifestEdit | undefined {
     this.#note();
     const { parts, tombstones } = this.#state;
     const { obsolete, sizeHorizonMs } = decideRetention(this.#input());
-    const remove = obsolete.map(({ id }) => id).filter((id) => !this.#isFresh(id));
+    const remove = obsolete
+      .map(({ id }) => id)
+      .filter((id) => !this.#isFresh(id) && !inUse.some((part) => part.id === id));
     const kept = [...parts.values()].filter(({ id }) => !remove.includes(id));
     const goneMs = Math.max(this.removableMs, sizeHorizonMs ?? Number.NEGATIVE_INFINITY);
     // A delete is kept as long as a part holds samples that it hides. If it is not settled, it is also kept as long as samples may arrive

@@ -1,4 +1,4 @@
-// Lets flushes run during a merge. A merge can take hours, and the node refuses writes if its head fills meanwhile.
+// Lets flushes and other work run during a merge. A merge can take hours, and the node refuses writes if its head fills meanwhile.
 import type { Steps } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
 
