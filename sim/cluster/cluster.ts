@@ -64,6 +64,7 @@ export const simTiming: Partial<ClusterTiming> = {
   repairBackoffMs: 2000,
   leaseMs: 3000,
   dropIntervalMs: 900,
+  dropDelayMsMax: 500,
   windowGraceMs: 5000,
   lateWritePauseMs: 200,
   lateWritePauseMsMax: 1500,

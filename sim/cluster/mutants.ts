@@ -62,7 +62,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'an ack before sync': { case: retriedThenPowerLost, store: { acksBeforeSync: true } },
   'a duplicate acked before sync': { case: retriedThenPowerLost, store: { acksDuplicatesBeforeSync: true } },
   'log cut before its marks are saved': { case: restartedTwice, store: { cutsUnasked: true } },
-  'a dropped hint': { firstSeed: 4, decisions: { mayDrop: (isOwner) => !isOwner } },
+  'a dropped hint': { firstSeed: 4, decisions: { mayDrop: () => true } },
   'a wrong merge order': { firstSeed: 4, store: { prefersLastArrived: true } },
   'an XOR digest': { case: retriedWhileAway, store: { digestsByXor: true } },
   'owners that agree while empty': {

@@ -68,9 +68,9 @@ export const decisions = {
     return own.samplesCount === theirs.samplesCount && own.sum === theirs.sum;
   },
 
-  /** Whether a node may drop what it has of a partition. */
-  mayDrop(isOwner: boolean, isMarked: boolean): boolean {
-    return !isOwner && !isMarked;
+  /** Whether a node may drop a partition that it does not own. */
+  mayDrop(isMarked: boolean): boolean {
+    return !isMarked;
   },
 
   /** Whether to ignore the samples of a partition: a drop removes them, with everything that arrives before it ends. */

@@ -17,7 +17,7 @@ import { type Life, SeenLives } from './lives.ts';
 import { MarksTable } from './marks/index.ts';
 import { PartitionSet } from './partition-set.ts';
 import { ClusterState, type Member, soleActive } from './cluster-state/index.ts';
-import { type Place, type OwnerSet, Topology } from './topology.ts';
+import { type Place, Topology } from './topology.ts';
 
 export interface StateOptions {
   readonly name: NodeName;
@@ -67,8 +67,7 @@ export class NodeState {
   #clusterState: ClusterState;
   #topology: Topology;
   #isWaitingForOthers: boolean;
-  /** Caches the results of `isOwner`, because repair calls it for every partition. */
-  #owned: { readonly under: ClusterState; readonly by: Map<OwnerSet, boolean> } | undefined;
+  #owned: PartitionSet;
   #changes: Promise<void> = Promise.resolve();
   /** Position in the marks' history when a lost store became known. This node has cleared it when no older mark is left. */
   readonly #lostStoresHeardAt = new Map<StoreId, number>();
@@ -91,6 +90,7 @@ export class NodeState {
     this.#clusterState = clusterState;
     this.#isWaitingForOthers = clusterState.onlyEntry?.alone === soleActive;
     this.#topology = new Topology(clusterState, this.#place, undefined);
+    this.#owned = this.#findOwned();
     this.#setGroups();
   }
 
@@ -182,14 +182,25 @@ export class NodeState {
   }
 
   isOwner(partition: number): boolean {
-    if (this.#owned?.under !== this.#clusterState) this.#owned = { under: this.#clusterState, by: new Map() };
-    const { set } = this.#topology.ownersOf(partition);
-    let isOwner = this.#owned.by.get(set);
-    if (isOwner === undefined) {
-      isOwner = this.self?.state === 'active' && set.names.includes(this.name);
-      this.#owned.by.set(set, isOwner);
+    return this.#owned.has(partition);
+  }
+
+  get ownedCount(): number {
+    return this.#owned.size;
+  }
+
+  /** Partitions of which this node has samples without owning them, ascending. */
+  foreignPartitions(): number[] {
+    return this.held.without(this.#owned);
+  }
+
+  #findOwned(): PartitionSet {
+    const owned = new PartitionSet();
+    if (this.self?.state !== 'active') return owned;
+    for (let partition = 0; partition < this.#partitionsCount; partition++) {
+      if (this.#topology.isOwner(this.name, partition)) owned.add(partition);
     }
-    return isOwner;
+    return owned;
   }
 
   /** Marks the cells of synced samples that a client wrote. Must be called before the write is acknowledged. */
@@ -332,6 +343,7 @@ export class NodeState {
     this.#clusterState = next;
     this.#isWaitingForOthers &&= next.entries.every(({ name, state }) => name === this.name || state === 'joining');
     this.#topology = after;
+    if (after !== before) this.#owned = this.#findOwned();
     this.#onClusterState(next);
     // Appends up to now belong to the old cluster state; later ones know of the deletes.
     const hasOtherDeletes = next.deletesHash !== clusterState.deletesHash || !clusterState.settlesDeletes;

@@ -59,7 +59,6 @@ export class ClusterNode {
   readonly #backlog = new Backlog();
   readonly #reports: Reports;
   readonly #vitals: NonNullable<ClusterPorts['vitals']>;
-  readonly #partitionsCount: number;
   /** Members that have this node's entry on disk, while it joins. */
   readonly #storedBy = new Set<OwnerToken>();
   #livesDueMs = 0;
@@ -74,7 +73,6 @@ export class ClusterNode {
     this.#random = random;
     this.#isAlive = ports.isAlive ?? (() => undefined);
     this.#toldFormats = ports.toldFormats ?? (() => undefined);
-    this.#partitionsCount = options.partitionsCount;
     this.#pacer = new Pacer(clock);
     this.#backoff = new Backoff(clock, timing.repairBackoffMs, this.#isAlive);
     store.mayAbandon = () => this.#hasCompany;
@@ -231,7 +229,7 @@ export class ClusterNode {
   }
 
   status(): ClusterStatus {
-    return clusterStatus(this.state, this.#isAlive, this.#toldFormats, this.#partitionsCount, {
+    return clusterStatus(this.state, this.#isAlive, this.#toldFormats, {
       dueCount: this.#backlogStatus().dueCount,
       droppingCount: this.dropper.underWayCount,
       copyBytesPerSecondMax: Math.round(this.#pacer.bytesPerSecond),

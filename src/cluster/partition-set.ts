@@ -45,6 +45,16 @@ export class PartitionSet {
     this.#size--;
   }
 
+  /** The partitions that are not in the other set, ascending. */
+  without(other: PartitionSet): number[] {
+    const found: number[] = [];
+    const [own, others] = [this.#has, other.#has];
+    for (let partition = 0; partition < own.length; partition++) {
+      if (own[partition] === 1 && others[partition] !== 1) found.push(partition);
+    }
+    return found;
+  }
+
   /** Ascending. Partitions that are added or deleted meanwhile may or may not be seen. */
   *[Symbol.iterator](): Generator<number> {
     for (let partition = 0; partition < this.#has.length; partition++) if (this.#has[partition] === 1) yield partition;

@@ -82,7 +82,6 @@ export function clusterStatus(
   state: NodeState,
   isAlive: Liveness,
   toldFormats: ToldFormats,
-  partitionsCount: number,
   {
     dueCount,
     droppingCount,
@@ -112,10 +111,7 @@ export function clusterStatus(
     const isRemoved = of?.store === lostStore;
     return { store: lostStore, node: of?.name ?? lostStore, isRemoved, waitsFor, isHealed: waitsFor.length === 0 };
   });
-  let owned = 0;
-  for (let partition = 0; partition < partitionsCount; partition++) if (state.isOwner(partition)) owned++;
-  let foreign = droppingCount;
-  for (const partition of state.held) if (!state.isOwner(partition)) foreign++;
+  const foreign = droppingCount + state.foreignPartitions().length;
   const status = {
     clusterId: clusterState.clusterId,
     name,
@@ -130,7 +126,7 @@ export function clusterStatus(
     losses,
     marks: { marksCount: marks.count, ...marks.kinds(), dueCount },
     copyBytesPerSecondMax,
-    partitions: { owned, held: state.held.size, foreign },
+    partitions: { owned: state.ownedCount, held: state.held.size, foreign },
     waitingFor: waitingFor(state),
   };
   return { ...status, underWay: [...notesOf(state, toldFormats), ...underWay(status, state.isReady)] };
@@ -157,7 +153,7 @@ export function notesOf(
 
 function waitingFor({ topology, marks, selfToken }: NodeState): { name: NodeName; marksCount: number }[] {
   const counts = new Map<NodeName, number>();
-  for (const [{ names }, tallied] of marks.tally((partition) => topology.ownersOf(partition))) {
+  for (const [{ names }, tallied] of marks.tally((partition) => topology.ownersOf(partition).set)) {
     for (const owner of names) {
       const token = topology.token(owner);
       if (token === selfToken) continue;

@@ -42,6 +42,8 @@ export const defaultClusterTiming = {
   leaseMs: 5 * secondMs,
   /** How often the node looks for partitions and windows to drop. */
   dropIntervalMs: 5 * secondMs,
+  /** Each drop flushes the head. So while a node hands over partitions, it collects the finished ones for up to this long. */
+  dropDelayMsMax: 10 * minuteMs,
   /** Period in which the totals of every owned partition are compared once, with or without marks. */
   auditPeriodMs: dayMs,
   /** An open window is compared only this long after its end: until then it would always differ. */

@@ -6,6 +6,7 @@ import { matchersOf } from '../../../sim/cluster/model-store.ts';
 import { dayMs, hourMs, minuteMs, secondMs, windowMs } from '../../base/index.ts';
 import { windowStartOf } from '../contracts.ts';
 import { type TestOwner, TestOwners } from '../repair/test-owners.ts';
+import { defaultClusterTiming } from '../timing.ts';
 import { Dropper } from './dropper.ts';
 
 /** Three owners, and one that owns nothing and forgets. */
@@ -36,6 +37,25 @@ test('partitions without ownership or marks are dropped, those with marks stay',
   assert.deepEqual(new Set([...d.store.disk.samples.values()].map(({ series }) => series)), new Set([0, 1, 2]));
   assert.equal(dropper.partitionsDropped, partitionsCount - 3);
   assert.equal(dropper.underWayCount, 0);
+  dropper.stop();
+});
+
+test('during a handover, finished partitions are dropped together: after ten minutes, and at its end', async () => {
+  const { owners, d } = await stage();
+  const dropper = new Dropper(d.state, defaultClusterTiming, async () => {});
+  d.hold(oneOfEach(owners.world.clock.nowMs()));
+  for (const partition of [0, 1]) d.state.marks.markPartition(partition);
+  dropper.start();
+  await pass(owners, 9 * minuteMs);
+  assert.equal(d.state.held.size, partitionsCount);
+  await pass(owners, 2 * minuteMs);
+  assert.deepEqual([...d.state.held], [0, 1]);
+  d.state.marks.clear({ partition: 0, windowStartMs: undefined });
+  await pass(owners, minuteMs);
+  assert.deepEqual([...d.state.held], [0, 1]);
+  d.state.marks.clear({ partition: 1, windowStartMs: undefined });
+  await pass(owners, 10 * secondMs);
+  assert.equal(d.store.disk.samples.size, 0);
   dropper.stop();
 });
 

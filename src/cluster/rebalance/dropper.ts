@@ -17,6 +17,8 @@ export class Dropper {
   readonly #onLeft: () => Promise<void>;
   /** The limits that storage got last. */
   #told: PastRetention | undefined;
+  /** Since when partitions could be dropped, but wait for others that are still being handed over. */
+  #collectingSinceMs: number | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
 
@@ -47,11 +49,7 @@ export class Dropper {
     if (!state.isReady) return;
     // First, because storage may remove too much until it knows that the retention has become longer.
     await this.#dropExpired();
-    const drops: Promise<void>[] = [];
-    for (const partition of state.held) {
-      if (!state.decisions.mayDrop(state.isOwner(partition), state.marks.isMarked(partition))) continue;
-      drops.push(this.#drop(partition));
-    }
+    const drops = this.#dueToDrop().map((partition) => this.#drop(partition));
     this.underWayCount = drops.length;
     await Promise.all(drops).finally(() => (this.underWayCount = 0));
     await this.#pruneDeletes();
@@ -60,6 +58,19 @@ export class Dropper {
       await state.changeOwn((own) => (own.state === 'leaving' ? { state: 'left' } : undefined));
       await this.#onLeft();
     }
+  }
+
+  #dueToDrop(): number[] {
+    const state = this.#state;
+    const { marks, decisions, clock } = state;
+    const foreign = state.foreignPartitions();
+    const finished = foreign.filter((partition) => decisions.mayDrop(marks.isMarked(partition)));
+    if (finished.length > 0 && foreign.some((partition) => marks.get({ partition, windowStartMs: undefined }))) {
+      this.#collectingSinceMs ??= clock.monotonicMs();
+      if (clock.monotonicMs() - this.#collectingSinceMs < this.#timing.dropDelayMsMax) return [];
+    }
+    this.#collectingSinceMs = undefined;
+    return finished;
   }
 
   async #drop(partition: number): Promise<void> {
