@@ -26,6 +26,8 @@ const graceMs = 10 * minuteMs;
 const beforeMs = 30 * secondMs;
 const settleTimeoutMs = 300 * secondMs;
 const moveTimeoutMs = 900 * secondMs;
+/** Each status request makes a node ask all others. Frequent ones would be a load of their own. */
+const pollMs = 2 * secondMs;
 const problemsShownMax = 5;
 
 /** Every partition is where it belongs, and nowhere else. Under load there is always something left to be compared. */
@@ -109,7 +111,7 @@ interface Growth {
 
 async function grow(cluster: LocalCluster, steady: SteadyLoad): Promise<Growth> {
   const isSettled = ({ marks }: ClusterStatus): boolean => marks.dueCount === 0;
-  if (!(await cluster.until(settleTimeoutMs, (statuses) => statuses.every(isSettled)))) {
+  if (!(await cluster.until(settleTimeoutMs, (statuses) => statuses.every(isSettled), pollMs))) {
     progress('growth: the five nodes did not settle; the sixth joins all the same');
   }
   // Where five nodes start together, the first is joined by others, too.
@@ -122,7 +124,7 @@ async function grow(cluster: LocalCluster, steady: SteadyLoad): Promise<Growth> 
   await cluster.add();
   const activeMs = performance.now() - startedMs;
   progress(`growth: it is active after ${figure(activeMs / secondMs)} s`);
-  const isDone = await cluster.until(moveTimeoutMs, (statuses) => statuses.every(hasMoved));
+  const isDone = await cluster.until(moveTimeoutMs, (statuses) => statuses.every(hasMoved), pollMs);
   const doneMs = performance.now() - startedMs;
   const during = steady.look();
   const movedAfter = await handedOver(cluster);

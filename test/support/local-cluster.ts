@@ -200,14 +200,18 @@ export class LocalCluster {
   }
 
   /** Until `condition` holds for what all running nodes say; false after `timeoutMs`. */
-  async until(timeoutMs: number, condition: (statuses: readonly ClusterStatus[]) => boolean): Promise<boolean> {
+  async until(
+    timeoutMs: number,
+    condition: (statuses: readonly ClusterStatus[]) => boolean,
+    intervalMs = pollMs,
+  ): Promise<boolean> {
     const deadlineMs = performance.now() + timeoutMs;
     for (;;) {
       const statuses = await Promise.all(this.running.map((node) => node.status()));
       const heard = statuses.filter((status) => status !== undefined);
       if (heard.length === statuses.length && condition(heard)) return true;
       if (performance.now() > deadlineMs) return false;
-      await sleep(pollMs);
+      await sleep(intervalMs);
     }
   }
 }
