@@ -54,6 +54,8 @@ export class NodeState {
   isReady = false;
   /** Counts each beginning and each end of a drop, to recognise work that began before one. */
   dropsCount = 0;
+  /** Counts appends of copies from other nodes. They set no marks, so nothing else shows them. */
+  copiesCount = 0;
   readonly #droppedAt = new Map<number, number>();
   /** Partitions that are being dropped. */
   readonly #dropping = new Set<number>();
@@ -205,12 +207,13 @@ export class NodeState {
 
   /** Marks the cells of synced samples that a client wrote. Must be called before the write is acknowledged. */
   noteWritten(cells: ArrayLike<CellKey>): void {
-    this.noteCopied(cells);
+    this.held.addCells(cells);
     this.marks.markWritten(cells);
   }
 
   noteCopied(cells: ArrayLike<CellKey>): void {
     this.held.addCells(cells);
+    this.copiesCount++;
   }
 
   /** From now on the samples of the partition are ignored, and reads that were planned before are refused. */

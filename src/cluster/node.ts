@@ -24,6 +24,7 @@ import { Dropper } from './rebalance/index.ts';
 import type { ClusterState } from './cluster-state/index.ts';
 import {
   Backoff,
+  CellDigests,
   createRepairCounters,
   Leases,
   Pacer,
@@ -88,6 +89,7 @@ export class ClusterNode {
       timing,
       counters: this.#repairCounters,
       pacer: this.#pacer,
+      cellDigests: new CellDigests(this.state),
     };
     const leases = new Leases(clock, timing.leaseMs);
     void new RepairAnswerer(context, leases);

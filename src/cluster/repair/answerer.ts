@@ -1,7 +1,7 @@
 // The owner's side of repair: compares its digests with those of the asking node, and accepts the samples that it sends. All
 // answers are based on synced and merged samples. Windows past retention are not compared.
 import type { Digest, WindowDigest } from '../../model/index.ts';
-import { TimbalaError, windowMs } from '../../base/index.ts';
+import { TimbalaError } from '../../base/index.ts';
 import { allFingerprints, digestsMax, type NodeName, cellPartition, type Scope, type StoreId } from '../contracts.ts';
 import { ownerToken } from '../decisions.ts';
 import type { Asked } from '../exchange.ts';
@@ -70,11 +70,10 @@ export class RepairAnswerer {
     // A range with an end does not cover all that a mark covers.
     const isAll = windowStartMs !== undefined || toMs === undefined;
     const marks = digests.map(({ partition }) => (isAll ? state.marks.get({ partition, windowStartMs }) : undefined));
-    const own = await state.store.digestsOf(
-      ascending(digests.map(({ partition }) => partition)),
-      windowStartMs ?? fromMs ?? Number.NEGATIVE_INFINITY,
-      windowStartMs === undefined ? (toMs ?? Number.POSITIVE_INFINITY) : windowStartMs + windowMs,
-    );
+    const partitions = ascending(digests.map(({ partition }) => partition));
+    const own = await (windowStartMs === undefined
+      ? state.store.digestsOf(partitions, fromMs ?? Number.NEGATIVE_INFINITY, toMs ?? Number.POSITIVE_INFINITY)
+      : this.#context.cellDigests.of(partitions, windowStartMs));
     return digests.map((theirs, index) => {
       const ours = own[index] ?? empty;
       const { partition } = theirs;

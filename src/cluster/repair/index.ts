@@ -1,5 +1,6 @@
 export { RepairAnswerer } from './answerer.ts';
 export { Backoff } from './backoff.ts';
+export { CellDigests } from './cell-digests.ts';
 export { Leases } from './leases.ts';
 export { Pacer } from './pacer.ts';
 export { createRepairCounters, type RepairCounters } from './questions.ts';

@@ -82,6 +82,7 @@ export class Repairer {
   }
 
   async #run(): Promise<void> {
+    this.#context.cellDigests.forgetUnused();
     const hasMoved = await this.#turn();
     if (!this.#isStopped) this.start(hasMoved ? this.#context.timing.repairPauseMs : undefined);
   }
@@ -164,11 +165,10 @@ export class Repairer {
     const position = marks.history;
     const missing = marked.map((mark) => this.#picker.missingOwners(mark));
     const fromMs = state.comparedFromMs;
-    const digests = await state.store.digestsOf(
-      Uint32Array.from(marked, ({ scope }) => scope.partition),
-      windowStartMs ?? fromMs ?? Number.NEGATIVE_INFINITY,
-      windowStartMs === undefined ? Number.POSITIVE_INFINITY : windowStartMs + windowMs,
-    );
+    const partitions = Uint32Array.from(marked, ({ scope }) => scope.partition);
+    const digests = await (windowStartMs === undefined
+      ? state.store.digestsOf(partitions, fromMs ?? Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY)
+      : this.#context.cellDigests.of(partitions, windowStartMs));
     const items = marked.map((mark, index) => ({
       scope: mark.scope,
       mark,

@@ -9,6 +9,7 @@ import type { Answer, Exchange, Question, SentSamples } from '../exchange.ts';
 import type { CopyReason, Finding } from '../messages.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
+import type { CellDigests } from './cell-digests.ts';
 import type { Pacer } from './pacer.ts';
 import { checkQuestion, compareQuestion, copyQuestion, countCopy, type RepairCounters } from './questions.ts';
 
@@ -26,6 +27,7 @@ export interface RepairContext {
   readonly timing: ClusterTiming;
   readonly counters: RepairCounters;
   readonly pacer: Pacer;
+  readonly cellDigests: CellDigests;
 }
 
 /** The windows that are compared: one, or all from `fromMs` to before `toMs` (undefined: no end). */

@@ -25,6 +25,7 @@ import { type ClusterTiming, defaultClusterTiming } from '../timing.ts';
 import type { Place } from '../topology.ts';
 import { RepairAnswerer } from './answerer.ts';
 import { Backoff } from './backoff.ts';
+import { CellDigests } from './cell-digests.ts';
 import { Leases } from './leases.ts';
 import { Pacer } from './pacer.ts';
 import { createRepairCounters } from './questions.ts';
@@ -68,7 +69,8 @@ export class TestOwner {
     this.state = new NodeState({ ...options, place, onClusterState: () => {} }, clusterState);
     const exchange = new Exchange(this.state, this.#watched(network.connect(endpoint)));
     const counters = createRepairCounters();
-    this.context = { state: this.state, exchange, timing, counters, pacer: new Pacer(clock) };
+    const cellDigests = new CellDigests(this.state);
+    this.context = { state: this.state, exchange, timing, counters, pacer: new Pacer(clock), cellDigests };
     this.leases = new Leases(clock, timing.leaseMs);
     void new RepairAnswerer(this.context, this.leases);
     const backoff = new Backoff(clock, timing.repairBackoffMs, () => undefined);

@@ -102,12 +102,15 @@ export function findDigests(tree: BlockTree<DigestsLeaf>, count: number, partiti
   for (let next = 0; next < partitions.length && from < count;) {
     const leaf = leafOf(tree, from, count, partitions[next] as number);
     from = leaf.firstOrdinal;
-    const last = leaf.digests.at(-1)?.partition ?? 0;
-    const inLeaf = new Map(leaf.digests.map((digest) => [digest.partition, digest]));
+    const { digests } = leaf;
+    const last = digests.at(-1)?.partition ?? 0;
+    let at = 0;
     // A partition between two leaves, or before the first, has no digest.
     do {
-      const digest = inLeaf.get(partitions[next++] as number);
-      if (digest) found.push(digest);
+      const partition = partitions[next++] as number;
+      while ((digests[at]?.partition ?? partition) < partition) at++;
+      const digest = digests[at];
+      if (digest?.partition === partition) found.push(digest);
     } while (next < partitions.length && (partitions[next] as number) <= last);
   }
   return found;
