@@ -346,24 +346,28 @@ export class NodeState {
     this.#clusterState = next;
     this.#isWaitingForOthers &&= next.entries.every(({ name, state }) => name === this.name || state === 'joining');
     this.#topology = after;
-    if (after !== before) this.#owned = this.#findOwned();
+    const hasOtherOwners = !after.hasOwnersOf(before);
+    if (hasOtherOwners) this.#owned = this.#findOwned();
     this.#onClusterState(next);
     // Appends up to now belong to the old cluster state; later ones know of the deletes.
     const hasOtherDeletes = next.deletesHash !== clusterState.deletesHash || !clusterState.settlesDeletes;
     if (next.settlesDeletes && hasOtherDeletes) this.store.settleDeletes();
     if (after === before) return;
     if (after.placement !== before.placement) this.#setGroups();
+    if (hasOtherOwners) this.#markMoved(before, after);
+    // Nodes that applied a shorter retention have dropped samples that others still have, and nothing has compared those since.
+    if (!next.hasRetentionOf(clusterState)) for (const partition of this.held) this.marks.markPartition(partition);
+    this.#noteLostStores();
+  }
+
+  #markMoved(before: Topology, after: Topology): void {
     const stays = (partition: number, owner: OwnerToken): boolean =>
       before.ownerTokens(partition).includes(owner) && after.ownerTokens(partition).includes(owner);
     this.marks.retain(stays);
-    // Nodes that applied a shorter retention have dropped samples that others still have, and nothing has compared those since.
-    const isRetainedAnew = !next.hasRetentionOf(clusterState);
     for (const partition of this.held) {
-      if (isRetainedAnew || this.decisions.remarks(before.ownerTokens(partition), after.ownerTokens(partition))) {
+      if (this.decisions.remarks(before.ownerTokens(partition), after.ownerTokens(partition)))
         this.marks.markPartition(partition);
-      }
     }
-    this.#noteLostStores();
   }
 
   /**

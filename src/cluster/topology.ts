@@ -5,12 +5,13 @@
 import { partitionsBytes, partitionsCount } from '../base/index.ts';
 import type { WriteGroups } from '../model/index.ts';
 import type { NodeName, StateHash } from './contracts.ts';
-import { type OwnerToken, ownerToken, replicasCount } from './decisions.ts';
+import { type OwnerToken, ownerToken } from './decisions.ts';
 import type { PlacedMember } from './placement/index.ts';
 import type { ClusterState } from './cluster-state/index.ts';
 
 /** Members in the order of a partition: its owners, then its fallback replicas. */
 export interface PartitionOrder {
+  /** At most `replicasCount`. */
   owners(partition: number): readonly PlacedMember[];
   order(partition: number): readonly PlacedMember[];
 }
@@ -32,21 +33,40 @@ export interface OwnerSet {
   readonly names: readonly NodeName[];
 }
 
+/** The owners that were looked up so far. Topologies with the same owners share them. */
+interface KnownOwners {
+  readonly ofPartition: (Owners | undefined)[];
+  readonly byNumbers: Map<number, Owners>;
+  readonly sets: Map<string, OwnerSet>;
+}
+
 export class Topology {
   readonly hash: StateHash;
   readonly placement: PartitionOrder;
   readonly #clusterState: ClusterState;
   readonly #tokens = new Map<NodeName, OwnerToken>();
-  readonly #ofPartition: (Owners | undefined)[] = [];
-  readonly #byNames = new Map<string, Owners>();
-  readonly #sets = new Map<string, OwnerSet>();
+  readonly #known: KnownOwners;
+  /** Active members, numbered from 1. */
+  readonly #numbers: ReadonlyMap<NodeName, number>;
 
   constructor(clusterState: ClusterState, place: Place, previous: Topology | undefined) {
     this.hash = clusterState.topologyHash;
     this.#clusterState = clusterState;
     const placed = clusterState.actives.map(({ name, zone, weight }) => ({ name, zone, weight: weight / 1000 }));
+    this.#numbers = new Map(placed.map(({ name }, index) => [name, index + 1]));
     this.placement = previous?.isPlacedAs(clusterState) ? previous.placement : place(placed, previous?.placement);
     for (const { name, store } of clusterState.entries) this.#tokens.set(name, ownerToken(name, store));
+    this.#known = previous?.hasOwnersOf(this)
+      ? previous.#known
+      : { ofPartition: [], byNumbers: new Map(), sets: new Map() };
+  }
+
+  /** Whether every partition has the same stores as owners in both. */
+  hasOwnersOf(other: Topology): boolean {
+    return (
+      this.placement === other.placement &&
+      [...this.#numbers.keys()].every((name) => this.token(name) === other.token(name))
+    );
   }
 
   isPlacedAs(other: ClusterState): boolean {
@@ -60,21 +80,22 @@ export class Topology {
   }
 
   ownersOf(partition: number): Owners {
+    const { ofPartition } = this.#known;
     // Without gaps, which would turn the array into a hash table.
-    while (this.#ofPartition.length <= partition) this.#ofPartition.push(undefined);
-    return (this.#ofPartition[partition] ??= this.#lookUp(partition));
+    while (ofPartition.length <= partition) ofPartition.push(undefined);
+    return (ofPartition[partition] ??= this.#lookUp(partition));
   }
 
   #lookUp(partition: number): Owners {
-    const names = this.placement
-      .owners(partition)
-      .slice(0, replicasCount)
-      .map(({ name }) => name);
-    const key = names.join('\n');
-    let owners = this.#byNames.get(key);
+    // This runs for all partitions while writes wait, so the key is a number and not a text.
+    const placed = this.placement.owners(partition);
+    let key = 0;
+    for (const { name } of placed) key = key * (this.#numbers.size + 1) + (this.#numbers.get(name) ?? 0);
+    let owners = this.#known.byNumbers.get(key);
     if (!owners) {
+      const names = placed.map(({ name }) => name);
       owners = { names, tokens: names.map((name) => this.token(name)), set: this.#setOf(names) };
-      this.#byNames.set(key, owners);
+      this.#known.byNumbers.set(key, owners);
     }
     return owners;
   }
@@ -82,8 +103,8 @@ export class Topology {
   #setOf(names: readonly NodeName[]): OwnerSet {
     const sorted = [...names].sort();
     const key = sorted.join('\n');
-    const set = this.#sets.get(key) ?? { names: sorted };
-    this.#sets.set(key, set);
+    const set = this.#known.sets.get(key) ?? { names: sorted };
+    this.#known.sets.set(key, set);
     return set;
   }
 

@@ -131,7 +131,7 @@ export class MarksTable {
   /** The owners of partitions have changed: keeps only the listed owners for which `stays` is true. */
   retain(stays: (partition: number, owner: OwnerToken) => boolean): void {
     for (const layer of this.#layers()) {
-      for (const partition of layer.partitions()) {
+      for (const partition of layer.partitions(0, (each) => layer.lists[each] !== nobodyListed)) {
         const listed = this.#lists.ownersOf(layer.lists[partition] ?? notMarked);
         const kept = listed.filter((owner) => stays(partition, owner));
         if (kept.length === listed.length) continue;

@@ -21,7 +21,8 @@ export function packLayer({ windowStartMs, shape, lists, owners }: ToldLayer): P
   while (end > 0 && lists[end - 1] !== nobodyListed) end--;
   const unconfirmed = new Uint8Array((end + 7) >> 3);
   const groups = new Map<number, { steps: number[]; last: number }>();
-  for (const [partition, number] of lists.entries()) {
+  for (let partition = 0; partition < lists.length; partition++) {
+    const number = lists[partition] as number;
     if (number === notMarked) continue;
     if (number === nobodyListed) {
       unconfirmed[partition >> 3] = (unconfirmed[partition >> 3] ?? 0) | (1 << (partition & 7));

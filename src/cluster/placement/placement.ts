@@ -133,11 +133,11 @@ export class Placement {
   }
 
   #fill(): void {
-    if (this.#hasOneZone || this.#zonesSuffice) {
-      for (const index of this.#candidates.keys()) this.#offerEverywhere(index);
-      return;
+    const isOneByOne = this.#hasOneZone || this.#zonesSuffice;
+    for (let partition = 0; partition < partitionsCount; partition++) {
+      if (isOneByOne) for (let index = 0; index < this.#candidates.length; index++) this.#offer(partition, index);
+      else this.#choose(partition);
     }
-    for (let partition = 0; partition < partitionsCount; partition++) this.#choose(partition);
   }
 
   #derive(previous: Placement): void {
@@ -151,14 +151,21 @@ export class Placement {
       else came.push(index);
     }
     this.#costs.set(previous.#costs);
-    const orphaned = new Set<number>();
-    for (let slot = 0; slot < this.#owners.length; slot++) {
-      const index = stayed[previous.#owners[slot] ?? 0] ?? nobody;
-      this.#owners[slot] = index;
-      if (index === nobody) orphaned.add(Math.floor(slot / this.replicasCount));
+    const everybody = [...this.#candidates.keys()];
+    for (let partition = 0; partition < partitionsCount; partition++) {
+      const start = partition * this.replicasCount;
+      const end = start + this.replicasCount;
+      let hasLostOwner = false;
+      for (let slot = start; slot < end; slot++) {
+        this.#owners[slot] = stayed[previous.#owners[slot] ?? 0] ?? nobody;
+        hasLostOwner ||= this.#owners[slot] === nobody;
+      }
+      if (hasLostOwner) {
+        this.#owners.fill(nobody, start, end);
+        this.#costs.fill(Number.POSITIVE_INFINITY, start, end);
+      }
+      for (const index of hasLostOwner ? everybody : came) this.#offer(partition, index);
     }
-    for (const partition of orphaned) this.#choose(partition);
-    for (const index of came) this.#offerEverywhere(index, orphaned);
   }
 
   /** Chooses the owners of one partition among all members. */
@@ -171,18 +178,10 @@ export class Placement {
     }
   }
 
-  /** Lets one member take its place among the owners chosen so far, in every partition but the excepted. */
-  #offerEverywhere(index: number, except?: ReadonlySet<number>): void {
-    const candidate = this.#candidates[index];
-    assert(candidate, 'the index is of a member');
-    const { key, weight } = candidate;
-    for (let partition = 0; partition < partitionsCount; partition++) {
-      if (except?.has(partition)) continue;
-      this.#offer(partition, index, candidate.zoneNumber, drawCost(key, partition, weight));
-    }
-  }
-
-  #offer(partition: number, index: number, zoneNumber: number, cost: number): void {
+  /** Lets one member take its place among the owners chosen so far. */
+  #offer(partition: number, index: number): void {
+    const { key, weight, zoneNumber } = this.#candidates[index] as Candidate;
+    const cost = drawCost(key, partition, weight);
     const start = partition * this.replicasCount;
     const isBefore = (slot: number): boolean => {
       const other = this.#costs[slot] ?? 0;
