@@ -41,7 +41,9 @@ export class FlushSource implements SeriesSource {
         const labels = (): Labels => decodeLabels(this.#reader.labelBytes(ref));
         maskSamples(samples, 0, this.#tombstones.intervals(this.#reader.fingerprint(ref), labels));
       }
-      if (samples.count > 0) return { ...this.#reader.identity(ref), samples };
+      if (samples.count === 0) continue;
+      const { fingerprint, labelBytes } = this.#reader.identity(ref);
+      return { fingerprint, labelBytes, samples };
     }
     return undefined;
   }

@@ -1,6 +1,6 @@
 // Writes the index of a part, when all its series are known: names, pairs, postings and series (docs/formats/index.md). To save memory, it
-// reads the compact rows several times instead of expanding them. Besides the rows, it needs memory for `postingsEntriesMax` positions.
-import { ByteWriter, kib } from '../../base/index.ts';
+// reads the compact rows several times instead of expanding them. Besides the rows, it needs memory for the positions of one pass.
+import { ByteWriter, discard, kib } from '../../base/index.ts';
 import { type BlockFileWriter, blockKind } from './block-file.ts';
 import { BlockTreeWriter } from './block-tree.ts';
 import { compareStrings, type LabelRows, skipString, stringStart } from './label-rows.ts';
@@ -15,8 +15,10 @@ const leafEntriesMax = 512;
 const leafTextBytesMax = 256 * kib;
 /** Postings are written as one stream, which is cut into blocks of exactly this size. */
 export const postingsBlockBytes = 16 * kib;
-/** Number of positions that are collected at a time to build posting lists. They take 32 MiB. */
-const postingsEntriesMax = 8 * 1024 * 1024;
+/** Posting lists are built in passes over all rows. A pass collects this many positions, which take 8 MiB... */
+const passPositionsMin = 2 * 1024 * 1024;
+/** ...or this many for each row, so that the number of passes does not grow with the part. */
+const passPositionsPerRow = 3;
 
 /** A complete tree; the footer stores its root. */
 interface WrittenTree {
@@ -252,10 +254,11 @@ class PostingsWriter {
 
   write(): { readonly pairs: WrittenTree; readonly postings: WrittenTree } {
     const counts = this.#countSeries();
+    const entriesMax = Math.max(passPositionsMin, passPositionsPerRow * this.#rows.count);
     for (let first = 0; first < counts.length;) {
       let end = first;
       let entries = 0;
-      while (end < counts.length && (end === first || entries + (counts[end] as number) <= postingsEntriesMax)) {
+      while (end < counts.length && (end === first || entries + (counts[end] as number) <= entriesMax)) {
         entries += counts[end++] as number;
       }
       this.#writePairs(first, end, counts, entries);
@@ -303,6 +306,7 @@ class PostingsWriter {
     for (let rank = first; rank < end; rank++) {
       this.#writePair(rank, positions, starts[rank - first] as number, starts[rank - first + 1] as number);
     }
+    discard(positions);
   }
 
   #writePair(rank: number, positions: Uint32Array, from: number, to: number): void {
@@ -349,6 +353,7 @@ class PostingsWriter {
     }
     this.#stream.clear();
     this.#stream.bytes(bytes.subarray(at));
+    discard(bytes);
   }
 
   #cutLeaf(nextRank: number): void {

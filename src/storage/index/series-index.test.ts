@@ -149,6 +149,19 @@ test('label sets with hundreds of labels and long values are read back', () => {
   checkSelect(part, sorted, [new Matcher('name_299', '=', 'value_5')]);
 });
 
+test('posting lists are complete if they are built in several passes', () => {
+  // 2.2 million positions; a pass takes 2.1 million.
+  const names = Array.from({ length: 200 }, (_, number) => `l${1000 + number}`);
+  const common = names.map((name) => [name, 'x']);
+  const labelSets = Array.from({ length: 11_000 }, (_, i) =>
+    Labels.of(Object.fromEntries([['a', `${i}`], ...common, ['z', `${i % 7}`]])),
+  );
+  const { part, sorted } = partOfLabels(labelSets);
+  for (const name of names)
+    assert.deepEqual(part.select([new Matcher(name, '=', 'x')]), Uint32Array.from(sorted.keys()));
+  checkSelect(part, sorted, [new Matcher('z', '=', '6')]);
+});
+
 test('long values that differ only at their ends are told apart', () => {
   const urls = Array.from({ length: 800 }, (_, i) => `${'/path'.repeat(400)}?id=${(i * 7919) % 10_000}`);
   const { part, sorted } = partOfLabels(urls.map((url) => Labels.of({ __name__: 'm', url })));

@@ -7,36 +7,37 @@ import type { TreeRoot } from './meta.ts';
 import type { PartitionDigest } from './types.ts';
 
 const leafBytesMax = 16 * kib;
-const sumMask = (1n << 128n) - 1n;
 
 /** The partition of a fingerprint: its first two bytes, little-endian (docs/formats/labels.md). */
 export function partitionOf(fingerprint: Uint8Array): number {
   return present(fingerprint[0], 'fingerprint') | (present(fingerprint[1], 'fingerprint') << 8);
 }
 
-/** Adds up the digests of many series. */
+/** Adds up the digests of many series. The sums are kept in a typed array, because each addition would leave an old bigint as garbage. */
 export class DigestTable {
-  readonly #totals = new Map<number, { count: number; sum: bigint }>();
+  readonly #counts = new Float64Array(partitionsCount);
+  /** The low and the high 64 bits of each sum. */
+  readonly #sums = new BigUint64Array(2 * partitionsCount);
 
   add(partition: number, count: number, sum: bigint): void {
     assert(partition >= 0 && partition < partitionsCount, 'a partition is 16 bits');
-    const total = this.#totals.get(partition);
-    if (total) {
-      total.count += count;
-      total.sum = (total.sum + sum) & sumMask;
-    } else {
-      this.#totals.set(partition, { count, sum: sum & sumMask });
-    }
+    this.#counts[partition] = (this.#counts[partition] as number) + count;
+    const total = this.#sumOf(partition) + sum;
+    // The array keeps the lowest 64 bits of what it is given.
+    this.#sums[2 * partition] = total;
+    this.#sums[2 * partition + 1] = total >> 64n;
   }
 
-  /** The digests that are not zero, ascending by partition. */
-  entries(): PartitionDigest[] {
-    const entries: PartitionDigest[] = [];
-    for (const partition of Uint32Array.from(this.#totals.keys()).sort()) {
-      const { count, sum } = present(this.#totals.get(partition), 'partition');
-      if (count !== 0 || sum !== 0n) entries.push({ partition, count, sum });
+  #sumOf(partition: number): bigint {
+    return ((this.#sums[2 * partition + 1] as bigint) << 64n) | (this.#sums[2 * partition] as bigint);
+  }
+
+  /** The digests of partitions with samples, ascending. */
+  *entries(): Generator<PartitionDigest> {
+    for (let partition = 0; partition < partitionsCount; partition++) {
+      const count = this.#counts[partition] as number;
+      if (count > 0) yield { partition, count, sum: this.#sumOf(partition) };
     }
-    return entries;
   }
 }
 

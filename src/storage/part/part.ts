@@ -333,7 +333,7 @@ export class Part {
       table.add(partition, count, kernel.digestOf(fingerprint, timestampsMs, values, count));
       samplesCount += count;
     }
-    return { digests: table.entries(), samplesCount };
+    return { digests: [...table.entries()], samplesCount };
   }
 
   /** Every sample that stands for a histogram must have one. */
