@@ -12,7 +12,7 @@
 // The writer regularly stores in the segment's header how far its frames are durable. This shows later if the file was cut.
 //
 // Buffers: `append` copies payloads; the buffer of a group belongs to the disk from the write to the end of the sync.
-import { assert, errorMessage, hasCode, secondMs, TimbalaError } from '../../base/index.ts';
+import { assert, discard, errorMessage, hasCode, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Clock, Disk, DiskFile, Random } from '../../ports/index.ts';
 import {
   encodeSegmentHeader,
@@ -258,8 +258,10 @@ export class LogWriter {
 
   #reserve(group: Group, count: number): void {
     if (group.length + count <= group.bytes.length) return;
-    const grown = new Uint8Array(Math.max(group.bytes.length * 2, group.length + count));
+    // A power of two, so that the buffer only exceeds `groupBytesKept` if the group does.
+    const grown = new Uint8Array(2 ** Math.ceil(Math.log2(group.length + count)));
     grown.set(group.bytes.subarray(0, group.length));
+    discard(group.bytes);
     group.bytes = grown;
   }
 
@@ -358,6 +360,7 @@ export class LogWriter {
   #release(group: Group): void {
     this.pendingBytes -= group.length;
     if (group.bytes.length <= groupBytesKept && this.#spareBuffers.length < 2) this.#spareBuffers.push(group.bytes);
+    else discard(group.bytes);
     const { segment } = group;
     if (segment.finished && !this.#groups.some((other) => other.segment === segment)) this.#closeSegment(segment);
   }
