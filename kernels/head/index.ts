@@ -43,7 +43,7 @@ export {
   writePairsOfName,
 } from './lookup';
 export { register } from './registry';
-export { groupRows, keepGroups, markRows, sumFingerprints, writePairs, writePartitions } from './rows';
+export { groupRows, keepGroups, markRows, sumFingerprints, writeCells, writePartitions } from './rows';
 export { holdsStale, writeFrame, writeOutline } from './image';
 export { releaseScratch, scratchAddress, scratchExtents, takeScratch } from './memory';
 export { sortRefs } from './order';

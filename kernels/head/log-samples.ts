@@ -4,6 +4,7 @@
 // payload  {version u8, flags u8, rows uvarint, samples uvarint, rows, samples}
 // row      zigzag uvarint of (ref − (ref of the row before + 1)); without flag 1, also the number of its samples as uvarint
 // sample   {control u8, zigzag timestamp difference 0 to 8 bytes, high bytes of the value 0 to 8}
+import { Batch } from './batch';
 import { writeVarint } from './bytes';
 import { REF_REJECTED } from './layout';
 
@@ -28,7 +29,10 @@ function unzigzag(value: u64): i64 {
 }
 
 /** Writes the batch to `target`, which must have room for the worst case. Returns the size. */
-export function encodeSamples(rows: u32, refs: usize, samplesEnd: usize, timestamps: usize, values: usize, target: usize): u32 {
+export function encodeSamples(batch: Batch, target: usize): u32 {
+  const rows = batch.rowsCount;
+  const refs = batch.refs;
+  const samplesEnd = batch.samplesEnd;
   let knownRows: u32 = 0;
   let knownSamples: u32 = 0;
   let single = true;
@@ -58,10 +62,15 @@ export function encodeSamples(rows: u32, refs: usize, samplesEnd: usize, timesta
     }
     start = end;
   }
-  return <u32>(encodeColumns(rows, refs, samplesEnd, timestamps, values, at) - target);
+  return <u32>(encodeColumns(batch, at) - target);
 }
 
-function encodeColumns(rows: u32, refs: usize, samplesEnd: usize, timestamps: usize, values: usize, at: usize): usize {
+function encodeColumns(batch: Batch, at: usize): usize {
+  const rows = batch.rowsCount;
+  const refs = batch.refs;
+  const samplesEnd = batch.samplesEnd;
+  const timestamps = batch.timestamps;
+  const values = batch.values;
   let sample: u32 = 0;
   let last: i64 = 0;
   let lastDifference: i64 = 0;
@@ -127,18 +136,12 @@ export function decodeHeader(payload: usize, payloadBytes: u32, counts: usize): 
   return RECORD_DECODED;
 }
 
-/** Decodes a record. decodeHeader must have read `counts`, and RECORD_SLACK_BYTES must follow the payload. */
-export function decodeSamples(
-  payload: usize,
-  payloadBytes: u32,
-  counts: usize,
-  refs: usize,
-  samplesEnd: usize,
-  timestamps: usize,
-  values: usize,
-): u32 {
-  const rows = load<u32>(counts);
-  const samples = load<u32>(counts, 4);
+/** Decodes a record into a batch of the size that decodeHeader has read to `counts`. RECORD_SLACK_BYTES must follow the payload. */
+export function decodeSamples(payload: usize, payloadBytes: u32, counts: usize, batch: Batch): u32 {
+  const rows = batch.rowsCount;
+  const samples = batch.samplesCount;
+  const refs = batch.refs;
+  const samplesEnd = batch.samplesEnd;
   const single = load<u8>(payload, 1) == FLAG_SINGLE;
   const end = payload + payloadBytes;
   let at = payload + load<u32>(counts, 8);
@@ -168,10 +171,13 @@ export function decodeSamples(
     store<u32>(samplesEnd + (<usize>row << 2), <u32>total);
   }
   if (total != samples) return RECORD_CORRUPT;
-  return decodeColumns(at, end, samples, timestamps, values);
+  return decodeColumns(at, end, batch);
 }
 
-function decodeColumns(at: usize, end: usize, samples: u32, timestamps: usize, values: usize): u32 {
+function decodeColumns(at: usize, end: usize, batch: Batch): u32 {
+  const samples = batch.samplesCount;
+  const timestamps = batch.timestamps;
+  const values = batch.values;
   let timestamp: i64 = 0;
   let lastDifference: i64 = 0;
   for (let i: usize = 0; i < <usize>samples << 3; i += 8) {

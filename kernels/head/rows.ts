@@ -1,6 +1,7 @@
 // Functions for the rows of a staged batch, by the partition of their series. Replication uses them to find the groups of partitions with
 // the same destinations, to select the rows of some groups, to list the cells of the samples, and to compute the sum of
 // fingerprints with which a peer's references are checked. Samples are only read for their windows.
+import { Batch } from './batch';
 import { REF_REJECTED } from './layout';
 import { seriesAt } from './registry';
 import { WINDOW_MS } from './run';
@@ -11,20 +12,15 @@ export function partitionOf(ref: u32): u32 {
 }
 
 /**
- * Writes the group of each row to `groups` (u16), by its partition's entry in `groupOf`. Writes each group that occurs once to `target`
- * (u16). Rows without samples become REF_REJECTED. `seen` must be a zeroed bitmap of 65,536 bits. `counts` receives {groups u32, samples
- * u32}.
+ * Sets the group of each row to its partition's entry in `groupOf`. Lists each group that occurs once (u16), and counts the samples of
+ * these rows as taken. Rows without samples become REF_REJECTED. `seen` must be a zeroed bitmap of 65,536 bits.
  */
-export function groupRows(
-  rows: u32,
-  refs: usize,
-  samplesEnd: usize,
-  groupOf: usize,
-  groups: usize,
-  seen: usize,
-  target: usize,
-  counts: usize,
-): void {
+export function groupRows(batch: Batch, groupOf: usize, seen: usize): void {
+  const rows = batch.rowsCount;
+  const refs = batch.refs;
+  const samplesEnd = batch.samplesEnd;
+  const groups = batch.groups;
+  const list = batch.list;
   let found: u32 = 0;
   let samples: u32 = 0;
   let start: u32 = 0;
@@ -43,29 +39,26 @@ export function groupRows(
       const bit = <u8>1 << <u8>(group & 7);
       if ((bits & bit) == 0) {
         store<u8>(at, bits | bit);
-        store<u16>(target + (<usize>found << 1), <u16>group);
+        store<u16>(list + (<usize>found << 1), <u16>group);
         found++;
       }
     }
     start = end;
   }
-  store<u32>(counts, found);
-  store<u32>(counts, samples, 4);
+  batch.listLength = found;
+  batch.takenCount = samples;
 }
 
 /**
- * Keeps the rows whose group is in `bitmap` (65,536 bits); the references of all others become REF_REJECTED. Writes the references of the
- * kept rows to `target`, and their {rows u32, samples u32} to `counts`.
+ * Keeps the rows whose group is in `bitmap` (65,536 bits); the references of all others become REF_REJECTED. Lists the references of the
+ * kept rows, and counts their samples as taken.
  */
-export function keepGroups(
-  rows: u32,
-  refs: usize,
-  samplesEnd: usize,
-  groups: usize,
-  bitmap: usize,
-  target: usize,
-  counts: usize,
-): void {
+export function keepGroups(batch: Batch, bitmap: usize): void {
+  const rows = batch.rowsCount;
+  const refs = batch.refs;
+  const samplesEnd = batch.samplesEnd;
+  const groups = batch.groups;
+  const list = batch.list;
   let kept: u32 = 0;
   let samples: u32 = 0;
   let start: u32 = 0;
@@ -78,22 +71,26 @@ export function keepGroups(
       if (((load<u8>(bitmap + (group >> 3)) >> <u8>(group & 7)) & 1) == 0) {
         store<u32>(entry, REF_REJECTED);
       } else {
-        store<u32>(target + (<usize>kept << 2), ref);
+        store<u32>(list + (<usize>kept << 2), ref);
         kept++;
         samples += end - start;
       }
     }
     start = end;
   }
-  store<u32>(counts, kept);
-  store<u32>(counts, samples, 4);
+  batch.listLength = kept;
+  batch.takenCount = samples;
 }
 
 /**
  * Writes window × 65,536 + partition (f64) to `target`, once for all consecutive samples of a row in the same window. Returns the number of
  * entries, at most one for each sample. If several rows have the same partition and window, the entry occurs several times.
  */
-export function writePairs(rows: u32, refs: usize, samplesEnd: usize, timestamps: usize, target: usize): u32 {
+export function writeCells(batch: Batch, target: usize): u32 {
+  const rows = batch.rowsCount;
+  const refs = batch.refs;
+  const samplesEnd = batch.samplesEnd;
+  const timestamps = batch.timestamps;
   let count: u32 = 0;
   let sample: u32 = 0;
   let window: i64 = 0;
@@ -122,7 +119,9 @@ export function writePairs(rows: u32, refs: usize, samplesEnd: usize, timestamps
 }
 
 /** The sum, modulo 2⁶⁴, of the first halves of the series' fingerprints. Rows without a series are left out. */
-export function sumFingerprints(rows: u32, refs: usize): u64 {
+export function sumFingerprints(batch: Batch): u64 {
+  const rows = batch.rowsCount;
+  const refs = batch.refs;
   let sum: u64 = 0;
   for (let row: u32 = 0; row < rows; row++) {
     const ref = load<u32>(refs + (<usize>row << 2));
@@ -141,7 +140,9 @@ export function writePartitions(refs: usize, count: u32, target: usize): void {
 /**
  * Sets the bits of the rows' series in a bitmap by reference. The head then knows that their samples still pass through it to other nodes.
  */
-export function markRows(rows: u32, refs: usize, bitmap: usize, bits: u32): void {
+export function markRows(batch: Batch, bitmap: usize, bits: u32): void {
+  const rows = batch.rowsCount;
+  const refs = batch.refs;
   for (let row: u32 = 0; row < rows; row++) {
     const ref = load<u32>(refs + (<usize>row << 2));
     if (ref >= bits) continue;

@@ -6,6 +6,7 @@
 //
 // extra run  {run, next u32, buffer u32 (in the first only)}
 // buffer     {run of the chunks written out, count u32, 4 bytes, samples {timestamp i64, value u64}}
+import { Batch } from './batch';
 import {
   ACTIVE,
   addState,
@@ -58,25 +59,20 @@ export const APPEND_BAD_BATCH: u32 = 2;
 export const APPEND_NOT_ACTIVE: u32 = 3;
 
 /**
- * Appends a staged batch completely or not at all. `firstUsed` receives the references that are new to the generation. `counts` receives
- * {appended u32, duplicates u32, first used u32}.
+ * Appends a batch completely or not at all. Lists the references that are new to the generation, and counts the samples that it has taken
+ * and the duplicates.
  */
-export function append(
-  slot: u32,
-  rows: u32,
-  samples: u32,
-  refs: usize,
-  samplesEnd: usize,
-  timestamps: usize,
-  values: usize,
-  firstUsed: usize,
-  counts: usize,
-): u32 {
+export function append(slot: u32, batch: Batch): u32 {
+  const rows = batch.rowsCount;
+  const refs = batch.refs;
+  const samplesEnd = batch.samplesEnd;
+  const timestamps = batch.timestamps;
+  const values = batch.values;
   const generation = generationAt(slot);
   if (load<u32>(generation, GENERATION_STATE) != ACTIVE) return APPEND_NOT_ACTIVE;
-  const refPages = checkRows(generation, rows, samples, refs, samplesEnd);
-  if (refPages < 0 || !checkTimestamps(samples, timestamps)) return APPEND_BAD_BATCH;
-  if (!ensureGeneration(allocatedMax(generation, rows, samples), rows, refPages)) return APPEND_FULL;
+  const refPages = checkRows(generation, batch);
+  if (refPages < 0 || !checkTimestamps(batch)) return APPEND_BAD_BATCH;
+  if (!ensureGeneration(allocatedMax(generation, rows, batch.samplesCount), rows, refPages)) return APPEND_FULL;
 
   let first: u32 = 0;
   let appended: u32 = 0;
@@ -85,7 +81,7 @@ export function append(
   let minTimestamp = load<i64>(generation, GENERATION_MIN);
   let maxTimestamp = load<i64>(generation, GENERATION_MAX);
   for (let row: u32 = 0; row < rows; row++) {
-    if (row % TOUCHED_ROWS == 0) store<u32>(counts, touchRows(slot, refs + (<usize>row << 2), min(rows - row, TOUCHED_ROWS)));
+    if (row % TOUCHED_ROWS == 0) batch.sink = touchRows(slot, refs + (<usize>row << 2), min(rows - row, TOUCHED_ROWS));
     const ref = load<u32>(refs + (<usize>row << 2));
     const end = load<u32>(samplesEnd + (<usize>row << 2));
     if (ref >= REF_REJECTED || sample == end) {
@@ -97,7 +93,7 @@ export function append(
     if (state == 0) {
       state = addState(generation, ref);
       atomic.store<u32>(entry, <u32>state);
-      store<u32>(firstUsed + (<usize>first << 2), ref);
+      store<u32>(batch.list + (<usize>first << 2), ref);
       first++;
     }
     for (; sample < end; sample++) {
@@ -119,9 +115,9 @@ export function append(
   store<i64>(generation, minTimestamp, GENERATION_MIN);
   store<i64>(generation, maxTimestamp, GENERATION_MAX);
   store<u64>(generation, load<u64>(generation, GENERATION_SAMPLES) + appended, GENERATION_SAMPLES);
-  store<u32>(counts, appended);
-  store<u32>(counts, duplicates, 4);
-  store<u32>(counts, first, 8);
+  batch.takenCount = appended;
+  batch.duplicatesCount = duplicates;
+  batch.listLength = first;
   return APPENDED;
 }
 
@@ -152,7 +148,11 @@ function allocatedMax(generation: usize, rows: u32, samples: u32): u64 {
 }
 
 /** Checks references and sample ranges. Returns how many reference pages may have to be created, or -1 if the rows are invalid. */
-function checkRows(generation: usize, rows: u32, samples: u32, refs: usize, samplesEnd: usize): i32 {
+function checkRows(generation: usize, batch: Batch): i32 {
+  const rows = batch.rowsCount;
+  const samples = batch.samplesCount;
+  const refs = batch.refs;
+  const samplesEnd = batch.samplesEnd;
   const seriesCount = load<u32>(SERIES_COUNT);
   let before: u32 = 0;
   let refPages = 0;
@@ -174,7 +174,9 @@ function checkRows(generation: usize, rows: u32, samples: u32, refs: usize, samp
 }
 
 /** Returns false if JavaScript cannot represent a timestamp exactly. `append` refuses such a batch. */
-export function checkTimestamps(samples: u32, timestamps: usize): bool {
+export function checkTimestamps(batch: Batch): bool {
+  const samples = batch.samplesCount;
+  const timestamps = batch.timestamps;
   for (let i: u32 = 0; i < samples; i++) {
     const timestamp = load<i64>(timestamps + (<usize>i << 3));
     if (timestamp > TIMESTAMP_MAX || timestamp < -TIMESTAMP_MAX) return false;

@@ -4,7 +4,10 @@
 import { TimbalaError } from '../base/index.ts';
 import type { GenerationStats, HeadStats } from './head-contract.ts';
 
-/** Exports of kernels/head/index.ts. Unsigned results arrive as signed ones; convert them with `>>> 0`. */
+/**
+ * Exports of kernels/head/index.ts. Unsigned results arrive as signed ones; convert them with `>>> 0`. `batch` is the
+ * address of a descriptor (kernels/head/batch.ts).
+ */
 export interface HeadExports {
   initialize(extentsLimit: number, scratchLimit: number, seedLow: number, seedHigh: number): number;
   reset(seedLow: number, seedHigh: number): number;
@@ -16,61 +19,19 @@ export interface HeadExports {
   openGeneration(): number;
   freezeGeneration(slot: number): void;
   dropGeneration(slot: number): void;
-  append(
-    slot: number,
-    rows: number,
-    samples: number,
-    refs: number,
-    samplesEnd: number,
-    timestamps: number,
-    values: number,
-    firstUsed: number,
-    counts: number,
-  ): number;
-  checkTimestamps(samples: number, timestamps: number): number;
+  append(slot: number, batch: number): number;
+  checkTimestamps(batch: number): number;
   keepBodies(slot: number, count: number, bytes: number, source: number): number;
   listBodies(slot: number, ref: number, startMs: number, endMs: number, target: number, capacity: number): number;
-  encodeSamples(
-    rows: number,
-    refs: number,
-    samplesEnd: number,
-    timestamps: number,
-    values: number,
-    target: number,
-  ): number;
+  encodeSamples(batch: number, target: number): number;
   decodeHeader(payload: number, payloadBytes: number, counts: number): number;
-  decodeSamples(
-    payload: number,
-    payloadBytes: number,
-    counts: number,
-    refs: number,
-    samplesEnd: number,
-    timestamps: number,
-    values: number,
-  ): number;
+  decodeSamples(payload: number, payloadBytes: number, counts: number, batch: number): number;
   deadSeries(passing: number, passingBits: number): number;
-  groupRows(
-    rows: number,
-    refs: number,
-    samplesEnd: number,
-    groupOf: number,
-    groups: number,
-    seen: number,
-    target: number,
-    counts: number,
-  ): void;
-  keepGroups(
-    rows: number,
-    refs: number,
-    samplesEnd: number,
-    groups: number,
-    bitmap: number,
-    target: number,
-    counts: number,
-  ): void;
-  markRows(rows: number, refs: number, bitmap: number, bits: number): void;
-  sumFingerprints(rows: number, refs: number): bigint;
-  writePairs(rows: number, refs: number, samplesEnd: number, timestamps: number, target: number): number;
+  groupRows(batch: number, groupOf: number, seen: number): void;
+  keepGroups(batch: number, bitmap: number): void;
+  markRows(batch: number, bitmap: number, bits: number): void;
+  sumFingerprints(batch: number): bigint;
+  writeCells(batch: number, target: number): number;
   writePartitions(refs: number, count: number, target: number): void;
   overlapsRange(slot: number, ref: number, startMs: number, endMs: number): number;
   writeOutline(slot: number, ref: number, target: number): number;

@@ -43,22 +43,20 @@ const recordHeaderBytes = 16;
 const recordRowBytesMax = 10;
 const recordSampleBytesMax = 17;
 const recordSlackBytes = 32;
-/** The kernel returns counts at the begin of a staging region. */
+/** Room for the counts in the header of a record. */
 const countsBytes = 16;
 /** Longest canonical encoding of one body. A histogram may have thousands of buckets. */
 export const bodyBytesMax = bodyRecordBytesMax - bodyHeaderBytes;
 const groupTableBytes = 2 * partitionsCount;
 
+/** The size of a batch's descriptor, and the indexes of its words that have results (kernels/head/batch.ts). */
+const descriptorBytes = 48;
+const resultWord = { listLength: 8, takenCount: 9, duplicatesCount: 10 } as const;
+
 interface Staging extends StagedBatch {
-  readonly addresses: {
-    readonly counts: number;
-    readonly refs: number;
-    readonly samplesEnd: number;
-    readonly firstUsed: number;
-    readonly groups: number;
-    readonly timestamps: number;
-    readonly values: number;
-  };
+  /** Addresses of the descriptor, and of the list that some functions of the kernel return. */
+  readonly descriptor: number;
+  readonly list: number;
 }
 
 function seedOf(random: HeadOptions['random']): [low: number, high: number] {
@@ -157,17 +155,19 @@ export class Head {
   stage(rowsCount: number, samplesCount: number): StagedBatch {
     const rowColumnBytes = align8(rowsCount * 4);
     const groupColumnBytes = align8(rowsCount * 2);
-    const bytes = countsBytes + 3 * rowColumnBytes + groupColumnBytes + samplesCount * 16;
+    const bytes = descriptorBytes + 3 * rowColumnBytes + groupColumnBytes + samplesCount * 16;
     this.#staging = undefined;
     this.#stagingRegion = this.#kernel.growScratch(this.#stagingRegion, bytes);
-    const counts = this.#stagingRegion.address;
-    const refs = counts + countsBytes;
+    const descriptor = this.#stagingRegion.address;
+    const refs = descriptor + descriptorBytes;
     const samplesEnd = refs + rowColumnBytes;
-    const firstUsed = samplesEnd + rowColumnBytes;
-    const groups = firstUsed + rowColumnBytes;
+    const list = samplesEnd + rowColumnBytes;
+    const groups = list + rowColumnBytes;
     const timestamps = groups + groupColumnBytes;
     const values = timestamps + samplesCount * 8;
-    const { buffer } = this.#kernel.bytes;
+    const { words } = this.#kernel;
+    words.set([rowsCount, samplesCount, refs, samplesEnd, groups, timestamps, values, list], descriptor / 4);
+    const { buffer } = words;
     this.#staging = {
       rowsCount,
       samplesCount,
@@ -176,7 +176,8 @@ export class Head {
       groups: new Uint16Array(buffer, groups, rowsCount),
       timestampsMs: new BigInt64Array(buffer, timestamps, samplesCount),
       valueBits: new BigUint64Array(buffer, values, samplesCount),
-      addresses: { counts, refs, samplesEnd, firstUsed, groups, timestamps, values },
+      descriptor,
+      list,
     };
     return this.#staging;
   }
@@ -189,6 +190,17 @@ export class Head {
   #staged(): Staging {
     assert(this.#staging, 'a batch is staged');
     return this.#staging;
+  }
+
+  /** A result of the kernel's last call for the staged batch. */
+  #result(name: keyof typeof resultWord): number {
+    return this.#kernel.words[this.#staged().descriptor / 4 + resultWord[name]] as number;
+  }
+
+  /** A copy of the references that this call has listed. */
+  #listedRefs(): Uint32Array<ArrayBuffer> {
+    const first = this.#staged().list / 4;
+    return this.#kernel.words.slice(first, first + this.#result('listLength'));
   }
 
   /**
@@ -223,29 +235,16 @@ export class Head {
    * columns do not change, so `encodeSamples` may be called before or after this.
    */
   append(slot: number): AppendOutcome {
-    const { rowsCount, samplesCount, addresses } = this.#staged();
-    const { refs, samplesEnd, timestamps, values, firstUsed, counts } = addresses;
+    const { descriptor, samplesCount } = this.#staged();
     const kernel = this.#kernel;
-    const status = kernel.exports.append(
-      slot,
-      rowsCount,
-      samplesCount,
-      refs,
-      samplesEnd,
-      timestamps,
-      values,
-      firstUsed,
-      counts,
-    );
+    const status = kernel.exports.append(slot, descriptor);
     if (status === appendStatus.full) throw memoryFull(`a batch of ${samplesCount} samples`, kernel);
     assert(status !== appendStatus.notActive, `slot ${slot} is active`);
     assert(status !== appendStatus.badBatch, 'staged references, ranges and timestamps are valid');
-    const { words } = kernel;
-    const count = (index: number): number => words[counts / 4 + index] as number;
     return {
-      appended: count(0),
-      duplicates: count(1),
-      firstUsed: words.slice(firstUsed / 4, firstUsed / 4 + count(2)),
+      appended: this.#result('takenCount'),
+      duplicates: this.#result('duplicatesCount'),
+      firstUsed: this.#listedRefs(),
     };
   }
 
@@ -255,13 +254,12 @@ export class Head {
    * asynchronous I/O.
    */
   encodeSamples(): Uint8Array {
-    const { rowsCount, samplesCount, addresses } = this.#staged();
+    const { rowsCount, samplesCount, descriptor } = this.#staged();
     const bytesMax =
       recordHeaderBytes + rowsCount * recordRowBytesMax + samplesCount * recordSampleBytesMax + recordSlackBytes;
     this.#outputRegion = this.#kernel.growScratch(this.#outputRegion, bytesMax);
     const { address } = this.#outputRegion;
-    const { refs, samplesEnd, timestamps, values } = addresses;
-    const bytes = this.#kernel.exports.encodeSamples(rowsCount, refs, samplesEnd, timestamps, values, address);
+    const bytes = this.#kernel.exports.encodeSamples(descriptor, address);
     return this.#kernel.bytes.subarray(address, address + bytes);
   }
 
@@ -280,8 +278,7 @@ export class Head {
     if (status === recordStatus.decoded) {
       const { words } = kernel;
       this.stage(words[counts / 4] as number, words[counts / 4 + 1] as number);
-      const { refs, samplesEnd, timestamps, values } = this.#staged().addresses;
-      status = kernel.exports.decodeSamples(source, payload.length, counts, refs, samplesEnd, timestamps, values);
+      status = kernel.exports.decodeSamples(source, payload.length, counts, this.#staged().descriptor);
     }
     if (status !== recordStatus.decoded) {
       this.#staging = undefined;
@@ -330,10 +327,10 @@ export class Head {
    * nodes.
    */
   markPassing(): void {
-    const { rowsCount, addresses } = this.#staged();
+    const { descriptor } = this.#staged();
     const { seriesCount } = this.#kernel;
     if (seriesCount > this.#passingBits) this.#growPassing(seriesCount);
-    this.#kernel.exports.markRows(rowsCount, addresses.refs, this.#passing?.address ?? 0, this.#passingBits);
+    this.#kernel.exports.markRows(descriptor, this.#passing?.address ?? 0, this.#passingBits);
   }
 
   /** Removes the marks of `markPassing`. */
@@ -370,17 +367,15 @@ export class Head {
    * copy of all groups that occur, without duplicates.
    */
   groupRows(): { readonly groups: Uint16Array<ArrayBuffer>; readonly samplesCount: number } {
-    const { rowsCount, addresses } = this.#staged();
-    const { refs, samplesEnd, firstUsed, groups, counts } = addresses;
+    const { descriptor, list } = this.#staged();
     const { address } = present(this.#grouping, 'table of groups');
     const kernel = this.#kernel;
     const seen = address + groupTableBytes;
-    // Uses the column for first uses, which is free until the next append.
-    kernel.exports.groupRows(rowsCount, refs, samplesEnd, address, groups, seen, firstUsed, counts);
-    const { words, bytes } = kernel;
-    const found = new Uint16Array(bytes.buffer, firstUsed, words[counts / 4] as number);
+    kernel.exports.groupRows(descriptor, address, seen);
+    const { bytes } = kernel;
+    const found = new Uint16Array(bytes.buffer, list, this.#result('listLength'));
     for (const group of found) bytes[seen + (group >> 3)] = 0;
-    return { groups: Uint16Array.from(found), samplesCount: words[counts / 4 + 1] as number };
+    return { groups: found.slice(), samplesCount: this.#result('takenCount') };
   }
 
   /**
@@ -388,30 +383,22 @@ export class Head {
    * rows. Returns a copy of the remaining references.
    */
   keepGroups(kept: Uint16Array): { readonly refs: Uint32Array<ArrayBuffer>; readonly samplesCount: number } {
-    const { rowsCount, addresses } = this.#staged();
-    const { refs, samplesEnd, firstUsed, groups, counts } = addresses;
     const kernel = this.#kernel;
     const wanted = present(this.#grouping, 'table of groups').address + groupTableBytes + partitionsBytes;
     const bitmap = kernel.bytes.subarray(wanted, wanted + partitionsBytes);
     for (const group of kept) bitmap[group >> 3] = (bitmap[group >> 3] as number) | (1 << (group & 7));
-    kernel.exports.keepGroups(rowsCount, refs, samplesEnd, groups, wanted, firstUsed, counts);
+    kernel.exports.keepGroups(this.#staged().descriptor, wanted);
     for (const group of kept) bitmap[group >> 3] = 0;
-    const { words } = kernel;
-    const keptCount = words[counts / 4] as number;
-    return {
-      refs: words.slice(firstUsed / 4, firstUsed / 4 + keptCount),
-      samplesCount: words[counts / 4 + 1] as number,
-    };
+    return { refs: this.#listedRefs(), samplesCount: this.#result('takenCount') };
   }
 
-  /** The pairs of the staged batch, window number × 65,536 + partition, each at least once. A copy. */
+  /** The cells of the staged batch, window number × 65,536 + partition, each at least once. A copy. */
   stagedCells(): Float64Array<ArrayBuffer> {
-    const { rowsCount, samplesCount, addresses } = this.#staged();
-    const { refs, samplesEnd, timestamps } = addresses;
+    const { descriptor, samplesCount } = this.#staged();
     const kernel = this.#kernel;
     this.#outputRegion = kernel.growScratch(this.#outputRegion, samplesCount * 8);
     const { address } = this.#outputRegion;
-    const count = kernel.exports.writePairs(rowsCount, refs, samplesEnd, timestamps, address) >>> 0;
+    const count = kernel.exports.writeCells(descriptor, address) >>> 0;
     return kernel.floats.slice(address / 8, address / 8 + count) as Float64Array<ArrayBuffer>;
   }
 
@@ -420,14 +407,12 @@ export class Head {
    * source.
    */
   hasValidTimestamps(): boolean {
-    const { samplesCount, addresses } = this.#staged();
-    return this.#kernel.exports.checkTimestamps(samplesCount, addresses.timestamps) !== 0;
+    return this.#kernel.exports.checkTimestamps(this.#staged().descriptor) !== 0;
   }
 
   /** The sum, modulo 2⁶⁴, of the first halves of the fingerprints of the staged rows. */
   fingerprintSum(): bigint {
-    const { rowsCount, addresses } = this.#staged();
-    return BigInt.asUintN(64, this.#kernel.exports.sumFingerprints(rowsCount, addresses.refs));
+    return BigInt.asUintN(64, this.#kernel.exports.sumFingerprints(this.#staged().descriptor));
   }
 }
 
