@@ -62,13 +62,23 @@ function extrapolate(timestampsMs: Float64Array, windows: Windows, isRate: boole
 /** The indexes of samples that are lower than the sample before. */
 function findResets({ values, count }: SampleBuffer): number[] {
   const resets: number[] = [];
-  let previous = values[0] as number;
-  for (let i = 1; i < count; i++) {
-    const value = values[i] as number;
-    if (value < previous) resets.push(i);
-    previous = value;
-  }
+  for (let i = nextFall(values, 1, count); i < count; i = nextFall(values, i + 1, count)) resets.push(i);
   return resets;
+}
+
+/** The first index from `first` on whose value is lower than the one before, or `end`. Resets are rare, so this skips four at a time. */
+function nextFall(values: Float64Array, first: number, end: number): number {
+  let i = first;
+  for (let previous = values[i - 1] as number; i + 4 <= end; i += 4) {
+    const a = values[i] as number;
+    const b = values[i + 1] as number;
+    const c = values[i + 2] as number;
+    const d = values[i + 3] as number;
+    if (a < previous || b < a || c < b || d < c) break;
+    previous = d;
+  }
+  while (i < end && !((values[i] as number) < (values[i - 1] as number))) i++;
+  return i;
 }
 
 function fillRow(

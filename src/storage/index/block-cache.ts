@@ -19,6 +19,11 @@ export interface PartCachesOptions {
 /** Something that can be cached, with an estimate of its memory. */
 export interface Cached {
   readonly sizeBytes: number;
+  /**
+   * Frees the entry's memory when the cache drops it, so such an entry must not be used after the next `set` of its cache. A long query
+   * reads gigabytes, and the garbage collector would let hundreds of megabytes pile up.
+   */
+  free?(): void;
 }
 
 /** A file that is opened when it is first read. It may be closed to open others, and is then opened again. */
@@ -52,7 +57,10 @@ class BlockCache {
       // A size of 0 would mean that there is no limit.
       maxSize: Math.max(1, bytesMax),
       sizeCalculation: (block) => Math.max(1, block.sizeBytes),
-      dispose: (_block, key) => (this.#recent[recentSlot(key)] = undefined),
+      dispose: (block, key) => {
+        this.#recent[recentSlot(key)] = undefined;
+        block.free?.();
+      },
     });
   }
 

@@ -1,7 +1,7 @@
 // Reads and writes files of checksummed, compressed blocks. Both files of a part have this form (docs/formats/part.md, "Blocks"). Pointers
 // to the blocks are stored elsewhere. The checksum covers the block's offset, so that a block read from a wrong place is noticed.
 import { crc32, constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
-import { assert, errorMessage, hasCode, mib, TimbalaError } from '../../base/index.ts';
+import { assert, discard, errorMessage, hasCode, mib, TimbalaError } from '../../base/index.ts';
 import type { Disk, DiskFile } from '../../ports/index.ts';
 import type { LazyFile, PartCaches } from './block-cache.ts';
 
@@ -197,7 +197,10 @@ export class BlockFile implements LazyFile {
     if (bytesCount < blockHeaderBytes || bytesCount > rawBytesMax + blockHeaderBytes) {
       throw this.corrupt(offset, `a block of ${bytesCount} bytes`);
     }
-    return this.parseBlock(kind, this.readBytes(offset, bytesCount), offset);
+    const block = this.readBytes(offset, bytesCount);
+    const payload = this.parseBlock(kind, block, offset);
+    if (payload.buffer !== block.buffer) discard(block);
+    return payload;
   }
 
   /** Returns the payload of a block that was read from `offset`. */
@@ -219,7 +222,9 @@ export class BlockFile implements LazyFile {
     if (header[1] === encodingStored) return stored;
     if (header[1] !== encodingZstd) throw this.corrupt(offset, `encoding ${header[1]} is unknown`);
     try {
-      const raw = zstdDecompressSync(stored, { maxOutputLength: Math.max(1, rawBytesCount) });
+      // With room for all of it, zstd needs no buffers of its own. If the room were exactly full, Node would allocate it a second time.
+      const chunkSize = Math.max(constants.Z_MIN_CHUNK, rawBytesCount + 1);
+      const raw = zstdDecompressSync(stored, { chunkSize, maxOutputLength: Math.max(1, rawBytesCount) });
       if (raw.length !== rawBytesCount) throw this.corrupt(offset, `${raw.length} bytes, expected ${rawBytesCount}`);
       return raw;
     } catch (cause) {

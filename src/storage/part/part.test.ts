@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { SimDisk } from '../../../sim/disk.ts';
-import { dayMs, hasCode, hourMs, mib, secondMs } from '../../base/index.ts';
+import { dayMs, hasCode, hourMs, kib, mib, secondMs } from '../../base/index.ts';
 import { Labels, Matcher, SampleBuffer } from '../../model/index.ts';
 import { openPart, PartCaches, PartWriter } from './index.ts';
 import {
@@ -237,6 +237,19 @@ test('a small cache and few open files only affect speed', () => {
   assert.equal(caches.sizeBytes, 0);
   part.close();
   assert.equal(caches.openFilesCount, 0);
+});
+
+test('a cache that frees frames and timestamps in the middle of a series only affects speed', () => {
+  const series = someSeries(oneDay, 40, 5 * secondMs);
+  // Room for one frame and a few columns, and for several of each. A series has twelve pages.
+  for (const bytesMax of [200 * kib, 800 * kib]) {
+    const part = partOf(series, oneDay, new PartCaches({ bytesMax }));
+    for (const position of [...series.keys(), ...series.keys()]) {
+      const samples = series[position]?.samples ?? [];
+      assert.ok(sameSamples(readPlain(part, position), samples));
+      assert.deepEqual(part.timeRange(position), { minTimeMs: samples[0]?.[0], maxTimeMs: samples.at(-1)?.[0] });
+    }
+  }
 });
 
 test('opening a part reads the ends of its files, not the whole index', () => {

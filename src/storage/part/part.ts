@@ -214,6 +214,7 @@ export class Part {
     let key: TimestampsKey | undefined = view.key;
     for (const piece of view.pieces) {
       try {
+        timestampsMs.set(this.#timelines.timesOf(timeline, piece), at);
         const mayHoldStale = this.#tiles.decode({ position, timeline, page: piece.page }, piece.samplesCount);
         if (mayHoldStale) into.mayHoldStale = true;
       } catch (error) {
@@ -222,7 +223,6 @@ export class Part {
         key = undefined;
         continue;
       }
-      timestampsMs.set(piece.timesMs, at);
       values.set(this.#kernel.valuesIn(piece.from, piece.to), at);
       at += piece.to - piece.from;
     }

@@ -1,6 +1,6 @@
 // Reads the values of a part: finds the frame of a page, and follows references and differences to the values (docs/formats/part.md, "Tiles
 // and frames").
-import { ByteReader, present, TimbalaError } from '../../base/index.ts';
+import { ByteReader, discardIfLarge, present, TimbalaError } from '../../base/index.ts';
 import { pageBaseSlots, pageFlagStale, pageKind, pageKindMask, type PagesKernel } from '../../wasm/index.ts';
 import type { Cached } from '../index/block-cache.ts';
 import { type BlockFile, blockKind, type BlockPointer } from '../index/block-file.ts';
@@ -47,6 +47,10 @@ class Frame implements Cached {
     const pagesStart = reader.position;
     for (let i = 0; i <= count; i++) this.#starts[i] = (this.#starts[i] as number) + pagesStart;
     this.sizeBytes = payload.length + 8 * count + 256;
+  }
+
+  free(): void {
+    discardIfLarge(this.#bytes);
   }
 
   /** The first byte of a page: its kind and flags. */

@@ -1,6 +1,6 @@
 // Reads the timestamps of a part: timelines and their columns (docs/formats/part.md, "Timestamps"). All series of a timeline share one view
 // of the queried range.
-import { ByteReader, errorMessage, hasCode, present, TimbalaError } from '../../base/index.ts';
+import { ByteReader, discard, errorMessage, hasCode, present, TimbalaError } from '../../base/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import type { Cached, PartCaches } from '../index/block-cache.ts';
 import type { BlockTree, Leaf } from '../index/block-tree.ts';
@@ -28,8 +28,18 @@ export interface ColumnsLeaf extends Leaf {
 }
 
 /** The timestamps of one page. */
-interface Column extends Cached {
+class Column implements Cached {
   readonly timesMs: Float64Array<ArrayBuffer>;
+  readonly sizeBytes: number;
+
+  constructor(timesMs: Float64Array<ArrayBuffer>) {
+    this.timesMs = timesMs;
+    this.sizeBytes = timesMs.byteLength + 128;
+  }
+
+  free(): void {
+    discard(this.timesMs);
+  }
 }
 
 /**
@@ -60,7 +70,8 @@ export interface ViewPiece {
   /** Indexes of the samples in the range: [from, to). */
   readonly from: number;
   readonly to: number;
-  readonly timesMs: Float64Array<ArrayBuffer>;
+  /** Becomes empty when the cache frees the column. Read it through `timesOf`. */
+  timesMs: Float64Array<ArrayBuffer>;
 }
 
 /** The timestamps of a timeline that lie in a range. */
@@ -131,15 +142,13 @@ export class TimelineReader {
       pieces.push({ page, samplesCount: times.length, from, to, timesMs: times.subarray(from, to) });
       count += to - from;
     }
-    const columnsBytes = pieces.reduce((sum, piece) => sum + piece.samplesCount * 8, 0);
-    return {
-      startMs,
-      endMs,
-      count,
-      pieces,
-      key: new TimestampsKey(),
-      sizeBytes: 256 + 128 * pieces.length + columnsBytes,
-    };
+    return { startMs, endMs, count, pieces, key: new TimestampsKey(), sizeBytes: 256 + 256 * pieces.length };
+  }
+
+  /** The timestamps of a piece of this timeline's view. Valid until any part reads something else. */
+  timesOf(timeline: TimelinePages, piece: ViewPiece): Float64Array<ArrayBuffer> {
+    if (piece.timesMs.length === 0) piece.timesMs = this.#column(timeline, piece.page).subarray(piece.from, piece.to);
+    return piece.timesMs;
   }
 
   /** Returns a function that tells whether a timeline has timestamps within [startMs, endMs]. It remembers its results. */
@@ -172,6 +181,7 @@ export class TimelineReader {
     return end - first > 2 || (first < end && (isWithin(first) || isWithin(end - 1)));
   }
 
+  /** Valid until the cache of samples gets another entry. */
   #column(timeline: TimelinePages, page: number): Float64Array<ArrayBuffer> {
     const id = present(timeline.columnIds[page], 'page');
     const key = this.#columnsSerial * 2 ** 32 + id;
@@ -189,17 +199,16 @@ export class TimelineReader {
       throw cause;
     }
     const timesMs = this.#kernel.times.slice(0, count);
-    const column: Column = { timesMs, sizeBytes: timesMs.byteLength + 128 };
-    this.#caches.samples.set(key, column);
+    this.#caches.samples.set(key, new Column(timesMs));
     return timesMs;
   }
 
   /** The first and the last timestamp of a timeline. */
   timeRange(timelineId: number): { readonly minTimeMs: number; readonly maxTimeMs: number } {
     const timeline = this.pagesOf(timelineId);
-    const first = this.#column(timeline, 0);
-    const last = this.#column(timeline, timeline.columnIds.length - 1);
-    return { minTimeMs: present(first[0], 'timestamp'), maxTimeMs: present(last.at(-1), 'timestamp') };
+    const minTimeMs = present(this.#column(timeline, 0)[0], 'timestamp');
+    const maxTimeMs = present(this.#column(timeline, timeline.columnIds.length - 1).at(-1), 'timestamp');
+    return { minTimeMs, maxTimeMs };
   }
 }
 
