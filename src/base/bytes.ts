@@ -10,7 +10,7 @@ const quietNan = 0x7ff8000000000000n;
 
 /** Decodes a zigzag number: 0, 1, 2, 3, … become 0, -1, 1, -2, …. */
 export function signed(written: number): number {
-  return written % 2 === 0 ? written / 2 : -(written + 1) / 2;
+  return (written & 1) === 0 ? written / 2 : -(written + 1) / 2;
 }
 
 /** Negative if `a` comes first, 0 if both are equal. */
@@ -79,7 +79,8 @@ export class ByteWriter {
     this.#reserve(8);
     let rest = value;
     while (rest >= 128) {
-      this.#bytes[this.#length++] = (rest % 128) | 128;
+      // The bitwise operator takes the low bits of an integer of any size.
+      this.#bytes[this.#length++] = rest | 128;
       rest = Math.floor(rest / 128);
     }
     this.#bytes[this.#length++] = rest;

@@ -11,26 +11,28 @@ export const schemaAt = 1;
 export const sumAt = 10;
 export const countAt = 18;
 
-/** Reused, because histograms come by the thousand. */
-const writer = new ByteWriter(1024);
-
 export function encodeHistogram(histogram: NativeHistogram): Uint8Array<ArrayBuffer> {
+  const writer = new ByteWriter();
+  writeHistogram(writer, histogram);
+  return writer.copy();
+}
+
+/** Appends the encoding. Many histograms should share a writer, because a buffer for each costs more than encoding it. */
+export function writeHistogram(writer: ByteWriter, histogram: NativeHistogram): void {
   const { hasFloatCounts, isGauge, isReset, customBounds } = histogram;
-  writer.clear();
   writer.u8((hasFloatCounts ? floatCountsFlag : 0) | (isGauge ? gaugeFlag : 0) | (isReset ? resetFlag : 0));
   writer.u8(histogram.schema & 255);
   writer.f64(histogram.zeroThreshold);
   writer.f64(histogram.sum);
-  writeCount(histogram.count, hasFloatCounts);
-  writeCount(histogram.zeroCount, hasFloatCounts);
+  writeCount(writer, histogram.count, hasFloatCounts);
+  writeCount(writer, histogram.zeroCount, hasFloatCounts);
   writer.uvarint(customBounds.length);
   for (const bound of customBounds) writer.f64(bound);
-  writeBuckets(histogram.positive, hasFloatCounts);
-  writeBuckets(histogram.negative, hasFloatCounts);
-  return writer.copy();
+  writeBuckets(writer, histogram.positive, hasFloatCounts);
+  writeBuckets(writer, histogram.negative, hasFloatCounts);
 }
 
-function writeBuckets({ indexes, counts }: Buckets, hasFloatCounts: boolean): void {
+function writeBuckets(writer: ByteWriter, { indexes, counts }: Buckets, hasFloatCounts: boolean): void {
   writer.uvarint(indexes.length);
   let previous = 0;
   for (let i = 0; i < indexes.length; i++) {
@@ -38,11 +40,11 @@ function writeBuckets({ indexes, counts }: Buckets, hasFloatCounts: boolean): vo
     if (i === 0) writer.varint(index);
     else writer.uvarint(index - previous - 1);
     previous = index;
-    writeCount(counts[i] as number, hasFloatCounts);
+    writeCount(writer, counts[i] as number, hasFloatCounts);
   }
 }
 
-function writeCount(count: number, isFloat: boolean): void {
+function writeCount(writer: ByteWriter, count: number, isFloat: boolean): void {
   // Adding 0 turns −0 into 0.
   if (isFloat) writer.f64(count + 0);
   else writer.uvarint(count);

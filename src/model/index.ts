@@ -22,7 +22,7 @@ export {
   type BucketSpan,
   spannedBuckets,
 } from './histogram.ts';
-export { decodeHistogram, encodedTotals, encodeHistogram } from './histogram-bytes.ts';
+export { decodeHistogram, encodedTotals, encodeHistogram, writeHistogram } from './histogram-bytes.ts';
 export { GrowthDetector } from './growing-histograms.ts';
 export { addBodies, SampleBodies, standInOf, uniteBodies } from './stand-ins.ts';
 export { decodeLabels, encodeLabels } from './label-bytes.ts';

@@ -1,6 +1,7 @@
 // A tolerant protobuf reader for the few messages that JavaScript reads: metadata, native histograms, and refused
 // series, which an error names. It stops at the first malformed field and never throws. The kernel reads everything
 // else.
+import { ByteReader } from '../base/index.ts';
 
 export const wireType = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
 
@@ -71,7 +72,7 @@ export class ProtobufReader {
 
   double(): number {
     if (this.wireType !== wireType.fixed64) this.failed = true;
-    return this.failed ? 0 : viewOf(this.#bytes).getFloat64(0, true);
+    return this.failed ? 0 : new ByteReader(this.#bytes).f64();
   }
 
   /** Adds the integers of a repeated field to `target`, packed or not, until it has `countMax`. */
@@ -93,8 +94,8 @@ export class ProtobufReader {
     if (this.wireType !== wireType.fixed64 && this.wireType !== wireType.bytes) this.failed = true;
     if (this.#bytes.length % 8 !== 0) this.failed = true;
     if (this.failed) return;
-    const view = viewOf(this.#bytes);
-    for (let at = 0; at < view.byteLength; at += 8) target.push(view.getFloat64(at, true));
+    const reader = new ByteReader(this.#bytes);
+    while (reader.remaining > 0) target.push(reader.f64());
   }
 
   #take(count: number): void {
@@ -119,8 +120,4 @@ export class ProtobufReader {
     this.failed = true;
     return 0;
   }
-}
-
-function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }

@@ -4,6 +4,8 @@ import { ByteReader, ByteWriter, hasCode, TimbalaError } from '../../base/index.
 import type { SeriesBody } from '../../wasm/index.ts';
 
 const versionWithBodies = 2;
+/** Reference, timestamp and length. */
+const bodyHeaderBytesMax = 16;
 
 export interface SampleRecord {
   /** A record of version 1, for Head.decodeSamples. */
@@ -15,7 +17,9 @@ export interface SampleRecord {
 /** Returns `samples` itself if there are no bodies. */
 export function joinSampleRecord(samples: Uint8Array, bodies: readonly SeriesBody[]): Uint8Array {
   if (bodies.length === 0) return samples;
-  const writer = new ByteWriter(samples.length + 128 * bodies.length);
+  const writer = new ByteWriter(
+    bodies.reduce((sum, { encoded }) => sum + encoded.length + bodyHeaderBytesMax, samples.length + 16),
+  );
   writer.u8(versionWithBodies);
   writer.u32(samples.length);
   writer.bytes(samples);

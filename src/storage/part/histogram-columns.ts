@@ -8,6 +8,7 @@ import {
   decodeHistogram,
   encodeHistogram,
   type NativeHistogram,
+  writeHistogram,
 } from '../../model/index.ts';
 
 /** Consecutive histograms or exemplars of a series, in time order. */
@@ -102,16 +103,17 @@ function writeRun(writer: ByteWriter, timestampsMs: readonly number[], run: read
 
 /** All bucket indexes that any of the histograms uses, ascending. */
 function indexesOf(buckets: readonly Buckets[]): number[] {
-  return [...new Set(buckets.flatMap(({ indexes }) => indexes))].sort((a, b) => a - b);
+  const all = new Set<number>();
+  for (const { indexes } of buckets) for (const index of indexes) all.add(index);
+  return [...all].sort((a, b) => a - b);
 }
 
-/** For each bucket index, a column with one count for each histogram. */
+/** For each of `indexesOf(buckets)`, a column with one count for each histogram. */
 function columnsOf(indexes: readonly number[], buckets: readonly Buckets[]): number[][] {
-  const places = new Map(indexes.map((index, place) => [index, place]));
   const columns = indexes.map(() => Array<number>(buckets.length).fill(0));
   for (const [i, side] of buckets.entries()) {
-    for (const [k, index] of side.indexes.entries()) {
-      (columns[places.get(index) as number] as number[])[i] = side.counts[k] as number;
+    for (let k = 0, place = 0; k < side.indexes.length; place++) {
+      if (indexes[place] === side.indexes[k]) (columns[place] as number[])[i] = side.counts[k++] as number;
     }
   }
   return columns;
@@ -179,25 +181,28 @@ function readRun(reader: ByteReader, timestampsMs: number[], encoded: Uint8Array
   const zeroCounts = readCounts(reader, count);
   const positive = shape.positive.indexes.map(() => readCounts(reader, count));
   const negative = shape.negative.indexes.map(() => readCounts(reader, count));
+  const writer = new ByteWriter();
+  const ends: number[] = [];
   for (let i = 0; i < count; i++) {
-    encoded.push(
-      encodeHistogram({
-        ...shape,
-        sum: sums[i] as number,
-        count: counts[i] as number,
-        zeroCount: zeroCounts[i] as number,
-        positive: rowOf(shape.positive.indexes, positive, i),
-        negative: rowOf(shape.negative.indexes, negative, i),
-      }),
-    );
+    writeHistogram(writer, {
+      ...shape,
+      sum: sums[i] as number,
+      count: counts[i] as number,
+      zeroCount: zeroCounts[i] as number,
+      positive: rowOf(shape.positive.indexes, positive, i),
+      negative: rowOf(shape.negative.indexes, negative, i),
+    });
+    ends.push(writer.length);
   }
+  const bytes = writer.copy();
+  for (const [i, end] of ends.entries()) encoded.push(bytes.subarray(ends[i - 1] ?? 0, end));
 }
 
 function rowOf(indexes: readonly number[], columns: readonly ArrayLike<number>[], i: number): Buckets {
   const filled: number[] = [];
   const counts: number[] = [];
-  for (const [place, column] of columns.entries()) {
-    const count = column[i] as number;
+  for (let place = 0; place < columns.length; place++) {
+    const count = (columns[place] as ArrayLike<number>)[i] as number;
     if (count === 0) continue;
     filled.push(indexes[place] as number);
     counts.push(count);
