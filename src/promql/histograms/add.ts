@@ -34,13 +34,14 @@ export function subtractHistograms(a: FloatHistogram, b: FloatHistogram): Histog
 function join(a: FloatHistogram, b: FloatHistogram, sign: 1 | -1): HistogramSum | undefined {
   if (hasCustomBounds(a) !== hasCustomBounds(b)) return undefined;
   const { hint, isConflict: hasResetConflict } = joinHints(a.hint, b.hint);
-  const totals = { hint, count: a.count + sign * b.count, sum: a.sum + sign * b.sum };
+  const count = a.count + sign * b.count;
+  const sum = a.sum + sign * b.sum;
   if (hasCustomBounds(a)) {
     const hasOtherBounds = !areSameBounds(a.customBounds, b.customBounds);
     const buckets = hasOtherBounds
       ? joinCustom(a, b, sign)
       : { customBounds: a.customBounds, positive: joinBuckets(a.positive, b.positive, sign) };
-    return { histogram: { ...a, ...totals, ...buckets }, hasResetConflict, hasOtherBounds };
+    return { histogram: { ...a, hint, count, sum, ...buckets }, hasResetConflict, hasOtherBounds };
   }
   const { histogram, otherCount } = reconcileZeroBuckets(a, b);
   const { zeroThreshold } = histogram;
@@ -52,10 +53,13 @@ function join(a: FloatHistogram, b: FloatHistogram, sign: 1 | -1): HistogramSum 
       sign,
     );
   const joined = {
-    ...histogram,
-    ...totals,
     schema,
+    hint,
+    count,
+    sum,
+    zeroThreshold,
     zeroCount: histogram.zeroCount + sign * otherCount,
+    customBounds: histogram.customBounds,
     positive: joinSide(histogram.positive, b.positive),
     negative: joinSide(histogram.negative, b.negative),
   };

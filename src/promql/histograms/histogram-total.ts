@@ -2,12 +2,17 @@
 import { addHistograms } from './add.ts';
 import { addCompensated } from './compensated-sum.ts';
 import { divide, type FloatHistogram, multiply, withoutEmptyBuckets } from './float-histogram.ts';
+import { RunningSum } from './running-sum.ts';
+
+const sameBounds = { hasOtherBounds: false };
 
 export class HistogramTotal {
   readonly #isMean: boolean;
   /** The sum so far; after an overflow, the mean so far. */
   #held: FloatHistogram;
   #lost: FloatHistogram | undefined;
+  /** Changes `#held` and `#lost` in place. Not for a mean, which needs the sum before an overflow. */
+  #running: RunningSum | undefined;
   #count = 1;
   #hasOverflowed = false;
   #hasReset = false;
@@ -34,11 +39,12 @@ export class HistogramTotal {
     this.#count++;
     this.#noteHint(addition);
     if (this.#hasOverflowed) return this.#addToMean(addition);
+    if (this.#running?.add(addition)) return sameBounds;
     const added = addCompensated(this.#held, addition, this.#lost);
     if (!added) return undefined;
     if (!this.#isMean || !hasOverflow(added.histogram)) {
-      this.#held = added.histogram;
-      this.#lost = added.lost;
+      if (!this.#isMean) this.#running = new RunningSum(added);
+      ({ histogram: this.#held, lost: this.#lost } = this.#running ?? added);
       return added;
     }
     this.#hasOverflowed = true;

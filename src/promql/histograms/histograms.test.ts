@@ -3,12 +3,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { SeededRandom } from '../../base/index.ts';
-import { type Buckets, encodeHistogram, GrowthDetector, type NativeHistogram } from '../../model/index.ts';
+import {
+  type Buckets,
+  customBoundsSchema,
+  encodeHistogram,
+  GrowthDetector,
+  type NativeHistogram,
+} from '../../model/index.ts';
 import { countingHistograms } from '../../model/test-histograms.ts';
 import { exponentialBound } from './bucket-bounds.ts';
+import { addCompensated, type CompensatedSum } from './compensated-sum.ts';
 import { hasAnyFallen, isReset } from './detect-reset.ts';
 import { type FloatHistogram, noBuckets } from './float-histogram.ts';
 import { addHistograms, histogramFraction, histogramQuantile, trimHistogram } from './index.ts';
+import { RunningSum } from './running-sum.ts';
 import { widenedZeroBucket } from './zero-bucket.ts';
 
 test('buckets have the bounds of Prometheus', () => {
@@ -59,6 +67,60 @@ function withCount(histogram: FloatHistogram): FloatHistogram {
 }
 
 const pair = fc.integer({ min: -4, max: 8 }).chain((schema) => fc.tuple(histogramsOf(schema), histogramsOf(schema)));
+
+const anyCount = fc.oneof(
+  fc.double({ min: -1e17, max: 1e17, noNaN: true }),
+  fc.double({ min: 0, max: 9 }),
+  fc.double(),
+);
+const fewBuckets = fc.subarray([-30, 0, 1, 2]).chain((indexes) => {
+  const counts = fc.array(anyCount, { minLength: indexes.length, maxLength: indexes.length });
+  return counts.map((each): Buckets => ({ indexes, counts: each }));
+});
+/** Mostly with the same buckets. Some of these lie inside the zero bucket. */
+const exponential = fc.record(
+  {
+    schema: fc.constantFrom(0, 0, 0, 0, 0, 1),
+    hint: fc.constantFrom('unknown', 'reset', 'not-reset', 'gauge'),
+    count: anyCount,
+    sum: anyCount,
+    zeroThreshold: fc.constantFrom(1e-20, 1e-20, 1e-20, 1e-20, 1e-3),
+    zeroCount: anyCount,
+    customBounds: fc.constant([]),
+    positive: fewBuckets,
+    negative: fewBuckets,
+  },
+  { noNullPrototype: true },
+);
+const custom = fc.tuple(exponential, fc.constantFrom(2, 2, 2, 3)).map(([histogram, bound]) => {
+  const positive = { ...histogram.positive, indexes: histogram.positive.indexes.map((_, i) => i) };
+  const shape = { schema: customBoundsSchema, customBounds: [1, bound, 4], zeroThreshold: 0, zeroCount: 0 };
+  return { ...histogram, ...shape, positive, negative: noBuckets };
+});
+
+test('adding in place has the result of the general sum in every bit, and changes no operand', () => {
+  let inPlaceCount = 0;
+  const check = ([first, second, ...rest]: readonly FloatHistogram[]): void => {
+    const operands = structuredClone([first, second, ...rest]);
+    let expected = addCompensated(first as FloatHistogram, second as FloatHistogram) as CompensatedSum;
+    let running = new RunningSum(expected);
+    for (const addition of rest) {
+      const before = expected;
+      expected = addCompensated(before.histogram, addition, before.lost) as CompensatedSum;
+      const isAdded = running.add(addition);
+      const { histogram, lost } = isAdded ? expected : before;
+      assert.deepEqual(running.histogram, histogram);
+      // Nothing reads the hint of rounding errors.
+      assert.deepEqual({ ...running.lost, hint: lost.hint }, lost);
+      if (isAdded) inPlaceCount++;
+      else running = new RunningSum(expected);
+    }
+    assert.deepEqual([first, second, ...rest], operands);
+  };
+  const lists = [exponential, custom].map((kind) => fc.array<FloatHistogram>(kind, { minLength: 3, maxLength: 12 }));
+  fc.assert(fc.property(fc.oneof(...lists), check), { seed: 14, numRuns: 1000 });
+  assert.ok(inPlaceCount > 1000, `only ${inPlaceCount} were added in place`);
+});
 
 test('a sum has all observations of both histograms, with any zero buckets', () => {
   fc.assert(
