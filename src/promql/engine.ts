@@ -4,6 +4,7 @@
 import { hourMs, minuteMs, present } from '../base/index.ts';
 import { Annotations, type ToldAnnotations } from './annotations.ts';
 import type { ExplainedQuery } from './explanation.ts';
+import { samplesPerHistogram } from './histograms/index.ts';
 import { buildVector } from './operators/build.ts';
 import type { BuildContext } from './operators/build-context.ts';
 import { buildRange } from './operators/build-range.ts';
@@ -19,7 +20,7 @@ import { type Plan, planQuery, type TimedQuery } from './plan/planner.ts';
 import { collectSelectors } from './plan/selectors.ts';
 import { cutInto, stretchesOf, stretchMsUsual } from './plan/stretches.ts';
 import { CountedControl } from './query-control.ts';
-import type { QueryControl, Queryable, SampleSource, TimeRange } from './queryable.ts';
+import type { QueryControl, Queryable, SampleSource, SelectedSeries, TimeRange } from './queryable.ts';
 import type { MatrixSeries, QueryResult, QueryStats, QueryValue } from './result.ts';
 import {
   collectGridMatrix,
@@ -136,12 +137,10 @@ export class PromqlEngine {
       // An explanation, and the answers of other nodes, are about the whole range, so it is not cut into stretches.
       const isWhole = context.evaluation.explanation !== undefined || context.pushed.size > 0;
       if (isWhole) return { kind: 'matrix', series: seriesOver(planned.root, [planned.grid], context) };
-      const stretches = this.#stretches(planned.root, planned.grid, context);
-      // A range of several stretches is evaluated one stretch at a time to save memory. Several threads would need that memory again.
-      const isShared = others !== undefined && stretches.length === 1 && readMs >= this.#sharedFromMs;
+      const isShared = others !== undefined && readMs >= this.#sharedFromMs;
       const series = isShared
         ? await this.#shareSteps(planned, context, others)
-        : seriesOver(planned.root, stretches, context);
+        : this.#inStretches(planned.root, planned.grid, context);
       return { kind: 'matrix', series };
     };
     return toResult(query.text, await this.#execute(query, timed, planned, queryable, control, evaluate));
@@ -159,7 +158,7 @@ export class PromqlEngine {
     // Without `fragments`: other nodes would evaluate all steps of the query.
     const samples = { select: queryable.select.bind(queryable) };
     const { value, annotations, stats } = await this.#execute(query, timed, plan, samples, control, (context) =>
-      seriesOver(plan.root, [plan.grid], context),
+      this.#inStretches(plan.root, plan.grid, context),
     );
     return { series: value, annotations: annotations.told(), samplesLoadedCount: stats.samplesLoadedCount };
   }
@@ -168,21 +167,22 @@ export class PromqlEngine {
     return { text, startMs, endMs, stepMs, subqueryStepMs: this.#subqueryStepMs };
   }
 
-  #stretches(root: PlanNode, grid: Grid, { evaluation }: BuildContext): Grid[] {
-    return stretchesOf(root, grid, { lookbackDeltaMs: evaluation.lookbackDeltaMs, stretchMs: this.#stretchMs });
+  #inStretches(root: PlanNode, grid: Grid, context: BuildContext): MatrixSeries[] {
+    const { lookbackDeltaMs } = context.evaluation;
+    return seriesOver(root, stretchesOf(root, grid, { lookbackDeltaMs, stretchMs: this.#stretchMs }), context);
   }
 
   /** This thread keeps the newest steps. In a cluster, it has compared their samples with those of other nodes already. */
   async #shareSteps({ root, grid }: Plan, context: BuildContext, others: Others): Promise<MatrixSeries[]> {
     const { evaluation } = context;
     const shares = cutInto(1 + (await others.countIdle()), root, grid, evaluation.lookbackDeltaMs);
-    if (shares.length === 1) return seriesOver(root, shares, context);
-    const newest = shares.splice(-1);
+    if (shares.length === 1) return this.#inStretches(root, grid, context);
+    const newest = present(shares.pop(), 'share');
     const asked = shares.map(({ startMs, lastMs }) => others.evaluateSteps({ startMs, endMs: lastMs }));
     // Errors and annotations of these steps come after those of earlier ones.
     const annotations = new Annotations();
     const evaluateOwn = async (): Promise<MatrixSeries[]> =>
-      seriesOver(root, newest, { ...context, evaluation: { ...evaluation, annotations } });
+      this.#inStretches(root, newest, { ...context, evaluation: { ...evaluation, annotations } });
     const [own] = await Promise.allSettled([evaluateOwn()]);
     const matrix = new StretchedMatrix(grid);
     for (const [index, share] of shares.entries()) {
@@ -196,7 +196,7 @@ export class PromqlEngine {
         matrix.add(answer.series);
       } else {
         evaluation.annotations.restart();
-        matrix.add(seriesOver(root, [share], context));
+        matrix.add(this.#inStretches(root, share, context));
       }
     }
     if (own.status === 'rejected') throw own.reason;
@@ -205,7 +205,7 @@ export class PromqlEngine {
     return matrix.join();
   }
 
-  /** `evaluate` also gets the amount to read: the sum of the time ranges of all series, ms. */
+  /** `evaluate` also gets the amount to read: the sum of the time ranges of all series, ms. Histograms count more. */
   async #execute<Value>(
     { lookbackDeltaMs = this.#lookbackDeltaMs, usesStartTimestamps = false, explainWith }: InstantQuery | RangeQuery,
     query: TimedQuery,
@@ -233,7 +233,7 @@ export class PromqlEngine {
       Array.from(pushed, ([node, aggregation]) => [node, (context) => stitch(aggregation, context)]),
     );
     const readMs = requests.reduce(
-      (total, { startMs, endMs }, index) => total + (endMs - startMs) * (selections[index]?.series.length ?? 0),
+      (total, { startMs, endMs }, index) => total + (endMs - startMs) * weightOf(selections[index]?.series ?? []),
       0,
     );
     const mayHaveHistograms = selections.some(({ series }) => series.some((each) => each.mayHaveHistograms));
@@ -241,6 +241,11 @@ export class PromqlEngine {
     const value = await evaluate({ text, evaluation: known, pushed: stitched, selectionOf, buildVector }, readMs);
     return { value, annotations, stats, explained: explanation?.explained(selectMs) };
   }
+}
+
+/** The number of series of floats that take as long to evaluate. */
+function weightOf(series: readonly SelectedSeries[]): number {
+  return series.reduce((sum, { mayHaveHistograms }) => sum + (mayHaveHistograms ? samplesPerHistogram : 1), 0);
 }
 
 function toResult(text: string, { value, annotations, stats, explained }: Evaluated<QueryValue>): QueryResult {

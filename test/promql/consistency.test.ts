@@ -13,6 +13,7 @@ import {
   type QueryResult,
   type RangeQuery,
 } from '../../src/promql/index.ts';
+import type { EngineOptions } from '../../src/promql/engine.ts';
 import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import { packSteps, unpackSteps } from '../../src/server/steps-message.ts';
 import { dataEndMs, dataStartMs, makeData } from '../differential/data.ts';
@@ -116,7 +117,7 @@ for (const { of, load, generatorFor } of subjects) {
 
 /** Other threads, as far as data goes. Some are idle, and some of what they are asked for does not come. */
 function othersOf(range: RangeQuery, queryable: MemoryQueryable, random: SeededRandom): Others {
-  const engine = new PromqlEngine();
+  const engine = new PromqlEngine({ stretchMs: 10 * minuteMs });
   return {
     countIdle: async () => random.below(4),
     async evaluateSteps(steps) {
@@ -136,7 +137,7 @@ for (const { of, load, generatorFor } of subjects) {
     const queryable = load();
     const whole = new PromqlEngine();
     const inStretches = new PromqlEngine({ stretchMs: 10 * minuteMs });
-    const sharing = new PromqlEngine({ sharedFromMs: 0 });
+    const sharing = new PromqlEngine({ sharedFromMs: 0, stretchMs: 15 * minuteMs });
     const random = new SeededRandom(seed + 1);
     const generator = generatorFor(random);
     let comparedCount = 0;
@@ -156,3 +157,19 @@ for (const { of, load, generatorFor } of subjects) {
     assert.ok(comparedCount > queriesCount / 3, `only ${comparedCount} queries were compared`);
   });
 }
+
+test('other threads help with a range of many stretches, and with fewer series of histograms than of floats', async () => {
+  const helps = async (options: EngineOptions, queryable: MemoryQueryable): Promise<boolean> => {
+    const range = { text: 'count({__name__=~".+"})', startMs: dataStartMs, endMs: dataEndMs, stepMs: minuteMs };
+    let isAsked = false;
+    const evaluateSteps = async (): Promise<undefined> => void (isAsked = true);
+    const others = { countIdle: async () => 1, evaluateSteps };
+    await new PromqlEngine(options).rangeQuery(range, queryable, new LimitedQueryControl(), others);
+    return isAsked;
+  };
+  const [floats, histograms] = subjects.map(({ load }) => load()) as [MemoryQueryable, MemoryQueryable];
+  assert.equal(await helps({ sharedFromMs: 0, stretchMs: 10 * minuteMs }, floats), true);
+  const sharedFromMs = 500 * (dataEndMs - dataStartMs);
+  assert.equal(await helps({ sharedFromMs }, floats), false);
+  assert.equal(await helps({ sharedFromMs }, histograms), true);
+});

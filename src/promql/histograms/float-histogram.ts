@@ -19,6 +19,9 @@ export interface HistogramAt {
   readonly hasOnlyGrown?: boolean;
 }
 
+/** A histogram takes as long to evaluate as this many floats, because it has some dozens of buckets. */
+export const samplesPerHistogram = 50;
+
 export const noBuckets: Buckets = { indexes: [], counts: [] };
 
 export function hasCustomBounds({ schema }: Pick<FloatHistogram, 'schema'>): boolean {

@@ -8,6 +8,7 @@ export {
   type HistogramAt,
   multiply,
   withoutEmptyBuckets,
+  samplesPerHistogram,
 } from './float-histogram.ts';
 export { histogramJson, histogramLabel } from './histogram-text.ts';
 export { HistogramTotal } from './histogram-total.ts';

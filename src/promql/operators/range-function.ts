@@ -3,7 +3,13 @@
 import type { SampleBuffer } from '../../model/index.ts';
 import type { Annotation, AnnotationSite } from '../annotations.ts';
 import type { RangeFunction, RangeWindow } from '../functions/index.ts';
-import { type FloatHistogram, type HistogramAt, messages, type MixedFunction } from '../histograms/index.ts';
+import {
+  type FloatHistogram,
+  type HistogramAt,
+  messages,
+  type MixedFunction,
+  samplesPerHistogram,
+} from '../histograms/index.ts';
 import type { Grid, Reference } from '../plan/grid.ts';
 import { HistogramWindows } from './histogram-lookup.ts';
 import { orNone } from './histogram-steps.ts';
@@ -175,8 +181,7 @@ class WindowFiller implements RowFiller {
     if (histograms.length === 0) return computeFloats();
     const metricName = this.#metricNameNow();
     if (computeMixed) {
-      // A histogram counts as 50 samples, because it has some dozens of buckets.
-      this.#work.add(50 * histograms.length);
+      this.#work.add(samplesPerHistogram * histograms.length);
       const tell = (annotation: Annotation): void => site.tell(annotation);
       return computeMixed({ floats: window, histograms, metricName, tell, computeFloats });
     }
