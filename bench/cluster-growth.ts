@@ -3,7 +3,7 @@
 // six are compared: owners hold the same, and nobody else anything.
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hourMs, minuteMs, secondMs } from '../src/base/index.ts';
+import { hourMs, secondMs } from '../src/base/index.ts';
 import type { ClusterStatus } from '../src/cluster/index.ts';
 import { LocalCluster } from '../test/support/local-cluster.ts';
 import { generateLoad, loadDefaults, prepareLoad } from './load/generator.ts';
@@ -11,7 +11,7 @@ import { send } from './load/sender.ts';
 import { type SteadyFigures, SteadyLoad } from './load/steady.ts';
 import { seriesPerTarget } from './load/target.ts';
 import { figure, progress, type Row } from './report.ts';
-import { type BenchOptions, scaled, scrapeIntervalMs } from './run.ts';
+import { type BenchOptions, loadEndMs, scaled, scrapeIntervalMs } from './run.ts';
 import { compareCopies } from '../test/cluster/copies.ts';
 
 const nodesCount = 5;
@@ -21,8 +21,6 @@ const historyMs = 6 * hourMs;
 const requestsPerSecond = 20;
 /** Longer than all that follows. */
 const liveMs = hourMs;
-const windowMs = 2 * hourMs;
-const graceMs = 10 * minuteMs;
 const beforeMs = 30 * secondMs;
 const settleTimeoutMs = 300 * secondMs;
 const moveTimeoutMs = 900 * secondMs;
@@ -43,11 +41,6 @@ async function counter(url: string, name: string): Promise<number> {
   return Number(line.slice(name.length + 1));
 }
 
-/** The end of the newest window that nodes compare by now: what is older stays as it is. */
-function settledEndMs(): number {
-  return Math.floor((Date.now() - graceMs) / windowMs) * windowMs;
-}
-
 export async function benchClusterGrowth(options: BenchOptions): Promise<Row[]> {
   const targetsCount = scaled(seriesCount / seriesPerTarget, options.scale);
   const load = { ...loadDefaults, seed: options.seed, shardsCount: nodesCount, targetsCount };
@@ -55,8 +48,7 @@ export async function benchClusterGrowth(options: BenchOptions): Promise<Row[]> 
   const cluster = await LocalCluster.start({ directory: options.workDirectory, nodesCount });
   try {
     const urls = cluster.nodes.map(({ url }) => url);
-    const historyEndMs = settledEndMs();
-    const startMs = historyEndMs - historyMs;
+    const startMs = loadEndMs - historyMs;
     const history = prepareLoad({ ...load, startMs, durationMs: historyMs });
     await send(urls, history.bodies);
     // The same series as they go on, in many small requests: latencies are of interest, and what moves is to be history.
@@ -74,7 +66,7 @@ export async function benchClusterGrowth(options: BenchOptions): Promise<Row[]> 
       await writing;
     }
     await Promise.all(cluster.nodes.map((node) => node.stop()));
-    return rowsOf(growth, steady.retriesCount, await historyHeld(cluster, historyEndMs));
+    return rowsOf(growth, steady.retriesCount, await historyHeld(cluster, loadEndMs));
   } finally {
     await cluster.kill();
   }

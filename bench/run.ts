@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
-import { hourMs, secondMs } from '../src/base/index.ts';
+import { minuteMs, secondMs, windowMs } from '../src/base/index.ts';
 import { loadDefaults, type PreparedLoad, prepareLoad } from './load/generator.ts';
 import { seriesPerTarget } from './load/target.ts';
 import { type Peer } from './peers.ts';
@@ -24,8 +24,13 @@ export interface BenchOptions {
   readonly captureFile: string;
 }
 
-/** Loads end at the last full hour before the run, so that they are recent data for every server. */
-export const loadEndMs = Math.floor(Date.now() / hourMs) * hourMs;
+/** Longer than nodes wait before they compare a window that has ended. */
+const graceMs = 10 * minuteMs;
+/**
+ * Loads end with the newest window that a cluster compares by now. In an open window, the comparison would come after the measurement,
+ * and results would depend on the time of day.
+ */
+export const loadEndMs = Math.floor((Date.now() - graceMs) / windowMs) * windowMs;
 export const scrapeIntervalMs = 15 * secondMs;
 
 export function scaled(count: number, scale: number): number {
