@@ -4,6 +4,8 @@ import { ByteReader, ByteWriter, hasCode, TimbalaError } from '../../base/index.
 import type { SeriesBody } from '../../wasm/index.ts';
 
 const versionWithBodies = 2;
+/** Version, length of the samples and number of bodies. */
+const recordHeaderBytesMax = 10;
 /** Reference, timestamp and length. */
 const bodyHeaderBytesMax = 16;
 
@@ -18,7 +20,10 @@ export interface SampleRecord {
 export function joinSampleRecord(samples: Uint8Array, bodies: readonly SeriesBody[]): Uint8Array {
   if (bodies.length === 0) return samples;
   const writer = new ByteWriter(
-    bodies.reduce((sum, { encoded }) => sum + encoded.length + bodyHeaderBytesMax, samples.length + 16),
+    bodies.reduce(
+      (sum, { encoded }) => sum + encoded.length + bodyHeaderBytesMax,
+      samples.length + recordHeaderBytesMax,
+    ),
   );
   writer.u8(versionWithBodies);
   writer.u32(samples.length);
