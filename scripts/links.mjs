@@ -3,9 +3,10 @@ import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize, sep } from 'node:path';
 import { root } from './runtime.mjs';
 
-/** README.md and the pages below docs/, by paths with slashes. */
+/** README.md, CHANGELOG.md and the pages below docs/, by paths with slashes. */
 export const documents = () => [
   'README.md',
+  'CHANGELOG.md',
   ...globSync('docs/**/*.md', { cwd: root }).map((file) => file.split(sep).join('/')),
 ];
 

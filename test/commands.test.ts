@@ -30,7 +30,7 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
   'npm ci && npm start': ['test/install/main.ts', "'npm ci'", "'npm', 'start'"],
   'npm ci && npm run demo': ['demo/demo.long.test.ts', "from './demo.ts'"],
   'npm ci && npm test': ['.ci/run', 'npm ci\nnpm test\n'],
-  'npm install timbala-0.1.0.tgz': ['test/install/main.ts', 'npm pack', 'npm install ${join(root, file)}'],
+  'npm install timbala-VERSION.tgz': ['test/install/main.ts', 'npm pack', 'npm install ${join(root, file)}'],
   'npx timbala --data-directory=/var/lib/timbala': ['test/install/main.ts', "'npx', 'timbala', '--data-directory"],
   'vmagent -promscrape.config=vmagent.yaml': ['test/e2e/senders.test.ts', "page: 'vmagent.md'"],
 };

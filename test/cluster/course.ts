@@ -1,6 +1,7 @@
 // Courses of faults over a cluster under load, and what has to hold in the end. Each is run by `main.ts`; the brief one in `npm test` too.
 import { ownFormats } from '../../src/cluster/index.ts';
 import { secondMs } from '../../src/base/index.ts';
+import { lastReleaseVersion, type ReleaseVersion } from '../support/last-release.ts';
 import {
   added,
   allKilled,
@@ -28,6 +29,36 @@ const fullLoad: Load = { seriesPerStep: 25, groupsCount: 20, pauseMs: 100, check
 
 interface Course extends Cast {
   readonly faults: readonly Fault[];
+}
+
+/** The formats that each release reads. */
+const formatsOf: Readonly<Record<ReleaseVersion, Readonly<Record<string, number>>>> = {
+  '0.1.0': { samples: 1 },
+  '0.2.0': { samples: 1, record: 1, deletes: 1, report: 1, spans: 1, histograms: 1 },
+};
+
+/** A release and this version in one cluster, upgraded and set back node by node. */
+function upgradeFrom(version: ReleaseVersion): Course {
+  return {
+    nodesCount: 3,
+    load: lightLoad,
+    beginsWith: version,
+    faults: [
+      nothing(5 * secondMs, `all of ${version}`),
+      upgraded(0),
+      reading(formatsOf[version]),
+      killed(1, 0),
+      upgraded(1),
+      upgraded(2),
+      reading(Object.fromEntries(ownFormats)),
+      nothing(5 * secondMs, 'all of this version'),
+      setBack(2, version),
+      reading(formatsOf[version]),
+      killed(0, 0),
+      setBack(1, version),
+      setBack(0, version),
+    ],
+  };
 }
 
 export const courses: Readonly<Record<string, Course>> = {
@@ -72,27 +103,8 @@ export const courses: Readonly<Record<string, Course>> = {
     load: fullLoad,
     faults: [nothing(3 * secondMs), ...[0, 1, 2, 0, 1, 2].map((index) => restarted(index, 0))],
   },
-  // The last release and this version in one cluster, upgraded and set back node by node.
-  versions: {
-    nodesCount: 3,
-    load: lightLoad,
-    beginsWithLastRelease: true,
-    faults: [
-      nothing(5 * secondMs, 'all of the last release'),
-      upgraded(0),
-      reading({ samples: 1 }),
-      killed(1, 0),
-      upgraded(1),
-      upgraded(2),
-      reading(Object.fromEntries(ownFormats)),
-      nothing(5 * secondMs, 'all of this version'),
-      setBack(2),
-      reading({ samples: 1 }),
-      killed(0, 0),
-      setBack(1),
-      setBack(0),
-    ],
-  },
+  versions: upgradeFrom(lastReleaseVersion),
+  'oldest-version': upgradeFrom('0.1.0'),
   growth: {
     nodesCount: 5,
     load: fullLoad,

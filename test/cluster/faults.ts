@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { hourMs, secondMs } from '../../src/base/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
-import { lastRelease } from '../support/last-release.ts';
+import { release, type ReleaseVersion } from '../support/last-release.ts';
 import { repositoryRoot } from '../support/servers.ts';
 import type { FleetNode } from './fleet.ts';
 import type { Cut } from './machines.ts';
@@ -68,7 +68,8 @@ function exchanged(index: number, name: string, programOf: () => string): Fault 
 }
 
 export const upgraded = (index: number): Fault => exchanged(index, 'is upgraded', () => repositoryRoot);
-export const setBack = (index: number): Fault => exchanged(index, 'is set back to the last release', lastRelease);
+export const setBack = (index: number, version: ReleaseVersion): Fault =>
+  exchanged(index, `is set back to ${version}`, () => release(version));
 
 /** What this version's nodes say that all members read. */
 export function reading(formats: Readonly<Record<string, number>>): Fault {

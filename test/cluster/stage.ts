@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hourMs, mib, secondMs, windowMs } from '../../src/base/index.ts';
-import { lastRelease } from '../support/last-release.ts';
+import { release, type ReleaseVersion } from '../support/last-release.ts';
 import { Checker } from './checker.ts';
 import { compareCopies } from './copies.ts';
 import { Fleet, type FleetNode } from './fleet.ts';
@@ -31,8 +31,8 @@ export interface Load {
 export interface Cast {
   readonly nodesCount: number;
   readonly load: Load;
-  /** All nodes are of the last release at first, and nothing may be lost or set aside. */
-  readonly beginsWithLastRelease?: boolean;
+  /** All nodes are of this release at first, and nothing may be lost or set aside. */
+  readonly beginsWith?: ReleaseVersion;
   /** The node whose disk can be filled. */
   readonly smallDisk?: number;
 }
@@ -43,7 +43,7 @@ export class Stage {
   readonly writers: readonly Writer[];
   readonly checkers: readonly Checker[];
   readonly #load: Load;
-  readonly #isOfVersions: boolean;
+  readonly #beginsWith: ReleaseVersion | undefined;
   readonly #root: string;
   readonly #startedMs = Date.now();
   /** Asked once more of the mended cluster. */
@@ -54,7 +54,7 @@ export class Stage {
   constructor(root: string, room: MachineRoom, cast: Cast, seed: number) {
     const { nodesCount, load, smallDisk } = cast;
     this.#load = load;
-    this.#isOfVersions = cast.beginsWithLastRelease ?? false;
+    this.#beginsWith = cast.beginsWith;
     this.#root = root;
     this.journal = new Journal((line) => console.log(line));
     const machines = Array.from({ length: nodesCount }, (_, index) =>
@@ -91,7 +91,7 @@ export class Stage {
 
   /** Starts all nodes at once, then the load. */
   async begin(): Promise<void> {
-    if (this.#isOfVersions) for (const node of this.fleet.nodes) node.program = lastRelease();
+    if (this.#beginsWith) for (const node of this.fleet.nodes) node.program = release(this.#beginsWith);
     this.journal.begin('all start at once');
     await Promise.all(this.fleet.nodes.map((node) => node.start()));
     await this.fleet.whole('members', wholeTimeoutMs);
@@ -127,7 +127,7 @@ export class Stage {
       ...(await Promise.all(members.map((node) => node.status()))).map(({ losses }) => losses.length),
     );
     await Promise.all(members.map((node) => node.stop()));
-    if (this.#isOfVersions) {
+    if (this.#beginsWith) {
       if (lostCount > 0) this.journal.violated(`${lostCount} stores were given up`);
       for (const node of members) for (const problem of setAsideBy(node)) this.journal.violated(problem);
     }

@@ -1,5 +1,5 @@
-// The last release on a directory that this version has written to. It would lose histograms, so it must not start on one that has any,
-// also if they are only in the WAL. Without them it starts, and answers.
+// Releases on a directory that this version has written to. The last release starts, and answers. Release 0.1.0 would lose histograms,
+// so it must not start on a directory that has any, also if they are only in the WAL.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { SeededRandom } from '../../src/base/index.ts';
 import { countingHistograms } from '../../src/model/test-histograms.ts';
 import { encodeHistogramMessage, encodeLabelFields, WriteRequestBuilder, wrapSnappy } from '../../src/wire/index.ts';
-import { lastRelease } from '../support/last-release.ts';
+import { lastReleaseVersion, release } from '../support/last-release.ts';
 import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { timbalaLaunch } from '../support/servers.ts';
 
@@ -31,10 +31,17 @@ function contentOf(directory: string): Map<string, string> {
   return new Map(paths.sort().map((path) => [path, readFileSync(path, 'base64')]));
 }
 
-for (const kind of ['floats', 'histograms'] as const) {
+const meetings = [
+  [lastReleaseVersion, 'opens', 'floats'],
+  [lastReleaseVersion, 'opens', 'histograms'],
+  ['0.1.0', 'opens', 'floats'],
+  ['0.1.0', 'refuses', 'histograms'],
+] as const;
+
+for (const [version, outcome, kind] of meetings) {
   for (const isFlushed of [false, true]) {
     const place = isFlushed ? 'in parts' : 'in the WAL';
-    test(`the last release ${kind === 'floats' ? 'opens' : 'refuses'} a directory with ${kind} ${place}`, async (t) => {
+    test(`release ${version} ${outcome} a directory with ${kind} ${place}`, async (t) => {
       const directory = temporaryDirectory('set-back');
       t.after(() => removeDirectory(directory));
       const node = await ServerProcess.start(await timbalaLaunch({ directory }));
@@ -45,12 +52,12 @@ for (const kind of ['floats', 'histograms'] as const) {
       await node.stop();
       const data = join(directory, 'data');
       const before = contentOf(data);
-      const launch = await timbalaLaunch({ directory }, lastRelease());
-      if (kind === 'floats') {
+      const launch = await timbalaLaunch({ directory }, release(version));
+      if (outcome === 'opens') {
         const earlier = await ServerProcess.start(launch);
         t.after(() => earlier.kill());
         const answer = await (await fetch(`${earlier.url}/api/v1/query?query=latency`)).text();
-        assert.match(answer, /"value":\[[\d.]+,"7"\]/);
+        assert.match(answer, kind === 'floats' ? /"value":\[[\d.]+,"7"\]/ : /"histogram":\[[\d.]+,\{"count"/);
         return;
       }
       // Its log says MANIFEST_VERSION, unless the thread that waits for the one that has failed ends before it.

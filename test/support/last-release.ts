@@ -1,12 +1,21 @@
-// The version that operators upgrade from, as a program beside this one: taken from this repository's own history, so that it can
-// run in one cluster with the checkout, and on its directories.
+// The versions that operators upgrade from, as programs beside this one. They are taken from this repository's own history, so that
+// they can run in one cluster with the checkout, and on its directories.
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryRoot } from './servers.ts';
 
-/** To be changed with each release. */
-const lastReleaseCommit = 'e7a853964a585789552ae55196ca6fe854d7d718';
+/** Commits, because a clone may lack the tags. Each release adds a line (docs/releasing.md). */
+const releaseCommits = {
+  /** Stores no histograms, exemplars or start timestamps. */
+  '0.1.0': 'e7a853964a585789552ae55196ca6fe854d7d718',
+  /** Calls itself 0.1.0. */
+  '0.2.0': 'ec3354e8ff599493cccfd216ddbd1f58c131248e',
+} as const;
+
+export type ReleaseVersion = keyof typeof releaseCommits;
+
+export const lastReleaseVersion: ReleaseVersion = '0.2.0';
 
 function run(command: string, commandArguments: readonly string[], cwd: string, input?: Uint8Array): Buffer {
   const options = { cwd, maxBuffer: 1 << 30, ...(input ? { input } : {}) };
@@ -16,24 +25,35 @@ function run(command: string, commandArguments: readonly string[], cwd: string, 
 }
 
 /**
- * The directory of the last release, ready to run with the packages of this checkout; made below `build/` by the first call. Throws,
- * and says what to do, where the history is missing.
+ * The directory of a release, ready to run with the packages of this checkout. The first call makes it below `build/`. If the history
+ * is missing, it throws and says what to do.
  */
-export function lastRelease(): string {
-  const directory = join(repositoryRoot, 'build', `release-${lastReleaseCommit.slice(0, 12)}`);
+export function release(version: ReleaseVersion): string {
+  const commit = releaseCommits[version];
+  const directory = join(repositoryRoot, 'build', `release-${commit.slice(0, 12)}`);
   if (existsSync(directory)) return directory;
   let archive: Buffer;
   try {
-    archive = run('git', ['archive', '--format=tar', lastReleaseCommit], repositoryRoot);
+    archive = run('git', ['archive', '--format=tar', commit], repositoryRoot);
   } catch (cause) {
     const remedy = 'clone the repository with its history, or complete it by `git fetch --unshallow`';
-    throw new Error(`the last release, ${lastReleaseCommit}, is not in this repository: ${remedy}`, { cause });
+    throw new Error(`release ${version}, commit ${commit}, is not in this repository: ${remedy}`, { cause });
   }
   mkdirSync(join(repositoryRoot, 'build'), { recursive: true });
   const unfinished = mkdtempSync(`${directory}-`);
   run('tar', ['-x', '-f', '-'], unfinished, archive);
   symlinkSync(join(repositoryRoot, 'node_modules'), join(unfinished, 'node_modules'));
   run(process.execPath, ['scripts/build-kernels.mjs'], unfinished);
-  renameSync(unfinished, directory);
+  // Otherwise nodes that start at the same time would all build it.
+  if (existsSync(join(unfinished, 'ui'))) run(process.execPath, ['scripts/build-interface.mjs'], unfinished);
+  try {
+    renameSync(unfinished, directory);
+  } catch (error) {
+    // Another test may have made it in the meantime.
+    if (!existsSync(directory)) throw error;
+    rmSync(unfinished, { recursive: true });
+  }
   return directory;
 }
+
+export const lastRelease = (): string => release(lastReleaseVersion);
