@@ -3,6 +3,7 @@
 import { noLogIn } from '../api/index.ts';
 import type { Http, HttpClient, HttpServer } from '../ports/index.ts';
 import type { WebAccess, WebAccessPorts } from './access/index.ts';
+import { AuditLog } from './audit-log.ts';
 import { formatHostPort, type NodeConfig } from './config.ts';
 import { browserUrl, externalRoutes, webUrlForPeers } from './external-url.ts';
 import { commonHeaders, guarded, newFormRoom, type NodeRoute, type Rules } from './middleware.ts';
@@ -83,6 +84,7 @@ export class HttpFront {
       isAdminOn,
       origins: this.#origins,
       gate: access?.gate,
+      audit: new AuditLog(clock, log),
       traces: this.#traces,
       formRoom: newFormRoom(clock),
     };

@@ -5,13 +5,14 @@ import { errorAnswer, readParameterTexts, toApiError, writeHandler, type WriteQu
 import { mib } from '../base/index.ts';
 import { SystemRandom } from '../node/index.ts';
 import type { BodyReservation, HttpHandler, HttpRequest } from '../ports/index.ts';
+import { AuditLog } from './audit-log.ts';
 import { BodyRoom } from './body-room.ts';
 import { IngesterClient } from './ingester-client.ts';
 import { formsBytesMax, writeQueueBytesMax } from './limits.ts';
 import { NodeMetrics } from './metrics/node-metrics.ts';
 import { type Access, guarded, newFormRoom } from './middleware.ts';
 import { Origins } from './origins.ts';
-import { writeHeaders } from './test-node.ts';
+import { TestLog, writeHeaders } from './test-node.ts';
 import { Traces } from './tracing/index.ts';
 
 const clock = new SimClock(0);
@@ -28,7 +29,8 @@ function newRooms(): Rooms {
 const answerOf = (access: Access, handler: HttpHandler, rooms: Rooms): HttpHandler => {
   const metrics = new NodeMetrics(clock, '1');
   const traces = new Traces(clock, new SystemRandom(), () => undefined);
-  const rules = { ...rooms, origins: new Origins('.*', []), gate: undefined, isAdminOn: true, metrics, traces };
+  const audit = new AuditLog(clock, new TestLog());
+  const rules = { ...rooms, audit, origins: new Origins('.*', []), gate: undefined, isAdminOn: true, metrics, traces };
   return guarded({ access, methods: ['POST'], path: '/', handler }, rules).handler;
 };
 

@@ -1,9 +1,10 @@
 // The checks for every HTTP route: access, requests from pages of other origins, memory of bodies, and metrics. A
-// handler gets only requests that passed them.
+// handler gets only requests that passed them. Every request for an `admin` route is logged.
 import { ApiError, errorAnswer } from '../api/index.ts';
 import { mib, type Span } from '../base/index.ts';
 import type { Clock, HttpAnswer, HttpHandler, HttpRequest, HttpRoute } from '../ports/index.ts';
 import type { Gate } from './access/index.ts';
+import type { AuditLog } from './audit-log.ts';
 import { BodyRoom, type HeldBody } from './body-room.ts';
 import { formsBytesMax } from './limits.ts';
 import type { NodeMetrics } from './metrics/node-metrics.ts';
@@ -29,6 +30,7 @@ export interface Rules {
   readonly gate: Gate | undefined;
   /** False: requests for `admin` routes are refused. */
   readonly isAdminOn: boolean;
+  readonly audit: AuditLog;
   readonly metrics: NodeMetrics;
   readonly traces: Traces;
   /** Writes and other requests have separate limits, so that neither can block the other. */
@@ -54,6 +56,7 @@ export function guarded(route: NodeRoute, rules: Rules): HttpRoute {
   const answer = rules.metrics.instrument(path, async (request) => {
     const notLetIn = access === 'public' ? undefined : rules.gate?.refusal(request, access, logInPath(request, up));
     const refused = (notLetIn && (await notLetIn)) ?? refusal(request, access, rules);
+    if (access === 'admin') return audited(request, handler, refused, rules);
     if (refused) return refused;
     const followed = route.isFollowed ? rules.traces.follow(request, path, access === 'write') : undefined;
     const room = access === 'write' ? rules.writeRoom : rules.formRoom;
@@ -79,6 +82,29 @@ export function guarded(route: NodeRoute, rules: Rules): HttpRoute {
   return { methods, path, handler: withHeaders };
 }
 
+/** `refused`: the answer for a request that must not reach the handler. */
+async function audited(
+  request: HttpRequest,
+  handler: HttpHandler,
+  refused: HttpAnswer | undefined,
+  { audit, gate, formRoom }: Rules,
+): Promise<HttpAnswer> {
+  // Only these answers follow a check of the password. Another check would get around the rate limit.
+  const isIdentified = gate?.isLogInOn && (!refused || refused.status === 403);
+  const user = (isIdentified ? await gate.identify(request) : undefined)?.name ?? '';
+  const entry = refused ? undefined : audit.open(request, user);
+  const roomed = new RoomedRequest(request, formRoom, undefined, entry?.start);
+  let given = refused;
+  try {
+    if (given) await audit.refused(roomed, user, given);
+    else given = await handler(roomed);
+    return given;
+  } finally {
+    roomed.release();
+    entry?.end(given);
+  }
+}
+
 /**
  * Relative URL of the log-in page, with the way back to the requested page. `up` leads to the folder of the start page.
  */
@@ -102,9 +128,10 @@ class RoomedRequest implements HttpRequest {
   readonly span: Span | undefined;
   readonly #request: HttpRequest;
   readonly #room: BodyRoom;
+  readonly #onBody: ((body: Uint8Array) => void) | undefined;
   #held: HeldBody | undefined;
 
-  constructor(request: HttpRequest, room: BodyRoom, span: Span | undefined) {
+  constructor(request: HttpRequest, room: BodyRoom, span: Span | undefined, onBody?: (body: Uint8Array) => void) {
     ({
       method: this.method,
       path: this.path,
@@ -116,6 +143,7 @@ class RoomedRequest implements HttpRequest {
     this.span = span;
     this.#request = request;
     this.#room = room;
+    this.#onBody = onBody;
   }
 
   header(name: string): string | undefined {
@@ -128,7 +156,9 @@ class RoomedRequest implements HttpRequest {
 
   async readBody<Buffer extends Uint8Array>(bytesMax: number, allocate: (bytes: number) => Buffer): Promise<Buffer> {
     this.#held = this.#room.enter(Math.min(this.contentLength ?? 0, bytesMax));
-    return this.#request.readBody(bytesMax, allocate, this.#held);
+    const body = await this.#request.readBody(bytesMax, allocate, this.#held);
+    this.#onBody?.(body);
+    return body;
   }
 
   release(): void {

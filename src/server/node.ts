@@ -33,6 +33,7 @@ import { OtlpWorker } from './otlp-worker.ts';
 import { nodeStatusPage, type NodeStatusPage } from './node-status.ts';
 import { problemsOf } from './problems.ts';
 import { randomHex } from './random-hex.ts';
+import { logRetentionChange } from './retention-log.ts';
 import { nodeRoutes } from './routes.ts';
 import { SelfScrape } from './self-scrape.ts';
 import { storageStatusPage, type StorageStatusPage } from './storage-status.ts';
@@ -41,7 +42,7 @@ import { WriteReport } from './write-report.ts';
 
 export interface NodePorts extends HttpFrontPorts {
   readonly network: Network;
-  /** The main thread uses this disk only for the lock of the data directory. Each worker opens its own. */
+  /** For the main thread, which touches no samples on it. Each worker opens its own. */
   readonly disk: Disk;
   readonly usage: () => ProcessUsage;
 }
@@ -299,6 +300,7 @@ class Node implements StartedNode {
     await this.#openMember();
     // Both answer once they have opened their files. If they can't, the node must not open its port.
     await this.#ingester.peer.call('status', undefined);
+    logRetentionChange(this.#config, this.#ports.disk, log);
     // Not earlier: the first write does not need this thread, and would wait for a processor while it loads its code.
     this.#queries.start();
     const routes = nodeRoutes({

@@ -23,13 +23,17 @@ import { InlineWorkers } from './inline-workers.ts';
 import type { OptionName } from './options.ts';
 import { type StartedNode, startNode } from './node.ts';
 
-/** Keeps warnings and errors, so that a test can check them. */
+/** Keeps its lines, so that a test can check them. */
 export class TestLog implements Log {
+  /** Warnings and errors. */
   readonly lines: { readonly level: string; readonly event: string; readonly fields: LogFields }[] = [];
+  readonly infos: TestLog['lines'] = [];
 
   debug(): void {}
 
-  info(): void {}
+  info(event: string, fields: LogFields = {}): void {
+    this.infos.push({ level: 'info', event, fields });
+  }
 
   warn(event: string, fields: LogFields = {}): void {
     this.lines.push({ level: 'warn', event, fields });

@@ -228,6 +228,11 @@ export class ClusterState {
     return this.#fields.retention.durationMs;
   }
 
+  /** The node whose option set the retention. */
+  get retentionSetBy(): NodeName {
+    return this.#fields.retention.by;
+  }
+
   /** False if the retention was set between the two, even to the same value. */
   hasRetentionOf(other: ClusterState): boolean {
     const [a, b] = [this.#fields.retention, other.#fields.retention];

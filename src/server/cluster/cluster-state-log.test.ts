@@ -24,7 +24,9 @@ const member: Member = {
 function noted(...clusterStates: ClusterState[]): string[] {
   const lines: string[] = [];
   const add = (event: string, fields: LogFields = {}): void => {
-    lines.push(`${event} ${fields['member'] ?? fields['store'] ?? ''} ${fields['state'] ?? ''}`.trim());
+    lines.push(
+      `${event} ${fields['member'] ?? fields['store'] ?? fields['setBy'] ?? ''} ${fields['state'] ?? ''}`.trim(),
+    );
   };
   const log: Log = { debug: add, info: add, warn: add, error: add, child: () => log };
   const clusterStateLog = new ClusterStateLog(log);
@@ -36,6 +38,11 @@ test('a change of a member is logged once', () => {
   const first = ClusterState.empty('c').with(member);
   const second = first.withOwn('a', { state: 'active' });
   assert.deepEqual(noted(first, first, second, second), ['cluster-member a joining', 'cluster-member a active']);
+});
+
+test('a new retention is logged with the node that set it', () => {
+  const first = ClusterState.empty('c').withRetention(2_000, 'a');
+  assert.deepEqual(noted(first, first.withRetention(1_000, 'b')), ['cluster-retention b']);
 });
 
 test('a lost store is logged when it is lost, and again when its copies have been restored', () => {

@@ -31,7 +31,8 @@ export class ClusterStateLog {
       }
     }
     if (previous && previous.retentionMs !== clusterState.retentionMs) {
-      this.#log.info('cluster-retention', { retentionMs: clusterState.retentionMs, previousMs: previous.retentionMs });
+      const { retentionMs, retentionSetBy: setBy } = clusterState;
+      this.#log.info('cluster-retention', { retentionMs, previousMs: previous.retentionMs, setBy });
     }
   }
 }
