@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TimbalaError } from '../base/index.ts';
 import { companionOf, encodeHistogram, Labels } from '../model/index.ts';
-import { findExemplars, LimitedQueryControl, PromqlEngine } from '../promql/index.ts';
+import { LimitedQueryControl, PromqlEngine, ReplicaLabels, seriesView } from '../promql/index.ts';
 import { MemoryQueryable } from '../promql/memory-queryable.ts';
 import { histogramJson } from '../promql/histograms/index.ts';
 import * as numbers from '../promql/numbers/index.ts';
@@ -30,7 +30,7 @@ const tsdbStatus: TsdbStatus = {
   seriesCountByLabelPair: [],
 };
 
-function testContext(): QueryContext {
+function upAndTotal(): MemoryQueryable {
   const queryable = new MemoryQueryable();
   const timesMs = Float64Array.from({ length: 10 }, (_, index) => 1000 + index * 500);
   const add = (labels: Record<string, string>, value: (index: number) => number): void =>
@@ -42,20 +42,25 @@ function testContext(): QueryContext {
   add({ __name__: 'up', job: 'a', 'é"\n': 'quoted "\\' }, () => 1);
   add({ __name__: 'up', job: 'b' }, (index) => index / 10);
   add({ __name__: 'b_total' }, (index) => index);
+  return queryable;
+}
+
+function testContext(queryable = upAndTotal()): QueryContext {
+  const nodesOf = async (series: readonly Labels[]): Promise<string[][]> =>
+    series.map(({ metricName }) => ['a', metricName]);
+  const stored = Object.assign(queryable, { nodesOf });
   return {
     engine: new PromqlEngine(),
-    queryable,
-    stored: queryable,
+    view: {
+      ...seriesView(stored, { replicaLabels: new ReplicaLabels() }),
+      tsdbStatus: async () => tsdbStatus,
+      metadataOf: async () => [],
+      parts: () => [],
+    },
     parse,
     numbers,
     sampleText: new TextKernel(loadTestModule('text')),
     histogramJson,
-    findExemplars: (request, control) => findExemplars(queryable, request, control),
-    seriesOf: (request, control) => queryable.series(request, control),
-    tsdbStatus: async () => tsdbStatus,
-    nodesOf: async (series) => series.map(({ metricName }) => ['a', metricName]),
-    metadataOf: async () => [],
-    parts: () => [],
     monotonicMs: () => 0,
   };
 }
@@ -117,7 +122,6 @@ test('a range query has every step, for series with shared and with separate tim
 });
 
 test('histograms are written beside values, with their non-empty buckets', async () => {
-  const context = testContext();
   const queryable = new MemoryQueryable();
   const histogram = encodeHistogram({
     schema: 0,
@@ -135,7 +139,7 @@ test('histograms are written beside values, with their non-empty buckets', async
   const points = { timestampsMs: [1500, 2500], encoded: [histogram, histogram] };
   queryable.append(Labels.of({ __name__: 'h' }), Float64Array.of(1000), Float64Array.of(7), points);
   const resultOf = async (endpoint: QueryEndpoint, parameters: string): Promise<string> => {
-    const { text } = await ask(endpoint, parameters, {}, { ...context, queryable });
+    const { text } = await ask(endpoint, parameters, {}, testContext(queryable));
     return /"result":(.*)\}\}$/.exec(text)?.[1] ?? text;
   };
   const json =
@@ -151,24 +155,19 @@ test('histograms are written beside values, with their non-empty buckets', async
 });
 
 test('a long range answer has several chunks, which form one JSON text', async () => {
-  const context = testContext();
-  const { engine } = context;
   const queryable = new MemoryQueryable();
   const timesMs = Float64Array.from({ length: 5000 }, (_, index) => index * 1000);
   for (let i = 0; i < 10; i++) {
     queryable.append(Labels.of({ i: String(i) }), timesMs, new Float64Array(5000).fill(i + 0.25));
   }
-  const { chunks } = await answerCall(
-    { ...context, engine, queryable },
-    {
-      endpoint: 'query_range',
-      parameters: new Parameters('query={i=~".%2B"}&start=0&end=4999&step=1'),
-      labelName: '',
-      nowMs: 0,
-      queuedMs: 0,
-      control: () => new LimitedQueryControl(),
-    },
-  );
+  const { chunks } = await answerCall(testContext(queryable), {
+    endpoint: 'query_range',
+    parameters: new Parameters('query={i=~".%2B"}&start=0&end=4999&step=1'),
+    labelName: '',
+    nowMs: 0,
+    queuedMs: 0,
+    control: () => new LimitedQueryControl(),
+  });
   const parts = [...chunks];
   assert.ok(parts.length > 1, `${parts.length} chunk`);
   const { data } = JSON.parse(Buffer.concat(parts).toString());
@@ -253,8 +252,7 @@ test('warnings and infos follow the data', async () => {
 
 test('possibly missing samples give a warning, or an error if the client demands a complete answer', async () => {
   const context = testContext();
-  const queryable = Object.assign(context.queryable, { warnings: () => ['node c was not heard'] });
-  const incomplete = { ...context, queryable };
+  const incomplete = { ...context, view: { ...context.view, warnings: () => ['node c was not heard'] } };
   const calls: [QueryEndpoint, string][] = [
     ['query', 'query=up'],
     ['query_range', 'query=up&start=1&end=2&step=1'],
@@ -431,8 +429,7 @@ test('the preview of a delete counts samples, but not start timestamps', async (
   for (const each of [labels, companionOf(labels, 'start')]) {
     stored.append(each, Float64Array.of(1000, 2000), Float64Array.of(500, 500));
   }
-  const seriesOf: QueryContext['seriesOf'] = (request, control) => stored.series(request, control);
-  const context = { ...testContext(), stored, seriesOf };
+  const context = testContext(stored);
   const { data } = JSON.parse((await ask('delete_preview', 'match[]=b_total', {}, context)).text);
   assert.deepEqual([data.seriesCount, data.samplesCount, data.series], [1, 2, [{ __name__: 'b_total' }]]);
 });

@@ -1,17 +1,7 @@
 // An API call that a query worker answers, and what its handler needs: the engine, the reader of the storage, and
 // PromQL's parser. All of this is passed in, so that the same handlers also run in one thread, and in tests over a
 // storage in memory.
-import type { Labels } from '../model/index.ts';
-import type {
-  ExemplarRequest,
-  FloatHistogram,
-  LabelRequest,
-  Others,
-  PromqlEngine,
-  QueryControl,
-  Queryable,
-  SeriesExemplars,
-} from '../promql/index.ts';
+import type { FloatHistogram, Others, PromqlEngine, QueryControl, SeriesView } from '../promql/index.ts';
 import type * as PromqlNumbers from '../promql/numbers/index.ts';
 import type * as PromqlParse from '../promql/parse/index.ts';
 import type { MetadataPage, PartEntry, TsdbStatus } from '../storage/index.ts';
@@ -50,35 +40,25 @@ export interface SampleText {
   sample(timeMs: number, value: number): Uint8Array;
 }
 
-export interface QueryContext {
-  readonly engine: PromqlEngine;
-  /** Undefined: no other thread helps with range queries. */
-  readonly others?: Others | undefined;
-  /** The storage as queries see it. */
-  readonly queryable: Queryable;
-  /** The stored series, without merging those of servers that scrape the same targets. */
-  readonly stored: Queryable;
-  readonly parse: typeof PromqlParse;
-  readonly numbers: typeof PromqlNumbers;
-  readonly sampleText: SampleText;
-  /** `{"count":"5","sum":"18.4","buckets":[[0,"0.5","1","2"]]}` */
-  readonly histogramJson: (histogram: FloatHistogram) => string;
-  findExemplars(request: ExemplarRequest, control: QueryControl): Promise<readonly SeriesExemplars[]>;
-  /**
-   * Like `queryable.series`, but only of some partitions, given as a bitmap. This is a sample of all series, because a
-   * hash spreads them evenly over partitions.
-   */
-  seriesOf(
-    request: LabelRequest & { readonly partitions: Uint8Array },
-    control: QueryControl,
-  ): Promise<readonly Labels[]>;
-  /** Names of the owners of each series. Empty on a single node. */
-  nodesOf(series: readonly Labels[]): Promise<readonly (readonly string[])[]>;
+/** All that a handler can know of what is stored: the series, and this node's figures about them. */
+export interface ApiView extends SeriesView {
   /** Metadata that this node has received for these metric families. */
   metadataOf(metrics: readonly string[]): Promise<MetadataPage['entries']>;
   tsdbStatus(rowsMax: number): Promise<TsdbStatus>;
   /** The parts of this node, sorted by time. */
   parts(): readonly PartEntry[];
+}
+
+export interface QueryContext {
+  readonly engine: PromqlEngine;
+  /** Undefined: no other thread helps with range queries. */
+  readonly others?: Others | undefined;
+  readonly view: ApiView;
+  readonly parse: typeof PromqlParse;
+  readonly numbers: typeof PromqlNumbers;
+  readonly sampleText: SampleText;
+  /** `{"count":"5","sum":"18.4","buckets":[[0,"0.5","1","2"]]}` */
+  readonly histogramJson: (histogram: FloatHistogram) => string;
   /** Monotonic time in ms, for the timings of `stats`. */
   monotonicMs(): number;
 }
@@ -133,12 +113,12 @@ export function optionalTimeParameter(
  * Warnings about samples that may be missing. If the call demands a complete answer (`partial_response=false`), this
  * throws `unavailable` instead.
  */
-export function completeness({ queryable }: QueryContext, { parameters }: ApiCall): readonly string[] {
+export function completeness({ view }: QueryContext, { parameters }: ApiCall): readonly string[] {
   const text = parameters.get('partial_response');
   if (!['', 'true', 'false'].includes(text)) {
     throw invalidParameter('partial_response', `cannot parse ${JSON.stringify(text)}: "true" or "false" is expected`);
   }
-  const warnings = queryable.warnings?.() ?? [];
+  const warnings = view.warnings();
   if (text === 'false' && warnings.length > 0) {
     throw new ApiError('unavailable', `READ_INCOMPLETE: ${warnings.join('; ')}`);
   }

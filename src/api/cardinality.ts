@@ -1,7 +1,7 @@
 // /api/v1/cardinality: counts series by metric and label over any range, beside the counts of the day before. Each
 // series counts once. If there are many, the same sample of them is counted on both days.
 import { dayMs, hourMs } from '../base/index.ts';
-import { type Matcher, metricNameLabel, valueKindLabel } from '../model/index.ts';
+import { type Matcher, metricNameLabel } from '../model/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, optionalTimeParameter, type QueryContext } from './call.ts';
 import { withoutParameterName } from './discovery.ts';
 import { invalidParameter } from './errors.ts';
@@ -76,7 +76,7 @@ function summary({ now, before }: Tallies, { order, label, rowsCount }: Shown): 
     const ranked = rows.map((row) => ({ row, rank: rankOf(row) })).sort((a, b) => b.rank - a.rank);
     return ranked.slice(0, rowsCount).map(({ row }) => row);
   };
-  const labelNames = [...now.labelNames].filter((name) => name !== metricNameLabel && name !== valueKindLabel);
+  const labelNames = [...now.labelNames].filter((name) => name !== metricNameLabel);
   const pairs = (label === '' ? labelNames : [label]).flatMap((name) =>
     Array.from(now.valuesOf(name), (value) => ({ name, value })),
   );

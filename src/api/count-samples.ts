@@ -23,7 +23,7 @@ const oldestMs = 100 * yearMs;
 
 /** `sample`: the series that `request` selects. */
 export async function countSamples(
-  { stored }: Pick<QueryContext, 'stored'>,
+  { view }: Pick<QueryContext, 'view'>,
   request: SeriesRequest,
   { series, share }: SeriesSample,
   control: QueryControl,
@@ -35,7 +35,7 @@ export async function countSamples(
     // Several selectors may find the same series, and also series that are not in the sample.
     const left = new Set(wanted.map((labels) => labels.key()));
     let samplesCount = 0;
-    for (const selection of await stored.select(requests, control)) {
+    for (const selection of await view.ofEachServer.select(requests, control)) {
       for (const each of selection.series) {
         if (left.delete(each.labels.key())) samplesCount += samplesOf(each, startMs, endMs, control);
       }
@@ -71,7 +71,7 @@ function samplesOf(series: SelectedSeries, startMs: number, endMs: number, contr
   samples.countMax = samplesHeldMax;
   try {
     series.read(samples, { startMs, endMs });
-    return samples.count;
+    return samples.count + (samples.histograms?.encoded.length ?? 0);
   } catch (error) {
     if (!hasCode(error, 'SAMPLES_NO_ROOM')) throw error;
   }

@@ -1,7 +1,7 @@
 // Discovery of series and labels: /api/v1/series and the owners of series, /api/v1/labels, /api/v1/label/:name/values.
 import { errorMessage } from '../base/index.ts';
-import type { Labels, Matcher } from '../model/index.ts';
-import type { LabelRequest, Queryable } from '../promql/index.ts';
+import type { Matcher } from '../model/index.ts';
+import type { LabelRequest } from '../promql/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, optionalTimeParameter, type QueryContext } from './call.ts';
 import { ApiError, invalidParameter } from './errors.ts';
 import { ChunkWriter, labelsJson } from './chunk-writer.ts';
@@ -10,39 +10,37 @@ import { truncatedWarning } from './query.ts';
 import { annotationsJson } from './result-json.ts';
 
 export async function answerSeries(context: QueryContext, call: ApiCall): Promise<AnswerChunks> {
-  const { series, limit } = await findSeries(context, call, context.queryable);
+  const { request, limit } = seriesRequest(context, call);
+  const series = await context.view.series(request, call.control(undefined));
   return listJson(series, limit, completeness(context, call), (labels) => labelsJson(labels.pairs));
 }
 
-/** The stored series, each with the names of its owners. */
+/** The series of each server, with the names of their owners. */
 export async function answerSeriesNodes(context: QueryContext, call: ApiCall): Promise<AnswerChunks> {
-  const { series, limit } = await findSeries(context, call, context.stored);
-  const nodes = await context.nodesOf(series);
-  const placed = series.map((labels, index) => ({ labels, nodes: nodes[index] }));
+  const { request, limit } = seriesRequest(context, call);
+  const placed = await context.view.ofEachServer.placed(request, call.control(undefined));
   return listJson(
     placed,
     limit,
     completeness(context, call),
-    ({ labels, nodes: names }) => `{"labels":${labelsJson(labels.pairs)},"nodes":${JSON.stringify(names)}}`,
+    ({ labels, nodes }) => `{"labels":${labelsJson(labels.pairs)},"nodes":${JSON.stringify(nodes)}}`,
   );
 }
 
-async function findSeries(
+function seriesRequest(
   context: QueryContext,
   call: ApiCall,
-  queryable: Queryable,
-): Promise<{ readonly series: readonly Labels[]; readonly limit: number | undefined }> {
+): { readonly request: LabelRequest; readonly limit: number | undefined } {
   call.parameters.checkForm();
   if (call.parameters.all('match[]').length === 0) throw new ApiError('bad_data', 'no match[] parameter provided');
   const limit = call.parameters.limit();
-  const request = labelRequest(context, call, limit, (reason) => invalidParameter('match[]', reason));
-  return { series: await queryable.series(request, call.control(undefined)), limit };
+  return { request: labelRequest(context, call, limit, (reason) => invalidParameter('match[]', reason)), limit };
 }
 
 export async function answerLabels(context: QueryContext, call: ApiCall): Promise<AnswerChunks> {
   const limit = call.parameters.limit();
   const request = labelRequest(context, call, limit, withoutParameterName);
-  const names = await context.queryable.labelNames(request, call.control(undefined));
+  const names = await context.view.labelNames(request, call.control(undefined));
   return listJson(names, limit, completeness(context, call), (name) => JSON.stringify(name));
 }
 
@@ -53,7 +51,7 @@ export async function answerLabelValues(context: QueryContext, call: ApiCall): P
   }
   const limit = call.parameters.limit();
   const request = labelRequest(context, call, limit, withoutParameterName);
-  const values = await context.queryable.labelValues(name, request, call.control(undefined));
+  const values = await context.view.labelValues(name, request, call.control(undefined));
   return listJson(values, limit, completeness(context, call), (value) => JSON.stringify(value));
 }
 

@@ -14,7 +14,7 @@ export async function answerExemplars(context: QueryContext, call: ApiCall): Pro
   if (endMs < startMs) throw new ApiError('bad_data', 'end timestamp must not be before start timestamp');
   const selectors = context.parse.selectorsOf(parse(context, call)).map(({ matchers }) => matchers);
   if (selectors.length === 0) return successJson({});
-  const found = await context.findExemplars({ selectors, startMs, endMs }, call.control(undefined));
+  const found = await context.view.exemplars({ selectors, startMs, endMs }, call.control(undefined));
   return exemplarsJson(found, context, completeness(context, call));
 }
 

@@ -20,7 +20,7 @@ export async function answerTsdb(context: QueryContext, { parameters }: ApiCall)
   const rowsCount = parameters.integer('limit', tsdbRowsDefault, errorText);
   if (rowsCount < 1) throw new ApiError('bad_data', errorText);
   if (rowsCount > tsdbRowsMax) throw new ApiError('bad_data', `limit must not exceed ${tsdbRowsMax}`);
-  const status = await context.tsdbStatus(rowsCount);
+  const status = await context.view.tsdbStatus(rowsCount);
   const rows = (list: readonly CardinalityRow[]): readonly CardinalityRow[] => list.slice(0, rowsCount);
   return dataJson({
     headStats: {
@@ -40,7 +40,7 @@ export async function answerTsdb(context: QueryContext, { parameters }: ApiCall)
 
 /** Lists the parts, which correspond to Prometheus's blocks. */
 export function answerTsdbBlocks(context: QueryContext): AnswerChunks {
-  const blocks = context.parts().map(({ id, level, minTimeMs, maxTimeMs, samplesCount, seriesCount }) => ({
+  const blocks = context.view.parts().map(({ id, level, minTimeMs, maxTimeMs, samplesCount, seriesCount }) => ({
     ulid: ulidOf(id),
     minTime: minTimeMs,
     // Exclusive, as in Prometheus.

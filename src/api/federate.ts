@@ -70,7 +70,7 @@ async function latestSamples(context: QueryContext, call: ApiCall): Promise<Late
   const samples = new SampleBuffer(256, (additional) => control.addBytes(16 * additional));
   /** By labels, because several selectors may match the same series. */
   const found = new Map<string, LatestSample | undefined>();
-  for (const { series } of await context.queryable.select(requests, control)) {
+  for (const { series } of await context.view.select(requests, control)) {
     for (const each of series) {
       control.check();
       if (found.has(each.labels.key())) continue;

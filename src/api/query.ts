@@ -41,7 +41,7 @@ export async function answerQuery(context: QueryContext, call: ApiCall): Promise
     usesStartTimestamps: usesStartTimestamps(call),
     explainWith: explainParameter(context, call),
   };
-  const result = await context.engine.instantQuery(query, context.queryable, control);
+  const result = await context.engine.instantQuery(query, context.view, control);
   return answer(context, call, result, limit, startedMs);
 }
 
@@ -50,14 +50,14 @@ export async function answerQueryRange(context: QueryContext, call: ApiCall): Pr
   const query = readRangeQuery(context, call);
   const control = call.control(timeoutParameter(context, call));
   const startedMs = context.monotonicMs();
-  const result = await context.engine.rangeQuery(query, context.queryable, control, context.others);
+  const result = await context.engine.rangeQuery(query, context.view, control, context.others);
   return answer(context, call, result, limit, startedMs);
 }
 
 /** Evaluates some steps of a call that another thread answers. */
 export function evaluateSteps(context: QueryContext, call: ApiCall, steps: TimeRange): Promise<EvaluatedSteps> {
   const control = call.control(timeoutParameter(context, call));
-  return context.engine.evaluateSteps(readRangeQuery(context, call), steps, context.queryable, control);
+  return context.engine.evaluateSteps(readRangeQuery(context, call), steps, context.view, control);
 }
 
 function readRangeQuery(context: QueryContext, call: ApiCall): RangeQuery {

@@ -78,7 +78,7 @@ export async function answerRemoteRead(context: QueryContext, call: ApiCall): Pr
   const answerType: ReadAnswerType = call.parameters.get('answer') === 'chunks' ? 'chunks' : 'samples';
   const isLazy = answerType === 'chunks';
   const chunks = isLazy
-    ? endOnlyIfWhole(streamChunks(await context.queryable.select(requests, control), requests, control), context, call)
+    ? endOnlyIfWhole(streamChunks(await context.view.select(requests, control), requests, control), context, call)
     : await answerSamples(context, requests, control);
   // The format has no place for warnings, but the client may demand a complete answer.
   completeness(context, call);
@@ -90,11 +90,11 @@ export async function answerRemoteRead(context: QueryContext, call: ApiCall): Pr
  */
 function* endOnlyIfWhole(
   chunks: AnswerChunks,
-  { queryable }: QueryContext,
+  { view }: QueryContext,
   { parameters }: ApiCall,
 ): Generator<Uint8Array<ArrayBuffer>> {
   yield* chunks;
-  const warnings = parameters.get('partial_response') === 'false' ? (queryable.warnings?.() ?? []) : [];
+  const warnings = parameters.get('partial_response') === 'false' ? view.warnings() : [];
   if (warnings.length > 0) throw new TimbalaError('READ_INCOMPLETE', warnings.join('; '));
 }
 
@@ -106,7 +106,7 @@ async function answerSamples(
   const builder = new WriteRequestBuilder();
   const samples = new SampleBuffer(256, (additional) => control.addBytes(16 * additional));
   const results: Uint8Array[] = [];
-  for (const { series } of await context.queryable.select(requests, control)) {
+  for (const { series } of await context.view.select(requests, control)) {
     let samplesCount = 0;
     for (const each of series) {
       control.check();

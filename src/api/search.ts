@@ -76,11 +76,11 @@ function searchedRange(context: QueryContext, call: ApiCall): LabelRequest {
 }
 
 async function searchedTexts(context: QueryContext, call: ApiCall, request: LabelRequest): Promise<string[]> {
-  const { queryable } = context;
-  if (call.endpoint === 'search_label_names') return queryable.labelNames(request, call.control(undefined));
+  const { view } = context;
+  if (call.endpoint === 'search_label_names') return view.labelNames(request, call.control(undefined));
   const label = call.endpoint === 'search_metric_names' ? metricNameLabel : call.parameters.get('label');
   if (label === '') throw new ApiError('bad_data', 'missing required parameter "label"');
-  return queryable.labelValues(label, request, call.control(undefined));
+  return view.labelValues(label, request, call.control(undefined));
 }
 
 function readTerms(parameters: Parameters): SearchTerms {
@@ -170,7 +170,7 @@ async function metadataOf(context: QueryContext, found: readonly Found[]): Promi
     return { family: metric.slice(0, Math.max(at, 0)), suffix: metric.slice(at + 1) };
   };
   const names = found.flatMap(({ text }) => [text, familyOf(text).family]).filter((name) => name !== '');
-  const known = new Map((await context.metadataOf([...new Set(names)])).map((entry) => [entry.metric, entry]));
+  const known = new Map((await context.view.metadataOf([...new Set(names)])).map((entry) => [entry.metric, entry]));
   const shown = new Map<string, ShownMetadata>();
   for (const { text } of found) {
     const { family, suffix } = familyOf(text);

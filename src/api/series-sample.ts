@@ -1,8 +1,8 @@
 // Finds the series that selectors match in a range, or only a sample of them if there are many. The sample consists of
 // all series in some partitions. A hash of the labels spreads series evenly over partitions, so these represent all
 // series, at any time and on any node. This limits the work.
-import { partitionsBytes, partitionsCount } from '../base/index.ts';
-import { holdsSamples, type Labels, type Matcher } from '../model/index.ts';
+import { partitionsCount } from '../base/index.ts';
+import type { Labels, Matcher } from '../model/index.ts';
 import type { QueryControl } from '../promql/index.ts';
 import type { QueryContext } from './call.ts';
 
@@ -28,7 +28,7 @@ const probeShare = 1 / 1_024;
 
 /** The share with which `sampleSeries` returns about as many series as can be examined quickly. */
 export async function chooseShare(
-  context: Pick<QueryContext, 'seriesOf'>,
+  context: Pick<QueryContext, 'view'>,
   request: SeriesRequest,
   control: QueryControl,
 ): Promise<number> {
@@ -39,16 +39,10 @@ export async function chooseShare(
 }
 
 export async function sampleSeries(
-  { seriesOf }: Pick<QueryContext, 'seriesOf'>,
+  { view }: Pick<QueryContext, 'view'>,
   request: SeriesRequest,
   share: number,
   control: QueryControl,
 ): Promise<SeriesSample> {
-  const partitions = new Uint8Array(partitionsBytes);
-  for (let partition = 0; partition < partitionsCount; partition += 1 / share) {
-    partitions[partition >> 3] = (partitions[partition >> 3] ?? 0) | (1 << (partition & 7));
-  }
-  const stored = await seriesOf({ ...request, partitions }, control);
-  // Start timestamps and exemplars are stored as series of their own, but users do not see them as such.
-  return { series: stored.filter(holdsSamples), share };
+  return { series: await view.ofEachServer.sample({ ...request, share }, control), share };
 }

@@ -2,7 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels, SampleBuffer } from '../model/index.ts';
-import { LimitedQueryControl, type Queryable, type SelectedSeries } from '../promql/index.ts';
+import {
+  LimitedQueryControl,
+  type Queryable,
+  type SelectedSeries,
+  ReplicaLabels,
+  seriesView,
+} from '../promql/index.ts';
 import { MemoryQueryable } from '../promql/memory-queryable.ts';
 import { encodeReadRequest, type ReadQuery, readChunkFrames, wrapSnappy } from '../wire/index.ts';
 import { FloatChunkDecoder } from '../wire/prometheus-chunks/index.ts';
@@ -22,7 +28,8 @@ async function ask(
   queryText = '',
 ): Promise<Awaited<ReturnType<typeof answerCall>>> {
   const texts = await textsOf(encodeReadRequest(queries, 'chunks'), queryText);
-  return answerCall({ queryable } as QueryContext, {
+  const view = seriesView(queryable, { replicaLabels: new ReplicaLabels() });
+  return answerCall({ view } as QueryContext, {
     endpoint: 'remote_read',
     parameters: new Parameters(...texts),
     labelName: '',

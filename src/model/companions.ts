@@ -27,12 +27,6 @@ export function isCompanion(labels: Labels): boolean {
   return false;
 }
 
-/** Whether a stored series contains floats or histograms, which queries call samples. */
-export function holdsSamples(labels: Labels): boolean {
-  const kind = kindOf(labels);
-  return kind === undefined || kind === 'histogram';
-}
-
 /** The kind of a companion. Undefined for all other series. */
 export function kindOf(labels: Labels): string | undefined {
   return isCompanion(labels) ? labels.get(valueKindLabel) : undefined;

@@ -12,7 +12,8 @@ export { fragmentRequestKind } from './fragments/fragment-request.ts';
 export type { FloatHistogram, HistogramAt } from './histograms/index.ts';
 export { type ExemplarRequest, findExemplars, type SeriesExemplars } from './kinds/find-exemplars.ts';
 export { KindsQueryable } from './kinds/united-kinds.ts';
-export { KnownPairs, PairedQueryable } from './pairs/paired-queryable.ts';
+export { KnownPairs } from './pairs/paired-queryable.ts';
+export { ReplicaLabels } from './pairs/replica-labels.ts';
 export { CountedControl, LimitedQueryControl, type QueryLimits } from './query-control.ts';
 export type {
   FragmentAnswer,
@@ -36,3 +37,4 @@ export type {
   StringResult,
   VectorResult,
 } from './result.ts';
+export { type ViewScope, type SeriesView, seriesView } from './series-view.ts';

@@ -36,8 +36,11 @@ function loaded(series: Iterable<DataSeries>): MemoryQueryable {
 }
 
 /** What a node shows of its samples where it serves a range alone: nothing else. */
-function clipped(inner: Queryable, fromMs: number, toMs: number): Pick<Queryable, 'select'> {
+function clipped(inner: Queryable, fromMs: number, toMs: number): Queryable {
   return {
+    series: (request, control) => inner.series(request, control),
+    labelNames: (request, control) => inner.labelNames(request, control),
+    labelValues: (name, request, control) => inner.labelValues(name, request, control),
     select: (requests, control) =>
       inner.select(
         requests.map((request) => ({

@@ -23,7 +23,7 @@ const seriesPerBreath = 64;
 export type FragmentEvaluator = (
   encoded: Uint8Array,
   range: { readonly fromMs: number; readonly toMs: number },
-  session: Pick<Queryable, 'select'>,
+  session: Queryable,
   control: ReadControl,
 ) => Promise<Uint8Array<ArrayBuffer>>;
 
@@ -51,14 +51,10 @@ export class AnswerReader {
     const session = this.#reader.openSession();
     const control = new AnswerControl((count) => this.#take(count), signal);
     try {
-      const ranges = new SegmentRanges(segments);
-      if (wanted.kind === 'samples') yield* this.#samples(session, wanted, ranges, control);
-      else if (wanted.kind === 'labels')
-        yield* writeTextFrames(await this.#texts(session, wanted.request, ranges, control));
-      else {
-        const shown = new SegmentSession(session, segments, (labels) => this.#reader.partitionOf(labels));
-        yield await sharing(this.#evaluate(wanted.encoded, selection, shown, control));
-      }
+      const shown = new SegmentSession(session, segments, (labels) => this.#reader.partitionOf(labels));
+      if (wanted.kind === 'samples') yield* this.#samples(session, wanted, new SegmentRanges(segments), control);
+      else if (wanted.kind === 'labels') yield* writeTextFrames(await textsOf(shown, wanted.request, control));
+      else yield await sharing(this.#evaluate(wanted.encoded, selection, shown, control));
     } finally {
       session.close();
       control.release();
@@ -115,31 +111,18 @@ export class AnswerReader {
     const fingerprint = this.#reader.fingerprint(labels);
     return known.has(fingerprint, () => this.#reader.digestOf(fingerprint, samples, 0, samples.count));
   }
+}
 
-  /**
-   * Names and values come from all partitions, not only from the assigned ones. This does not change the union of all
-   * answers, and avoids a look at each series.
-   */
-  async #texts(
-    session: ReadSession,
-    wanted: WantedLabels,
-    ranges: SegmentRanges,
-    control: ReadControl,
-  ): Promise<Uint8Array[]> {
-    const request = { ...wanted, startMs: Math.max(wanted.startMs, ranges.extent.startMs) };
-    if (request.of === 'series') {
-      // The limit applies only after the other partitions have been filtered out here.
-      const all = await session.series({ ...request, limit: undefined, partitions: ranges.partitions }, control);
-      const asked = all.filter((labels) => ranges.of(this.#reader.partitionOf(labels)).length > 0);
-      return asked.slice(0, request.limit).map((labels) => encodeLabels(labels));
-    }
-    const all =
-      request.of === 'names'
-        ? await session.labelNames(request, control)
-        : await session.labelValues(request.name, request, control);
-    const encoder = new TextEncoder();
-    return all.slice(0, request.limit).map((text) => encoder.encode(text));
+async function textsOf(shown: SegmentSession, request: WantedLabels, control: ReadControl): Promise<Uint8Array[]> {
+  if (request.of === 'series') {
+    return (await shown.series(request, control)).slice(0, request.limit).map((labels) => encodeLabels(labels));
   }
+  const all =
+    request.of === 'names'
+      ? await shown.labelNames(request, control)
+      : await shown.labelValues(request.name, request, control);
+  const encoder = new TextEncoder();
+  return all.slice(0, request.limit).map((text) => encoder.encode(text));
 }
 
 /** If the cause is not the storage, the query can't be evaluated in fragments. The other node then requests samples. */

@@ -19,7 +19,6 @@ import { labelsBytesUsual, type Reader, type ReadSession } from '../../storage/i
 import { AnswerUnion } from './answer-union.ts';
 import { knownSeries } from './known-series.ts';
 import type { ClusterReadHandlers } from './read-protocol.ts';
-import { SegmentRanges } from './segment-ranges.ts';
 import { SegmentSession } from './segment-session.ts';
 import { readTextFrame } from './text-frame.ts';
 import { encodeWanted, type WantedLabels } from './wanted.ts';
@@ -39,7 +38,7 @@ interface Gathering {
 
 type PlannedEvent = Extract<ReadEvent, { kind: 'plan' }>;
 
-type OwnTexts = (session: ReadSession, ranges: SegmentRanges, control: QueryControl) => Promise<string[]>;
+type OwnTexts = (share: SegmentSession, control: QueryControl) => Promise<string[]>;
 
 /** Ids of reads. They are unique on the channel of a worker. */
 export class ReadIds {
@@ -182,12 +181,8 @@ export class ClusterSession implements Queryable {
       control,
       () => new Map<string, Labels>(),
       {
-        own: async (into, session, ranges, attempt) => {
-          // The limit applies only after the other partitions have been filtered out here.
-          const all = { ...within(request, ranges), limit: undefined, partitions: ranges.partitions };
-          for (const labels of await session.series(all, attempt)) {
-            if (ranges.of(this.#options.reader.partitionOf(labels)).length > 0) into.set(labels.key(), labels);
-          }
+        own: async (into, share, attempt) => {
+          for (const labels of await share.series(request, attempt)) into.set(labels.key(), labels);
         },
         told: (into, text, attempt) => {
           const labels = decodeLabels(text);
@@ -200,21 +195,30 @@ export class ClusterSession implements Queryable {
     return [...found.values()].sort(Labels.compare);
   }
 
+  /** The names of the owners of each series. */
+  nodesOf(series: readonly Labels[]): Promise<readonly (readonly string[])[]> {
+    const { main, reader } = this.#options;
+    return main.call(
+      'owners',
+      series.map((labels) => reader.partitionOf(labels)),
+    );
+  }
+
   labelNames(request: LabelRequest, control: QueryControl): Promise<string[]> {
-    const own: OwnTexts = (session, ranges, attempt) => session.labelNames(within(request, ranges), attempt);
+    const own: OwnTexts = (share, attempt) => share.labelNames(request, attempt);
     return this.#texts({ ...request, of: 'names', name: '', limit: request.limit }, control, own);
   }
 
   labelValues(name: string, request: LabelRequest, control: QueryControl): Promise<string[]> {
-    const own: OwnTexts = (session, ranges, attempt) => session.labelValues(name, within(request, ranges), attempt);
+    const own: OwnTexts = (share, attempt) => share.labelValues(name, request, attempt);
     return this.#texts({ ...request, of: 'values', name, limit: request.limit }, control, own);
   }
 
   async #texts(request: WantedLabels, control: QueryControl, own: OwnTexts): Promise<string[]> {
     const decoder = new TextDecoder();
     const found = await this.#labels(request, control, () => new Set<string>(), {
-      own: async (into, session, ranges, attempt) => {
-        for (const text of await own(session, ranges, attempt)) into.add(text);
+      own: async (into, share, attempt) => {
+        for (const text of await own(share, attempt)) into.add(text);
       },
       told: (into, text) => into.add(decoder.decode(text)),
     });
@@ -227,7 +231,7 @@ export class ClusterSession implements Queryable {
     control: QueryControl,
     empty: () => Found,
     gather: {
-      own(into: Found, session: ReadSession, ranges: SegmentRanges, control: QueryControl): Promise<void>;
+      own(into: Found, share: SegmentSession, control: QueryControl): Promise<void>;
       told(into: Found, text: Uint8Array, control: QueryControl): void;
     },
     partitions?: Uint8Array,
@@ -239,7 +243,7 @@ export class ClusterSession implements Queryable {
       return {
         found: into,
         begin: async (session, { own }, attempt) => {
-          if (own.length > 0) await gather.own(into, session, new SegmentRanges(own), attempt);
+          if (own.length > 0) await gather.own(into, this.#shown(session, own), attempt);
           return undefined;
         },
         add: (_source, frame, attempt) => {
@@ -315,11 +319,6 @@ export class ClusterSession implements Queryable {
     session.close();
     this.#sessions.delete(session);
   }
-}
-
-/** Older samples are past retention, or other nodes read them. */
-function within(request: LabelRequest, { extent }: SegmentRanges): LabelRequest {
-  return { ...request, startMs: Math.max(request.startMs, extent.startMs) };
 }
 
 function withoutSamples(control: QueryControl): QueryControl {

@@ -1,25 +1,22 @@
 // A session that contains only some partitions and times of this node's storage. A share of a query is evaluated over
 // it.
 import type { Labels, ReadSegment, SampleBuffer } from '../../model/index.ts';
-import type { Queryable, QueryControl, SelectedSeries, SelectRequest, TimeRange } from '../../promql/index.ts';
+import type { LabelRequest, Queryable, SelectedSeries, SelectRequest, TimeRange } from '../../promql/index.ts';
+import type { ReadControl, ReadSession } from '../../storage/index.ts';
 import { keepRanges, SegmentRanges } from './segment-ranges.ts';
 
-export class SegmentSession implements Pick<Queryable, 'select'> {
-  readonly #session: Pick<Queryable, 'select'>;
+export class SegmentSession implements Queryable {
+  readonly #session: ReadSession;
   readonly #ranges: SegmentRanges;
   readonly #partitionOf: (labels: Labels) => number;
 
-  constructor(
-    session: Pick<Queryable, 'select'>,
-    segments: readonly ReadSegment[],
-    partitionOf: (labels: Labels) => number,
-  ) {
+  constructor(session: ReadSession, segments: readonly ReadSegment[], partitionOf: (labels: Labels) => number) {
     this.#session = session;
     this.#ranges = new SegmentRanges(segments);
     this.#partitionOf = partitionOf;
   }
 
-  async select(requests: readonly SelectRequest[], control: QueryControl): Promise<{ series: SelectedSeries[] }[]> {
+  async select(requests: readonly SelectRequest[], control: ReadControl): Promise<{ series: SelectedSeries[] }[]> {
     const { extent } = this.#ranges;
     const clipped = requests.map(({ matchers, startMs, endMs }) => ({
       matchers,
@@ -28,6 +25,27 @@ export class SegmentSession implements Pick<Queryable, 'select'> {
     }));
     const selections = await this.#session.select(clipped, control);
     return selections.map(({ series }) => ({ series: series.flatMap((one) => this.#shown(one)) }));
+  }
+
+  /** Ignores the limit, which the storage would apply before the other partitions are left out. */
+  async series(request: LabelRequest, control: ReadControl): Promise<Labels[]> {
+    const asked = { ...this.#within(request), limit: undefined, partitions: this.#ranges.partitions };
+    const all = await this.#session.series(asked, control);
+    return all.filter((labels) => this.#ranges.of(this.#partitionOf(labels)).length > 0);
+  }
+
+  /** Names and values come from all partitions. This does not change the union of all shares, and avoids a look at each series. */
+  labelNames(request: LabelRequest, control: ReadControl): Promise<string[]> {
+    return this.#session.labelNames(this.#within(request), control);
+  }
+
+  labelValues(name: string, request: LabelRequest, control: ReadControl): Promise<string[]> {
+    return this.#session.labelValues(name, this.#within(request), control);
+  }
+
+  /** Older samples are past retention, or other nodes read them. */
+  #within(request: LabelRequest): LabelRequest {
+    return { ...request, startMs: Math.max(request.startMs, this.#ranges.extent.startMs) };
   }
 
   #shown(series: SelectedSeries): SelectedSeries[] {

@@ -1,7 +1,6 @@
 // Evaluates an aggregation for another node, over the series of this node, at the steps that read samples only from a given range. If this
 // fails, the other node reads samples instead, and then finds errors of the query itself.
 import { present, TimbalaError } from '../../base/index.ts';
-import { holdsSamples, isCompanion } from '../../model/index.ts';
 import { Folding, partialAccumulatorOf } from '../operators/aggregation.ts';
 import { buildVector } from '../operators/build.ts';
 import type { BuildContext } from '../operators/build-context.ts';
@@ -11,11 +10,12 @@ import { KSelection } from '../operators/select-k.ts';
 import { metadataLabels } from '../operators/label-subset.ts';
 import type { Grid } from '../plan/grid.ts';
 import { planQuery } from '../plan/planner.ts';
-import { isReplica, namesReplica } from '../pairs/paired-queryable.ts';
+import { ReplicaLabels } from '../pairs/replica-labels.ts';
 import { collectSelectors } from '../plan/selectors.ts';
 import { stretchesOf, stretchMsUsual } from '../plan/stretches.ts';
 import { CountedControl } from '../query-control.ts';
 import type { Queryable, QueryControl, SelectedSeries } from '../queryable.ts';
+import { seriesView } from '../series-view.ts';
 import { encodeFragment } from './fragment-frame.ts';
 import { decodeFragmentRequest, type EvaluationRequest } from './fragment-request.ts';
 import { JoinedPartials, type PartialSeries } from './partials.ts';
@@ -36,7 +36,7 @@ export interface FragmentOptions {
 export async function evaluateFragment(
   encoded: Uint8Array,
   range: { readonly fromMs: number; readonly toMs: number },
-  queryable: Pick<Queryable, 'select'>,
+  share: Queryable,
   control: QueryControl,
   { pause = () => undefined, stretchMs = stretchMsUsual }: FragmentOptions = {},
 ): Promise<Uint8Array<ArrayBuffer>> {
@@ -47,17 +47,8 @@ export async function evaluateFragment(
   const { query, lookbackDeltaMs } = request;
   const grid = pushable.grid.slice(first, end);
   const { requests } = collectSelectors(pushable.aggregation, grid, lookbackDeltaMs);
-  const [selection] = await queryable.select(requests, control);
-  const series = present(selection, 'selection').series.filter(({ labels }) => holdsSamples(labels));
-  if (!namesReplica(pushable.selector.matchers) && series.some(({ labels }) => isReplica(labels))) {
-    throw new TimbalaError(
-      'PARTIAL_INEXACT',
-      'servers that scrape the same targets are one series, whose copies other nodes may hold',
-    );
-  }
-  if (series.some(({ labels }) => isCompanion(labels))) {
-    throw new TimbalaError('PARTIAL_INEXACT', 'the floats of series with histograms may be on other nodes');
-  }
+  const view = seriesView(share, { replicaLabels: new ReplicaLabels(request.replicaLabels) });
+  const series = await view.selectShare(present(requests[0], 'the selector of the aggregation'), control);
   const evaluation = newEvaluation({ lookbackDeltaMs, delayedNameRemoval: false, control });
   const { annotations, stats } = evaluation;
   const partials = new JoinedPartials(end - first, control);

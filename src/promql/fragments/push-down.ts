@@ -76,7 +76,15 @@ async function pushOne(
   const { lookbackDeltaMs, control } = evaluation;
   const counted = new CountedControl(control);
   try {
-    const encoded = encodeFragmentRequest({ query, lookbackDeltaMs, positionStart: start, positionEnd: end, reach });
+    // The view of the series adds its scope.
+    const encoded = encodeFragmentRequest({
+      query,
+      lookbackDeltaMs,
+      positionStart: start,
+      positionEnd: end,
+      reach,
+      replicaLabels: [],
+    });
     const answer = await queryable.fragments?.({ encoded, reach }, counted);
     return answer && unite(pushable, answer, { ...evaluation, control: counted });
   } catch (error) {

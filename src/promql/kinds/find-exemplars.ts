@@ -1,8 +1,9 @@
 // Finds the exemplars of series. As in queries, there is one series for all servers that scrape the same target, without the labels that
 // only the storage uses.
 import { decodeExemplars, type Exemplar, Labels, Matcher, SampleBuffer, valueKindLabel } from '../../model/index.ts';
-import { namesReplica, replicaLabel } from '../pairs/paired-queryable.ts';
+import { type Copies, ReplicaLabels } from '../pairs/replica-labels.ts';
 import type { Queryable, QueryControl, SelectedSeries, TimeRange } from '../queryable.ts';
+import { ofKinds, withoutKind } from './united-kinds.ts';
 
 export interface TimedExemplar extends Exemplar {
   readonly timestampMs: number;
@@ -21,34 +22,29 @@ export interface ExemplarRequest extends TimeRange {
 
 const ofExemplars = new Matcher(valueKindLabel, '=', 'exemplar');
 
-/** The exemplars of a series from all servers that scrape the target. */
-interface Copies {
-  readonly labels: Labels;
-  readonly stored: Map<string, SelectedSeries>;
-}
-
 /** Sorted by labels; series without exemplars in the range are left out. `stored`: with a series for each server. */
 export async function findExemplars(
   stored: Pick<Queryable, 'select'>,
   { selectors, startMs, endMs }: ExemplarRequest,
   control: QueryControl,
+  replica = new ReplicaLabels(),
 ): Promise<SeriesExemplars[]> {
-  const requests = selectors.map((matchers) => ({ matchers: [...matchers, ofExemplars], startMs, endMs }));
-  const selections = await stored.select(requests, control);
-  const byKey = new Map<string, Copies>();
-  for (const [i, { series }] of selections.entries()) {
-    const hidden = namesReplica(selectors[i] ?? []) ? [valueKindLabel] : [valueKindLabel, replicaLabel];
-    for (const each of series) {
-      const labels = each.labels.without(...hidden);
-      const copies = byKey.get(labels.key()) ?? { labels, stored: new Map<string, SelectedSeries>() };
-      byKey.set(labels.key(), copies);
-      copies.stored.set(each.labels.key(), each);
+  const requests = selectors.map((matchers) => ({ matchers: ofKinds(matchers, ofExemplars), startMs, endMs }));
+  /** By labels, because several selectors may match the same series. */
+  const found = new Map<string, Copies<SelectedSeries>>();
+  for (const [i, { series }] of (await stored.select(requests, control)).entries()) {
+    const groups = replica.areNamedBy(selectors[i] ?? [])
+      ? series.map((each) => ({ labels: each.labels, copies: [each] }))
+      : replica.group(series);
+    for (const group of groups) {
+      const key = group.labels.key();
+      if (group.copies.length > (found.get(key)?.copies.length ?? 0)) found.set(key, group);
     }
   }
   const buffer = new SampleBuffer();
-  const all = Array.from(byKey.values(), ({ labels, stored: copies }) => ({
-    labels,
-    exemplars: unite(Array.from(copies.values(), (copy) => read(copy, buffer, control))),
+  const all = Array.from(found.values(), ({ labels, copies }) => ({
+    labels: withoutKind(labels),
+    exemplars: unite(copies.map((copy) => read(copy, buffer, control))),
   }));
   return all.filter(({ exemplars }) => exemplars.length > 0).sort((a, b) => Labels.compare(a.labels, b.labels));
 }
@@ -78,12 +74,11 @@ const observationOf = ({ labels, value }: Exemplar): string => `${value} ${label
  */
 function unite(copies: readonly (readonly TimedExemplar[])[]): TimedExemplar[] {
   const known = new Set<string>();
-  const united: TimedExemplar[] = [];
-  for (const copy of copies) {
+  const united = copies.flatMap((copy) => {
     const fresh = copy.filter((exemplar) => !known.has(observationOf(exemplar)));
     if (copies.length > 1) for (const exemplar of fresh) known.add(observationOf(exemplar));
-    united.push(...fresh);
-  }
+    return fresh;
+  });
   return united.sort(compare);
 }
 

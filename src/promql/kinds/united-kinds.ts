@@ -1,6 +1,7 @@
 // Shows queries one series for the floats, the histograms and the start timestamps of a metric. The storage keeps histograms and start
 // timestamps under companions of the series (model/companions.ts). Queries never see the companions.
-import { holdsSamples, isCompanion, kindOf, Labels, Matcher, SampleBuffer, valueKindLabel } from '../../model/index.ts';
+import { partitionsBytes, partitionsCount } from '../../base/index.ts';
+import { isCompanion, kindOf, Labels, Matcher, SampleBuffer, valueKindLabel } from '../../model/index.ts';
 import type {
   LabelRequest,
   Queryable,
@@ -15,61 +16,110 @@ import type {
 const noExemplars = new Matcher(valueKindLabel, '!=', 'exemplar');
 /** Most queries use no start timestamps, and so do not select them either. */
 const samplesOnly = new Matcher(valueKindLabel, '!~', 'start|exemplar');
+const noKind = new Matcher(valueKindLabel, '=', 'none');
+
+/** The storage, with companions. */
+export interface StoredSeries extends Queryable {
+  /** `partitions`: a bitmap of the partitions whose series are wanted. Undefined: all. */
+  series(request: LabelRequest & { readonly partitions?: Uint8Array }, control: QueryControl): Promise<Labels[]>;
+  /** The names of the owners of each series. Left out on a single node. */
+  nodesOf?(series: readonly Labels[]): Promise<readonly (readonly string[])[]>;
+}
+
+/** Asks for a share of the series: 1, 1/2, 1/4, …. A hash of the labels chooses them, so they are the same at any time and on any node. */
+export interface SampleRequest extends LabelRequest {
+  readonly share: number;
+}
+
+export interface PlacedSeries {
+  readonly labels: Labels;
+  /** The owners of its floats and of its histograms. */
+  readonly nodes: readonly string[];
+}
+
+/** The stored series of one series. */
+interface Listed {
+  readonly labels: Labels;
+  readonly stored: Labels[];
+}
 
 export class KindsQueryable implements Queryable {
-  readonly #inner: Queryable;
-  readonly fragments?: NonNullable<Queryable['fragments']>;
+  readonly #stored: StoredSeries;
 
-  constructor(inner: Queryable) {
-    this.#inner = inner;
-    // A node refuses to aggregate histograms for others (fragments/evaluate-fragment.ts).
-    if (inner.fragments) this.fragments = inner.fragments.bind(inner);
+  constructor(stored: StoredSeries) {
+    this.#stored = stored;
   }
 
   async select(requests: readonly SelectRequest[], control: QueryControl): Promise<Selection[]> {
     const asked = requests.map((request) => ({
       ...request,
-      matchers: [...request.matchers, request.withStarts ? noExemplars : samplesOnly],
+      matchers: ofKinds(request.matchers, request.withStarts ? noExemplars : samplesOnly),
     }));
-    const selections = await this.#inner.select(asked, control);
+    const selections = await this.#stored.select(asked, control);
     return selections.map((selection) =>
       selection.series.some(({ labels }) => isCompanion(labels)) ? united(selection) : selection,
     );
   }
 
   async series(request: LabelRequest, control: QueryControl): Promise<Labels[]> {
-    const found = await this.#inner.series(request, control);
-    if (!found.some(isCompanion)) return found;
-    const { limit = Number.POSITIVE_INFINITY } = request;
-    const shown = [
-      ...new Map(
-        found
-          .filter(holdsSamples)
-          .map(withoutKind)
-          .map((labels) => [labels.key(), labels]),
-      ).values(),
-    ];
-    // The limit counted companions: there may be more series.
-    if (shown.length < limit && found.length >= limit) return this.series({ ...request, limit: undefined }, control);
-    return shown.sort(Labels.compare);
+    return shownOf(await this.#list(request, control));
+  }
+
+  async placed(request: LabelRequest, control: QueryControl): Promise<PlacedSeries[]> {
+    const series = listed(await this.#list(request, control));
+    const owners = (await this.#stored.nodesOf?.(series.flatMap(({ stored }) => stored))) ?? [];
+    let next = 0;
+    return series.map(({ labels, stored }) => ({
+      labels,
+      nodes: [...new Set(stored.flatMap(() => owners[next++] ?? []))],
+    }));
+  }
+
+  /** The stored series with samples, enough for the limit. */
+  async #list(request: LabelRequest, control: QueryControl): Promise<Labels[]> {
+    const found = await this.#stored.series(withSamples(request), control);
+    const { limit = Infinity } = request;
+    // The limit has counted floats and histograms apart: there may be more series.
+    const isCut = found.length >= limit && shownOf(found).length < limit;
+    return isCut ? this.#list({ ...request, limit: undefined }, control) : found;
+  }
+
+  /** Sorted. The work depends on the size of the sample only. */
+  async sample({ share, ...request }: SampleRequest, control: QueryControl): Promise<Labels[]> {
+    const partitions = new Uint8Array(partitionsBytes);
+    for (let partition = 0; partition < partitionsCount; partition += 1 / share) {
+      partitions[partition >> 3] = (partitions[partition >> 3] ?? 0) | (1 << (partition & 7));
+    }
+    const found = await this.#stored.series({ ...withSamples(request), partitions }, control);
+    return shownOf(share === 1 ? found : ofUsualKind(found));
   }
 
   async labelNames(request: LabelRequest, control: QueryControl): Promise<string[]> {
     // One more, because the label of companions may be removed.
     const limit = request.limit === undefined ? undefined : request.limit + 1;
-    const names = await this.#inner.labelNames({ ...withoutExemplars(request), limit }, control);
+    const names = await this.#stored.labelNames({ ...withoutExemplars(request), limit }, control);
     return names.filter((name) => name !== valueKindLabel);
   }
 
   labelValues(name: string, request: LabelRequest, control: QueryControl): Promise<string[]> {
     return name === valueKindLabel
       ? Promise.resolve([])
-      : this.#inner.labelValues(name, withoutExemplars(request), control);
+      : this.#stored.labelValues(name, withoutExemplars(request), control);
   }
+}
 
-  warnings(): readonly string[] {
-    return this.#inner.warnings?.() ?? [];
-  }
+/**
+ * A reader's matchers for the stored series of some kinds. Readers see no series with the label of companions, so a matcher of theirs on
+ * this label holds for all series or for none.
+ */
+export function ofKinds(matchers: readonly Matcher[], kinds: Matcher): Matcher[] {
+  const isPossible = matchers.every((matcher) => matcher.name !== valueKindLabel || matcher.matchesEmpty);
+  return [...matchers.filter(({ name }) => name !== valueKindLabel), isPossible ? kinds : noKind];
+}
+
+function withSamples(request: LabelRequest): LabelRequest {
+  const selectors = request.selectors.length > 0 ? request.selectors : [[]];
+  return { ...request, selectors: selectors.map((matchers) => ofKinds(matchers, samplesOnly)) };
 }
 
 /**
@@ -77,13 +127,37 @@ export class KindsQueryable implements Queryable {
  * would have to look at every series, and those with exemplars usually have samples, too.
  */
 function withoutExemplars(request: LabelRequest): LabelRequest {
-  return { ...request, selectors: request.selectors.map((matchers) => [...matchers, noExemplars]) };
+  return { ...request, selectors: request.selectors.map((matchers) => ofKinds(matchers, noExemplars)) };
+}
+
+/** Sorted. */
+function listed(found: readonly Labels[]): Listed[] {
+  const byKey = Map.groupBy(found, (labels) => withoutKind(labels).key());
+  const all = Array.from(byKey.values(), (stored) => ({ labels: withoutKind(stored[0] as Labels), stored }));
+  return all.sort((a, b) => Labels.compare(a.labels, b.labels));
+}
+
+function shownOf(found: Labels[]): Labels[] {
+  return found.some(isCompanion) ? listed(found).map(({ labels }) => labels) : found;
+}
+
+/**
+ * Histograms and their stale markers lie in different partitions, so a sample would find such a series twice as often as others. This keeps
+ * of each metric the floats or the histograms, whichever are more.
+ */
+function ofUsualKind(found: Labels[]): Labels[] {
+  if (!found.some(isCompanion)) return found;
+  const surplus = new Map<string, number>();
+  for (const labels of found) {
+    surplus.set(labels.metricName, (surplus.get(labels.metricName) ?? 0) + (isCompanion(labels) ? 1 : -1));
+  }
+  return found.filter((labels) => isCompanion(labels) === (surplus.get(labels.metricName) as number) >= 0);
 }
 
 /** The storage returns the same Labels objects to each query. */
 const shownLabels = new WeakMap<Labels, Labels>();
 
-function withoutKind(labels: Labels): Labels {
+export function withoutKind(labels: Labels): Labels {
   if (!isCompanion(labels)) return labels;
   let shown = shownLabels.get(labels);
   if (!shown) shownLabels.set(labels, (shown = labels.without(valueKindLabel)));

@@ -6,6 +6,7 @@ import { MemoryQueryable } from '../memory-queryable.ts';
 import { LimitedQueryControl } from '../query-control.ts';
 import type { Queryable } from '../queryable.ts';
 import { KnownPairs, PairedQueryable } from './paired-queryable.ts';
+import { ReplicaLabels } from './replica-labels.ts';
 
 const intervalMs = 15_000;
 const scrapesCount = 240;
@@ -33,7 +34,7 @@ function storage(): MemoryQueryable {
 }
 
 const paired = (inner: Queryable = storage(), known = new KnownPairs()): PairedQueryable =>
-  new PairedQueryable(inner, known);
+  new PairedQueryable(inner, new ReplicaLabels(), known);
 
 async function valuesOf(text: string, queryable: Queryable, timeMs = 120 * intervalMs): Promise<string[]> {
   const { value } = await engine.instantQuery({ text, timeMs }, queryable, control);

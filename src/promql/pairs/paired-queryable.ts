@@ -1,6 +1,10 @@
-// Shows queries one series for all Prometheus servers that scrape the same target. The stored series differ in the label `__replica__`,
-// which the result does not have. A selector that names the label gets the stored series.
-import { Labels, type Matcher, SampleBuffer } from '../../model/index.ts';
+// Shows queries one series for all servers that scrape the same target. The series of the servers differ in replica labels, which the
+// result does not have. A selector that names such a label gets the series of each server.
+//
+// Which samples count depends on their neighbours, so copies are selected for a wider range than the query asks for. Five minutes more are
+// enough for most. Series that are scraped less often are selected again, for a range that holds their neighbours.
+import { hourMs, kib } from '../../base/index.ts';
+import { type Labels, Matcher } from '../../model/index.ts';
 import type {
   LabelRequest,
   Queryable,
@@ -10,17 +14,16 @@ import type {
   SelectRequest,
   TimeRange,
 } from '../queryable.ts';
-import { CopiesUniter, neighbourMs } from './unite-copies.ts';
+import type { ReplicaLabels } from './replica-labels.ts';
+import { intervalMaxMs, neighbourMs } from './shown-samples.ts';
+import { clipped, CopiesReader, widened } from './unite-copies.ts';
 
-/** The label whose value identifies the server. */
-export const replicaLabel = '__replica__';
 /** The memory of a sample in a SampleBuffer. */
 const sampleBytes = 16;
 const selectorsMax = 1000;
-
-export function namesReplica(matchers: readonly Matcher[]): boolean {
-  return matchers.some(({ name }) => name === replicaLabel);
-}
+/** The further ranges that are tried. The first spares a day of samples if a frequent scrape has only paused. */
+const furtherReachesMs = [hourMs, intervalMaxMs];
+const patternLengthMax = 4 * kib;
 
 /** Remembers which selectors have found such series, so that the next query reads the wider range at once. */
 export class KnownPairs {
@@ -36,139 +39,137 @@ export class KnownPairs {
   }
 }
 
+/** One series and its copies, which a wider selection may replace. */
+interface Pair {
+  readonly labels: Labels;
+  copies: readonly SelectedSeries[];
+  selected: TimeRange;
+}
+
+interface RequestedPairs {
+  readonly request: SelectRequest;
+  readonly pairs: readonly Pair[];
+}
+
 export class PairedQueryable implements Queryable {
   readonly #inner: Queryable;
+  readonly #replica: ReplicaLabels;
   readonly #known: KnownPairs;
-  readonly fragments?: NonNullable<Queryable['fragments']>;
 
-  constructor(inner: Queryable, known: KnownPairs) {
+  /** `inner` must have one series for each server, with all its kinds: a stale marker ends histograms too. */
+  constructor(inner: Queryable, replica: ReplicaLabels, known: KnownPairs) {
     this.#inner = inner;
+    this.#replica = replica;
     this.#known = known;
-    // A node refuses to aggregate such series for others, because it may not hold all copies (fragments/evaluate-fragment.ts).
-    if (inner.fragments) this.fragments = inner.fragments.bind(inner);
   }
 
   async select(requests: readonly SelectRequest[], control: QueryControl): Promise<Selection[]> {
-    const mayUnite = requests.map(({ matchers }) => !namesReplica(matchers));
+    const mayUnite = requests.map(({ matchers }) => !this.#replica.areNamedBy(matchers));
     let isWide = requests.map((request, index) => mayUnite[index] === true && this.#known.has(request));
+    const isCopy = ({ labels }: SelectedSeries): boolean => this.#replica.areOn(labels);
     for (;;) {
-      const asked = requests.map((request, index) => (isWide[index] ? widened(request) : request));
+      const asked = requests.map((request, index) => (isWide[index] ? widened(request, neighbourMs) : request));
       const selections = await this.#inner.select(asked, control);
       const hasPairs = selections.map(({ series }, index) => mayUnite[index] === true && series.some(isCopy));
       if (hasPairs.every((has, index) => !has || isWide[index])) {
-        return selections.map((selection, index) =>
-          isWide[index] ? united(selection, requests[index] as SelectRequest, control) : selection,
-        );
+        return isWide.includes(true) ? this.#unite(requests, selections, isWide, control) : selections;
       }
       for (const [index, request] of requests.entries()) if (hasPairs[index]) this.#known.add(request);
       isWide = isWide.map((is, index) => is || hasPairs[index] === true);
     }
   }
 
+  async #unite(
+    requests: readonly SelectRequest[],
+    selections: readonly Selection[],
+    isWide: readonly boolean[],
+    control: QueryControl,
+  ): Promise<Selection[]> {
+    const reader = new CopiesReader((additional) => control.addBytes(sampleBytes * additional));
+    const all = requests.map((request, index) => {
+      const groups = isWide[index] ? this.#replica.group((selections[index] as Selection).series) : [];
+      const selected = widened(request, neighbourMs);
+      return { request, pairs: groups.map(({ labels, copies }): Pair => ({ labels, copies, selected })) };
+    });
+    await this.#selectNeighbours(all, reader, control);
+    return all.map(({ request, pairs }, index) =>
+      isWide[index] ? { series: pairs.map((pair) => united(pair, request, reader)) } : (selections[index] as Selection),
+    );
+  }
+
+  /** Replaces the copies of the pairs whose scrape interval is not known yet. */
+  async #selectNeighbours(all: readonly RequestedPairs[], reader: CopiesReader, control: QueryControl): Promise<void> {
+    let lacking = all;
+    let reachMs = neighbourMs;
+    const needsMore = ({ copies }: Pair, range: TimeRange): boolean => {
+      control.check();
+      // A series without replica labels comes first, so all its samples count.
+      return copies.some((copy) => this.#replica.areOn(copy.labels) && reader.needsMore(copy, range, reachMs));
+    };
+    for (const furtherMs of furtherReachesMs) {
+      lacking = lacking
+        .map(({ request, pairs }) => ({ request, pairs: pairs.filter((pair) => needsMore(pair, request)) }))
+        .filter(({ pairs }) => pairs.length > 0);
+      if (lacking.length === 0) return;
+      reachMs = furtherMs;
+      const asked = lacking.map(({ request, pairs }) => ({
+        ...widened(request, furtherMs),
+        matchers: [...request.matchers, ...matchersFor(pairs)],
+      }));
+      for (const [index, { series }] of (await this.#inner.select(asked, control)).entries()) {
+        const found = new Map(this.#replica.group(series).map(({ labels, copies }) => [labels.key(), copies]));
+        for (const pair of (lacking[index] as RequestedPairs).pairs) {
+          pair.copies = found.get(pair.labels.key()) ?? [];
+          pair.selected = asked[index] as TimeRange;
+        }
+      }
+    }
+  }
+
+  #isNamed({ selectors }: LabelRequest): boolean {
+    return selectors.some((matchers) => this.#replica.areNamedBy(matchers));
+  }
+
   async series(request: LabelRequest, control: QueryControl): Promise<Labels[]> {
     const found = await this.#inner.series(request, control);
-    if (request.selectors.some(namesReplica) || !found.some(isReplica)) return found;
+    if (this.#isNamed(request) || !found.some((labels) => this.#replica.areOn(labels))) return found;
     const { limit = Infinity } = request;
-    const unitedSeries = uniqueSorted(found.map(withoutReplica));
+    const shown = this.#replica.group(found.map((labels) => ({ labels }))).map(({ labels }) => labels);
     // The limit counted copies: there may be more series.
-    if (unitedSeries.length >= limit || found.length < limit) return unitedSeries;
+    if (shown.length >= limit || found.length < limit) return shown;
     return this.series({ ...request, limit: undefined }, control);
   }
 
   async labelNames(request: LabelRequest, control: QueryControl): Promise<string[]> {
-    const isAsked = request.selectors.some(namesReplica);
-    // One more, because `__replica__` may be removed.
-    const limit = request.limit === undefined ? undefined : request.limit + 1;
+    const hidden = this.#isNamed(request) ? [] : this.#replica.names;
+    const limit = request.limit === undefined ? undefined : request.limit + hidden.length;
     const names = await this.#inner.labelNames({ ...request, limit }, control);
-    return isAsked ? names : names.filter((name) => name !== replicaLabel);
+    return names.filter((name) => !hidden.includes(name));
   }
 
   labelValues(name: string, request: LabelRequest, control: QueryControl): Promise<string[]> {
     return this.#inner.labelValues(name, request, control);
   }
-
-  warnings(): readonly string[] {
-    return this.#inner.warnings?.() ?? [];
-  }
 }
 
-function widened(request: SelectRequest): SelectRequest {
-  return { ...request, startMs: request.startMs - neighbourMs, endMs: request.endMs + neighbourMs };
+/** Matchers that hold for all these series, and for few others. */
+function matchersFor(series: readonly Pair[]): Matcher[] {
+  return (series[0]?.labels.entries() ?? []).flatMap(([name, value]) => {
+    const values = new Set(series.map(({ labels }) => labels.get(name)));
+    if (values.size === 1) return new Matcher(name, '=', value);
+    const pattern = Array.from(values, (each) => each.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')).join('|');
+    return pattern.length > patternLengthMax ? [] : new Matcher(name, '=~', pattern);
+  });
 }
 
-/** True if the series has the label. */
-export function isReplica(labels: Labels): boolean {
-  const { pairs } = labels;
-  // Labels are sorted by name, so the search ends early.
-  for (let i = 0; i < pairs.length; i += 2) {
-    const name = pairs[i] as string;
-    if (name === replicaLabel) return true;
-    if (name > replicaLabel) return false;
-  }
-  return false;
-}
-
-const isCopy = ({ labels }: SelectedSeries): boolean => isReplica(labels);
-
-/** The storage returns the same Labels objects to each query. */
-const unitedLabels = new WeakMap<Labels, Labels>();
-
-function withoutReplica(labels: Labels): Labels {
-  if (!isReplica(labels)) return labels;
-  let unitedOnes = unitedLabels.get(labels);
-  if (!unitedOnes) unitedLabels.set(labels, (unitedOnes = labels.without(replicaLabel)));
-  return unitedOnes;
-}
-
-function uniqueSorted(series: readonly Labels[]): Labels[] {
-  return [...new Map(series.map((labels) => [labels.key(), labels])).values()].sort(Labels.compare);
-}
-
-/** `selection` is of the widened request. */
-function united({ series }: Selection, { startMs, endMs }: SelectRequest, control: QueryControl): Selection {
-  const copiesByKey = new Map<string, { readonly labels: Labels; readonly copies: SelectedSeries[] }>();
-  for (const each of series) {
-    const labels = withoutReplica(each.labels);
-    const known = copiesByKey.get(labels.key());
-    // The selection is sorted, so the copies are in the order of their `__replica__`.
-    if (known) known.copies.push(each);
-    else copiesByKey.set(labels.key(), { labels, copies: [each] });
-  }
-  const reader = new CopiesReader({ startMs, endMs }, control);
-  const all = Array.from(copiesByKey.values(), ({ labels, copies }) => ({
+function united(pair: Pair, asked: TimeRange, reader: CopiesReader): SelectedSeries {
+  const { labels, copies } = pair;
+  return {
     labels,
-    read: (into: SampleBuffer, range?: TimeRange) => reader.read(copies, into, range),
-  }));
-  return { series: all.sort((a, b) => Labels.compare(a.labels, b.labels)) };
-}
-
-/** Reads and unites the copies of one series at a time. Owns the buffers. */
-class CopiesReader {
-  readonly #asked: TimeRange;
-  readonly #buffers: SampleBuffer[] = [];
-  readonly #uniter: CopiesUniter;
-  readonly #admit: (additional: number) => void;
-
-  constructor(asked: TimeRange, control: QueryControl) {
-    this.#asked = asked;
-    this.#admit = (additional) => control.addBytes(sampleBytes * additional);
-    this.#uniter = new CopiesUniter(this.#admit);
-  }
-
-  read(copies: readonly SelectedSeries[], into: SampleBuffer, within: TimeRange = this.#asked): void {
-    const range = {
-      startMs: Math.max(within.startMs, this.#asked.startMs),
-      endMs: Math.min(within.endMs, this.#asked.endMs),
-    };
-    const [only] = copies;
-    if (copies.length === 1) return only?.read(into, range);
-    const wide = { startMs: range.startMs - neighbourMs, endMs: range.endMs + neighbourMs };
-    const buffers = copies.map((copy, index) => {
-      const buffer = (this.#buffers[index] ??= new SampleBuffer(256, this.#admit));
-      buffer.countMax = into.countMax;
-      copy.read(buffer, wide);
-      return buffer;
-    });
-    this.#uniter.unite(buffers, range, into);
-  }
+    mayHaveHistograms: copies.some(({ mayHaveHistograms }) => mayHaveHistograms),
+    read: (into, range = asked) => reader.read(pair, clipped(range, asked), into),
+    starts: copies.some(({ starts }) => starts)
+      ? { read: (into, range = asked) => reader.readStarts(pair, clipped(range, asked), into) }
+      : undefined,
+  };
 }

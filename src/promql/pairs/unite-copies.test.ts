@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../base/index.ts';
-import { SampleBuffer, staleMarkerHigh, staleMarkerLow } from '../../model/index.ts';
+import { Labels, SampleBuffer, staleMarkerHigh, staleMarkerLow } from '../../model/index.ts';
 import type { TimeRange } from '../queryable.ts';
-import { CopiesUniter, neighbourMs } from './unite-copies.ts';
+import { CopiesReader } from './unite-copies.ts';
 
 const intervalMs = 15_000;
 const scrapesCount = 1000;
@@ -41,12 +41,26 @@ function bufferOf(samples: readonly Scrape[]): SampleBuffer {
   return buffer;
 }
 
-function unite(copies: readonly (readonly Scrape[])[], range: TimeRange = always): Scrape[] {
+function uniteBuffers(buffers: readonly SampleBuffer[], range: TimeRange): SampleBuffer {
+  const copies = buffers.map(({ timestampsMs, values, count, mayHoldStale }) => ({
+    labels: Labels.empty,
+    read(into: SampleBuffer, { startMs, endMs } = always): void {
+      const first = timestampsMs.subarray(0, count).filter((timeMs) => timeMs < startMs).length;
+      const end = timestampsMs.subarray(0, count).filter((timeMs) => timeMs <= endMs).length;
+      into.clear();
+      into.reserve(end - first);
+      into.timestampsMs.set(timestampsMs.subarray(first, end));
+      into.values.set(values.subarray(first, end));
+      Object.assign(into, { count: end - first, mayHoldStale });
+    },
+  }));
   const into = new SampleBuffer();
-  const within = ({ timeMs }: Scrape): boolean =>
-    timeMs >= range.startMs - neighbourMs && timeMs <= range.endMs + neighbourMs;
-  const buffers = copies.map((copy) => bufferOf(copy.filter(within)));
-  new CopiesUniter().unite(buffers, range, into);
+  new CopiesReader().read({ copies, selected: always }, range, into);
+  return into;
+}
+
+function unite(copies: readonly (readonly Scrape[])[], range: TimeRange = always): Scrape[] {
+  const into = uniteBuffers(copies.map(bufferOf), range);
   return Array.from({ length: into.count }, (_, i) => ({
     timeMs: into.timestampsMs[i] as number,
     value: into.values[i] as number,
@@ -98,8 +112,7 @@ test('a series ends when every server has marked it as stale or has not sent it 
   const every = (fromMs: number, toMs: number): Scrape[] =>
     Array.from({ length: (toMs - fromMs) / intervalMs }, (_, i) => ({ timeMs: fromMs + i * intervalMs, value: i }));
   const endsOf = (copies: SampleBuffer[]): number[] => {
-    const into = new SampleBuffer();
-    new CopiesUniter().unite(copies, always, into);
+    const into = uniteBuffers(copies, always);
     return Array.from({ length: into.count }, (_, i) => i)
       .filter((i) => into.isStale(i))
       .map((i) => into.timestampsMs[i] as number);

@@ -1,21 +1,19 @@
-// Unites the copies of one series that two or more Prometheus servers have scraped from the same target. The result has all samples of the
-// first copy, and samples of the others only in its gaps. (Two scrapes some milliseconds apart can make a counter fall, which `rate` takes
-// for a restart.)
-//
-// The rule looks at timestamps only. All series of a target share them, so the buckets, sum and count of a histogram come from the same
-// scrape. And it looks at neighbours only, so the answer does not depend on where a query begins.
-import { SampleBuffer, staleMarkerHigh, staleMarkerLow, uniteBodies } from '../../model/index.ts';
-import type { TimeRange } from '../queryable.ts';
+// Reads the copies that two or more servers have scraped of one series, and unites their floats, histograms, stale markers and start
+// timestamps. shown-samples.ts decides which of them count. One reader serves all series of a query, one at a time, and owns the buffers.
+import { mergeSamples, SampleBuffer } from '../../model/index.ts';
+import type { SelectedSeries, TimeRange } from '../queryable.ts';
+import { indexFrom, intervalMaxMs, lacksNeighbour, neighbourMs, shownTimes, timelineOf } from './shown-samples.ts';
 
-/** The rule looks this far around a sample: read so much more on both sides of a range. */
-export const neighbourMs = 300_000;
-/** A sample fills a gap if the nearest sample of the result is further away than this share of the distance to its own neighbour. */
-const gapShare = 0.75;
+/** The copies of one series, the first server's first, and the range for which they were selected. */
+export interface SelectedCopies {
+  readonly copies: readonly SelectedSeries[];
+  readonly selected: TimeRange;
+}
 
-/** A stale marker: the server `copy` no longer sees the series. */
-interface Ending {
-  readonly copy: number;
-  readonly timeMs: number;
+/** What the united series shows of one copy. */
+interface Shown {
+  readonly samples: SampleBuffer;
+  readonly timesMs: Float64Array;
 }
 
 /** Timestamps of one range of a column, by the column's key. */
@@ -23,153 +21,148 @@ interface RangeKey extends TimeRange {
   readonly key: object;
 }
 
-export class CopiesUniter {
-  readonly #united: SampleBuffer;
+const sides = ['start', 'end'] as const;
+
+export function widened<Range extends TimeRange>(range: Range, byMs: number): Range {
+  return { ...range, startMs: range.startMs - byMs, endMs: range.endMs + byMs };
+}
+
+export function clipped(range: TimeRange, { startMs, endMs }: TimeRange): TimeRange {
+  return { startMs: Math.max(range.startMs, startMs), endMs: Math.min(range.endMs, endMs) };
+}
+
+export class CopiesReader {
+  readonly #admit: ((additional: number) => void) | undefined;
+  readonly #ofCopies: SampleBuffer[] = [];
+  readonly #picked: SampleBuffer;
+  readonly #scratch: SampleBuffer;
   readonly #keys = new WeakMap<object, RangeKey>();
 
   /** `admit`: as of SampleBuffer. */
   constructor(admit?: (additional: number) => void) {
-    this.#united = new SampleBuffer(256, admit);
+    this.#admit = admit;
+    this.#picked = new SampleBuffer(256, admit);
+    this.#scratch = new SampleBuffer(256, admit);
   }
 
-  /** Replaces what `into` holds by the united samples of a range. Changes the copies. */
-  unite(copies: readonly SampleBuffer[], range: TimeRange, into: SampleBuffer): void {
-    const mayHaveEnded = copies.some(({ mayHoldStale }) => mayHoldStale);
-    const lived = mayHaveEnded ? copies.map(({ timestampsMs, count }) => timestampsMs.slice(0, count)) : [];
-    const endings = mayHaveEnded ? copies.flatMap(takeEndings) : [];
-    // What gaps are filled in loses them.
-    const bodies = copies.map((copy) => ({ bodies: copy.bodies }));
-    let [taken] = copies as [SampleBuffer];
-    for (const other of copies.slice(1)) taken = this.#fillGaps(taken, other);
+  /** True if a copy that was selected with `reachMs` around `range` must be selected with more. Reads only near the ends of the range. */
+  needsMore(copy: SelectedSeries, range: TimeRange, reachMs: number): boolean {
+    const selected = widened(range, reachMs);
+    const samples = this.#scratch;
+    const nearMs = 4 * reachMs;
+    if (selected.endMs - selected.startMs <= nearMs) {
+      copy.read(samples, selected);
+      const timeline = timelineOf(samples);
+      return sides.some((side) => lacksNeighbour(timeline, side, range, reachMs));
+    }
+    return sides.some((side) => {
+      const edgeMs = side === 'start' ? selected.startMs : selected.endMs;
+      for (const depthMs of [nearMs, 2 * intervalMaxMs]) {
+        copy.read(samples, clipped(widened({ startMs: edgeMs, endMs: edgeMs }, depthMs), selected));
+        if (samples.count + (samples.histograms?.encoded.length ?? 0) >= 2) break;
+      }
+      return lacksNeighbour(timelineOf(samples), side, range, reachMs);
+    });
+  }
+
+  /** Replaces what `into` holds by the united samples of a range. */
+  read(series: SelectedCopies, range: TimeRange, into: SampleBuffer): void {
+    if (series.copies.length === 1) return series.copies[0]?.read(into, range);
+    const shown = this.#shown(series, range, into.countMax).filter(({ timesMs }) => timesMs.length > 0);
     into.clear();
-    for (const each of bodies) uniteBodies(into, each);
-    appendRange(into, taken, range);
-    if (taken.timestampsKey) into.timestampsKey = this.#keyOf(taken.timestampsKey, range);
-    for (const ending of endings) {
-      const isAsked = ending.timeMs >= range.startMs && ending.timeMs <= range.endMs;
-      if (isAsked && isEnd(ending, lived, endings)) insertEnd(into, ending);
+    for (const { samples, timesMs } of shown) this.#add(samples, timesMs, into);
+    into.histograms = histogramsOf(shown);
+    const [only] = shown;
+    if (only && shown.length === 1) into.timestampsKey = this.#keyOf(only.samples, into.count, range);
+  }
+
+  /** The start timestamp of each sample comes from the server that scraped the sample. */
+  readStarts(series: SelectedCopies, range: TimeRange, into: SampleBuffer): void {
+    const shown = this.#shown(series, range, into.countMax);
+    const starts = this.#buffer(series.copies.length, into.countMax);
+    into.clear();
+    for (const [server, { timesMs }] of shown.entries()) {
+      const known = series.copies[server]?.starts;
+      if (!known || timesMs.length === 0) continue;
+      known.read(starts, range);
+      this.#add(starts, timesMs, into);
     }
   }
 
-  /** Equal for equal timestamps, as SampleBuffer.timestampsKey must be. */
-  #keyOf(column: object, { startMs, endMs }: TimeRange): object {
+  #buffer(index: number, countMax: number): SampleBuffer {
+    const buffer = (this.#ofCopies[index] ??= new SampleBuffer(256, this.#admit));
+    buffer.countMax = countMax;
+    return buffer;
+  }
+
+  #shown({ copies, selected }: SelectedCopies, range: TimeRange, countMax: number): Shown[] {
+    const readAll = (reachMs: number, limit: number): SampleBuffer[] =>
+      copies.map((copy, server) => {
+        const buffer = this.#buffer(server, limit);
+        copy.read(buffer, clipped(widened(range, reachMs), selected));
+        return buffer;
+      });
+    // Callers shorten the range until the samples fit. That cannot help if most samples are around the range.
+    let buffers = readAll(neighbourMs, range.endMs - range.startMs < neighbourMs ? Infinity : countMax);
+    let timelines = buffers.map(timelineOf);
+    if (timelines.some((timeline) => sides.some((side) => lacksNeighbour(timeline, side, range, neighbourMs)))) {
+      buffers = readAll(intervalMaxMs, Infinity);
+      timelines = buffers.map(timelineOf);
+    }
+    return buffers.map((samples, server) => ({ samples, timesMs: shownTimes(timelines, server, range) }));
+  }
+
+  /** Adds the floats and stale markers at some timestamps. */
+  #add(from: SampleBuffer, timesMs: Float64Array, into: SampleBuffer): void {
+    if (into.count === 0) return pickFloats(from, timesMs, into);
+    pickFloats(from, timesMs, this.#picked);
+    if (this.#picked.count > 0) mergeSamples(into, this.#picked, this.#scratch);
+  }
+
+  /** A key as in SampleBuffer.timestampsKey for `count` floats of a copy, if these are all that it has in the range. */
+  #keyOf(samples: SampleBuffer, count: number, { startMs, endMs }: TimeRange): object | undefined {
+    const column = samples.timestampsKey;
+    const floatsMs = samples.timestampsMs.subarray(0, samples.count);
+    if (!column || count !== indexFrom(floatsMs, endMs + 1) - indexFrom(floatsMs, startMs)) return undefined;
     const known = this.#keys.get(column);
     if (known && known.startMs === startMs && known.endMs === endMs) return known.key;
     const key = {};
     this.#keys.set(column, { startMs, endMs, key });
     return key;
   }
+}
 
-  /** Returns the buffer that holds the result: `taken`, or `other` if `taken` is empty. */
-  #fillGaps(taken: SampleBuffer, other: SampleBuffer): SampleBuffer {
-    if (taken.count === 0) return other;
-    const picks = findGapFillers(taken, other);
-    if (picks.length === 0) return taken;
-    const united = this.#united;
-    united.clear();
-    united.countMax = taken.countMax;
-    united.reserve(taken.count + picks.length);
-    let next = 0;
-    for (const pick of picks) {
-      const timeMs = other.timestampsMs[pick] as number;
-      const from = next;
-      while (next < taken.count && (taken.timestampsMs[next] as number) < timeMs) next++;
-      copySamples(united, taken, from, next);
-      copySamples(united, other, pick, pick + 1);
+/** Replaces what `into` holds. Copies values as bits, because a number may lose those of a stale marker. */
+function pickFloats(from: SampleBuffer, timesMs: Float64Array, into: SampleBuffer): void {
+  into.clear();
+  into.reserve(Math.min(timesMs.length, from.count));
+  const { timestampsMs, valueHalves, count } = from;
+  let picked = 0;
+  for (let i = 0, next = 0; i < count && next < timesMs.length;) {
+    const aheadMs = (timestampsMs[i] as number) - (timesMs[next] as number);
+    if (aheadMs === 0) {
+      into.timestampsMs[picked] = timestampsMs[i] as number;
+      into.valueHalves[2 * picked] = valueHalves[2 * i] as number;
+      into.valueHalves[2 * picked + 1] = valueHalves[2 * i + 1] as number;
+      picked++;
     }
-    copySamples(united, taken, next, taken.count);
-    taken.clear();
-    taken.reserve(united.count);
-    copySamples(taken, united, 0, united.count);
-    return taken;
+    if (aheadMs <= 0) i++;
+    if (aheadMs >= 0) next++;
   }
+  into.count = picked;
+  into.mayHoldStale = from.mayHoldStale;
 }
 
-/** Indexes of `other`, ascending. */
-function findGapFillers(taken: SampleBuffer, other: SampleBuffer): number[] {
-  const picks: number[] = [];
-  const { timestampsMs, count } = other;
-  let next = 0;
-  for (let i = 0; i < count; i++) {
-    const timeMs = timestampsMs[i] as number;
-    while (next < taken.count && (taken.timestampsMs[next] as number) < timeMs) next++;
-    const gapMs = Math.min(
-      next > 0 ? timeMs - (taken.timestampsMs[next - 1] as number) : Infinity,
-      next < taken.count ? (taken.timestampsMs[next] as number) - timeMs : Infinity,
-    );
-    const ownMs = Math.min(
-      i > 0 ? timeMs - (timestampsMs[i - 1] as number) : neighbourMs,
-      i + 1 < count ? (timestampsMs[i + 1] as number) - timeMs : neighbourMs,
-      neighbourMs,
-    );
-    if (gapMs > gapShare * ownMs) picks.push(i);
-  }
-  return picks;
-}
-
-/** Removes the stale markers, and returns them. */
-function takeEndings(samples: SampleBuffer, copy: number): Ending[] {
-  const endings: Ending[] = [];
-  const { timestampsMs, valueHalves, count } = samples;
-  let kept = 0;
-  for (let i = 0; i < count; i++) {
-    if (samples.isStale(i)) {
-      endings.push({ copy, timeMs: timestampsMs[i] as number });
-      continue;
+function histogramsOf(shown: readonly Shown[]): SampleBuffer['histograms'] {
+  const picked: { readonly timeMs: number; readonly bytes: Uint8Array }[] = [];
+  for (const { samples, timesMs } of shown) {
+    if (!samples.histograms) continue;
+    const { timestampsMs, encoded } = samples.histograms;
+    for (const [i, timeMs] of timestampsMs.entries()) {
+      if (timesMs[indexFrom(timesMs, timeMs)] === timeMs) picked.push({ timeMs, bytes: encoded[i] as Uint8Array });
     }
-    timestampsMs[kept] = timestampsMs[i] as number;
-    valueHalves[2 * kept] = valueHalves[2 * i] as number;
-    valueHalves[2 * kept + 1] = valueHalves[2 * i + 1] as number;
-    kept++;
   }
-  if (kept < count) samples.timestampsKey = undefined;
-  samples.count = kept;
-  samples.mayHoldStale = false;
-  return endings;
-}
-
-/**
- * True if each other server has marked the series as stale too, or has sent nothing of it for `neighbourMs`. `lived`: all
- * timestamps of each copy, stale markers included.
- */
-function isEnd({ copy, timeMs }: Ending, lived: readonly Float64Array[], endings: readonly Ending[]): boolean {
-  return lived.every((timesMs, other) => {
-    if (other === copy) return true;
-    const lastMs = timesMs.findLast((each) => each <= timeMs);
-    if (lastMs === undefined || lastMs <= timeMs - neighbourMs) return true;
-    return endings.some((ending) => ending.copy === other && ending.timeMs === lastMs);
-  });
-}
-
-/** Inserts a stale marker, unless there is a sample at its time. */
-function insertEnd(into: SampleBuffer, { timeMs }: Ending): void {
-  let at = into.count;
-  while (at > 0 && (into.timestampsMs[at - 1] as number) >= timeMs) at--;
-  if (at < into.count && into.timestampsMs[at] === timeMs) return;
-  into.reserve(1);
-  into.timestampsMs.copyWithin(at + 1, at, into.count);
-  into.valueHalves.copyWithin(2 * at + 2, 2 * at, 2 * into.count);
-  into.timestampsMs[at] = timeMs;
-  into.valueHalves[2 * at] = staleMarkerLow;
-  into.valueHalves[2 * at + 1] = staleMarkerHigh;
-  into.count++;
-  into.mayHoldStale = true;
-  into.timestampsKey = undefined;
-}
-
-function appendRange(into: SampleBuffer, from: SampleBuffer, { startMs, endMs }: TimeRange): void {
-  const { timestampsMs, count } = from;
-  let first = 0;
-  while (first < count && (timestampsMs[first] as number) < startMs) first++;
-  let end = count;
-  while (end > first && (timestampsMs[end - 1] as number) > endMs) end--;
-  into.reserve(end - first);
-  copySamples(into, from, first, end);
-}
-
-/** `into` must have room. Copies values as bits, because a number may lose those of a stale marker. */
-function copySamples(into: SampleBuffer, from: SampleBuffer, first: number, end: number): void {
-  into.timestampsMs.set(from.timestampsMs.subarray(first, end), into.count);
-  into.valueHalves.set(from.valueHalves.subarray(2 * first, 2 * end), 2 * into.count);
-  into.count += end - first;
+  if (picked.length === 0) return undefined;
+  picked.sort((a, b) => a.timeMs - b.timeMs);
+  return { timestampsMs: picked.map(({ timeMs }) => timeMs), encoded: picked.map(({ bytes }) => bytes) };
 }

@@ -5,15 +5,14 @@ import { answerCall, type ApiCall, evaluateSteps, Parameters, type QueryContext 
 import { minuteMs, present, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
 import type { ClusterReadHandlers } from '../../distributed/index.ts';
 import { ClusterSession, type ClusterSessionOptions, ReadIds } from '../../distributed/read/index.ts';
-import type { Labels } from '../../model/index.ts';
 import type { Channel, Clock } from '../../ports/index.ts';
 import {
-  findExemplars,
-  KindsQueryable,
   KnownPairs,
   type Others,
-  PairedQueryable,
   PromqlEngine,
+  ReplicaLabels,
+  type ViewScope,
+  seriesView,
 } from '../../promql/index.ts';
 import { histogramJson } from '../../promql/histograms/index.ts';
 import * as numbers from '../../promql/numbers/index.ts';
@@ -95,6 +94,7 @@ class QueryRole {
   readonly #clock: Clock;
   readonly #engine: PromqlEngine;
   readonly #memory: QueryMemory;
+  readonly #scope: ViewScope;
   readonly #pairs = new KnownPairs();
   readonly #sampleText: TextKernel;
   readonly #cluster: Pick<ClusterSessionOptions, 'main' | 'readIds'> | undefined;
@@ -115,6 +115,7 @@ class QueryRole {
     this.#mayShare = start.memory.queryWorkersMax > 1;
     this.#engine = new PromqlEngine({ subqueryStepMs: start.evaluationIntervalMs });
     this.#reader = reader;
+    this.#scope = { replicaLabels: new ReplicaLabels(start.replicaLabels) };
     this.#sampleText = new TextKernel(start.modules.text);
     this.#cluster = cluster && { main: new RpcPeer<ClusterReadHandlers>(cluster), readIds: new ReadIds() };
     this.#clock = clock;
@@ -256,19 +257,13 @@ class QueryRole {
       numbers,
       sampleText: this.#sampleText,
       histogramJson,
-      nodesOf: async (series: readonly Labels[]) =>
-        this.#cluster?.main.call(
-          'owners',
-          series.map((labels) => this.#reader.partitionOf(labels)),
-        ) ?? series.map(() => []),
-      metadataOf: (metrics: readonly string[]) => this.#main.call('metadataOf', metrics),
-      tsdbStatus: (rowsMax: number) => this.#reader.tsdbStatus(rowsMax),
-      parts: () => this.#reader.parts,
       monotonicMs: () => this.#clock.monotonicMs(),
-      stored: session,
-      queryable: new KindsQueryable(new PairedQueryable(session, this.#pairs)),
-      findExemplars: (request, control) => findExemplars(session, request, control),
-      seriesOf: (request, control) => session.series(request, control),
+      view: {
+        ...seriesView(session, this.#scope, this.#pairs),
+        metadataOf: (metrics) => this.#main.call('metadataOf', metrics),
+        tsdbStatus: (rowsMax) => this.#reader.tsdbStatus(rowsMax),
+        parts: () => this.#reader.parts,
+      },
     };
   }
 

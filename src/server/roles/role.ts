@@ -42,6 +42,8 @@ export interface StorageStart {
   readonly memory: MemoryPlan;
   /** Step of subqueries without a step of their own. */
   readonly evaluationIntervalMs: number;
+  /** The labels beside `__replica__` that tell the servers of a pair apart. Undefined: none. */
+  readonly replicaLabels?: readonly string[];
 }
 
 export function storagePorts(ports: ThreadPorts, { dataDirectory, modules }: StorageStart): StoragePorts {

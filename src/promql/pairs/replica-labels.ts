@@ -1,0 +1,74 @@
+// The labels that tell apart the servers which scrape the same targets. Series that differ only in them are *copies* of one series.
+import { compareUtf8, Labels, type Matcher } from '../../model/index.ts';
+
+/** Always one of them. */
+const usualName = '__replica__';
+
+/** The copies of one series, the first server's first. */
+export interface Copies<Copy> {
+  /** Without the labels of the servers. */
+  readonly labels: Labels;
+  readonly copies: readonly Copy[];
+}
+
+export class ReplicaLabels {
+  /** The names beside `__replica__`, sorted. */
+  readonly furtherNames: readonly string[];
+  /** Sorted. */
+  readonly names: readonly string[];
+  /** The storage returns the same Labels objects to each query. */
+  readonly #removed = new WeakMap<Labels, Labels>();
+
+  /** The names must be ASCII, so that `<` orders them like the labels of a series. */
+  constructor(furtherNames: readonly string[] = []) {
+    this.names = [...new Set([usualName, ...furtherNames])].sort();
+    this.furtherNames = this.names.filter((name) => name !== usualName);
+  }
+
+  /** A selector that names one of the labels asks for the series of each server. */
+  areNamedBy(matchers: readonly Matcher[]): boolean {
+    return matchers.some(({ name }) => this.names.includes(name));
+  }
+
+  /** True if the series has one of the labels. */
+  areOn({ pairs }: Labels): boolean {
+    const { names } = this;
+    // Both lists are sorted, so the search ends early.
+    for (let i = 0, next = 0; i < pairs.length && next < names.length;) {
+      const name = pairs[i] as string;
+      if (name === names[next]) return true;
+      if (name < (names[next] as string)) i += 2;
+      else next++;
+    }
+    return false;
+  }
+
+  removeFrom(labels: Labels): Labels {
+    if (!this.areOn(labels)) return labels;
+    let removed = this.#removed.get(labels);
+    if (!removed) this.#removed.set(labels, (removed = labels.without(...this.names)));
+    return removed;
+  }
+
+  /** Sorted by labels. */
+  group<Copy extends { readonly labels: Labels }>(series: readonly Copy[]): Copies<Copy>[] {
+    const byKey = new Map<string, { readonly labels: Labels; readonly copies: Copy[] }>();
+    for (const each of series) {
+      const labels = this.removeFrom(each.labels);
+      const known = byKey.get(labels.key());
+      if (known) known.copies.push(each);
+      else byKey.set(labels.key(), { labels, copies: [each] });
+    }
+    for (const { copies } of byKey.values()) copies.sort((a, b) => this.#compareServers(a.labels, b.labels));
+    return [...byKey.values()].sort((a, b) => Labels.compare(a.labels, b.labels));
+  }
+
+  /** Other labels must not matter: all series of a target need the same first server. */
+  #compareServers(a: Labels, b: Labels): number {
+    for (const name of this.names) {
+      const order = compareUtf8(a.get(name), b.get(name));
+      if (order !== 0) return order;
+    }
+    return 0;
+  }
+}

@@ -1,0 +1,134 @@
+// Decides which samples and stale markers of each server a united series shows (docs/promql.md). It shows all samples of the first server,
+// and those of the others only in its gaps. (Two scrapes some milliseconds apart can make a counter fall, which `rate` takes for a
+// restart.)
+//
+// The rule looks at timestamps only. All series of a target share them, so the buckets, sum and count of a histogram come from the same
+// scrape. And it looks at neighbours only, so the answer does not depend on where a query begins.
+import { dayMs, minuteMs, secondMs } from '../../base/index.ts';
+import type { SampleBuffer } from '../../model/index.ts';
+import type { TimeRange } from '../queryable.ts';
+
+/** Queries look back this far for a sample. The rule needs at least so much more on both sides of a range. */
+export const neighbourMs = 5 * minuteMs;
+/** The scrape interval of a sample without a nearer neighbour. The rule never looks further. */
+export const intervalMaxMs = dayMs;
+/** A sample fills a gap if the samples of earlier servers are further away than this share of its scrape interval. */
+const gapShare = 0.75;
+/** Up to this scrape interval, the series of one server has a value at all times, even if its scrapes are a little late. */
+const unbrokenIntervalMaxMs = neighbourMs - 30 * secondMs;
+
+/** The timestamps of one server's copy, ascending. */
+export interface CopyTimeline {
+  /** Of floats and histograms. */
+  readonly samplesMs: Float64Array;
+  readonly markersMs: Float64Array;
+}
+
+const noTimes = new Float64Array();
+
+/** Valid until the buffer changes. */
+export function timelineOf(samples: SampleBuffer): CopyTimeline {
+  const floatsMs = samples.timestampsMs.subarray(0, samples.count);
+  const { mayHoldStale, histograms } = samples;
+  const liveMs = mayHoldStale ? floatsMs.filter((_, i) => !samples.isStale(i)) : floatsMs;
+  return {
+    samplesMs: histograms ? joinTimes(liveMs, histograms.timestampsMs) : liveMs,
+    markersMs: liveMs.length < floatsMs.length ? floatsMs.filter((_, i) => samples.isStale(i)) : noTimes,
+  };
+}
+
+/** The ascending timestamps of two ascending lists. */
+export function joinTimes(some: Float64Array, others: ArrayLike<number>): Float64Array {
+  if (others.length === 0) return some;
+  const all = new Float64Array(some.length + others.length);
+  all.set(some);
+  all.set(others, some.length);
+  return some.length === 0 ? all : all.sort();
+}
+
+/** The index of the first timestamp that is not before `timeMs`. */
+export function indexFrom(timesMs: Float64Array, timeMs: number): number {
+  let low = 0;
+  for (let high = timesMs.length; low < high;) {
+    const middle = (low + high) >>> 1;
+    if ((timesMs[middle] as number) < timeMs) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+function within(timesMs: Float64Array, { startMs, endMs }: TimeRange): Float64Array {
+  return timesMs.subarray(indexFrom(timesMs, startMs), indexFrom(timesMs, endMs + 1));
+}
+
+/** The timestamps in `range` at which the series shows a sample or stale marker of a server. `timelines`: the first server's first. */
+export function shownTimes(timelines: readonly CopyTimeline[], server: number, range: TimeRange): Float64Array {
+  const own = timelines[server] as CopyTimeline;
+  const endsMs = within(own.markersMs, range).filter((timeMs) => timelines.every((each) => hasEnded(each, timeMs)));
+  if (server === 0) return joinTimes(within(own.samplesMs, range), endsMs);
+  const earlierMs = timelines.slice(0, server).map(({ samplesMs }) => samplesMs);
+  return joinTimes(endsMs, gapFillers(own, earlierMs.reduce(joinTimes), range));
+}
+
+/** True if the server has marked the series as stale by this time, or has sent nothing of it for `neighbourMs`. */
+function hasEnded({ samplesMs, markersMs }: CopyTimeline, timeMs: number): boolean {
+  const sampleMs = timeAt(samplesMs, indexFrom(samplesMs, timeMs + 1) - 1);
+  return sampleMs <= timeMs - neighbourMs || sampleMs < timeAt(markersMs, indexFrom(markersMs, timeMs + 1) - 1);
+}
+
+/** Infinite before the first and after the last timestamp. */
+function timeAt(timesMs: Float64Array, index: number): number {
+  if (index < 0) return -Infinity;
+  return index < timesMs.length ? (timesMs[index] as number) : Infinity;
+}
+
+function gapFillers(own: CopyTimeline, earlierMs: Float64Array, { startMs, endMs }: TimeRange): number[] {
+  const { samplesMs } = own;
+  const fillersMs: number[] = [];
+  let next = 0;
+  for (let i = indexFrom(samplesMs, startMs); i < samplesMs.length && (samplesMs[i] as number) <= endMs; i++) {
+    const timeMs = samplesMs[i] as number;
+    while (next < earlierMs.length && (earlierMs[next] as number) < timeMs) next++;
+    const beforeMs = timeMs - timeAt(earlierMs, next - 1);
+    const afterMs = timeAt(earlierMs, next) - timeMs;
+    if (Math.min(beforeMs, afterMs) > distanceMin(intervalAt(own, i), beforeMs + afterMs)) fillersMs.push(timeMs);
+  }
+  return fillersMs;
+}
+
+/** The scrape interval of a sample: the distance to its nearest neighbour. */
+function intervalAt({ samplesMs, markersMs }: CopyTimeline, index: number): number {
+  const timeMs = samplesMs[index] as number;
+  const toSampleMs = Math.min(timeMs - timeAt(samplesMs, index - 1), timeAt(samplesMs, index + 1) - timeMs);
+  if (toSampleMs <= neighbourMs) return toSampleMs;
+  // A series that lived for one scrape has only its marker. But some senders write markers at once, not at the next scrape.
+  const marker = indexFrom(markersMs, timeMs);
+  const toMarkerMs = Math.min(timeMs - timeAt(markersMs, marker - 1), timeAt(markersMs, marker) - timeMs);
+  return Math.min(toSampleMs, Math.max(toMarkerMs, neighbourMs), intervalMaxMs);
+}
+
+/** A sample in a gap of this length is shown if it is further than this from both ends. */
+function distanceMin(intervalMs: number, gapMs: number): number {
+  const usualMs = gapShare * intervalMs;
+  if (gapMs <= neighbourMs || intervalMs > unbrokenIntervalMaxMs) return usualMs;
+  // At intervals above two minutes, the usual distance would leave times at which a query finds no sample.
+  return Math.min(usualMs, (neighbourMs - intervalMs) / 2);
+}
+
+/**
+ * True if the scrape interval of a sample in `range` may depend on samples that are more than `reachMs` outside it. That can only be the
+ * outermost sample on a side. `timeline` must have the two outermost timestamps on this side, within `reachMs` of the range.
+ */
+export function lacksNeighbour(
+  { samplesMs, markersMs }: CopyTimeline,
+  side: 'start' | 'end',
+  range: TimeRange,
+  reachMs: number,
+): boolean {
+  const timesMs = joinTimes(samplesMs, markersMs);
+  const [outer, inner] = side === 'start' ? [0, 1] : [timesMs.length - 1, timesMs.length - 2];
+  const timeMs = timeAt(timesMs, outer);
+  if (timeMs < range.startMs || timeMs > range.endMs) return false;
+  const knownMs = reachMs + (side === 'start' ? timeMs - range.startMs : range.endMs - timeMs);
+  return knownMs < intervalMaxMs && Math.abs(timeAt(timesMs, inner) - timeMs) > knownMs;
+}
