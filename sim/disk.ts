@@ -319,7 +319,10 @@ export class SimDisk implements Disk {
       },
       write: (source, offset) => change('write', { offset, bytes: source.slice() }),
       sync,
-      truncate: (sizeBytes) => change('truncate', { offset: sizeBytes, bytes: undefined }),
+      truncate: (sizeBytes) => {
+        change('truncate', { offset: node.allocatedBytes > 0 ? 0 : sizeBytes, bytes: undefined });
+        node.allocatedBytes = Math.min(node.allocatedBytes, sizeBytes);
+      },
       close: () => undefined,
       writeAsync: async (sources, offset) => {
         // The bytes are read late, as on a thread pool, so that tests notice if the caller changes them in the meantime.

@@ -61,6 +61,29 @@ suite('a full disk', () => {
     assert.deepEqual([...(await readAll(again)).keys()], [`3 ${startMs}`]);
   });
 
+  test('the reserve helps again and again, although another program takes whatever is free', async () => {
+    const disk = await storedWorld();
+    const world = await openWorld(disk);
+    const { compactor, ingester } = world.storage;
+    for (let round = 0; round < 100; round++) {
+      fill(disk);
+      ingester.state.save('record', new Uint8Array(2_000).fill(round));
+      fill(disk);
+      const selectors = new TextEncoder().encode(`[[["series","=","${100 + round}"]]]`);
+      await world.clock.runUntil(compactor.applyRules([{ id: `d${round}`, selectors, startMs: 0, endMs: startMs }]));
+    }
+    assert.equal(ingester.state.load('record')?.[0], 99);
+  });
+
+  test('work for which the reserve is too small does not use it up', async () => {
+    const disk = await storedWorld();
+    const { state } = (await openWorld(disk)).storage.ingester;
+    fill(disk);
+    assert.throws(() => state.save('marks', new Uint8Array(2_000_000)), { code: 'DISK_FULL' });
+    fill(disk);
+    state.save('record', new Uint8Array(500_000));
+  });
+
   test('the head is flushed with the space of the reserve', async () => {
     const disk = await storedWorld();
     const world = await openWorld(disk);

@@ -1,8 +1,9 @@
 // Keeps the node working on a full disk: only writes stop.
 //
-// The file `reserve` holds some space. If a flush, a delete, retention or a small state file finds the disk full, it removes the reserve
-// and tries again. The compactor creates the reserve again as soon as it can. While there is no reserve, or almost no free space besides
-// it, writes are refused, so that they do not use the space that was just freed.
+// The file `reserve` holds some space. If a flush, a delete, retention or a small state file finds the disk full, it gets a piece of
+// the reserve and tries again. Afterwards the free space returns to the reserve at once, because the program that has filled the disk may
+// take whatever becomes free. The compactor enlarges the reserve again as soon as it can. While the reserve is below its minimum, or
+// there is almost no free space besides it, writes are refused.
 //
 // Other releases ignore the file. All state is on the disk itself, so every thread can check it.
 import { hasCode, kib, mib, TimbalaError } from '../../base/index.ts';
@@ -14,10 +15,21 @@ const reserveBytesMin = mib;
 const reserveBytesMax = 256 * mib;
 /** With less free space than this, writes are refused. It is enough for a WAL file and for writes that are under way. */
 const freeBytesMin = 256 * kib;
+/** The first piece is enough for a small file. Pieces grow fast, because each further attempt repeats the work. */
+const firstFreedBytes = 32 * kib;
+const freedGrowth = 8;
+/** One block: a file system may need it to enlarge the reserve. */
+const leftFreeBytes = 4 * kib;
 
 /** If false, writes are refused until there is room again. */
 export function hasRoom(disk: Disk): boolean {
-  return disk.exists(path) && disk.freeBytes() >= freeBytesMin;
+  if (disk.freeBytes() < freeBytesMin) return false;
+  try {
+    return sizeOf(disk) >= reserveBytesMin;
+  } catch {
+    // Another thread has just removed it, or the process has no file descriptor left, which does not make the disk full.
+    return disk.exists(path);
+  }
 }
 
 /** The error for clients. */
@@ -28,14 +40,43 @@ export function diskFull(): TimbalaError {
   );
 }
 
-/** Runs `work`. If the disk is full, frees the reserve and runs it once more. */
+/** Runs `work`. While it finds the disk full, frees more and more of the reserve and runs it again. */
 export function withReserve<Result>(disk: Disk, work: () => Result): Result {
+  let heldBytes = 0;
   try {
-    return work();
-  } catch (error) {
-    if (!hasCode(error, 'DISK_FULL') || !disk.exists(path)) throw error;
-    disk.removeFile(path);
-    return work();
+    for (let freedBytes = firstFreedBytes; ; freedBytes *= freedGrowth) {
+      try {
+        return work();
+      } catch (error) {
+        if (!hasCode(error, 'DISK_FULL') || !disk.exists(path)) throw error;
+      }
+      const sizeBytes = sizeOf(disk);
+      heldBytes ||= sizeBytes;
+      shrink(disk, sizeBytes - freedBytes);
+    }
+  } finally {
+    if (heldBytes > 0) takeBack(disk, heldBytes);
+  }
+}
+
+function shrink(disk: Disk, sizeBytes: number): void {
+  if (sizeBytes <= 0) return disk.removeFile(path);
+  const file = disk.open(path, 'write');
+  try {
+    file.truncate(sizeBytes);
+  } finally {
+    file.close();
+  }
+}
+
+/** Never throws: the caller must learn whether its own work was done. */
+function takeBack(disk: Disk, wantedBytes: number): void {
+  try {
+    const sizeBytes = sizeOf(disk);
+    const takenBytes = Math.min(wantedBytes - sizeBytes, disk.freeBytes() - leftFreeBytes);
+    if (takenBytes > 0) disk.allocate(path, sizeBytes + takenBytes);
+  } catch {
+    // Another program or thread was faster. `renewReserve` tries again, and reports other errors.
   }
 }
 
@@ -44,7 +85,7 @@ export function withReserve<Result>(disk: Disk, work: () => Result): Result {
  * minimum. If there is no room, it stays as it is. Throws other disk errors.
  */
 export function renewReserve(disk: Disk, wantedBytes: number): void {
-  const heldBytes = disk.exists(path) ? sizeOf(disk) : 0;
+  const heldBytes = sizeOf(disk);
   const freeBytes = disk.freeBytes();
   const possibleBytes = Math.max(reserveBytesMin, heldBytes + freeBytes / 2);
   const sizeBytes = Math.floor(Math.min(Math.max(wantedBytes, reserveBytesMin), reserveBytesMax, possibleBytes));
@@ -56,7 +97,9 @@ export function renewReserve(disk: Disk, wantedBytes: number): void {
   }
 }
 
+/** 0 if there is no reserve. */
 function sizeOf(disk: Disk): number {
+  if (!disk.exists(path)) return 0;
   const file = disk.open(path, 'read');
   try {
     return file.sizeBytes();

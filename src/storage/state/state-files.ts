@@ -1,7 +1,7 @@
 // Small durable files: the cluster state, marks, the horizon of retention (docs/formats/state.md). Each is replaced as a whole: written
 // under a temporary name, synced, renamed, and the directory synced. The owner of a file defines its contents.
 import { crc32 } from 'node:zlib';
-import { TimbalaError } from '../../base/index.ts';
+import { hasCode, TimbalaError } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import { newerFormat } from '../newer-format.ts';
 import { readFile } from '../read-file.ts';
@@ -48,6 +48,10 @@ export class StateFiles {
     try {
       file.write(encode(bytes), 0);
       file.sync();
+    } catch (error) {
+      // The incomplete file would keep the space that the reserve has given.
+      if (hasCode(error, 'DISK_FULL')) file.truncate(0);
+      throw error;
     } finally {
       file.close();
     }
