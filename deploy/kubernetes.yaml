@@ -118,6 +118,12 @@ spec:
             initialDelaySeconds: 30
             timeoutSeconds: 10
             failureThreshold: 6
+          # A rolling update goes on when the last pod is ready, which is before a new volume has its copies. The pause is for the
+          # Service, which must drop this pod before its port closes.
+          lifecycle:
+            preStop:
+              exec:
+                command: [sh, -c, 'sleep 5; exec node /opt/timbala/scripts/timbala.mjs cluster may-stop --wait=10m']
           resources:
             requests:
               cpu: 500m
@@ -143,7 +149,8 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      terminationGracePeriodSeconds: 60
+      # The wait of preStop, and a minute to stop. Afterwards Kubernetes ends the pod, whatever the cluster says.
+      terminationGracePeriodSeconds: 660
       # Two nodes on one machine would be away together.
       topologySpreadConstraints:
         - maxSkew: 1

@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { parseAllDocuments } from 'yaml';
 import { parseArguments } from '../src/cli/arguments.ts';
 import { parseConfig } from '../src/server/index.ts';
 import { removeDirectory, temporaryDirectory } from './support/processes.ts';
@@ -17,14 +18,25 @@ test('every option in deploy/ is understood', () => {
   const nodeFiles = text.filter((each) => each.includes('--peers=') || each.includes('ExecStart='));
   assert.equal(nodeFiles.length, 3, 'Kubernetes, Compose and systemd');
   for (const each of nodeFiles) {
-    const given = [...each.matchAll(/(?<=[\s'"])--[a-z-]+=[^\s'"]+/g)].map(([option]) =>
-      option.replace('$(POD_NAME)', 'timbala-0'),
+    const given = [...each.replace(/ cluster may-stop .*/, '').matchAll(/(?<=[\s'"])--[a-z-]+=[^\s'"]+/g)].map(
+      ([option]) => option.replace('$(POD_NAME)', 'timbala-0'),
     );
     assert.ok(given.length > 0);
     const command = parseArguments(given, {});
     assert.ok(command.kind === 'serve');
     parseConfig(command.given, 'timbala-0');
   }
+});
+
+test('a pod asks the cluster before it stops, and has the time to wait for it', () => {
+  const documents = parseAllDocuments(readFileSync(join(folder, 'kubernetes.yaml'), 'utf8'));
+  const pod = documents.map((each) => each.toJS()).find(({ kind }) => kind === 'StatefulSet').spec.template.spec;
+  const script: string = pod.containers[0].lifecycle.preStop.exec.command.at(-1);
+  const [, pauseSeconds, program, words = ''] = /^sleep (\d+); exec node (\S+) (.*)$/.exec(script) ?? [];
+  assert.ok(readFileSync(join(folder, 'Dockerfile'), 'utf8').includes(`ENTRYPOINT ["node", "${program}"]`));
+  const command = parseArguments(words.split(' '), {});
+  assert.ok(command.kind === 'cluster' && command.action === 'may-stop' && command.waitMs);
+  assert.ok(pod.terminationGracePeriodSeconds >= Number(pauseSeconds) + command.waitMs / 1000 + 30);
 });
 
 test('systemd understands the unit', (context) => {

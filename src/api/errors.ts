@@ -59,6 +59,7 @@ const typeByCode: Readonly<Record<string, ErrorType>> = {
   STORAGE_REPLAYING: 'unavailable',
   DISK_UNAVAILABLE: 'unavailable',
   DISK_FULL: 'unavailable',
+  STORE_FULL: 'unavailable',
   READ_TOO_LARGE: 'execution',
   READ_NOT_MEMBER: 'unavailable',
   READ_INCOMPLETE: 'unavailable',

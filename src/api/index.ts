@@ -31,6 +31,7 @@ export {
   featuresHandler,
   flagsHandler,
   healthyHandler,
+  mayStopHandler,
   metadataHandler,
   prometheusVersion,
   readyHandler,

@@ -16,10 +16,13 @@ const plainText = { 'content-type': 'text/plain; charset=utf-8' };
 
 export const healthyHandler: HttpHandler = () => ({ status: 200, headers: plainText, body: 'Timbala is healthy.\n' });
 
-/** `limitation` returns what a ready node can't do now, or undefined. */
+const startingText = 'the node is replaying the WAL of earlier runs, or is not an active member of its cluster yet';
+
+/** `limitation` returns what a ready node can't do now, and `hindrance` why a node that has started is not ready. */
 export function readyHandler(
   isReady: () => boolean,
   limitation: () => string | undefined = () => undefined,
+  hindrance: () => string | undefined = () => undefined,
 ): HttpHandler {
   return () =>
     isReady()
@@ -27,8 +30,16 @@ export function readyHandler(
       : {
           status: 503,
           headers: plainText,
-          body: 'Not ready: the node is replaying the WAL of earlier runs, or is not an active member of its cluster yet.\n',
+          body: `Not ready: ${hindrance() ?? startingText}.\n`,
         };
+}
+
+/** Gives no reason, because it needs no log-in. */
+export function mayStopHandler(mayStop: () => Promise<boolean>): HttpHandler {
+  return async () =>
+    (await mayStop())
+      ? { status: 200, headers: plainText, body: 'yes\n' }
+      : { status: 503, headers: plainText, body: 'no\n' };
 }
 
 export function buildInfoHandler(timbalaVersion: string, runtimeVersion: string): HttpHandler {

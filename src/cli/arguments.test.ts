@@ -52,12 +52,15 @@ test('cluster commands have an action, the name of a member, and the address of 
     [forced.kind === 'cluster' && forced.isForced, forced.kind === 'cluster' && forced.httpAddress],
     [true, 'b:1'],
   );
+  assert.partialDeepStrictEqual(parse('cluster may-stop --wait 10m'), { action: 'may-stop', waitMs: 600_000 });
+  assert.throws(() => parse('cluster may-stop --wait=10'), /COMMAND_INVALID: --wait=10; expected a time such as/);
   assert.equal(parse('cluster --help').kind, 'help');
   const wrong = [
     'cluster',
     'cluster stop',
     'cluster remove',
     'cluster status a',
+    'cluster status --wait=1m',
     'cluster remove a --force',
     'cluster remove --frce',
   ];

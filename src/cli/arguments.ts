@@ -5,7 +5,7 @@ import { TimbalaError } from '../base/index.ts';
 import { httpAddressVariable } from './command-options.ts';
 import { type ExportCommand, exportUsage, parseExportCommand } from './export-arguments.ts';
 import { type ImportCommand, importUsage, parseImportCommand } from './import-arguments.ts';
-import { environmentName, type OptionName, optionNames, options } from '../server/index.ts';
+import { environmentName, type OptionName, optionNames, options, parseDurationMs } from '../server/index.ts';
 
 export type Command =
   | HelpCommand
@@ -34,10 +34,13 @@ export interface ClusterCommand {
   /** Address of the node that gets the request: HOST:PORT, or a URL, which may contain a user and a password. */
   readonly httpAddress: string;
   readonly isForced: boolean;
+  /** How long `may-stop` waits for a yes. */
+  readonly waitMs?: number;
 }
 
-const clusterActions = ['status', 'decommission', 'remove'] as const;
-const clusterUsage = 'timbala cluster status|decommission|remove NODE [--http-addr=HOST:PORT|URL] [--force]';
+const clusterActions = ['status', 'may-stop', 'decommission', 'remove'] as const;
+const clusterUsage =
+  'timbala cluster status|may-stop|decommission|remove NODE [--http-addr=HOST:PORT|URL] [--wait=TIME] [--force]';
 
 /** Throws COMMAND_INVALID. */
 function parseClusterCommand(
@@ -48,10 +51,13 @@ function parseClusterCommand(
   const words: string[] = [];
   let httpAddress = environment[httpAddressVariable] || 'localhost:9080';
   let isForced = false;
+  let waitText: string | undefined;
   for (let argument = rest.shift(); argument !== undefined; argument = rest.shift()) {
     const address = /^--http-addr(?:=(.*))?$/.exec(argument);
+    const wait = /^--wait(?:=(.*))?$/.exec(argument);
     if (argument === '--help' || argument === '-h') return { kind: 'help', text: helpText() };
     if (argument === '--force') isForced = true;
+    else if (wait) waitText = wait[1] ?? rest.shift() ?? '';
     else if (address) httpAddress = address[1] ?? rest.shift() ?? '';
     else words.push(argument);
   }
@@ -60,10 +66,28 @@ function parseClusterCommand(
   const [node = ''] = words;
   const wordsCount = action === 'remove' ? 1 : 0;
   const isWrong = words.length !== wordsCount || node.startsWith('-') || httpAddress === '';
-  if (!action || isWrong || (isForced && action !== 'decommission')) {
+  if (
+    !action ||
+    isWrong ||
+    (isForced && action !== 'decommission') ||
+    (waitText !== undefined && action !== 'may-stop')
+  ) {
     throw new TimbalaError('COMMAND_INVALID', `${argv.join(' ')}; expected ${clusterUsage}`);
   }
-  return { kind: 'cluster', action, node, httpAddress, isForced };
+  return {
+    kind: 'cluster',
+    action,
+    node,
+    httpAddress,
+    isForced,
+    ...(waitText !== undefined && { waitMs: parseWait(waitText) }),
+  };
+}
+
+function parseWait(text: string): number {
+  const waitMs = text === '0' ? 0 : parseDurationMs(text);
+  if (waitMs !== undefined) return waitMs;
+  throw new TimbalaError('COMMAND_INVALID', `--wait=${text}; expected a time such as 30s or 10m`);
 }
 
 /** Throws OPTION_UNKNOWN, OPTION_INCOMPLETE, ARGUMENT_UNEXPECTED, COMMAND_INVALID. */
@@ -157,6 +181,7 @@ export function helpText(): string {
     'The commands use a running node, by default the one at localhost:9080. If it has a log-in, set\n',
     `${httpAddressVariable}=https://NAME:PASSWORD@HOST:PORT in the environment:\n`,
     '  status        nodes of the cluster, their state, and what they are doing\n',
+    '  may-stop      ends with 0 if the cluster can do without this node now, otherwise with 1. --wait=10m waits so long for that\n',
     '  decommission  moves the data of this node to the others; then it leaves. If fewer than three would remain: only with --force\n',
     '  remove NODE   removes a node that will not return; the others make new copies of its samples\n',
   ].join('');

@@ -126,3 +126,28 @@ test('a URL may have HTTPS, a path, and a log-in', async () => {
   const secret = runClusterCommand({ ...command, httpAddress: 'alice:se%cret@127.0.0.1:1' });
   await assert.rejects(secret, ({ message }: Error) => /neither HOST:PORT/.test(message) && !message.includes('cret'));
 });
+
+test('may-stop waits for a yes, gives the reason for a no, and also works with a node of 0.2.0', async () => {
+  const members = ['a', 'b', 'c'].map((name) => ({ ...member, name, isSelf: name === 'a', presence: 'here' }));
+  let tolerance = { level: 'none', text: 'No node may fail: b is being rebuilt.' };
+  let answers: string[] = [];
+  const server = createServer(({ url }, response) => {
+    if (url === '/-/may-stop') response.end(answers.shift() ?? 'Not Found\n');
+    else response.end(JSON.stringify({ data: { state: 'active', members, tolerance } }));
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const httpAddress = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const command = { kind: 'cluster', action: 'may-stop', node: '', httpAddress, isForced: false } as const;
+  const needed = /CLUSTER_NEEDS_NODE: do not stop .* No node may fail: b is being rebuilt\.$/;
+  try {
+    answers = ['no\n', 'no\n', 'yes\n'];
+    await assert.rejects(runClusterCommand(command), needed);
+    assert.match(await runClusterCommand({ ...command, waitMs: hourMs }), /may stop/);
+    await assert.rejects(runClusterCommand(command), needed);
+    tolerance = { level: 'full', text: 'Any one node may fail.' };
+    assert.match(await runClusterCommand(command), /may stop/);
+  } finally {
+    await new Promise((resolve) => server.close(resolve));
+  }
+  await assert.rejects(runClusterCommand({ ...command, waitMs: hourMs }), /CLUSTER_NOT_REACHED/);
+});

@@ -1,16 +1,19 @@
 // `timbala cluster …`: sends a request to a running node, and describes its answer.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { dayMs, errorMessage, hourMs, secondMs, TimbalaError } from '../base/index.ts';
-import type { ClusterStatusPage } from '../server/index.ts';
+import { SystemClock } from '../node/index.ts';
+import { type ClusterStatusPage, mayStop } from '../server/index.ts';
 import type { ClusterCommand } from './arguments.ts';
 import { type AskedNode, nodeAt } from './asked-node.ts';
 
-/** Returns the text to print. Throws CLUSTER_NOT_REACHED, CLUSTER_REFUSED. */
+/** Returns the text to print. Throws CLUSTER_NOT_REACHED, CLUSTER_REFUSED, CLUSTER_NEEDS_NODE. */
 export async function runClusterCommand(
-  { action, node: other, httpAddress, isForced }: ClusterCommand,
+  { action, node: other, httpAddress, isForced, waitMs = 0 }: ClusterCommand,
   timeoutMs = patienceMs,
 ): Promise<string> {
   const node = nodeAt(httpAddress);
-  if (action === 'status') return statusText(pageOf(await ask(node, 'status/cluster', 'GET', timeoutMs), node.host));
+  if (action === 'status') return statusText(await statusOf(node, timeoutMs));
+  if (action === 'may-stop') return awaitMayStop(node, waitMs, timeoutMs);
   if (action === 'decommission') {
     await ask(node, `admin/cluster/decommission?force=${isForced}`, 'POST', timeoutMs);
     return `The node at ${node.host} sends its samples to the other nodes. Stop it when its state is "left": timbala cluster status.\n`;
@@ -22,19 +25,56 @@ export async function runClusterCommand(
 /** Answers take seconds at most. For example, removing a node waits two seconds for it. */
 const patienceMs = 20 * secondMs;
 
+/** A node gives a new answer once a second. */
+const mayStopPauseMs = secondMs;
+
+/** A node that can't be reached gets no yes, and no second try: its address may be wrong, or it may need to be stopped. */
+async function awaitMayStop(node: AskedNode, waitMs: number, timeoutMs: number): Promise<string> {
+  const clock = new SystemClock();
+  const endMs = clock.monotonicMs() + waitMs;
+  while (!(await askMayStop(node, timeoutMs))) {
+    if (clock.monotonicMs() >= endMs) {
+      // The reason needs a log-in, which the answer itself does not.
+      const page = await statusOf(node, timeoutMs).catch(() => undefined);
+      const reason = page?.tolerance?.text ?? 'The page Cluster says why; so does this command, with a log-in.';
+      throw new TimbalaError('CLUSTER_NEEDS_NODE', `do not stop the node at ${node.host} now. ${reason}`);
+    }
+    await sleep(mayStopPauseMs);
+  }
+  return `The node at ${node.host} may stop. Stop no other node until it is back.\n`;
+}
+
+async function askMayStop(node: AskedNode, timeoutMs: number): Promise<boolean> {
+  const { body } = await request(node, '-/may-stop', 'GET', timeoutMs);
+  if (body === 'yes\n' || body === 'no\n') return body === 'yes\n';
+  // Release 0.2.0 lacks the route, and its nodes are restarted for the upgrade.
+  return mayStop(await statusOf(node, timeoutMs));
+}
+
+async function statusOf(node: AskedNode, timeoutMs: number): Promise<ClusterStatusPage> {
+  return pageOf(await ask(node, 'status/cluster', 'GET', timeoutMs), node.host);
+}
+
 async function ask(node: AskedNode, path: string, method: string, timeoutMs: number): Promise<string> {
-  const url = `${node.url}/api/v1/${path}`;
-  let response: Response;
-  let body: string;
+  const { url, response, body } = await request(node, `api/v1/${path}`, method, timeoutMs);
+  if (response.ok) return body;
+  throw new TimbalaError('CLUSTER_REFUSED', errorText(body) ?? `${url} answered ${response.status}`);
+}
+
+async function request(
+  node: AskedNode,
+  path: string,
+  method: string,
+  timeoutMs: number,
+): Promise<{ url: string; response: Response; body: string }> {
+  const url = `${node.url}/${path}`;
   try {
-    response = await fetch(url, { method, headers: node.headers, signal: AbortSignal.timeout(timeoutMs) });
-    body = await response.text();
+    const response = await fetch(url, { method, headers: node.headers, signal: AbortSignal.timeout(timeoutMs) });
+    return { url, response, body: await response.text() };
   } catch (cause) {
     const reason = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause;
     throw new TimbalaError('CLUSTER_NOT_REACHED', `${url}: ${errorMessage(reason)}; name a node by --http-addr`);
   }
-  if (response.ok) return body;
-  throw new TimbalaError('CLUSTER_REFUSED', errorText(body) ?? `${url} answered ${response.status}`);
 }
 
 function pageOf(answer: string, httpAddress: string): ClusterStatusPage {
@@ -76,7 +116,7 @@ export function statusText(page: ClusterStatusPage): string {
   if (page.members.length > 0) lines.push('', ...memberRows(page));
   const advice = adviceFor(page);
   const unhealed = page.losses.filter(({ isHealed }) => !isHealed).length;
-  if (page.tolerance) lines.push('', page.tolerance.text);
+  if (page.tolerance) lines.push('', ...(page.health ? [page.health.text] : []), page.tolerance.text);
   lines.push('', ...(page.underWay.length > 0 ? page.underWay.map((line) => `- ${line}`) : ['nothing is under way']));
   if (unhealed > 0)
     lines.push(`Copies of ${unhealed} lost data directories are not complete yet: do not lose another one`);

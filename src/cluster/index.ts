@@ -22,6 +22,7 @@ export { type ClusterCounters, ClusterNode } from './node.ts';
 export type { ClusterNodeOptions, ClusterPorts } from './options.ts';
 export {
   type ClusterEvent,
+  aloneText,
   type MemberOutlook,
   type MemberReport,
   onlyCopyText,

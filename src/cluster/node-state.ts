@@ -1,7 +1,7 @@
 // What a node keeps across restarts: the cluster state with its topology, the dirty marks, and which partitions it has. Each
 // change of the cluster state is saved first. Then it takes effect in one step, together with the marks that follow from it.
 import type { PastRetention } from '../model/index.ts';
-import { TimbalaError, windowMs } from '../base/index.ts';
+import { errorMessage, TimbalaError, windowMs } from '../base/index.ts';
 import type { Clock, Log } from '../ports/index.ts';
 import { Clocks } from './clocks.ts';
 import {
@@ -13,6 +13,7 @@ import {
   windowStartOf,
 } from './contracts.ts';
 import { type Decisions, type OwnerToken, ownerToken } from './decisions.ts';
+import { diskFailureCode } from './disk-failure.ts';
 import { type Life, SeenLives } from './lives.ts';
 import { MarksTable } from './marks/index.ts';
 import { PartitionSet } from './partition-set.ts';
@@ -52,6 +53,8 @@ export class NodeState {
   readonly lives: SeenLives;
   /** False until the WAL is replayed, its marks exist, and peers were asked whether they have seen more of it. */
   isReady = false;
+  /** Set while this node's disk does not take a cluster state that other members have. They can exchange nothing until it does. */
+  diskTrouble: string | undefined;
   /** Counts each beginning and each end of a drop, to recognise work that began before one. */
   dropsCount = 0;
   /** Counts appends of copies from other nodes. They set no marks, so nothing else shows them. */
@@ -173,9 +176,9 @@ export class NodeState {
     return state === 'active' || state === 'joining' || state === 'leaving';
   }
 
-  /** Whether the node takes part fully. In a rolling restart the next node may then be stopped. */
+  /** Whether the node takes part fully, so that a load balancer may send it requests. */
   get isServing(): boolean {
-    return this.isReady && this.self?.state === 'active' && !this.#isWaitingForOthers;
+    return this.isReady && this.self?.state === 'active' && !this.#isWaitingForOthers && !this.diskTrouble;
   }
 
   /** It has founded a cluster for several nodes, and no other is active yet. It acknowledges nothing, and has nothing to find. */
@@ -285,14 +288,28 @@ export class NodeState {
   }
 
   /** Merges another node's cluster state. */
-  merge(other: ClusterState): Promise<void> {
-    return this.change((clusterState) => {
-      if (clusterState.clusterId === other.clusterId) return clusterState.merge(other);
-      throw new TimbalaError(
-        'CLUSTER_OTHER',
-        `cluster ${other.clusterId} is not ${clusterState.clusterId}; nothing was merged`,
-      );
-    });
+  async merge(other: ClusterState): Promise<void> {
+    try {
+      await this.change((clusterState) => {
+        if (clusterState.clusterId === other.clusterId) return clusterState.merge(other);
+        throw new TimbalaError(
+          'CLUSTER_OTHER',
+          `cluster ${other.clusterId} is not ${clusterState.clusterId}; nothing was merged`,
+        );
+      });
+    } catch (cause) {
+      const code = diskFailureCode(cause);
+      if (code === undefined) throw cause;
+      // The error reaches callers as the failure of a question to a peer, so it must say whose disk it is.
+      const how = code.endsWith('_FULL') ? 'is full' : 'fails';
+      const trouble = `${this.name} can't save the cluster state, because its disk ${how}`;
+      // If only the marks were not saved, the cluster state is in force.
+      if (this.#clusterState.merge(other).hash !== this.#clusterState.hash) {
+        if (!this.diskTrouble) this.log.error('cluster-state-not-saved', { reason: errorMessage(cause) });
+        this.diskTrouble = trouble;
+      }
+      throw new TimbalaError(code, trouble, { cause });
+    }
   }
 
   /** Changes the cluster state, which is saved first. Changes run one after another; `step` gets the result of those before. */
@@ -334,6 +351,8 @@ export class NodeState {
     const known = new Set(this.#clusterState.deletes.map(({ id }) => id));
     if (next.deletes.some(({ id }) => !known.has(id))) await this.store.applyDeletes(next.deletes);
     await this.store.saveState('record', next.encode());
+    if (this.diskTrouble) this.log.info('cluster-state-saved');
+    this.diskTrouble = undefined;
     this.#enforce(next);
     if (this.marks.count > 0) await this.store.saveState('marks', this.marks.encode(this.#topology.hash));
   }

@@ -267,10 +267,13 @@ export class ClusterNode {
       const presence = member.isAlive === false ? 'away' : 'here';
       return { ...member, presence, silentMs: this.state.clocks.silentMs(member.name), ...heard.get(member.name) };
     });
-    const { tolerance, events } = outlookOf(outlooks, losses);
-    const notes = notesOf(this.state, this.#toldFormats).map((what) => ({ level: 'warning' as const, what }));
-    const farewell = farewellEvent(state, partitions.held) ?? [];
-    return { members: outlooks, tolerance, events: [farewell, events, notes].flat() };
+    const notes = notesOf(this.state, this.#toldFormats);
+    return { members: outlooks, ...outlookOf(outlooks, losses, farewellEvent(state, partitions.held), notes) };
+  }
+
+  /** Afterwards `status` and `outlook` contain nothing that was heard before this call. */
+  hearMembers(): Promise<void> {
+    return this.#reports.refresh();
   }
 
   /** Counters of the protocols since the start, for metrics. */

@@ -75,13 +75,14 @@ export class HttpFront {
   }
 
   /** Throws HTTP_BIND_FAILED, HTTP_TLS. */
-  async listen(routes: readonly NodeRoute[], rules: Pick<Rules, 'metrics' | 'writeRoom'>): Promise<void> {
+  async listen(routes: readonly NodeRoute[], rules: Pick<Rules, 'metrics' | 'writeRoom' | 'isReady'>): Promise<void> {
     const { clock, http, log } = this.#ports;
     const { httpBind, isHttpAdminOn: isAdminOn, externalUrl } = this.#config;
     const access = this.#access;
     const allRules: Rules = {
       ...rules,
       isAdminOn,
+      isInCluster: this.#config.cluster !== undefined,
       origins: this.#origins,
       gate: access?.gate,
       audit: new AuditLog(clock, log),

@@ -1,5 +1,6 @@
+export { mayStop } from './cluster/may-stop.ts';
 export type { ClusterStatusPage } from './cluster/status.ts';
 export { formatHostPort, type NodeConfig, parseConfig } from './config.ts';
 export { planMemory } from './memory-plan.ts';
 export { type NodeFacts, type NodePorts, type StartedNode, startNode } from './node.ts';
-export { environmentName, type OptionName, optionNames, options } from './options.ts';
+export { environmentName, type OptionName, optionNames, options, parseDurationMs } from './options.ts';

@@ -30,7 +30,17 @@ const answerOf = (access: Access, handler: HttpHandler, rooms: Rooms): HttpHandl
   const metrics = new NodeMetrics(clock, '1');
   const traces = new Traces(clock, new SystemRandom(), () => undefined);
   const audit = new AuditLog(clock, new TestLog());
-  const rules = { ...rooms, audit, origins: new Origins('.*', []), gate: undefined, isAdminOn: true, metrics, traces };
+  const rules = {
+    ...rooms,
+    audit,
+    origins: new Origins('.*', []),
+    gate: undefined,
+    isAdminOn: true,
+    isInCluster: false,
+    isReady: () => true,
+    metrics,
+    traces,
+  };
   return guarded({ access, methods: ['POST'], path: '/', handler }, rules).handler;
 };
 

@@ -30,6 +30,8 @@ export interface Rules {
   readonly gate: Gate | undefined;
   /** False: requests for `admin` routes are refused. */
   readonly isAdminOn: boolean;
+  readonly isInCluster: boolean;
+  isReady(): boolean;
   readonly audit: AuditLog;
   readonly metrics: NodeMetrics;
   readonly traces: Traces;
@@ -72,7 +74,9 @@ export function guarded(route: NodeRoute, rules: Rules): HttpRoute {
     }
   });
   const withHeaders: HttpHandler = async (request) => {
-    const given: HttpAnswer = request.method === 'OPTIONS' ? { status: 204, headers: {} } : await answer(request);
+    let given: HttpAnswer = request.method === 'OPTIONS' ? { status: 204, headers: {} } : await answer(request);
+    if (isBetterElsewhere(access, given, rules))
+      given = { ...given, headers: { ...given.headers, connection: 'close' } };
     const { headers } = given;
     // The server adds `commonHeaders` to an answer that has none of its own.
     if (!headers['vary'] && !request.header('origin')) return given;
@@ -80,6 +84,15 @@ export function guarded(route: NodeRoute, rules: Rules): HttpRoute {
     return { ...given, headers: { ...headers, ...corsHeaders(request, access, methods, rules.origins), vary } };
   };
   return { methods, path, handler: withHeaders };
+}
+
+/**
+ * Whether another member may do better. The node then ends the connection: a load balancer that forwards connections, such as
+ * a Service of Kubernetes, chooses a node only for a new one, and clients keep theirs for as long as they can.
+ */
+function isBetterElsewhere(access: Access, { status }: HttpAnswer, rules: Rules): boolean {
+  if (!rules.isInCluster || access === 'public') return false;
+  return status === 503 || (access === 'read' && !rules.isReady());
 }
 
 /** `refused`: the answer for a request that must not reach the handler. */

@@ -14,6 +14,7 @@ import {
   type ReplayReport,
 } from '../storage/index.ts';
 import type { BodyQueue } from './body-queue.ts';
+import { mayStopCheck } from './cluster/may-stop.ts';
 import type { ClusterMember } from './cluster/member.ts';
 import type { ClusterStatusPage } from './cluster/status.ts';
 import { ClusterWriteQueue } from './cluster/write-queue.ts';
@@ -318,6 +319,8 @@ class Node implements StartedNode {
       interfaceFiles: this.#facts.interfaceFiles,
       isReady: () => this.#isReady,
       limitation: () => (hasRoom(this.#ports.disk) ? undefined : diskFullText),
+      hindrance: () => this.#member?.diskTrouble,
+      mayStop: mayStopCheck(clock, () => this.#member?.freshStatus() ?? this.#clusterStatus()),
       collect: () => this.#collect(),
       runtimeInfo: () => ({
         startMs: this.#startMs,
@@ -349,7 +352,7 @@ class Node implements StartedNode {
       flush: () => this.#ingester.peer.call('flush', undefined),
       compact: () => this.#compactor.peer.call('compact', undefined),
     });
-    await front.listen(routes, { metrics: this.#metrics, writeRoom: this.#queue.room });
+    await front.listen(routes, { metrics: this.#metrics, writeRoom: this.#queue.room, isReady: () => this.#isReady });
     const { here, elsewhere } = front.urls;
     this.#vitals.setWebUrl(elsewhere);
     log.info('node-started', {
@@ -440,6 +443,7 @@ class Node implements StartedNode {
       isReady: this.#isReady,
       problems: problemsOf({
         isReady: this.#isReady,
+        hindrance: this.#member?.diskTrouble,
         storage,
         generationsCount: ingester?.generationsCount ?? 0,
         replay: this.#replay,

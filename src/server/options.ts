@@ -58,7 +58,7 @@ const sizeUnitsBytes: Readonly<Record<string, number>> = {
  * Accepts capital letters and spaces, because people type them. But M could mean months or megabytes, so only m means
  * minutes.
  */
-function parseDurationMs(text: string): number | undefined {
+export function parseDurationMs(text: string): number | undefined {
   const compact = text.replace(/\s/g, '');
   if (!/^(?:\d+(?:ms|MS|m|[shdwySHDWY]))+$/.test(compact)) return undefined;
   let totalMs = 0;

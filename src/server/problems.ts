@@ -14,6 +14,8 @@ export interface Problem {
 
 export interface ProblemSources {
   readonly isReady: boolean;
+  /** Why an active member is not ready. */
+  readonly hindrance?: string | undefined;
   /** Undefined if the ingester or the compactor did not answer. */
   readonly storage: StorageStatusPage | undefined;
   readonly generationsCount: number;
@@ -46,7 +48,7 @@ export function problemsOf(sources: ProblemSources): Problem[] {
   return [...problems.filter(({ level }) => level === 'error'), ...problems.filter(({ level }) => level === 'warning')];
 }
 
-function readiness({ isReady, storage, replay }: ProblemSources): Problem[] {
+function readiness({ isReady, hindrance, storage, replay }: ProblemSources): Problem[] {
   if (isReady) return [];
   const isReplaying = storage?.head.isReplaying ?? replay === undefined;
   return [
@@ -54,7 +56,7 @@ function readiness({ isReady, storage, replay }: ProblemSources): Problem[] {
       level: 'error',
       what: isReplaying
         ? 'The node is not ready: it replays the WAL of earlier runs, and answers no queries yet.'
-        : 'The node is not ready: it is not an active member of its cluster.',
+        : `The node is not ready: ${hindrance ?? 'it is not an active member of its cluster'}.`,
       remedy: isReplaying ? 'Wait: it takes seconds to minutes.' : 'See the page Cluster for the reason.',
     },
   ];

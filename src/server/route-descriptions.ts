@@ -87,6 +87,7 @@ const search =
 export const routeDescriptions: Readonly<Record<string, RouteDescription>> = {
   '/-/healthy': route('Tells that the process responds', '', text),
   '/-/ready': route('Tells whether the node answers queries', '', text),
+  '/-/may-stop': route('Tells whether the cluster can do without this node now', '', text),
   '/metrics': route('The metrics of the node itself', '', text),
   '/federate': route('The latest samples, for a Prometheus that scrapes them', 'match[] partial_response', text),
   '/version': route('The version of the Prometheus whose API this is'),

@@ -9,7 +9,7 @@ import { nodeRoutes, type RouteDependencies } from './routes.ts';
 import { startTestNode } from './test-node.ts';
 
 const table: Readonly<Record<Access, readonly string[]>> = {
-  public: ['/-/healthy', '/-/ready', '/login', '/logout'],
+  public: ['/-/healthy', '/-/may-stop', '/-/ready', '/login', '/logout'],
   read: [
     '/',
     '/api/v1/admin/tsdb/delete_series/preview',

@@ -24,6 +24,7 @@ import {
   type LogInControl,
   logInHandler,
   logOutHandler,
+  mayStopHandler,
   metadataHandler,
   otlpHandler,
   type OtlpTranslator,
@@ -77,6 +78,9 @@ export interface RouteDependencies {
   isReady(): boolean;
   /** A message if the node is ready but can't do everything, such as on a full disk. */
   limitation(): string | undefined;
+  /** Why an active member is not ready, if it is not. */
+  hindrance(): string | undefined;
+  mayStop(): Promise<boolean>;
   collect(): Promise<readonly MetricFamily[]>;
   runtimeInfo(): RuntimeInfo;
   metadata(metric: string | undefined): Promise<MetadataPage>;
@@ -204,7 +208,13 @@ export function nodeRoutes(dependencies: RouteDependencies): NodeRoute[] {
   add('read', get, '/api/v1/status/user', userHandler(dependencies.logIn));
   add('read', getHead, '/assets/:file', interfaceAssetHandler(dependencies.interfaceFiles));
   add('public', getHead, '/-/healthy', healthyHandler);
-  add('public', getHead, '/-/ready', readyHandler(dependencies.isReady, dependencies.limitation));
+  add(
+    'public',
+    getHead,
+    '/-/ready',
+    readyHandler(dependencies.isReady, dependencies.limitation, dependencies.hindrance),
+  );
+  add('public', getHead, '/-/may-stop', mayStopHandler(dependencies.mayStop));
   add('read', getHead, '/metrics', async () => ({
     status: 200,
     headers: { 'content-type': expositionContentType },

@@ -10,6 +10,7 @@ import {
   deleted,
   diskFull,
   type Fault,
+  inTurn,
   isolated,
   killed,
   nothing,
@@ -26,6 +27,8 @@ import { type Cast, type Load, Stage } from './stage.ts';
 const smallDisk = 2;
 const lightLoad: Load = { seriesPerStep: 10, groupsCount: 4, pauseMs: 100, checkersCount: 2, hasPrometheus: false };
 const fullLoad: Load = { seriesPerStep: 25, groupsCount: 20, pauseMs: 100, checkersCount: 2, hasPrometheus: true };
+
+const restartedInTurn = (index: number): Fault => inTurn(index, restarted(index, 0));
 
 interface Course extends Cast {
   readonly faults: readonly Fault[];
@@ -97,11 +100,16 @@ export const courses: Readonly<Record<string, Course>> = {
       wiped(3),
     ],
   },
-  // Nodes upgraded one after the other, each when the last is ready.
+  // Nodes restarted one after the other, each when it may stop. The wiped one is ready long before the next may.
   rolling: {
     nodesCount: 3,
     load: fullLoad,
-    faults: [nothing(3 * secondMs), ...[0, 1, 2, 0, 1, 2].map((index) => restarted(index, 0))],
+    faults: [
+      nothing(3 * secondMs),
+      ...[0, 1, 2].map(restartedInTurn),
+      inTurn(1, wiped(1)),
+      ...[2, 0, 1].map(restartedInTurn),
+    ],
   },
   versions: upgradeFrom(lastReleaseVersion),
   'oldest-version': upgradeFrom('0.1.0'),

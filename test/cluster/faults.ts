@@ -52,6 +52,20 @@ export function restarted(index: number, downMs: number): Fault {
   };
 }
 
+/** A step of a rolling restart: the fault happens as soon as the cluster says that the node may stop. */
+export function inTurn(index: number, fault: Fault): Fault {
+  return {
+    ...fault,
+    afterMs: 0,
+    async happen(stage) {
+      const askedMs = performance.now();
+      await stage.fleet.mayStop(stage.fleet.node(index), mendedTimeoutMs);
+      stage.journal.note(`it may stop after ${((performance.now() - askedMs) / secondMs).toFixed(1)} s`);
+      await fault.happen(stage);
+    },
+  };
+}
+
 /** SIGTERM, and back as another version, which finds a WAL and new parts of the one before. */
 function exchanged(index: number, name: string, programOf: () => string): Fault {
   return {

@@ -1,9 +1,11 @@
 // The nodes of a cluster as processes: started, killed, stopped, wiped, cut off, stuck, and what the test may expect of each
 // meanwhile. Expectations change before a fault begins and only after it has ended, so that what is asked in between is judged
 // leniently, and everything else strictly.
+import { execFile } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import type { ClusterStatus } from '../../src/cluster/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { type LaunchOptions, ServerProcess } from '../support/processes.ts';
@@ -216,6 +218,18 @@ export class Fleet {
   /** A store was given up: queries do without it until `whole` finds that it is made up for. */
   noteLostStore(): void {
     this.#unhealedCount++;
+  }
+
+  /** Runs `timbala cluster may-stop`. After its yes, no query may warn while this one node is away. */
+  async mayStop(node: FleetNode, timeoutMs: number): Promise<void> {
+    const options = [`--http-addr=${node.url}`, `--wait=${timeoutMs}ms`];
+    await promisify(execFile)(process.execPath, [
+      join(repositoryRoot, 'scripts', 'timbala.mjs'),
+      'cluster',
+      'may-stop',
+      ...options,
+    ]);
+    this.#unhealedCount = 0;
   }
 
   /** Whether the node has to acknowledge what it is sent: it can sync on two members, itself included. */

@@ -1,5 +1,6 @@
 export { Backlog } from './backlog.ts';
 export {
+  aloneText,
   type ClusterEvent,
   farewellEvent,
   type MemberOutlook,

@@ -81,6 +81,31 @@ test('the tolerance names what stands against a further failure', () => {
   }
 });
 
+test('each state has its own headline, which says first whether writes are refused', () => {
+  const full = { report: fullDisk };
+  const cases: [Outlook, level: string, text: string][] = [
+    [look(1, {}), 'ok', 'This node works alone.'],
+    [look(3, {}), 'ok', 'The cluster is healthy: all 3 nodes are up.'],
+    [look(3, { c: away }), 'warning', 'Writes and queries continue, but 1 of 3 nodes is missing.'],
+    [look(3, { c: { presence: 'behind' } }), 'warning', 'Writes and queries continue, but 1 of 3 nodes is missing.'],
+    [
+      look(3, { b: away, c: away }),
+      'error',
+      'Writes are refused, and queries may lack samples: 2 of 3 nodes are missing.',
+    ],
+    [look(4, { b: away, c: away }), 'error', 'Queries may lack samples: 2 of 4 nodes are missing.'],
+    [look(2, { b: away }), 'error', 'Writes are refused: 1 of 2 nodes is missing.'],
+    [look(3, { b: full }), 'warning', 'Writes and queries continue, but a disk is full.'],
+    [look(3, { b: full, c: full }), 'error', 'Writes are refused: 2 disks are full.'],
+    [look(3, { b: full, c: away }), 'error', 'Writes are refused: 1 of 3 nodes is missing, and a disk is full.'],
+    [look(1, { a: full }), 'error', 'Writes are refused: a disk is full.'],
+  ];
+  for (const [{ health }, level, text] of cases) assert.deepEqual(health, { level, text });
+  assert.equal(look(3, {}, lostStoreOfC).health.level, 'warning');
+  assert.equal(outlookOf([], [], farewellEvent('removed', 0)).health.level, 'error');
+  assert.equal(outlookOf([], [], undefined, ['the clock of b is wrong']).health.level, 'warning');
+});
+
 test('an event says what happened, what is at risk, and what is being done', () => {
   const one = look(4, { d: away }).events;
   assert.equal(one.length, 1);
@@ -98,7 +123,10 @@ test('an event says what happened, what is at risk, and what is being done', () 
   );
   assert.match(two[0]?.risk ?? '', /Writes are refused.*Samples may be missing/);
   assert.match(two[0]?.remedy ?? '', /Remove it only if the others/);
-  assert.equal(look(3, { b: away, c: away }).tolerance.text, 'No other node may fail: b and c do not respond.');
+  assert.equal(
+    look(3, { b: away, c: away }).tolerance.text,
+    'No other node may fail: b and c do not respond. Writes are refused.',
+  );
 
   const sole = look(4, { a: { ...away, mayHoldAlone: true } }).events;
   assert.match(sole[0]?.risk ?? '', /^Samples may be missing/, 'queries need the node that was alone');

@@ -26,6 +26,13 @@ export interface Tolerance {
   readonly text: string;
 }
 
+/** What is the matter now. */
+export interface Health {
+  /** `error`: requests fail, or answers may be incomplete. `warning`: they don't, but something needs attention. */
+  readonly level: 'ok' | 'warning' | 'error';
+  readonly text: string;
+}
+
 /** A problem, or work in progress. The texts are whole sentences. */
 export interface ClusterEvent {
   readonly level: 'error' | 'warning' | 'info';
@@ -43,20 +50,35 @@ export interface ClusterEvent {
 }
 
 export interface Outlook {
+  readonly health: Health;
   readonly tolerance: Tolerance;
   /** The worst first. */
   readonly events: readonly ClusterEvent[];
 }
 
 export const onlyCopyText = 'No node may fail: there is only one copy of each sample.';
+export const aloneText = 'This node works alone.';
 /** This many zones allow each copy to be in another one. */
 const zonesMin = 3;
 
-export function outlookOf(entries: readonly MemberOutlook[], lostStores: readonly LostStoreStatus[]): Outlook {
+/** `farewell`: from `farewellEvent`. `notes`: further warnings. */
+export function outlookOf(
+  entries: readonly MemberOutlook[],
+  lostStores: readonly LostStoreStatus[],
+  farewell?: ClusterEvent,
+  notes: readonly string[] = [],
+): Outlook {
   const situation = new Situation(entries, lostStores);
   const severity = { error: 0, warning: 1, info: 2 };
   const events = situation.events().sort((a, b) => severity[a.level] - severity[b.level]);
-  return { tolerance: situation.tolerance(), events };
+  const noted = notes.map((what): ClusterEvent => ({ level: 'warning', what }));
+  return {
+    health: farewell
+      ? { level: 'error', text: 'This node is no longer part of the cluster.' }
+      : situation.health(notes),
+    tolerance: situation.tolerance(),
+    events: [farewell ?? [], events, noted].flat(),
+  };
 }
 
 class Situation {
@@ -74,7 +96,9 @@ class Situation {
     this.#actives = entries.filter(({ state }) => state === 'active');
     this.#missing = this.#members.filter(({ presence }) => presence !== 'here');
     this.#lostStores = lostStores.filter(({ isHealed }) => !isHealed);
-    this.#full = this.#actives.flatMap(({ name, report }) => (report?.vitals?.isDiskFull ? name : []));
+    this.#full = this.#actives.flatMap(({ name, presence, report }) =>
+      presence === 'here' && report?.vitals?.isDiskFull ? name : [],
+    );
     this.#sole = this.#members.length < 2 ? [] : this.#members.flatMap((each) => (each.mayHoldAlone ? each.name : []));
   }
 
@@ -88,22 +112,54 @@ class Situation {
     return isSoleMissing || this.#missing.length + this.#lostStores.length > 1;
   }
 
+  /** Because of a failure. A cluster that is being founded acknowledges nothing either. */
+  get #isRefusing(): boolean {
+    return this.#missing.length + this.#full.length > 0 && this.#writableCount < Math.min(2, this.#members.length);
+  }
+
+  health(notes: readonly string[]): Health {
+    const count = this.#members.length;
+    const missing = `${this.#missing.length} of ${count} nodes ${this.#missing.length > 1 ? 'are' : 'is'} missing`;
+    const lost = 'the copies of a lost data directory are not complete';
+    const causes = [
+      this.#missing.length > 0 ? missing : [],
+      this.#full.length > 0 ? `${this.#full.length > 1 ? `${this.#full.length} disks are` : 'a disk is'} full` : [],
+      this.#lostStores.length > 0 ? lost : [],
+    ].flat();
+    const cause = causes.join(', and ');
+    if (this.#isRefusing) {
+      return {
+        level: 'error',
+        text: `Writes are refused${this.#isIncomplete ? ', and queries may lack samples' : ''}: ${cause}.`,
+      };
+    }
+    if (this.#isIncomplete) return { level: 'error', text: `Queries may lack samples: ${cause}.` };
+    if (causes.length > 0) return { level: 'warning', text: `Writes and queries continue, but ${cause}.` };
+    if (notes.length > 0) return { level: 'warning', text: 'The cluster needs attention.' };
+    return {
+      level: 'ok',
+      text: count > 1 ? `The cluster is healthy: ${count > 2 ? `all ${count}` : 'both'} nodes are up.` : aloneText,
+    };
+  }
+
   tolerance(): Tolerance {
     const namesOf = (wanted: Presence): readonly NodeName[] =>
       this.#missing.flatMap(({ name, presence }) => (presence === wanted ? name : []));
-    const [away, starting] = [namesOf('away'), namesOf('starting')];
+    const [away, starting, behind] = [namesOf('away'), namesOf('starting'), namesOf('behind')];
     const reasons = [
       ...(away.length > 0 ? [`${listed(away)} ${away.length > 1 ? 'do' : 'does'} not respond`] : []),
       ...(starting.length > 0
         ? [`${listed(starting)} ${starting.length > 1 ? 'read' : 'reads'} the WAL after a start`]
         : []),
+      ...(behind.length > 0 ? [`${listed(behind)} can't save the cluster state`] : []),
       ...this.#lostStores.map(
         (lostStore) => `${lostStoreText(lostStore)}${leftText(this.#progressOf(lostStore.waitsFor).leftMs)}`,
       ),
     ];
     if (reasons.length > 0) {
       const who = this.#missing.length > 0 ? 'No other node' : 'No node';
-      return { level: 'none', text: `${who} may fail: ${reasons.join('; ')}.` };
+      const refused = this.#isRefusing ? ' Writes are refused.' : '';
+      return { level: 'none', text: `${who} may fail: ${reasons.join('; ')}.${refused}` };
     }
     if (this.#actives.length < 2) {
       return { level: 'none', text: onlyCopyText };
@@ -118,9 +174,10 @@ class Situation {
     if (this.#writableCount < 3) {
       const reason =
         this.#full.length > 0 ? `the disk of ${listed(this.#full)} is full` : 'two nodes are too few to go on with one';
+      const writes = this.#isRefusing ? 'writes are refused' : 'writes would have to wait';
       return {
         level: 'limited',
-        text: `Any one node may fail without loss, but writes would have to wait: ${reason}.`,
+        text: `Any one node may fail without loss, but ${writes}: ${reason}.`,
       };
     }
     return { level: 'full', text: `Any one node may fail.${this.#zonesText()}` };
@@ -262,6 +319,16 @@ function missingEvent(
       what: `${node} reads the WAL after a start.`,
       risk,
       doing: 'It then gets what it has missed.',
+    };
+  }
+  if (presence === 'behind') {
+    return {
+      level,
+      node,
+      what: `${node} can't save the cluster state: its disk is full, or fails.`,
+      risk,
+      doing: 'Until it can, it exchanges nothing with the other nodes, and is not ready.',
+      remedy: 'Free some space on it, or see cluster-state-not-saved in its log. The node then continues by itself.',
     };
   }
   return {

@@ -2,6 +2,7 @@
 import { hasCode, secondMs } from '../../base/index.ts';
 import { type Encoded, boolean, extensible, optional, struct, text, uvarint } from '../codec.ts';
 import type { NodeName } from '../contracts.ts';
+import { diskFailureCode } from '../disk-failure.ts';
 import type { Exchange, Question } from '../exchange.ts';
 import type { ToldFormats } from '../formats.ts';
 import { helloQuestion, isAbsence } from '../hello.ts';
@@ -52,8 +53,11 @@ const reportQuestion: Question<object, Encoded<typeof reportCodec>> = {
   reply: reportCodec,
 };
 
-/** `starting`: it replays its WAL, and takes part again afterwards. */
-export type Presence = 'here' | 'starting' | 'away';
+/**
+ * `starting`: it replays its WAL, and takes part again afterwards. `behind`: it responds, but its disk does not take the current
+ * cluster state, so it takes no part.
+ */
+export type Presence = 'here' | 'starting' | 'behind' | 'away';
 
 /** The result of the last question to a member. */
 export interface Heard {
@@ -94,12 +98,9 @@ export class Reports {
 
   /** Asks all members, including this one. For a slow member it returns the last report. */
   async gather(): Promise<ReadonlyMap<NodeName, Heard>> {
-    const { clock, clusterState, name } = this.#state;
-    const others = clusterState.members.flatMap((member) => (member.name === name ? [] : member.name));
-    if (!this.#isAsking && clock.monotonicMs() - this.#askedMs >= freshMs) {
-      this.#askedMs = clock.monotonicMs();
-      this.#asked = this.#askAll(others);
-    }
+    const { clock, name } = this.#state;
+    const others = this.#others();
+    if (!this.#isAsking && clock.monotonicMs() - this.#askedMs >= freshMs) this.#asked = this.#askAll();
     const patience = Promise.withResolvers<void>();
     // Nothing is known about a member that was never asked, until it has answered or failed to.
     const isAnyNew = others.some((member) => !this.#heard.has(member));
@@ -107,12 +108,26 @@ export class Reports {
     await Promise.race([this.#asked, patience.promise]);
     timer.cancel();
     const report = this.#own();
-    return new Map(this.#heard).set(name, { presence: presenceOf(report), report, isEarlier: false });
+    const presence = this.#state.diskTrouble ? 'behind' : presenceOf(report);
+    return new Map(this.#heard).set(name, { presence, report, isEarlier: false });
   }
 
-  async #askAll(members: readonly NodeName[]): Promise<void> {
+  /** Asks all members and waits for each, however slow. Afterwards `gather` returns nothing that is older than this call. */
+  async refresh(): Promise<void> {
+    await this.#asked;
+    if (!this.#isAsking) this.#asked = this.#askAll();
+    await this.#asked;
+  }
+
+  #others(): NodeName[] {
+    const { clusterState, name } = this.#state;
+    return clusterState.members.flatMap((member) => (member.name === name ? [] : member.name));
+  }
+
+  async #askAll(): Promise<void> {
     this.#isAsking = true;
-    await Promise.all(members.map(async (member) => this.#heard.set(member, await this.#ask(member))));
+    this.#askedMs = this.#state.clock.monotonicMs();
+    await Promise.all(this.#others().map(async (member) => this.#heard.set(member, await this.#ask(member))));
     this.#isAsking = false;
   }
 
@@ -130,9 +145,10 @@ export class Reports {
       if (isStarting || isAbsence(error)) {
         return { presence: isStarting ? 'starting' : 'away', report: undefined, isEarlier: false };
       }
-      // It is busy, or the cluster state is changing: its last report is still the best.
+      // It is busy, the cluster state is changing, or a disk fails: its last report is still the best.
       const { report, isEarlier = false } = this.#heard.get(member) ?? {};
-      return { presence: 'here', report, isEarlier };
+      const isBehind = diskFailureCode(error) !== undefined && !this.#state.diskTrouble;
+      return { presence: isBehind ? 'behind' : 'here', report, isEarlier };
     }
   }
 }

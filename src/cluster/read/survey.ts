@@ -105,6 +105,8 @@ export class Surveyor {
   }
 
   #missing(members: readonly Member[], unheard: ReadonlyMap<NodeName, string>): string[] {
+    const { diskTrouble } = this.#state;
+    if (diskTrouble) return [`${diskTrouble}, so it can't ask other nodes; samples may be missing. Ask another node`];
     return members.flatMap(({ name, alone }) => {
       const reason = unheard.get(name);
       if (reason === undefined) return [];

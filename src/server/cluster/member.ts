@@ -188,6 +188,11 @@ export class ClusterMember {
     return this.#node?.state.isServing ?? false;
   }
 
+  /** Set while the node takes no part because of its own disk. */
+  get diskTrouble(): string | undefined {
+    return this.#node?.state.diskTrouble;
+  }
+
   async #join(): Promise<ClusterNode> {
     const { store } = this.#opened;
     this.#links.onRequest = async () => {
@@ -375,6 +380,12 @@ export class ClusterMember {
       gossip: this.#gossip.members(),
       connections: this.#links.states(),
     });
+  }
+
+  /** Waits for the answer or the failure of each member, which takes seconds if one is stuck. */
+  async freshStatus(): Promise<ClusterStatusPage> {
+    await this.#node?.hearMembers();
+    return this.status();
   }
 
   async collect(): Promise<ClusterCollected> {

@@ -1,6 +1,7 @@
 // The answer of GET /api/v1/status/cluster (docs/api.md): the cluster as this node sees it. It combines the cluster
 // state and the protocols with the state of gossip and connections.
 import {
+  aloneText,
   type ClusterStatus,
   type LinkState,
   type MemberOutlook,
@@ -15,6 +16,8 @@ export interface ClusterStatusPage extends Partial<Omit<ClusterStatus, 'state' |
   readonly name: string;
   readonly state: ClusterStatus['state'] | 'standalone' | 'searching' | 'replaced';
   readonly isReady: boolean;
+  /** What is the matter now. Older versions do not send it. */
+  readonly health?: Outlook['health'];
   /** The failure that the cluster can survive now. Older versions do not send this field and the next two. */
   readonly tolerance?: Outlook['tolerance'];
   /** Problems and work in progress, as sentences for people. */
@@ -42,7 +45,10 @@ export interface StatusSources {
 export function standaloneStatus(isReady: boolean, vitals: MemberVitals): ClusterStatusPage {
   const nobody = { members: [], losses: [], underWay: [], gossip: [], connections: [] };
   const tolerance = { level: 'none', text: onlyCopyText } as const;
-  return { name: '', state: 'standalone', isReady, tolerance, events: [], vitals, ...nobody };
+  const health = vitals.isDiskFull
+    ? ({ level: 'error', text: 'Writes are refused: the disk is full.' } as const)
+    : ({ level: 'ok', text: aloneText } as const);
+  return { name: '', state: 'standalone', isReady, health, tolerance, events: [], vitals, ...nobody };
 }
 
 export function clusterStatusPage({
@@ -69,6 +75,7 @@ export function clusterStatusPage({
     store,
     state: 'searching',
     isReady: false,
+    health: { level: 'error', text: 'This node has not found its cluster, and takes no requests.' },
     tolerance: {
       level: 'none',
       text: 'It is not known which failure the cluster can survive: this node is looking for its cluster.',
