@@ -101,3 +101,16 @@ test('this version and those that lock only the file exclude each other', { skip
   closeSync(descriptor);
   disk.lock('lock').release();
 });
+
+test('free space is counted in blocks, also where the file system prefers larger transfers', () => {
+  const found = run(`
+    const { syncBuiltinESMExports } = await import('node:module');
+    const freeBytesOf = (sizes) => {
+      fs.statfsSync = () => ({ bavail: 10, ...sizes });
+      syncBuiltinESMExports();
+      return disk.freeBytes();
+    };
+    console.log(JSON.stringify([freeBytesOf({ bsize: 2 ** 20, frsize: 4096 }), freeBytesOf({ bsize: 512 })]));
+  `);
+  assert.deepEqual(found, [40_960, 5120]);
+});

@@ -268,7 +268,8 @@ export class NodeDisk implements Disk {
 
   freeBytes(): number {
     const stats = attempt('stat', '.', () => fs.statfsSync(this.#root));
-    return stats.bavail * stats.bsize;
+    // `bsize` is the best size of a transfer, on virtiofs 256 blocks. Early versions of Node 24 have no `frsize`.
+    return stats.bavail * (stats.frsize || stats.bsize);
   }
 
   identity(): string {

@@ -13,7 +13,6 @@ export {
   collectBuffersWithHeap,
   hostName,
   lowerThreadPriority,
-  memoryBytes,
   onReloadSignal,
   onTerminationSignal,
   onUncaughtError,
@@ -25,3 +24,4 @@ export {
 export { SystemRandom } from './random.ts';
 export { readGossipKeys, readStreamSecurity, readText } from './secrets.ts';
 export { ThreadWorkers, type WorkerStart, workerStart } from './workers.ts';
+export { memoryBytes } from './memory-limit.ts';

@@ -1,6 +1,6 @@
 // Process functions: signals, resource usage, thread priority, and facts for the status pages.
 import { readFileSync } from 'node:fs';
-import { availableParallelism, getPriority, hostname, networkInterfaces, setPriority, totalmem } from 'node:os';
+import { availableParallelism, getPriority, hostname, networkInterfaces, setPriority } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
 import { secondMs } from '../base/index.ts';
 import type { ProcessUsage } from '../ports/index.ts';
@@ -52,12 +52,6 @@ export function ownAddresses(): string[] {
 /** Number of threads that can run at the same time, within the limits of this process. */
 export function processorsCount(): number {
   return availableParallelism();
-}
-
-/** Memory that this process may use: the limit of its container, or the memory of the machine. */
-export function memoryBytes(): number {
-  const constrained = process.constrainedMemory();
-  return constrained > 0 ? Math.min(constrained, totalmem()) : totalmem();
 }
 
 /** The version in a package.json. */
