@@ -172,6 +172,12 @@ test('origins are a regular expression, host names have no port, and the admin A
   assert.throws(() => parseConfig({ 'http-admin': 'false' }, 'box'), /OPTION_INVALID: .*expected on or off/);
 });
 
+test('the error for a wrong URL does not show its password', () => {
+  for (const url of ['https://me:hid/den@collector', 'htps://me:hidden@collector', ' http:/me:hid#den@collector:x']) {
+    assert.throws(() => parseConfig({ 'trace-url': url }, 'box'), /OPTION_INVALID: --trace-url " ?ht+ps?:\/+collector/);
+  }
+});
+
 test('status pages show options without the passwords in URLs', () => {
   const flags = optionFlags({ 'trace-url': 'https://tracer:p@ss@collector:4318/v1/traces', 'data-directory': 'a@b' });
   assert.equal(flags['trace-url'], 'https://collector:4318/v1/traces');

@@ -1,6 +1,6 @@
 // The configuration of a node: option texts from the command line and the environment, checked and parsed.
 import type { z } from 'zod';
-import { TimbalaError } from '../base/index.ts';
+import { TimbalaError, withoutPassword } from '../base/index.ts';
 import type { OtlpSettings } from '../wire/index.ts';
 import { type HostPort, type OptionName, optionNames, options, type RetentionOption } from './options.ts';
 
@@ -71,7 +71,7 @@ export function parseConfig(
     const parsed = schema.safeParse(text);
     if (!parsed.success) {
       const reason = parsed.error.issues[0]?.message ?? 'invalid';
-      throw new TimbalaError('OPTION_INVALID', `--${name} ${JSON.stringify(text)}: ${reason}`);
+      throw new TimbalaError('OPTION_INVALID', `--${name} ${JSON.stringify(withoutPassword(text))}: ${reason}`);
     }
     return parsed.data as z.output<(typeof options)[Name]['schema']>;
   };

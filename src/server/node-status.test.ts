@@ -5,7 +5,11 @@ import type { NodeStatusPage } from './node-status.ts';
 import { startTestNode } from './test-node.ts';
 
 test('a node reports its options, memory and limits, and redirects Prometheus’s status pages to its own', async () => {
-  const { node, url } = await startTestNode(undefined, { retention: '90d', memory: '384MiB' });
+  const { node, url } = await startTestNode(undefined, {
+    retention: '90d',
+    memory: '384MiB',
+    'trace-url': 'http://me:hidden@127.0.0.1:1/v1/traces',
+  });
   try {
     await node.ready;
     const { data } = (await (await fetch(`${url}/api/v1/status/node`)).json()) as { data: NodeStatusPage };
@@ -16,6 +20,7 @@ test('a node reports its options, memory and limits, and redirects Prometheus’
       'http-advertise-addr': 'test:1',
       retention: '90d',
       memory: '384MiB',
+      'trace-url': 'http://127.0.0.1:1/v1/traces',
     });
     assert.equal(data.options.find(({ name }) => name === 'retention')?.variable, 'TIMBALA_RETENTION');
     assert.equal(data.memory.limitBytes, memoryBytesMin);

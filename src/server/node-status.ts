@@ -1,5 +1,6 @@
 // The answer of GET /api/v1/status/node (docs/api.md): the node itself, its options, its memory, its limits and its
 // problems.
+import { withoutPassword } from '../base/index.ts';
 import type { IngesterStatus } from '../storage/index.ts';
 import {
   formsBytesMax,
@@ -17,7 +18,7 @@ export interface OptionStatus {
   readonly name: string;
   /** Name of the environment variable for this option. */
   readonly variable: string;
-  /** The given text, or the default. Options contain paths of files with secrets, never the secrets. */
+  /** The given text, or the default. The user and password of a URL are left out. */
   readonly value: string;
   readonly isDefault: boolean;
   readonly help: string;
@@ -101,6 +102,6 @@ export function nodeStatusPage(sources: NodeStatusSources): NodeStatusPage {
 
 function optionStatus(name: OptionName, given: string | undefined): OptionStatus {
   const { defaultText, help } = options[name];
-  const value = given ?? defaultText;
+  const value = withoutPassword(given ?? defaultText);
   return { name, variable: environmentName(name), value, isDefault: value === defaultText, help };
 }
