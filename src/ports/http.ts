@@ -76,8 +76,8 @@ export interface HttpTls {
   readonly clients: 'any' | 'any-certificate-or-none' | 'any-certificate' | 'verified-or-none' | 'verified';
   /** The authority for certificates of clients. Undefined: the authorities that browsers trust. */
   readonly clientAuthority: string | undefined;
-  /** If not empty, a client's certificate must contain one of these names. */
-  readonly clientNames: readonly string[];
+  /** A client's certificate must contain one of these names. Undefined: any name is allowed. */
+  readonly clientNames: readonly string[] | undefined;
   readonly minVersion: 'TLSv1' | 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3';
   readonly maxVersion: 'TLSv1' | 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3';
   /** In OpenSSL's notation, the preferred one first. Empty: Node's default. */

@@ -25,6 +25,7 @@ const headBytesMax = mib;
 // Time limit for a complete request. Enough for the largest body on a slow connection.
 const requestTimeoutMs = 5 * minuteMs;
 const headersTimeoutMs = 30 * secondMs;
+const headLimits = { headersTimeout: headersTimeoutMs, maxHeaderSize: headBytesMax };
 // Prometheus waits for the same time for the answer to a write.
 const bodyStallTimeoutMs = 30 * secondMs;
 const idleSweepMs = 20;
@@ -207,13 +208,14 @@ export class SocketHttp implements Http {
     // Loaded only if it is used: most nodes run without TLS.
     const secure = tls && (await import('./tls.ts')).secureServer(tls);
     const server: FastifyInstance = fastify({
-      ...(secure ? { https: secure.options } : {}),
+      // With `https`, fastify ignores `http`.
+      http: headLimits,
+      ...(secure ? { https: { ...secure.options, ...headLimits, handshakeTimeout: headersTimeoutMs } } : {}),
       logger: false,
       // Otherwise fastify loads two compilers of schemas, which delays the start.
       schemaController: { compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas } },
       keepAliveTimeout: keepAliveTimeoutMs,
       requestTimeout: requestTimeoutMs,
-      http: { headersTimeout: headersTimeoutMs, maxHeaderSize: headBytesMax },
       // Many configurations combine `http://node:9080/` and `/api/v1/query` to a path with two slashes.
       routerOptions: { maxParamLength: pathPartLengthMax, ignoreDuplicateSlashes: true },
       clientErrorHandler: answerUnparsed,
@@ -242,10 +244,11 @@ export class SocketHttp implements Http {
       server.all(route.path, { onRequest }, () => undefined);
     }
     const sockets = new Set<Socket>();
-    server.server.on('connection', (socket: Socket) => {
+    const track = (socket: Socket): void => {
       sockets.add(socket);
       socket.once('close', () => sockets.delete(socket));
-    });
+    };
+    server.server.on('connection', track).on('secureConnection', track);
     secure?.attach(server.server);
     await bind(server, host, port, this.#log);
     return {
@@ -305,7 +308,8 @@ function boundAddress(server: FastifyInstance): HttpServer['address'] {
 }
 
 async function closeServer(server: FastifyInstance, sockets: ReadonlySet<Socket>, graceMs: number): Promise<void> {
-  const cut = setTimeout(() => server.server.closeAllConnections(), graceMs);
+  // `closeAllConnections` would miss those that are in their TLS handshake.
+  const cut = setTimeout(() => sockets.forEach((socket) => socket.destroy()), graceMs);
   // Connections become idle when their answers end. Browsers and proxies also open connections in advance, which Node
   // does not count as idle.
   const sweep = setInterval(() => {

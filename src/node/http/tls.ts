@@ -3,7 +3,7 @@ import type { X509Certificate } from 'node:crypto';
 import type { Server as HttpServer } from 'node:http';
 import type { Server, ServerOptions } from 'node:https';
 import { isIP } from 'node:net';
-import { createSecureContext, type TLSSocket } from 'node:tls';
+import { createSecureContext, DEFAULT_CIPHERS, type TLSSocket } from 'node:tls';
 import { errorMessage, TimbalaError } from '../../base/index.ts';
 import type { HttpTls } from '../../ports/index.ts';
 
@@ -12,16 +12,20 @@ const newCiphers = ['TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256', 'T
 
 /** Throws HTTP_TLS if certificate and key do not match, or are not valid PEM. */
 function contextOptions(tls: HttpTls): ServerOptions {
-  const { certificate, key, clientAuthority, minVersion, maxVersion, ciphers, curves } = tls;
+  const { certificate, key, clientAuthority, minVersion, maxVersion, curves } = tls;
   const options: ServerOptions = {
     cert: certificate,
     key,
     minVersion,
     maxVersion,
     ...(clientAuthority === undefined ? {} : { ca: clientAuthority }),
-    ...(ciphers.length > 0 ? { ciphers: [...new Set([...newCiphers, ...ciphers])].join(':') } : {}),
+    ciphers: ciphersOf(tls),
     ...(curves.length > 0 ? { ecdhCurve: curves.join(':') } : {}),
   };
+  // Node would take an empty text for none, and trust the authorities of browsers.
+  if (clientAuthority !== undefined && !/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/.test(clientAuthority)) {
+    throw new TimbalaError('HTTP_TLS', 'client_ca or client_ca_file has no certificate in PEM format');
+  }
   try {
     createSecureContext(options);
   } catch (cause) {
@@ -29,6 +33,18 @@ function contextOptions(tls: HttpTls): ServerOptions {
     throw new TimbalaError('HTTP_TLS', what, { cause });
   }
   return options;
+}
+
+function ciphersOf({ ciphers, minVersion }: HttpTls): string {
+  const offered = ciphers.length > 0 ? [...new Set([...newCiphers, ...ciphers])].join(':') : DEFAULT_CIPHERS;
+  // The handshakes before TLS 1.2 sign with SHA-1, which OpenSSL allows only at this level.
+  return minVersion === 'TLSv1' || minVersion === 'TLSv1.1' ? `${offered}:@SECLEVEL=0` : offered;
+}
+
+/** The fields of Node's server that its methods do not reach. Node reads them for each new connection. */
+interface OpenServer extends Server {
+  requestCert: boolean;
+  readonly _sharedCreds: { readonly context: { setAllowPartialTrustChain(): void } };
 }
 
 export interface SecureServer {
@@ -40,20 +56,31 @@ export interface SecureServer {
 /** Throws HTTP_TLS. */
 export function secureServer(tls: HttpTls): SecureServer {
   let current = tls;
-  let server: Server | undefined;
+  let server: OpenServer | undefined;
+  const applyClientRules = (): void => {
+    if (!server) return;
+    server.requestCert = current.clients !== 'any';
+    // As in Go, each authority of the file is trusted by itself, root or not. Node has the option
+    // `allowPartialTrustChain` for this, but its servers do not pass it on.
+    server['_sharedCreds'].context.setAllowPartialTrustChain();
+  };
   return {
     // `isLetIn` checks the certificates of clients, so that all rules are in one place.
-    options: { ...contextOptions(tls), requestCert: tls.clients !== 'any', rejectUnauthorized: false },
+    options: { ...contextOptions(tls), rejectUnauthorized: false },
     attach(attached) {
-      server = attached as Server;
+      server = attached as OpenServer;
+      applyClientRules();
       server.on('secureConnection', (socket) => {
         if (!isLetIn(socket, current)) socket.destroy();
       });
+      // Without a handshake, no answer can be sent.
+      server.prependListener('tlsClientError', (_error, socket) => socket.destroy());
     },
     change(changed) {
       const options = contextOptions(changed);
       server?.setSecureContext(options);
       current = changed;
+      applyClientRules();
     },
   };
 }
@@ -63,7 +90,7 @@ function isLetIn(socket: TLSSocket, { clients, clientNames }: HttpTls): boolean 
   const certificate = socket.getPeerX509Certificate();
   if (!certificate) return clients.endsWith('-or-none');
   if (clients.startsWith('verified') && !socket.authorized) return false;
-  return clientNames.length === 0 || clientNames.some((name) => isFor(certificate, name));
+  return clientNames?.some((name) => isFor(certificate, name)) ?? true;
 }
 
 const subjectName = /(?:^|, )(?:DNS|email|URI):("(?:[^"\\]|\\.)*"|[^,]*)/g;

@@ -127,6 +127,23 @@ test('a browser is sent to the log-in page, and then back to the requested page'
   });
 });
 
+test('a session counts if a proxy adds an Authorization header that the node does not know', async () => {
+  await withNode(users, async ({ url }) => {
+    for (const added of [
+      basic('grafana@example.org', ''),
+      basic('alice', 'old'),
+      { authorization: 'Bearer of.a.proxy' },
+    ]) {
+      const body = new URLSearchParams({ user: 'grafana', password: 'panels' });
+      const loggedIn = await fetch(`${url}/login`, { method: 'POST', headers: added, body, redirect: 'manual' });
+      const [cookie = ''] = (loggedIn.headers.get('set-cookie') ?? '').split(';');
+      const who = await fetch(`${url}/api/v1/status/user`, { headers: { ...added, cookie } });
+      assert.match(await who.text(), /"name":"grafana","roles":\["read"\]/);
+      assert.match(await (await fetch(url + query, { headers: added })).text(), /LOG_IN_REFUSED.*proxy/);
+    }
+  });
+});
+
 test('a changed file applies without a restart, and a file with a mistake does not', async () => {
   await withNode(users, async ({ url, log }, file) => {
     const isIn = async (user: string, password: string): Promise<boolean> =>
@@ -202,6 +219,21 @@ suite('certificates', { skip: hasOpenssl ? false : 'SKIPPED, NOT PROVED: no open
       const found = [];
       for (const client of ['grafana', 'other', 'forged', '']) found.push(await statusOf(url, client));
       assert.deepEqual(found, [200, 'refused', 'refused', 'refused']);
+    });
+  });
+
+  test('a file that loses its rules for clients lets nobody more in, and later changes still apply', async () => {
+    const rules = `  client_ca_file: ${inFolder('ca.crt')}\n  client_auth_type: RequireAndVerifyClientCert\n`;
+    await withNode(section('node', rules), async ({ url, log }, file) => {
+      const countOf = (name: string): number => log.lines.filter(({ event }) => event === name).length;
+      for (const [index, yaml] of [section('node'), ''].entries()) {
+        writeFileSync(file, yaml);
+        await until(() => countOf('web-config-needs-restart') > index, 'the change is reported');
+        assert.deepEqual([await statusOf(url, 'grafana'), await statusOf(url)], [200, 'refused']);
+      }
+      writeFileSync(file, section('node', `${rules}  client_allowed_sans: []`));
+      await until(() => countOf('web-config-allows-no-client') > 0, 'the empty list is reported');
+      assert.equal(await statusOf(url, 'grafana'), 'refused');
     });
   });
 });

@@ -7,7 +7,7 @@ import type { Clock, Hashes, HttpAnswer, HttpRequest, Random, Workers } from '..
 import { Passwords } from './passwords.ts';
 import { RateLimiter } from './rate-limiter.ts';
 import { Sessions, sessionMs } from './sessions.ts';
-import type { Role, WebConfig } from './web-config.ts';
+import { hasLogIn, type Role, type WebConfig } from './web-config.ts';
 
 export interface Identity {
   readonly name: string;
@@ -63,7 +63,7 @@ export class Gate {
 
   /** False: everyone may do everything. */
   get isLogInOn(): boolean {
-    return this.#config.users.size + this.#config.tokens.length > 0;
+    return hasLogIn(this.#config);
   }
 
   /**
@@ -85,13 +85,14 @@ export class Gate {
     return errorAnswer(new ApiError('forbidden', `${what}; see timbala.roles in the web configuration file`));
   }
 
-  /** Undefined: the request has no valid log-in. Throws LOG_IN_BUSY. */
+  /**
+   * Undefined: the request has no valid log-in. A session counts if the header is of no use: a proxy may add one of its
+   * own, and a browser may remember an old password. Throws LOG_IN_BUSY.
+   */
   identify(request: HttpRequest): Promise<Identity | undefined> | Identity | undefined {
     const authorization = request.header('authorization');
-    if (authorization) return this.#authorized(authorization);
-    const session = cookieOf(request, sessionCookie);
-    const user = session === undefined ? undefined : this.#sessions.userOf(session, this.#config.users);
-    return user === undefined ? undefined : this.#identityOf(user);
+    if (!authorization) return this.#ofSession(request);
+    return this.#authorized(authorization).then((who) => who ?? this.#ofSession(request));
   }
 
   /** Returns the session cookie for the browser; undefined: the name or the password is wrong. Throws LOG_IN_BUSY. */
@@ -108,6 +109,12 @@ export class Gate {
 
   async close(): Promise<void> {
     await this.#passwords.close();
+  }
+
+  #ofSession(request: HttpRequest): Identity | undefined {
+    const session = cookieOf(request, sessionCookie);
+    const user = session === undefined ? undefined : this.#sessions.userOf(session, this.#config.users);
+    return user === undefined ? undefined : this.#identityOf(user);
   }
 
   #authorized(authorization: string): Promise<Identity | undefined> {
@@ -183,7 +190,7 @@ function logInNeeded(request: HttpRequest, logInPath: string): HttpAnswer {
   if (request.method === 'GET' && isPage) return { status: 303, headers: { ...headers, location: logInPath } };
   const isWrong = request.header('authorization') !== undefined;
   const what = isWrong
-    ? 'LOG_IN_REFUSED: the name, the password or the token is wrong'
+    ? 'LOG_IN_REFUSED: the name, the password or the token is wrong; a proxy may have sent its own Authorization header'
     : 'LOG_IN_NEEDED: nobody is let in without a name and a password, or a token';
   const answer = errorAnswer(new ApiError('unauthorized', what));
   // With this header, browsers open their own password dialog, even for requests of scripts.

@@ -20,8 +20,21 @@ test('a file that is still being written is not applied: without its users, ever
   assert.deepEqual(changes, []);
   await clock.advance(secondMs);
   assert.deepEqual(changes, [['bob']]);
-  yaml = '';
-  await clock.advance(2 * secondMs);
-  assert.deepEqual(changes, [['bob'], []], 'who takes the users away for good means it');
+  watched.close();
+});
+
+test('a file that has lost all users and tokens is reported, and never turns the log-in off', async () => {
+  const clock = new SimClock(0);
+  const log = new TestLog();
+  let yaml = '';
+  const watched = openWebConfig('web.yml', () => yaml, { clock, log });
+  const changes: string[][] = [];
+  watched.watch(({ users }) => changes.push([...users.keys()]));
+  const users = (name: string): string => `basic_auth_users: {${name}: ${hash}}`;
+  for (yaml of [users('alice'), '', '# nothing', 'basic_auth_users: {}', 'rate_limit: {burst: 1}', users('bob')]) {
+    await clock.advance(5 * secondMs);
+  }
+  assert.deepEqual(changes, [['alice'], ['bob']]);
+  assert.match(JSON.stringify(log.lines), /web-config-not-read.*to turn the log-in off, restart the node/);
   watched.close();
 });

@@ -1,8 +1,9 @@
 // Reads the web configuration file again while the node runs. Changes of the file, or of its certificates, apply within
 // two seconds, much as in Prometheus. A file with a mistake is logged once, and the old configuration stays.
-import { errorMessage, secondMs } from '../../base/index.ts';
+// So does a file without any log-in: it may have been cut off, or have come from a template that failed.
+import { errorMessage, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
-import { parseWebConfig, type WebConfig } from './web-config.ts';
+import { hasLogIn, parseWebConfig, type WebConfig } from './web-config.ts';
 
 const lookMs = secondMs;
 
@@ -36,15 +37,21 @@ export function openWebConfig(
   const { config, texts } = read();
   let known = texts;
   let seen = texts;
+  let isLogInOn = hasLogIn(config);
   let complaint = '';
   let timer: Timer | undefined;
   const look = (onChange: (config: WebConfig) => void): void => {
     try {
       const now = read();
-      // The content must be the same twice: a file that is still being written may lack its users, which would open the
-      // node to everyone.
+      // The content must be the same twice: a file that is still being written may lack its roles, which would make
+      // every user admin.
       if (now.texts !== known && now.texts === seen) {
+        if (isLogInOn && !hasLogIn(now.config)) {
+          const what = 'the file has no user and no token any more; to turn the log-in off, restart the node';
+          throw new TimbalaError('WEB_CONFIG', `${path}: ${what}`);
+        }
         onChange(now.config);
+        isLogInOn = hasLogIn(now.config);
         known = now.texts;
         log.info('web-config-read', { path });
       }

@@ -13,6 +13,15 @@ export interface WebAccessPorts extends GatePorts {
   readonly readText: (path: string) => string;
 }
 
+/** Rules that let in clients without any certificate are equal: showing none is always possible. */
+const strictness: Readonly<Record<HttpTls['clients'], number>> = {
+  any: 0,
+  'any-certificate-or-none': 0,
+  'verified-or-none': 0,
+  'any-certificate': 1,
+  verified: 2,
+};
+
 export class WebAccess {
   readonly gate: Gate;
   readonly #watched: WatchedWebConfig;
@@ -35,19 +44,32 @@ export class WebAccess {
     return this.#config.headers;
   }
 
-  /** Applies later changes of the file at once. Settings that the server needs when it opens are an exception. */
+  /**
+   * Applies later changes of the file at once. Only a restart turns TLS on or off, or ends the check of clients'
+   * certificates. Until then, the previous settings of TLS stay.
+   */
   serve(server: HttpServer): void {
+    this.#warnIfNoClientIsAllowed();
     this.#watched.watch((changed) => {
-      const { tls } = this.#config;
-      if (tls && changed.tls) server.setTls(changed.tls);
-      if (Boolean(tls) !== Boolean(changed.tls) || (tls?.clients === 'any') !== (changed.tls?.clients === 'any')) {
-        const reason =
-          'whether there is TLS, and whether clients are asked for a certificate, changes when the node is started again';
+      let { tls } = this.#config;
+      if (tls && changed.tls && strictness[changed.tls.clients] >= strictness[tls.clients]) {
+        server.setTls(changed.tls);
+        ({ tls } = changed);
+      } else if (tls ?? changed.tls) {
+        const reason = 'the file turns TLS on or off, or asks less of the certificates of clients; restart the node';
         this.#log.warn('web-config-needs-restart', { reason });
       }
       this.gate.configure(changed);
-      this.#config = changed;
+      this.#config = { ...changed, tls };
+      this.#warnIfNoClientIsAllowed();
     });
+  }
+
+  #warnIfNoClientIsAllowed(): void {
+    const { tls } = this.#config;
+    if (tls?.clientNames?.length !== 0 || tls.clients === 'any') return;
+    const reason = 'client_allowed_sans is empty, so no certificate is accepted; add names, or remove the line';
+    this.#log.warn('web-config-allows-no-client', { reason });
   }
 
   /** `isSecure`: browsers use HTTPS to reach the node. */

@@ -91,3 +91,62 @@ test('a mistake is reported with its line', () => {
     (error: Error) => !error.message.includes('hunter2'),
   );
 });
+
+const tls = 'tls_server_config:\n  cert_file: c\n  key_file: k\n';
+const verified = `${tls}  client_auth_type: RequireAndVerifyClientCert\n`;
+const bob = `basic_auth_users:\n  bob: ${hash}\n`;
+
+test('an empty value is a mistake if it would let more people in', () => {
+  const templates: [string, RegExp][] = [
+    ['basic_auth_users:\n  bob: EMPTY', /line 2: basic_auth_users\.bob: expected a hash/],
+    [`${bob}  carol: EMPTY`, /line 3: basic_auth_users\.carol: expected a hash/],
+    [`${bob}  EMPTY: ${hash}`, /the name of a user is empty/],
+    ['basic_auth_users: EMPTY', /line 1: basic_auth_users: is empty, so anyone could/],
+    ['timbala: EMPTY', /timbala: is empty, so anyone could/],
+    ['timbala:\n  tokens: EMPTY', /line 2: timbala\.tokens: there is no token and no user/],
+    [`timbala:\n  tokens:\n  - name: a\n    sha256: ${'0'.repeat(64)}\n    roles: EMPTY`, /at least one role/],
+    [`${bob}timbala: EMPTY`, /every user would be admin/],
+    [`${bob}timbala:\n  roles: EMPTY`, /line 4: timbala\.roles: is empty, so every user would be admin/],
+    [`${bob}timbala:\n  roles:\n    bob: EMPTY`, /line 5: timbala\.roles\.bob: expected a list of at least one role/],
+    ['tls_server_config:\n  cert_file: EMPTY\n  key_file: EMPTY', /line 2: .*there would be no TLS/],
+    [`${tls}  client_auth_type: EMPTY`, /line 4: .*no client would be asked/],
+    [`${verified}  client_ca_file: EMPTY`, /line 5: .*all public authorities/],
+  ];
+  for (const [template, expected] of templates) {
+    for (const empty of ['', '""']) assert.throws(() => parse(template.replaceAll('EMPTY', empty)), expected, template);
+  }
+  for (const nothing of ['~', 'null', '[]', '# later: x']) {
+    assert.throws(() => parse(`basic_auth_users:\n  bob: ${nothing}`), /expected a hash/);
+    assert.throws(() => parse(`${bob}timbala:\n  roles:\n    bob: ${nothing}`), /at least one role/);
+    assert.throws(() => parse(`timbala:\n  tokens: ${nothing}`), /no token and no user/);
+  }
+  assert.throws(() => parse(`${tls}  client_allowed_sans: [a]`), /nobody is asked for a certificate/);
+});
+
+test('an empty list of allowed names allows none', () => {
+  const namesOf = (list: string) => parse(`${verified}  client_allowed_sans: ${list}`).tls?.clientNames;
+  for (const list of ['[]', '', '""', '\n  # - a.example', '\n    # - spiffe://a'])
+    assert.deepEqual(namesOf(list), [], list);
+  assert.equal(namesOf('null'), undefined);
+});
+
+test('an empty value counts as missing if it lets nobody more in', () => {
+  assert.deepEqual(parse(`${tls}  cert: ""\n  client_ca_file:\n  min_version:\n`), parse(tls));
+  assert.deepEqual(parse(`${bob}timbala:\n  tokens:\n  roles:\n    # bob: [read]\n`), parse(bob));
+});
+
+test('null, ~ and << are read as Prometheus reads them', () => {
+  for (const nothing of ['null', '~', 'NULL']) {
+    assert.deepEqual(parse(nothing), parse(''));
+    const sections = ['tls_server_config', 'http_server_config', 'basic_auth_users', 'rate_limit'];
+    assert.deepEqual(parse(sections.map((name) => `${name}: ${nothing}\n`).join('')), parse(''));
+    const entries = ['client_ca_file', 'client_auth_type', 'cipher_suites', 'min_version'];
+    assert.deepEqual(parse(tls + entries.map((name) => `  ${name}: ${nothing}\n`).join('')), parse(tls));
+  }
+  assert.equal(parse('tls_server_config: {cert_file: "null", key_file: k}').tls?.certificate, '<null>');
+  assert.deepEqual(parse('tls_server_config:\n  <<: {cert_file: c, key_file: other}\n  key_file: k'), parse(tls));
+  const merged = parse(`basic_auth_users:\n  <<: [{bob: &same ${hash}}, {carol: *same}]`);
+  assert.deepEqual([...merged.users.keys()], ['bob', 'carol']);
+  for (const yaml of ['basic_auth_users: *unknown', 'basic_auth_users:\n  <<:\n'])
+    assert.throws(() => parse(yaml), /WEB_CONFIG/);
+});

@@ -1,10 +1,12 @@
 // Parses the web configuration file: certificates, users, headers and a rate limit, in the format that Prometheus and
-// its exporters share. The section `timbala` with roles and tokens is our addition. All scalars are read as text, so
-// that a user can have the name 123 or yes.
+// its exporters share. The section `timbala` with roles and tokens is our addition.
+//
+// An empty value never widens access. Templates leave one if a variable is not set. It counts as missing only if that
+// lets nobody more in, and is a mistake otherwise.
 import { z } from 'zod';
-import { type Document, isMap, LineCounter, parseDocument } from 'yaml';
-import { hourMs, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
+import { hourMs, minuteMs, secondMs } from '../../base/index.ts';
 import type { HttpTls } from '../../ports/index.ts';
+import { ConfigFile } from './config-file.ts';
 
 /** The permissions of a user or a token. `admin` includes the others. `write` adds samples, but can't read any. */
 export type Role = 'read' | 'write' | 'admin';
@@ -35,13 +37,18 @@ export interface WebConfig {
   readonly rateLimit: RateLimit | undefined;
 }
 
+/** False: everyone may do everything. */
+export const hasLogIn = ({ users, tokens }: WebConfig): boolean => users.size + tokens.length > 0;
+
 const text = z.string();
 const booleans: Readonly<Record<string, boolean>> = {
   true: true,
   yes: true,
+  y: true,
   on: true,
   false: false,
   no: false,
+  n: false,
   off: false,
 };
 const flag = z.string().transform((given, context) => {
@@ -141,10 +148,10 @@ const httpSection = z.strictObject({
     .optional(),
 });
 
-const roles = z.array(z.enum(['read', 'write', 'admin'])).min(1, 'expected at least one role: read, write or admin');
-const bcryptHash = z
-  .string()
-  .regex(/^\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}$/, 'expected a hash by bcrypt, as `htpasswd -nBC 10 ""` prints it');
+const rolesExpected = 'expected a list of at least one role: read, write or admin';
+const roles = z.array(z.enum(['read', 'write', 'admin']), rolesExpected).min(1, rolesExpected);
+const hashExpected = 'expected a hash by bcrypt, as `htpasswd -nBC 10 ""` prints it';
+const bcryptHash = z.string(hashExpected).regex(/^\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}$/, hashExpected);
 const sha256 = z
   .string()
   .regex(/^[0-9a-f]{64}$/i, 'expected 64 hexadecimal digits, as `printf %s TOKEN | sha256sum` prints them')
@@ -170,103 +177,105 @@ type FileConfig = z.output<typeof fileSchema>;
  * the errors of `readNamed`.
  */
 export function parseWebConfig(yaml: string, path: string, readNamed: (path: string) => string): WebConfig {
-  const lines = new LineCounter();
-  const document = parseDocument(yaml, { schema: 'failsafe', lineCounter: lines });
-  const [broken] = document.errors;
-  if (broken) throw wrong(path, broken.linePos?.[0].line, broken.message.split('\n')[0] ?? '');
-  const parsed = fileSchema.safeParse(withoutEmpty(document.toJS()) ?? {});
+  const file = new ConfigFile(yaml, path);
+  const parsed = fileSchema.safeParse(withoutEmpty(file.content, '') ?? {});
   if (!parsed.success) {
     const [issue] = parsed.error.issues;
-    const at = issue?.path.map(String) ?? [];
-    const where = at.length > 0 ? `${at.join('.')}: ` : '';
-    throw wrong(path, lineOf(document, lines, at), `${where}${issue?.message}`);
+    throw file.mistake(issue?.path.map(String) ?? [], issue?.message ?? 'invalid');
   }
-  const config = parsed.data;
-  const users = new Map(Object.entries(config.basic_auth_users ?? {}));
-  const userRoles = new Map(Object.entries(config.timbala?.roles ?? {}));
-  const stranger = [...userRoles.keys()].find((name) => !users.has(name));
-  if (stranger !== undefined) {
-    const at = ['timbala', 'roles', stranger];
-    throw wrong(path, lineOf(document, lines, at), `${at.join('.')}: there is no such user in basic_auth_users`);
-  }
-  const headers = Object.entries(config.http_server_config?.headers ?? {});
-  const { interval = 0, burst = 0 } = config.rate_limit ?? {};
-  return {
-    tls: tlsOf(config.tls_server_config, path, readNamed),
+  const sections = parsed.data;
+  const headers = Object.entries(sections.http_server_config?.headers ?? {});
+  const { interval = 0, burst = 0 } = sections.rate_limit ?? {};
+  const config: WebConfig = {
+    tls: tlsOf(sections.tls_server_config, file, readNamed),
     headers: Object.fromEntries(headers.flatMap(([name, value]) => (value ? [[name.toLowerCase(), value]] : []))),
-    users,
-    roles: userRoles,
-    tokens: config.timbala?.tokens ?? [],
+    users: new Map(Object.entries(sections.basic_auth_users ?? {})),
+    roles: new Map(Object.entries(sections.timbala?.roles ?? {})),
+    tokens: sections.timbala?.tokens ?? [],
     rateLimit: interval > 0 ? { intervalMs: interval, burst } : undefined,
   };
+  checkLogIn(config, file);
+  return config;
 }
 
-function wrong(path: string, line: number | undefined, what: string): TimbalaError {
-  return new TimbalaError('WEB_CONFIG', `${path}${line === undefined ? '' : `, line ${line}`}: ${what}`);
-}
-
-/** A section whose entries are all commented out counts as missing. */
-function withoutEmpty(value: unknown): unknown {
+/** Leaves out values that are empty or not set. `at`: the names that lead to `value`, each with a dot after it. */
+function withoutEmpty(value: unknown, at: string): unknown {
+  // As in Prometheus, an empty list of names matches no client.
+  if (value === '' && at === 'tls_server_config.client_allowed_sans.') return [];
   if (value === null || value === '') return undefined;
-  if (typeof value !== 'object' || Array.isArray(value)) return value;
-  return Object.fromEntries(
-    Object.entries(value).flatMap(([name, each]) => {
-      const kept = withoutEmpty(each);
-      return kept === undefined ? [] : [[name, kept]];
-    }),
-  );
+  // Each user needs a hash, and each entry of `roles` a role.
+  if (typeof value !== 'object' || Array.isArray(value) || at === 'basic_auth_users.' || at === 'timbala.roles.')
+    return value;
+  const entries = Object.entries(value).map(([name, each]) => [name, withoutEmpty(each, `${at}${name}.`)]);
+  return Object.fromEntries(entries.filter(([, kept]) => kept !== undefined));
 }
 
-/** The line of the innermost entry on the path that exists in the file. */
-function lineOf(document: Document, lines: LineCounter, at: readonly string[]): number | undefined {
-  let node: unknown = document.contents;
-  let offset: number | undefined;
-  for (const name of at) {
-    if (!isMap(node)) break;
-    const pair = node.items.find(({ key }) => String(key) === name);
-    const { range } = (pair?.key ?? {}) as { range?: readonly [number, number, number] };
-    if (!pair || !range) break;
-    [offset] = range;
-    node = pair.value;
+/** Throws WEB_CONFIG if one of the entries `names` below `section` is there, but empty. */
+function refuseEmpty(
+  file: ConfigFile,
+  section: readonly string[],
+  names: readonly string[],
+  consequence: string,
+): void {
+  const at = names.map((name) => [...section, name]).find((each) => file.valueAt(each) === '');
+  if (at) throw file.mistake(at, `is empty, so ${consequence}; fill it in, or remove the line if you mean that`);
+}
+
+function checkLogIn(config: WebConfig, file: ConfigFile): void {
+  const { users } = config;
+  if (users.has('')) throw file.mistake(['basic_auth_users', ''], 'the name of a user is empty');
+  const stranger = [...config.roles.keys()].find((name) => !users.has(name));
+  if (stranger !== undefined) {
+    throw file.mistake(['timbala', 'roles', stranger], 'there is no such user in basic_auth_users');
   }
-  return offset === undefined ? undefined : lines.linePos(offset).line;
+  if (!hasLogIn(config)) {
+    const consequence = 'anyone could read, write and delete';
+    refuseEmpty(file, [], ['basic_auth_users', 'timbala'], consequence);
+    if (file.valueAt(['timbala', 'tokens']) === undefined) return;
+    const what = `there is no token and no user, so ${consequence}; add one, or remove the line if you mean that`;
+    throw file.mistake(['timbala', 'tokens'], what);
+  }
+  if (users.size === 0) return;
+  refuseEmpty(file, [], ['timbala'], 'every user would be admin');
+  refuseEmpty(file, ['timbala'], ['roles'], 'every user would be admin');
 }
 
 function tlsOf(
   section: FileConfig['tls_server_config'],
-  path: string,
+  file: ConfigFile,
   readNamed: (path: string) => string,
 ): HttpTls | undefined {
   if (!section) return undefined;
-  const pem = (inline: string | undefined, file: string | undefined): string | undefined =>
-    file === undefined ? inline : readNamed(file);
+  const at = ['tls_server_config'];
+  const pem = (inline: string | undefined, path: string | undefined): string | undefined =>
+    path === undefined ? inline : readNamed(path);
   const certificate = pem(section.cert, section.cert_file);
   const key = pem(section.key, section.key_file);
   const clientAuthority = pem(section.client_ca, section.client_ca_file);
+  const clientNames = section.client_allowed_sans;
   const clients = clientRules[section.client_auth_type ?? 'NoClientCert'];
-  if (certificate === undefined && key === undefined && clientAuthority === undefined && clients === 'any')
-    return undefined;
-  if (certificate === undefined || key === undefined) {
-    throw wrong(
-      path,
-      undefined,
-      `tls_server_config: ${certificate === undefined ? 'cert_file' : 'key_file'} is missing`,
-    );
-  }
-  if (clientAuthority !== undefined && clients === 'any') {
+  refuseEmpty(file, at, ['client_auth_type'], 'no client would be asked for a certificate');
+  if (clients === 'any' && (clientAuthority !== undefined || clientNames?.length)) {
+    const given = clientAuthority === undefined ? 'client_allowed_sans' : 'client_ca';
     const remedy = 'set client_auth_type to RequireAndVerifyClientCert';
-    throw wrong(
-      path,
-      undefined,
-      `tls_server_config: client_ca is given, and nobody is asked for a certificate; ${remedy}`,
-    );
+    throw file.mistake(at, `${given} is given, and nobody is asked for a certificate; ${remedy}`);
+  }
+  if (certificate === undefined && key === undefined && clients === 'any') {
+    refuseEmpty(file, at, ['cert_file', 'cert', 'key_file', 'key'], 'there would be no TLS');
+    return undefined;
+  }
+  if (certificate === undefined || key === undefined) {
+    throw file.mistake(at, `${certificate === undefined ? 'cert_file' : 'key_file'} is missing`);
+  }
+  if (clientAuthority === undefined && clients.startsWith('verified')) {
+    refuseEmpty(file, at, ['client_ca_file', 'client_ca'], 'the clients of all public authorities would be let in');
   }
   return {
     certificate,
     key,
     clients,
     clientAuthority,
-    clientNames: section.client_allowed_sans ?? [],
+    clientNames,
     minVersion: section.min_version ?? 'TLSv1.2',
     maxVersion: section.max_version ?? 'TLSv1.3',
     ciphers: section.cipher_suites ?? [],

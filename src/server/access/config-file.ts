@@ -1,0 +1,63 @@
+// The web configuration file as YAML: its values, and errors that name a line. Scalars are read as text, so that a user
+// can have the name 123 or yes. `null` and `~` say that a value is not set. A value that was left out is an empty text.
+import { type Document, isMap, isScalar, LineCounter, parseDocument, type ScalarTag, visit } from 'yaml';
+import { errorMessage, TimbalaError } from '../../base/index.ts';
+
+/** YAML's own tag for null would also match a value that was left out. */
+const writtenNull: ScalarTag = {
+  tag: 'tag:yaml.org,2002:null',
+  default: true,
+  test: /^(?:~|null|Null|NULL)$/,
+  resolve: () => null,
+};
+
+export class ConfigFile {
+  readonly content: unknown;
+  readonly #path: string;
+  readonly #lines = new LineCounter();
+  readonly #document: Document;
+
+  /** Throws WEB_CONFIG. */
+  constructor(yaml: string, path: string) {
+    this.#path = path;
+    const options = { schema: 'failsafe', customTags: [writtenNull], merge: true, lineCounter: this.#lines };
+    this.#document = parseDocument(yaml, options);
+    const [broken] = this.#document.errors;
+    if (broken) throw this.#error(broken.linePos?.[0].line, broken.message.split('\n')[0] ?? '');
+    visit(this.#document, {
+      // A section whose entries are all commented out is not set.
+      Pair(_, { value }) {
+        if (isScalar(value) && value.value === '' && /^[\s#-]*[^\s:]+:(?: |$)/m.test(value.comment ?? ''))
+          value.value = null;
+      },
+    });
+    try {
+      this.content = this.#document.toJS();
+    } catch (error) {
+      throw this.#error(undefined, errorMessage(error));
+    }
+  }
+
+  /** The value that these names lead to. Undefined if there is none. */
+  valueAt(at: readonly string[]): unknown {
+    return at.reduce((value, name) => (value as Record<string, unknown> | undefined)?.[name], this.content);
+  }
+
+  /** A WEB_CONFIG error, with the line of the innermost of these entries that is in the file. */
+  mistake(at: readonly string[], what: string): TimbalaError {
+    let node: unknown = this.#document.contents;
+    let offset: number | undefined;
+    for (const name of at) {
+      const pair = isMap(node) ? node.items.find(({ key }) => String(key) === name) : undefined;
+      if (!isScalar(pair?.key)) break;
+      offset = pair.key.range?.[0];
+      node = pair.value;
+    }
+    const line = offset === undefined ? undefined : this.#lines.linePos(offset).line;
+    return this.#error(line, at.length > 0 ? `${at.join('.')}: ${what}` : what);
+  }
+
+  #error(line: number | undefined, what: string): TimbalaError {
+    return new TimbalaError('WEB_CONFIG', `${this.#path}${line === undefined ? '' : `, line ${line}`}: ${what}`);
+  }
+}
