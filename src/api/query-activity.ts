@@ -47,6 +47,8 @@ export interface TopQuery extends QuerySubject {
     readonly httpRequest: QuerySender;
     /** Trace of the run, for /api/v1/status/trace/ID. */
     readonly traceId: string;
+    /** Tells the run from other requests of this trace. */
+    readonly spanId: string;
   };
 }
 

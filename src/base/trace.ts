@@ -20,13 +20,16 @@ const spansMax = 256;
 export class Trace {
   /** The trace id: 32 hexadecimal digits. Empty if the trace belongs to a request of another node. */
   readonly id: string;
+  /** The id of the root span: 16 hexadecimal digits, or empty like `id`. It tells the requests of one trace apart. */
+  readonly rootId: string;
   readonly spans: Span[] = [];
   readonly root: Span;
   readonly nowMs: () => number;
 
   /** `nowMs` is monotonic. */
-  constructor(nowMs: () => number, name: string, id = '') {
+  constructor(nowMs: () => number, name: string, id = '', rootId = '') {
     this.id = id;
+    this.rootId = rootId;
     this.nowMs = nowMs;
     this.root = new Span(this, undefined, name, '', {}, nowMs());
     this.spans.push(this.root);
@@ -74,6 +77,10 @@ export class Span {
 
   get traceId(): string {
     return this.#trace.id;
+  }
+
+  get rootId(): string {
+    return this.#trace.rootId;
   }
 
   begin(name: string, attributes: Attributes = {}): Span {

@@ -13,7 +13,7 @@ test('user and password of a URL are sent as a log-in, and appear in no error', 
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const address = (server.address() as AddressInfo).port;
   const client = new FetchClient();
-  const post = (url: string): Promise<number> => client.post(url, 'application/json', '{}', 5000);
+  const post = async (url: string): Promise<number> => (await client.post(url, 'application/json', '{}', 5000)).status;
   assert.equal(await post(`http://tracer:a%40b@127.0.0.1:${address}/v1/traces`), 202);
   assert.equal(await post(`http://127.0.0.1:${address}/plain`), 202);
   assert.deepEqual(seen, [`/v1/traces Basic ${btoa('tracer:a@b')}`, '/plain undefined']);
@@ -22,4 +22,13 @@ test('user and password of a URL are sent as a log-in, and appear in no error', 
     assert.match(error.message, /^HTTP_NOT_SENT: http:\/\/127\.0\.0\.1:/);
     return !error.message.includes('hidden');
   });
+});
+
+test('an answer has its headers, and the beginning of its body', async (t) => {
+  const server = createServer((_, response) => response.writeHead(503, { 'Retry-After': '7' }).end('ä'.repeat(1e6)));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  t.after(() => server.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const { status, headers, body } = await new FetchClient().post(url, 'text/plain', '', 5000);
+  assert.deepEqual([status, headers['retry-after'], body], [503, '7', 'ä'.repeat(65_536)]);
 });

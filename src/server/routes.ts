@@ -86,7 +86,7 @@ export interface RouteDependencies {
   metadata(metric: string | undefined): Promise<MetadataPage>;
   readonly cluster: ClusterControl;
   readonly logIn: LogInControl;
-  trace(traceId: string): KeptTrace | undefined;
+  trace(traceId: string): readonly KeptTrace[];
   /** Returns a value that can be sent as JSON. */
   storageStatus(): Promise<unknown>;
   nodeStatus(): Promise<unknown>;

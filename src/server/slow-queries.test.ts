@@ -12,6 +12,7 @@ function run(query: string, evaluationMs: number, more: Partial<QueryRun> = {}):
     ...summarizeQuery('query', '', [new URLSearchParams({ query }).toString()]),
     sender: { clientIP: '127.0.0.1', headers: {} },
     traceId: '',
+    spanId: '',
     receivedMs: startMs,
     evaluationMs,
     samplesRead: 10,
@@ -25,7 +26,7 @@ const queryOf = ({ params }: { readonly params: { readonly query?: string } }): 
 test('runs of one expression are counted together, and the longest one is kept', () => {
   const slow = new SlowQueries(new SimClock(startMs));
   slow.add(run('a', 100));
-  slow.add(run('a', 2000, { times: { start: '7' }, receivedMs: startMs + 5000, traceId: 'abc' }));
+  slow.add(run('a', 2000, { times: { start: '7' }, receivedMs: startMs + 5000, traceId: 'abc', spanId: 'def' }));
   slow.add(run('a', 300, { isError: true }));
   slow.add(run('b', 2500));
   const { since, queries } = slow.top();
@@ -45,6 +46,7 @@ test('runs of one expression are counted together, and the longest one is kept',
       params: { start: '7' },
       httpRequest: { clientIP: '127.0.0.1', headers: {} },
       traceId: 'abc',
+      spanId: 'def',
     },
   });
 });

@@ -19,6 +19,7 @@ export interface QueryRun {
   readonly sender: QuerySender;
   /** Empty if the request was not traced. */
   readonly traceId: string;
+  readonly spanId: string;
   readonly receivedMs: number;
   readonly evaluationMs: number;
   readonly samplesRead: number;
@@ -80,6 +81,7 @@ export class SlowQueries {
       params: run.times,
       httpRequest: run.sender,
       traceId: run.traceId,
+      spanId: run.spanId,
     } satisfies TopQuery['longest']);
   }
 

@@ -87,6 +87,7 @@ export class WatchedQueries implements QueryActivity {
       ...summarizeQuery(endpoint, request.parameters['name'] ?? '', parameterTexts),
       sender: summarizeSender(request, user),
       traceId: request.span?.traceId ?? '',
+      spanId: request.span?.rootId ?? '',
       receivedMs,
       evaluationMs: this.#evaluationMs(query),
       samplesRead: progress.samplesRead,

@@ -3,6 +3,7 @@
 import { LRUCache } from 'lru-cache';
 import { type Span, Trace } from '../../base/index.ts';
 import type { Clock, HttpRequest, Random } from '../../ports/index.ts';
+import { randomHex } from '../random-hex.ts';
 import { newTraceContext, type TraceContext, traceContextOf } from './trace-context.ts';
 
 export interface FinishedTrace {
@@ -19,6 +20,7 @@ export class Traces {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #collect: (finished: FinishedTrace) => void;
+  /** By the id of the root span, because many requests may belong to one trace. */
   readonly #kept = new LRUCache<string, FinishedTrace>({
     max: tracesKeptMax,
     maxSize: spansKeptMax,
@@ -42,7 +44,7 @@ export class Traces {
     const context = given ?? newTraceContext(this.#random);
     const startedMs = this.#clock.nowMs();
     const name = `${request.method} ${path}`;
-    const trace = new Trace(() => this.#clock.monotonicMs(), name, context.traceId);
+    const trace = new Trace(() => this.#clock.monotonicMs(), name, context.traceId, randomHex(this.#random, 8));
     return {
       span: trace.root,
       end: (status) => {
@@ -53,13 +55,15 @@ export class Traces {
         };
         trace.root.end(status >= 500 ? `HTTP ${status}` : undefined);
         const finished = { context, startedMs, trace };
-        this.#kept.set(context.traceId, finished);
+        this.#kept.set(trace.rootId, finished);
         if (context.isSampled) this.#collect(finished);
       },
     };
   }
 
-  get(traceId: string): FinishedTrace | undefined {
-    return this.#kept.get(traceId);
+  /** The kept requests of a trace, in the order of their start. */
+  get(traceId: string): FinishedTrace[] {
+    const requests = [...this.#kept.values()].filter(({ context }) => context.traceId === traceId);
+    return requests.sort((a, b) => a.trace.root.startMs - b.trace.root.startMs);
   }
 }

@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import type { TopQueries } from '../../api/index.ts';
 import type { HttpRequest } from '../../ports/index.ts';
 import { TestCluster } from '../test-cluster.ts';
-import { clusterStatusOf, oneSample, postWrite, until, writeBody, writeHeaders } from '../test-node.ts';
+import { clusterStatusOf, oneSample, postWrite, startTestNode, until, writeBody, writeHeaders } from '../test-node.ts';
 import { traceContextOf } from './trace-context.ts';
 
 interface SentSpan {
@@ -90,6 +91,31 @@ test('a collector gets one trace per query with spans of all three nodes, and on
     await cluster.close();
     collector.close();
   }
+});
+
+test('all requests of one trace are kept, and a slow query leads to its own', async (t) => {
+  const { node, url } = await startTestNode();
+  t.after(() => node.close());
+  await node.ready;
+  const id = traceId('d');
+  const get = async <Data>(path: string): Promise<Data> => {
+    const answer = await fetch(`${url}/api/v1/${path}`, { headers: { traceparent: traceparent(id) } });
+    return ((await answer.json()) as { data: Data }).data;
+  };
+  await get('query_range?query=11&start=0&end=10&step=1');
+  await get('query?query=22');
+  const spansOf = async (query: string) =>
+    (await get<{ spans: { name: string; parent: number | null }[] }>(`status/trace/${id}${query}`)).spans;
+  const requestsOf = async (query: string): Promise<string[]> =>
+    (await spansOf(query)).filter(({ parent }) => parent === null).map(({ name }) => name);
+  assert.deepEqual(await requestsOf(''), ['GET /api/v1/query_range', 'GET /api/v1/query']);
+  const spans = await spansOf('');
+  const second = spans.findLastIndex(({ parent }) => parent === null);
+  assert.equal(spans[second + 1]?.parent, second);
+  const { queries } = await get<TopQueries>('status/top_queries');
+  const slow = queries.find(({ longest }) => 'step' in longest.params)?.longest;
+  assert.equal(slow?.traceId, id);
+  assert.deepEqual(await requestsOf(`?spanId=${slow.spanId}`), ['GET /api/v1/query_range']);
 });
 
 test('an invalid traceparent counts as a missing one', () => {

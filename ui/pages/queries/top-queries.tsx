@@ -24,6 +24,7 @@ interface TopQuery extends AskedQuery {
     readonly params: QueryParams;
     readonly httpRequest: QuerySender;
     readonly traceId: string;
+    readonly spanId: string;
   };
 }
 

@@ -9,15 +9,16 @@ import type { Span } from '../../parts/way-rows.ts';
 import { type AskedQuery, expressionOf } from './query-texts.ts';
 
 interface WayDialogProps {
-  readonly query: AskedQuery & { readonly longest: { readonly traceId: string } };
+  readonly query: AskedQuery & { readonly longest: { readonly traceId: string; readonly spanId: string } };
   readonly onClose: () => void;
 }
 
 export function WayDialog({ query, onClose }: WayDialogProps) {
-  const { traceId } = query.longest;
+  const { traceId, spanId } = query.longest;
   const { value, error } = useLoaded(
-    traceId,
-    async (signal) => (await ask<{ readonly spans: readonly Span[] }>(`status/trace/${traceId}`, {}, signal)).data,
+    spanId,
+    async (signal) =>
+      (await ask<{ readonly spans: readonly Span[] }>(`status/trace/${traceId}`, { spanId }, signal)).data,
   );
   return (
     <Dialog title="Where the time went" onClose={onClose}>
