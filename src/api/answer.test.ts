@@ -55,7 +55,7 @@ function testContext(queryable = upAndTotal()): QueryContext {
       ...seriesView(stored, { replicaLabels: new ReplicaLabels() }),
       tsdbStatus: async () => tsdbStatus,
       metadataOf: async () => [],
-      parts: () => [],
+      parts: async () => [],
     },
     parse,
     numbers,

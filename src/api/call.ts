@@ -46,7 +46,7 @@ export interface ApiView extends SeriesView {
   metadataOf(metrics: readonly string[]): Promise<MetadataPage['entries']>;
   tsdbStatus(rowsMax: number): Promise<TsdbStatus>;
   /** The parts of this node, sorted by time. */
-  parts(): readonly PartEntry[];
+  parts(): Promise<readonly PartEntry[]>;
 }
 
 export interface QueryContext {

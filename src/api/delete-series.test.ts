@@ -71,6 +71,7 @@ test('unreadable parameters delete nothing', async () => {
     ['', /^400 .*no match\[\] parameter provided/],
     ['match[]=a{', /^400 .*invalid parameter \\"match\[\]\\"/],
     ['match[]={b=~".*"}', /^400 .*at least one non-empty matcher/],
+    ['match[]=a{__value_kind__=""}', /^400 .*the label __value_kind__ is reserved/],
     ['match[]=a&start=x', /^400 .*cannot parse \\"x\\" to a valid timestamp/],
     ['match[]=a&end=2026-01-01', /^400 .*to a valid timestamp/],
     ['match[]=a&start=20&end=10', /^400 .*end timestamp must not be before start time/],

@@ -1,6 +1,6 @@
 // /api/v1/admin/tsdb/delete_series, as in Prometheus. In a cluster, a delete also hides matching samples that reach an
 // owner later.
-import type { Matcher } from '../model/index.ts';
+import { type Matcher, valueKindLabel } from '../model/index.ts';
 import type { HttpHandler } from '../ports/index.ts';
 import { optionalTimeParameter, type QueryContext } from './call.ts';
 import { selectorsParameter } from './discovery.ts';
@@ -39,6 +39,10 @@ export function deleteParameters(
   const startMs = optionalTimeParameter({ numbers }, { parameters }, 'start', Number.MIN_SAFE_INTEGER);
   const endMs = optionalTimeParameter({ numbers }, { parameters }, 'end', Number.MAX_SAFE_INTEGER);
   const selectors = selectorsParameter(parse, parameters, (reason) => invalidParameter('match[]', reason));
+  // A delete applies to the stored series, where this label would choose among floats, histograms and exemplars.
+  if (selectors.flat().some(({ name }) => name === valueKindLabel)) {
+    throw invalidParameter('match[]', `the label ${valueKindLabel} is reserved, and no series has it; leave it out`);
+  }
   if (endMs < startMs) throw invalidParameter('end', 'end timestamp must not be before start time');
   return { selectors, startMs, endMs: Math.min(endMs, nowMs) };
 }

@@ -39,8 +39,8 @@ export async function answerTsdb(context: QueryContext, { parameters }: ApiCall)
 }
 
 /** Lists the parts, which correspond to Prometheus's blocks. */
-export function answerTsdbBlocks(context: QueryContext): AnswerChunks {
-  const blocks = context.view.parts().map(({ id, level, minTimeMs, maxTimeMs, samplesCount, seriesCount }) => ({
+export async function answerTsdbBlocks(context: QueryContext): Promise<AnswerChunks> {
+  const blocks = (await context.view.parts()).map(({ id, level, minTimeMs, maxTimeMs, samplesCount, seriesCount }) => ({
     ulid: ulidOf(id),
     minTime: minTimeMs,
     // Exclusive, as in Prometheus.

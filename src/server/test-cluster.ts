@@ -5,22 +5,25 @@ import { present } from '../base/index.ts';
 import type { OptionName } from './options.ts';
 import { isReady, startTestNode, type TestNode, until } from './test-node.ts';
 
+type Given = Readonly<Partial<Record<OptionName, string>>>;
+
 export class TestCluster {
   /** By the index of the node, like everything here. */
   readonly names: readonly string[];
   readonly nodes: TestNode[] = [];
   readonly #clockOffsetsMs: readonly number[];
-  readonly #given: Readonly<Partial<Record<OptionName, string>>>;
+  readonly #given: Given | ((index: number) => Given);
   // The clock's timers do not keep a process alive.
   readonly #keepAlive = setInterval(() => undefined, 100);
 
   /**
    * Each node also uses the port above its gossip port. `clockOffsetsMs`: how far each clock is ahead; by default 0.
+   * `given`: the options of all nodes, or of each.
    */
   constructor(
     gossipPorts: readonly number[],
     clockOffsetsMs: readonly number[] = [],
-    given: Readonly<Partial<Record<OptionName, string>>> = {},
+    given: Given | ((index: number) => Given) = {},
   ) {
     this.names = gossipPorts.map((port) => `127.0.0.1:${port}`);
     this.#clockOffsetsMs = clockOffsetsMs;
@@ -51,7 +54,7 @@ export class TestCluster {
 
   #startOne(index: number, disk: SimDisk): Promise<TestNode> {
     const options = {
-      ...this.#given,
+      ...(typeof this.#given === 'function' ? this.#given(index) : this.#given),
       'gossip-bind-addr': present(this.names[index], 'a name'),
       peers: this.names.join(),
     };

@@ -90,7 +90,10 @@ export interface MetadataPage {
 
 /** Figures of an ingester, for /metrics. */
 export interface IngesterStatus {
+  /** Without companions. */
   readonly seriesCount: number;
+  /** Labels such as `prometheus_replica` in which alone some recent series differ. */
+  readonly pairLabels: readonly string[];
   readonly headSamplesCount: number;
   readonly headBytes: number;
   readonly headMinMs: number | undefined;

@@ -262,7 +262,7 @@ class QueryRole {
         ...seriesView(session, this.#scope, this.#pairs),
         metadataOf: (metrics) => this.#main.call('metadataOf', metrics),
         tsdbStatus: (rowsMax) => this.#reader.tsdbStatus(rowsMax),
-        parts: () => this.#reader.parts,
+        parts: () => this.#reader.countedParts(),
       },
     };
   }

@@ -5,11 +5,13 @@
 // it. So a new head reuses the memory of a dropped one, and there are never more than two.
 //
 // Only the bookkeeping is here, in the ingester's thread; the samples are in kernel memory.
-import { assert, present } from '../../base/index.ts';
+import { assert, hasCode, present } from '../../base/index.ts';
 import type { Random } from '../../ports/index.ts';
 import { Head, HeadReader } from '../../wasm/index.ts';
 import type { IngesterStatus } from '../contracts.ts';
 import type { GenerationView, HeadHandle } from '../protocol.ts';
+import { PairSigns } from './pair-signs.ts';
+import { SeriesCensus } from './series-census.ts';
 
 export interface LiveHead {
   readonly headId: number;
@@ -48,7 +50,7 @@ const headsMax = 2;
 
 type HeadsStatus = Pick<
   IngesterStatus,
-  'seriesCount' | 'headSamplesCount' | 'headBytes' | 'headMinMs' | 'headMaxMs' | 'generationsCount'
+  'seriesCount' | 'pairLabels' | 'headSamplesCount' | 'headBytes' | 'headMinMs' | 'headMaxMs' | 'generationsCount'
 >;
 
 export class Generations {
@@ -66,6 +68,9 @@ export class Generations {
   isApartReserved = false;
   readonly #littered = new WeakSet<Head>();
   #nextHeadId = 1;
+  /** What examines the series of the current head, and its last results. */
+  #survey: { readonly live: LiveHead; readonly census: SeriesCensus; readonly signs: PairSigns } | undefined;
+  #surveyed: Pick<HeadsStatus, 'seriesCount' | 'pairLabels'> = { seriesCount: 0, pairLabels: [] };
 
   constructor(module: WebAssembly.Module, random: Random, headBytesMax: number) {
     this.#module = module;
@@ -203,13 +208,28 @@ export class Generations {
       .map(({ live, slot }) => live.head.generationStats(slot))
       .filter(({ samplesCount }) => samplesCount > 0);
     return {
-      seriesCount: this.current.head.stats().seriesCount,
+      ...this.#surveySeries(),
       headSamplesCount: stats.reduce((sum, { samplesCount }) => sum + samplesCount, 0),
       headBytes: this.#heads.reduce((sum, { head }) => sum + head.stats().bytes, 0),
       headMinMs: stats.length > 0 ? Math.min(...stats.map(({ minMs }) => minMs)) : undefined,
       headMaxMs: stats.length > 0 ? Math.max(...stats.map(({ maxMs }) => maxMs)) : undefined,
       generationsCount: this.#live.length,
     };
+  }
+
+  #surveySeries(): Pick<HeadsStatus, 'seriesCount' | 'pairLabels'> {
+    const live = this.current;
+    if (this.#survey?.live !== live) {
+      this.#survey = { live, census: new SeriesCensus(live.reader), signs: new PairSigns(live.reader) };
+    }
+    const slots = this.#live.filter((each) => each.live === live).map(({ slot }) => slot);
+    try {
+      this.#surveyed = { seriesCount: this.#survey.census.seriesCount(), pairLabels: this.#survey.signs.labels(slots) };
+    } catch (error) {
+      // Queries have taken all scratch memory for the moment.
+      if (!hasCode(error, 'HEAD_MEMORY_FULL')) throw error;
+    }
+    return this.#surveyed;
   }
 
   view(generation: Generation): GenerationView {

@@ -8,14 +8,14 @@ import { HeadReader, PagesKernel } from '../../wasm/index.ts';
 import type { StoragePorts, TsdbStatus } from '../contracts.ts';
 import { HeadIndex } from '../head/head-postings.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
-import { openPart, type Part, PartCaches, type PartCachesOptions, partitionOf } from '../part/index.ts';
+import { isPartDamage, openPart, type Part, PartCaches, type PartCachesOptions, partitionOf } from '../part/index.ts';
 import type { Catalog, HeadSnapshot, CompactorForReader, IngesterForReader, ReaderForCompactor } from '../protocol.ts';
 import { DamagedParts } from './damaged-parts.ts';
 import { Deletions } from './deletions.ts';
 import { PartitionIndex } from './partition-index.ts';
 import { SeriesListCache } from './series-list-cache.ts';
 import { ReadSession } from './session.ts';
-import { tsdbStatus } from './tsdb-status.ts';
+import { seriesCountOfPart, tsdbStatus } from './tsdb-status.ts';
 
 export interface ReaderOptions extends StoragePorts {
   readonly ingester: Channel;
@@ -56,6 +56,7 @@ export class Reader {
   #breathedMs = 0;
   #waiting: { readonly version: number; resolve(): void }[] = [];
   #fingerprints = new WeakMap<Labels, Uint8Array>();
+  readonly #seriesCounts = new WeakMap<Part, number>();
   readonly #deletions = new WeakMap<Catalog, Deletions>();
   /** By part id; ids are never reused. */
   readonly #partitionsOfParts = new LRUCache<number, PartitionIndex>({
@@ -101,11 +102,6 @@ export class Reader {
   /** Opens a session for a query, which leaves out damaged data and reports it in `ReadSession.warnings`. */
   openQuerySession(): ReadSession {
     return new ReadSession(this, this.#options.clock, new DamagedParts());
-  }
-
-  /** The parts in the newest catalog. */
-  get parts(): readonly PartEntry[] {
-    return this.#catalog.parts;
   }
 
   setCatalog(catalog: Catalog): void {
@@ -285,6 +281,32 @@ export class Reader {
       return tsdbStatus(this.head(newest).reader, generations, limit);
     } finally {
       this.ingester.notify('release', { snapshotId: snapshot.snapshotId });
+    }
+  }
+
+  /** The parts in the newest catalog. Companions count as no series, except in a part that cannot be read. */
+  async countedParts(): Promise<PartEntry[]> {
+    const catalog = await this.enterCatalog(0);
+    try {
+      const counted: PartEntry[] = [];
+      for (const entry of catalog.parts) {
+        await this.breathe();
+        counted.push({ ...entry, seriesCount: this.#seriesCountOf(entry) });
+      }
+      return counted;
+    } finally {
+      this.leaveCatalog(catalog);
+    }
+  }
+
+  #seriesCountOf(entry: PartEntry): number {
+    try {
+      const part = this.part(entry);
+      if (!this.#seriesCounts.has(part)) this.#seriesCounts.set(part, seriesCountOfPart(part));
+      return this.#seriesCounts.get(part) as number;
+    } catch (error) {
+      if (!isPartDamage(error)) throw error;
+      return entry.seriesCount;
     }
   }
 
