@@ -16,7 +16,7 @@ export interface KeptTrace {
 export function traceHandler(find: (traceId: string) => readonly KeptTrace[]): HttpHandler {
   return (request) => {
     const { id = '' } = request.parameters;
-    const spanId = new Parameters([request.queryText]).get('spanId').toLowerCase();
+    const spanId = new Parameters(request.queryText).get('spanId').toLowerCase();
     const requests = find(id.toLowerCase()).filter(({ trace }) => !spanId || trace.rootId === spanId);
     const [first] = requests;
     if (!first) {
