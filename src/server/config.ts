@@ -47,6 +47,8 @@ export interface NodeConfig {
   readonly retention: RetentionOption;
   /** Step of subqueries without a step of their own. */
   readonly evaluationIntervalMs: number;
+  /** The labels beside `__replica__` that tell the servers of a pair apart. */
+  readonly replicaLabels: readonly string[];
   /** Undefined: the memory limit of the container, or the memory of the machine. */
   readonly memoryBytes: number | undefined;
   /** Undefined: a single node, which opens no ports for other nodes. */
@@ -102,6 +104,7 @@ export function parseConfig(
     logLevel: parse('log-level'),
     retention: parse('retention'),
     evaluationIntervalMs: parse('evaluation-interval'),
+    replicaLabels: parse('replica-labels'),
     memoryBytes: parse('memory'),
     cluster: isClustered
       ? {

@@ -151,13 +151,21 @@ class Node implements StartedNode {
     this.#lock = lock;
     const { clock, log, workers } = ports;
     this.#startMs = clock.nowMs();
-    const { dataDirectory, logLevel, evaluationIntervalMs } = config;
+    const { dataDirectory, logLevel, evaluationIntervalMs, replicaLabels } = config;
     // In a cluster, retention is part of the cluster state, which storage gets through the protocols. The limit by size
     // results from the limits of all members; this node only contributes its own.
     const { sizeBytes } = config.retention;
     const retention = config.cluster ? { timeMs: foreverMs, sizeBytes } : config.retention;
     const memory = planMemory(facts.memoryBytes, facts.processorsCount, config.cluster !== undefined);
-    const start: StorageStart = { dataDirectory, retention, modules, logLevel, memory, evaluationIntervalMs };
+    const start: StorageStart = {
+      dataDirectory,
+      retention,
+      modules,
+      logLevel,
+      memory,
+      evaluationIntervalMs,
+      replicaLabels,
+    };
     this.#storageStart = start;
     const [ingesterEnd, compactorEnd] = workers.createChannel();
     this.#ingester = this.#spawn<IngesterHandlers>('ingester', { compactor: ingesterEnd });
@@ -446,6 +454,7 @@ class Node implements StartedNode {
         hindrance: this.#member?.diskTrouble,
         storage,
         generationsCount: ingester?.generationsCount ?? 0,
+        pairLabels: { found: ingester?.pairLabels ?? [], given: this.#config.replicaLabels },
         replay: this.#replay,
         clusterEvents: cluster?.events ?? [],
         queryWorkersDiedCount: this.#queries.respawnsCount,

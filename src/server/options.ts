@@ -15,7 +15,7 @@ import {
   withoutPassword,
   yearMs,
 } from '../base/index.ts';
-import { compileRegex } from '../model/index.ts';
+import { compileRegex, valueKindLabel } from '../model/index.ts';
 import { translationStrategies, usualOtlpSettings } from '../wire/index.ts';
 import { memoryBytesMin } from './memory-plan.ts';
 
@@ -190,6 +190,24 @@ function parseHostNames(text: string, context: z.RefinementCtx): string[] {
   return names;
 }
 
+/** Series that differ in one of these are different series, even if one server has scraped them. */
+const identifyingLabels = ['__name__', '__type__', '__unit__', 'job', 'instance', 'le', 'quantile'];
+const reservedLabels = ['__tenant__', valueKindLabel];
+
+function parseReplicaLabels(text: string, context: z.RefinementCtx): string[] {
+  const names = text.split(',').flatMap((each) => each.trim() || []);
+  for (const name of names) {
+    if (!/^[a-zA-Z_][\w.-]*$/.test(name)) {
+      context.addIssue(
+        `${JSON.stringify(name)}: expected names of labels such as prometheus_replica, several with commas`,
+      );
+    } else if (identifyingLabels.includes(name) || reservedLabels.includes(name)) {
+      context.addIssue(`${name} cannot tell servers apart; name an external label such as prometheus_replica`);
+    }
+  }
+  return names;
+}
+
 const externalUrlExpected = 'expected an address such as https://metrics.example/timbala';
 
 function parseExternalUrl(text: string, context: z.RefinementCtx): URL | undefined {
@@ -348,6 +366,12 @@ export const options = {
     placeholder: 'TIME',
     defaultText: '1m',
     help: 'step of subqueries that have none, such as max_over_time(x[1h:]); use the evaluation_interval of your Prometheus',
+  },
+  'replica-labels': {
+    schema: z.string().transform(parseReplicaLabels),
+    placeholder: 'NAME,…',
+    defaultText: '',
+    help: 'labels beside __replica__ that tell apart servers with the same targets, such as prometheus_replica; queries unite them',
   },
   memory: {
     schema: word.transform(parseMemory),

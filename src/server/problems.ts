@@ -19,6 +19,8 @@ export interface ProblemSources {
   /** Undefined if the ingester or the compactor did not answer. */
   readonly storage: StorageStatusPage | undefined;
   readonly generationsCount: number;
+  /** Labels such as `prometheus_replica` in which alone some recent series differ, and those of `--replica-labels`. */
+  readonly pairLabels: { readonly found: readonly string[]; readonly given: readonly string[] };
   readonly replay: ReplayReport | undefined;
   /** Empty on a single node. */
   readonly clusterEvents: readonly ClusterEvent[];
@@ -44,6 +46,7 @@ export function problemsOf(sources: ProblemSources): Problem[] {
       level === 'info' ? [] : { level, what, remedy: remedy ?? 'See the page Cluster for the progress.' },
     ),
     ...access(sources),
+    ...pairs(sources),
   ];
   return [...problems.filter(({ level }) => level === 'error'), ...problems.filter(({ level }) => level === 'warning')];
 }
@@ -138,6 +141,18 @@ function memory({ queryWorkersDiedCount, residentBytes, memoryBytes }: ProblemSo
     });
   }
   return problems;
+}
+
+function pairs({ pairLabels: { found, given } }: ProblemSources): Problem[] {
+  const missing = found.filter((name) => !given.includes(name));
+  if (missing.length === 0) return [];
+  return [
+    {
+      level: 'warning',
+      what: `Some series differ only in the label ${missing.join(' or ')}. If two servers scrape the same targets, sums count them twice.`,
+      remedy: `If so, start every node with --replica-labels=${[...given, ...missing].join()}. It applies to old samples, too.`,
+    },
+  ];
 }
 
 const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
