@@ -80,3 +80,12 @@ test('the log tells once that a clock is wrong, and that it is right again', () 
   assert.match(lines[0] ?? '', /clock-wrong .*"node":"a","offsetMs":12000,"isSelf":true.*12 s ahead of the others/);
   assert.match(lines[1] ?? '', /clock-right/);
 });
+
+test('a difference below a millisecond is 0, without a sign', () => {
+  const { clocks, members, hear } = stage('b', 'c');
+  hear({ b: -0.25 });
+  assert.deepEqual(
+    clocks.offsets(members).map(({ offsetMs }) => offsetMs),
+    [0, 0, 0],
+  );
+});

@@ -90,7 +90,8 @@ export class Clocks {
     ahead.unshift([this.#self, 0]);
     const middleMs = middleOf(ahead.map(([, aheadMs]) => aheadMs));
     return ahead.map(([node, aheadMs]) => {
-      const offsetMs = Math.round(aheadMs - middleMs);
+      // Never -0: a metric would show it, and Prometheus stores it but sends it on as 0.
+      const offsetMs = Math.round(aheadMs - middleMs) || 0;
       return { node, offsetMs, isWrong: Math.abs(offsetMs) > (this.#wrong.has(node) ? rightMs : wrongMs) };
     });
   }
