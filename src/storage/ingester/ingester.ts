@@ -23,7 +23,7 @@ import { Companions } from './companions.ts';
 import { Flusher } from './flusher.ts';
 import { CompanionAllowance } from './companion-allowance.ts';
 import { Ingest } from './ingest.ts';
-import { defaultIngesterLimits, type IngesterLimits, limitReached } from './limits.ts';
+import { defaultIngesterLimits, type IngesterLimits, isHeadFull, isWorthFlush, limitReached } from './limits.ts';
 import { MetadataStore } from './metadata-store.ts';
 import { Replay } from './replay.ts';
 import { IngesterReplication } from './replication.ts';
@@ -50,8 +50,6 @@ export interface ReplicationOptions {
 }
 
 const tickMs = 30 * secondMs;
-/** While the other head is still being written to parts, a generation is only flushed if it fills this share of its head. */
-const generationShareMin = 0.5;
 /** A request that takes this share of an empty head will not fit into the next head either. */
 const requestShareMax = 0.5;
 
@@ -328,18 +326,7 @@ export class Ingester {
     const size = { seriesCount, samplesCount: this.#activeSamplesCount, logBytes, seriesBytes };
     const reached = limitReached(this.#limits, size);
     if (reached) this.#freezeActive(reached);
-    else if (this.#isMemoryFull(active) && this.#isWorthFlush(active)) this.#freezeActive('memory');
-  }
-
-  #isMemoryFull({ live }: Generation): boolean {
-    const { bytes, bytesMax } = live.head.stats();
-    return bytes > this.#limits.headShareMax * bytesMax;
-  }
-
-  // If the registry of series fills the memory, a flush frees nothing, unless a new head can replace this one.
-  #isWorthFlush({ live, slot }: Generation): boolean {
-    if (this.#generations.canReplaceHead) return true;
-    return live.head.generationStats(slot).bytes > generationShareMin * live.head.stats().bytesMax;
+    else if (isHeadFull(this.#limits, active) && isWorthFlush(active, this.#generations)) this.#freezeActive('memory');
   }
 
   #openActive(): Generation {
@@ -439,7 +426,7 @@ export class Ingester {
         this.#generations.freeze(generation);
         await this.#flusher.flush(generation, false);
       },
-      isFull: (generation) => this.#isMemoryFull(generation),
+      isFull: (generation) => isHeadFull(this.#limits, generation),
       isClosing: () => this.#closing,
       ...(this.#options.replication ? { onWritten: (cells: Float64Array) => this.#addReplayedCells(cells) } : {}),
     });

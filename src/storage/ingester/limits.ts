@@ -1,6 +1,7 @@
-// The limits of an ingester. They are constants of the product; only tests change them.
+// The limits of an ingester, and when a generation has reached them. They are constants of the product; only tests change them.
 import { gib, hourMs, mib, minuteMs } from '../../base/index.ts';
 import type { WireLimits } from '../../wasm/index.ts';
+import type { Generation, Generations } from '../head/generations.ts';
 
 export interface IngesterLimits {
   /** A generation is frozen when it reaches any of these four limits. The first two grow with its series (`limitReached`). */
@@ -59,4 +60,18 @@ export function limitReached(limits: IngesterLimits, size: GenerationSize): 'sam
   if (size.samplesCount >= factor * limits.generationSamplesMax) return 'samples';
   const countedBytes = Math.max(size.logBytes - size.seriesBytes, size.logBytes / withLabelsFactor);
   return countedBytes >= factor * limits.generationLogBytesMax ? 'log-size' : undefined;
+}
+
+export function isHeadFull(limits: IngesterLimits, { live }: Generation): boolean {
+  const { bytes, bytesMax } = live.head.stats();
+  return bytes > limits.headShareMax * bytesMax;
+}
+
+/** While the other head is still being written to parts, a generation is only flushed if it fills this share of its head. */
+const generationShareMin = 0.5;
+
+/** If the registry of series fills the memory, a flush frees nothing, unless a new head can replace this one. */
+export function isWorthFlush({ live, slot }: Generation, generations: Generations): boolean {
+  if (generations.canReplaceHead) return true;
+  return live.head.generationStats(slot).bytes > generationShareMin * live.head.stats().bytesMax;
 }
