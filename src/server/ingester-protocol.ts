@@ -2,7 +2,6 @@
 // main thread owns. The ingester no longer reads a buffer after its answer.
 import type { Channel } from '../ports/index.ts';
 import type {
-  AppliedDeletes,
   DeleteRuleRequest,
   CompactorReport,
   IngesterStatus,
@@ -31,8 +30,8 @@ export type IngesterHandlers = {
   readonly metadata: (argument: { readonly metric: string | undefined }) => MetadataPage;
   readonly metadataOf: (argument: { readonly metrics: readonly string[] }) => MetadataPage['entries'];
   readonly flush: (argument: undefined) => Promise<void>;
-  /** Resolves when the store accepts writes into the deleted ranges again, for all deletes up to `throughSeq`. */
-  readonly settleDeletes: (argument: { readonly throughSeq: number }) => Promise<void>;
+  /** Only on a single node. Resolves when the deletes are durable. */
+  readonly delete: (rules: readonly DeleteRuleRequest[]) => Promise<void>;
   readonly close: (argument: undefined) => Promise<void>;
 };
 
@@ -40,8 +39,6 @@ export type CompactorHandlers = {
   readonly connectReader: (connection: ReaderConnection) => void;
   readonly disconnectReader: (argument: { readonly readerId: number }) => void;
   readonly report: (argument: undefined) => CompactorReport;
-  /** Resolves when the deletes are durable. */
-  readonly applyRules: (rules: readonly DeleteRuleRequest[]) => Promise<AppliedDeletes>;
   readonly compact: (argument: undefined) => Promise<void>;
   /** Resolves when no part contains deleted samples any more. */
   readonly cleanDeleted: (argument: undefined) => Promise<void>;

@@ -34,9 +34,6 @@ export const clusterRetryLogMs = 30 * secondMs;
 /** How long a decommissioned node may take to announce its leave by gossip when it stops. */
 export const gossipLeaveMs = 2 * secondMs;
 
-/** How long the answer to a delete waits until the store accepts corrected values. */
-export const settleWaitMs = 10 * secondMs;
-
 export const selfScrapeIntervalMs = 15 * secondMs;
 /** How long connections may take to finish after SIGTERM: half of Kubernetes's default grace period. */
 export const closeGraceMs = 15 * secondMs;

@@ -23,7 +23,7 @@ import { HttpFront, type HttpFrontPorts } from './http-front.ts';
 import { CompactorReports } from './compactor-reports.ts';
 import { IngesterClient } from './ingester-client.ts';
 import type { CompactorHandlers, CompactorEvents, IngesterHandlers } from './ingester-protocol.ts';
-import { closeGraceMs, compactorCloseMs, settleWaitMs } from './limits.ts';
+import { closeGraceMs, compactorCloseMs } from './limits.ts';
 import { planMemory } from './memory-plan.ts';
 import { NodeMetrics } from './metrics/node-metrics.ts';
 import type { MetricFamily } from './metrics/registry.ts';
@@ -477,14 +477,7 @@ class Node implements StartedNode {
     if (this.#config.cluster) {
       await this.#joinedMember().delete({ id, matchers: encoded, fromMs: startMs, toMs: endMs });
     } else {
-      const rules = [{ id, selectors: encoded, startMs, endMs }];
-      const { throughSeq } = await this.#compactor.peer.call('applyRules', rules);
-      // The delete is in force already. On a full disk, it may take long until corrected values are accepted, so the
-      // answer does not wait for that.
-      const settled = this.#ingester.peer.call('settleDeletes', { throughSeq }).catch((error: unknown) => {
-        this.#ports.log.warn('delete-not-settled', { id, reason: errorMessage(error) });
-      });
-      await Promise.race([settled, this.#delay(settleWaitMs)]);
+      await this.#ingester.peer.call('delete', [{ id, selectors: encoded, startMs, endMs }]);
     }
     this.#ports.log.info('series-deleted', { id, startMs, endMs });
   }

@@ -2,7 +2,7 @@
 // (decoding, WAL, head) in the ingester worker, the compactor (MANIFEST, parts) in the compactor worker, and a reader in each query worker.
 // They call each other with base/rpc.ts over channels. The server creates the channels: one between ingester and compactor, and for each
 // reader one to the ingester and one to the compactor.
-import type { Labels, SamplesPayload } from '../model/index.ts';
+import type { SamplesPayload } from '../model/index.ts';
 import type { Clock, Disk, Log, Random } from '../ports/index.ts';
 import type { Tombstone } from './manifest/manifest-edit.ts';
 import { type MetricMetadata, rejectionReasons } from '../wasm/index.ts';
@@ -240,14 +240,7 @@ export interface Retention {
   readonly sizeBytes?: number | undefined;
 }
 
-/** Series to delete within a time range, both ends inclusive. */
-export interface SeriesDelete {
-  readonly series: readonly Labels[];
-  readonly startMs: number;
-  readonly endMs: number;
-}
-
-/** A delete that the cluster has decided: of all series that the selectors (selectors.ts) match. Both ends are inclusive. */
+/** A delete of all series that the selectors (selectors.ts) match. Both ends are inclusive. */
 export interface DeleteRuleRequest {
   readonly id: string;
   readonly selectors: Uint8Array;

@@ -5,7 +5,6 @@ export type {
   DamageReport,
   DecodedRequest,
   DeleteInForce,
-  SeriesDelete,
   DeleteRuleRequest,
   GroupPayload,
   CompactorListener,

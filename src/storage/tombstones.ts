@@ -4,7 +4,8 @@
 // merges leave out what it hides, and the ingester refuses writes into its range.
 //
 // A *settled* tombstone hides samples only in parts that were written before it. All deleted samples are in such parts by then, so samples
-// that arrive later are new and stay. In a cluster, the protocols decide when to settle (ingester/settling-deletes.ts).
+// that arrive later are new and stay. A single node settles at once (ingester/standalone-deletes.ts). In a cluster, the protocols decide
+// when (ingester/settling-deletes.ts).
 //
 // Drops of partitions are a separate mechanism: they hide what a part held of a partition before the drop.
 import { holdsPartition, partitionsBytes } from '../base/index.ts';

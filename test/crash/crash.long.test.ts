@@ -8,7 +8,7 @@ import type { NativeHistogram } from '../../src/model/index.ts';
 import { countingHistograms } from '../../src/model/test-histograms.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
-import { body, histogramSample, labelsOf, openWorld, readAll, type Sample, startMs, type World } from './world.ts';
+import { body, deleteSeries, histogramSample, openWorld, readAll, type Sample, startMs, type World } from './world.ts';
 
 /** What the outside knows: samples that were sent, and which of them were acknowledged; deletes likewise. */
 class Witness {
@@ -90,13 +90,16 @@ async function runHistory(disk: SimDisk, witness: Witness): Promise<void> {
   await reopen();
   await write(world, witness, scrape(4, startMs - 3 * hourMs + minuteMs));
   await attempt(world, () => world.storage.ingester.flushNow());
+  // The delete meets samples in parts and in the head.
+  await write(world, witness, scrape(7, startMs - 3 * minuteMs));
   const deleted = [...witness.sent.keys()].filter((name) => name.startsWith(`${deletedSeries} `));
   witness.deleteSent.push(...deleted);
-  const request = { series: [labelsOf(deletedSeries)], startMs: 0, endMs: startMs - 1 };
   const acknowledge = (): void => {
     witness.deleteAcknowledged.push(...deleted);
   };
-  await attempt(world, () => world.storage.compactor.deleteSeries(request).then(acknowledge));
+  await attempt(world, () => deleteSeries(world, deletedSeries, 0, startMs - 1).then(acknowledge));
+  // Into the deleted range. It must stay, unless the delete was not acknowledged and takes effect later.
+  if (witness.deleteAcknowledged.length > 0) await write(world, witness, scrape(6, startMs - 2 * minuteMs));
   await attempt(world, () => world.storage.compactor.compactNow());
   await write(world, witness, scrape(5, startMs + minuteMs));
 }

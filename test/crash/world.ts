@@ -14,6 +14,7 @@ import {
 } from '../../src/model/index.ts';
 import { type Channel, type Log, createInlineChannel } from '../../src/ports/index.ts';
 import {
+  encodeSelectors,
   type InlineStorage,
   type CompactorMemory,
   type IngesterLimits,
@@ -157,6 +158,16 @@ export async function openWorld(disk: SimDisk, options: WorldOptions = {}): Prom
     }),
   );
   return { disk, clock, storage, fatal };
+}
+
+let deletesCount = 0;
+
+/** Deletes as a single node does it. `series` is a regular expression for the numbers of series. */
+export function deleteSeries({ storage }: World, series: number | string, fromMs: number, toMs: number): Promise<void> {
+  const selectors = encodeSelectors([[new Matcher('series', '=~', String(series))]]);
+  // Ids have one length, as in a node, so that MANIFEST has the same size in each run.
+  const id = String(++deletesCount).padStart(32, '0');
+  return storage.ingester.delete([{ id, selectors, startMs: fromMs, endMs: toMs }]);
 }
 
 /** Everything the storage answers for, as `series timestamp` → bits. */

@@ -9,7 +9,7 @@ import { Matcher, SampleBuffer } from '../../src/model/index.ts';
 import type { Log } from '../../src/ports/index.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
-import { body, control, labelsOf, openWorld, type Sample, startMs, type World } from '../crash/world.ts';
+import { body, deleteSeries, control, openWorld, type Sample, startMs, type World } from '../crash/world.ts';
 
 export interface Situation {
   readonly name: string;
@@ -33,10 +33,7 @@ const changes: Readonly<Record<string, (world: World) => Promise<void>>> = {
   },
   // Retention by size, with a limit that removes the oldest part.
   retention: (world) => world.clock.runUntil(world.storage.compactor.compactNow()),
-  delete: (world) =>
-    world.clock.runUntil(
-      world.storage.compactor.deleteSeries({ series: [labelsOf(2)], startMs: 0, endMs: startMs - dayMs }),
-    ),
+  delete: (world) => world.clock.runUntil(deleteSeries(world, 2, 0, startMs - dayMs)),
 };
 
 async function store({ clock, storage }: World, timeMs: number): Promise<void> {

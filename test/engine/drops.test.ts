@@ -142,7 +142,7 @@ suite('rules', () => {
       assert.deepEqual([...(await readAll(world)).keys()].toSorted(), expected);
     };
     await check();
-    const { rejections } = await write(world, [sample(12, startMs - 3000)]);
+    const { rejections } = world.storage.ingester.replication.decode(body([sample(12, startMs - 3000)]));
     assert.deepEqual(
       rejections.map(({ reason }) => reason),
       ['DELETED'],

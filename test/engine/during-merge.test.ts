@@ -2,14 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hourMs, present, secondMs, SeededRandom } from '../../src/base/index.ts';
-import { Matcher } from '../../src/model/index.ts';
 import { countingHistograms } from '../../src/model/test-histograms.ts';
 import type { Timer } from '../../src/ports/index.ts';
-import { encodeSelectors } from '../../src/storage/index.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import {
   body,
+  deleteSeries,
   histogramSample,
   labelsOf,
   openWorld,
@@ -113,11 +112,7 @@ class History {
   }
 
   async delete(): Promise<void> {
-    const { ingester, compactor } = this.world.storage;
-    const selectors = encodeSelectors([[new Matcher('series', '=~', deletedSeries.join('|'))]]);
-    const applied = compactor.applyRules([{ id: 'a', selectors, startMs: 0, endMs: startMs }]);
-    const settled = applied.then(({ throughSeq }) => ingester.settleDeletes(throughSeq));
-    await this.#remove(deletedSeries, settled);
+    await this.#remove(deletedSeries, deleteSeries(this.world, deletedSeries.join('|'), 0, startMs));
   }
 
   /** Calls `beforeEnd` when everything but the merge is done. */

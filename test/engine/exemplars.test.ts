@@ -8,7 +8,7 @@ import { findExemplars, KindsQueryable, LimitedQueryControl } from '../../src/pr
 import { encodeSymbolizedRequest, type SymbolizedSeries } from '../../src/wasm/test-wire-symbols.ts';
 import { wrapSnappy } from '../../src/wire/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
-import { labelsOf, openWorld, startMs, type World } from '../crash/world.ts';
+import { labelsOf, deleteSeries, openWorld, startMs, type World } from '../crash/world.ts';
 
 type Exemplar = NonNullable<SymbolizedSeries['exemplars']>[number];
 
@@ -143,20 +143,15 @@ test('of two sets at one timestamp, every node keeps the larger one, whichever c
   for (const answer of answers) assert.deepEqual(answer, ['1 5 {trace_id="t0"} 0', '1 6 {trace_id="t0"} 0']);
 });
 
-test('a delete hides exemplars with their samples, and no write fails because of them', async () => {
+test('a delete hides exemplars with their samples, and they can be written again', async () => {
   const world = await openWorld(new SimDisk());
   const exemplars = [exemplarOf(1, { timestampMs: startMs }), exemplarOf(1, { timestampMs: startMs + 9 })];
   await write(world, exemplars);
-  const session = world.storage.reader.openSession();
-  const selected = [{ matchers: [new Matcher('series', '=', '1')], startMs: 0, endMs: 4e12 }];
-  const [selection] = await world.clock.runUntil(session.select(selected, control));
-  session.close();
-  const series = (selection?.series ?? []).map(({ labels }) => labels);
-  await world.clock.runUntil(world.storage.compactor.deleteSeries({ series, startMs, endMs: startMs }));
-  const remaining = ['1 1 {trace_id="t9"} 9'];
-  assert.deepEqual(await found(world), remaining);
+  const all = await found(world);
+  await world.clock.runUntil(deleteSeries(world, 1, startMs, startMs));
+  assert.deepEqual(await found(world), ['1 1 {trace_id="t9"} 9']);
   assert.deepEqual((await write(world, exemplars)).rejections, []);
-  assert.deepEqual(await found(world), remaining);
+  assert.deepEqual([all.length, await found(world)], [2, all]);
 });
 
 test('several servers that scrape one target produce a single set of exemplars', async () => {

@@ -9,7 +9,7 @@ import { CellReader } from '../../src/storage/partitions/cell-reader.ts';
 import { bytesField } from '../../src/wasm/test-wire-requests.ts';
 import { encodeHistogramMessage, encodeLabelFields, wrapSnappy } from '../../src/wire/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
-import { body, control, histogramSample, labelsOf, openWorld, startMs, type World } from '../crash/world.ts';
+import { body, deleteSeries, histogramSample, labelsOf, openWorld, startMs, type World } from '../crash/world.ts';
 
 const scrapesCount = 240;
 const intervalMs = minuteMs / 2;
@@ -127,13 +127,7 @@ suite('histograms in the storage', () => {
     assert.equal(version(), 1);
     for (let scrape = 0; scrape < 20; scrape++) await write(world, scrapeBody(scrape));
     assert.equal(version(), 2);
-    const selected = [{ matchers: [new Matcher('series', '!=', '')], startMs: 0, endMs: 4e12 }];
-    const session = world.storage.reader.openSession();
-    const [selection] = await world.clock.runUntil(session.select(selected, control));
-    const series = (selection?.series ?? []).map(({ labels }) => labels);
-    session.close();
-    const range = { startMs: timeOf(0), endMs: timeOf(9) };
-    await world.clock.runUntil(world.storage.compactor.deleteSeries({ series, ...range }));
+    await world.clock.runUntil(deleteSeries(world, '.+', timeOf(0), timeOf(9)));
     await assertHolds(world, 10, 20);
     await flush(world);
     await world.clock.runUntil(world.storage.compactor.compactNow());

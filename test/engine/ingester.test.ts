@@ -6,7 +6,17 @@ import { Matcher, SampleBuffer } from '../../src/model/index.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { listSegments } from '../../src/storage/log/log-reader.ts';
 import { SimDisk } from '../../sim/disk.ts';
-import { body, control, labelsOf, openWorld, readAll, type Sample, startMs, type World } from '../crash/world.ts';
+import {
+  body,
+  deleteSeries,
+  control,
+  labelsOf,
+  openWorld,
+  readAll,
+  type Sample,
+  startMs,
+  type World,
+} from '../crash/world.ts';
 
 const sample = (series: number, timestampMs: number, bits: number): Sample => ({
   series,
@@ -276,13 +286,12 @@ suite('snapshots', () => {
 });
 
 suite('deletes and retention', () => {
-  test('deleted samples disappear from head and parts, and writes into the range are refused', async () => {
+  test('deleted samples disappear from head and parts, and stay deleted after merges and a crash', async () => {
     const world = await openWorld(new SimDisk());
     await write(world, [sample(1, startMs - 3000, 1), sample(2, startMs - 3000, 2)]);
     await flush(world);
     await write(world, [sample(1, startMs - 2000, 3), sample(2, startMs - 2000, 4)]);
-    const request = { series: [labelsOf(1)], startMs: startMs - 5000, endMs: startMs - 1000 };
-    await world.clock.runUntil(world.storage.compactor.deleteSeries(request));
+    await world.clock.runUntil(deleteSeries(world, 1, startMs - 5000, startMs - 1000));
     const left = [`2 ${startMs - 3000}`, `2 ${startMs - 2000}`];
     assert.deepEqual([...(await readAll(world)).keys()].toSorted(), left);
     const session = world.storage.reader.openSession();
@@ -294,21 +303,12 @@ suite('deletes and retention', () => {
       sample(1, startMs - 2500, 9),
       sample(1, startMs - 500, 5),
     ]);
-    assert.equal(samplesCount, 1);
-    assert.deepEqual(
-      rejections.map(({ reason, samplesCount: count }) => [reason, count]),
-      [['DELETED', 1]],
-    );
-    assert.match(rejections[0]?.text ?? '', /m1.*series="1".* is in a deleted range/);
-    const expected = [`1 ${startMs - 500}`, ...left].toSorted();
+    assert.deepEqual([samplesCount, rejections], [2, []]);
+    const expected = [`1 ${startMs - 2500}`, `1 ${startMs - 500}`, ...left].toSorted();
     await flush(world);
     await world.clock.runUntil(world.storage.compactor.compactNow());
     assert.deepEqual([...(await readAll(world)).keys()].toSorted(), expected);
     const again = await openWorld(world.disk.afterCrash(undefined));
     assert.deepEqual([...(await readAll(again)).keys()].toSorted(), expected);
-    await assert.rejects(
-      world.clock.runUntil(world.storage.compactor.deleteSeries({ ...request, endMs: startMs + hourMs })),
-      { code: 'DELETE_FUTURE' },
-    );
   });
 });

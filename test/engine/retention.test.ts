@@ -6,7 +6,7 @@ import { ownJob } from '../../src/model/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
-import { body, labelsOf, openWorld, readAll, startMs, type World, type WorldOptions } from '../crash/world.ts';
+import { body, deleteSeries, openWorld, readAll, startMs, type World, type WorldOptions } from '../crash/world.ts';
 
 const retentionMs = 30 * dayMs;
 
@@ -90,8 +90,7 @@ test('a node without writes removes nothing, and when writes return, old samples
 
 test('a retention that was too short by mistake removes only samples that were deleted before', async () => {
   const first = await filled();
-  const deleted = { series: [labelsOf(1)], startMs: startMs - 21 * dayMs, endMs: startMs - 19 * dayMs };
-  await first.clock.runUntil(first.storage.compactor.deleteSeries(deleted));
+  await first.clock.runUntil(deleteSeries(first, 1, startMs - 21 * dayMs, startMs - 19 * dayMs));
   let world = await restart(first, startMs, { retentionMs: 30 * hourMs });
   await write(world, startMs);
   await flush(world);

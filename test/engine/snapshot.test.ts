@@ -2,10 +2,8 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { dayMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
-import { Matcher } from '../../src/model/index.ts';
-import { encodeSelectors } from '../../src/storage/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
-import { body, openWorld, readAll, startMs, type World } from '../crash/world.ts';
+import { body, deleteSeries, openWorld, readAll, startMs, type World } from '../crash/world.ts';
 
 const run = <Result>({ clock }: World, work: Promise<Result>): Promise<Result> => clock.runUntil(work);
 
@@ -13,12 +11,7 @@ async function write(world: World, series: number, timestampMs: number): Promise
   await run(world, world.storage.ingester.write(body([{ series, timestampMs, bits: BigInt(series) }])));
 }
 
-async function remove(world: World, series: number): Promise<void> {
-  const selectors = encodeSelectors([[new Matcher('series', '=', String(series))]]);
-  const rule = { id: `delete-${series}`, selectors, startMs: 0, endMs: startMs };
-  const { throughSeq } = await run(world, world.storage.compactor.applyRules([rule]));
-  await run(world, world.storage.ingester.settleDeletes(throughSeq));
-}
+const remove = (world: World, series: number): Promise<void> => run(world, deleteSeries(world, series, 0, startMs));
 
 /** Two parts, each in its own window. */
 async function storedWorld(): Promise<World> {

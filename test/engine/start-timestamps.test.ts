@@ -4,10 +4,11 @@ import { test } from 'node:test';
 import { SeededRandom } from '../../src/base/index.ts';
 import { Matcher, SampleBuffer } from '../../src/model/index.ts';
 import { KindsQueryable, LimitedQueryControl } from '../../src/promql/index.ts';
+import { encodeSelectors } from '../../src/storage/index.ts';
 import { encodeSymbolizedRequest } from '../../src/wasm/test-wire-symbols.ts';
 import { wrapSnappy } from '../../src/wire/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
-import { control, labelsOf, openWorld, startMs, type World } from '../crash/world.ts';
+import { deleteSeries, labelsOf, openWorld, startMs, type World } from '../crash/world.ts';
 
 const intervalMs = 15_000;
 const timeOf = (scrape: number): number => startMs - (100 - scrape) * intervalMs;
@@ -108,18 +109,24 @@ test('while a member of the cluster does not support start timestamps, samples a
   );
 });
 
-test('a delete removes start timestamps too, and does not count them', async () => {
+test('a delete removes start timestamps too, and they can be written again', async () => {
   const world = await openWorld(new SimDisk());
   const write = (body: Uint8Array) => world.clock.runUntil(world.storage.ingester.write(body, 2));
   await write(scrapes(10, 30));
-  const session = world.storage.reader.openSession();
-  const selected = [{ matchers: [new Matcher('series', '=', '1')], startMs: 0, endMs: 4e12 }];
-  const [selection] = await world.clock.runUntil(session.select(selected, control));
-  session.close();
-  const series = (selection?.series ?? []).map(({ labels }) => labels);
-  await world.clock.runUntil(world.storage.compactor.deleteSeries({ series, startMs: timeOf(10), endMs: timeOf(14) }));
+  await world.clock.runUntil(deleteSeries(world, 1, timeOf(10), timeOf(14)));
   assert.deepEqual([...(await readStarts(world, true))][0], ['1', [15, expected(15, 30)]]);
   const { written, rejections } = await write(scrapes(10, 30));
+  assert.deepEqual([written, rejections], [{ samples: 40, histograms: 0, exemplars: 0 }, []]);
+  assert.deepEqual([...(await readStarts(world, true))][0], ['1', [20, expected(10, 30)]]);
+});
+
+test('a cluster that does not settle deletes skips start timestamps in their ranges, and does not count them', async () => {
+  const world = await openWorld(new SimDisk(), { replication: { onLogCut: async () => new Uint8Array(0) } });
+  const { ingester, compactor } = world.storage;
+  await world.clock.runUntil(ingester.write(scrapes(10, 30), 2));
+  const selectors = encodeSelectors([[new Matcher('series', '=', '1')]]);
+  await world.clock.runUntil(compactor.applyRules([{ id: 'a', selectors, startMs: timeOf(10), endMs: timeOf(14) }]));
+  const { written, rejections } = ingester.replication.decode(scrapes(10, 30), { version: 2 });
   assert.deepEqual(written, { samples: 35, histograms: 0, exemplars: 0 });
   assert.deepEqual(
     rejections.map(({ reason, samplesCount }) => [reason, samplesCount]),

@@ -26,7 +26,6 @@ export async function startCompactorRole(role: RoleContext): Promise<void> {
     connectReader: (connection) => readers.connect(connection),
     disconnectReader: ({ readerId }) => readers.disconnect(readerId),
     report: () => compactor.report(),
-    applyRules: (rules) => compactor.applyRules(rules),
     compact: () => compactor.compactNow(),
     cleanDeleted: () => compactor.cleanDeleted(),
     snapshot: () => compactor.snapshot(),

@@ -55,7 +55,7 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     metadata: ({ metric }) => ingester.metadata.page(metric),
     metadataOf: ({ metrics }) => ingester.metadata.of(metrics),
     flush: () => ingester.flushNow(),
-    settleDeletes: ({ throughSeq }) => ingester.settleDeletes(throughSeq),
+    delete: (rules) => ingester.delete(rules),
     close: () => ingester.close(),
   };
   void new RpcPeer(role.channel, handlers);

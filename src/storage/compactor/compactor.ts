@@ -16,7 +16,6 @@ import { mergeBytesMax, type MergePlan, planMerge, planRewrite } from '../compac
 import type {
   AppliedDeletes,
   DamageReport,
-  SeriesDelete,
   DeleteRuleRequest,
   CompactorListener,
   CompactorReport,
@@ -39,7 +38,6 @@ import { catalogWindows } from '../windows.ts';
 import { CatalogVersions, partPath } from './catalog.ts';
 import { Expiry } from './expiry.ts';
 import { FlushSource } from './flush-source.ts';
-import { sortedFingerprints } from './deletes.ts';
 import { refuseNewerFormats } from './format-check.ts';
 import { answerCalls, runWithPauses } from './merge-pauses.ts';
 import { PartChecks } from './part-checks.ts';
@@ -153,6 +151,7 @@ export class Compactor {
         allowCompanions: () => this.#whileOpen(() => withReserve(options.disk, () => manifest.allowCompanions())),
         flush: (request) => this.#whileOpen(() => this.#flush(request)),
         drop: ({ partitions }) => this.#whileOpen(() => this.#drop(partitions)),
+        applyRules: (rules) => this.applyRules(rules),
         settle: ({ throughSeq }) => this.#whileOpen(() => this.#settle(throughSeq)),
       };
       return new RpcPeer<IngesterForCompactor>(channel, handlers);
@@ -492,21 +491,6 @@ export class Compactor {
   }
 
   // ---- deletes ----
-
-  /** Deletes samples durably: queries no longer show them, and writes into the range are refused. */
-  deleteSeries({ series, startMs, endMs }: SeriesDelete): Promise<void> {
-    return this.#whileOpen(() => {
-      if (series.length === 0) return;
-      if (endMs > this.#options.clock.nowMs()) {
-        throw new TimbalaError(
-          'DELETE_FUTURE',
-          'the range to delete ends in the future, so it would also delete new samples',
-        );
-      }
-      const fingerprints = sortedFingerprints(series, this.#kernel);
-      this.#commit({ addTombstones: [{ seq: this.#manifest.state.tombstoneSeq + 1, startMs, endMs, fingerprints }] });
-    });
-  }
 
   /**
    * Deletes durably what these rules select, also in series that appear later. Known rules stay as they are. None can be revoked: each is

@@ -1,19 +1,8 @@
-// Makes tombstones for MANIFEST: for existing series by their fingerprints, and for deletes of the cluster by their selectors.
-import { encodeLabels, type Labels } from '../../model/index.ts';
-import type { PagesKernel } from '../../wasm/index.ts';
+// Makes the tombstones of deletes for MANIFEST. They have selectors; those with fingerprints are only read.
 import type { DeleteRuleRequest } from '../contracts.ts';
 import type { ManifestState, Tombstone } from '../manifest/manifest-edit.ts';
 import { decodeSelectors } from '../selectors.ts';
 import { ruleIdOf } from '../tombstones.ts';
-
-/** The fingerprints of the series, 16 bytes each, in one array. */
-export function sortedFingerprints(series: readonly Labels[], kernel: PagesKernel): Uint8Array {
-  const fingerprints = series.map((labels) => kernel.fingerprint(encodeLabels(labels)).slice());
-  fingerprints.sort((a, b) => Buffer.compare(a, b));
-  const all = new Uint8Array(16 * fingerprints.length);
-  for (const [index, fingerprint] of fingerprints.entries()) all.set(fingerprint, 16 * index);
-  return all;
-}
 
 /**
  * Tombstones for the rules that the store does not have yet.

@@ -35,6 +35,8 @@ export interface TakenRequest {
   /** Encoded histograms and exemplars, for which some of the samples stand. Some may belong to no sample of `columns`. */
   readonly bodies: readonly SeriesBody[];
   readonly rejections: WriteRejection[];
+  /** Describes the first sample, exemplar or start timestamp that was left out because it is in a deleted range. */
+  readonly firstDropped?: string | undefined;
   /** Counts what was stored, given how many of the samples were. */
   written(samplesCount: number): WrittenCounts;
 }
@@ -72,10 +74,17 @@ export class Ingest {
 
   /**
    * Appends the batch to the generation and to the WAL. Throws HEAD_MEMORY_FULL and LOG_FAILED; samples that the head has accepted by then
-   * are not acknowledged.
+   * are not acknowledged. If a tombstone would hide a sample, it appends nothing and throws the error that `busy` makes.
    */
-  store(batch: WireBatch, generation: Generation, tombstones: TombstoneIndex): WriteOutcome {
-    const { columns, bodies, rejections, written } = this.take(batch, generation.live, tombstones);
+  store(
+    batch: WireBatch,
+    generation: Generation,
+    tombstones: TombstoneIndex,
+    busy: (reason: string) => Error,
+  ): WriteOutcome {
+    const { columns, bodies, rejections, written, firstDropped } = this.take(batch, generation.live, tombstones);
+    if (firstDropped)
+      throw busy(`${firstDropped}, which accepts samples again when the delete has been written to parts`);
     let samplesCount = 0;
     let duplicatesCount = 0;
     for (const slice of slicesOf(columns)) {
@@ -122,7 +131,7 @@ export class Ingest {
     const besideCount = besideIn(kept);
     const samplesCount = droppedCount - (besideIn(columns) - besideCount);
     if (firstDropped && samplesCount > 0) rejections.push({ reason: 'DELETED', text: firstDropped, samplesCount });
-    return { columns: kept, bodies, rejections, written: writtenOf(besideCount) };
+    return { columns: kept, bodies, rejections, firstDropped, written: writtenOf(besideCount) };
   }
 
   #withExemplars(

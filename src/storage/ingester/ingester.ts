@@ -7,7 +7,14 @@ import type { WriteTerms } from '../../model/index.ts';
 import { hasCode, RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
 import { type WireBatch, WireKernel, type WriteVersion } from '../../wasm/index.ts';
-import type { AppendedCells, IngesterStatus, ReplayReport, StoragePorts, WriteOutcome } from '../contracts.ts';
+import type {
+  AppendedCells,
+  DeleteRuleRequest,
+  IngesterStatus,
+  ReplayReport,
+  StoragePorts,
+  WriteOutcome,
+} from '../contracts.ts';
 import { type Generation, Generations, type LiveHead } from '../head/generations.ts';
 import { firstSequence } from '../log/frame.ts';
 import { listSegments, type LogSegment } from '../log/log-reader.ts';
@@ -18,7 +25,7 @@ import { horizonOf } from '../retention/retention.ts';
 import { DiskRoom } from '../space/disk-room.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { renewStore } from '../state/store-identity.ts';
-import { isSettled, type TombstoneIndex, unsettledIndex } from '../tombstones.ts';
+import { type TombstoneIndex, unsettledIndex } from '../tombstones.ts';
 import { Companions } from './companions.ts';
 import { Flusher } from './flusher.ts';
 import { CompanionAllowance } from './companion-allowance.ts';
@@ -28,6 +35,7 @@ import { MetadataStore } from './metadata-store.ts';
 import { Replay } from './replay.ts';
 import { IngesterReplication } from './replication.ts';
 import { ReaderService } from './snapshots.ts';
+import { StandaloneDeletes } from './standalone-deletes.ts';
 
 export interface IngesterOptions extends StoragePorts {
   readonly ingester?: number;
@@ -75,6 +83,8 @@ export class Ingester {
   readonly metadata: MetadataStore;
   #policy: Policy;
   #tombstones: TombstoneIndex;
+  /** Undefined in a cluster, whose protocols decide when a delete is settled. */
+  readonly #deletes: StandaloneDeletes | undefined;
   #active: Generation | undefined;
   #lastNumber: number;
   readonly #flusher: Flusher;
@@ -166,7 +176,9 @@ export class Ingester {
     this.#flusher.beginAfter(
       this.replayed.then(() => this.#replayTarget && this.#flusher.flush(this.#replayTarget, true)),
     );
-    this.#settleEarlierDeletes(policy);
+    const settleDeletes = (throughSeq: number): Promise<void> => this.#settleDeletes(throughSeq);
+    this.#deletes = options.replication ? undefined : new StandaloneDeletes({ clock, log: options.log, settleDeletes });
+    this.#deletes?.notice(policy.tombstones);
     this.#scheduleTick();
   }
 
@@ -174,6 +186,7 @@ export class Ingester {
   setPolicy(policy: Policy): void {
     this.#policy = policy;
     this.#tombstones = unsettledIndex(policy.tombstones);
+    this.#deletes?.notice(policy.tombstones);
   }
 
   /**
@@ -196,7 +209,7 @@ export class Ingester {
       const before = head.stats();
       const batch = this.#decode(body, { fromMs: horizonOf(this.#policy, this.#options.clock.nowMs()), version });
       try {
-        const outcome = this.#ingest.store(batch, active, this.#tombstones);
+        const outcome = this.#ingest.store(batch, active, this.#tombstones, (reason) => this.#busy(reason));
         this.#activeSamplesCount += outcome.samplesCount;
         return outcome;
       } catch (error) {
@@ -296,7 +309,7 @@ export class Ingester {
         this.#totals.duplicates += duplicates;
       },
       log: this.#options.log,
-      settleDeletes: (throughSeq) => this.settleDeletes(throughSeq),
+      settleDeletes: (throughSeq) => this.#settleDeletes(throughSeq),
       delay: (delayMs) => this.#delay(delayMs),
     });
   }
@@ -529,20 +542,19 @@ export class Ingester {
   }
 
   /**
-   * Accepts writes into deleted ranges again, for all deletes up to this one. The deletes must be in force already. Resolves when all
-   * samples that they delete are in parts. In a cluster, the protocols call this (`replication`).
+   * Deletes on a single node. Resolves when the deletes are durable, and usually when their ranges accept writes again. Until they do,
+   * such writes fail with LANE_BUSY.
    */
-  async settleDeletes(throughSeq: number): Promise<void> {
-    if (this.#activeSamplesCount > 0) this.#freezeActive('delete');
-    await this.#flusher.settle(throughSeq);
+  async delete(rules: readonly DeleteRuleRequest[]): Promise<void> {
+    // The new policy comes over the same channel, before the answer. So no later write can miss it.
+    await this.#compactor.call('applyRules', rules);
+    await this.#deletes?.waitBriefly();
   }
 
-  /** Settles the deletes that an earlier run or an earlier release left unsettled. All samples of this run are newer than they are. */
-  #settleEarlierDeletes({ tombstones }: Policy): void {
-    const open = tombstones.filter((tombstone) => !isSettled(tombstone));
-    if (this.#options.replication || open.length === 0) return;
-    // If it fails, the next start tries again.
-    this.#flusher.settle(Math.max(...open.map(({ seq }) => seq))).catch(() => undefined);
+  /** Accepts writes into the ranges of all deletes up to this one again. Resolves when all samples that they delete are in parts. */
+  async #settleDeletes(throughSeq: number): Promise<void> {
+    if (this.#activeSamplesCount > 0) this.#freezeActive('delete');
+    await this.#flusher.settle(throughSeq);
   }
 
   status(): IngesterStatus {
