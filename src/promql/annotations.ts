@@ -193,6 +193,11 @@ export class AnnotationSite {
     this.#annotations.warn(`quantile value should be between 0 and 1, got ${formatGeneral(quantile)}`, this.#placed);
   }
 
+  invalidIntegralStrategy(strategy: number): void {
+    const text = `strategy should be 0, 1, or 2 (default), using 2, got ${formatGeneral(strategy)}`;
+    this.#annotations.warn(text, this.#placed);
+  }
+
   badBucketLabel(metricName: string, value: string): void {
     const text = `bucket label "le" is missing or has a malformed value of ${JSON.stringify(value)}`;
     this.#annotations.warn(text + forMetric(metricName), this.#placed);

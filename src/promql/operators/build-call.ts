@@ -2,6 +2,7 @@
 import { TimbalaError } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import {
+  isIntegralStrategy,
   bucketFraction,
   bucketQuantile,
   type FloatFunction,
@@ -322,6 +323,19 @@ function isSuspiciousCounter(metricName: string): boolean {
   return metricName !== '' && !/_(?:total|sum|count|bucket)$/.test(metricName);
 }
 
+interface ParameterCheck {
+  /** Position of the parameter among the arguments. */
+  readonly argument: number;
+  readonly isValid: (value: number) => boolean;
+  readonly warning: 'invalidQuantile' | 'invalidIntegralStrategy';
+}
+
+/** Range functions that warn of an invalid parameter. */
+const parameterChecks: Readonly<Partial<Record<string, ParameterCheck>>> = {
+  quantile_over_time: { argument: 0, isValid: isQuantile, warning: 'invalidQuantile' },
+  integral: { argument: 1, isValid: isIntegralStrategy, warning: 'invalidIntegralStrategy' },
+};
+
 /** Some range functions add annotations, but only for series with a result. */
 function onResult(
   node: CallNode,
@@ -343,14 +357,15 @@ function onResult(
       },
     };
   }
-  const [quantiles] = parameters;
-  if (node.function !== 'quantile_over_time' || !quantiles || quantiles.every(isQuantile)) return {};
-  const site = annotations.siteAt(argumentOf(node, 0).position.start);
+  const [values] = parameters;
+  const check = parameterChecks[node.function];
+  if (!check || !values || values.every(check.isValid)) return {};
+  const site = annotations.siteAt(argumentOf(node, check.argument).position.start);
   return {
     onResult: (_index, row) => {
       for (let step = 0; step < row.stepsCount; step++) {
-        const quantile = quantiles[step] as number;
-        if (row.presence[step] === 1 && !isQuantile(quantile)) site.invalidQuantile(quantile);
+        const value = values[step] as number;
+        if (row.presence[step] === 1 && !check.isValid(value)) site[check.warning](value);
       }
     },
   };
