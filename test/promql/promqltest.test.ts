@@ -1,9 +1,9 @@
-// Prometheus's own PromQL test scripts, run on our engine over samples in memory. Cases that can't hold yet are listed by name in
-// known-gaps.ts; one that holds nevertheless is an error, so that the list shrinks.
+// Prometheus's own PromQL test scripts, run on our engine over samples in memory.
 import { test } from 'node:test';
 import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
+import { skipReason } from '../support/promql-scripts.ts';
 import type { ScriptStorage } from './runner.ts';
-import { checkScript, scriptFiles, skipReason } from './scripts.ts';
+import { checkScript, scriptFiles } from './scripts.ts';
 
 function memoryStorage(): ScriptStorage {
   const queryable = new MemoryQueryable();

@@ -12,8 +12,9 @@ import { encodeHistogramMessage, encodeLabelFields, wrapSnappy, WriteRequestBuil
 import { SimDisk } from '../../sim/disk.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { openWorld, type World } from '../crash/world.ts';
+import { skipReason } from '../support/promql-scripts.ts';
 import type { ScriptStorage } from './runner.ts';
-import { checkScript, scriptFiles, skipReason } from './scripts.ts';
+import { checkScript, scriptFiles } from './scripts.ts';
 
 /** Scripts begin at the epoch; with the clock beside it, all that they load is inside the retention. */
 const nowMs = yearMs;

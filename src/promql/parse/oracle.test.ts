@@ -1,12 +1,12 @@
 // Compares the parser with the grammar of Prometheus's own editor (@prometheus-io/lezer-promql). Both must accept and refuse the same
 // queries. The editor's grammar checks no types, strings or numbers; the other differences are listed here. The parser must also accept
-// every expression of Prometheus's test scripts, if these are beside the repository.
+// every expression of Prometheus's test scripts.
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parser as lezer } from '@prometheus-io/lezer-promql';
 import fc from 'fast-check';
+import { promqlScripts, skipReason } from '../../../test/support/promql-scripts.ts';
 import { parseExpression, PromqlParseError } from './index.ts';
 
 function lezerAccepts(query: string): boolean {
@@ -166,17 +166,15 @@ test('both grammars refuse the same queries, except for the listed differences',
   );
 });
 
-const scripts = fileURLToPath(new URL('../../../../shared/promqltest', import.meta.url));
-
 test(
   'every expression of Prometheus’s test scripts parses, unless its case expects to fail',
-  { skip: existsSync(scripts) ? false : `SKIPPED: no test scripts of Prometheus at ${scripts}` },
+  { skip: promqlScripts.size === 0 && skipReason },
   () => {
     const command =
       /^\s*eval(_fail|_warn|_info|_ordered)?\s+(?:instant(?:\s+at\s+\S+)?|range\s+from\s+\S+\s+to\s+\S+\s+step\s+\S+)\s+(.*)$/;
     let parsedCount = 0;
-    for (const name of readdirSync(scripts).filter((name) => name.endsWith('.test'))) {
-      const lines = readFileSync(`${scripts}/${name}`, 'utf8').split('\n');
+    for (const [name, text] of promqlScripts) {
+      const lines = text.split('\n');
       for (const [index, line] of lines.entries()) {
         const [, kind, query = ''] = command.exec(line) ?? [];
         if (query === '') continue;

@@ -1,0 +1,26 @@
+// Prometheus's own test scripts for PromQL. They are read from its Go module, which .ci/run downloads.
+import { spawnSync } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+const version = readFileSync(join(import.meta.dirname, '../../.ci/prometheus-version'), 'utf8').trim();
+const goModule = `github.com/prometheus/prometheus@${version}`;
+const missing = `Prometheus's test scripts are missing; install Go, and run \`go mod download ${goModule}\``;
+
+/** Scripts for features that Prometheus has only behind a flag, and Timbala not at all (docs/promql.md). */
+const unsupported = new Set(['unquoted_utf8_names.test']);
+
+function readScripts(): Map<string, string> {
+  const { status, stdout } = spawnSync('go', ['env', 'GOMODCACHE'], { encoding: 'utf8' });
+  const folder = status === 0 ? join(stdout.trim(), goModule, 'promql/promqltest/testdata') : '';
+  const names = existsSync(folder) ? readdirSync(folder) : [];
+  const wanted = names.filter((name) => name.endsWith('.test') && !unsupported.has(name));
+  if (wanted.length === 0 && process.env['TIMBALA_TEST_REQUIRE_PROMQL_SCRIPTS'] === '1') {
+    throw new Error(`PROMQL_SCRIPTS_MISSING: ${missing}`);
+  }
+  return new Map(wanted.map((name) => [name, readFileSync(join(folder, name), 'utf8')]));
+}
+
+/** Texts by the name of their file. Empty if they are missing, unless TIMBALA_TEST_REQUIRE_PROMQL_SCRIPTS=1 makes that an error. */
+export const promqlScripts: ReadonlyMap<string, string> = readScripts();
+export const skipReason = `SKIPPED, NOT PROVED: ${missing}`;
