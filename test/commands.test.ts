@@ -2,17 +2,15 @@
 // or `elsewhere` names the test that runs it, or `unproved` says why no test can. A new command without any of these
 // fails the last test.
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import { hashSync } from 'bcryptjs';
 import { parseArguments } from '../src/cli/arguments.ts';
+import { command, documented, pages, type Replacements, Shell } from './support/documented-commands.ts';
 import { freeGossipPort } from './support/local-cluster.ts';
-import { freePort, removeDirectory, ServerProcess, temporaryDirectory } from './support/processes.ts';
+import { ServerProcess } from './support/processes.ts';
 import { oneSample, postWrite, writeBody } from '../src/server/test-node.ts';
 import { PrometheusApi } from './support/prometheus-api.ts';
 import {
@@ -23,8 +21,6 @@ import {
   victoriaMetricsLaunch,
 } from './support/servers.ts';
 
-const startTimeoutMs = 60_000;
-
 /** Commands that another test runs: its file, and what shows there that it does. */
 const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: string[]]>> = {
   'npm ci && npm start': ['test/install/main.ts', "'npm ci'", "'npm', 'start'"],
@@ -32,6 +28,16 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
   'npm ci && npm test': ['.ci/run', 'npm ci\nnpm test\n'],
   'npm install timbala-VERSION.tgz': ['test/install/main.ts', 'npm pack', 'npm install ${join(root, file)}'],
   'npx timbala --data-directory=/var/lib/timbala': ['test/install/main.ts', "'npx', 'timbala', '--data-directory"],
+  ...Object.fromEntries(
+    [
+      'cp -a /mnt/backup/node-1 ',
+      'timbala --data-directory=/var/tmp/timbala-copy',
+      'timbala export orders_total ',
+      'timbala import orders.jsonl.gz ',
+      'cp -a /mnt/backup/node-2 ',
+      'timbala --data-directory=/var/lib/timbala --peers=10.1.0.1',
+    ].map((beginning) => [beginning, ['test/e2e/copies.long.test.ts', `command('${beginning}')`]]),
+  ),
   'vmagent -promscrape.config=vmagent.yaml': ['test/e2e/senders.test.ts', "page: 'vmagent.md'"],
 };
 
@@ -44,29 +50,6 @@ const unproved: Readonly<Record<string, string>> = {
   'docker ': 'needs a container engine; test/install/main.ts builds the image without one, and checks compose.yaml',
   'kubectl ': 'needs a Kubernetes cluster; test/install/main.ts checks kubernetes.yaml',
 };
-
-const pages = ['README.md', ...globSync('docs/operating/**/*.md', { cwd: repositoryRoot })].map((file) => ({
-  file,
-  text: readFileSync(join(repositoryRoot, file), 'utf8'),
-}));
-
-/** Each command of the blocks `sh`, on one line. */
-const documented = pages.flatMap(({ file, text }) =>
-  [...text.matchAll(/^```sh\n([^]*?)^```/gm)].flatMap(([, block = '']) =>
-    block
-      .replace(/\\\n\s*/g, '')
-      .split('\n')
-      .filter((line) => line !== '' && !line.startsWith('#'))
-      .map((command) => ({ file, command })),
-  ),
-);
-
-/** The documented command that begins with this text. */
-function command(beginning: string): string {
-  const found = documented.find((each) => each.command.startsWith(beginning));
-  assert.ok(found, `no document has a command that begins with: ${beginning}`);
-  return found.command;
-}
 
 /** Commands that the tests of this file run. */
 const here = {
@@ -93,82 +76,26 @@ const here = {
     'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 365 -CA ca.crt',
   ),
   startMemberByNpm: command('npm start -- --data-directory=/var/lib/timbala --peers='),
-  startMember: command('timbala --data-directory=/var/lib/timbala --peers='),
+  startMember: command('timbala --data-directory=/var/lib/timbala --peers=10.0.0.1'),
   showCluster: command('TIMBALA_HTTP_ADDR=https://alice:PASSWORD@node-1:9080 timbala cluster status'),
 };
 
-let directory = '';
+const shell = new Shell();
+const { directory } = shell;
 /** The URL of the node that the commands use. */
 let nodeUrl = '';
-const children: ChildProcess[] = [];
 
 before(async () => {
-  directory = temporaryDirectory('commands');
-  mkdirSync(join(directory, 'bin'));
-  const program = join(repositoryRoot, 'scripts', 'timbala.mjs');
-  writeFileSync(join(directory, 'bin', 'timbala'), `#!/bin/sh\nexec '${process.execPath}' '${program}' "$@"\n`, {
-    mode: 0o755,
-  });
-  nodeUrl = await start(here.startNode, {
+  nodeUrl = await shell.start(here.startNode, {
     '/var/lib/timbala': join(directory, 'node'),
     // The samples of the pages are from 2024.
     '=5y': '=100y',
   });
 });
-after(() => {
-  for (const { pid } of children) {
-    try {
-      if (pid !== undefined) process.kill(-pid, 'SIGKILL');
-    } catch {
-      // It has ended.
-    }
-  }
-  removeDirectory(directory);
-});
+after(() => shell.close());
 
-type Replacements = Readonly<Record<string, string>>;
-
-function shell(line: string, replacements: Replacements, environment: Replacements, folder = directory): ChildProcess {
-  let text = line;
-  for (const [from, to] of Object.entries(replacements)) {
-    assert.ok(text.includes(from), `${line}\ndoes not contain ${from}`);
-    text = text.replaceAll(from, to);
-  }
-  const path = [join(directory, 'bin'), process.env['PATH']].join(delimiter);
-  const child = spawn('sh', ['-ec', text], {
-    cwd: folder,
-    env: { ...process.env, PATH: path, ...environment },
-    stdio: ['ignore', 'pipe', 'pipe'],
-    detached: true,
-  });
-  children.push(child);
-  return child;
-}
-
-/** Runs a command until it ends, with success. Returns what it printed. */
-async function run(line: string, replacements: Replacements = {}, environment: Replacements = {}): Promise<string> {
-  const child = shell(line, replacements, { TIMBALA_HTTP_ADDR: nodeUrl, ...environment });
-  let printed = '';
-  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (data) => (printed += String(data)));
-  const [status] = (await once(child, 'close')) as [number | null];
-  assert.equal(status, 0, `${line}:\n${printed}`);
-  return printed;
-}
-
-/** Starts a node by a documented command; resolves to its URL when it answers queries. */
-async function start(line: string, replacements: Replacements, environment: Replacements = {}): Promise<string> {
-  const address = `127.0.0.1:${await freePort()}`;
-  const variables = { TIMBALA_HTTP_BIND_ADDR: address, ...environment };
-  const child = shell(line, replacements, variables, repositoryRoot);
-  let printed = '';
-  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (data) => (printed += String(data)));
-  const deadlineMs = performance.now() + startTimeoutMs;
-  while (!printed.includes('"event":"node-ready"')) {
-    assert.ok(child.exitCode === null && performance.now() < deadlineMs, `${line} does not start:\n${printed}`);
-    await sleep(50);
-  }
-  return `http://${address}`;
-}
+const run = (line: string, replacements: Replacements = {}, environment: Replacements = {}): Promise<string> =>
+  shell.run(line, replacements, { TIMBALA_HTTP_ADDR: nodeUrl, ...environment });
 
 async function countSeries(selector: string): Promise<number> {
   const result = await new PrometheusApi(nodeUrl).raw(`${selector}[1h]`, Date.parse('2024-01-31T13:30:00Z'));
@@ -224,7 +151,7 @@ test('a snapshot is taken, saved and restored', async () => {
   mkdirSync(join(directory, 'stopped'));
   await run(here.setAside, restored);
   await run(here.restore, { ...restored, '/mnt/backup': join(directory, 'backup') });
-  const url = await start(here.startNode, restored);
+  const url = await shell.start(here.startNode, restored);
   const answer = await new PrometheusApi(url).query({ query: 'saved', timeMs });
   assert.equal(answer.data?.result.length, 1);
 });
@@ -279,7 +206,7 @@ test('three nodes become a cluster with a log-in, and report its status', async 
   const lines = [here.startMemberByNpm, here.startMember, here.startMember];
   const urls = await Promise.all(
     [...gossip].map((address, index) =>
-      start(
+      shell.start(
         lines[index] ?? '',
         { '/var/lib/timbala': join(directory, `member-${index}`), '10.0.0.1,10.0.0.2,10.0.0.3': [...gossip].join(',') },
         {

@@ -1,86 +1,8 @@
 // Sequences of events that random simulations hit too rarely, written step by step for one series. The checker knows the right
 // answer to the queries at the end. With the planted bug for which a case was made (mutants.ts), an answer is wrong.
 import { hourMs, minuteMs, secondMs, windowMs } from '../../src/base/index.ts';
-import { type ClusterNode, type NodeName, windowStartOf } from '../../src/cluster/index.ts';
-import type { Violation } from './checker.ts';
-import { type Plant, SimCluster } from './cluster.ts';
-import { partitionOf, partitionsCount, type Sample } from './data.ts';
-
-const series = 0;
-
-class Stage {
-  readonly cluster: SimCluster;
-  /** The owners of the series' partition, and the other nodes. */
-  owners: readonly NodeName[] = [];
-  others: readonly NodeName[] = [];
-
-  private constructor(seed: number, plant: Plant | undefined) {
-    this.cluster = new SimCluster(seed, plant);
-  }
-
-  /** Forms a cluster of `nodesCount` nodes, and waits until there is nothing to repair. */
-  static async set(seed: number, plant: Plant | undefined, nodesCount: number): Promise<Stage> {
-    const stage = new Stage(seed, plant);
-    const names = Array.from({ length: nodesCount }, (_, index) => `n${index}`);
-    for (const name of names) stage.cluster.add(name, names);
-    await stage.cluster.world.runSettledUntil(
-      () => stage.cluster.actives.length === nodesCount && stage.cluster.unhealed() === undefined,
-      minuteMs,
-    );
-    stage.owners = stage.node('n0').state.topology.owners(partitionOf(series));
-    stage.others = names.filter((name) => !stage.owners.includes(name));
-    return stage;
-  }
-
-  node(name: NodeName): ClusterNode {
-    const node = this.cluster.machines.get(name)?.process?.node;
-    if (!node) throw new Error(`${name} is not up`);
-    return node;
-  }
-
-  owner(rank: number): NodeName {
-    return this.owners[rank] ?? '';
-  }
-
-  other(): NodeName {
-    return this.others[0] ?? '';
-  }
-
-  async pass(durationMs: number): Promise<void> {
-    await this.cluster.world.runSettledUntil(() => false, durationMs);
-  }
-
-  /** Cuts all links between these nodes and the others, in both directions. */
-  split(...some: readonly NodeName[]): void {
-    for (const a of some) {
-      for (const b of this.cluster.machines.keys()) if (!some.includes(b)) this.cut(a, b);
-    }
-  }
-
-  cut(a: NodeName, b: NodeName): void {
-    this.cluster.network.cut(a, b);
-    this.cluster.network.cut(b, a);
-  }
-
-  write(at: NodeName, sample: Sample): void {
-    this.cluster.write([sample], 0, this.node(at));
-  }
-
-  async read(at: NodeName): Promise<void> {
-    let isOver = false;
-    void this.cluster.readAt(this.node(at), false).finally(() => {
-      isOver = true;
-    });
-    await this.cluster.world.runSettledUntil(() => isOver, minuteMs);
-  }
-
-  end(): readonly Violation[] {
-    for (const node of this.cluster.nodes) node.stop();
-    return this.cluster.checker.violations;
-  }
-}
-
-export type Case = (seed: number, plant?: Plant) => Promise<readonly Violation[]>;
+import { partitionsCount } from './data.ts';
+import { type Case, lastWindow, series, Stage } from './stage.ts';
 
 /** A client sends a sample again while two owners have it only in memory. Both lose power before it is on disk. */
 export const retriedThenPowerLost: Case = async (seed, plant) => {
@@ -181,7 +103,7 @@ export const deletedAcrossSplit: Case = async (seed, plant) => {
   for (let count = 0; count < 200; count++) stage.write(a, cluster.newSample(series));
   await stage.pass(10 * secondMs);
   stage.split(a);
-  for (let count = 0; count < 4; count++) cluster.delete([series], stage.node(a));
+  for (let count = 0; count < 4; count++) void cluster.delete([series], stage.node(a));
   await stage.pass(5 * secondMs);
   await stage.read(b);
   return stage.end();
@@ -378,16 +300,6 @@ export const raisedThenFlushed: Case = async (seed, plant) => {
   return stage.end();
 };
 
-/** The window before the current one, and samples from all of it. */
-function lastWindow({ cluster }: Stage): { range: { fromMs: number; toMs: number }; samples: readonly Sample[] } {
-  const fromMs = windowStartOf(cluster.nowMs) - windowMs;
-  const samples = Array.from({ length: 240 }, (_, index) => ({
-    ...cluster.newSample(series),
-    timestampMs: fromMs + index * 30 * secondMs,
-  }));
-  return { range: { fromMs, toMs: fromMs + windowMs - 1 }, samples };
-}
-
 /** Other owners send an owner the samples that it missed. It learns of a delete before they do. */
 export const deletedWhileSent: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 3);
@@ -400,7 +312,7 @@ export const deletedWhileSent: Case = async (seed, plant) => {
   cluster.network.heal();
   Object.assign(cluster.network.conditions, { delayMsMin: 50, delayMsMax: 60 });
   await cluster.world.runSettledUntil(() => (cluster.machines.get(c)?.disk.samples.size ?? 0) > 0, minuteMs);
-  cluster.delete([series], stage.node(c), range);
+  void cluster.delete([series], stage.node(c), range);
   await stage.pass(10 * secondMs);
   for (const name of [a, b, c]) await stage.read(name);
   return stage.end();
@@ -415,7 +327,7 @@ export const correctedWhileAway: Case = async (seed, plant) => {
   for (const sample of samples) stage.write(a, sample);
   await stage.pass(5 * secondMs);
   cluster.crash(c);
-  cluster.delete([series], stage.node(a), range);
+  void cluster.delete([series], stage.node(a), range);
   await stage.pass(100);
   for (const sample of samples) cluster.write([cluster.corrected(sample)], 3, stage.node(b));
   await stage.pass(5 * secondMs);

@@ -23,26 +23,35 @@ export interface DeleteSeen {
   /** When it was sent, and when acknowledged. */
   readonly sentMs: number;
   ackedMs: number;
+  /** When it was acknowledged or refused. */
+  endMs: number;
+  /** Members that did not hear of it before the acknowledgement; infinite without one. */
+  missedCount: number;
+  /** How many stores had been lost when it was sent. */
+  readonly lostCount: number;
   /**
    * Samples that are sent after this time are newer than the delete. Of any two stores that acknowledge them, at least one knows
-   * the delete, and that it hides only older samples.
+   * the delete, and that it hides only older samples. Or a later delete has made it void.
    */
   knownMs: number;
 }
 
-export type Promise6 =
+export type BrokenPromise =
   | 'lost'
   | 'phantom'
   | 'twice'
   | 'undeleted'
   | 'pulled-back'
+  | 'intruded'
+  | 'too-few'
+  | 'skipped'
   | 'unequal'
   | 'not-healed'
   | 'oracle'
   | 'warned';
 
 export interface Violation {
-  readonly promise: Promise6;
+  readonly promise: BrokenPromise;
   readonly atMs: number;
   readonly what: string;
 }
@@ -53,6 +62,8 @@ interface Asked {
   readonly toMs: number;
   readonly askedMs: number;
   readonly nowMs: number;
+  /** All nodes have had the same retention for a while. */
+  readonly isAtRest: boolean;
 }
 
 const keyOf = ({ series, timestampMs }: Sample): string => `${series}@${timestampMs}`;
@@ -74,6 +85,8 @@ export class Checker {
   readonly #timeOf: (ms: number) => number;
   /** Samples before this time may be missing. */
   #expiredBeforeMs = Number.NEGATIVE_INFINITY;
+  /** Some store has removed samples before this time, after their rest. */
+  #removedBeforeMs = Number.NEGATIVE_INFINITY;
   /** Whether deletes also hide samples that are written later. This ends when a cluster state settles deletes. */
   areDeletesLasting = true;
   readonly #sent = new Map<string, Attempt[]>();
@@ -103,6 +116,23 @@ export class Checker {
 
   expire(beforeMs: number): void {
     this.#expiredBeforeMs = Math.max(this.#expiredBeforeMs, beforeMs);
+  }
+
+  removed(beforeMs: number): void {
+    this.#removedBeforeMs = Math.max(this.#removedBeforeMs, beforeMs);
+  }
+
+  deleteSent(
+    series: readonly number[],
+    range: Pick<DeleteSeen, 'fromMs' | 'toMs'>,
+    sentMs: number,
+    lostCount: number,
+  ): DeleteSeen {
+    const never = Number.POSITIVE_INFINITY;
+    const outcome = { ackedMs: never, endMs: never, missedCount: never, knownMs: never };
+    const seen = { id: `${this.deletes.length + 1}`, series, ...range, sentMs, lostCount, ...outcome };
+    this.deletes.push(seen);
+    return seen;
   }
 
   sent(samples: readonly Sample[], sentMs: number): Attempt {
@@ -150,11 +180,11 @@ export class Checker {
     );
   }
 
-  #fail(promise: Promise6, atMs: number, what: string): void {
+  #fail(promise: BrokenPromise, atMs: number, what: string): void {
     this.violations.push({ promise, atMs, what });
   }
 
-  fail(promise: Promise6, atMs: number, what: string): void {
+  fail(promise: BrokenPromise, atMs: number, what: string): void {
     this.#fail(promise, atMs, what);
   }
 
@@ -172,7 +202,15 @@ export class Checker {
   }
 
   /** Checks an answer without warnings. The query was sent at `askedMs`, for all series from `fromMs` to `toMs`. */
-  answered(answer: readonly Sample[], fromMs: number, toMs: number, askedMs: number, nowMs: number, by: string): void {
+  answered(
+    answer: readonly Sample[],
+    fromMs: number,
+    toMs: number,
+    askedMs: number,
+    nowMs: number,
+    by: string,
+    isAtRest = false,
+  ): void {
     this.readsChecked++;
     const found = new Map<string, Sample>();
     for (const sample of answer) {
@@ -183,7 +221,7 @@ export class Checker {
       if (this.#isHidden(sample, askedMs)) this.#fail('undeleted', nowMs, `${key}=${sample.value} at ${by}`);
     }
     for (const [key, acked] of this.#acked) {
-      const owed = acked.filter((each) => this.#isOwed(each, { fromMs, toMs, askedMs, nowMs }));
+      const owed = acked.filter((each) => this.#isOwed(each, { fromMs, toMs, askedMs, nowMs, isAtRest }));
       const [first] = owed;
       if (!first) continue;
       this.samplesChecked++;
@@ -197,11 +235,14 @@ export class Checker {
   }
 
   #isOwed({ sample: { timestampMs, ...sample }, sentMs, atMs }: Acknowledged, asked: Asked): boolean {
-    const { fromMs, toMs, askedMs, nowMs } = asked;
+    const { fromMs, toMs, askedMs, nowMs, isAtRest } = asked;
     if (atMs >= askedMs || timestampMs < fromMs || timestampMs > toMs || timestampMs < this.#expiredBeforeMs)
       return false;
     // If some nodes did not know a delete when the sample was sent, the delete may hide it.
     const mayBeHidden = this.#deletesOf({ timestampMs, ...sample }).some(({ knownMs }) => knownMs > sentMs);
-    return !mayBeHidden && timestampMs >= this.#pastLimitMs(atMs, nowMs);
+    if (mayBeHidden) return false;
+    // A sample that has only rested under a shorter retention is back.
+    const isBack = isAtRest && timestampMs >= Math.max(this.#removedBeforeMs, this.#pastLimitMs(askedMs, nowMs));
+    return isBack || timestampMs >= this.#pastLimitMs(atMs, nowMs);
   }
 }

@@ -30,6 +30,14 @@ test('a hundred clusters keep every promise under faults', async (t) => {
     'retention',
     'retention raised',
     'power loss',
+    'copies started',
+    'clone started',
+    'delete refused',
+    'delete repeated',
+    'leaves in parallel',
+    'leave taken back',
+    'retention changed during growth',
+    'older member',
   ]) {
     assert.ok((totals[event] ?? 0) > 0, `${event} happened`);
   }

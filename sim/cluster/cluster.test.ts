@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { cases } from './cases.ts';
+import { operatorCases } from './operator-cases.ts';
 import { runScenario } from './run.ts';
 
 test('ten clusters keep every promise under faults', async () => {
@@ -23,7 +24,7 @@ test('the same seed gives the same trace', async () => {
 });
 
 test('all written cases end without a violation', async () => {
-  for (const [name, run] of Object.entries(cases)) {
+  for (const [name, run] of Object.entries({ ...cases, ...operatorCases })) {
     for (const seed of [1, 2, 3]) assert.deepEqual(await run(seed), [], `${name}, seed ${seed}`);
   }
 });

@@ -1,74 +1,33 @@
 // A simulated cluster: machines with disks that survive crashes, processes that do not, and clients that write and query.
 // `scenario.ts` decides what happens, and when.
-import { dayMs, hourMs, minuteMs, SeededRandom, TimbalaError, windowMs } from '../../src/base/index.ts';
+import { dayMs, hourMs, minuteMs, type SeededRandom, windowMs } from '../../src/base/index.ts';
 import {
-  ClusterNode,
+  type ClusterNode,
   ClusterState,
-  type ClusterTiming,
-  decisions,
-  type Decisions,
-  type DeleteRequest,
   type Formats,
   type NodeName,
-  type PeerLinks,
-  type Place,
-  type PlacedMember,
-  Placement,
   planAlone,
-  type PlanInput,
   planEverything,
+  replicasCount,
 } from '../../src/cluster/index.ts';
-import type { Clock, Log } from '../../src/ports/index.ts';
-import { SimRandom } from '../random.ts';
 import { SimWorld } from '../world.ts';
-import { type Attempt, Checker, type DeleteSeen } from './checker.ts';
+import { Checker } from './checker.ts';
 import {
   decodeSamples,
   digestOf,
   encodeSamples,
+  isHistogram,
   partitionOf,
   partitionsCount,
   type Sample,
   seriesCount,
 } from './data.ts';
 import type { ClusterLinks } from './framed-links.ts';
-import { ClusterNetwork, type Endpoint } from './links.ts';
-import { matchersOf, ModelDisk, ModelStore, type StoreBugs } from './model-store.ts';
-
-/** Replaces parts of a cluster, in most cases by a bug. */
-export interface Plant {
-  readonly decisions?: Partial<Decisions>;
-  readonly store?: StoreBugs;
-  readonly keepsDictionaries?: boolean;
-  /** Creates another network than that of links.ts. */
-  readonly network?: (world: SimWorld) => ClusterLinks;
-  /** Wraps the connections of each node. */
-  readonly links?: (links: PeerLinks) => PeerLinks;
-  /** Members always tell only the formats of the last release. */
-  readonly hasOldMember?: boolean;
-  /** Changes the marks from which reads of single owners are planned. */
-  readonly heardForSums?: (heard: PlanInput['heard']) => PlanInput['heard'];
-}
-
-export const simTiming: Partial<ClusterTiming> = {
-  writeDeadlineMs: 3000,
-  hintAfterMs: 400,
-  askDeadlineMs: 500,
-  readDeadlineMs: 1000,
-  readProbeAfterMs: 200,
-  copyDeadlineMs: 1000,
-  exchangeIntervalMs: 700,
-  repairIntervalMs: 150,
-  hintPauseMs: 50,
-  repairPatienceMs: 300,
-  repairBackoffMs: 2000,
-  leaseMs: 3000,
-  dropIntervalMs: 900,
-  dropDelayMsMax: 500,
-  windowGraceMs: 5000,
-  lateWritePauseMs: 200,
-  lateWritePauseMsMax: 1500,
-};
+import { isOpen, noteKnownDeletes } from './known-deletes.ts';
+import { ClusterNetwork } from './links.ts';
+import { matchersOf, ModelDisk, type ModelStore } from './model-store.ts';
+import { isOutside } from './outsiders.ts';
+import { type Plant, Process } from './process.ts';
 
 interface Machine {
   readonly name: NodeName;
@@ -77,49 +36,19 @@ interface Machine {
   disk: ModelDisk;
   /** Its `--peers` at the last start. */
   peers: readonly NodeName[];
+  /** Its `--retention`. */
+  readonly retentionMs: number | undefined;
   process: Process | undefined;
 }
-
-interface Process {
-  readonly endpoint: Endpoint;
-  readonly store: ModelStore;
-  /** Writes of clients that it coordinates. */
-  readonly attempts: Set<Attempt>;
-  /** Undefined while it looks for a cluster. */
-  node: ClusterNode | undefined;
-}
-
-const silent: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {}, child: () => silent };
-/** Placements by members. They are pure, so all nodes of all simulated clusters share them. */
-const placements = new Map<string, { owners: (p: number) => PlacedMember[]; order: (p: number) => PlacedMember[] }>();
-
-const place: Place = (members) => {
-  const key = members.map(({ name, zone, weight }) => `${name} ${zone} ${weight}`).join();
-  let placed = placements.get(key);
-  if (!placed) {
-    const orders = new Map<number, PlacedMember[]>();
-    const placement = new Placement(members);
-    const order = (partition: number): PlacedMember[] => {
-      let known = orders.get(partition);
-      if (!known) {
-        known = placement.order(partition);
-        orders.set(partition, known);
-      }
-      return known;
-    };
-    placed = { owners: (partition) => order(partition).slice(0, 3), order };
-    placements.set(key, placed);
-  }
-  return placed;
-};
 
 /**
  * Ordinary values are above this, and corrected ones below, each lower than the last. The larger value of a timestamp wins. So if
  * a deleted value came back, reads would return it.
  */
 const valuesMin = 1_000_000;
-/** The formats that the last release reads. */
+/** The formats that the first release reads, and those of a later one without histograms. */
 const oldFormats: Formats = new Map([['samples', 1]]);
+const floatFormats: Formats = new Map([...oldFormats, ['deletes', 1]]);
 
 /** Five minutes before the end of a window, so that nodes soon compare the window that is open at the start. */
 const startMs = Math.floor(1_764_000_000_000 / windowMs) * windowMs + windowMs - 5 * minuteMs;
@@ -136,14 +65,17 @@ export class SimCluster {
   replaysFirst: boolean | undefined;
   /** Applies to processes that start after a change. */
   auditPeriodMs = dayMs;
-  /** Until this time, members tell only the formats of the last release. So deletes also hide samples written later. */
+  /** Until this time, members tell only the formats of the first release. So deletes also hide samples written later. */
   upgradedMs = 0;
   /** Stores that are lost: the machine was wiped or removed, or its directory has a new store id. */
   readonly lostStores: string[] = [];
   writesCount = 0;
   #readsCount = 0;
   writesFailed = 0;
-  readonly #plant: Plant;
+  readonly plant: Plant;
+  /** Stores whose nodes have acknowledged a histogram. */
+  readonly #storingHistograms = new Set<string>();
+  #forcedLeavesCount = 0;
   readonly #seed: number;
   readonly #hasWrongClock: boolean;
   #storesCount = 0;
@@ -151,15 +83,13 @@ export class SimCluster {
   #clusterState: ClusterState | undefined;
   /** One cluster state for each time that the retention was set. */
   readonly #retained: ClusterState[] = [];
-  /** Since when all running nodes have the current retention. */
-  #retainedSinceMs = Number.POSITIVE_INFINITY;
   #valuesCount = valuesMin;
   #correctionsCount = 0;
 
   constructor(seed: number, plant: Plant = {}) {
     this.#seed = seed;
     this.#hasWrongClock = seed % 4 === 0;
-    this.#plant = plant;
+    this.plant = plant;
     if (plant.hasOldMember) this.upgradedMs = Number.POSITIVE_INFINITY;
     this.world = new SimWorld(seed, startMs);
     this.random = this.world.random;
@@ -171,7 +101,7 @@ export class SimCluster {
   }
 
   /** Ids in random order, because the node with the smallest one founds the cluster. */
-  #newStoreId(): string {
+  newStoreId(): string {
     const order = this.random
       .below(2 ** 32)
       .toString(16)
@@ -180,15 +110,15 @@ export class SimCluster {
   }
 
   #newDisk(): ModelDisk {
-    return new ModelDisk(this.#newStoreId());
+    return new ModelDisk(this.newStoreId());
   }
 
   /** Adds a machine with an empty disk, which starts after `delayMs`. It looks for a cluster at `peers` until it finds one. */
-  add(name: NodeName, peers: readonly NodeName[], delayMs = 0): void {
+  add(name: NodeName, peers: readonly NodeName[], delayMs = 0, retentionMs?: number): void {
     // Clocks are up to 2 s wrong. In every fourth cluster, one of them is 6 h ahead.
     const isWrong = this.machines.size === 1 && this.#hasWrongClock;
     const skewMs = this.random.below(4000) - 2000 + (isWrong ? 6 * hourMs : 0);
-    this.machines.set(name, { name, skewMs, disk: this.#newDisk(), peers, process: undefined });
+    this.machines.set(name, { name, skewMs, disk: this.#newDisk(), peers, retentionMs, process: undefined });
     if (delayMs === 0) this.start(name, peers);
     else this.world.schedule(delayMs, () => this.start(name, peers));
   }
@@ -197,56 +127,33 @@ export class SimCluster {
     const machine = this.machines.get(name);
     if (!machine || machine.process) return;
     machine.peers = peers;
-    const store: ModelStore = new ModelStore(machine.disk, this.world, () => endpoint.isAlive, this.#plant.store);
-    const endpoint: Endpoint = { name, store, handler: undefined, isAlive: true };
+    const { disk, retentionMs: durationMs } = machine;
+    machine.process = new Process(this, {
+      name,
+      address: name,
+      peers,
+      retention: durationMs === undefined ? undefined : { durationMs, isGiven: true },
+      timing: { auditPeriodMs: this.auditPeriodMs },
+      disk,
+      seed: this.#seed * 7919 + ++this.#storesCount,
+      nowMs: () => this.nowMs + machine.skewMs,
+      replaysFirst: this.replaysFirst ?? this.random.below(2) === 0,
+      onClusterState: (clusterState) => this.#onClusterState(clusterState),
+      toldFormats: (other) => {
+        if (this.world.nowMs < this.upgradedMs) return oldFormats;
+        return this.machines.get(other)?.disk.isOfOlderRelease ? floatFormats : undefined;
+      },
+    });
+    const { store } = machine.process;
     store.onAbandoned = () => this.world.schedule(0, () => this.#startAsAnother(name, store, peers));
     store.onCopied = (sample) => this.#copied(sample, name);
-    const process: Process = { endpoint, store, attempts: new Set(), node: undefined };
-    machine.process = process;
-    const connected = this.network.connect(endpoint);
-    const links = this.#plant.links?.(connected) ?? connected;
-    const clock: Clock = {
-      nowMs: () => this.nowMs + machine.skewMs,
-      monotonicMs: () => this.world.nowMs,
-      setTimer: (delayMs, callback) =>
-        this.world.schedule(delayMs, () => {
-          if (endpoint.isAlive) callback();
-        }),
-    };
-    const random = new SimRandom(this.#seed * 7919 + ++this.#storesCount);
-    const options = { name, address: name, zone: '', weight: 1000, peers, partitionsCount, place };
-    const replaysFirst = this.replaysFirst ?? this.random.below(2) === 0;
-    links.onRequest = async () => {
-      throw new TimbalaError('PEER_STARTING', `${name} reads its log`);
-    };
-    const look = async (): Promise<void> => {
-      if (replaysFirst) await store.ready();
-      try {
-        process.node = await ClusterNode.start(
-          {
-            ...options,
-            decisions: { ...decisions, ...this.#plant.decisions },
-            timing: { ...simTiming, auditPeriodMs: this.auditPeriodMs },
-          },
-          {
-            store,
-            links,
-            clock,
-            random,
-            log: silent,
-            onClusterState: (clusterState) => this.#onClusterState(clusterState),
-            toldFormats: () => (this.world.nowMs < this.upgradedMs ? oldFormats : undefined),
-          },
-        );
-      } catch {
-        clock.setTimer(500, () => void look());
-      }
-    };
-    void look();
+    store.onRemovable = (beforeMs) => this.checker.removed(beforeMs);
   }
 
   /** A decision of one node is a decision of the cluster, though the other nodes learn of it later. */
   #onClusterState(clusterState: ClusterState): void {
+    const intruder = clusterState.entries.find(({ address }) => isOutside(address));
+    if (intruder) this.checker.fail('intruded', this.world.nowMs, `${intruder.address} has joined`);
     if (clusterState.settlesDeletes) this.checker.areDeletesLasting = false;
     if (this.#clusterState && this.#clusterState.clusterId !== clusterState.clusterId) return;
     this.#noteOverruled(clusterState);
@@ -255,7 +162,6 @@ export class SimCluster {
     const { retentionMs } = this.#clusterState;
     if (retentionMs === this.retentionMs) return;
     this.checker.limits.push({ fromMs: this.world.nowMs, retentionMs });
-    this.#retainedSinceMs = Number.POSITIVE_INFINITY;
   }
 
   /** Nodes that are cut off from each other may set different retentions, which apply until the cluster states are merged. */
@@ -290,7 +196,7 @@ export class SimCluster {
     const machine = this.machines.get(name);
     if (!machine) return;
     this.lostStores.push(machine.disk.storeId);
-    machine.disk.storeId = this.#newStoreId();
+    machine.disk.storeId = this.newStoreId();
   }
 
   /** Stops a machine. Each unsynced append survives or is lost at random. With `isUnsyncedLost`, all of them are lost. */
@@ -298,11 +204,7 @@ export class SimCluster {
     const machine = this.machines.get(name);
     if (!machine?.process) return;
     this.world.trace(`crash ${name}`);
-    const { endpoint, store, node, attempts } = machine.process;
-    endpoint.isAlive = false;
-    for (const attempt of attempts) attempt.endMs = this.world.nowMs;
-    node?.stop();
-    store.crash(isUnsyncedLost);
+    machine.process.crash(isUnsyncedLost);
     machine.process = undefined;
   }
 
@@ -314,6 +216,30 @@ export class SimCluster {
     this.lostStores.push(machine.disk.storeId);
     machine.disk = this.#newDisk();
     this.start(name, peers);
+  }
+
+  /** Cuts all links of a machine. */
+  isolate(name: NodeName): void {
+    for (const other of this.machines.keys()) {
+      if (other === name) continue;
+      this.network.cut(name, other);
+      this.network.cut(other, name);
+    }
+  }
+
+  /** Without force, three nodes must stay active, unless other events take them away meanwhile. */
+  async decommission(node: ClusterNode, isForced: boolean): Promise<void> {
+    if (isForced) this.#forcedLeavesCount++;
+    const lostCount = this.lostStores.length;
+    try {
+      await node.decommission(isForced);
+    } catch {
+      return;
+    }
+    if (this.#forcedLeavesCount > 0 || this.lostStores.length > lostCount) return;
+    const staying = this.#members.filter(({ name, clusterState }) => clusterState.member(name)?.state === 'active');
+    if (staying.length >= replicasCount) return;
+    this.checker.fail('too-few', this.world.nowMs, `${staying.length} stay after ${node.state.name}`);
   }
 
   /** Running nodes that are in a cluster. */
@@ -335,11 +261,11 @@ export class SimCluster {
     return this.#members.map(({ clusterState }) => clusterState);
   }
 
-  get #members(): { readonly clusterState: ClusterState; readonly process: Process | undefined }[] {
+  get #members(): (Pick<Machine, 'name' | 'process'> & { readonly clusterState: ClusterState })[] {
     return [...this.machines.values()].flatMap(({ name, disk, process }) => {
       const saved = disk.states.get('record');
       const clusterState = saved && ClusterState.decode(saved);
-      return clusterState && !this.#isGone(clusterState, name, disk.storeId) ? [{ clusterState, process }] : [];
+      return clusterState && !this.#isGone(clusterState, name, disk.storeId) ? [{ name, clusterState, process }] : [];
     });
   }
 
@@ -385,7 +311,7 @@ export class SimCluster {
   }
 
   /** A client writes samples. If that fails, it sends them again, perhaps to another node. */
-  write(samples: readonly Sample[], retriesCount: number, node = this.#someNode()): void {
+  write(samples: readonly Sample[], retriesCount: number, node = this.some(this.nodes)): void {
     if (!node) return;
     this.writesCount++;
     void this.#deliver(samples, retriesCount, node);
@@ -398,10 +324,18 @@ export class SimCluster {
     const attempt = this.checker.sent(samples, this.world.nowMs);
     process.attempts.add(attempt);
     try {
-      const decoded = await process.store.decode(encodeSamples(samples), { fromMs: node.state.takenFromMs });
+      const { takesCompanions, state } = node;
+      if (!takesCompanions && this.#storingHistograms.has(state.store.id)) {
+        this.checker.fail('skipped', this.world.nowMs, `${state.name} no longer takes histograms`);
+      }
+      const decoded = await process.store.decode(encodeSamples(samples), {
+        fromMs: state.takenFromMs,
+        takesCompanions,
+      });
       await node.write(decoded);
       // A process that has ended does not answer its clients.
       if (!process.endpoint.isAlive) return;
+      if (decoded.samples.some(isHistogram)) this.#storingHistograms.add(state.store.id);
       this.world.trace(`acked ${decoded.samples.length}`);
       attempt.endMs = this.world.nowMs;
       this.checker.acked(decoded.samples, attempt.sentMs, attempt.endMs);
@@ -412,14 +346,15 @@ export class SimCluster {
     }
   }
 
-  #someNode(): ClusterNode | undefined {
-    const { nodes } = this;
-    return nodes[this.random.below(nodes.length || 1)];
+  /** A random one of these. */
+  some<T>(from: Iterable<T>): T | undefined {
+    const all = [...from];
+    return all[this.random.below(all.length || 1)];
   }
 
   /** Queries a random node. Every fourth query is planned like an aggregation, which reads a partition from one owner. */
   read(isOracle = false): void {
-    const node = this.#someNode();
+    const node = this.some(this.nodes);
     if (node && this.#readsCount++ % 4 === 3) void this.#readAlone(node);
     else if (node) void this.readAt(node, isOracle);
   }
@@ -437,7 +372,7 @@ export class SimCluster {
     };
     try {
       const { frames, warnings } = await node.read(selection, (input) => {
-        const heard = this.#plant.heardForSums?.(input.heard) ?? input.heard;
+        const heard = this.plant.heardForSums?.(input.heard) ?? input.heard;
         const plan = planAlone({ ...input, heard }, selection, reach);
         ({ fromMs, toMs } = plan.selection ?? selection);
         return plan;
@@ -472,7 +407,7 @@ export class SimCluster {
       this.world.trace(`read ${answer.length} ${warnings.length}`);
       if (warnings.length === 0) {
         const by = `${node.state.name} from ${frames.map(({ from }) => from).join(' ')}`;
-        this.checker.answered(answer, fromMs, toMs, askedMs, this.world.nowMs, by);
+        this.checker.answered(answer, fromMs, toMs, askedMs, this.world.nowMs, by, mustBeComplete);
       } else this.checker.readsWarned++;
       if (mustBeComplete && warnings.length > 0) {
         this.checker.fail('warned', this.world.nowMs, `${node.state.name}: ${warnings.join('; ')}`);
@@ -482,63 +417,47 @@ export class SimCluster {
     }
   }
 
-  delete(series: readonly number[], node = this.#someNode(), range = this.#someRange()): void {
-    if (!node) return;
-    const { fromMs, toMs } = range;
-    const id = `${this.checker.deletes.length + 1}`;
-    const never = Number.POSITIVE_INFINITY;
-    const seen = { id, series, fromMs, toMs, sentMs: this.world.nowMs, ackedMs: never, knownMs: never };
-    this.checker.deletes.push(seen);
-    void this.#deleteAt(node, { id, matchers: matchersOf(series), fromMs, toMs }, seen);
+  /** Resolves with whether the delete was acknowledged. Never resolves if the node crashes first. */
+  async delete(series: readonly number[], node = this.some(this.nodes), range = this.someRange()): Promise<boolean> {
+    if (!node) return false;
+    const seen = this.checker.deleteSent(series, range, this.world.nowMs, this.lostStores.length);
+    try {
+      const missed = await node.delete({ id: seen.id, matchers: matchersOf(series), ...range });
+      seen.ackedMs = this.world.nowMs;
+      seen.missedCount = missed.length;
+      this.world.trace(`deleted ${seen.id}`);
+    } catch {
+      // The delete may have taken effect or not. The checker allows both.
+    }
+    seen.endMs = this.world.nowMs;
+    return Number.isFinite(seen.ackedMs);
   }
 
-  #someRange(): { readonly fromMs: number; readonly toMs: number } {
+  someRange(): { readonly fromMs: number; readonly toMs: number } {
     const fromMs = startMs - this.random.below(480) * minuteMs;
     // A node ends a delete at the time of its own clock. This one ends before that on all nodes.
     return { fromMs, toMs: Math.min(fromMs + this.random.below(90) * minuteMs, this.nowMs - minuteMs) };
   }
 
-  /**
-   * Notes which deletes are older than all later writes. A write needs two stores, if there are two. So if all machines but one
-   * know of a delete, one of those stores does.
-   */
   #noteKnownDeletes(): void {
-    const open = this.checker.deletes.filter(({ knownMs }) => knownMs === Number.POSITIVE_INFINITY);
-    if (open.length === 0) return;
-    const members = this.#members;
-    for (const seen of open) {
-      const knows = (clusterState: ClusterState): boolean =>
-        clusterState.settlesDeletes && clusterState.deletes.some(({ id }) => id === seen.id);
-      // A node uses a new cluster state only some time after it is on disk.
-      const unaware = members.filter(
-        ({ clusterState, process }) =>
-          !knows(clusterState) || !knows(process?.node?.state.clusterState ?? clusterState),
-      );
-      if (unaware.length < Math.min(2, members.length)) seen.knownMs = this.world.nowMs;
-    }
-  }
-
-  async #deleteAt(node: ClusterNode, request: DeleteRequest, seen: DeleteSeen): Promise<void> {
-    try {
-      await node.delete(request);
-      seen.ackedMs = this.world.nowMs;
-      this.world.trace(`deleted ${request.id}`);
-    } catch {
-      // The delete may have taken effect or not. The checker allows both.
-    }
+    const { deletes } = this.checker;
+    if (!deletes.some(isOpen)) return;
+    const members = this.#members.map(({ clusterState, process }) => [
+      clusterState,
+      process?.node?.state.clusterState ?? clusterState,
+    ]);
+    noteKnownDeletes(deletes, members, this.lostStores.length, this.world.nowMs);
   }
 
   #copied({ series, timestampMs }: Sample, to: NodeName): void {
     // A node that does not trust its clock keeps expired samples, and also sends them.
-    if (this.retentionMs === 0 || this.#hasWrongClock) return;
-    if (!this.nodes.every(({ state }) => state.clusterState.retentionMs === this.retentionMs)) {
-      this.#retainedSinceMs = Number.POSITIVE_INFINITY;
-      return;
-    }
-    this.#retainedSinceMs = Math.min(this.#retainedSinceMs, this.world.nowMs);
-    // Clocks differ by seconds, and a comparison may still be in progress.
+    if (this.#hasWrongClock) return;
     const endMs = Math.floor(timestampMs / windowMs) * windowMs + windowMs;
-    if (endMs < this.nowMs - this.retentionMs - minuteMs && this.world.nowMs > this.#retainedSinceMs + 5000) {
+    // A comparison may still be in progress. A node that has just got a longer retention tells its store a moment later.
+    const isGoneAt = ({ state }: ClusterNode): boolean =>
+      endMs <= Math.min(state.horizonMs, this.machines.get(state.name)?.process?.store.removableAgoMs(5000) ?? 0);
+    const senders = this.nodes.filter(({ state }) => state.name !== to);
+    if (senders.length === this.machines.size - 1 && senders.every(isGoneAt)) {
       this.checker.fail('pulled-back', this.world.nowMs, `${series}@${timestampMs} to ${to}`);
     }
   }

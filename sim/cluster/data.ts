@@ -83,3 +83,6 @@ export function decodeSamples(bytes: Uint8Array, seriesOf = (name: number): numb
     value: reader.uvarint(),
   }));
 }
+
+/** Samples of the last series count as histograms, which older releases do not read. */
+export const isHistogram = ({ series }: Sample): boolean => series >= seriesCount - 2;

@@ -29,6 +29,7 @@ import {
   encodeSamples,
   fingerprints,
   hashOf,
+  isHistogram,
   partitionOf,
   partitionsCount,
   rangeBitsOf,
@@ -70,6 +71,10 @@ export class ModelDisk {
   /** How often each sample was appended. Only for the planted bug `digestsByXor`. */
   readonly appends = new Map<string, { readonly sample: Sample; count: number }>();
   isFull = false;
+  /** Its machine runs a release that refuses histograms from other nodes. */
+  isOfOlderRelease = false;
+  /** Expired samples stay after their rest, as they do in a part that also has newer ones. */
+  keepsExpired = false;
   /** Start of the oldest window for which the limit in bytes has room. */
   sizeFloorMs = Number.NEGATIVE_INFINITY;
   syncMsMax = 10;
@@ -101,7 +106,7 @@ const encodeMatchers = (series: readonly number[]): Uint8Array => Uint8Array.fro
 /** The matchers of a delete of these series. */
 export const matchersOf = encodeMatchers;
 
-/** A client's request. `samples` are those that are not too old. */
+/** A client's request. `samples` are those that it does not skip. */
 export interface ModelWrite extends DecodedWrite {
   readonly samples: readonly Sample[];
 }
@@ -131,6 +136,8 @@ export class ModelStore implements LocalStore {
   #ready: Promise<Float64Array> | undefined;
   /** Called for each sample that another node has copied to this one. The simulation checks that none of them has expired. */
   onCopied: ((sample: Sample) => void) | undefined;
+  /** Called with the time before which it removes samples. */
+  onRemovable: ((beforeMs: number) => void) | undefined;
   /** Called when the protocols give up this store, because its directory was restored or copied. */
   onAbandoned: (() => void) | undefined;
   recoveredPosition = 0;
@@ -148,7 +155,7 @@ export class ModelStore implements LocalStore {
   #settlesCount = 0;
   #hasSettled = Promise.withResolvers<void>();
   /** All times that the protocols have passed to `dropBefore`, in order. */
-  #told: { readonly atMs: number; readonly past: PastRetention }[] = [];
+  readonly #told: { readonly atMs: number; readonly past: PastRetention }[] = [];
   /** When samples were synced, for those younger than `restMs`. */
   readonly #arrivedMs = new Map<string, number>();
   /** Changes with every start, because references then get new meanings. */
@@ -256,17 +263,19 @@ export class ModelStore implements LocalStore {
   }
 
   /** In the simulation, a client's request has only encoded samples. */
-  async decode(body: Uint8Array, { fromMs = Number.NEGATIVE_INFINITY }: WriteTerms = {}): Promise<ModelWrite> {
+  async decode(body: Uint8Array, terms: WriteTerms = {}): Promise<ModelWrite> {
+    const { fromMs = Number.NEGATIVE_INFINITY, takesCompanions = true } = terms;
     const all = decodeSamples(body);
-    const samples = all.filter(({ timestampMs }) => timestampMs >= fromMs);
+    const samples = all.filter((sample) => sample.timestampMs >= fromMs && (takesCompanions || !isHistogram(sample)));
     const groupOf = this.#groupOf;
     const group = ({ series }: Sample): number => groupOf[partitionOf(series)] ?? 0;
     const within = (groups: ReadonlySet<number>): Sample[] => samples.filter((sample) => groups.has(group(sample)));
     return {
       samples,
       samplesCount: samples.length,
+      hasCompanions: samples.some(isHistogram),
       partitions: Uint32Array.from(new Set(samples.map(group))),
-      rejection: samples.length < all.length ? 'past retention' : undefined,
+      rejection: samples.length < all.length ? 'some samples were skipped' : undefined,
       payloadFor: async (partitions) => this.#payload(within(partitions)),
       append: (partitions) => this.#appendSettled(within(partitions), 'written'),
       release: () => {},
@@ -278,6 +287,9 @@ export class ModelStore implements LocalStore {
     const sum = samples.reduce((total, { series }) => total + (fingerprints[series] ?? 0n), 0n) & ((1n << 64n) - 1n);
     if (sum !== received.fingerprintSum && !this.#bugs.ignoresDictionaries) {
       throw new TimbalaError('PEER_DICTIONARY', 'the payload names other series than its sum says');
+    }
+    if (this.disk.isOfOlderRelease && samples.some(isHistogram)) {
+      throw new TimbalaError('PEER_PAYLOAD', 'a record of a later version');
     }
     return this.#appendSettled(
       samples.filter(({ series }) => series >= 0),
@@ -482,16 +494,23 @@ export class ModelStore implements LocalStore {
    * since, and of the last one before.
    */
   get removableMs(): number {
-    const sinceMs = this.#world.nowMs - restMs;
+    return this.removableAgoMs(0);
+  }
+
+  /** The earliest `removableMs` of the last `agoMs`. */
+  removableAgoMs(agoMs: number): number {
+    const sinceMs = this.#world.nowMs - restMs - agoMs;
     const first = this.#told.findLastIndex(({ atMs }) => atMs <= sinceMs);
-    const bySizeMs = this.#told.at(-1)?.past.bySizeMs ?? Number.NEGATIVE_INFINITY;
+    const last = this.#told.findLast(({ atMs }) => atMs <= this.#world.nowMs - agoMs);
+    const bySizeMs = last?.past.bySizeMs ?? Number.NEGATIVE_INFINITY;
     if (first < 0) return bySizeMs;
-    this.#told = this.#told.slice(first);
-    return Math.max(bySizeMs, Math.min(...this.#told.map(({ past }) => past.byTimeMs)));
+    return Math.max(bySizeMs, Math.min(...this.#told.slice(first).map(({ past }) => past.byTimeMs)));
   }
 
   #removeRested(): void {
     const { removableMs } = this;
+    this.onRemovable?.(removableMs);
+    if (this.disk.keepsExpired) return;
     const sinceMs = this.#world.nowMs - restMs;
     for (const [key, atMs] of this.#arrivedMs) if (atMs <= sinceMs) this.#arrivedMs.delete(key);
     this.#forget(

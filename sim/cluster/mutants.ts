@@ -3,7 +3,6 @@
 import { ByteReader } from '../../src/base/index.ts';
 import { type PeerLinks, type ReceivedFrame } from '../../src/cluster/index.ts';
 import {
-  type Case,
   copiedThenWritten,
   correctedWhileAway,
   deletedAcrossSplit,
@@ -18,7 +17,16 @@ import {
   setBackToSnapshot,
   writtenWhileDropping,
 } from './cases.ts';
-import type { Plant } from './cluster.ts';
+import {
+  grownAfterRest,
+  grownWhileResting,
+  histogramsBesideOlderMember,
+  leftTogether,
+  refusedAndRepeated,
+  refusedButHeard,
+} from './operator-cases.ts';
+import type { Plant } from './process.ts';
+import type { Case } from './stage.ts';
 
 /** Reads samples before it asks for the marks, and uses these old samples for the query. */
 function readsDataBeforeMarks(links: PeerLinks): PeerLinks {
@@ -96,7 +104,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'a delete applied again': { case: correctedWhileAway, store: { forgetsSettled: true } },
   'a corrected value deleted with the wrong one': { case: correctedWhileAway, store: { takesWhileSettling: true } },
   'a delete on one node': { case: deletedAcrossSplit, decisions: { isDeleteStored: () => true } },
-  'retention pulled back': { firstSeed: 6, decisions: { isCompared: () => true } },
+  'retention pulled back': { case: grownAfterRest, decisions: { comparedLimitMs: () => Number.NEGATIVE_INFINITY } },
   'a flush that cuts at an earlier retention': { case: raisedThenFlushed, store: { cutsAtToldRetention: true } },
   'a directory that was set back': { case: setBackToSnapshot, decisions: { continues: () => true } },
   'a partition that is being dropped, confirmed': {
@@ -107,4 +115,11 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'a sum that heeds no marks': { heardForSums: (heard) => new Map([...heard.keys()].map((name) => [name, new Map()])) },
   'a founder that nobody asks': { firstSeed: 28, decisions: { askedClaimants: () => [] } },
   'a read without two members': { decisions: { mayLeaveOut: (storesCount) => storesCount <= 2 } },
+  'a copy that calls its former cluster': { decisions: { asksFormerMembers: () => true } },
+  'a clone that passes for a moved member': { decisions: { isTwin: () => false } },
+  'a refused delete that returns': { case: refusedAndRepeated, decisions: { fencedStores: () => [] } },
+  'a refused delete that one node has applied': { case: refusedButHeard, decisions: { takesRefused: () => false } },
+  'leaves that count on each other': { case: leftTogether, decisions: { staysActive: () => true } },
+  'resting samples left behind': { case: grownWhileResting, decisions: { comparedLimitMs: (horizonMs) => horizonMs } },
+  'histograms given up for an older member': { case: histogramsBesideOlderMember, decisions: { keptEdition: () => 0 } },
 };

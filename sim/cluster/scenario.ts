@@ -1,11 +1,13 @@
 // Decides from one seed what happens to a simulated cluster. Phase one tests safety: clients write, query and delete, while
-// machines crash, disks fill, links fail, and nodes join, leave, are wiped and are removed. Phase two ends all faults, and the
-// cluster must recover by itself.
+// machines crash, disks fill, links fail, nodes join, leave, are wiped and are removed, and an operator is at work (operator.ts).
+// Phase two ends all faults, and the cluster must recover by itself.
 import { hourMs, minuteMs, secondMs, windowMs } from '../../src/base/index.ts';
 import { type ClusterNode, windowStartOf } from '../../src/cluster/index.ts';
 import type { Violation } from './checker.ts';
-import { type Plant, SimCluster } from './cluster.ts';
+import { SimCluster } from './cluster.ts';
 import { seriesCount } from './data.ts';
+import { deletesMax, Operator, type Site } from './operator.ts';
+import type { Plant } from './process.ts';
 
 export interface ScenarioOptions {
   readonly durationMs?: number;
@@ -30,7 +32,7 @@ export interface Outcome {
 
 const machinesMax = 7;
 
-class Scenario {
+class Scenario implements Site {
   readonly #cluster: SimCluster;
   readonly #durationMs: number;
   readonly counts: Record<string, number> = {};
@@ -85,7 +87,7 @@ class Scenario {
     }
   }
 
-  #count(what: string): void {
+  count(what: string): void {
     this.counts[what] = (this.counts[what] ?? 0) + 1;
     this.#cluster.world.trace(what);
   }
@@ -106,6 +108,8 @@ class Scenario {
     this.#repeat(300 + random.below(900), () => this.#fault());
     this.#repeat(200 + random.below(400), () => this.#correct());
     if (random.below(2) === 0) this.#repeat(1000 + random.below(9000), () => this.#retain());
+    const operator = new Operator(this.#cluster, this);
+    if (random.below(3) > 0) this.#repeat(1000 + random.below(3000), () => operator.act());
     const isSplit = await world.runSettledUntil(
       () => checker.violations.length > 0 || this.#cluster.clusterIds.size > 1,
       this.#durationMs,
@@ -113,6 +117,7 @@ class Scenario {
     if (isSplit && checker.violations.length === 0)
       checker.fail('not-healed', world.nowMs, 'two clusters were founded');
     this.#isOver = true;
+    operator.leave();
     await this.#heal();
   }
 
@@ -136,11 +141,6 @@ class Scenario {
     }
   }
 
-  #some<T>(from: Iterable<T>): T | undefined {
-    const all = [...from];
-    return all[this.#cluster.random.below(all.length || 1)];
-  }
-
   #names(): string[] {
     return [...this.#cluster.machines.keys()];
   }
@@ -148,21 +148,21 @@ class Scenario {
   #fault(): void {
     const cluster = this.#cluster;
     const { random, network, machines } = cluster;
-    const machine = this.#some(machines.values());
-    const other = this.#some(machines.keys());
+    const machine = this.#cluster.some(machines.values());
+    const other = this.#cluster.some(machines.keys());
     if (!machine || other === undefined) return;
     const dice = random.below(100);
     if (dice < 14) {
       const downCount = [...machines.values()].filter(({ process }) => !process).length;
       if (machine.process && (downCount < 2 || random.below(8) === 0)) {
-        this.#count('crash');
+        this.count('crash');
         cluster.crash(machine.name);
       }
     } else if (dice < 16) this.#losePower();
     else if (dice < 38) this.#restartSome();
     else if (dice < 46) {
       if (network.cutsCount < 3) {
-        this.#count('cut');
+        this.count('cut');
         network.cut(machine.name, other);
         if (random.below(2) === 0) network.cut(other, machine.name);
       }
@@ -181,9 +181,9 @@ class Scenario {
 
   /** All machines lose power at once. They restart within 4 s, sometimes with copies of their directories. */
   #losePower(): void {
-    this.#count('power loss');
+    this.count('power loss');
     const areCopied = this.#cluster.random.below(4) === 0;
-    if (areCopied) this.#count('all copied');
+    if (areCopied) this.count('all copied');
     for (const name of this.#names()) {
       this.#cluster.crash(name);
       if (areCopied) this.#cluster.becomeAnother(name);
@@ -195,45 +195,41 @@ class Scenario {
   #isolate(name: string): void {
     const { network, world, random } = this.#cluster;
     if (network.cutsCount > 0) return;
-    this.#count('isolate');
-    for (const other of this.#names()) {
-      if (other === name) continue;
-      network.cut(name, other);
-      network.cut(other, name);
-    }
+    this.count('isolate');
+    this.#cluster.isolate(name);
     if (random.below(2) === 0) world.schedule(random.below(3000), () => this.#remove(name));
   }
 
   #restartSome(): void {
     const down = [...this.#cluster.machines.values()].filter(({ process }) => !process);
-    const machine = this.#some(down);
+    const machine = this.#cluster.some(down);
     if (!machine) return;
-    this.#count('restart');
+    this.count('restart');
     this.#cluster.start(machine.name, this.#names());
   }
 
   #delete(): void {
-    if (this.#cluster.checker.deletes.length >= 12) return;
-    this.#count('delete');
+    if (this.#cluster.checker.deletes.length >= deletesMax) return;
+    this.count('delete');
     const series = [this.#cluster.random.below(seriesCount), this.#cluster.random.below(seriesCount)];
-    this.#cluster.delete(series);
+    void this.#cluster.delete(series);
   }
 
   /** A client writes a deleted sample again, with another value. */
   #correct(): void {
-    const wrong = this.#some(this.#cluster.checker.deletedSamples);
+    const wrong = this.#cluster.some(this.#cluster.checker.deletedSamples);
     if (!wrong) return;
-    this.#count('correction');
+    this.count('correction');
     this.#cluster.write([this.#cluster.corrected(wrong)], this.#cluster.random.below(4));
   }
 
   /** Sets a retention, which may be shorter than the age of the samples that clients write. */
   #retain(): void {
-    const node = this.#some(this.#cluster.actives);
-    const durationMs = this.#some([3, 5, 12].map((hours) => hours * hourMs));
+    const node = this.#cluster.some(this.#cluster.actives);
+    const durationMs = this.#cluster.some([3, 5, 12].map((hours) => hours * hourMs));
     if (!node || durationMs === undefined || durationMs === node.state.clusterState.retentionMs) return;
     const { retentionMs } = this.#cluster;
-    this.#count(retentionMs > 0 && durationMs > retentionMs ? 'retention raised' : 'retention');
+    this.count(retentionMs > 0 && durationMs > retentionMs ? 'retention raised' : 'retention');
     void node.setRetention(durationMs).catch(() => {});
   }
 
@@ -241,7 +237,7 @@ class Scenario {
   #limitSize(): void {
     const cluster = this.#cluster;
     if (Number.isFinite(cluster.floorMs)) return;
-    this.#count('size limit');
+    this.count('size limit');
     cluster.floorMs = windowStartOf(cluster.nowMs) - (1 + cluster.random.below(2)) * windowMs;
     cluster.checker.expire(cluster.floorMs);
     for (const { disk } of cluster.machines.values()) {
@@ -249,24 +245,24 @@ class Scenario {
     }
   }
 
+  addMachine(retentionMs?: number): void {
+    if (this.#cluster.machines.size >= machinesMax) return;
+    this.count('join');
+    this.#cluster.add(`n${this.#nextName++}`, this.#names(), 0, retentionMs);
+  }
+
   #changeMembers(name: string, dice: number): void {
     const cluster = this.#cluster;
     const { random } = cluster;
-    if (dice < 88) {
-      if (cluster.machines.size < machinesMax) {
-        this.#count('join');
-        cluster.add(`n${this.#nextName++}`, this.#names());
-      }
-    } else if (dice < 91) {
-      this.#count('decommission');
-      void cluster.machines
-        .get(name)
-        ?.process?.node?.decommission(random.below(3) === 0)
-        .catch(() => {});
+    const node = cluster.machines.get(name)?.process?.node;
+    if (dice < 88) this.addMachine();
+    else if (dice < 91) {
+      this.count('decommission');
+      if (node) void cluster.decommission(node, random.below(3) === 0);
     } else if (dice < 96) {
       const isActive = cluster.clusterStates.some((clusterState) => clusterState.member(name)?.state === 'active');
       if (!isActive || !cluster.mayLoseStore(name) || cluster.machines.size < 2) return;
-      this.#count('wipe');
+      this.count('wipe');
       cluster.wipe(name, this.#names());
     } else this.#remove(name);
   }
@@ -274,13 +270,13 @@ class Scenario {
   #remove(name: string): void {
     const cluster = this.#cluster;
     const store = cluster.machines.get(name)?.disk.storeId;
-    const by = this.#some(cluster.actives.filter(({ state }) => state.name !== name));
+    const by = this.#cluster.some(cluster.actives.filter(({ state }) => state.name !== name));
     if (!by || store === undefined || by.state.clusterState.actives.length < 3 || !cluster.mayLoseStore(name)) return;
     if (!by.state.clusterState.isStore(name, store, 'active')) return;
     // The store counts as lost from now on, because the result is known only later.
     cluster.lostStores.push(store);
     by.remove(name).then(
-      () => this.#count('remove'),
+      () => this.count('remove'),
       () => {
         const at = cluster.lostStores.lastIndexOf(store);
         if (at >= 0 && !by.state.clusterState.lostStores.includes(store)) cluster.lostStores.splice(at, 1);

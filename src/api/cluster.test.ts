@@ -8,6 +8,7 @@ async function send(route: 'decommission' | 'remove', queryText: string, form = 
   const decisions: string[] = [];
   const control: ClusterControl = {
     status: async () => undefined,
+    recommission: async () => void decisions.push('stay'),
     decommission: async (isForced) => void decisions.push(isForced ? 'leave by force' : 'leave'),
     remove: async (node) => void decisions.push(`remove ${node}`),
   };

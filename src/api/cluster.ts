@@ -1,5 +1,5 @@
-// Cluster operations: the status as this node sees it, and the two decisions that only an operator can make. These are
-// to decommission this node, and to remove a node that will not come back.
+// Cluster operations: the status as this node sees it, and the decisions that only an operator can make. These are
+// to decommission this node, to take that back, and to remove a node that will not come back.
 import type { HttpHandler } from '../ports/index.ts';
 import { ApiError, errorAnswer, invalidParameter, toApiError } from './errors.ts';
 import { readChangeParameters } from './parameters.ts';
@@ -8,6 +8,7 @@ export interface ClusterControl {
   /** Returns a value that can be sent as JSON. */
   status(): Promise<unknown>;
   decommission(isForced: boolean): Promise<void>;
+  recommission(): Promise<void>;
   remove(node: string): Promise<void>;
 }
 
@@ -20,6 +21,18 @@ export function decommissionHandler(control: ClusterControl): HttpHandler {
         throw invalidParameter('force', `cannot parse ${JSON.stringify(force)}: "true" or "false" is expected`);
       }
       await control.decommission(force === 'true');
+      return { status: 204, headers: {} };
+    } catch (error) {
+      return errorAnswer(toApiError(error));
+    }
+  };
+}
+
+export function recommissionHandler(control: ClusterControl): HttpHandler {
+  return async (request) => {
+    try {
+      await readChangeParameters(request, { once: [] });
+      await control.recommission();
       return { status: 204, headers: {} };
     } catch (error) {
       return errorAnswer(toApiError(error));

@@ -71,6 +71,7 @@ const typeByCode: Readonly<Record<string, ErrorType>> = {
   LOG_IN_BUSY: 'unavailable',
   CLUSTER_STANDALONE: 'bad_data',
   CLUSTER_NOT_ACTIVE: 'execution',
+  CLUSTER_NOT_LEAVING: 'execution',
   CLUSTER_TOO_SMALL: 'execution',
   CLUSTER_ALIVE: 'execution',
   CLUSTER_REMOVE_SELF: 'bad_data',

@@ -1,7 +1,7 @@
 export { absentHandlers } from './absent.ts';
 export { answerCall, type ApiAnswer } from './answer.ts';
 export type { AnswerChunks, ApiCall, QueryContext, QueryEndpoint } from './call.ts';
-export { type ClusterControl, decommissionHandler, removeHandler } from './cluster.ts';
+export { type ClusterControl, decommissionHandler, recommissionHandler, removeHandler } from './cluster.ts';
 export { type DeleteSeriesDependencies, deleteSeriesHandler } from './delete-series.ts';
 export {
   type ActiveQueries,

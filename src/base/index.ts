@@ -8,4 +8,4 @@ export { SeededRandom } from './random.ts';
 export { runWithoutPause, type Steps } from './steps.ts';
 export { type Attributes, Span, type ToldSpan, Trace } from './trace.ts';
 export { withoutPassword } from './urls.ts';
-export { dayMs, gib, hourMs, kib, mib, minuteMs, secondMs, weekMs, yearMs } from './units.ts';
+export { dayMs, gib, hourMs, kib, mib, minuteMs, retentionText, secondMs, weekMs, yearMs } from './units.ts';

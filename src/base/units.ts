@@ -9,3 +9,9 @@ export const hourMs = 60 * minuteMs;
 export const dayMs = 24 * hourMs;
 export const weekMs = 7 * dayMs;
 export const yearMs = 365 * dayMs;
+
+/** A retention for people, in days or hours. */
+export function retentionText(durationMs: number): string {
+  if (durationMs >= 2 * dayMs) return `${Math.round(durationMs / dayMs)} days`;
+  return `${Math.round((durationMs / hourMs) * 10) / 10} hours`;
+}

@@ -38,9 +38,9 @@ export interface ClusterCommand {
   readonly waitMs?: number;
 }
 
-const clusterActions = ['status', 'may-stop', 'decommission', 'remove'] as const;
+const clusterActions = ['status', 'may-stop', 'decommission', 'recommission', 'remove'] as const;
 const clusterUsage =
-  'timbala cluster status|may-stop|decommission|remove NODE [--http-addr=HOST:PORT|URL] [--wait=TIME] [--force]';
+  'timbala cluster status|may-stop|decommission|recommission|remove NODE [--http-addr=HOST:PORT|URL] [--wait=TIME] [--force]';
 
 /** Throws COMMAND_INVALID. */
 function parseClusterCommand(
@@ -183,6 +183,7 @@ export function helpText(): string {
     '  status        nodes of the cluster, their state, and what they are doing\n',
     '  may-stop      ends with 0 if the cluster can do without this node now, otherwise with 1. --wait=10m waits so long for that\n',
     '  decommission  moves the data of this node to the others; then it leaves. If fewer than three would remain: only with --force\n',
+    '  recommission  takes back a decommission, as long as the node is leaving\n',
     '  remove NODE   removes a node that will not return; the others make new copies of its samples\n',
   ].join('');
 }

@@ -1,6 +1,6 @@
 // `timbala cluster …`: sends a request to a running node, and describes its answer.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { dayMs, errorMessage, hourMs, secondMs, TimbalaError } from '../base/index.ts';
+import { errorMessage, retentionText, secondMs, TimbalaError } from '../base/index.ts';
 import { SystemClock } from '../node/index.ts';
 import { type ClusterStatusPage, mayStop } from '../server/index.ts';
 import type { ClusterCommand } from './arguments.ts';
@@ -17,6 +17,10 @@ export async function runClusterCommand(
   if (action === 'decommission') {
     await ask(node, `admin/cluster/decommission?force=${isForced}`, 'POST', timeoutMs);
     return `The node at ${node.host} sends its samples to the other nodes. Stop it when its state is "left": timbala cluster status.\n`;
+  }
+  if (action === 'recommission') {
+    await ask(node, 'admin/cluster/recommission', 'POST', timeoutMs);
+    return `The node at ${node.host} is active. The other nodes send it what it has given up.\n`;
   }
   await ask(node, `admin/cluster/remove?node=${encodeURIComponent(other)}`, 'POST', timeoutMs);
   return `${other} is removed. The other nodes make new copies of its samples; timbala cluster status shows when they are done.\n`;
@@ -106,7 +110,7 @@ export function statusText(page: ClusterStatusPage): string {
   const lines = [`node      ${name}: ${state ?? ''}${isReady ? '' : ', not ready'}`];
   if (clusterId !== undefined) lines.push(`cluster   ${clusterId}`);
   if (retentionMs !== undefined) {
-    lines.push(`retention ${retentionMs === 0 ? 'for ever' : durationText(retentionMs)}`);
+    lines.push(`retention ${retentionMs === 0 ? 'for ever' : retentionText(retentionMs)}`);
   }
   if (marks && partitions) {
     lines.push(
@@ -122,11 +126,6 @@ export function statusText(page: ClusterStatusPage): string {
     lines.push(`Copies of ${unhealed} lost data directories are not complete yet: do not lose another one`);
   if (advice) lines.push(advice);
   return `${lines.join('\n')}\n`;
-}
-
-function durationText(durationMs: number): string {
-  if (durationMs >= 2 * dayMs) return `${Math.round(durationMs / dayMs)} days`;
-  return `${Math.round((durationMs / hourMs) * 10) / 10} hours`;
 }
 
 /** Advice for a node that will not become ready by itself. */

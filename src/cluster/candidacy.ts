@@ -58,6 +58,11 @@ export class Candidacy {
     this.#isDecided = true;
   }
 
+  /** Whether another node has asked for permission since this one started: the two belong to the first nodes of a cluster. */
+  get hasBeenAsked(): boolean {
+    return this.#claimants.size > 0;
+  }
+
   /** Addresses of nodes that asked recently. Each may have founded a cluster since. */
   get claimants(): readonly string[] {
     const sinceMs = this.#clock.monotonicMs() - claimantMs;

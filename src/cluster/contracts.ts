@@ -61,6 +61,8 @@ export interface DecodedWrite {
   readonly samplesCount: number;
   /** Partitions of its valid samples, each once. If groups were set, the partitions that represent a group. */
   readonly partitions: Uint32Array;
+  /** It has histograms, exemplars or start timestamps that are to be stored. */
+  readonly hasCompanions?: boolean;
   /** The refusals as text for the 400; undefined if all samples are valid. */
   readonly rejection: string | undefined;
   /** The samples of these partitions for another node. */
@@ -89,7 +91,7 @@ export interface ReadSelection {
 }
 
 /** Durable state of the protocols. Each is replaced as a whole: written to another file, synced, renamed. */
-export type StateName = 'record' | 'marks' | 'lives';
+export type StateName = 'record' | 'marks' | 'lives' | 'clone';
 
 /**
  * A node's own storage, as replication uses it. Everything that resolves is durable. Errors reject and change nothing that was

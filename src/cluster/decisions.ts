@@ -78,9 +78,12 @@ export const decisions = {
     return isDropping;
   },
 
-  /** Whether a window is compared and copied. Expired samples must not return from a node that drops them later. */
-  isCompared(isExpired: boolean): boolean {
-    return !isExpired;
+  /**
+   * Samples before this time are not compared or copied, so that they do not return from a node that removes them later. Those
+   * that still rest are copied, because a longer retention makes them visible again.
+   */
+  comparedLimitMs(horizonMs: number, removableMs: number): number {
+    return Math.min(horizonMs, removableMs);
   },
 
   /** Whether this node's clock may decide what is expired. Until a peer was heard, there is nothing to compare it with. */
@@ -108,6 +111,36 @@ export const decisions = {
   isDeleteStored(clusterState: ClusterState, storedBy: ReadonlySet<OwnerToken>): boolean {
     const count = clusterState.actives.filter(({ name, store }) => storedBy.has(ownerToken(name, store))).length;
     return count >= Math.min(quorumStores, clusterState.members.length);
+  },
+
+  /** Whether a delete puts refused ones in force before it is acknowledged: a member that it missed may have done so. */
+  takesRefused(isAnyMissed: boolean): boolean {
+    return isAnyMissed;
+  },
+
+  /** The stores whose proposed deletes are void after a later delete. */
+  fencedStores(stores: readonly StoreId[]): readonly StoreId[] {
+    return stores;
+  },
+
+  /** Whether a node that wants to leave may count on another active member. */
+  staysActive(wantsToLeave: boolean): boolean {
+    return !wantsToLeave;
+  },
+
+  /** Whether a copy of a data directory looks for the members in its cluster state, which its operator has not named. */
+  asksFormerMembers(isAtMembersAddress: boolean): boolean {
+    return isAtMembersAddress;
+  },
+
+  /** Whether a node stays out of the cluster, because another process responds under its name. */
+  isTwin(doesOtherRespond: boolean): boolean {
+    return doesOtherRespond;
+  },
+
+  /** The lowest `format` that members need, whatever those read that are there now. */
+  keptEdition(editionInUse: number): number {
+    return editionInUse;
   },
 };
 

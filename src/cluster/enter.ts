@@ -5,32 +5,36 @@
 //   would not do, because operators may name a node differently on each other one. Every node must say that it has no cluster,
 //   and give permission (candidacy.ts). A missing answer is no permission: a wiped node that is cut off would found a second
 //   cluster. The node also asks the peers that those nodes list, because the lists may differ.
-// - If the cluster state of a directory has another store under its name, the directory has become a new store: it was copied
-//   or restored, or has lost WAL records. It joins again with its samples and takes over the name, and its former store is
-//   lost. A store that the cluster state lists as lost stays out, and only hands over its samples.
 // - If `--peers` names only the node itself, it works alone. After a correction it joins the cluster that `--peers` leads to,
 //   and brings its samples. So does a node that has never acknowledged anything. Any other cluster of one node stays as it is,
 //   because it may be the right one.
-// - If all nodes have such directories, there is no cluster to join. The first one continues the cluster, by the rules of
-//   founding.
-import { errorMessage, TimbalaError } from '../base/index.ts';
+// - A directory whose store is not in its own cluster state is a *copy*: it was copied or restored, or has lost WAL records.
+//   A store that the cluster state lists as lost stays out, and only hands over its samples.
+// - A copy at the address of a member joins again with its samples and takes over the name; its former store is lost. If all
+//   members have such directories, the first one continues the cluster, by the rules of founding.
+// - A copy at any other address asks only `--peers`, and never reveals the addresses of the original. If the peers are in no
+//   cluster, it founds one with a new id, which the other copies join.
+// - No node starts under a name that another process is using (twins.ts).
+import { TimbalaError } from '../base/index.ts';
 import { Candidacy } from './candidacy.ts';
-import type { LocalStore, NodeName, PeerLinks, StoreId } from './contracts.ts';
-import { decisions } from './decisions.ts';
-import { ownEdition } from './formats.ts';
-import { answerWithoutCluster, introduce, type Introduction } from './introduction.ts';
-import type { ClusterNodeOptions, ClusterPorts } from './options.ts';
 import { acksAlone, acksForNow, ClusterState, type Member, soleActive } from './cluster-state/index.ts';
-import type { ClusterTiming } from './timing.ts';
+import type { LocalStore, NodeName, PeerLinks, StoreId } from './contracts.ts';
+import { ownEdition } from './formats.ts';
+import { answerWithoutCluster, askAround, type Neighbourhood, introduce } from './introduction.ts';
+import { type ClusterNodeOptions, type ClusterPorts, decisionsOf, timingOf } from './options.ts';
+import { type Belongings, continued, founded, joiningEntry, namesOnlyItself } from './own-entry.ts';
+import { withIgnoredRetention } from './retention.ts';
+import { confirmMove, refuseKnownClone, refuseTwin } from './twins.ts';
 
 /**
  * The name of a directory's store in its cluster state: an address may change, the name stays. If the store is not in it, the
- * name of the member that was at this address. Undefined if there is neither.
+ * name of the member that was at this address. Undefined if there is neither. Throws CLUSTER_CLONE: a clone must not use the name.
  */
 export async function nameOfStore(
   store: Pick<LocalStore, 'id' | 'loadState'>,
   address?: string,
 ): Promise<NodeName | undefined> {
+  await refuseKnownClone(store);
   const saved = await store.loadState('record');
   const entries = saved ? ClusterState.decode(saved).entries : [];
   const known = entries.find((member) => member.store === store.id);
@@ -45,30 +49,33 @@ export interface Beginning {
   readonly notice?: string;
 }
 
-/** Saves the cluster state before it returns it. Throws CLUSTER_NOT_FOUND; the caller should try again. */
-export async function clusterStateAtStart(
-  options: ClusterNodeOptions,
-  ports: ClusterPorts,
-  timing: ClusterTiming,
-): Promise<Beginning> {
+/**
+ * Saves the cluster state before it returns it. Throws CLUSTER_CLONE, CLUSTER_NAME_IN_USE, and CLUSTER_NOT_FOUND, after which the
+ * caller should try again.
+ */
+export async function clusterStateAtStart(options: ClusterNodeOptions, ports: ClusterPorts): Promise<Beginning> {
   const { store, log } = ports;
   const saved = await store.loadState('record');
   const own = saved && ClusterState.decode(saved);
-  if (own && isKnown(own, options.name, store.id)) {
-    const other = await otherCluster(own, options, ports, timing);
-    if (!other) return { clusterState: await readdressed(own, options, store) };
-    const holdsNothing = await isEmptyStore(store);
-    if (!mayYield(own, store.id, holdsNothing)) {
-      const reason = `a peer is of cluster ${other.clusterId}, this node of ${own.clusterId}: they stay apart`;
-      const remedy = 'take the peer out of --peers; or, to join its cluster, start with an empty data directory';
-      log.error('cluster-other', { reason, remedy });
-      return { clusterState: await readdressed(own, options, store), notice: `${reason}; ${remedy}` };
-    }
-    log.info('cluster-yielded', { from: own.clusterId, to: other.clusterId });
-    const hasAcknowledged = !holdsNothing && own.onlyEntry?.alone !== soleActive;
-    return { clusterState: await save(store, joined(other, options, store.id, { holdsNothing, hasAcknowledged })) };
+  if (!own || !isKnown(own, options.name, store.id)) {
+    const search = new Search(own, await isEmptyStore(store), options, ports);
+    return { clusterState: await save(store, await search.run()) };
   }
-  return { clusterState: await save(store, await enter(own, await isEmptyStore(store), options, ports, timing)) };
+  const self = own.members.find((member) => member.store === store.id);
+  if (self?.address === options.address) await refuseTwin(self, options, ports);
+  else if (self) await confirmMove(own, self, options, ports);
+  const other = await otherCluster(own, options, ports);
+  if (!other) return { clusterState: await readdressed(own, options, store) };
+  const holdsNothing = await isEmptyStore(store);
+  if (!mayYield(own, store.id, holdsNothing)) {
+    const reason = `a peer is of cluster ${other.clusterId}, this node of ${own.clusterId}: they stay apart`;
+    const remedy = 'take the peer out of --peers; or, to join its cluster, start with an empty data directory';
+    log.error('cluster-other', { reason, remedy });
+    return { clusterState: await readdressed(own, options, store), notice: `${reason}; ${remedy}` };
+  }
+  log.info('cluster-yielded', { from: own.clusterId, to: other.clusterId });
+  const hasAcknowledged = !holdsNothing && (own.onlyEntry?.alone !== soleActive || own.origin !== undefined);
+  return { clusterState: await save(store, await joined(other, { holdsNothing, hasAcknowledged }, options, ports)) };
 }
 
 /** Whether the node may leave its cluster for another one. */
@@ -101,11 +108,6 @@ async function readdressed(own: ClusterState, options: ClusterNodeOptions, store
   return save(store, own.withOwn(name, { address, alone, format: ownEdition }));
 }
 
-/** Only the own address as it is configured counts: a host name that leads here now may lead to other nodes later. */
-function namesOnlyItself({ address, peers }: ClusterNodeOptions): boolean {
-  return peers.length > 0 && peers.every((peer) => peer === address);
-}
-
 function isKnown(clusterState: ClusterState, name: NodeName, store: string): boolean {
   return clusterState.member(name)?.store === store || clusterState.lostStores.includes(store);
 }
@@ -113,14 +115,14 @@ function isKnown(clusterState: ClusterState, name: NodeName, store: string): boo
 /** The cluster state of a peer that this node's cluster state does not have, if it is that of another cluster. */
 async function otherCluster(
   own: ClusterState,
-  { peers, address }: ClusterNodeOptions,
+  options: ClusterNodeOptions,
   { links }: ClusterPorts,
-  timing: ClusterTiming,
 ): Promise<ClusterState | undefined> {
+  const { peers, address } = options;
   const unknown = peers.filter((peer) => peer !== address && !own.entries.some((member) => member.address === peer));
   links.setAddresses(new Map(unknown.map((peer) => [peer, peer])));
   for (const peer of unknown) {
-    const { clusterState } = await introduce(links, peer, timing.askDeadlineMs).catch(() => ({
+    const { clusterState } = await introduce(links, peer, timingOf(options).askDeadlineMs).catch(() => ({
       clusterState: undefined,
     }));
     if (clusterState && clusterState.clusterId !== own.clusterId) return clusterState;
@@ -128,218 +130,165 @@ async function otherCluster(
   return undefined;
 }
 
-/** Of all the nodes that are asked before one founds a cluster. */
-const addressesMax = 1_000;
-
-/**
- * The cluster state of a cluster, with this node added as `joining`, or that of a new cluster. `own`: what it had as another
- * store.
- */
-async function enter(
-  own: ClusterState | undefined,
-  holdsNothing: boolean,
+/** The cluster state with this node added as `joining`. Throws CLUSTER_NAME_IN_USE. */
+async function joined(
+  clusterState: ClusterState,
+  belongings: Belongings,
   options: ClusterNodeOptions,
   ports: ClusterPorts,
-  timing: ClusterTiming,
 ): Promise<ClusterState> {
-  const { address, peers, name } = options;
-  const { links, store, log } = ports;
-  const known = (own?.members ?? []).filter((member) => member.name !== name).map((member) => member.address);
-  // It was alone: there is no cluster to join, and no other node has the samples that it lost.
-  if (own && known.length === 0) return continued(own, options, store.id);
-  const candidacy = candidacyOf(options, ports);
-  candidacy.reopen();
-  answerWithoutCluster(links, store.id, (claimant) => ({
-    isRefusing: claimant ? !candidacy.allows(claimant) : candidacy.isDecided,
-    acquaintances: [...new Set([...known, ...peers, ...candidacy.claimants])],
-    formerCluster: own?.clusterId,
-  }));
-  const nearby = [...known, ...peers, ...candidacy.claimants];
-  let heard = await askAround(nearby, options, ports, timing);
-  if (!own && leadsNowhere(heard, store.id)) {
+  const holder = clusterState.members.find(({ name }) => name === options.name);
+  if (holder) await refuseTwin(holder, options, ports);
+  const entry = joiningEntry(clusterState, options, ports.store.id, belongings);
+  const isFounder = candidacyOf(options, ports).hasBeenAsked;
+  return clusterState.with(isFounder ? entry : withIgnoredRetention(entry, clusterState, options.retention));
+}
+
+/** One attempt of a node that is not a member to join a cluster, or to found one. */
+class Search {
+  /** What the directory had as another store. */
+  readonly #own: ClusterState | undefined;
+  readonly #holdsNothing: boolean;
+  readonly #options: ClusterNodeOptions;
+  readonly #ports: ClusterPorts;
+  readonly #candidacy: Candidacy;
+  /** The cluster state, if the directory is a copy at the address of a member. */
+  readonly #resumed: ClusterState | undefined;
+  /** Addresses of the other members of that cluster. */
+  readonly #known: readonly string[];
+
+  constructor(own: ClusterState | undefined, holdsNothing: boolean, options: ClusterNodeOptions, ports: ClusterPorts) {
+    this.#own = own;
+    this.#holdsNothing = holdsNothing;
+    this.#options = options;
+    this.#ports = ports;
+    this.#candidacy = candidacyOf(options, ports);
+    const isAtMembersAddress = own?.members.some(({ address }) => address === options.address) ?? false;
+    this.#resumed = decisionsOf(options).asksFormerMembers(isAtMembersAddress) ? own : undefined;
+    const others = this.#resumed?.members.filter(({ name }) => name !== options.name) ?? [];
+    this.#known = others.map(({ address }) => address);
+  }
+
+  /** The cluster state with this node in it. Throws CLUSTER_NOT_FOUND, CLUSTER_NAME_IN_USE. */
+  async run(): Promise<ClusterState> {
+    const { store } = this.#ports;
+    // It was alone: there is no cluster to join, and no other node has the samples that it lost.
+    if (this.#resumed && this.#known.length === 0) return continued(this.#resumed, this.#options, store.id);
+    const heard = await this.#askAround();
+    const clusterState = (await this.#join(heard)) ?? (await this.#found(heard));
+    if (clusterState) return clusterState;
+    throw new TimbalaError('CLUSTER_NOT_FOUND', this.#whyWaiting(heard));
+  }
+
+  async #askAround(): Promise<Neighbourhood> {
+    const { links, store, visitors } = this.#ports;
+    const candidacy = this.#candidacy;
+    const nearby = (): string[] => [...new Set([...this.#known, ...this.#options.peers, ...candidacy.claimants])];
+    candidacy.reopen();
+    answerWithoutCluster(links, store.id, (claimant) => ({
+      isRefusing: claimant ? !candidacy.allows(claimant) : candidacy.isDecided,
+      acquaintances: nearby(),
+      formerCluster: this.#own?.clusterId,
+    }));
+    const heard = await askAround(nearby(), this.#options, links);
+    if (this.#resumed || !leadsNowhere(heard, store.id)) return heard;
     // Other nodes may list this one although it can't list them. Nodes that have asked it count as peers.
-    heard = await askAround([...nearby, ...(ports.visitors?.() ?? [])], options, ports, timing);
-    if (leadsNowhere(heard, store.id)) throw new TimbalaError('CLUSTER_NOT_FOUND', namesNobody);
+    const more = await askAround([...nearby(), ...(visitors?.() ?? [])], this.#options, links);
+    if (leadsNowhere(more, store.id)) throw new TimbalaError('CLUSTER_NOT_FOUND', namesNobody);
+    return more;
   }
-  const { clusterId } = own ?? heard.members[0]?.clusterState ?? {};
-  const [clusterState, ...more] = heard.members
-    .map((member) => member.clusterState)
-    .filter((each) => each.clusterId === clusterId);
-  if (clusterState) {
-    candidacy.decide();
-    // Each may have been away and have an older entry for this name, or its directory was restored, like this one.
-    const merged = [...more, own ?? clusterState].reduce((all, each) => all.merge(each), clusterState);
-    return joined(merged, options, store.id, { holdsNothing, hasAcknowledged: !own && !holdsNothing });
-  }
-  const failures = [
-    ...heard.failures,
-    ...heard.members.map(
-      ({ peer, clusterState: theirs }) => `${peer} is of cluster ${theirs.clusterId}, not ${clusterId}`,
-    ),
-    ...heard.withoutCluster.map(({ peer }) => `${peer} is of none`),
-  ];
-  // If some of the nodes had a cluster, they continue it, and no node founds another.
-  const former = heard.withoutCluster.filter(({ formerCluster }) => formerCluster !== undefined);
-  const isOneCluster = former.every(({ formerCluster }) => formerCluster === own?.clusterId);
-  // This node's store id came back from an address that it does not know as its own.
-  const isFirst = (own ? former : heard.withoutCluster).every(({ store: theirs }) => store.id <= theirs);
-  const areAllAsked = candidacy.claimants.every((claimant) => claimant === address || heard.asked.has(claimant));
-  if (isOneCluster && heard.withoutCluster.length === heard.asked.size && areAllAsked && isFirst) {
-    const askAll = async (): Promise<boolean> => {
-      const asked = [...heard.asked].map((peer) =>
-        introduce(links, peer, timing.askDeadlineMs, { store: store.id, address }),
+
+  /** A copy joins its own cluster, or one that was restored from it. An empty directory joins any. */
+  async #join({ members }: Neighbourhood): Promise<ClusterState | undefined> {
+    const own = this.#own;
+    const chosen =
+      members.find(({ clusterState }) => !own || clusterState.clusterId === own.clusterId) ??
+      members.find(
+        ({ peer, clusterState }) =>
+          clusterState.origin?.clusterId === own?.clusterId && (!this.#resumed || this.#options.peers.includes(peer)),
       );
-      const answers = await Promise.allSettled(asked);
-      return answers.every((answer) => answer.status === 'fulfilled' && answer.value.clusterState === undefined);
-    };
-    if (await candidacy.claim(askAll)) {
-      if (!own) return founded(options, ports);
-      log.warn('cluster-continued', {
-        clusterId,
-        reason: 'all data directories of the cluster are copies',
-      });
-      return joined(own, options, store.id, { holdsNothing, hasAcknowledged: false }, 'active');
-    }
-    failures.push('not all of them leave it to this node to found one');
+    if (!chosen) return undefined;
+    this.#candidacy.decide();
+    const { clusterId } = chosen.clusterState;
+    const isReturning = own?.clusterId === clusterId;
+    // Each may have been away and have an older entry for this name, or its directory was restored, like this one.
+    const states = members.map((each) => each.clusterState).filter((each) => each.clusterId === clusterId);
+    if (own) states.push(isReturning ? own : own.restoredAs(clusterId));
+    const belongings = { holdsNothing: this.#holdsNothing, hasAcknowledged: !isReturning && !this.#holdsNothing };
+    const merged = states.reduce((all, each) => all.merge(each));
+    return joined(merged, belongings, this.#options, this.#ports);
   }
-  throw new TimbalaError('CLUSTER_NOT_FOUND', `no peer knows a cluster to join (${failures.join('; ')}); trying again`);
+
+  /** Undefined if a node has not answered, or if another one goes first. */
+  async #found({ asked, withoutCluster }: Neighbourhood): Promise<ClusterState | undefined> {
+    const own = this.#own;
+    const { address } = this.#options;
+    const { links, store } = this.#ports;
+    // If some of the nodes have copies, one of those goes first, and no node founds an empty cluster.
+    const copies = withoutCluster.filter(({ formerCluster }) => formerCluster !== undefined);
+    const isOneCluster = copies.every(({ formerCluster }) => formerCluster === own?.clusterId);
+    // The own id may be among them, from an address that this node does not know as its own.
+    const isFirst = (own ? copies : withoutCluster).every(({ store: theirs }) => store.id <= theirs);
+    const areAllAsked = this.#candidacy.claimants.every((claimant) => claimant === address || asked.has(claimant));
+    if (!isOneCluster || withoutCluster.length < asked.size || !areAllAsked || !isFirst) return undefined;
+    const isAllowed = await this.#candidacy.claim(async () => {
+      const { askDeadlineMs } = timingOf(this.#options);
+      const claims = [...asked].map((peer) => introduce(links, peer, askDeadlineMs, { store: store.id, address }));
+      const answers = await Promise.allSettled(claims);
+      return answers.every((answer) => answer.status === 'fulfilled' && answer.value.clusterState === undefined);
+    });
+    return isAllowed ? this.#beginning() : undefined;
+  }
+
+  #beginning(): ClusterState {
+    const { store, log } = this.#ports;
+    const resumed = this.#resumed;
+    if (resumed) {
+      const reason = 'all data directories of the cluster are copies';
+      log.warn('cluster-continued', { clusterId: resumed.clusterId, reason });
+      const belongings = { holdsNothing: this.#holdsNothing, hasAcknowledged: false };
+      return resumed.with({ ...joiningEntry(resumed, this.#options, store.id, belongings), state: 'active' });
+    }
+    const clusterState = founded(this.#options, this.#ports, this.#own);
+    if (this.#own) {
+      const reason = 'the data directory is a copy, at an address that no member had; the original is not contacted';
+      log.warn('cluster-restored', { clusterId: clusterState.clusterId, from: this.#own.clusterId, reason });
+    }
+    return clusterState;
+  }
+
+  #whyWaiting({ failures, members, withoutCluster }: Neighbourhood): string {
+    const ownId = this.#own?.clusterId;
+    const answers = [
+      ...failures,
+      ...members.map(({ peer, clusterState }) => `${peer} is of cluster ${clusterState.clusterId}, not ${ownId}`),
+      ...withoutCluster.map(({ peer, formerCluster }) =>
+        formerCluster === undefined ? `${peer} is of none` : `${peer} has a copy from cluster ${formerCluster}`,
+      ),
+    ].join('; ');
+    if (!this.#own) return `no peer knows a cluster to join (${answers}); trying again`;
+    const wayOut = this.#resumed
+      ? 'It waits for a member of that cluster, or for a node at the address of each. For a member that has no copy, start ' +
+        'an empty node at its address. Or start all copies at addresses that the cluster did not have; other ports will do'
+      : 'It waits until all nodes in --peers run, each with a copy from that cluster or with an empty directory. Start them, ' +
+        'or take them out of --peers';
+    return `the data directory is a copy from cluster ${ownId} (${answers}). ${wayOut}`;
+  }
 }
 
 const namesNobody =
   '--peers leads only to this node itself; name another node of the cluster in it, or start others that name this one';
 
 /** Whether all answers came from this node itself, at an address that it does not know as its own. */
-function leadsNowhere({ asked, withoutCluster }: Heard, self: StoreId): boolean {
+function leadsNowhere({ asked, withoutCluster }: Neighbourhood, self: StoreId): boolean {
   return asked.size > 0 && withoutCluster.length === asked.size && withoutCluster.every(({ store }) => store === self);
-}
-
-interface Nobody extends Pick<Introduction, 'store' | 'formerCluster'> {
-  readonly peer: string;
-}
-
-interface Heard {
-  /** Their addresses. */
-  readonly asked: ReadonlySet<string>;
-  readonly members: readonly { readonly peer: string; readonly clusterState: ClusterState }[];
-  readonly withoutCluster: readonly Nobody[];
-  readonly failures: readonly string[];
-}
-
-/** Asks all of these addresses, and those that the answers list, until there are no new ones. */
-async function askAround(
-  first: readonly string[],
-  { address }: ClusterNodeOptions,
-  { links }: ClusterPorts,
-  timing: ClusterTiming,
-): Promise<Heard> {
-  const asked = new Set<string>();
-  const members: { peer: string; clusterState: ClusterState }[] = [];
-  const withoutCluster: Nobody[] = [];
-  const failures: string[] = [];
-  for (let next = first; ;) {
-    const peers = [...new Set(next)].filter((peer) => peer !== address && !asked.has(peer));
-    if (peers.length === 0 || members.length > 0) return { asked, members, withoutCluster, failures };
-    if (asked.size + peers.length > addressesMax) {
-      throw new TimbalaError('CLUSTER_NOT_FOUND', `--peers leads to more than ${addressesMax} addresses; shorten it`);
-    }
-    for (const peer of peers) asked.add(peer);
-    // Their names are in the cluster state that they will send.
-    links.setAddresses(new Map([...asked].map((peer) => [peer, peer])));
-    const answers = await Promise.allSettled(peers.map((peer) => introduce(links, peer, timing.askDeadlineMs)));
-    const found: string[] = [];
-    for (const [index, answer] of answers.entries()) {
-      const peer = peers[index] ?? '';
-      if (answer.status === 'rejected') {
-        failures.push(errorMessage(answer.reason));
-        continue;
-      }
-      const { clusterState, acquaintances, store, formerCluster } = answer.value;
-      if (clusterState) members.push({ peer, clusterState });
-      else withoutCluster.push({ peer, store, formerCluster });
-      found.push(...acquaintances);
-    }
-    next = found;
-  }
 }
 
 /** By connections: the attempts of one start share the permissions that they gave. */
 const candidacies = new WeakMap<PeerLinks, Candidacy>();
 
 function candidacyOf(options: ClusterNodeOptions, { links, store, clock }: ClusterPorts): Candidacy {
-  const candidacy = candidacies.get(links) ?? new Candidacy(store.id, clock, options.decisions ?? decisions);
+  const candidacy = candidacies.get(links) ?? new Candidacy(store.id, clock, decisionsOf(options));
   candidacies.set(links, candidacy);
   return candidacy;
-}
-
-function founded(options: ClusterNodeOptions, ports: ClusterPorts): ClusterState {
-  const id = new Uint8Array(16);
-  ports.random.fill(id);
-  const clusterId = Array.from(id, (byte) => byte.toString(16).padStart(2, '0')).join('');
-  return ClusterState.empty(clusterId).with({
-    ...ownEntry(options, ports.store.id),
-    state: 'active',
-    // If it has peers, it acknowledges nothing before another node is active.
-    alone: options.peers.length === 0 ? acksAlone : namesOnlyItself(options) ? acksForNow : soleActive,
-  });
-}
-
-function continued(own: ClusterState, options: ClusterNodeOptions, store: string): ClusterState {
-  const previous = own.member(options.name);
-  const lostStores = [...new Set([...(previous?.lostStores ?? []), ...(previous ? [previous.store] : [])])].sort();
-  return own.with({
-    ...ownEntry(options, store),
-    state: 'active',
-    version: (previous?.version ?? 0) + 1,
-    alone: previous && previous.alone > 0 ? previous.alone : soleActive,
-    lostStores,
-    cleared: [...new Set([...own.lostStores, ...lostStores])].sort(),
-  });
-}
-
-/** What a joining node brings with it. */
-interface Belongings {
-  readonly holdsNothing: boolean;
-  /** No other node has acknowledged its samples: no query leaves it out until others have them, too. */
-  readonly hasAcknowledged: boolean;
-}
-
-function joined(
-  clusterState: ClusterState,
-  options: ClusterNodeOptions,
-  store: string,
-  { holdsNothing, hasAcknowledged }: Belongings,
-  state: 'joining' | 'active' = 'joining',
-): ClusterState {
-  const previous = clusterState.member(options.name);
-  const lost = previous && previous.state !== 'left' ? [previous.store] : [];
-  const lostStores = [...new Set([...(previous?.lostStores ?? []), ...lost])].sort();
-  return clusterState.with({
-    ...ownEntry(options, store),
-    state,
-    version: (previous?.version ?? 0) + 1,
-    alone: hasAcknowledged ? soleActive : 0,
-    lostStores,
-    // A node without samples has nothing to report about stores that were lost before it came.
-    cleared: holdsNothing ? [...new Set([...clusterState.lostStores, ...lost])].sort() : [],
-  });
-}
-
-function ownEntry(options: ClusterNodeOptions, store: string): Member {
-  const { name, address, zone, weight } = options;
-  return {
-    name,
-    store,
-    state: 'joining',
-    version: 1,
-    address,
-    zone,
-    weight,
-    format: ownEdition,
-    alone: 0,
-    floorMs: 0,
-    lostStores: [],
-    cleared: [],
-    storedUntilMs: 0,
-    rest: new Uint8Array(0),
-  };
 }

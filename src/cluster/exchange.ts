@@ -15,11 +15,13 @@ import type {
   StateHash,
   StoreId,
 } from './contracts.ts';
+import { neededEdition } from './formats.ts';
 import { replyHeader, requestHeader, toldSpans } from './messages.ts';
 import { ClusterState } from './cluster-state/index.ts';
 import type { NodeState } from './node-state.ts';
 
-const attemptsMax = 4;
+/** A delete changes the cluster state up to three times, and several may be under way. */
+const attemptsMax = 8;
 /** End of a topic, if the asking node wants to know after the answer what was done for it. */
 const tracedMark = '+spans';
 
@@ -29,6 +31,11 @@ export interface Question<Request, Reply> {
   readonly topic: string;
   readonly request: Codec<Request>;
   readonly reply: Codec<Reply>;
+  /**
+   * The reply of a question that only exchanges cluster states. It counts as answered as soon as the other node has the one that
+   * was sent, so that it also succeeds while they keep changing.
+   */
+  readonly replyOnceMerged?: Reply;
 }
 
 /** Samples that are sent with a question. */
@@ -136,20 +143,13 @@ export class Exchange {
       if (leftMs <= 0) break;
       if (samples) this.#state.refuseOlderThanDeletes(samples.takenUnder);
       const isTraced = span !== undefined && this.#links.toldFormats?.(to)?.has('spans') === true;
+      const sent = this.#state.clusterState;
       const asked = this.#request(to, question, request, samples?.payload, isTraced);
       const frame = await this.#links.request(to, asked, leftMs, signal);
       const reader = new ByteReader(frame.body);
       const header = replyHeader.read(reader);
       if (header.life && !this.#state.lives.note(header.store, header.life)) throw setBack('PEER_ROLLED_BACK', to);
-      if (header.clusterState) {
-        const theirs = this.#received(
-          to,
-          header.clusterState,
-          header.topologyHash === '' ? {} : { topologyHash: header.topologyHash },
-        );
-        this.#hashes.set(to, theirs.hash);
-        await this.#state.merge(theirs);
-      }
+      const theirs = header.clusterState && (await this.#mergeReply(to, header.clusterState, header));
       if (header.status === 'refused') {
         if (header.code === 'STORE_ROLLED_BACK') await this.#state.abandonStore(`${to} says: ${header.reason}`);
         throw new TimbalaError(header.code, `${to}: ${header.reason}`);
@@ -162,11 +162,42 @@ export class Exchange {
         discardIfLarge(frame.body);
         return { body, store: header.store, topologyHash: header.topologyHash };
       }
+      const { replyOnceMerged: body } = question;
+      if (body && theirs && theirs.merge(sent).hash === theirs.hash)
+        return { body, store: header.store, topologyHash: '' };
     }
     throw new TimbalaError(
       'PEER_TIMEOUT',
       `${to} and this node could not agree on the cluster state within ${deadlineMs} ms`,
     );
+  }
+
+  /** Merges the cluster state of a reply, and returns it. */
+  async #mergeReply(
+    from: NodeName,
+    encoded: Uint8Array,
+    { topologyHash, store }: Encoded<typeof replyHeader>,
+  ): Promise<ClusterState> {
+    const theirs = this.#received(from, encoded, topologyHash === '' ? {} : { topologyHash });
+    this.#hashes.set(from, theirs.hash);
+    await this.#merge(theirs, store);
+    return theirs;
+  }
+
+  /** Throws PEER_TOO_OLD if the sender wants to join with a version that does not read what the cluster stores. */
+  #merge(theirs: ClusterState, sender: StoreId): Promise<void> {
+    const { clusterState: own, refusedNodes, decisions, clock, log } = this.#state;
+    const entry = theirs.entries.find(({ store }) => store === sender);
+    // If another member has let it in, it is too late to refuse it.
+    const isNew = entry?.state === 'joining' && own.member(entry.name)?.store !== sender;
+    if (isNew && entry.format < decisions.keptEdition(neededEdition(own))) {
+      const reason = `${entry.name} can't join: its version does not read what the cluster stores; upgrade it`;
+      if (!refusedNodes.has(entry.name)) log.warn('cluster-join-refused', { node: entry.name, reason });
+      refusedNodes.set(entry.name, clock.monotonicMs());
+      throw new TimbalaError('PEER_TOO_OLD', reason);
+    }
+    if (entry) refusedNodes.delete(entry.name);
+    return this.#state.merge(theirs);
   }
 
   /** Throws RECORD_VERSION, and logs it once for each peer. */
@@ -242,7 +273,9 @@ export class Exchange {
       }
       if (header.life && !state.lives.note(header.store, header.life)) throw setBack('STORE_ROLLED_BACK', from);
       state.clocks.note(from, header.sentMs);
-      if (header.clusterState) await state.merge(this.#received(from, header.clusterState, { hash: header.stateHash }));
+      if (header.clusterState) {
+        await this.#merge(this.#received(from, header.clusterState, { hash: header.stateHash }), header.store);
+      }
       this.#hashes.set(from, header.stateHash);
       if (header.stateHash !== state.clusterState.hash) {
         return { kind: frame.kind, body: this.#header('record', state.topology.hash, undefined).copy() };

@@ -5,8 +5,12 @@
 // members that this node has not heard since its start, the cluster state has a number (`Member.format`). It may be too high
 // for a member that went back to an older version and is away. Until that member has listed its formats, data that it can't
 // read is refused.
+//
+// What the cluster has begun to store, it keeps storing: the cluster state remembers the edition in use. A node that does not read
+// this edition can't join. If a member has gone back to such a version, it refuses the samples that it can't read, and other
+// nodes keep them for it.
 import type { NodeName } from './contracts.ts';
-import type { ClusterState } from './cluster-state/index.ts';
+import type { ClusterState, Member } from './cluster-state/index.ts';
 
 /** The highest version of each format that a program reads. */
 export type Formats = ReadonlyMap<string, number>;
@@ -53,13 +57,41 @@ export const ownFormats: Formats = editions[ownEdition] ?? new Map();
 /** Formats that a node listed when a connection with it last opened; undefined if none has opened since this node's start. */
 export type ToldFormats = (node: NodeName) => Formats | undefined;
 
+/** The first edition that reads a format. */
+export const editionOf = (format: string): number => editions.findIndex((formats) => formats.has(format));
+
+/** The lowest edition with which a node may join. */
+export function neededEdition({ editionInUse, settlesDeletes }: ClusterState): number {
+  return Math.max(editionInUse, settlesDeletes ? editionOf('deletes') : 0);
+}
+
+function formatsOf({ name, format }: Member, self: NodeName, told: ToldFormats): Formats {
+  if (name === self) return ownFormats;
+  // Later versions read what this one writes.
+  return told(name) ?? editions[Math.min(format, ownEdition)] ?? new Map<string, number>();
+}
+
+/** For the status: the members that do not read a format of stored data, and what follows from that. */
+export function formatNotes(clusterState: ClusterState, self: NodeName, told: ToldFormats): string[] {
+  const consequences = {
+    deletes: clusterState.settlesDeletes
+      ? 'which hides corrected values'
+      : 'so a delete also hides samples that are written later',
+    histograms:
+      clusterState.editionInUse >= editionOf('histograms')
+        ? "which can't store or read the cluster's histograms and exemplars"
+        : 'so the cluster skips histograms, exemplars and start timestamps',
+  };
+  return clusterState.members.flatMap((member) => {
+    const formats = formatsOf(member, self, told);
+    const lacking = Object.entries(consequences).filter(([format]) => !formats.has(format));
+    return lacking.map(([, consequence]) => `${member.name} runs an earlier version, ${consequence}: upgrade it`);
+  });
+}
+
 /** The highest version of each format that all members read. Formats that some of them do not know are left out. */
 export function commonFormats({ members }: ClusterState, self: NodeName, told: ToldFormats): Formats {
-  const all = members.map(({ name, format }) => {
-    if (name === self) return ownFormats;
-    // Later versions read what this one writes.
-    return told(name) ?? editions[Math.min(format, ownEdition)] ?? new Map<string, number>();
-  });
+  const all = members.map((member) => formatsOf(member, self, told));
   const common = [...ownFormats].map(([name, version]): [string, number] => [
     name,
     Math.min(version, ...all.map((formats) => formats.get(name) ?? 0)),

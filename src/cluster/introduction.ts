@@ -1,9 +1,10 @@
 // Questions between nodes that have no cluster yet: which node is there, which cluster it belongs to, which other nodes it
 // knows, and whether the asking node may found a cluster (candidacy.ts). Members answer with their cluster state (exchange.ts).
-import { ByteReader, ByteWriter, TimbalaError } from '../base/index.ts';
+import { ByteReader, ByteWriter, errorMessage, TimbalaError } from '../base/index.ts';
 import { list, optional, struct, text } from './codec.ts';
 import type { NodeName, PeerLinks, StoreId } from './contracts.ts';
 import { replyHeader, requestHeader } from './messages.ts';
+import { type ClusterNodeOptions, timingOf } from './options.ts';
 import { ClusterState } from './cluster-state/index.ts';
 
 const topic = 'join';
@@ -38,6 +39,16 @@ export interface Standing {
   readonly formerCluster: string | undefined;
 }
 
+const nobody: Claimant = { store: '', address: '' };
+
+/** The claimant in the body of any request. Its store is empty if it asks for no permission. */
+export function claimantOf(body: Uint8Array): Claimant {
+  const reader = new ByteReader(body);
+  // Members use a name that may belong to another node by now. They need nothing from this one.
+  if (reader.string() !== topic) return nobody;
+  return { store: requestHeader.read(reader).store, address: reader.string() };
+}
+
 /** Answers that this node has no cluster, and which nodes it asks. A claimant also learns whether it may found one. */
 export function answerWithoutCluster(
   links: PeerLinks,
@@ -45,12 +56,8 @@ export function answerWithoutCluster(
   standing: (claimant: Claimant | undefined) => Standing,
 ): void {
   links.onRequest = async (_from, { kind, body }) => {
-    const reader = new ByteReader(body);
-    const isIntroduction = reader.string() === topic;
-    const { store: claimant } = requestHeader.read(reader);
-    // Members use a name that may belong to another node by now. They need nothing from this one.
-    const isClaim = isIntroduction && claimant !== '';
-    const { isRefusing, ...told } = standing(isClaim ? { store: claimant, address: reader.string() } : undefined);
+    const claimant = claimantOf(body);
+    const { isRefusing, ...told } = standing(claimant.store === '' ? undefined : claimant);
     const writer = new ByteWriter();
     replyHeader.write(writer, {
       status: 'refused',
@@ -75,7 +82,7 @@ export async function introduce(
   links: PeerLinks,
   to: NodeName,
   deadlineMs: number,
-  claimant: Claimant = { store: '', address: '' },
+  claimant = nobody,
 ): Promise<Introduction> {
   const writer = new ByteWriter();
   writer.string(topic);
@@ -97,4 +104,57 @@ export async function introduce(
   }
   if (code !== 'CLUSTER_NONE') throw new TimbalaError(code, `${to}: ${reason}`);
   return { store, clusterState: undefined, ...details.read(reader) };
+}
+
+/** Of all the nodes that are asked before one founds a cluster. */
+const addressesMax = 1_000;
+
+interface Nobody extends Pick<Introduction, 'store' | 'formerCluster'> {
+  readonly peer: string;
+}
+
+export interface Neighbourhood {
+  /** Their addresses. */
+  readonly asked: ReadonlySet<string>;
+  readonly members: readonly { readonly peer: string; readonly clusterState: ClusterState }[];
+  readonly withoutCluster: readonly Nobody[];
+  readonly failures: readonly string[];
+}
+
+/** Asks all of these addresses, and those that the answers list, until there are no new ones. */
+export async function askAround(
+  first: readonly string[],
+  options: ClusterNodeOptions,
+  links: PeerLinks,
+): Promise<Neighbourhood> {
+  const { address } = options;
+  const timing = timingOf(options);
+  const asked = new Set<string>();
+  const members: { peer: string; clusterState: ClusterState }[] = [];
+  const withoutCluster: Nobody[] = [];
+  const failures: string[] = [];
+  for (let next = first; ;) {
+    const peers = [...new Set(next)].filter((peer) => peer !== address && !asked.has(peer));
+    if (peers.length === 0 || members.length > 0) return { asked, members, withoutCluster, failures };
+    if (asked.size + peers.length > addressesMax) {
+      throw new TimbalaError('CLUSTER_NOT_FOUND', `--peers leads to more than ${addressesMax} addresses; shorten it`);
+    }
+    for (const peer of peers) asked.add(peer);
+    // Their names are in the cluster state that they will send.
+    links.setAddresses(new Map([...asked].map((peer) => [peer, peer])));
+    const answers = await Promise.allSettled(peers.map((peer) => introduce(links, peer, timing.askDeadlineMs)));
+    const found: string[] = [];
+    for (const [index, answer] of answers.entries()) {
+      const peer = peers[index] ?? '';
+      if (answer.status === 'rejected') {
+        failures.push(errorMessage(answer.reason));
+        continue;
+      }
+      const { clusterState, acquaintances, store, formerCluster } = answer.value;
+      if (clusterState) members.push({ peer, clusterState });
+      else withoutCluster.push({ peer, store, formerCluster });
+      found.push(...acquaintances);
+    }
+    next = found;
+  }
 }

@@ -17,7 +17,7 @@ import { diskFailureCode } from './disk-failure.ts';
 import { type Life, SeenLives } from './lives.ts';
 import { MarksTable } from './marks/index.ts';
 import { PartitionSet } from './partition-set.ts';
-import { ClusterState, type Member, soleActive } from './cluster-state/index.ts';
+import { ClusterState, type Member, soleActive, withProposalsHeard } from './cluster-state/index.ts';
 import { type Place, Topology } from './topology.ts';
 
 export interface StateOptions {
@@ -50,6 +50,8 @@ export class NodeState {
   readonly clocks: Clocks;
   /** Members whose cluster state this version can't read. Nothing is exchanged with them. */
   readonly incompatibleMembers = new Set<NodeName>();
+  /** Nodes of an earlier version that have tried to join (formats.ts), with the monotonic time of their last attempt. */
+  readonly refusedNodes = new Map<NodeName, number>();
   readonly lives: SeenLives;
   /** False until the WAL is replayed, its marks exist, and peers were asked whether they have seen more of it. */
   isReady = false;
@@ -326,6 +328,11 @@ export class NodeState {
     return done;
   }
 
+  /** Like `change`, with this node's entry. Does nothing unless this store is a member. */
+  changeAsMember(step: (clusterState: ClusterState, self: Member) => ClusterState): Promise<void> {
+    return this.change((clusterState) => (this.self && this.isMember ? step(clusterState, this.self) : clusterState));
+  }
+
   /** Changes this node's entry. Does nothing if `step` returns nothing, or if another store has taken over the name. */
   changeOwn(step: (own: Member) => Partial<Member> | undefined): Promise<void> {
     return this.change((clusterState) => this.#withOwn(clusterState, step));
@@ -344,8 +351,8 @@ export class NodeState {
   }
 
   async #apply(changed: ClusterState): Promise<void> {
-    const isOwn = changed.member(this.name)?.store === this.store.id;
-    const next = isOwn ? changed.withSoleActive(this.name) : changed;
+    const own = changed.member(this.name);
+    const next = own?.store === this.store.id ? withProposalsHeard(changed, own).withSoleActive(this.name) : changed;
     if (next.hash === this.#clusterState.hash) return;
     // The samples must be hidden before other nodes see the new hash, because they rely on it.
     const known = new Set(this.#clusterState.deletes.map(({ id }) => id));
@@ -447,7 +454,7 @@ export class NodeState {
 
   /**
    * Samples before this time are past retention, by the cluster state and this node's clock. Time after senders have stopped
-   * storing does not count. It is the one limit for what is accepted, compared, read and dropped.
+   * storing does not count. It is the one limit for what is accepted, read and dropped.
    */
   get pastRetention(): PastRetention {
     const { retentionMs, floorMs, storedUntilMs } = this.#clusterState;
@@ -474,14 +481,19 @@ export class NodeState {
     return this.decisions.isClockTrusted(this.clocks.aheadMs, othersCount);
   }
 
-  /** Start of the first window that is still compared; undefined if there is no limit. */
-  get comparedFromMs(): number | undefined {
-    const { horizonMs } = this;
-    return Number.isFinite(horizonMs) && !this.decisions.isCompared(true) ? windowStartOf(horizonMs) : undefined;
+  /** Samples before this time are not compared. Expired ones are until their rest is over, so that they move with the others. */
+  get #comparedLimitMs(): number {
+    const removableMs = Math.max(this.store.removableMs ?? Number.NEGATIVE_INFINITY, this.pastRetention.bySizeMs);
+    return this.decisions.comparedLimitMs(this.horizonMs, removableMs);
   }
 
-  /** Whether a whole window is past retention. */
-  isExpired(windowStartMs: number): boolean {
-    return windowStartMs + windowMs <= this.horizonMs;
+  /** Start of the first window that is still compared; undefined if there is no limit. */
+  get comparedFromMs(): number | undefined {
+    const limitMs = this.#comparedLimitMs;
+    return Number.isFinite(limitMs) ? windowStartOf(limitMs) : undefined;
+  }
+
+  isCompared(windowStartMs: number): boolean {
+    return windowStartMs + windowMs > this.#comparedLimitMs;
   }
 }

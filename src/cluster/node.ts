@@ -1,14 +1,16 @@
 // One node of a cluster: its state, its part in every protocol, and how it founds, joins, rejoins and leaves a cluster.
 // Everything outside is a port, so that the simulator runs whole clusters in one thread.
-import { errorMessage, mib, secondMs, type Span, TimbalaError } from '../base/index.ts';
+import { errorMessage, secondMs, type Span } from '../base/index.ts';
 import type { Random, Timer } from '../ports/index.ts';
 import type { DecodedWrite, DeleteRequest, NodeName, ReadSelection } from './contracts.ts';
-import { decisions, type OwnerToken, ownerToken, replicasCount } from './decisions.ts';
+import type { OwnerToken } from './decisions.ts';
+import { Deleter, refuseProposals } from './deletes.ts';
+import { Departures, forgetWishToLeave } from './departures.ts';
 import { clusterStateAtStart } from './enter.ts';
 import { Exchange } from './exchange.ts';
-import { commonFormats, type ToldFormats } from './formats.ts';
-import { helloQuestion, isAbsence } from './hello.ts';
-import type { ClusterNodeOptions, ClusterPorts } from './options.ts';
+import { commonFormats, editionOf, type ToldFormats } from './formats.ts';
+import { Greeter } from './hello.ts';
+import { type ClusterNodeOptions, type ClusterPorts, decisionsOf, timingOf } from './options.ts';
 import {
   Backlog,
   farewellEvent,
@@ -33,15 +35,14 @@ import {
   Repairer,
 } from './repair/index.ts';
 import { type WriteCounters, Writer } from './replicate/index.ts';
+import { applyRetention } from './retention.ts';
 import { NodeState } from './node-state.ts';
 import { clusterStatus, type ClusterStatus, type Liveness, notesOf } from './status.ts';
-import { type ClusterTiming, defaultClusterTiming } from './timing.ts';
-
-/** Limit for all deletes in force: the cluster state is sent as a whole, and must fit into a frame. */
-const deletesBytesMax = 8 * mib;
+import type { ClusterTiming } from './timing.ts';
 
 /** How often the node determines again which formats all members read. */
 const formatsMs = secondMs;
+const companionsEdition = editionOf('histograms');
 
 export class ClusterNode {
   readonly state: NodeState;
@@ -50,6 +51,9 @@ export class ClusterNode {
   readonly repairer: Repairer;
   readonly dropper: Dropper;
   readonly #exchange: Exchange;
+  readonly #greeter: Greeter;
+  readonly #deleter: Deleter;
+  readonly #departures: Departures;
   readonly #random: Random;
   readonly #timing: ClusterTiming;
   readonly #isAlive: Liveness;
@@ -78,7 +82,12 @@ export class ClusterNode {
     this.#backoff = new Backoff(clock, timing.repairBackoffMs, this.#isAlive);
     store.mayAbandon = () => this.#hasCompany;
     this.#exchange = new Exchange(this.state, links);
-    this.#exchange.answer(helloQuestion, async () => ({ body: {} }));
+    this.#greeter = new Greeter(this.state, this.#exchange, timing.askDeadlineMs, (member, token) => {
+      this.#backoff.succeeded(member);
+      if (state.self?.state === 'joining') this.#storedBy.add(token);
+    });
+    this.#deleter = new Deleter(this.state, this.#greeter, this.#toldFormats);
+    this.#departures = new Departures(this.state, this.#greeter);
     this.writer = new Writer(this.state, this.#exchange, timing);
     this.reader = new ClusterReader(this.state, this.#exchange, timing, options.partitionsCount, (scope) =>
       this.repairer.hurry(scope),
@@ -104,13 +113,13 @@ export class ClusterNode {
   /**
    * Starts a node with its own cluster state, if that has its store. Otherwise the node joins the cluster of a peer, or founds
    * one. Resolves when the node takes part; its WAL may still be replayed, and its join may not be confirmed yet. Throws
-   * CLUSTER_NOT_FOUND if no peer has a cluster and this node may not found one; the caller should try again.
+   * CLUSTER_NOT_FOUND if no peer has a cluster and this node may not found one; the caller should try again. After
+   * CLUSTER_CLONE and CLUSTER_NAME_IN_USE it must not.
    */
   static async start(options: ClusterNodeOptions, ports: ClusterPorts): Promise<ClusterNode> {
-    const timing = { ...defaultClusterTiming, ...options.timing };
     const { name, place, partitionsCount } = options;
     const { store, clock, log, links, random } = ports;
-    const { clusterState, notice } = await clusterStateAtStart(options, ports, timing);
+    const { clusterState, notice } = await clusterStateAtStart(options, ports);
     const onClusterState = (current: ClusterState): void => {
       links.setAddresses(addressesOf(current, name));
       ports.onClusterState?.(current);
@@ -123,7 +132,7 @@ export class ClusterNode {
         log,
         place,
         partitionsCount,
-        decisions: options.decisions ?? decisions,
+        decisions: decisionsOf(options),
         notice,
         epoch: Math.floor(random.float() * Number.MAX_SAFE_INTEGER),
         onClusterState,
@@ -133,7 +142,11 @@ export class ClusterNode {
     // Before the first answer: the node's partitions and marks must be known when a cluster state or samples arrive.
     await state.load();
     onClusterState(clusterState);
-    const node = new ClusterNode(options, ports, timing, state);
+    // The requests that the last run was working on have failed.
+    await refuseProposals(state);
+    await forgetWishToLeave(state);
+    if (options.retention) await applyRetention(state, options.retention);
+    const node = new ClusterNode(options, ports, timingOf(options), state);
     node.#run();
     void node.#finishStart().catch((error: unknown) => {
       ports.log.error('replay-failed', { reason: errorMessage(error) });
@@ -186,8 +199,7 @@ export class ClusterNode {
    * tells all members before the process stops. No member delays it for longer than one question.
    */
   async tellAll(): Promise<void> {
-    const others = this.state.clusterState.members.filter(({ name }) => name !== this.state.name);
-    await Promise.allSettled(others.map(({ name }) => this.#hello(name)));
+    await this.#greeter.greetAll();
   }
 
   /** Exchanges cluster states with a random member. A joining node counts the members that have its entry. */
@@ -197,10 +209,9 @@ export class ClusterNode {
     const others = clusterState.members.filter((member) => member.name !== name);
     const peer = others[Math.floor(this.#random.float() * others.length)];
     try {
-      if (peer) await this.#hello(peer.name);
+      if (peer) await this.#greeter.greet(peer.name);
       await this.#activate();
-      const { deletes, settlesDeletes } = this.state.clusterState;
-      if (deletes.length > 0 && !settlesDeletes) await this.state.change((latest) => this.#withSettledDeletes(latest));
+      await this.#deleter.tidy();
       await this.state.settle();
       await this.#saveLives();
     } catch (error) {
@@ -213,15 +224,6 @@ export class ClusterNode {
     if (nowMs < this.#livesDueMs) return;
     this.#livesDueMs = nowMs + this.#timing.livesIntervalMs;
     await this.state.saveLives();
-  }
-
-  /** Afterwards both nodes have the same cluster state on disk. Returns the owner token of the other node. */
-  async #hello(to: NodeName): Promise<OwnerToken> {
-    const answer = await this.#exchange.ask(to, helloQuestion, {}, this.#timing.askDeadlineMs);
-    const token = ownerToken(to, answer.store);
-    this.#backoff.succeeded(to);
-    if (this.state.self?.state === 'joining') this.#storedBy.add(token);
-    return token;
   }
 
   async #activate(): Promise<void> {
@@ -286,8 +288,25 @@ export class ClusterNode {
     };
   }
 
+  /** `decoded` must have been decoded with `takesCompanions`. */
   write(decoded: DecodedWrite, span?: Span): Promise<void> {
-    return this.writer.write(decoded, span);
+    const isFirstCompanion = decoded.hasCompanions === true && !this.#storesCompanions;
+    return isFirstCompanion ? this.#writeFirstCompanions(decoded, span) : this.writer.write(decoded, span);
+  }
+
+  async #writeFirstCompanions(decoded: DecodedWrite, span: Span | undefined): Promise<void> {
+    try {
+      await this.state.change((clusterState) => clusterState.withEditionInUse(companionsEdition));
+    } catch (error) {
+      decoded.release();
+      throw error;
+    }
+    await this.writer.write(decoded, span);
+  }
+
+  get #storesCompanions(): boolean {
+    const { decisions, clusterState } = this.state;
+    return decisions.keptEdition(clusterState.editionInUse) >= companionsEdition;
   }
 
   read(selection: ReadSelection, plan?: (input: PlanInput) => ReadPlan): Promise<ClusterRead> {
@@ -304,8 +323,12 @@ export class ClusterNode {
     this.reader.suspect(this.state.name);
   }
 
-  /** Whether all members read histograms and start timestamps; until then none are stored. Called for every write. */
+  /**
+   * Whether histograms, exemplars and start timestamps are stored: if all members read them, or if the cluster has stored some
+   * before. Called for every write.
+   */
   get takesCompanions(): boolean {
+    if (this.#storesCompanions) return true;
     const { clusterState, name, clock } = this.state;
     const nowMs = clock.monotonicMs();
     if (nowMs >= this.#histograms.untilMs) {
@@ -315,68 +338,26 @@ export class ClusterNode {
     return this.#histograms.isTaken;
   }
 
-  /** As soon as all members can read this, deletes hide nothing that comes later. That includes earlier deletes. */
-  #withSettledDeletes(clusterState: ClusterState): ClusterState {
-    const areReadByAll = commonFormats(clusterState, this.state.name, this.#toldFormats).has('deletes');
-    return areReadByAll ? clusterState.withSettledDeletes() : clusterState;
-  }
-
-  /**
-   * Resolves when two active members have the delete on disk, and all others that respond. Samples that clients write
-   * afterwards are newer for all of them. Throws DELETE_UNAVAILABLE (the delete may still take effect) and DELETE_TOO_MANY.
-   */
-  async delete(request: DeleteRequest): Promise<void> {
-    const { name, store, clock, clocks } = this.state;
-    if (this.state.self?.state !== 'active') {
-      throw new TimbalaError('DELETE_UNAVAILABLE', `${name} is not an active member; ask another node`);
-    }
-    const clipped = { ...request, toMs: Math.min(request.toMs, clock.nowMs() + clocks.behindMs) };
-    await this.state.change((clusterState) => {
-      const changed = this.#withSettledDeletes(clusterState.withDelete(clipped));
-      const bytesCount = changed.deletes.reduce((sum, { matchers }) => sum + matchers.length, 0);
-      if (bytesCount <= deletesBytesMax) return changed;
-      throw new TimbalaError(
-        'DELETE_TOO_MANY',
-        `with this one, the ${clusterState.deletes.length} current deletes would exceed ${deletesBytesMax / mib} MiB; nothing was deleted`,
-      );
-    });
-    const others = this.state.clusterState.members.filter((member) => member.name !== name);
-    const tokens = await Promise.all(others.map((member) => this.#hello(member.name).catch(() => undefined)));
-    const storedBy = new Set([ownerToken(name, store.id), ...tokens.filter((token) => token !== undefined)]);
-    if (this.state.decisions.isDeleteStored(this.state.clusterState, storedBy)) return;
-    throw new TimbalaError('DELETE_UNAVAILABLE', 'fewer than two nodes have stored the delete; send it again');
+  /** See `Deleter.delete`. */
+  delete(request: DeleteRequest): Promise<readonly NodeName[]> {
+    return this.#deleter.delete(request);
   }
 
   async setRetention(durationMs: number): Promise<void> {
     await this.state.change((clusterState) => clusterState.withRetention(durationMs, this.state.name));
   }
 
-  /** Gives up this node's partitions, hands over its samples, and then makes it `left`. */
-  async decommission(isForced = false): Promise<void> {
-    const { clusterState, name, self } = this.state;
-    if (self?.state !== 'active')
-      throw new TimbalaError('CLUSTER_NOT_ACTIVE', `${name} is ${self?.state ?? 'no member'}`);
-    if (clusterState.actives.length <= replicasCount && !isForced) {
-      throw new TimbalaError(
-        'CLUSTER_TOO_SMALL',
-        `${clusterState.actives.length - 1} active nodes would remain for ${replicasCount} copies; add a node first, or use --force`,
-      );
-    }
-    await this.state.changeOwn((own) => (own.state === 'active' ? { state: 'leaving' } : undefined));
+  /** See `Departures`, also for the next two. */
+  decommission(isForced = false): Promise<void> {
+    return this.#departures.decommission(isForced);
   }
 
-  /** Removes a node that will not return. Refused while the node responds, even with a refusal. */
-  async remove(target: NodeName): Promise<void> {
-    const isAnswering = await this.#hello(target).then(
-      () => true,
-      (error: unknown) => !isAbsence(error),
-    );
-    if (isAnswering)
-      throw new TimbalaError(
-        'CLUSTER_ALIVE',
-        `${target} still responds; run the command decommission on that node instead`,
-      );
-    await this.state.change((clusterState) => clusterState.withRemoved(target));
+  recommission(): Promise<void> {
+    return this.#departures.recommission();
+  }
+
+  remove(target: NodeName): Promise<void> {
+    return this.#departures.remove(target);
   }
 }
 

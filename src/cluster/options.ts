@@ -1,12 +1,13 @@
 // Settings of a cluster node, and its ports to everything outside.
 import type { Clock, Log, Random } from '../ports/index.ts';
 import type { LocalStore, NodeName, PeerLinks } from './contracts.ts';
-import type { Decisions } from './decisions.ts';
+import { type Decisions, decisions } from './decisions.ts';
 import type { ToldFormats } from './formats.ts';
 import type { ClusterState } from './cluster-state/index.ts';
 import type { MemberVitals } from './outlook/index.ts';
 import type { Liveness } from './status.ts';
-import type { ClusterTiming } from './timing.ts';
+import type { RetentionWish } from './retention.ts';
+import { type ClusterTiming, defaultClusterTiming } from './timing.ts';
 import type { Place } from './topology.ts';
 
 export interface ClusterNodeOptions {
@@ -17,11 +18,16 @@ export interface ClusterNodeOptions {
   readonly weight: number;
   /** Addresses where a cluster may be found. If there are none, this node founds one and acknowledges alone. */
   readonly peers: readonly string[];
+  /** Undefined: the node leaves the cluster's retention as it is. */
+  readonly retention?: RetentionWish | undefined;
   readonly partitionsCount: number;
   readonly place: Place;
   readonly timing?: Partial<ClusterTiming>;
   readonly decisions?: Decisions;
 }
+
+export const timingOf = ({ timing }: ClusterNodeOptions): ClusterTiming => ({ ...defaultClusterTiming, ...timing });
+export const decisionsOf = (options: ClusterNodeOptions): Decisions => options.decisions ?? decisions;
 
 export interface ClusterPorts {
   readonly store: LocalStore;

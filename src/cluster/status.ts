@@ -1,10 +1,12 @@
 // The status of the cluster for operators: members, lost stores that are not healed, work in progress, and the nodes that it
 // waits for. A snapshot; no decision depends on it.
+import { minuteMs } from '../base/index.ts';
 import { clockText } from './clocks.ts';
-import { commonFormats, type ToldFormats } from './formats.ts';
+import { commonFormats, formatNotes, type ToldFormats } from './formats.ts';
 import type { NodeName, StateHash, StoreId } from './contracts.ts';
 import { acksForNow, type ClusterState, type Member, type MemberState, soleActive } from './cluster-state/index.ts';
 import type { NodeState } from './node-state.ts';
+import { retentionNotes } from './retention.ts';
 
 export interface MemberStatus extends Pick<Member, 'name' | 'address' | 'store' | 'state' | 'zone' | 'weight'> {
   readonly isSelf: boolean;
@@ -133,22 +135,37 @@ export function clusterStatus(
 }
 
 /** What an operator must repair or know, in words, except absent nodes and copies in progress. */
-export function notesOf(
-  { clusterState, notice, clocks, incompatibleMembers }: NodeState,
-  toldFormats: ToldFormats,
-): string[] {
+export function notesOf(state: NodeState, toldFormats: ToldFormats): string[] {
+  const { clusterState, notice, clocks, incompatibleMembers } = state;
   const names = new Set(clusterState.members.map((member) => member.name));
   const wrongClocks = clocks.offsets(names).filter(({ isWrong }) => isWrong);
-  const hiding = clusterState.settlesDeletes
-    ? clusterState.members.filter((member) => toldFormats(member.name)?.has('deletes') === false)
-    : [];
   return [
     whyAlone(clusterState) ?? [],
     notice ?? [],
     Array.from(incompatibleMembers, (node) => `${node} has the cluster state of a later version: upgrade this node`),
-    hiding.map((member) => `${member.name} runs an earlier version, which hides corrected values: upgrade it`),
+    formatNotes(clusterState, state.name, toldFormats),
+    refusalNotes(state),
+    retentionNotes(clusterState),
+    restoreNote(clusterState) ?? [],
     wrongClocks.map(({ node, offsetMs }) => clockText(node, offsetMs)),
   ].flat();
+}
+
+/** A refused node asks a member every second. */
+const refusalShownMs = minuteMs;
+
+function refusalNotes({ refusedNodes, clock }: NodeState): string[] {
+  const lately = [...refusedNodes].filter(([, atMs]) => clock.monotonicMs() - atMs < refusalShownMs);
+  return lately.map(
+    ([name]) => `${name} can't join, because its version does not read what the cluster stores: upgrade it`,
+  );
+}
+
+/** Each acknowledged sample was on two members, so the copy of one member may be missing. */
+function restoreNote({ origin, entries }: ClusterState): string | undefined {
+  if (!origin || entries.length >= origin.membersCount - 1) return undefined;
+  const copies = `${entries.length} of the ${origin.membersCount} members of cluster ${origin.clusterId}`;
+  return `this cluster was restored from copies of at most ${copies}, and lacks the samples that only the others had`;
 }
 
 function waitingFor({ topology, marks, selfToken }: NodeState): { name: NodeName; marksCount: number }[] {

@@ -94,7 +94,8 @@ export async function startNode(
     lock.release();
     throw new TimbalaError(
       'CLUSTER_EXPECTED',
-      `${config.dataDirectory} belongs to a member of a cluster; start it with --peers or --gossip-bind-addr`,
+      `${config.dataDirectory} belongs to a member of a cluster; start it with --peers or --gossip-bind-addr. ` +
+        'To open a copy by itself, give it an address that no member has: --gossip-bind-addr=127.0.0.1:17946',
     );
   }
   const node = new Node(config, modules, ports, facts, lock);
@@ -343,6 +344,7 @@ class Node implements StartedNode {
       cluster: {
         status: () => this.#clusterStatus(),
         decommission: async (isForced) => this.#joinedMember().decommission(isForced),
+        recommission: async () => this.#joinedMember().recommission(),
         remove: async (target) => this.#joinedMember().remove(target),
       },
       storageStatus: () => this.#storageStatus(),
@@ -378,7 +380,7 @@ class Node implements StartedNode {
     active.then(() => this.#selfScrape.start()).catch(() => undefined);
     void Promise.all([this.ready, active]).then(
       () => log.info('node-ready', { durationMs: Math.round(clock.nowMs() - this.#startMs), open: here }),
-      () => this.failed,
+      () => undefined,
     );
   }
 

@@ -150,6 +150,7 @@ export const routeDescriptions: Readonly<Record<string, RouteDescription>> = {
   '/api/v1/status/user': route('The user who asks'),
   '/api/v1/status/walreplay': route('Always empty'),
   '/api/v1/admin/cluster/decommission': route('This node leaves the cluster', 'force', nothing),
+  '/api/v1/admin/cluster/recommission': route('This node takes back its leave', '', nothing),
   '/api/v1/admin/cluster/remove': route('Removes a node that will never return', 'node', nothing),
   '/api/v1/admin/queries/end': route('Ends a query', 'id', nothing),
   '/api/v1/admin/tsdb/clean_tombstones': route('Removes deleted samples from the disk', '', nothing),

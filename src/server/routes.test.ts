@@ -68,6 +68,7 @@ const table: Readonly<Record<Access, readonly string[]>> = {
   write: ['/api/v1/otlp/v1/metrics', '/api/v1/write', '/write'],
   admin: [
     '/api/v1/admin/cluster/decommission',
+    '/api/v1/admin/cluster/recommission',
     '/api/v1/admin/cluster/remove',
     '/api/v1/admin/queries/end',
     '/api/v1/admin/tsdb/clean_tombstones',

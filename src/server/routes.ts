@@ -35,6 +35,7 @@ import {
   readRemoteReadTexts,
   readyHandler,
   redirectHandler,
+  recommissionHandler,
   removeHandler,
   type RuntimeInfo,
   runtimeInfoHandler,
@@ -194,6 +195,7 @@ export function nodeRoutes(dependencies: RouteDependencies): NodeRoute[] {
   add('admin', ['POST', 'PUT'], '/api/v1/admin/tsdb/clean_tombstones', cleanTombstonesHandler(dependencies));
   add('admin', ['POST', 'PUT'], '/api/v1/admin/tsdb/snapshot', snapshotHandler(dependencies));
   add('admin', ['POST'], '/api/v1/admin/cluster/decommission', decommissionHandler(dependencies.cluster));
+  add('admin', ['POST'], '/api/v1/admin/cluster/recommission', recommissionHandler(dependencies.cluster));
   add('admin', ['POST'], '/api/v1/admin/cluster/remove', removeHandler(dependencies.cluster));
   add('admin', ['POST'], '/api/v1/admin/queries/end', endQueryHandler(dependencies.queryActivity, dependencies.logIn));
 

@@ -265,6 +265,8 @@ export interface DecodedRequest {
   readonly groups: Uint16Array<ArrayBuffer>;
   readonly rejections: readonly WriteRejection[];
   readonly written: WrittenCounts;
+  /** It has histograms, exemplars or start timestamps, and the terms allow them. */
+  readonly hasCompanions: boolean;
   /** For the other owners. Owners that get the same samples share a payload. */
   readonly payloads: readonly GroupPayload[];
 }

@@ -7,23 +7,11 @@
 //   wins.
 // - `hash` identifies a cluster state; `topologyHash` only the part on which placement, reads and confirmations depend.
 import { ByteReader, ByteWriter, TimbalaError } from '../../base/index.ts';
-import {
-  bytes,
-  decode,
-  encode,
-  type Encoded,
-  extensible,
-  integer,
-  lengthened,
-  list,
-  struct,
-  text,
-  uvarint,
-  word,
-} from '../codec.ts';
+import { decode, encode, type Encoded, extensible, lengthened, list, struct, text, uvarint, word } from '../codec.ts';
 import type { DeleteRequest, NodeName, StateHash, StoreId } from '../contracts.ts';
 import { hashBytes } from '../hash.ts';
-import { decodeExtensions, encodeExtensions, mergeExtensions } from './extensions.ts';
+import { deleteCodec } from './entry-fields.ts';
+import { decodeExtensions, encodeExtensions, type Extension, type Extensions, mergeExtensions } from './extensions.ts';
 
 /**
  * - `joining`: has and serves nothing yet; `active`: may be an owner; `leaving`: owns nothing, still has samples and is asked
@@ -72,6 +60,13 @@ export type Member = Encoded<typeof memberCodec>;
 const clusterStateVersion = 1;
 const neededVersionField = 1;
 const settlesDeletesField = 2;
+const editionInUseField = 3;
+const originField = 4;
+
+const originCodec = struct({ clusterId: text, membersCount: uvarint });
+
+/** The cluster from whose copies another one was restored. */
+export type Origin = Encoded<typeof originCodec>;
 
 /** Values of a member's `alone`. */
 export const acksAlone = 1;
@@ -79,7 +74,6 @@ export const soleActive = 2;
 /** Its `--peers` named only the node itself. It works alone, and later joins the cluster that `--peers` leads to. */
 export const acksForNow = 3;
 
-const deleteCodec = struct({ id: text, matchers: bytes, fromMs: integer, toMs: integer });
 const retentionCodec = struct({ version: uvarint, durationMs: uvarint, by: text });
 
 export type AgreedRetention = Encoded<typeof retentionCodec>;
@@ -104,6 +98,7 @@ export class ClusterState {
   readonly #fields: Fields;
   readonly #members: ReadonlyMap<NodeName, Member>;
   #encoded: Uint8Array | undefined;
+  #extensions: Extensions | undefined;
   #hash: StateHash | undefined;
   #topologyHash: StateHash | undefined;
   #deletesHash: StateHash | undefined;
@@ -212,14 +207,44 @@ export class ClusterState {
    * delete hides all that it matches, for as long as it is in the cluster state.
    */
   get settlesDeletes(): boolean {
-    return decodeExtensions(this.#fields.rest).has(settlesDeletesField);
+    return this.#field(settlesDeletesField) !== undefined;
   }
 
   /** The cluster state in which deletes hide nothing that comes later. This can't be undone. */
   withSettledDeletes(): ClusterState {
-    if (this.settlesDeletes) return this;
+    return this.settlesDeletes ? this : this.#withField(settlesDeletesField, 1);
+  }
+
+  /** The lowest `format` of a member that reads all kinds of samples that the cluster has stored (formats.ts). Only grows. */
+  get editionInUse(): number {
+    return this.#field(editionInUseField)?.version ?? 0;
+  }
+
+  withEditionInUse(edition: number): ClusterState {
+    return edition <= this.editionInUse ? this : this.#withField(editionInUseField, edition);
+  }
+
+  /** Undefined if the cluster was not restored from copies. */
+  get origin(): Origin | undefined {
+    const field = this.#field(originField);
+    return field && decode(originCodec, field.content);
+  }
+
+  /** Another cluster without members. It has the deletes, the retention and the formats of this one. */
+  restoredAs(clusterId: string): ClusterState {
+    const origin = encode(originCodec, { clusterId: this.clusterId, membersCount: this.members.length });
+    const version = (this.#field(originField)?.version ?? 0) + 1;
+    return new ClusterState({ ...this.#fields, clusterId, members: [] }).#withField(originField, version, origin);
+  }
+
+  #field(number: number): Extension | undefined {
+    this.#extensions ??= decodeExtensions(this.#fields.rest);
+    return this.#extensions.get(number);
+  }
+
+  #withField(number: number, version: number, content = new Uint8Array(0)): ClusterState {
     const { rest } = this.#fields;
-    const fields = new Map(decodeExtensions(rest)).set(settlesDeletesField, { version: 1, content: new Uint8Array(0) });
+    const fields = new Map(decodeExtensions(rest)).set(number, { version, content });
     return new ClusterState({ ...this.#fields, rest: encodeExtensions(fields, rest.length + 1) });
   }
 
@@ -324,8 +349,13 @@ export class ClusterState {
       : this;
   }
 
+  /** Whether the delete is in force, or has nothing to hide because its range is gone. */
+  hasDelete({ id, toMs }: DeleteRequest): boolean {
+    return toMs < this.#fields.prunedBeforeMs || this.deletes.some((each) => each.id === id);
+  }
+
   withDelete(request: DeleteRequest): ClusterState {
-    if (this.deletes.some(({ id }) => id === request.id)) return this;
+    if (this.hasDelete(request)) return this;
     return new ClusterState({ ...this.#fields, deletes: [...this.deletes, request] });
   }
 
@@ -339,6 +369,15 @@ export class ClusterState {
   withRetention(durationMs: number, by: NodeName): ClusterState {
     const version = this.#fields.retention.version + 1;
     return new ClusterState({ ...this.#fields, retention: { version, durationMs, by } });
+  }
+
+  /**
+   * The cluster state under which every node compares all its partitions again, with a topology that has never been. Without it,
+   * a change that is taken back would be invisible to a node that has missed both steps. It sets the retention to its present
+   * value, because all releases react to that. Without a name, it loses against a real change at the same time.
+   */
+  withAllCompared(): ClusterState {
+    return this.withRetention(this.retentionMs, '');
   }
 
   /** Gives the same result for (a, b) and (b, a). Nothing changes if the other one adds nothing. */

@@ -1,1 +1,10 @@
 export { acksAlone, acksForNow, ClusterState, type Member, type MemberState, soleActive } from './cluster-state.ts';
+export { entryFields } from './entry-fields.ts';
+export {
+  pendingProposals,
+  withFences,
+  withOwnProposals,
+  withProposal,
+  withProposalsHeard,
+  withProposalsInForce,
+} from './proposals.ts';

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hourMs, minuteMs } from '../../base/index.ts';
 import type { ReadEvent } from './read-stream.ts';
-import { SimCluster, simTiming } from '../../../sim/cluster/cluster.ts';
+import { SimCluster } from '../../../sim/cluster/cluster.ts';
+import { simTiming } from '../../../sim/cluster/process.ts';
 
 test('a node whose disk hangs is not read if others suffice', async () => {
   const cluster = new SimCluster(1);

@@ -1,5 +1,5 @@
 // The owner's side of repair: compares its digests with those of the asking node, and accepts the samples that it sends. All
-// answers are based on synced and merged samples. Windows past retention are not compared.
+// answers are based on synced and merged samples. Windows that this node has removed by age are not compared.
 import type { Digest, WindowDigest } from '../../model/index.ts';
 import { TimbalaError } from '../../base/index.ts';
 import { allFingerprints, digestsMax, type NodeName, cellPartition, type Scope, type StoreId } from '../contracts.ts';
@@ -65,7 +65,7 @@ export class RepairAnswerer {
     if (digests.length > digestsMax) throw new TimbalaError('PEER_FAILED', `${digests.length} digests in one question`);
     const state = this.#state;
     // Past retention on this node, if not on the other one: no node guarantees these samples.
-    if (windowStartMs !== undefined && !this.#isCompared(windowStartMs)) return digests.map(() => 'equal');
+    if (windowStartMs !== undefined && !state.isCompared(windowStartMs)) return digests.map(() => 'equal');
     const { topology, dropsCount } = state;
     // A range with an end does not cover all that a mark covers.
     const isAll = windowStartMs !== undefined || toMs === undefined;
@@ -120,10 +120,6 @@ export class RepairAnswerer {
     if (topology.ownerTokens(scope.partition).includes(requester)) marks.confirm(scope, version, requester);
   }
 
-  #isCompared(windowStartMs: number): boolean {
-    return this.#state.decisions.isCompared(this.#state.isExpired(windowStartMs));
-  }
-
   async #compare({ from, body }: Asked<CompareBody>): Promise<(number[] | undefined)[]> {
     this.#demandReady();
     const { asked } = body;
@@ -139,8 +135,8 @@ export class RepairAnswerer {
         return undefined;
       }
       const windows = differingWindows(theirs.digests, own[index] ?? [], (a, b) => decisions.confirms(a, b))
-        // If the asking node does not trust its clock, it compares what is past retention, too.
-        .filter((windowStartMs) => this.#isCompared(windowStartMs));
+        // The asking node may keep expired samples longer than this one.
+        .filter((windowStartMs) => this.#state.isCompared(windowStartMs));
       if (windows.length > 0) this.#leases.grant(partition, from, topology.hash);
       return windows;
     });

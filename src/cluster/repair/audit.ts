@@ -67,7 +67,7 @@ export class Auditor {
 
   async #compare(owner: NodeName, partitions: readonly number[], toMs: number): Promise<void> {
     const { state, counters } = this.#context;
-    const fromMs = auditedFrom(state.comparedFromMs, toMs);
+    const fromMs = auditedFrom(state.horizonMs, toMs);
     const session = new OwnerSession(this.#context, owner);
     const digests = await state.store.digestsOf(Uint32Array.from(partitions), fromMs ?? Number.NEGATIVE_INFINITY, toMs);
     const findings = await session.check(
@@ -86,8 +86,13 @@ export class Auditor {
   }
 }
 
-/** Rounded up to the start of the largest parts: a part that is compared as a whole need not be read for it. */
-function auditedFrom(comparedFromMs: number | undefined, toMs: number): number | undefined {
-  const roundedMs = Math.ceil((comparedFromMs ?? 0) / partMsMax) * partMsMax;
-  return comparedFromMs === undefined || roundedMs >= toMs ? comparedFromMs : roundedMs;
+/**
+ * Resting samples are left out, because nodes remove them at different times. The start is rounded up to that of the largest
+ * parts: a part that is compared as a whole need not be read for it.
+ */
+function auditedFrom(horizonMs: number, toMs: number): number | undefined {
+  if (!Number.isFinite(horizonMs)) return undefined;
+  const fromMs = windowStartOf(horizonMs);
+  const roundedMs = Math.ceil(fromMs / partMsMax) * partMsMax;
+  return roundedMs >= toMs ? fromMs : roundedMs;
 }

@@ -157,7 +157,7 @@ export class Repairer {
     const { state } = this.#context;
     const { topology, marks } = state;
     const windowStartMs = marked[0]?.scope.windowStartMs;
-    if (windowStartMs !== undefined && state.isExpired(windowStartMs)) {
+    if (windowStartMs !== undefined && !state.isCompared(windowStartMs)) {
       for (const { scope } of marked) marks.clear(scope);
       await state.settle();
       return true;

@@ -234,9 +234,8 @@ export class OwnerSession {
   /** This node's digests, without windows past retention, which no node compares. */
   async #digests(extent: Extent): Promise<WindowDigest[][]> {
     const { state } = this.#context;
-    const isCompared = ({ windowStartMs }: WindowDigest): boolean =>
-      state.decisions.isCompared(state.isExpired(windowStartMs));
-    return (await state.store.digests(extent)).map((windows) => windows.filter(isCompared));
+    const digests = await state.store.digests(extent);
+    return digests.map((windows) => windows.filter(({ windowStartMs }) => state.isCompared(windowStartMs)));
   }
 
   async #copy(samples: SentSamples, reason: CopyReason): Promise<void> {

@@ -4,7 +4,7 @@
 import { ByteReader, present } from '../../base/index.ts';
 import type { Log } from '../../ports/index.ts';
 import { digestOf, partitionOf, partitionsCount, type Sample } from '../../../sim/cluster/data.ts';
-import { simTiming } from '../../../sim/cluster/cluster.ts';
+import { simTiming } from '../../../sim/cluster/process.ts';
 import { ClusterNetwork, type Endpoint } from '../../../sim/cluster/links.ts';
 import { ModelDisk, ModelStore } from '../../../sim/cluster/model-store.ts';
 import { SimWorld } from '../../../sim/world.ts';

@@ -301,6 +301,7 @@ export class ReplicaWrite {
   readonly rejections: readonly WriteRejection[];
   readonly rejection: string | undefined;
   readonly written: WrittenCounts;
+  readonly hasCompanions: boolean;
   readonly #ingester: ReplicaIngester;
   readonly #writeId: number;
   readonly #payloads: readonly GroupPayload[];
@@ -308,7 +309,7 @@ export class ReplicaWrite {
 
   constructor(
     ingester: ReplicaIngester,
-    { writeId, samplesCount, groups, rejections, written, payloads }: DecodedRequest,
+    { writeId, samplesCount, groups, rejections, written, hasCompanions, payloads }: DecodedRequest,
     appended: (append: () => Promise<AppendedCells>) => Promise<Float64Array>,
   ) {
     this.#ingester = ingester;
@@ -320,6 +321,7 @@ export class ReplicaWrite {
     this.rejections = rejections;
     this.rejection = rejectionText(rejections);
     this.written = written;
+    this.hasCompanions = hasCompanions;
   }
 
   /**

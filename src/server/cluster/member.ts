@@ -88,7 +88,7 @@ export class ClusterMember {
 
   /**
    * Opens the store and both ports, and begins to look for the cluster. Throws NETWORK_BIND_FAILED, GOSSIP_ADDRESS,
-   * GOSSIP_KEY, STATE_CORRUPT.
+   * GOSSIP_KEY, STATE_CORRUPT, CLUSTER_CLONE.
    */
   static async open(options: ClusterMemberOptions, ports: ClusterMemberPorts): Promise<ClusterMember> {
     const { config, actors, start } = options;
@@ -204,8 +204,6 @@ export class ClusterMember {
     for (;;) {
       try {
         const node = await this.#startNode();
-        // Must happen before any write: a sample that is accepted under one retention must not be too old for the next.
-        await this.#settleRetention(node);
         // The node may have been closed while the cluster state was written.
         if (this.#isClosed) {
           node.stop();
@@ -234,12 +232,13 @@ export class ClusterMember {
   }
 
   #startNode(): Promise<ClusterNode> {
-    const { config } = this.#options;
+    const { config, retention, isRetentionGiven } = this.#options;
     const { clock, random, log } = this.#ports;
     const address = peerAddressText(config.gossipAdvertise);
     const peers = config.peers.map(peerAddressText);
+    const wish = { durationMs: retention.timeMs, isGiven: isRetentionGiven };
     return ClusterNode.start(
-      { name: this.#name, address, zone: config.zone, weight, peers, partitionsCount, place },
+      { name: this.#name, address, zone: config.zone, weight, peers, retention: wish, partitionsCount, place },
       {
         store: this.#opened.store,
         links: this.#links,
@@ -283,25 +282,6 @@ export class ClusterMember {
       const reason = whyAlone(state.clusterState);
       if (reason !== undefined) this.#ports.log.warn('cluster-alone', { reason });
     });
-  }
-
-  /**
-   * Retention is part of the cluster state. An explicit option of this node changes it; the default applies only if
-   * there is none.
-   */
-  async #settleRetention(node: ClusterNode): Promise<void> {
-    const { retention, isRetentionGiven } = this.#options;
-    const { clusterState, isMember } = node.state;
-    const { retentionMs } = clusterState;
-    if (!isMember || retentionMs === retention.timeMs || (retentionMs > 0 && !isRetentionGiven)) return;
-    try {
-      await node.setRetention(retention.timeMs);
-    } catch (error) {
-      this.#ports.log.error('cluster-retention-not-set', {
-        reason: errorMessage(error),
-        remedy: 'start the node again',
-      });
-    }
   }
 
   /**
@@ -350,7 +330,10 @@ export class ClusterMember {
 
   /** Resolves when the delete is on the disks of two active members. Throws CLUSTER_NOT_JOINED, DELETE_UNAVAILABLE. */
   async delete(request: DeleteRequest): Promise<void> {
-    await this.#joinedNode().delete(request);
+    const missed = await this.#joinedNode().delete(request);
+    if (missed.length < 2) return;
+    const remedy = 'wait until they are back before you write into the deleted range';
+    this.#ports.log.warn('delete-not-heard', { id: request.id, members: missed, remedy });
   }
 
   #joinedNode(): ClusterNode {
@@ -406,6 +389,11 @@ export class ClusterMember {
     const node = this.#joinedNode();
     this.#ports.log.info('cluster-decommission', { node: this.#name, isForced });
     await node.decommission(isForced);
+  }
+
+  /** Throws CLUSTER_NOT_LEAVING. */
+  async recommission(): Promise<void> {
+    await this.#joinedNode().recommission();
   }
 
   /** Throws CLUSTER_UNKNOWN_NODE, CLUSTER_REMOVE_SELF, CLUSTER_ALIVE. */

@@ -129,7 +129,8 @@ export class IngesterReplication {
       const writeId = this.#kept.keep(head.staged, headId, bodies);
       try {
         const payloads = this.#payloads(writeId, groups, live);
-        return { writeId, samplesCount, groups, rejections, written: written(samplesCount), payloads };
+        const hasCompanions = request.hasMoreThanFloats && taken.takesCompanions !== false;
+        return { writeId, samplesCount, groups, rejections, written: written(samplesCount), hasCompanions, payloads };
       } catch (error) {
         this.#kept.release(writeId);
         throw error;

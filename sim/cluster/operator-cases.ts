@@ -1,0 +1,166 @@
+// What operators do in good faith, in sequences that random simulations hit too rarely. Like those of cases.ts, each ends with a
+// violation under the planted bug for which it was made.
+import { hourMs, minuteMs, secondMs } from '../../src/base/index.ts';
+import type { NodeName } from '../../src/cluster/index.ts';
+import { partitionsCount, seriesCount } from './data.ts';
+import { type Case, lastWindow, series, Stage } from './stage.ts';
+
+/** Writes wrong values. Returns the steps of their correction. */
+async function wrongValues(stage: Stage) {
+  const { cluster } = stage;
+  const { range, samples } = lastWindow(stage);
+  for (const sample of samples.slice(0, 20)) stage.write(stage.owner(0), sample);
+  await stage.pass(5 * secondMs);
+  const remove = (at: NodeName): Promise<boolean> => cluster.delete([series], stage.node(at), range);
+  const correct = async (at: NodeName): Promise<void> => {
+    if (!(await stage.finish(remove(at)))) throw new Error(`${at} has refused the repeated delete`);
+    for (const sample of samples.slice(0, 20)) cluster.write([cluster.corrected(sample)], 3, stage.node(at));
+    await stage.pass(5 * secondMs);
+  };
+  return { remove, correct };
+}
+
+/**
+ * A delete reaches a node that is cut off, and is repeated at another one. After the correction the first node is back, and a
+ * further delete misses another node.
+ */
+export const refusedAndRepeated: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 3);
+  const { cluster } = stage;
+  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const { remove, correct } = await wrongValues(stage);
+  stage.split(a);
+  await stage.finish(remove(a));
+  await correct(b);
+  cluster.network.heal();
+  stage.split(c);
+  await stage.finish(cluster.delete([series + 1], stage.node(b)));
+  cluster.network.heal();
+  await stage.readAtRest();
+  return stage.end();
+};
+
+/** A delete reaches one other node, which fails before it answers. It is repeated while that node is away. */
+export const refusedButHeard: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 3);
+  const { cluster } = stage;
+  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const { remove, correct } = await wrongValues(stage);
+  stage.split(c);
+  cluster.network.cut(b, a);
+  await stage.finish(remove(a));
+  cluster.crash(b);
+  cluster.network.heal();
+  await correct(c);
+  cluster.start(b, [a]);
+  await stage.pass(5 * secondMs);
+  await stage.readAtRest();
+  return stage.end();
+};
+
+/** A node stops between saving a delete and telling others. */
+export const savedAndUntold: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 3);
+  const { cluster } = stage;
+  const [a, b] = [stage.owner(0), stage.owner(1)];
+  const { remove, correct } = await wrongValues(stage);
+  stage.split(a);
+  void remove(a);
+  await stage.pass(100);
+  cluster.crash(a);
+  cluster.network.heal();
+  await correct(b);
+  cluster.start(a, [b]);
+  await stage.pass(5 * secondMs);
+  await stage.readAtRest();
+  return stage.end();
+};
+
+/** All of four nodes are asked to leave at once. */
+export const leftTogether: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 4);
+  const { cluster } = stage;
+  await stage.finish(Promise.all(cluster.nodes.map((node) => cluster.decommission(node, false))));
+  return stage.end();
+};
+
+/** A leave is taken back after the node has dropped partitions. Another node is cut off during both steps. */
+export const leftAndReturned: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 5);
+  const { cluster } = stage;
+  const leaving = stage.node(stage.owner(0));
+  for (let each = 0; each < partitionsCount; each++) stage.write(stage.owner(0), cluster.newSample(each));
+  await stage.pass(10 * secondMs);
+  stage.split(stage.other());
+  await stage.finish(leaving.decommission());
+  await cluster.world.runSettledUntil(() => leaving.dropper.partitionsDropped > 0, minuteMs);
+  await stage.finish(leaving.recommission());
+  cluster.network.heal();
+  await stage.readAtRest();
+  if (cluster.actives.length < 5) cluster.checker.fail('too-few', cluster.world.nowMs, 'the node has not returned');
+  return stage.end();
+};
+
+/** Three nodes with samples of seven hours ago get a retention of three hours. */
+async function shortened(stage: Stage): Promise<void> {
+  const { cluster } = stage;
+  for (let each = 0; each < seriesCount; each++) {
+    stage.write(stage.owner(0), { ...cluster.newSample(each), timestampMs: cluster.nowMs - 7 * hourMs });
+    stage.write(stage.owner(0), { ...cluster.newSample(each), timestampMs: cluster.nowMs - hourMs });
+  }
+  await stage.pass(15 * secondMs);
+  await stage.finish(stage.node(stage.owner(0)).setRetention(3 * hourMs));
+}
+
+/** While samples rest, so many nodes join that some partitions get only new owners. Then the retention is long again. */
+export const grownWhileResting: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 3);
+  const { cluster } = stage;
+  cluster.replaysFirst = true;
+  const added = ['n3', 'n4', 'n5', 'n6', 'n7', 'n8'];
+  await shortened(stage);
+  for (const name of added) cluster.add(name, stage.owners);
+  await stage.pass(9 * secondMs);
+  await stage.finish(stage.node(stage.owner(0)).setRetention(12 * hourMs));
+  await stage.pass(5 * secondMs);
+  await stage.readAtRest();
+  return stage.end();
+};
+
+/** A node joins after the rest of expired samples is over, but they are still on disk. */
+export const grownAfterRest: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 3);
+  const { cluster } = stage;
+  for (const { disk } of cluster.machines.values()) disk.keepsExpired = true;
+  await shortened(stage);
+  await stage.pass(20 * secondMs);
+  cluster.add('n3', stage.owners);
+  await stage.pass(10 * secondMs);
+  return stage.end();
+};
+
+/** A cluster has histograms, and gets more while a member runs a release without them. */
+export const histogramsBesideOlderMember: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 3);
+  const { cluster } = stage;
+  const [a, older] = [stage.owner(0), cluster.machines.get(stage.owner(1))];
+  for (const isOlder of [false, true, false]) {
+    if (older) older.disk.isOfOlderRelease = isOlder;
+    await stage.pass(2 * secondMs);
+    stage.write(a, cluster.newSample(seriesCount - 1));
+    await stage.pass(2 * secondMs);
+  }
+  await stage.readAtRest();
+  return stage.end();
+};
+
+export const operatorCases: Readonly<Record<string, Case>> = {
+  refusedAndRepeated,
+  refusedButHeard,
+  savedAndUntold,
+  leftTogether,
+  leftAndReturned,
+  grownWhileResting,
+  grownAfterRest,
+  histogramsBesideOlderMember,
+};

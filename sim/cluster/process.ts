@@ -1,0 +1,164 @@
+// One run of the program on a simulated machine: its store, connections and clock, and its search for a cluster.
+import { hasCode, TimbalaError } from '../../src/base/index.ts';
+import {
+  ClusterNode,
+  type ClusterNodeOptions,
+  type ClusterPorts,
+  type ClusterTiming,
+  decisions,
+  type Decisions,
+  type PeerLinks,
+  type Place,
+  type PlacedMember,
+  Placement,
+  type PlanInput,
+} from '../../src/cluster/index.ts';
+import type { Clock, Log } from '../../src/ports/index.ts';
+import { SimRandom } from '../random.ts';
+import type { SimWorld } from '../world.ts';
+import type { Attempt } from './checker.ts';
+import { partitionsCount } from './data.ts';
+import type { ClusterLinks } from './framed-links.ts';
+import type { Endpoint } from './links.ts';
+import { type ModelDisk, ModelStore, type StoreBugs } from './model-store.ts';
+
+/** Replaces parts of a cluster, in most cases by a bug. */
+export interface Plant {
+  readonly decisions?: Partial<Decisions>;
+  readonly store?: StoreBugs;
+  readonly keepsDictionaries?: boolean;
+  /** Creates another network than that of links.ts. */
+  readonly network?: (world: SimWorld) => ClusterLinks;
+  /** Wraps the connections of each node. */
+  readonly links?: (links: PeerLinks) => PeerLinks;
+  /** Members always tell only the formats of the first release. */
+  readonly hasOldMember?: boolean;
+  /** Changes the marks from which reads of single owners are planned. */
+  readonly heardForSums?: (heard: PlanInput['heard']) => PlanInput['heard'];
+}
+
+export const simTiming: Partial<ClusterTiming> = {
+  writeDeadlineMs: 3000,
+  hintAfterMs: 400,
+  askDeadlineMs: 500,
+  readDeadlineMs: 1000,
+  readProbeAfterMs: 200,
+  copyDeadlineMs: 1000,
+  exchangeIntervalMs: 700,
+  repairIntervalMs: 150,
+  hintPauseMs: 50,
+  repairPatienceMs: 300,
+  repairBackoffMs: 2000,
+  leaseMs: 3000,
+  dropIntervalMs: 900,
+  dropDelayMsMax: 500,
+  windowGraceMs: 5000,
+  lateWritePauseMs: 200,
+  lateWritePauseMsMax: 1500,
+};
+
+const silent: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {}, child: () => silent };
+/** Placements by members. They are pure, so all nodes of all simulated clusters share them. */
+const placements = new Map<string, { owners: (p: number) => PlacedMember[]; order: (p: number) => PlacedMember[] }>();
+
+const place: Place = (members) => {
+  const key = members.map(({ name, zone, weight }) => `${name} ${zone} ${weight}`).join();
+  let placed = placements.get(key);
+  if (!placed) {
+    const orders = new Map<number, PlacedMember[]>();
+    const placement = new Placement(members);
+    const order = (partition: number): PlacedMember[] => {
+      let known = orders.get(partition);
+      if (!known) {
+        known = placement.order(partition);
+        orders.set(partition, known);
+      }
+      return known;
+    };
+    placed = { owners: (partition) => order(partition).slice(0, 3), order };
+    placements.set(key, placed);
+  }
+  return placed;
+};
+
+/** What all processes of a simulation share. */
+export interface Surroundings {
+  readonly world: SimWorld;
+  readonly network: ClusterLinks;
+  readonly plant: Plant;
+}
+
+/** How a process is started. */
+export interface Launch
+  extends
+    Pick<ClusterNodeOptions, 'name' | 'address' | 'peers' | 'retention' | 'timing'>,
+    Pick<ClusterPorts, 'onClusterState' | 'toldFormats'> {
+  readonly disk: ModelDisk;
+  readonly seed: number;
+  /** The wall clock of its machine. */
+  readonly nowMs: () => number;
+  /** Whether it replays its WAL before it takes part, as in the server. */
+  readonly replaysFirst: boolean;
+}
+
+export class Process {
+  readonly endpoint: Endpoint;
+  readonly store: ModelStore;
+  /** Writes of clients that it coordinates. */
+  readonly attempts = new Set<Attempt>();
+  /** Undefined while it looks for a cluster. */
+  node: ClusterNode | undefined;
+  /** Why its last attempt to find a cluster has failed. */
+  failure: unknown;
+  readonly onCrash: (() => void)[] = [];
+  readonly #world: SimWorld;
+
+  constructor({ world, network, plant }: Surroundings, launch: Launch) {
+    const {
+      name,
+      address,
+      peers,
+      retention,
+      disk,
+      nowMs,
+      onClusterState = () => {},
+      toldFormats = () => undefined,
+    } = launch;
+    this.#world = world;
+    const store = new ModelStore(disk, world, () => this.endpoint.isAlive, plant.store);
+    this.store = store;
+    this.endpoint = { name: address, store, handler: undefined, isAlive: true };
+    const connected = network.connect(this.endpoint);
+    const links = plant.links?.(connected) ?? connected;
+    links.onRequest = async () => {
+      throw new TimbalaError('PEER_STARTING', `${name} replays its WAL`);
+    };
+    const clock: Clock = {
+      nowMs,
+      monotonicMs: () => world.nowMs,
+      setTimer: (delayMs, callback) => world.schedule(delayMs, () => this.endpoint.isAlive && callback()),
+    };
+    const options = { name, address, zone: '', weight: 1000, peers, retention, partitionsCount, place };
+    const planted = { decisions: { ...decisions, ...plant.decisions }, timing: { ...simTiming, ...launch.timing } };
+    const ports = { store, links, clock, random: new SimRandom(launch.seed), log: silent, onClusterState, toldFormats };
+    const look = async (): Promise<void> => {
+      if (launch.replaysFirst) await store.ready();
+      try {
+        this.node = await ClusterNode.start({ ...options, ...planted }, ports);
+      } catch (error) {
+        this.failure = error;
+        if (!hasCode(error, 'CLUSTER_CLONE')) clock.setTimer(500, () => void look());
+      }
+    };
+    void look();
+  }
+
+  /** Each unsynced append survives or is lost at random. With `isUnsyncedLost`, all of them are lost. */
+  crash(isUnsyncedLost = false): void {
+    this.endpoint.isAlive = false;
+    for (const attempt of this.attempts) attempt.endMs = Math.min(attempt.endMs, this.#world.nowMs);
+    this.node?.stop();
+    this.store.crash(isUnsyncedLost);
+    for (const callback of this.onCrash) callback();
+  }
+}
