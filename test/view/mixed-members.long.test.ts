@@ -1,0 +1,62 @@
+// Real processes: members of the last release know no replica labels but `__replica__`. They must not aggregate a pair's copies for a node
+// that has --replica-labels.
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { dayMs } from '../../src/base/index.ts';
+import { until } from '../../src/server/test-node.ts';
+import { lastRelease } from '../support/last-release.ts';
+import { freeGossipPort, LocalNode } from '../support/local-cluster.ts';
+import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
+import { ask } from './readers.ts';
+import { write } from './targets.ts';
+
+test('each member sums by its own replica labels, whatever release and options the others have', async (t) => {
+  const directory = temporaryDirectory('mixed-members');
+  const settings = [
+    { extraArguments: ['--replica-labels=prometheus_replica'] },
+    {},
+    ...Array.from({ length: 3 }, () => ({ checkout: lastRelease() })),
+  ];
+  const ports = await Promise.all(settings.map(freeGossipPort));
+  const peers = ports.map((port) => `127.0.0.1:${port}`);
+  const nodes = await Promise.all(
+    settings.map((each, i) =>
+      LocalNode.prepare({
+        ...each,
+        label: `${i}`,
+        directory: join(directory, `${i}`),
+        gossipPort: ports[i] as number,
+        peers,
+      }),
+    ),
+  );
+  t.after(async () => {
+    await Promise.all(nodes.map((node) => node.kill()));
+    removeDirectory(directory);
+  });
+  await Promise.all(nodes.map((node) => node.spawn()));
+  await Promise.all(nodes.map((node) => node.ready()));
+
+  // One pair for each metric: of some, the node that is asked has no copy itself.
+  const timeMs = Date.now() - dayMs;
+  const metrics = Array.from({ length: 60 }, (_, i) => `m${i}`);
+  const series = metrics.flatMap((metric) =>
+    ['0', '1'].map((pod) => ({
+      labels: ['__name__', metric, 'prometheus_replica', pod],
+      timestampsMs: [timeMs],
+      values: Float64Array.of(7),
+    })),
+  );
+  await write(nodes[2]?.url as string, series);
+  const isCalm = async (): Promise<boolean> =>
+    (await nodes[0]?.status())?.members.every(({ mayHoldAlone }) => !mayHoldAlone) ?? false;
+  await until(isCalm, 'owners can aggregate on their own');
+  for (const [i, expected] of ['7', '14', '14'].entries()) {
+    for (const metric of metrics) {
+      const asked = { query: `sum(${metric})`, time: timeMs / 1000 };
+      const { result } = await ask<{ result: { value: [number, string] }[] }>(nodes[i]?.url as string, 'query', asked);
+      assert.equal(result[0]?.value[1], expected, `${metric} at node ${i}`);
+    }
+  }
+});
