@@ -17,10 +17,13 @@ export class Batch {
   values: usize;
   /** Room for a u32 per row, for functions that return a list. */
   list: usize;
+  /** Room for a u32 per row, for a second list of `append`. */
+  lateRows: usize;
   // Results. Each function says which of them it sets.
   listLength: u32;
   takenCount: u32;
   duplicatesCount: u32;
+  lateRowsCount: u32;
   /** Takes results that are only stored so that the compiler keeps the loads that led to them. */
   sink: u32;
 }

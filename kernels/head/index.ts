@@ -113,8 +113,9 @@ export function decodeImage(
   capacity: u32,
   spareTimestamps: usize,
   spareValues: usize,
+  merges: bool,
 ): u32 {
-  return decodeImageOf(image, imageBytes, <i64>start, <i64>end, timestamps, values, capacity, spareTimestamps, spareValues);
+  return decodeImageOf(image, imageBytes, <i64>start, <i64>end, timestamps, values, capacity, spareTimestamps, spareValues, merges);
 }
 
 /**

@@ -59,8 +59,8 @@ export const APPEND_BAD_BATCH: u32 = 2;
 export const APPEND_NOT_ACTIVE: u32 = 3;
 
 /**
- * Appends a batch completely or not at all. Lists the references that are new to the generation, and counts the samples that it has taken
- * and the duplicates.
+ * Appends a batch completely or not at all. Lists the references that are new to the generation, and the rows of which it has taken a
+ * late sample. Counts the samples that it has taken and the duplicates.
  */
 export function append(slot: u32, batch: Batch): u32 {
   const rows = batch.rowsCount;
@@ -77,6 +77,7 @@ export function append(slot: u32, batch: Batch): u32 {
   let first: u32 = 0;
   let appended: u32 = 0;
   let duplicates: u32 = 0;
+  batch.lateRowsCount = 0;
   let sample: u32 = 0;
   let minTimestamp = load<i64>(generation, GENERATION_MIN);
   let maxTimestamp = load<i64>(generation, GENERATION_MAX);
@@ -105,7 +106,9 @@ export function append(slot: u32, batch: Batch): u32 {
         beginChunk(generation, state, timestamp, value);
       } else if (timestamp > load<i64>(state, RUN_LAST)) {
         appendToRun(generation, state, timestamp, value);
-      } else if (!appendLate(generation, state, timestamp, value)) {
+      } else if (appendLate(generation, state, timestamp, value)) {
+        listLateRow(batch, row);
+      } else {
         duplicates++;
         continue;
       }
@@ -119,6 +122,13 @@ export function append(slot: u32, batch: Batch): u32 {
   batch.duplicatesCount = duplicates;
   batch.listLength = first;
   return APPENDED;
+}
+
+function listLateRow(batch: Batch, row: u32): void {
+  const end = batch.lateRows + (<usize>batch.lateRowsCount << 2);
+  if (batch.lateRowsCount > 0 && load<u32>(end - 4) == row) return;
+  store<u32>(end, row);
+  batch.lateRowsCount++;
 }
 
 /**

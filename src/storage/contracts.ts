@@ -109,6 +109,8 @@ export interface IngesterStatus {
   /** Totals since start. */
   readonly samplesTotal: number;
   readonly duplicatesTotal: number;
+  /** Samples that met another value at their timestamp; a lower bound. */
+  readonly conflictsTotal: number;
   readonly requestsTotal: number;
   readonly busyTotal: number;
   readonly commitsTotal: number;

@@ -41,6 +41,14 @@ export class ChunkReader {
     return this.#readOutlined(slot, startMs, endMs, into);
   }
 
+  /** See HeadReader.readUnmerged. */
+  readUnmerged(slot: number, ref: number, startMs: number, endMs: number, into: SampleSink): void {
+    this.#kernel.exports.writeOutline(slot, ref, this.#room(0, outlineBytesMax).address);
+    const image = this.#writeImage(slot, startMs, endMs, pieceBytesMax);
+    const isShort = image.bytes <= pieceBytesMax && image.samplesCount <= pieceSamplesMax;
+    if (image.bytes > 0 && isShort) this.#decode(slot, image, startMs, endMs, into, 0);
+  }
+
   /** Reads any generation up to the limits in an outline from its writer. */
   readOutlined(slot: number, outline: Uint8Array, startMs: number, endMs: number, into: SampleSink): number {
     const { address } = this.#room(0, outlineBytesMax);
@@ -91,7 +99,7 @@ export class ChunkReader {
     return { bytes, chunksCount: words[target / 4] as number, samplesCount: words[target / 4 + 1] as number };
   }
 
-  #decode(slot: number, piece: Image, startMs: number, endMs: number, into: SampleSink): number {
+  #decode(slot: number, piece: Image, startMs: number, endMs: number, into: SampleSink, merges: 0 | 1 = 1): number {
     const image = piece.bytes > pieceBytesMax ? this.#writeImage(slot, startMs, endMs, piece.bytes) : piece;
     const columnsAt = align8(outlineBytesMax + image.bytes + imageSlackBytes);
     const columnBytes = image.samplesCount * 8;
@@ -109,6 +117,7 @@ export class ChunkReader {
         image.samplesCount,
         values + columnBytes,
         values + 2 * columnBytes,
+        merges,
       ) >>> 0;
     if (count === decodeCorrupt) {
       throw frameCorrupt(`a chunk image of ${image.bytes} bytes contradicts itself; memory is damaged`);

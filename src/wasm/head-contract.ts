@@ -47,6 +47,11 @@ export interface AppendOutcome {
    * not in its WAL yet. A copy.
    */
   readonly firstUsed: Uint32Array;
+  /**
+   * The rows with a stored sample that is not later than all others of its series. Only these can have brought a second
+   * value for a timestamp. A view that is valid as long as the staged batch.
+   */
+  readonly lateRows: Uint32Array;
 }
 
 export interface GenerationStats {

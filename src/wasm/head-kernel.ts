@@ -47,6 +47,7 @@ export interface HeadExports {
     capacity: number,
     spareTimestamps: number,
     spareValues: number,
+    merges: 0 | 1,
   ): number;
   holdsStale(values: number, count: number): number;
   sortRefs(slot: number, pairsCount: number, ranks: number, entries: number, target: number): number;

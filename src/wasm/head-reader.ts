@@ -219,6 +219,15 @@ export class HeadReader {
   }
 
   /**
+   * Appends all values that a series has within [startMs, endMs] to `into`, in any order, also those that lose in the
+   * merge order. Appends nothing if the range is too long to be decoded at once. Only for the thread of the writer.
+   */
+  readUnmerged(slot: number, ref: number, startMs: number, endMs: number, into: SampleSink): void {
+    this.#checkRef(ref);
+    this.#chunks.readUnmerged(slot, ref, startMs, endMs, into);
+  }
+
+  /**
    * Copies of the bodies of a series within [startMs, endMs], in any order. For an active generation, there may be more
    * bodies than the samples that were read.
    */

@@ -50,8 +50,8 @@ export const bodyBytesMax = bodyRecordBytesMax - bodyHeaderBytes;
 const groupTableBytes = 2 * partitionsCount;
 
 /** The size of a batch's descriptor, and the indexes of its words that have results (kernels/head/batch.ts). */
-const descriptorBytes = 48;
-const resultWord = { listLength: 8, takenCount: 9, duplicatesCount: 10 } as const;
+const descriptorBytes = 56;
+const resultWord = { lateRows: 8, listLength: 9, takenCount: 10, duplicatesCount: 11, lateRowsCount: 12 } as const;
 
 interface Staging extends StagedBatch {
   /** Addresses of the descriptor, and of the list that some functions of the kernel return. */
@@ -155,18 +155,19 @@ export class Head {
   stage(rowsCount: number, samplesCount: number): StagedBatch {
     const rowColumnBytes = align8(rowsCount * 4);
     const groupColumnBytes = align8(rowsCount * 2);
-    const bytes = descriptorBytes + 3 * rowColumnBytes + groupColumnBytes + samplesCount * 16;
+    const bytes = descriptorBytes + 4 * rowColumnBytes + groupColumnBytes + samplesCount * 16;
     this.#staging = undefined;
     this.#stagingRegion = this.#kernel.growScratch(this.#stagingRegion, bytes);
     const descriptor = this.#stagingRegion.address;
     const refs = descriptor + descriptorBytes;
     const samplesEnd = refs + rowColumnBytes;
     const list = samplesEnd + rowColumnBytes;
-    const groups = list + rowColumnBytes;
+    const lateRows = list + rowColumnBytes;
+    const groups = lateRows + rowColumnBytes;
     const timestamps = groups + groupColumnBytes;
     const values = timestamps + samplesCount * 8;
     const { words } = this.#kernel;
-    words.set([rowsCount, samplesCount, refs, samplesEnd, groups, timestamps, values, list], descriptor / 4);
+    words.set([rowsCount, samplesCount, refs, samplesEnd, groups, timestamps, values, list, lateRows], descriptor / 4);
     const { buffer } = words;
     this.#staging = {
       rowsCount,
@@ -241,10 +242,12 @@ export class Head {
     if (status === appendStatus.full) throw memoryFull(`a batch of ${samplesCount} samples`, kernel);
     assert(status !== appendStatus.notActive, `slot ${slot} is active`);
     assert(status !== appendStatus.badBatch, 'staged references, ranges and timestamps are valid');
+    const lateRows = this.#result('lateRows') / 4;
     return {
       appended: this.#result('takenCount'),
       duplicates: this.#result('duplicatesCount'),
       firstUsed: this.#listedRefs(),
+      lateRows: kernel.words.subarray(lateRows, lateRows + this.#result('lateRowsCount')),
     };
   }
 

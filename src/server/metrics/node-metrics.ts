@@ -160,6 +160,12 @@ function ingesterFamilies(ingester: IngesterStatus): MetricFamily[] {
     single('timbala_lane_kept_bytes', 'gauge', 'Memory of the writes being sent to other nodes.', ingester.keptBytes),
     single('timbala_ingested_samples_total', 'counter', 'Samples stored.', ingester.samplesTotal),
     single('timbala_duplicate_samples_total', 'counter', 'Samples that were stored already.', ingester.duplicatesTotal),
+    single(
+      'timbala_conflicting_samples_total',
+      'counter',
+      'Samples that met another value at their timestamp; one of the two is lost.',
+      ingester.conflictsTotal,
+    ),
     single('timbala_lane_writes_total', 'counter', 'Writes that reached the ingester.', ingester.requestsTotal),
     single('timbala_lane_busy_total', 'counter', 'Writes refused because the ingester was busy.', ingester.busyTotal),
     single('timbala_log_commits_total', 'counter', 'Group commits of the WAL.', ingester.commitsTotal),

@@ -12,14 +12,15 @@ import {
   type WireKernel,
   type WriteVersion,
 } from '../../wasm/index.ts';
-import type { WriteOutcome, WriteRejection, WrittenCounts } from '../contracts.ts';
+import type { StoragePorts, WriteOutcome, WriteRejection, WrittenCounts } from '../contracts.ts';
 import type { Generation, LiveHead } from '../head/generations.ts';
 import { frameTypes } from '../log/frame.ts';
 import type { LogWriter } from '../log/log-writer.ts';
 import { joinSampleRecord } from '../log/sample-record.ts';
 import { SeriesRecordWriter } from '../log/series-record.ts';
 import { isDeleted, type TombstoneIndex } from '../tombstones.ts';
-import { type Companions, bodiesOf } from './companions.ts';
+import { Companions, bodiesOf } from './companions.ts';
+import { Conflicts } from './conflicts.ts';
 import { takeExemplars } from './exemplars.ts';
 import { encodeHistograms } from './histograms.ts';
 
@@ -52,6 +53,7 @@ export interface StagedExtras {
 }
 
 export class Ingest {
+  readonly conflicts: Conflicts;
   readonly #wire: WireKernel;
   readonly #log: LogWriter;
   readonly #companions: Companions;
@@ -59,10 +61,11 @@ export class Ingest {
   /** The time bounds of the batch that was decoded last. */
   #bounds: Bounds = { minMs: 0, maxMs: 0 };
 
-  constructor(wire: WireKernel, log: LogWriter, companions: Companions) {
+  constructor(wire: WireKernel, log: LogWriter, ports: Pick<StoragePorts, 'clock' | 'log' | 'modules'>) {
     this.#wire = wire;
     this.#log = log;
-    this.#companions = companions;
+    this.#companions = new Companions(ports.modules.pages);
+    this.conflicts = new Conflicts(ports.clock, ports.log);
   }
 
   /** Decodes a request. The batch is valid until the next call. Throws WIRE_CORRUPT, WIRE_TOO_LARGE. */
@@ -178,12 +181,14 @@ export class Ingest {
   ): { appended: number; duplicates: number } {
     const { live } = generation;
     if (bodies.length > 0) live.head.keepBodies(generation.slot, bodies);
-    const { appended, duplicates, firstUsed } = live.head.append(generation.slot);
+    const { appended, duplicates, firstUsed, lateRows } = live.head.append(generation.slot);
     if (firstUsed.length > 0) this.#logSeries(live, firstUsed);
     const type = origin === 'written' ? frameTypes.samples : frameTypes.copiedSamples;
     if (appended + duplicates > 0) {
       this.#log.append(type, record ?? joinSampleRecord(live.head.encodeSamples(), bodies));
     }
+    // What nodes copy among each other was examined where it was written.
+    if (lateRows.length > 0 && origin === 'written') this.conflicts.examine(generation, lateRows);
     return { appended, duplicates };
   }
 

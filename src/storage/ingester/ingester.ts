@@ -26,7 +26,6 @@ import { DiskRoom } from '../space/disk-room.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { renewStore } from '../state/store-identity.ts';
 import { type TombstoneIndex, unsettledIndex } from '../tombstones.ts';
-import { Companions } from './companions.ts';
 import { Flusher } from './flusher.ts';
 import { CompanionAllowance } from './companion-allowance.ts';
 import { Ingest } from './ingest.ts';
@@ -153,7 +152,7 @@ export class Ingester {
       onFatal: options.onFatal,
       onGenerationFailed: (generation, error) => this.#recoverFromFailedWrite(generation, error),
     });
-    this.#ingest = new Ingest(this.#wire, this.#log, new Companions(options.modules.pages));
+    this.#ingest = new Ingest(this.#wire, this.#log, options);
     this.replication = this.#openReplication();
     this.state = new StateFiles(disk, options.onFatal);
     this.#flusher = this.#createFlusher();
@@ -569,6 +568,7 @@ export class Ingester {
       replaying: this.#replaying,
       samplesTotal: samples,
       duplicatesTotal: duplicates,
+      conflictsTotal: this.#ingest.conflicts.total,
       requestsTotal: requests,
       busyTotal: busy,
       commitsTotal: this.#log.commitsTotal,
