@@ -257,7 +257,8 @@ class Situation {
         node: name,
         what: `${name} leaves the cluster.`,
         doing: `It sends its samples to the other nodes.${left}`,
-        remedy: 'Stop it when its state is "left", and not before.',
+        remedy:
+          'Stop it when its state is "left", and not before. If this is a mistake, run "timbala cluster recommission" there.',
         ...this.#progressOf([name]),
       },
     ];

@@ -45,6 +45,16 @@ test('a new retention is logged with the node that set it', () => {
   assert.deepEqual(noted(first, first.withRetention(1_000, 'b')), ['cluster-retention b']);
 });
 
+test('a limit by size that removes samples is logged with the nodes that lack room', () => {
+  const withFloors = (...floorsMs: number[]): ClusterState =>
+    floorsMs.reduce(
+      (all, floorMs, index) => all.with({ ...member, name: `n${index}`, floorMs }),
+      ClusterState.empty('c'),
+    );
+  const lines = noted(withFloors(0, 0, 0), withFloors(0, 5, 0), withFloors(0, 5, 4));
+  assert.deepEqual(lines.slice(3), ['cluster-size-limit n1,n2']);
+});
+
 test('a lost store is logged when it is lost, and again when its copies have been restored', () => {
   const both = ClusterState.empty('c')
     .with({ ...member, state: 'active' })

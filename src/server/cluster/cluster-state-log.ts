@@ -34,5 +34,10 @@ export class ClusterStateLog {
       const { retentionMs, retentionSetBy: setBy } = clusterState;
       this.#log.info('cluster-retention', { retentionMs, previousMs: previous.retentionMs, setBy });
     }
+    if (previous && clusterState.floorMs > previous.floorMs) {
+      const { floorMs: beforeMs, members } = clusterState;
+      const setBy = members.filter(({ floorMs }) => floorMs >= beforeMs).map(({ name }) => name);
+      this.#log.warn('cluster-size-limit', { beforeMs, setBy });
+    }
   }
 }

@@ -59,7 +59,8 @@ function Decision({ kind, node, member, others, onClose, onDone }: DecisionProps
   const [isForced, setForced] = useState(false);
   const [isUnderWay, setUnderWay] = useState(false);
   const [failure, setFailure] = useState<ApiFailure>();
-  const isTooFew = others.filter(({ state }) => state === 'active').length < copiesCount;
+  const staying = others.filter(({ state, presence }) => state === 'active' && presence !== 'away');
+  const isTooFew = staying.length < copiesCount;
   const needsForce = isTooFew || others.some(({ presence }) => presence === 'away');
   const decide = async (): Promise<void> => {
     setUnderWay(true);
@@ -88,7 +89,7 @@ function Decision({ kind, node, member, others, onClose, onDone }: DecisionProps
             checked={isForced}
             onChange={({ currentTarget }) => setForced(currentTarget.checked)}
           />
-          {isTooFew ? `Go on with ${others.length} ${others.length === 1 ? 'node' : 'nodes'}` : 'Go on all the same'}
+          {isTooFew ? `Go on with ${staying.length} ${staying.length === 1 ? 'node' : 'nodes'}` : 'Go on all the same'}
         </label>
       )}
       {failure && <FailureNotice failure={failure} />}
@@ -137,7 +138,7 @@ function consequences(kind: Farewell['kind'], node: string, member: Member | und
   return [
     `${node} takes no new samples for itself from now on, and hands over ${size}.`,
     'Nothing is lost meanwhile. This page shows how far it is.',
-    'When its state is "left", stop it and delete its data directory. This can\'t be taken back: it joins again with an empty one.',
+    'When its state is "left", stop it and delete its data directory. Until then, "timbala cluster recommission" takes the leave back.',
     ...(away.length > 0 ? [`It has to wait for ${away.join(' and ')}, which does not respond.`] : []),
     ...fewer,
   ];

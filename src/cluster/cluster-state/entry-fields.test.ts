@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { ClusterState } from './cluster-state.ts';
+import { entryFields } from './entry-fields.ts';
+import { encodeExtensions } from './extensions.ts';
+import { testMember } from './test-member.ts';
+
+const { proposals, fences, wantsToLeave, ignoredRetentionMs } = entryFields;
+const proposal = {
+  request: { id: 'd1', matchers: Uint8Array.of(1, 2, 3), fromMs: -5, toMs: 1_700_000_000_000 },
+  fencesCount: 2,
+  isRefused: true,
+};
+
+test('the fields of version 0.3.0 are read and written as they were first', () => {
+  let member = testMember('a', { format: 5 });
+  member = { ...member, ...proposals.set(member, [proposal]) };
+  member = { ...member, ...fences.set(member, [{ store: 'b-s1', count: 300 }]) };
+  member = { ...member, ...wantsToLeave.set(member, true) };
+  member = { ...member, ...ignoredRetentionMs.set(member, 259_200_000) };
+  const original = ClusterState.empty('original').with(testMember('x')).with(testMember('y')).withEditionInUse(5);
+  const written = original.restoredAs('restored').with(member).encode();
+  const hex = readFileSync(new URL('../../../test/golden/record/added-fields.hex', import.meta.url), 'utf8').trim();
+  assert.equal(Buffer.from(written).toString('hex'), hex);
+
+  const read = ClusterState.decode(new Uint8Array(Buffer.from(hex, 'hex')));
+  const entry = read.member('a');
+  assert.deepEqual([read.editionInUse, read.origin], [5, { clusterId: 'original', membersCount: 2 }]);
+  assert.deepEqual(
+    [proposals.of(entry), fences.of(entry), wantsToLeave.of(entry), ignoredRetentionMs.of(entry)],
+    [[proposal], [{ store: 'b-s1', count: 300 }], true, 259_200_000],
+  );
+});
+
+test('a field with its default takes no bytes, and fields of later versions stay', () => {
+  for (const rest of [new Uint8Array(0), encodeExtensions(new Map([[9, { version: 1, content: Uint8Array.of(7) }]]))]) {
+    assert.deepEqual(wantsToLeave.set(wantsToLeave.set({ rest }, true), false).rest, rest);
+  }
+});
