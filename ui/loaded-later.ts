@@ -9,3 +9,4 @@ export { default as Heatmap } from './pages/query/heatmap-view.tsx';
 export { default as Raw } from './pages/query/raw-view.tsx';
 export { default as Status } from './pages/status/index.tsx';
 export { default as Storage } from './pages/storage/index.tsx';
+export { default as Table } from './pages/query/table-view.tsx';

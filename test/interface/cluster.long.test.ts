@@ -37,7 +37,11 @@ test('a node dies while the page is open: what happened, what is at risk, and wh
     const { page } = site;
     const tolerance = page.locator('.cluster-tolerance');
     const told = (text: string | RegExp) => page.locator('.cluster-events article', { hasText: text });
+    const headline = page.locator('.cluster-headline h2');
+    const other = await WatchedPage.open(browser, `${a.url}/query?g0.expr=up`);
+    const mark = other.page.getByRole('navigation').getByRole('link', { name: 'Cluster' }).getByRole('img');
     await tolerance.getByText('Any one node may fail.').waitFor();
+    await headline.getByText('The cluster is healthy: all 3 nodes are up.').waitFor();
     await page.getByRole('cell', { name: 'cellar' }).first().waitFor();
     await site.takeScreenshots('cluster');
 
@@ -52,7 +56,10 @@ test('a node dies while the page is open: what happened, what is at risk, and wh
       .getByText(/Nothing is lost; writes and queries continue\. If one more node fails, writes are refused/)
       .waitFor();
     await event.getByText(/the other nodes send it what it has missed/).waitFor();
+    await headline.getByText('Writes and queries continue, but 1 of 3 nodes is missing.').waitFor();
     await site.takeScreenshots('cluster-one-away');
+    await mark.and(other.page.getByLabel('warning')).waitFor();
+    await other.takeScreenshots('navigation-one-away');
 
     // Nothing is decided before somebody has read what it means.
     await event.getByRole('button', { name: 'Remove …' }).click();
@@ -65,10 +72,19 @@ test('a node dies while the page is open: what happened, what is at risk, and wh
 
     await b.kill();
     await told('Writes are refused until another node is back').first().waitFor();
+    await headline.getByText(/^Writes are refused.*2 of 3 nodes are missing/).waitFor();
     await site.takeScreenshots('cluster-two-away');
+    await mark.and(other.page.getByLabel('error')).waitFor();
+    await other.page
+      .getByRole('banner')
+      .getByText(/^Writes are refused/)
+      .waitFor();
+    await other.takeScreenshots('navigation-two-away');
 
     await Promise.all([b.spawn(), c.spawn()]);
     await tolerance.getByText('Any one node may fail.').waitFor({ timeout: 60_000 });
+    await mark.waitFor({ state: 'detached' });
+    await other.close();
 
     await page.getByRole('row', { name: a.gossipAddress }).getByRole('button', { name: 'Decommission …' }).click();
     await page.getByLabel('Go on with 2 nodes').check();
@@ -93,11 +109,12 @@ test('a node dies while the page is open: what happened, what is at risk, and wh
 
 test('a single node says what it holds, that there is one copy, and how to add nodes', async (t) => {
   if (!browser) return skip(t);
-  const node = await startTimbala({ directory: join(directory, 'single') });
+  const node = await startTimbala({ directory: join(directory, "Anna's $metrics") });
   try {
     const site = await WatchedPage.open(browser, `${node.url}/cluster`);
     await site.page.getByText('there is only one copy of each sample').waitFor();
     await site.page.getByText('--peers=10.0.0.1:7946').waitFor();
+    await site.page.getByText(`--data-directory='${directory}/Anna'\\''s $metrics/data' --gossip-bind-addr`).waitFor();
     await site.takeScreenshots('cluster-single');
     await site.close();
   } finally {

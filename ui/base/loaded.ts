@@ -12,16 +12,17 @@ export interface Loaded<Value> {
 /** After a start the node reads its log, and is asked again. */
 const retryMs = 2_000;
 /** A query that takes long is repeated less often, so that open pages don't keep the node busy. */
-const restFactor = 10;
+const queryRestFactor = 10;
 
 /**
  * Calls `load` when `key` changes, and ends the call before. `refreshMs`: repeats it that long after each answer, while the page can
- * be seen.
+ * be seen. `restFactor`: the pause is at least so many times as long as the call was.
  */
 export function useLoaded<Value>(
   key: string,
   load: (signal: AbortSignal) => Promise<Value>,
   refreshMs?: number,
+  restFactor = queryRestFactor,
 ): Loaded<Value> {
   const [state, setState] = useState<Loaded<Value>>({ value: undefined, error: undefined, isLoading: true });
   useEffect(() => {

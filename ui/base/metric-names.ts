@@ -77,8 +77,8 @@ function typosBetween(from: string, to: string, max: number): number {
 let names: { readonly promise: Promise<MetricNames>; readonly atMs: number } | undefined;
 
 /** Shared by the editor and the page of metrics. Throws ApiFailure. */
-export function metricNames(): Promise<MetricNames> {
-  if (names && performance.now() - names.atMs < keptMs) return names.promise;
+export function metricNames(ageMsMax = keptMs): Promise<MetricNames> {
+  if (names && performance.now() - names.atMs < ageMsMax) return names.promise;
   const promise = ask<string[]>('label/__name__/values').then(({ data, warnings }) => new MetricNames(data, warnings));
   names = { promise, atMs: performance.now() };
   promise.catch(() => (names = undefined));

@@ -54,8 +54,20 @@ export const visible = (text: string): string =>
     character === '\n' ? String.raw`\n` : `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
 
+/** What stands between the quotes of a string in PromQL. */
+export const escaped = (text: string): string => visible(text.replace(/["\\]/g, String.raw`\$&`));
+
 /** A string as PromQL reads it. */
-export const quoted = (text: string): string => `"${visible(text.replace(/["\\]/g, String.raw`\$&`))}"`;
+export const quoted = (text: string): string => `"${escaped(text)}"`;
+
+/** Names of pods and containers, and most paths, stay whole. */
+const wholeLengthMax = 80;
+
+/** The beginning and the end of a text that is too long to show, in whole code points. Undefined for a short one. */
+export function endsOf(text: string): readonly [string, string] | undefined {
+  if (text.length <= wholeLengthMax) return undefined;
+  return [text.slice(0, 40).replace(/\p{Cs}$/u, ''), text.slice(-20).replace(/^\p{Cs}/u, '')];
+}
 
 /** A selector of these labels: `up{job="a"}`; names that need it are quoted. */
 export function selectorOf(labels: Labels): string {

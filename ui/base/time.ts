@@ -67,6 +67,10 @@ export function parseTime(text: string, zone: TimeZone): number | undefined {
   return Number.isNaN(timeMs) ? undefined : timeMs;
 }
 
+/** `2026-12-19 18:30:05 UTC+01:00`. */
+export const zonedTime = (timeMs: number, zone: TimeZone): string =>
+  `${formatTime(timeMs, zone)} ${zoneName(zone, timeMs)}`;
+
 /** `UTC+01:00`, or the name `UTC`. */
 export function zoneName(zone: TimeZone, timeMs: number): string {
   const minutes = zone === 'utc' ? 0 : -new Date(timeMs).getTimezoneOffset();

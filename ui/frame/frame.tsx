@@ -1,11 +1,11 @@
 // What stands around every page: navigation, settings, and the place where the page is shown once it is loaded.
-import { useEffect } from 'preact/hooks';
-import { Link, Route, Router, Switch, useLocation } from 'wouter-preact';
+import { Link, Route, Router, Switch } from 'wouter-preact';
 import { nodeUrl } from '../base/node-api.ts';
 import { useTitle } from '../base/title.ts';
 import { type Page, pages } from '../pages.ts';
 import { loadedComponent } from '../parts/loaded-component.tsx';
 import { DisplaySettings } from './display-settings.tsx';
+import { Navigation, Trouble } from './navigation.tsx';
 import { User } from './user.tsx';
 
 const startPage = pages[0];
@@ -16,20 +16,19 @@ export function Frame() {
       <a class="skip" href="#main">
         Skip to the page
       </a>
-      <header class="frame-bar">
-        <Link href="/query" class="frame-logo">
-          <svg viewBox="0 0 16 16" width="16" height="16" aria-hidden="true">
-            <path fill="currentColor" d="M1 2h14v3H1zM3 7h10v3H3zM5 12h6v3H5z" />
-          </svg>
-          Timbala
-        </Link>
-        <nav aria-label="Pages">
-          {pages.map((page) => (
-            <PageLink key={page.path} page={page} />
-          ))}
-        </nav>
-        <User />
-        <DisplaySettings />
+      <header>
+        <div class="frame-bar">
+          <Link href="/query" class="frame-logo">
+            <svg viewBox="0 0 16 16" width="16" height="16" aria-hidden="true">
+              <path fill="currentColor" d="M1 2h14v3H1zM3 7h10v3H3zM5 12h6v3H5z" />
+            </svg>
+            Timbala
+          </Link>
+          <Navigation />
+          <User />
+          <DisplaySettings />
+        </div>
+        <Trouble />
       </header>
       <main id="main" tabIndex={-1}>
         <Switch>
@@ -43,22 +42,6 @@ export function Frame() {
         </Switch>
       </main>
     </Router>
-  );
-}
-
-function PageLink({ page }: { readonly page: Page }) {
-  const [path] = useLocation();
-  const isStart = page === startPage && !pages.some((each) => path === `/${each.path}`);
-  const isCurrent = isStart || path === `/${page.path}`;
-  // On a phone there is room for some of them only.
-  useEffect(() => {
-    if (!isCurrent) return;
-    document.querySelector('.frame-bar [aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
-  }, [isCurrent]);
-  return (
-    <Link href={`/${page.path}`} aria-current={isCurrent ? 'page' : undefined}>
-      {page.title}
-    </Link>
   );
 }
 

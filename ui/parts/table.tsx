@@ -1,6 +1,7 @@
 // A table that sorts by its columns and takes 10,000 rows: it draws those that can be seen, and more as somebody scrolls.
 import type { ComponentChildren, RefObject } from 'preact';
-import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useGrowth } from './growth.tsx';
 
 export interface Column<Row> {
   readonly title: string;
@@ -26,7 +27,6 @@ interface TableProps<Row> {
   rowKey(row: Row): string | number;
 }
 
-const rowsAtOnce = 200;
 /** Fewer rows are found without a search. */
 const searchedRowsMin = 20;
 
@@ -132,23 +132,4 @@ function useKeptFocus(): RefObject<HTMLDivElement> {
       focused.focus({ preventScroll: true });
   });
   return place;
-}
-
-/** How many of `count` items to draw, and an element to put behind them: more are drawn when it comes near. */
-export function useGrowth(count: number): readonly [drawnCount: number, end: ComponentChildren] {
-  const [drawnCount, setDrawnCount] = useState(rowsAtOnce);
-  const end = useRef<HTMLDivElement>(null);
-  const isWhole = drawnCount >= count;
-  useEffect(() => {
-    if (!end.current || isWhole) return undefined;
-    const observer = new IntersectionObserver(
-      (entries) => {
-        if (entries.some(({ isIntersecting }) => isIntersecting)) setDrawnCount((before) => before + rowsAtOnce);
-      },
-      { rootMargin: '600px' },
-    );
-    observer.observe(end.current);
-    return () => observer.disconnect();
-  }, [drawnCount, isWhole]);
-  return [drawnCount, isWhole ? null : <div ref={end} class="table-end" />];
 }

@@ -1,6 +1,7 @@
 // The lists of the page: metrics, labels, and pairs of label and value, each with what it costs and how that has changed.
 import type { ComponentChildren } from 'preact';
-import { quoted, visible } from '../../base/series.ts';
+import { escaped, visible } from '../../base/series.ts';
+import { ShortText } from '../../parts/series-name.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { type Cardinality, changeText, type LabelRow, labelRows, type MetricRow, type PairRow } from './cardinality.ts';
 
@@ -111,7 +112,7 @@ export function PairTable({ cardinality, label, onChoose, onAll }: PairTableProp
       cell: (row) => (
         <Choice onChoose={() => onChoose(row.label, row.value)}>
           {label === '' && `${visible(row.label)}=`}
-          {quoted(row.value)}
+          "<ShortText text={row.value} show={escaped} isInControl />"
         </Choice>
       ),
       text: (row) => `${row.label} ${row.value}`,

@@ -1,16 +1,47 @@
 // How the cluster gets more nodes, with the command to copy. Open where there are too few.
+import { useLoaded } from '../../base/loaded.ts';
+import { ask } from '../../base/node-api.ts';
+import { FailureNotice } from '../../parts/notice.tsx';
 import { type ClusterStatus, isMember } from './cluster-status.ts';
+import { absolutePath, nodeCommand } from './command.ts';
 
 /** From so many on, one may fail without a refused write. */
 const nodesMin = 3;
 
-const command = (...options: readonly string[]): string =>
-  ['timbala --data-directory=/var/lib/timbala', ...options].join(' ');
+const exampleHost = '10.0.0.1';
 
 /** Where other machines may find this one, as far as the browser can tell. */
 function ownHost(): string {
   const { hostname } = location;
-  return /^(?:localhost|127\.|\[::1\])/.test(hostname) ? '10.0.0.1' : hostname;
+  return /^(?:localhost|127\.|\[::1\])/.test(hostname) ? exampleHost : hostname;
+}
+
+/** Lines break between the words, not at the hyphens in them. */
+function Command({ options }: { readonly options: Readonly<Record<string, string>> }) {
+  return <pre>{nodeCommand(options).map((word, index) => [index > 0 && ' ', <span key={word}>{word}</span>])}</pre>;
+}
+
+async function askDataDirectory(signal: AbortSignal): Promise<string> {
+  const [flags, runtime] = await Promise.all([
+    ask<{ readonly 'data-directory': string }>('status/flags', {}, signal),
+    ask<{ readonly CWD: string }>('status/runtimeinfo', {}, signal),
+  ]);
+  return absolutePath(flags.data['data-directory'], runtime.data.CWD);
+}
+
+/** Shows no command before it knows the directory: with another one, the node would start empty. */
+function RestartStep() {
+  const { value: directory, error } = useLoaded('data directory', askDataDirectory);
+  return (
+    <li>
+      Start this node again with an address for others, and with the other options that it has now. It keeps its data,
+      which spreads to them.{ownHost() === exampleHost && ` Replace ${exampleHost} by the address of its machine.`}
+      {error && <FailureNotice failure={error} />}
+      {directory !== undefined && (
+        <Command options={{ 'data-directory': directory, 'gossip-bind-addr': `${ownHost()}:7946` }} />
+      )}
+    </li>
+  );
 }
 
 export function AddNodes({ status: { state, members } }: { readonly status: ClusterStatus }) {
@@ -26,15 +57,10 @@ export function AddNodes({ status: { state, members } }: { readonly status: Clus
           : 'A new node takes its share of new samples at once, and is sent its share of the old ones.'}
       </p>
       <ol>
-        {isAlone && (
-          <li>
-            Start this node again with an address for others. It keeps its data, which spreads to them.
-            <pre>{command(`--gossip-bind-addr=${ownHost()}:7946`)}</pre>
-          </li>
-        )}
+        {isAlone && <RestartStep />}
         <li>
           Start each new node with an empty directory, on a machine of its own.
-          <pre>{command(`--peers=${peers.join(',')}`)}</pre>
+          <Command options={{ 'data-directory': '/var/lib/timbala', peers: peers.join(',') }} />
         </li>
       </ol>
       <p class="quiet-text">

@@ -1,4 +1,5 @@
 // What a node tells of its cluster: `data` of /api/v1/status/cluster (docs/api.md), as far as this page shows it.
+import type { Health } from '../../base/health.ts';
 
 export interface Vitals {
   readonly version: string;
@@ -17,7 +18,7 @@ export interface Member {
   readonly state: 'joining' | 'active' | 'leaving' | 'left' | 'removed';
   readonly zone: string;
   readonly isSelf: boolean;
-  readonly presence?: 'here' | 'starting' | 'away';
+  readonly presence?: 'here' | 'starting' | 'behind' | 'away';
   readonly isEarlier?: boolean;
   readonly report?: { readonly heldCount: number; readonly vitals?: Vitals };
 }
@@ -36,6 +37,7 @@ export interface ClusterEvent {
 export interface ClusterStatus {
   readonly name: string;
   readonly state: string;
+  readonly health: Health;
   readonly tolerance: { readonly level: 'full' | 'limited' | 'none'; readonly text: string };
   readonly events: readonly ClusterEvent[];
   readonly vitals: Vitals;

@@ -12,7 +12,6 @@ interface EventsProps {
 export function Events({ events, members, onFarewell }: EventsProps) {
   return (
     <section aria-label="Under way" class="cluster-events" aria-live="polite">
-      {events.length === 0 && members.length > 0 && <p class="quiet-text">Nothing is under way.</p>}
       {events.map((event) => {
         const away = members.find(({ name, presence }) => name === event.node && presence === 'away');
         return (

@@ -1,11 +1,11 @@
-// The cluster: which failure it can take now, what is wrong and what is done about it, and each node. On a single node, what it holds
-// and how it gets company.
+// The cluster: whether it works, which failure it can take, what is wrong and what is done about it, and each node. On a single node,
+// what it holds and how it gets company.
 import { useState } from 'preact/hooks';
+import { askClusterStatus, healthMarks } from '../../base/health.ts';
 import { useLoaded } from '../../base/loaded.ts';
-import { ask } from '../../base/node-api.ts';
 import { FailureNotice, Notice } from '../../parts/notice.tsx';
 import { AddNodes } from './add-nodes.tsx';
-import { type ClusterStatus, isMember, webAddress } from './cluster-status.ts';
+import { type ClusterStatus, webAddress } from './cluster-status.ts';
 import { Events } from './events.tsx';
 import { type Farewell, FarewellDialog } from './farewell.tsx';
 import { MemberTable, SingleNode } from './members.tsx';
@@ -15,11 +15,7 @@ const refreshMs = 2_000;
 export default function ClusterPage() {
   const [changesCount, setChangesCount] = useState(0);
   const [farewell, setFarewell] = useState<Farewell>();
-  const { value, error } = useLoaded(
-    `cluster ${changesCount}`,
-    async (signal) => (await ask<ClusterStatus>('status/cluster', {}, signal)).data,
-    refreshMs,
-  );
+  const { value, error } = useLoaded(`cluster ${changesCount}`, askClusterStatus<ClusterStatus>, refreshMs, 0);
   return (
     <>
       <h1 class="cluster-title">Cluster</h1>
@@ -28,7 +24,7 @@ export default function ClusterPage() {
       {!value && !error && <p class="result-empty">Loading …</p>}
       {value && (
         <div class={error ? 'cluster-outdated' : ''}>
-          <Tolerance status={value} />
+          <Headline status={value} />
           <Events events={value.events} members={value.members} onFarewell={setFarewell} />
           {value.members.length === 0 ? (
             <SingleNode vitals={value.vitals} />
@@ -50,18 +46,17 @@ export default function ClusterPage() {
   );
 }
 
-const toleranceMarks = { full: '✓', limited: '!', none: '✕' } as const;
-
-function Tolerance({ status: { state, tolerance, members } }: { readonly status: ClusterStatus }) {
-  const { level, text } = tolerance;
-  // That a single node keeps one copy is no news.
-  const isCalm = members.filter(isMember).length < 2;
-  const mark = state === 'searching' ? '?' : isCalm ? '1' : toleranceMarks[level];
+function Headline({ status: { health, tolerance } }: { readonly status: ClusterStatus }) {
   return (
-    <p class={`cluster-tolerance cluster-tolerance-${isCalm ? 'alone' : level}`} role="status">
-      <span aria-hidden="true">{mark}</span>
-      {text}
-    </p>
+    <div class={`cluster-headline health-${health.level}`} role="status">
+      <span class="health-mark" aria-hidden="true">
+        {healthMarks[health.level]}
+      </span>
+      <h2>{health.text}</h2>
+      <p class="cluster-tolerance">
+        <span class="quiet-text">Fault tolerance:</span> {tolerance.text}
+      </p>
+    </div>
   );
 }
 

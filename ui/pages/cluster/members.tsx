@@ -24,7 +24,12 @@ const figures: readonly (readonly [
   ['Up for', ({ startedMs }) => roughSpan(nodeNowMs() - startedMs), ({ startedMs }) => -startedMs],
 ];
 
-const presences = { here: '', starting: ', reads its WAL', away: '' } as const;
+const presences = {
+  here: '',
+  starting: ', reads its WAL',
+  behind: ', cannot save the cluster state',
+  away: '',
+} as const;
 
 function stateOf({ state, presence }: Member): ComponentChildren {
   if (presence === 'away') return <strong class="cluster-away">does not respond</strong>;

@@ -5,7 +5,7 @@ import { useLoaded } from '../../base/loaded.ts';
 import { commonMetadata, metadataNames, metricNames } from '../../base/metric-names.ts';
 import { visible } from '../../base/series.ts';
 import { Annotations, FailureNotice } from '../../parts/notice.tsx';
-import { useGrowth } from '../../parts/table.tsx';
+import { useGrowth } from '../../parts/growth.tsx';
 
 const shownMax = 2_000;
 
@@ -16,7 +16,7 @@ export function MetricList() {
   const address = new URLSearchParams(useSearch()).get('search') ?? '';
   const [search, setSearch] = useState(address);
   useEffect(() => setSearch(address), [address]);
-  const { value: names, error } = useLoaded('names', metricNames);
+  const { value: names, error } = useLoaded('names', () => metricNames());
   const { value: metadata } = useLoaded('metadata', commonMetadata);
   const { found, count } = names?.search(search, shownMax) ?? { found: [], count: 0 };
   const [drawnCount, end] = useGrowth(found.length);

@@ -9,6 +9,7 @@ import { formatDuration } from '../../base/time.ts';
 import { Annotations, FailureNotice } from '../../parts/notice.tsx';
 import { QueryGraph } from '../../parts/results/query-graph.tsx';
 import { writeAddress } from '../query/address.ts';
+import { ShortText } from '../../parts/series-name.tsx';
 import { type LabelSummary, summarizeLabels } from './label-values.ts';
 import { type Suited, suitedQueries } from './suited-queries.ts';
 
@@ -178,7 +179,9 @@ function LabelValues({ name, values, chosen, onToggle }: LabelValuesProps) {
       <dd>
         {shown.map(([value, count]) => (
           <button key={value} type="button" aria-pressed={value === chosen} onClick={() => onToggle(name, value)}>
-            <bdi class="series-name">{visible(value) || '""'}</bdi>{' '}
+            <bdi class="series-name">
+              <ShortText text={value || '""'} show={visible} isInControl />
+            </bdi>{' '}
             <span class="quiet-text">{count.toLocaleString('en')}</span>
           </button>
         ))}

@@ -1,27 +1,35 @@
 // For a node that stores nothing but its own metrics yet: how to send it others.
 import { useState } from 'preact/hooks';
 import { useLoaded } from '../../base/loaded.ts';
-import { ask, nodeNowMs, nodeUrl } from '../../base/node-api.ts';
+import { ask, nodeUrl } from '../../base/node-api.ts';
 
 /** Of the node's own metrics. */
 const ownJob = 'timbala';
-const checkMs = 15_000;
-const lookBackS = 3_600;
+const checkMs = 5_000;
 
 const writeUrl = new URL('api/v1/write', nodeUrl).href;
 const settings = `remote_write:\n  - url: ${writeUrl}\n`;
 
-export function Connect() {
+/** Looks at all times, because imported samples are old. An incomplete answer proves nothing. */
+async function hasOnlyOwn(signal: AbortSignal): Promise<boolean> {
+  // The values of a label are cheap to list, and most series have this one.
+  const jobs = await ask<string[]>('label/job/values', { limit: 2 }, signal);
+  if (jobs.warnings.length > 0 || jobs.data.some((job) => job !== ownJob)) return false;
+  const jobless = await ask<unknown[]>('series', { 'match[]': '{__name__=~".+", job=""}', limit: 1 }, signal);
+  return jobless.warnings.length === 0 && jobless.data.length === 0;
+}
+
+/** `asked`: changes with each query, whose result must not stand above a hint that denies it. */
+export function Connect({ asked }: { readonly asked: string }) {
   const [hasOthers, setHasOthers] = useState(false);
   const look = async (signal: AbortSignal): Promise<boolean> => {
-    const parameters = { start: nodeNowMs() / 1000 - lookBackS, limit: 2 };
-    const { data: jobs } = await ask<string[]>('label/job/values', parameters, signal);
-    setHasOthers(jobs.some((job) => job !== ownJob));
-    return true;
+    const isOnlyOwn = !hasOthers && (await hasOnlyOwn(signal));
+    setHasOthers(!isOnlyOwn);
+    return isOnlyOwn;
   };
-  const { value: isKnown } = useLoaded('jobs', look, hasOthers ? undefined : checkMs);
+  const { value: isShown } = useLoaded(asked, look, hasOthers ? undefined : checkMs);
   const [isCopied, setIsCopied] = useState(false);
-  if (!isKnown || hasOthers) return null;
+  if (!isShown || hasOthers) return null;
   const copy = (): void => {
     navigator.clipboard.writeText(settings).then(
       () => setIsCopied(true),

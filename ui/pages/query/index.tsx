@@ -65,7 +65,7 @@ export default function QueryPage() {
         refreshMs={isLive && state.endMs === undefined ? refreshMs : undefined}
         onZoom={(fromS, toS) => change({ rangeS: Math.max(1, Math.round(toS - fromS)), endMs: Math.round(toS) * 1000 })}
       />
-      <Connect />
+      <Connect asked={`${runsCount} ${search}`} />
     </>
   );
 }

@@ -2,10 +2,14 @@
 import { useLocation } from 'wouter-preact';
 import { useLoaded } from '../../base/loaded.ts';
 import { metricNames } from '../../base/metric-names.ts';
+import { zone } from '../../base/settings.ts';
+import { zonedTime } from '../../base/time.ts';
 import { metricsOf } from '../../parts/editor/selectors.ts';
 import { readAddress, writeAddress } from './address.ts';
 
 const meantMax = 3;
+/** A metric may have begun since the editor asked for the names. */
+const namesAgeMsMax = 5_000;
 
 interface Unknown {
   readonly name: string;
@@ -13,10 +17,16 @@ interface Unknown {
   readonly meant: readonly string[];
 }
 
-export function NothingFound({ expressions }: { readonly expressions: readonly string[] }) {
+interface NothingFoundProps {
+  readonly expressions: readonly string[];
+  /** The time that was asked for; undefined for a range. */
+  readonly instantMs?: number | undefined;
+}
+
+export function NothingFound({ expressions, instantMs }: NothingFoundProps) {
   const [, navigate] = useLocation();
   const { value: unknown } = useLoaded(expressions.join('\n'), async (): Promise<Unknown[]> => {
-    const names = await metricNames();
+    const names = await metricNames(namesAgeMsMax);
     const written = [...new Set(expressions.flatMap(metricsOf))].filter((name) => !names.names.includes(name));
     return written.map((name) => ({ name, meant: names.meantBy(name, meantMax) }));
   });
@@ -27,6 +37,7 @@ export function NothingFound({ expressions }: { readonly expressions: readonly s
     const corrected = address.expressions.map((text) => text.replace(whole, () => meant));
     navigate(`/query?${writeAddress({ ...address, expressions: corrected })}`);
   };
+  const showGraph = (): void => navigate(`/query?${writeAddress({ ...readAddress(location.search), view: 'graph' })}`);
   return (
     <>
       <strong>No series match.</strong>
@@ -44,8 +55,16 @@ export function NothingFound({ expressions }: { readonly expressions: readonly s
           {meant.length > 0 && '?'}
         </p>
       ))}
-      {unknown?.length === 0 && (
-        <p>Nothing was stored under these names and labels in this range of time. A longer range may show it.</p>
+      {unknown?.length === 0 && instantMs === undefined && (
+        <p>There is no result in this range of time. A longer range may have one.</p>
+      )}
+      {unknown?.length === 0 && instantMs !== undefined && (
+        <p>
+          The table asks for one instant, {zonedTime(instantMs, zone.value)}. Series that ended before it are not shown.{' '}
+          <button type="button" class="link" onClick={showGraph}>
+            Show the whole range
+          </button>
+        </p>
       )}
     </>
   );

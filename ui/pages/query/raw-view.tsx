@@ -4,7 +4,7 @@ import { useLoaded } from '../../base/loaded.ts';
 import { ask as askNode, nodeNowMs } from '../../base/node-api.ts';
 import { commonLabels, type Labels, parseValue, selectorOf, type Series, withoutLabels } from '../../base/series.ts';
 import { zone } from '../../base/settings.ts';
-import { formatDuration, formatTime } from '../../base/time.ts';
+import { formatDuration, formatTime, zoneName } from '../../base/time.ts';
 import { selectorsOf } from '../../parts/editor/selectors.ts';
 import { Notice } from '../../parts/notice.tsx';
 import { SeriesName } from '../../parts/series-name.tsx';
@@ -153,7 +153,7 @@ function Samples({ selector, state, runsCount, refreshMs }: ViewProps & { readon
     <Result
       loaded={loaded}
       summary={({ frame }) => countOf(frame.rows.length, 'sample')}
-      detail={() => `of ${formatDuration(rangeS)}`}
+      detail={() => `of ${formatDuration(rangeS)}, in ${zoneName(zone.value, state.endMs ?? nodeNowMs())}`}
       empty={<NothingFound expressions={[selector]} />}
       samplesOf={({ frame: { rows, common } }) => rows.map((row) => ({ ...row, labels: { ...common, ...row.labels } }))}
     >

@@ -3,7 +3,7 @@ import { useLoaded } from '../../base/loaded.ts';
 import { nodeNowMs } from '../../base/node-api.ts';
 import { type HistogramValue, type Labels, parseValue, selectorOf } from '../../base/series.ts';
 import { zone } from '../../base/settings.ts';
-import { formatTime } from '../../base/time.ts';
+import { zonedTime } from '../../base/time.ts';
 import { SeriesName } from '../../parts/series-name.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { countOf, Result } from '../../parts/results/result.tsx';
@@ -60,7 +60,7 @@ const columns: readonly Column<Row>[] = [
   },
 ];
 
-export function TableView({ state: { expressions, endMs }, runsCount, refreshMs }: ViewProps) {
+export default function TableView({ state: { expressions, endMs }, runsCount, refreshMs }: ViewProps) {
   const ask = async (signal: AbortSignal) => {
     const timeMs = endMs ?? nodeNowMs();
     const outcomes = await runAll('query', expressions, { time: timeMs / 1000, limit: rowsMax }, signal);
@@ -71,8 +71,8 @@ export function TableView({ state: { expressions, endMs }, runsCount, refreshMs 
     <Result
       loaded={loaded}
       summary={({ frame }) => countOf(frame.rows.length, 'series')}
-      detail={({ frame }) => `at ${formatTime(frame.timeMs, zone.value)}`}
-      empty={<NothingFound expressions={expressions} />}
+      detail={({ frame }) => `at ${zonedTime(frame.timeMs, zone.value)}`}
+      empty={<NothingFound expressions={expressions} instantMs={loaded.value?.frame.timeMs} />}
       samplesOf={({ frame }) => frame.rows}
     >
       {({ frame }) => (

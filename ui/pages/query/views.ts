@@ -3,7 +3,6 @@ import type { ComponentType } from 'preact';
 import { loadedComponent } from '../../parts/loaded-component.tsx';
 import type { QueryState } from './address.ts';
 import { GraphView } from './graph-view.tsx';
-import { TableView } from './table-view.tsx';
 
 const later = () => import('../../loaded-later.ts');
 
@@ -28,7 +27,7 @@ export interface View {
 export const views: readonly [View, ...View[]] = [
   { id: 'graph', title: 'Graph', Content: GraphView },
   { id: 'heatmap', title: 'Heatmap', Content: loadedComponent(async () => ({ default: (await later()).Heatmap })) },
-  { id: 'table', title: 'Table', Content: TableView },
+  { id: 'table', title: 'Table', Content: loadedComponent(async () => ({ default: (await later()).Table })) },
   { id: 'raw', title: 'Raw samples', Content: loadedComponent(async () => ({ default: (await later()).Raw })) },
   { id: 'explain', title: 'Explain', Content: loadedComponent(async () => ({ default: (await later()).Explain })) },
 ];

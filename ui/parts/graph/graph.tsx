@@ -1,26 +1,13 @@
 // A graph of series over time, with its legend: every page draws with this one. Dragging zooms; arrow keys move along the samples.
 import { type ReadonlySignal, useComputed, useSignal } from '@preact/signals';
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type uPlot from 'uplot';
 import { shortNumber, type Unit } from '../../base/numbers.ts';
-import { commonLabels, type Labels, withoutLabels } from '../../base/series.ts';
 import { isDark, zone } from '../../base/settings.ts';
 import { formatTime } from '../../base/time.ts';
 import { SeriesName } from '../series-name.tsx';
-import { useGrowth } from '../table.tsx';
-import { strokeOf } from './colours.ts';
-import { fitPlot, makePlot, plotData, type PlotValues, type Pointed } from './plot.ts';
-
-export interface GraphLine {
-  /** Tells it from the others, also after new samples have come. */
-  readonly key: string;
-  readonly labels: Labels;
-  /** For a line without labels: the expression that it is the result of. */
-  readonly name: string;
-  /** Tells which expression it belongs to, where there are several. */
-  readonly badge?: string | undefined;
-  readonly values: PlotValues;
-}
+import { type GraphLine, Legend, Swatch } from './legend.tsx';
+import { fitPlot, makePlot, plotData, type Pointed } from './plot.ts';
 
 export interface GraphProps {
   readonly label: string;
@@ -108,7 +95,7 @@ function Tip({ timesS, lines, unit, pointed }: TipProps) {
       <Swatch index={line} /> <strong>{shortNumber(value, unit, 6)}</strong>{' '}
       <span class="quiet-text">{formatTime((timesS[index] ?? 0) * 1000, zone.value)}</span>
       <br />
-      <SeriesName labels={pointedLine.labels} fallback={pointedLine.name} />
+      <SeriesName labels={pointedLine.labels} fallback={pointedLine.name} isInControl />
     </div>
   );
 }
@@ -121,94 +108,4 @@ function moveCursor(event: KeyboardEvent, plot: uPlot | undefined): void {
   const before = (plot.cursor.left ?? -1) < 0 ? times.length - step : (plot.cursor.idx ?? 0);
   const index = Math.min(times.length - 1, Math.max(0, before + step));
   plot.setCursor({ left: plot.valToPos(times[index] ?? 0, 'x'), top: plot.cursor.top ?? 0 });
-}
-
-interface LegendProps {
-  readonly timesS: readonly number[];
-  readonly lines: readonly GraphLine[];
-  readonly unit: Unit;
-  readonly pointed: ReadonlySignal<number | undefined>;
-  readonly hidden: ReadonlySet<string>;
-  readonly onHide: (hidden: ReadonlySet<string>) => void;
-}
-
-function Legend({ timesS, lines, unit, pointed, hidden, onHide }: LegendProps) {
-  const common = useMemo(() => commonLabels(lines.map(({ labels }) => labels)), [lines]);
-  const [drawnCount, end] = useGrowth(lines.length);
-  /** A click shows one line alone, and again all; with Ctrl or Shift it hides or shows one. */
-  const choose = (key: string, isOne: boolean): void => {
-    const others = lines.map((line) => line.key).filter((each) => each !== key);
-    const isAlone = !hidden.has(key) && others.every((each) => hidden.has(each));
-    if (!isOne) return onHide(new Set(isAlone ? [] : others));
-    const next = new Set(hidden);
-    if (!next.delete(key)) next.add(key);
-    onHide(next);
-  };
-  return (
-    <figcaption class="legend">
-      <p class="legend-head">
-        <PointedTime timesS={timesS} pointed={pointed} />
-        {Object.keys(common).length > 0 && (
-          <span>
-            All: <SeriesName labels={common} />
-          </span>
-        )}
-      </p>
-      <ul>
-        {lines.slice(0, drawnCount).map(({ key, labels, name, badge, values }, index) => (
-          <li key={key}>
-            <button
-              type="button"
-              aria-pressed={!hidden.has(key)}
-              title="Click: this one alone. Ctrl and click: hide or show."
-              onClick={(event) => choose(key, event.ctrlKey || event.metaKey || event.shiftKey)}
-            >
-              <PointedValue values={values} unit={unit} pointed={pointed} />
-              <Swatch index={index} />
-              {badge && <span class="badge">{badge}</span>}
-              <SeriesName labels={withoutLabels(labels, common)} fallback={name} />
-            </button>
-          </li>
-        ))}
-      </ul>
-      {end}
-    </figcaption>
-  );
-}
-
-function Swatch({ index }: { readonly index: number }) {
-  const { colour, dash } = strokeOf(index, isDark.value);
-  return (
-    <svg class="swatch" width="16" height="4" aria-hidden="true">
-      <line
-        x1="0"
-        x2="16"
-        y1="2"
-        y2="2"
-        stroke={colour}
-        stroke-width="3"
-        stroke-dasharray={dash.map((each) => each / 2).join(' ')}
-      />
-    </svg>
-  );
-}
-
-interface PointedProps {
-  readonly pointed: ReadonlySignal<number | undefined>;
-}
-
-function PointedTime({ timesS, pointed }: PointedProps & { readonly timesS: readonly number[] }) {
-  const timeS = timesS[pointed.value ?? timesS.length - 1];
-  return <time>{timeS === undefined ? '' : formatTime(timeS * 1000, zone.value)}</time>;
-}
-
-/** The value under the pointer, or the last one. */
-function PointedValue({ values, unit, pointed }: PointedProps & { readonly values: PlotValues; readonly unit: Unit }) {
-  const value =
-    (pointed.value === undefined ? values.findLast((each) => each !== null) : values[pointed.value]) ?? undefined;
-  return (
-    <span class="legend-value" title={value === undefined ? undefined : String(value)}>
-      {value === undefined ? '–' : shortNumber(value, unit)}
-    </span>
-  );
 }

@@ -33,3 +33,7 @@ export function heatRows(series: readonly Series[], { startS, stepS }: TimeWindo
     return { above, upTo, values };
   });
 }
+
+/** The largest value of a cell; 0 if there is none. */
+export const largestOf = (rows: readonly HeatRow[]): number =>
+  rows.reduce((largest, { values }) => values.reduce((most, value) => (value > most ? value : most), largest), 0);

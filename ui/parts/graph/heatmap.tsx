@@ -1,9 +1,10 @@
-// A histogram over time: the darker a cell, the more values fell into its bucket. The pointer, or arrow keys, tell what a cell holds.
-import { useEffect, useRef, useState } from 'preact/hooks';
+// A histogram over time: the stronger a cell's colour, the more values fell into its bucket. The pointer, or arrow keys, tell what
+// a cell holds.
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { shortNumber, type Unit } from '../../base/numbers.ts';
 import { isDark, zone } from '../../base/settings.ts';
-import { formatTime } from '../../base/time.ts';
-import type { HeatRow } from './heat.ts';
+import { formatTime, zoneName } from '../../base/time.ts';
+import { type HeatRow, largestOf } from './heat.ts';
 import { styleColour } from './style-colour.ts';
 
 interface HeatmapProps {
@@ -21,6 +22,7 @@ interface Cell {
 
 const rowPx = 24;
 const ticksCount = 5;
+const scaleShares = [0.1, 0.25, 0.5, 0.75, 1];
 /** So that rare values, the slow requests, can still be seen. */
 const shadeOf = (value: number, largest: number): number => (value > 0 ? 0.12 + 0.88 * Math.sqrt(value / largest) : 0);
 
@@ -35,8 +37,9 @@ export function Heatmap({ label, timesS, rows, unit }: HeatmapProps) {
   const canvas = useRef<HTMLCanvasElement>(null);
   const [cell, setCell] = useState<Cell>();
   const stepsCount = timesS.length;
+  const largest = useMemo(() => largestOf(rows), [rows]);
   useEffect(() => {
-    if (canvas.current) draw(canvas.current, rows, stepsCount);
+    if (canvas.current) draw(canvas.current, rows, stepsCount, largest);
   }, [rows, stepsCount, isDark.value]);
   const choose = ({ row, step }: Cell): void =>
     setCell({
@@ -82,8 +85,30 @@ export function Heatmap({ label, timesS, rows, unit }: HeatmapProps) {
           <span key={timeS}>{formatTime(timeS * 1000, zone.value).slice(5, 16)}</span>
         ))}
       </p>
-      <figcaption role="status">{cell ? textOf(rows[cell.row], timesS[cell.step], cell.step, unit) : ' '}</figcaption>
+      <figcaption>
+        <Scale largest={largest} />
+        <p>
+          <span class="quiet-text">Times are {zoneName(zone.value, (timesS.at(-1) ?? 0) * 1000)}.</span>{' '}
+          <span role="status">{cell && textOf(rows[cell.row], timesS[cell.step], cell.step, unit)}</span>
+        </p>
+      </figcaption>
     </figure>
+  );
+}
+
+/** Equal steps of colour, each with the value of a cell that has it. */
+function Scale({ largest }: { readonly largest: number }) {
+  if (largest === 0) return <p class="heatmap-scale">All buckets are empty.</p>;
+  const values = scaleShares.map((share) => share ** 2 * largest);
+  return (
+    <ol class="heatmap-scale" aria-label="Scale: the value of a cell by its colour">
+      {values.map((value) => (
+        <li key={value}>
+          <span style={{ opacity: shadeOf(value, largest) }} />
+          {shortNumber(value, '', 3)}
+        </li>
+      ))}
+    </ol>
   );
 }
 
@@ -100,10 +125,9 @@ function textOf(row: HeatRow | undefined, timeS = 0, step: number, unit: Unit): 
 }
 
 /** A pixel for each cell; the browser makes them as large as the place is. */
-function draw(canvas: HTMLCanvasElement, rows: readonly HeatRow[], stepsCount: number): void {
+function draw(canvas: HTMLCanvasElement, rows: readonly HeatRow[], stepsCount: number, largest: number): void {
   const context = canvas.getContext('2d');
   if (!context) return;
-  const largest = Math.max(...rows.flatMap(({ values }) => [...values].filter((value) => !Number.isNaN(value))), 0);
   context.clearRect(0, 0, stepsCount, rows.length);
   context.fillStyle = styleColour(canvas.parentElement ?? canvas, '--accent');
   for (const [index, { values }] of rows.entries()) {

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { type CsvSample, samplesCsv, saveFile } from '../../base/export.ts';
 import type { Loaded } from '../../base/loaded.ts';
+import { shortNumber } from '../../base/numbers.ts';
 import { Annotations, FailureNotice, isPartial } from '../notice.tsx';
 import type { Outcome, Run } from './runs.ts';
 
@@ -39,6 +40,7 @@ export function Result<Frame>({ loaded, summary, detail, empty, samplesOf, child
             <p>
               <span role="status">{`${isCut ? 'Partial: ' : ''}${summary(run)}`}</span>
               {detail && ` ${detail(run)}`}
+              <span class="result-took">, took {tookText(run)}</span>
             </p>
             <button
               type="button"
@@ -56,6 +58,12 @@ export function Result<Frame>({ loaded, summary, detail, empty, samplesOf, child
       )}
     </section>
   );
+}
+
+/** The expressions are sent together, so the slowest one counts. */
+function tookText({ outcomes }: Run<unknown>): string {
+  const tookMs = Math.max(1, ...outcomes.map((outcome) => Math.round(outcome.tookMs)));
+  return shortNumber(tookMs / 1000, 'seconds', 3);
 }
 
 /** As the node gave it, one element for each expression. */

@@ -13,6 +13,8 @@ export interface Outcome {
   readonly failure: ApiFailure | undefined;
   readonly warnings: readonly string[];
   readonly infos: readonly string[];
+  /** From the question until the whole answer was in the browser. */
+  readonly tookMs: number;
 }
 
 export const badgeOf = (index: number, count: number): string | undefined =>
@@ -25,10 +27,20 @@ async function outcomeOf(
   parameters: Parameters,
   signal: AbortSignal,
 ): Promise<Outcome> {
-  const none = { expression, badge, series: [], data: undefined, failure: undefined, warnings: [], infos: [] };
+  const none = {
+    expression,
+    badge,
+    series: [],
+    data: undefined,
+    failure: undefined,
+    warnings: [],
+    infos: [],
+    tookMs: 0,
+  };
+  const askedMs = performance.now();
   try {
     const { data, warnings, infos } = await askByForm<QueryData>(path, { query: expression, ...parameters }, signal);
-    return { ...none, data, series: seriesOf(data), warnings, infos };
+    return { ...none, data, series: seriesOf(data), warnings, infos, tookMs: performance.now() - askedMs };
   } catch (error) {
     if (!(error instanceof ApiFailure)) throw error;
     return { ...none, failure: error };
