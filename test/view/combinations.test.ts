@@ -15,6 +15,7 @@ import {
   randomTargets,
   scrapesCount,
   selectorOf,
+  sendUntilAccepted,
   sentSeries,
   type Target,
   write,
@@ -38,15 +39,10 @@ before(async () => {
 
 after(() => Promise.all([single.node.close(), cluster.close()]));
 
-async function post(url: string, path: string, form?: URLSearchParams): Promise<void> {
-  const response = await fetch(`${url}${path}`, { method: 'POST', body: form ?? null });
-  assert.equal(response.status, 204, await response.text());
-}
-
 function deleteAt(url: string, { startMs, endMs, of }: Delete): Promise<void> {
   const form = new URLSearchParams({ start: String(startMs / 1000), end: String(endMs / 1000) });
   for (const { target, server } of of) form.append('match[]', selectorOf(target, server));
-  return post(url, '/api/v1/admin/tsdb/delete_series', form);
+  return sendUntilAccepted(() => fetch(`${url}/api/v1/admin/tsdb/delete_series`, { method: 'POST', body: form }));
 }
 
 /** `urls`: the nodes with the option. */

@@ -1,11 +1,12 @@
 // Random targets and what servers send of them: each kind of sample, with and without a pair, at scrape intervals from seconds to hours,
 // with failed scrapes, outages and deletes. All are scraped around one moment.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { hourMs, minuteMs, secondMs, type SeededRandom } from '../../src/base/index.ts';
 import { type NativeHistogram, staleMarkerHigh, staleMarkerLow } from '../../src/model/index.ts';
 import { varintField } from '../../src/wasm/test-wire-requests.ts';
 import { encodeSymbolizedRequest, type SymbolizedSeries } from '../../src/wasm/test-wire-symbols.ts';
 import { encodeHistogramMessage, wrapSnappy } from '../../src/wire/index.ts';
-import { postWrite } from '../../src/server/test-node.ts';
+import { postWrite, writeHeaders } from '../../src/server/test-node.ts';
 import type { Scrape, Sent } from './model.ts';
 
 export const intervalsMs = [
@@ -163,11 +164,18 @@ export function sentSeries(labels: Readonly<Record<string, string>>, scrapes: re
   };
 }
 
-/** Throws unless everything is stored. */
-export async function write(url: string, series: readonly SymbolizedSeries[]): Promise<void> {
-  const response = await postWrite(url, wrapSnappy(encodeSymbolizedRequest(series)), {
-    'content-type': 'application/x-protobuf;proto=io.prometheus.write.v2.Request',
-    'content-encoding': 'snappy',
-  });
-  if (response.status !== 204) throw new Error(`${response.status} ${await response.text()}`);
+/** Repeats a request that gets 503, as clients must. Throws unless it gets 204 in the end. */
+export async function sendUntilAccepted(send: () => Promise<Response>): Promise<void> {
+  for (let triesLeft = 5; ; triesLeft--) {
+    const response = await send();
+    const text = await response.text();
+    if (response.status === 204) return;
+    if (response.status !== 503 || triesLeft === 0) throw new Error(`${response.status} ${text}`);
+    await sleep(secondMs);
+  }
+}
+
+export function write(url: string, series: readonly SymbolizedSeries[]): Promise<void> {
+  const headers = { ...writeHeaders, 'content-type': 'application/x-protobuf;proto=io.prometheus.write.v2.Request' };
+  return sendUntilAccepted(() => postWrite(url, wrapSnappy(encodeSymbolizedRequest(series)), headers));
 }

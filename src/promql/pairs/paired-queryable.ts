@@ -103,8 +103,8 @@ export class PairedQueryable implements Queryable {
     let reachMs = neighbourMs;
     const needsMore = ({ copies }: Pair, range: TimeRange): boolean => {
       control.check();
-      // A series without replica labels comes first, so all its samples count.
-      return copies.some((copy) => this.#replica.areOn(copy.labels) && reader.needsMore(copy, range, reachMs));
+      // All samples of a series without replica labels count.
+      return copies.some((copy) => this.#replica.areOn(copy.labels)) && reader.needsMore(copies, range, reachMs);
     };
     for (const furtherMs of furtherReachesMs) {
       lacking = lacking

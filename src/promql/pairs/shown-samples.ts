@@ -132,3 +132,14 @@ export function lacksNeighbour(
   const knownMs = reachMs + (side === 'start' ? timeMs - range.startMs : range.endMs - timeMs);
   return knownMs < intervalMaxMs && Math.abs(timeAt(timesMs, inner) - timeMs) > knownMs;
 }
+
+/** True if this server has no gap in `range` that a later server could fill with a sample whose interval is above `neighbourMs`. */
+export function hidesRareSamples({ samplesMs }: CopyTimeline, { startMs, endMs }: TimeRange): boolean {
+  const hiddenMs = gapShare * neighbourMs;
+  let hiddenUntilMs = startMs;
+  for (let i = indexFrom(samplesMs, startMs - hiddenMs); timeAt(samplesMs, i) - hiddenMs <= hiddenUntilMs; i++) {
+    hiddenUntilMs = timeAt(samplesMs, i) + hiddenMs;
+    if (hiddenUntilMs >= endMs) return true;
+  }
+  return false;
+}

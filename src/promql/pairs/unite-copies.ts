@@ -1,8 +1,18 @@
 // Reads the copies that two or more servers have scraped of one series, and unites their floats, histograms, stale markers and start
 // timestamps. shown-samples.ts decides which of them count. One reader serves all series of a query, one at a time, and owns the buffers.
+import { windowMs } from '../../base/index.ts';
 import { mergeSamples, SampleBuffer } from '../../model/index.ts';
 import type { SelectedSeries, TimeRange } from '../queryable.ts';
-import { indexFrom, intervalMaxMs, lacksNeighbour, neighbourMs, shownTimes, timelineOf } from './shown-samples.ts';
+import {
+  type CopyTimeline,
+  hidesRareSamples,
+  indexFrom,
+  intervalMaxMs,
+  lacksNeighbour,
+  neighbourMs,
+  shownTimes,
+  timelineOf,
+} from './shown-samples.ts';
 
 /** The copies of one series, the first server's first, and the range for which they were selected. */
 export interface SelectedCopies {
@@ -22,6 +32,8 @@ interface RangeKey extends TimeRange {
 }
 
 const sides = ['start', 'end'] as const;
+/** Reading both ends of a shorter range would decode the same chunks twice. */
+const readWholeMs = windowMs;
 
 export function widened<Range extends TimeRange>(range: Range, byMs: number): Range {
   return { ...range, startMs: range.startMs - byMs, endMs: range.endMs + byMs };
@@ -45,24 +57,32 @@ export class CopiesReader {
     this.#scratch = new SampleBuffer(256, admit);
   }
 
-  /** True if a copy that was selected with `reachMs` around `range` must be selected with more. Reads only near the ends of the range. */
-  needsMore(copy: SelectedSeries, range: TimeRange, reachMs: number): boolean {
+  /** True if copies that were selected with `reachMs` around `range` must be selected with more. */
+  needsMore(copies: readonly SelectedSeries[], range: TimeRange, reachMs: number): boolean {
     const selected = widened(range, reachMs);
-    const samples = this.#scratch;
-    const nearMs = 4 * reachMs;
-    if (selected.endMs - selected.startMs <= nearMs) {
-      copy.read(samples, selected);
-      const timeline = timelineOf(samples);
-      return sides.some((side) => lacksNeighbour(timeline, side, range, reachMs));
+    if (range.endMs - range.startMs > readWholeMs) {
+      return copies.some((copy) =>
+        sides.some((side) => lacksNeighbour(this.#outermost(copy, side, selected), side, range, reachMs)),
+      );
     }
-    return sides.some((side) => {
-      const edgeMs = side === 'start' ? selected.startMs : selected.endMs;
-      for (const depthMs of [nearMs, 2 * intervalMaxMs]) {
-        copy.read(samples, clipped(widened({ startMs: edgeMs, endMs: edgeMs }, depthMs), selected));
-        if (samples.count + (samples.histograms?.encoded.length ?? 0) >= 2) break;
-      }
-      return lacksNeighbour(timelineOf(samples), side, range, reachMs);
-    });
+    for (const copy of copies) {
+      copy.read(this.#scratch, selected);
+      const timeline = timelineOf(this.#scratch);
+      if (sides.some((side) => lacksNeighbour(timeline, side, range, reachMs))) return true;
+      if (hidesRareSamples(timeline, range)) break;
+    }
+    return false;
+  }
+
+  /** At least the two outermost timestamps on one side, unless these are too far inside to depend on anything outside. */
+  #outermost(copy: SelectedSeries, side: 'start' | 'end', selected: TimeRange): CopyTimeline {
+    const samples = this.#scratch;
+    const edgeMs = side === 'start' ? selected.startMs : selected.endMs;
+    for (const depthMs of [4 * neighbourMs, 2 * intervalMaxMs]) {
+      copy.read(samples, clipped(widened({ startMs: edgeMs, endMs: edgeMs }, depthMs), selected));
+      if (samples.count + (samples.histograms?.encoded.length ?? 0) >= 2) break;
+    }
+    return timelineOf(samples);
   }
 
   /** Replaces what `into` holds by the united samples of a range. */
