@@ -64,7 +64,10 @@ function within(timesMs: Float64Array, { startMs, endMs }: TimeRange): Float64Ar
 /** The timestamps in `range` at which the series shows a sample or stale marker of a server. `timelines`: the first server's first. */
 export function shownTimes(timelines: readonly CopyTimeline[], server: number, range: TimeRange): Float64Array {
   const own = timelines[server] as CopyTimeline;
-  const endsMs = within(own.markersMs, range).filter((timeMs) => timelines.every((each) => hasEnded(each, timeMs)));
+  const endsMs =
+    own.markersMs.length === 0
+      ? noTimes
+      : within(own.markersMs, range).filter((timeMs) => timelines.every((each) => hasEnded(each, timeMs)));
   if (server === 0) return joinTimes(within(own.samplesMs, range), endsMs);
   const earlierMs = timelines.slice(0, server).map(({ samplesMs }) => samplesMs);
   return joinTimes(endsMs, gapFillers(own, earlierMs.reduce(joinTimes), range));

@@ -157,6 +157,15 @@ function pickFloats(from: SampleBuffer, timesMs: Float64Array, into: SampleBuffe
   into.clear();
   into.reserve(Math.min(timesMs.length, from.count));
   const { timestampsMs, valueHalves, count } = from;
+  into.mayHoldStale = from.mayHoldStale;
+  // The usual case: the timestamps are a view of a stretch of the first server's floats.
+  if (timesMs.buffer === timestampsMs.buffer) {
+    const first = timesMs.byteOffset / timesMs.BYTES_PER_ELEMENT;
+    into.timestampsMs.set(timesMs);
+    into.values.set(from.values.subarray(first, first + timesMs.length));
+    into.count = timesMs.length;
+    return;
+  }
   let picked = 0;
   for (let i = 0, next = 0; i < count && next < timesMs.length;) {
     const aheadMs = (timestampsMs[i] as number) - (timesMs[next] as number);
@@ -170,7 +179,6 @@ function pickFloats(from: SampleBuffer, timesMs: Float64Array, into: SampleBuffe
     if (aheadMs >= 0) next++;
   }
   into.count = picked;
-  into.mayHoldStale = from.mayHoldStale;
 }
 
 function histogramsOf(shown: readonly Shown[]): SampleBuffer['histograms'] {
