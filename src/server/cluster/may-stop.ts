@@ -12,7 +12,7 @@ export function mayStop({ members, tolerance }: ClusterStatusPage): boolean {
   const present = members.filter(({ state }) => state !== 'left' && state !== 'removed');
   const self = present.find(({ isSelf }) => isSelf);
   // The cluster works without such a node already, or there is no other that could take over.
-  if (self?.presence !== 'here' || present.length === 1) return true;
+  if (!self || self.presence === 'starting' || self.presence === 'behind' || present.length === 1) return true;
   return tolerance?.level === 'full';
 }
 
