@@ -9,7 +9,7 @@ import { ClusterState } from './cluster-state/index.ts';
 
 const topic = 'join';
 /** What follows the header of a reply. */
-const details = struct({ acquaintances: list(text), formerCluster: optional(text) });
+export const introductionDetails = struct({ acquaintances: list(text), formerCluster: optional(text) });
 
 /** A node that asks for permission to found a cluster. */
 export interface Claimant {
@@ -69,7 +69,7 @@ export function answerWithoutCluster(
       code: isRefusing ? 'CLUSTER_FOUNDING' : 'CLUSTER_NONE',
       reason: isRefusing ? 'another founds a cluster, or this node is about to be of one' : 'of no cluster yet',
     });
-    details.write(writer, told);
+    introductionDetails.write(writer, told);
     return { kind, body: writer.copy() };
   };
 }
@@ -103,7 +103,7 @@ export async function introduce(
     return { store, clusterState: theirs, acquaintances: [], formerCluster: undefined };
   }
   if (code !== 'CLUSTER_NONE') throw new TimbalaError(code, `${to}: ${reason}`);
-  return { store, clusterState: undefined, ...details.read(reader) };
+  return { store, clusterState: undefined, ...introductionDetails.read(reader) };
 }
 
 /** Of all the nodes that are asked before one founds a cluster. */

@@ -295,7 +295,7 @@ test('if a node can’t start, it says why and has the right exit status', { tim
   const taken = run('--data-directory', newDirectory(), `--http-bind-addr=${running.url.slice('http://'.length)}`);
   assert.equal(taken.status, 1);
   assert.match(taken.stderr, /^HTTP_BIND_FAILED: .*EADDRINUSE/);
-  assert.match(run('--version').stdout, /^timbala \d+\.\d+\.\d+\n$/);
+  assert.match(run('--version').stdout, /^timbala \d+\.\d+\.\d+(?:-dev)?\n$/);
   assert.match(run('--help').stdout, /--retention=TIME,SIZE/);
   running.child.kill('SIGKILL');
 });

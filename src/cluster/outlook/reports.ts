@@ -32,7 +32,7 @@ const vitalsCodec = struct({
 /** What a node reports about its process and its disk. */
 export type MemberVitals = Encoded<typeof vitalsCodec>;
 
-const reportCodec = extensible(
+export const reportCodec = extensible(
   struct({
     /** False while it replays its WAL after a start. */
     isReplayed: boolean,

@@ -1,7 +1,9 @@
 // One example of each message between nodes, with a different value in each field. Members of other versions must get the same bytes.
 import { decode, encode, type Codec } from '../../../src/cluster/codec.ts';
+import { introductionDetails } from '../../../src/cluster/introduction.ts';
 import { decodeMetadata, encodeMetadata } from '../../../src/cluster/membership/metadata.ts';
 import * as messages from '../../../src/cluster/messages.ts';
+import { reportCodec } from '../../../src/cluster/outlook/reports.ts';
 import { type FrameEntry, readSampleFrame, SampleFrameWriter } from '../../../src/distributed/read/sample-frame.ts';
 import { readTextFrame, writeTextFrames } from '../../../src/distributed/read/text-frame.ts';
 import { decodeWanted, encodeWanted, type Wanted } from '../../../src/distributed/read/wanted.ts';
@@ -160,6 +162,24 @@ const ofProtocols: Readonly<Record<string, Example>> = {
     asked: [{ partition: 513, range: { first: 1, last: 200 }, digests: [{ windowStartMs: fromMs, ...digest }] }],
   }),
   'compare reply': ofCodec(messages.compareReply, { differing: [undefined, [fromMs, toMs]] }),
+  introduction: ofCodec(introductionDetails, { acquaintances: ['b:7947', 'c:7947'], formerCluster: clusterId }),
+  report: ofCodec(reportCodec, {
+    isReplayed: true,
+    heldCount: 40_000,
+    backlog: { dueCount: 3, doneCount: 4, leftMs: 5000 },
+    vitals: {
+      version: '1.2.3',
+      webUrl: 'http://a:9080',
+      startedMs: fromMs,
+      residentBytes: 6,
+      storedBytes: 7,
+      diskFreeBytes: 2 ** 40,
+      isDiskFull: false,
+      samplesPerMinute: 8,
+      queriesPerMinute: undefined,
+    },
+    rest: bytesOf(),
+  }),
 };
 
 type Entry = Omit<FrameEntry, 'timestampsAt'>;
