@@ -1,5 +1,6 @@
-// The node to which a `timbala` command connects: its URL and log-in.
-import { TimbalaError } from '../base/index.ts';
+// The node to which a `timbala` command connects: its URL and log-in, and why a request to it has failed.
+import { errorMessage, TimbalaError } from '../base/index.ts';
+import { httpAddressVariable } from './command-options.ts';
 
 export interface AskedNode {
   /** Without user and password. */
@@ -24,4 +25,78 @@ export function nodeAt(address: string): AskedNode {
   const encoded = btoa(String.fromCharCode(...new TextEncoder().encode(credentials)));
   const headers = credentials === ':' ? {} : { authorization: `Basic ${encoded}` };
   return { url: `${url.origin}${url.pathname.replace(/\/$/, '')}`, host: url.host, headers };
+}
+
+/** Why a request has failed. */
+export interface RequestFailure {
+  readonly reason: string;
+  /** Undefined: the cause is neither the log-in nor TLS. */
+  readonly remedy: string | undefined;
+}
+
+const clientCertificateRemedy =
+  'the node seems to demand a certificate of the client, and commands have none. Use a proxy that has one, or set ' +
+  'client_auth_type: VerifyClientCertIfGiven and add a user';
+
+const tlsRemedies: readonly (readonly [code: RegExp, remedy: string])[] = [
+  [
+    /SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)|CERT_UNTRUSTED/,
+    'TLS: the certificate of the node is not trusted. Set NODE_EXTRA_CA_CERTS to the file of its certificate authority',
+  ],
+  [/ALTNAME_INVALID/, 'TLS: use a name of the node that its certificate has, or add this name to the certificate'],
+  [/CERT_HAS_EXPIRED|CERT_NOT_YET_VALID/, 'TLS: renew the certificate of the node, or correct the clock here'],
+  [
+    /WRONG_VERSION_NUMBER|wrong version number|packet length too long/i,
+    'this port has no TLS. Use http://, not https://',
+  ],
+  [/certificate.required|bad.certificate|handshake.failure/i, `TLS: ${clientCertificateRemedy}`],
+  [/ERR_SSL|ERR_TLS|CERT_|EPROTO/, 'TLS: check tls_server_config in the web configuration file of the node'],
+];
+
+/** Explains why a request got no answer. */
+export function connectionFailure(error: unknown): RequestFailure {
+  // A name with several addresses fails once for each.
+  const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
+  const reason = errorMessage(first).trim();
+  const code = first instanceof Error && 'code' in first ? String(first.code) : '';
+  // Other messages have the name of the host, which may be any text.
+  const cause = code === 'EPROTO' ? `${code} ${reason}` : code;
+  return { reason, remedy: tlsRemedies.find(([pattern]) => pattern.test(cause))?.[1] };
+}
+
+/** Explains an answer with an error. `role`: the one that the request needs. */
+export function answerFailure(node: AskedNode, status: number, body: string, role: string): RequestFailure {
+  const reason = `${status} ${errorText(body)}`.trim();
+  const logIn = `${httpAddressVariable}=${node.url.replace('://', '://NAME:PASSWORD@')}`;
+  if (status === 401) {
+    const what = 'authorization' in node.headers ? 'correct the name and the password in' : 'to log in, set';
+    return { reason, remedy: `${what} ${logIn}, and leave out --http-addr` };
+  }
+  if (status === 403) return { reason, remedy: `log in as a user with the role ${role}: ${logIn}` };
+  return { reason, remedy: undefined };
+}
+
+/** The failure with its remedy, for a command that gives up. */
+export function failureText(node: AskedNode, { reason, remedy }: RequestFailure): string {
+  if (remedy !== undefined) return `${reason}; ${remedy}`;
+  // A port with TLS closes the connection of a client that it does not accept, and a proxy may answer 400.
+  if (/socket hang up|ECONNRESET|Parse Error|^400 .*HTTPS/s.test(reason)) {
+    if (node.url.startsWith('https:')) return `${reason}; ${clientCertificateRemedy}`;
+    return `${reason}; if the node has TLS, use ${node.url.replace('http:', 'https:')}`;
+  }
+  return `${reason}; name a running node by --http-addr`;
+}
+
+/** The page of another server may have any length. */
+const errorLengthMax = 1000;
+
+/** The error in the body of an answer, which is JSON or text. */
+export function errorText(body: string): string {
+  try {
+    const { error } = JSON.parse(body) as { readonly error?: unknown };
+    if (typeof error === 'string') return error;
+  } catch {
+    // Not JSON.
+  }
+  return body.trim().slice(0, errorLengthMax);
 }

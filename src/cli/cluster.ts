@@ -1,10 +1,10 @@
 // `timbala cluster …`: sends a request to a running node, and describes its answer.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { errorMessage, retentionText, secondMs, TimbalaError } from '../base/index.ts';
-import { SystemClock } from '../node/index.ts';
+import { retentionText, secondMs, TimbalaError } from '../base/index.ts';
+import { requestHttp, SystemClock } from '../node/index.ts';
 import { type ClusterStatusPage, mayStop } from '../server/index.ts';
 import type { ClusterCommand } from './arguments.ts';
-import { type AskedNode, nodeAt } from './asked-node.ts';
+import { type AskedNode, connectionFailure, failureText, nodeAt } from './asked-node.ts';
 
 /** Returns the text to print. Throws CLUSTER_NOT_REACHED, CLUSTER_REFUSED, CLUSTER_NEEDS_NODE. */
 export async function runClusterCommand(
@@ -73,11 +73,10 @@ async function request(
 ): Promise<{ url: string; response: Response; body: string }> {
   const url = `${node.url}/${path}`;
   try {
-    const response = await fetch(url, { method, headers: node.headers, signal: AbortSignal.timeout(timeoutMs) });
+    const response = await requestHttp(url, { method, headers: node.headers, signal: AbortSignal.timeout(timeoutMs) });
     return { url, response, body: await response.text() };
   } catch (cause) {
-    const reason = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause;
-    throw new TimbalaError('CLUSTER_NOT_REACHED', `${url}: ${errorMessage(reason)}; name a node by --http-addr`);
+    throw new TimbalaError('CLUSTER_NOT_REACHED', `${url}: ${failureText(node, connectionFailure(cause))}`);
   }
 }
 

@@ -1,8 +1,16 @@
 // The requests of `timbala export` to a running node. They are repeated while the node is busy or restarts.
-import { errorMessage, minuteMs, present, secondMs, TimbalaError } from '../base/index.ts';
+import { minuteMs, present, secondMs, TimbalaError } from '../base/index.ts';
 import type { ExportNode } from '../export/index.ts';
+import { type OutgoingRequest, requestHttp } from '../node/index.ts';
 import type { Clock } from '../ports/index.ts';
-import type { AskedNode } from './asked-node.ts';
+import {
+  answerFailure,
+  type AskedNode,
+  connectionFailure,
+  errorText,
+  failureText,
+  type RequestFailure,
+} from './asked-node.ts';
 
 const patienceMs = 5 * minuteMs;
 const retryAfterMs = 2 * secondMs;
@@ -21,32 +29,31 @@ export function exportNodeAt(node: AskedNode, { clock, isPartial, warn }: Export
   let hasGivenSamples = false;
   const ask = async <Answer>(
     path: string,
-    init: RequestInit,
+    init: OutgoingRequest,
     take: (response: Response) => Promise<Answer>,
   ): Promise<Answer> => {
     const endMs = clock.monotonicMs() + patienceMs;
     for (;;) {
-      let reason: string;
+      let failure: RequestFailure;
       try {
-        const response = await fetch(`${node.url}/api/v1/${path}`, init);
+        const response = await requestHttp(`${node.url}/api/v1/${path}`, init);
         if (response.ok) return await take(response);
-        reason = errorText(await response.text());
-        if (response.status === 422) throw new TimbalaError('EXPORT_TOO_LARGE', reason);
-        if (response.status < 500) throw refused(`${response.status} ${reason}`);
+        const body = await response.text();
+        if (response.status === 422) throw new TimbalaError('EXPORT_TOO_LARGE', errorText(body));
+        if (response.status < 500) throw refused(answerFailure(node, response.status, body, 'read'));
+        const reason = errorText(body);
+        const isIncomplete = reason.startsWith('READ_INCOMPLETE');
+        failure = { reason, remedy: isIncomplete ? 'to export the samples that there are, add --partial' : undefined };
       } catch (cause) {
         if (cause instanceof TimbalaError) throw cause;
-        reason = errorMessage(cause instanceof Error && cause.cause !== undefined ? cause.cause : cause);
+        failure = connectionFailure(cause);
       }
-      if (!hasGivenSamples || clock.monotonicMs() > endMs) throw refused(reason);
+      if (!hasGivenSamples || clock.monotonicMs() > endMs) throw refused(failure);
       await new Promise<void>((resolve) => clock.setTimer(retryAfterMs, resolve));
     }
   };
-  const refused = (reason: string): TimbalaError => {
-    const advice = reason.startsWith('READ_INCOMPLETE')
-      ? 'to export the samples that there are, add --partial'
-      : 'name a running node by --http-addr';
-    return new TimbalaError('EXPORT_REFUSED', `${node.url}: ${reason}; ${advice}`);
-  };
+  const refused = (failure: RequestFailure): TimbalaError =>
+    new TimbalaError('EXPORT_REFUSED', `${node.url}: ${failureText(node, failure)}`);
   return {
     ask: async (path, form) => {
       form.set('partial_response', String(isPartial));
@@ -68,12 +75,4 @@ export function exportNodeAt(node: AskedNode, { clock, isPartial, warn }: Export
       return present(answer, 'body of an answer');
     },
   };
-}
-
-function errorText(body: string): string {
-  try {
-    return (JSON.parse(body) as { readonly error: string }).error;
-  } catch {
-    return body.trim();
-  }
 }

@@ -1,59 +1,61 @@
-// Sends write requests to a running node, and repeats them while it is busy or restarts.
-import { errorMessage, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
+// Sends write requests to a running node, and repeats them while it is busy or restarts. They need the role `write`
+// only.
+import { minuteMs, secondMs, TimbalaError } from '../base/index.ts';
+import { requestHttp } from '../node/index.ts';
 import type { Clock } from '../ports/index.ts';
-import type { AskedNode } from './asked-node.ts';
+import { answerFailure, type AskedNode, connectionFailure, failureText, type RequestFailure } from './asked-node.ts';
 
 /** How long to repeat a request while the node is busy or restarts. */
 const patienceMs = 10 * minuteMs;
 const retryAfterMs = 2 * secondMs;
+/** A request without series, as a snappy block. */
+const emptyRequest = Uint8Array.of(0);
 
-/** Checks that the node answers. Throws IMPORT_REFUSED. */
-export async function demandNode({ url, headers }: AskedNode): Promise<void> {
-  let reason: string;
-  try {
-    const response = await fetch(`${url}/api/v1/status/buildinfo`, { headers });
-    const text = await response.text();
-    if (response.ok) return;
-    reason = `${response.status} ${text.trim()}`;
-  } catch (cause) {
-    reason = errorMessage(cause instanceof Error && cause.cause !== undefined ? cause.cause : cause);
-  }
-  throw new TimbalaError('IMPORT_REFUSED', `${url}: ${reason}; name a running node by --http-addr`);
+interface WriteFailure extends RequestFailure {
+  /** Undefined: there was no answer. */
+  readonly status?: number;
+}
+
+/** Checks that the node answers, and lets this user write. Throws IMPORT_REFUSED. */
+export async function demandNode(node: AskedNode): Promise<void> {
+  const failure = await tryWrite(node, emptyRequest);
+  if (typeof failure === 'number') return;
+  // A node that is busy gives a code. A proxy that reaches no node gives none.
+  if (/^503 [A-Z_]+: /.test(failure.reason)) return;
+  throw new TimbalaError('IMPORT_REFUSED', `${node.url}: ${failureText(node, failure)}`);
 }
 
 /** Returns the number of samples that the node has skipped. Throws IMPORT_REFUSED. */
 export async function writeToNode(node: AskedNode, body: Uint8Array<ArrayBuffer>, clock: Clock): Promise<number> {
-  const url = `${node.url}/api/v1/write`;
+  const endMs = clock.monotonicMs() + patienceMs;
+  for (;;) {
+    const failure = await tryWrite(node, body);
+    if (typeof failure === 'number') return failure;
+    const { status, reason, remedy } = failure;
+    const isTemporary = status === undefined ? remedy === undefined : status >= 500 || status === 429;
+    if (!isTemporary || clock.monotonicMs() > endMs) {
+      const text = remedy === undefined ? reason : `${reason}; ${remedy}`;
+      throw new TimbalaError('IMPORT_REFUSED', `${node.url}/api/v1/write: ${text}`);
+    }
+    await new Promise<void>((resolve) => clock.setTimer(retryAfterMs, resolve));
+  }
+}
+
+async function tryWrite(node: AskedNode, body: Uint8Array): Promise<number | WriteFailure> {
   const headers = {
     ...node.headers,
     'content-type': 'application/x-protobuf',
     'content-encoding': 'snappy',
     'x-prometheus-remote-write-version': '0.1.0',
   };
-  const endMs = clock.monotonicMs() + patienceMs;
-  for (;;) {
-    const failure = await tryWrite(url, headers, body);
-    if (typeof failure === 'number') return failure;
-    if (!failure.isTemporary || clock.monotonicMs() > endMs) {
-      throw new TimbalaError('IMPORT_REFUSED', `${url}: ${failure.reason}`);
-    }
-    await new Promise<void>((resolve) => clock.setTimer(retryAfterMs, resolve));
-  }
-}
-
-async function tryWrite(
-  url: string,
-  headers: Readonly<Record<string, string>>,
-  body: Uint8Array<ArrayBuffer>,
-): Promise<number | { readonly reason: string; readonly isTemporary: boolean }> {
   try {
-    const response = await fetch(url, { method: 'POST', headers, body });
+    const response = await requestHttp(`${node.url}/api/v1/write`, { method: 'POST', headers, body });
+    const { status, ok } = response;
     const text = await response.text();
-    if (response.ok) return Number(response.headers.get('x-timbala-skipped-samples') ?? 0);
-    const isTemporary = response.status >= 500 || response.status === 429;
-    return { reason: `${response.status} ${text.trim()}`, isTemporary };
+    // Only 204 means stored. The log-in page of a proxy comes with 200.
+    if (status === 204) return Number(response.headers.get('x-timbala-skipped-samples') ?? 0);
+    return { status, ...answerFailure(node, status, ok ? 'is not the answer of a node to a write' : text, 'write') };
   } catch (cause) {
-    const reason = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause;
-    return { reason: errorMessage(reason), isTemporary: true };
+    return connectionFailure(cause);
   }
 }

@@ -4,6 +4,7 @@ export { NodeDisk } from './disk.ts';
 export { readFolder } from './folder.ts';
 export { NodeHashes } from './hashes.ts';
 export { FetchClient } from './http-client.ts';
+export { type OutgoingRequest, requestHttp } from './http-request.ts';
 export { type InputFile, openInputFile } from './input-file.ts';
 export { loadKernels } from './kernels.ts';
 export { type LogLevel, PinoLog } from './log.ts';

@@ -1,0 +1,65 @@
+// HTTP requests of commands to a node. `fetch` is of no use for them: it refuses the ports that browsers block, such as
+// 6000 and 10080, and a node may listen on any port.
+import { type IncomingMessage, request as plainRequest } from 'node:http';
+import { Readable } from 'node:stream';
+import { hasCode, minuteMs } from '../base/index.ts';
+
+const idleMsMax = 5 * minuteMs;
+const redirectsMax = 5;
+/** 303 is missing: it leads to a page for people, such as a log-in. */
+const redirects = new Set([301, 302, 307, 308]);
+const withoutBody = new Set([204, 205, 304]);
+
+export interface OutgoingRequest {
+  /** Default: GET. */
+  readonly method?: string;
+  /** Names in lower case. */
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: Uint8Array;
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * Resolves when the head of the answer has arrived. Follows redirects with the same method and body. Rejects with the
+ * error of the socket, whose `code` tells the cause, or with the reason of the signal.
+ */
+export async function requestHttp(address: string, request: OutgoingRequest = {}): Promise<Response> {
+  let url = new URL(address);
+  const headers = { ...request.headers };
+  for (let count = 0; ; count++) {
+    const answer = await send(url, { ...request, headers });
+    const { statusCode: status = 0, headers: given } = answer;
+    if (!redirects.has(status) || given.location === undefined || count === redirectsMax) {
+      const init = {
+        status,
+        headers: Object.entries(given).map(([name, value]): [string, string] => [name, String(value)]),
+      };
+      if (!withoutBody.has(status)) return new Response(Readable.toWeb(answer), init);
+      answer.resume();
+      return new Response(null, init);
+    }
+    answer.resume();
+    const next = new URL(given.location, url);
+    // The log-in is meant for one server only.
+    if (next.origin !== url.origin) delete headers['authorization'];
+    url = next;
+  }
+}
+
+async function send(url: URL, outgoing: OutgoingRequest): Promise<IncomingMessage> {
+  const { body, ...options } = outgoing;
+  // A node does not need the memory of TLS unless it has certificates.
+  const request = url.protocol === 'https:' ? (await import('node:https')).request : plainRequest;
+  return await new Promise((resolve, reject) => {
+    const sent = request(url, { ...options, timeout: idleMsMax }, resolve);
+    let isAnswered = false;
+    sent.on('response', () => (isAnswered = true));
+    sent.on('timeout', () => sent.destroy(new Error(`no answer for ${idleMsMax / minuteMs} minutes`)));
+    sent.on('error', (error) => {
+      // The server may close an idle connection at the moment in which it is used again.
+      if (sent.reusedSocket && !isAnswered && hasCode(error, 'ECONNRESET')) resolve(send(url, outgoing));
+      else reject(options.signal?.aborted ? options.signal.reason : error);
+    });
+    sent.end(body);
+  });
+}
