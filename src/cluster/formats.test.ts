@@ -14,10 +14,18 @@ test('a format is common when every member reads it, by its last list, else by t
     return Object.fromEntries(commonFormats(clusterState, 'a', (node) => told.get(node)));
   };
   assert.deepEqual(common(1), { samples: 1 });
-  assert.deepEqual(common(ownEdition), { samples: 1, record: 1, deletes: 1, report: 1, spans: 1, histograms: 1 });
+  assert.deepEqual(common(ownEdition), {
+    samples: 1,
+    record: 1,
+    deletes: 1,
+    report: 1,
+    spans: 1,
+    histograms: 1,
+    metadata: 1,
+  });
   assert.deepEqual(
     common(ownEdition + 7),
-    { samples: 1, record: 1, deletes: 1, report: 1, spans: 1, histograms: 1 },
+    { samples: 1, record: 1, deletes: 1, report: 1, spans: 1, histograms: 1, metadata: 1 },
     'a later version reads all that this one does',
   );
   told.set('b', lastRelease);
@@ -27,7 +35,15 @@ test('a format is common when every member reads it, by its last list, else by t
     'it went back to an older version, whatever the cluster state says',
   );
   told.set('b', new Map([...ownFormats, ['samples', 3]]));
-  assert.deepEqual(common(ownEdition), { samples: 1, record: 1, deletes: 1, report: 1, spans: 1, histograms: 1 });
+  assert.deepEqual(common(ownEdition), {
+    samples: 1,
+    record: 1,
+    deletes: 1,
+    report: 1,
+    spans: 1,
+    histograms: 1,
+    metadata: 1,
+  });
 });
 
 test('who is no member any more holds up no format', () => {
@@ -41,5 +57,6 @@ test('who is no member any more holds up no format', () => {
     report: 1,
     spans: 1,
     histograms: 1,
+    metadata: 1,
   });
 });

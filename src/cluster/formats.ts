@@ -20,36 +20,22 @@ export type Formats = ReadonlyMap<string, number>;
  *
  * `samples`: samples between nodes; `record`: the cluster state; `deletes`: its field that allows deleted ranges to be written
  * again; `report`: what members report for operators; `spans`: how a question was processed; `histograms`: samples that
- * represent histograms.
+ * represent histograms; `metadata`: type, help and unit of metrics.
  */
-const editions: readonly Formats[] = [
-  new Map(),
-  new Map([['samples', 1]]),
-  new Map([
-    ['samples', 1],
-    ['record', 1],
-  ]),
-  new Map([
-    ['samples', 1],
-    ['record', 1],
-    ['deletes', 1],
-  ]),
-  new Map([
-    ['samples', 1],
-    ['record', 1],
-    ['deletes', 1],
-    ['report', 1],
-    ['spans', 1],
-  ]),
-  new Map([
-    ['samples', 1],
-    ['record', 1],
-    ['deletes', 1],
-    ['report', 1],
-    ['spans', 1],
-    ['histograms', 1],
-  ]),
+const additions: readonly (readonly string[])[] = [
+  [],
+  ['samples'],
+  ['record'],
+  ['deletes'],
+  ['report', 'spans'],
+  ['histograms'],
+  ['metadata'],
 ];
+
+/** Each edition reads version 1 of its own additions and of all earlier ones. */
+const editions: readonly Formats[] = additions.map(
+  (_, edition) => new Map(additions.slice(0, edition + 1).flatMap((names) => names.map((name) => [name, 1]))),
+);
 
 export const ownEdition = editions.length - 1;
 export const ownFormats: Formats = editions[ownEdition] ?? new Map();

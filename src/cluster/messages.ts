@@ -147,3 +147,8 @@ export const writeRequest = struct({
   /** The receiver does not own the samples, and may refuse them if it is busy. */
   isHint: boolean,
 });
+
+/** Asks for the metadata of metrics in the groups, from `firstGroup` on, in which the other node has other digests. */
+export const metadataRequest = struct({ digests: list(uvarint), firstGroup: uvarint });
+/** `nextGroup`: where the next request goes on, if the reply was full. */
+export const metadataReply = struct({ nextGroup: optional(uvarint), entries: bytes });

@@ -10,6 +10,7 @@ import { clusterStateAtStart } from './enter.ts';
 import { Exchange } from './exchange.ts';
 import { commonFormats, editionOf, type ToldFormats } from './formats.ts';
 import { Greeter } from './hello.ts';
+import { MetadataPuller } from './metric-metadata.ts';
 import { type ClusterNodeOptions, type ClusterPorts, decisionsOf, timingOf } from './options.ts';
 import {
   Backlog,
@@ -63,6 +64,7 @@ export class ClusterNode {
   readonly #backoff: Backoff;
   readonly #backlog = new Backlog();
   readonly #reports: Reports;
+  readonly #metadata: MetadataPuller | undefined;
   readonly #vitals: NonNullable<ClusterPorts['vitals']>;
   /** Members that have this node's entry on disk, while it joins. */
   readonly #storedBy = new Set<OwnerToken>();
@@ -104,6 +106,12 @@ export class ClusterNode {
     void new RepairAnswerer(context, leases);
     this.repairer = new Repairer(context, this.#backoff, leases, () => random.float());
     this.dropper = new Dropper(this.state, timing, () => this.tellAll());
+    this.#metadata =
+      ports.metricMetadata &&
+      new MetadataPuller(
+        { ...context, toldFormats: this.#toldFormats, random: () => random.float() },
+        ports.metricMetadata,
+      );
     this.#vitals = ports.vitals ?? (() => undefined);
     this.#reports = new Reports(this.state, this.#exchange, this.#toldFormats, timing.askDeadlineMs, () =>
       this.#report(),
@@ -184,6 +192,7 @@ export class ClusterNode {
     this.#timer?.cancel();
     this.repairer.stop();
     this.dropper.stop();
+    this.#metadata?.stop();
   }
 
   #tick(): void {

@@ -4,6 +4,7 @@ import type { LocalStore, NodeName, PeerLinks } from './contracts.ts';
 import { type Decisions, decisions } from './decisions.ts';
 import type { ToldFormats } from './formats.ts';
 import type { ClusterState } from './cluster-state/index.ts';
+import type { LocalMetadata } from './metric-metadata.ts';
 import type { MemberVitals } from './outlook/index.ts';
 import type { Liveness } from './status.ts';
 import type { RetentionWish } from './retention.ts';
@@ -43,6 +44,8 @@ export interface ClusterPorts {
   readonly visitors?: () => readonly string[];
   /** What this node reports to operators about its process and disk. */
   readonly vitals?: () => MemberVitals | undefined;
+  /** Type, help and unit of metrics. Left out: the node does not exchange them. */
+  readonly metricMetadata?: LocalMetadata;
   /** Called with the cluster state at the start, and with every one that takes effect. */
   readonly onClusterState?: (clusterState: ClusterState) => void;
 }

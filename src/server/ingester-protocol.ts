@@ -5,6 +5,7 @@ import type {
   DeleteRuleRequest,
   CompactorReport,
   IngesterStatus,
+  MetadataDifference,
   MetadataPage,
   ReplayReport,
   StoreIdentity,
@@ -29,6 +30,14 @@ export type IngesterHandlers = {
   readonly status: (argument: undefined) => IngesterStatus;
   readonly metadata: (argument: { readonly metric: string | undefined }) => MetadataPage;
   readonly metadataOf: (argument: { readonly metrics: readonly string[] }) => MetadataPage['entries'];
+  /** This and the next two serve the exchange of metadata with other members. */
+  readonly metadataDigests: (argument: undefined) => readonly number[];
+  readonly metadataDifference: (argument: {
+    readonly digests: readonly number[];
+    readonly firstGroup: number;
+  }) => MetadataDifference;
+  readonly mergeMetadata: (entries: Uint8Array) => void;
+  /** Writes the head to parts, and the metadata to its file. */
   readonly flush: (argument: undefined) => Promise<void>;
   /** Only on a single node. Resolves when the deletes are durable. */
   readonly delete: (rules: readonly DeleteRuleRequest[]) => Promise<void>;

@@ -42,9 +42,9 @@ export class TestCluster {
     return present(this.nodes[index], 'a node');
   }
 
-  /** Starts a closed node again on its disk. */
-  async startAgain(index: number): Promise<void> {
-    this.nodes[index] = await this.#startOne(index, this.at(index).disk);
+  /** Starts a closed node again on its disk, or on another one. */
+  async startAgain(index: number, disk = this.at(index).disk): Promise<void> {
+    this.nodes[index] = await this.#startOne(index, disk);
   }
 
   async close(): Promise<void> {

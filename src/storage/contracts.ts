@@ -81,7 +81,7 @@ export interface ReplayReport {
   readonly damage: readonly DamageReport[];
 }
 
-/** Type, help and unit of metric families, from the metadata of write requests; kept in memory only. */
+/** Type, help and unit of metric families, from the metadata of write requests. */
 export interface MetadataPage {
   readonly entries: readonly MetricMetadata[];
   /** Some entries were dropped, because there are limits for their number and size. */

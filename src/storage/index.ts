@@ -32,6 +32,8 @@ export { Compactor, type CompactorMemory, type CompactorOptions } from './compac
 export { labelsBytesUsual } from './label-memory.ts';
 export { Ingester, type IngesterOptions, type ReplicationOptions } from './ingester/ingester.ts';
 export { defaultIngesterLimits, type IngesterLimits } from './ingester/limits.ts';
+export { MetadataFile } from './ingester/metadata-file.ts';
+export type { MetadataDifference } from './ingester/metadata-store.ts';
 export { Reader, type ReaderOptions } from './reader/reader.ts';
 export { type ReadControl, type ReadRequest, ReadSession } from './reader/session.ts';
 export { CellReader } from './partitions/cell-reader.ts';

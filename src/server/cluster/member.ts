@@ -234,6 +234,7 @@ export class ClusterMember {
   #startNode(): Promise<ClusterNode> {
     const { config, retention, isRetentionGiven } = this.#options;
     const { clock, random, log } = this.#ports;
+    const { ingester } = this.#options.actors;
     const address = peerAddressText(config.gossipAdvertise);
     const peers = config.peers.map(peerAddressText);
     const wish = { durationMs: retention.timeMs, isGiven: isRetentionGiven };
@@ -249,6 +250,11 @@ export class ClusterMember {
         toldFormats: (name) => this.#links.toldFormats(name),
         visitors: () => this.#gossip.members().flatMap((each) => (each.isAlive && each.metadata?.peerAddress) || []),
         vitals: this.#options.vitals,
+        metricMetadata: {
+          digests: () => ingester.call('metadataDigests', undefined),
+          difference: (request) => ingester.call('metadataDifference', request),
+          merge: (entries) => ingester.call('mergeMetadata', entries),
+        },
         onClusterState: (clusterState) => this.#onClusterState(clusterState),
       },
     );

@@ -3,7 +3,13 @@
 // cluster's protocols.
 import { errorMessage, present, RpcPeer } from '../../base/index.ts';
 import { ingesterForReplica, serveReplicaIngester, watchLosses } from '../../distributed/index.ts';
-import { identifyStore, Ingester, type ReplicationOptions, type StoreIdentity } from '../../storage/index.ts';
+import {
+  identifyStore,
+  Ingester,
+  MetadataFile,
+  type ReplicationOptions,
+  type StoreIdentity,
+} from '../../storage/index.ts';
 import type { IngesterHandlers } from '../ingester-protocol.ts';
 import { type BodyMessage, packResult, type ResultMessage } from '../write-messages.ts';
 import { ReaderConnections } from './readers.ts';
@@ -28,6 +34,7 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     },
     ...(replica ? { replication } : {}),
   });
+  const metadataFile = new MetadataFile(ingester.metadata, storage, role.fail);
   const readers = new ReaderConnections((channel) => ingester.serve(channel));
   let identity: StoreIdentity | undefined;
   if (replica) {
@@ -54,9 +61,18 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     status: () => ingester.status(),
     metadata: ({ metric }) => ingester.metadata.page(metric),
     metadataOf: ({ metrics }) => ingester.metadata.of(metrics),
-    flush: () => ingester.flushNow(),
+    metadataDigests: () => ingester.metadata.digests(),
+    metadataDifference: ({ digests, firstGroup }) => ingester.metadata.difference(digests, firstGroup),
+    mergeMetadata: (entries) => ingester.metadata.merge(entries),
+    flush: () => {
+      metadataFile.save();
+      return ingester.flushNow();
+    },
     delete: (rules) => ingester.delete(rules),
-    close: () => ingester.close(),
+    close: () => {
+      metadataFile.close();
+      return ingester.close();
+    },
   };
   void new RpcPeer(role.channel, handlers);
 }

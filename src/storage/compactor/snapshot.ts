@@ -4,6 +4,7 @@
 //
 // The node never reads, merges or removes snapshots. Only unfinished ones are removed, after a crash.
 import type { Clock, Disk, Log, Random } from '../../ports/index.ts';
+import { metadataStateName } from '../ingester/metadata-file.ts';
 import { manifestPath } from '../manifest/manifest-reader.ts';
 import type { Manifest } from '../manifest/manifest-file.ts';
 import { StateFiles } from '../state/state-files.ts';
@@ -96,7 +97,9 @@ function linkFiles(disk: Disk, from: string, to: string): void {
  * the snapshot is a new store.
  */
 function linkStates(disk: Disk, target: string): void {
-  if (disk.exists(retentionStateName)) disk.link(retentionStateName, `${target}/${retentionStateName}`);
+  for (const name of [retentionStateName, metadataStateName]) {
+    if (disk.exists(name)) disk.link(name, `${target}/${name}`);
+  }
   const ofCluster = new StateFiles(disk, () => undefined);
   const names = ofCluster.names().filter((name) => name !== storeStateName);
   if (names.length === 0) return;

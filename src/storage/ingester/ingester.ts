@@ -229,7 +229,7 @@ export class Ingester {
     const batch = this.#ingest.decode(body, { minMs: Math.max(fromMs, Number.MIN_SAFE_INTEGER), maxMs }, version);
     // Before anything can fail: if the client has to send the request again, the kernel leaves out metadata that it has handed out within a
     // minute.
-    for (const entry of batch.metadata) this.metadata.add(entry);
+    this.metadata.add(batch.metadata, this.#options.clock.nowMs());
     if (takesCompanions && batch.hasMoreThanFloats) this.#allowance.assert();
     return batch;
   }

@@ -1,0 +1,85 @@
+// Makes type, help and unit of metrics the same on all members (docs/formats/metadata.md). Each node regularly sends digests to a random
+// member, which answers with its entries wherever they differ. So a node that was away or is empty needs no other way to catch up.
+import { errorMessage } from '../base/index.ts';
+import type { Timer } from '../ports/index.ts';
+import type { Encoded } from './codec.ts';
+import type { NodeName } from './contracts.ts';
+import type { Exchange, Question } from './exchange.ts';
+import type { ToldFormats } from './formats.ts';
+import { metadataReply, metadataRequest } from './messages.ts';
+import type { NodeState } from './node-state.ts';
+import type { ClusterTiming } from './timing.ts';
+
+type Request = Encoded<typeof metadataRequest>;
+type Reply = Encoded<typeof metadataReply>;
+
+/** This node's metadata of metrics. Only storage reads the entries. */
+export interface LocalMetadata {
+  digests(): Promise<readonly number[]>;
+  difference(request: Request): Promise<Reply>;
+  merge(entries: Uint8Array): Promise<void>;
+}
+
+/** Sent only to members that read the format `metadata`. */
+const question: Question<Request, Reply> = {
+  kind: 'compare',
+  topic: 'metadata',
+  request: metadataRequest,
+  reply: metadataReply,
+};
+
+export interface MetadataContext {
+  readonly state: NodeState;
+  readonly exchange: Exchange;
+  readonly timing: ClusterTiming;
+  readonly toldFormats: ToldFormats;
+  /** From 0 to below 1. */
+  readonly random: () => number;
+}
+
+export class MetadataPuller {
+  readonly #context: MetadataContext;
+  readonly #local: LocalMetadata;
+  /** A member that is stuck must not keep this node from asking the others. */
+  readonly #beingAsked = new Set<NodeName>();
+  #timer: Timer | undefined;
+
+  /** Also answers other members. Runs until `stop`. */
+  constructor(context: MetadataContext, local: LocalMetadata) {
+    this.#context = context;
+    this.#local = local;
+    context.exchange.answer(question, async ({ body }) => ({ body: await local.difference(body) }));
+    this.#tick();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  #tick(): void {
+    const { state, timing, toldFormats, random } = this.#context;
+    this.#timer = state.clock.setTimer(timing.exchangeIntervalMs, () => this.#tick());
+    const others = state.clusterState.members.filter(
+      ({ name }) => name !== state.name && toldFormats(name)?.has('metadata') && !this.#beingAsked.has(name),
+    );
+    const peer = others[Math.floor(random() * others.length)];
+    if (peer) void this.#pull(peer.name);
+  }
+
+  async #pull(peer: NodeName): Promise<void> {
+    const { state, exchange, timing } = this.#context;
+    this.#beingAsked.add(peer);
+    try {
+      for (let firstGroup: number | undefined = 0; firstGroup !== undefined;) {
+        const request: Request = { digests: await this.#local.digests(), firstGroup };
+        const { body } = await exchange.ask(peer, question, request, timing.copyDeadlineMs);
+        await this.#local.merge(body.entries);
+        firstGroup = body.nextGroup;
+      }
+    } catch (error) {
+      state.log.debug('metadata-not-exchanged', { peer, reason: errorMessage(error) });
+    } finally {
+      this.#beingAsked.delete(peer);
+    }
+  }
+}

@@ -1,0 +1,47 @@
+// Type, help and unit of metric families as bytes: the content of the file `metadata`, and what members send each other
+// (docs/formats/metadata.md).
+import { ByteReader, ByteWriter, TimbalaError } from '../../base/index.ts';
+import type { MetricMetadata } from '../../wasm/index.ts';
+
+const version = 1;
+
+export interface MetadataEntry extends MetricMetadata {
+  /** When a client last sent these texts, to within an hour. Of two entries for one metric, the later one stays. */
+  readonly sentMs: number;
+}
+
+export interface MetadataEntries {
+  readonly entries: readonly MetadataEntry[];
+  /** Entries have been dropped at some time, because there were too many. */
+  readonly isIncomplete: boolean;
+}
+
+export function writeEntry(writer: ByteWriter, { metric, sentMs, type, help, unit }: MetadataEntry): void {
+  writer.string(metric);
+  writer.uvarint(sentMs);
+  for (const text of [type, help, unit]) writer.string(text);
+}
+
+export function encodeEntries({ entries, isIncomplete }: MetadataEntries): Uint8Array<ArrayBuffer> {
+  const writer = new ByteWriter();
+  writer.u8(version);
+  writer.u8(Number(isIncomplete));
+  for (const entry of entries) writeEntry(writer, entry);
+  return writer.copy();
+}
+
+/** Throws METADATA_VERSION and DECODE_…. */
+export function decodeEntries(bytes: Uint8Array): MetadataEntries {
+  const reader = new ByteReader(bytes);
+  const found = reader.u8();
+  if (found !== version) {
+    throw new TimbalaError('METADATA_VERSION', `it has format version ${found}, and this program reads ${version}`);
+  }
+  const isIncomplete = reader.u8() !== 0;
+  const entries: MetadataEntry[] = [];
+  while (reader.remaining > 0) {
+    const [metric, sentMs] = [reader.string(), reader.uvarint()];
+    entries.push({ metric, sentMs, type: reader.string(), help: reader.string(), unit: reader.string() });
+  }
+  return { entries, isIncomplete };
+}
