@@ -1,9 +1,24 @@
-// `timbala import DIRECTORY`: sends the samples of Prometheus's blocks to a running node, and shows the progress.
-import { errorMessage, hasCode, TimbalaError } from '../base/index.ts';
-import { type BlockMeta, findBlocks, importBlock, type ImportedBlock } from '../import/index.ts';
+// `timbala import DIRECTORY`: sends the samples of a Prometheus, or of a bucket of Thanos or Mimir, to a running node.
+// The command succeeds only if the node has stored every sample that the source shows. It goes on after damage, and
+// names all that is missing at its end.
+import { errorMessage, TimbalaError } from '../base/index.ts';
+import {
+  HeadFiles,
+  importBlock,
+  importHead,
+  type ImportPlan,
+  planImport,
+  type PlannedBlock,
+  type PlannedHead,
+  type Sending,
+  type SendWrite,
+  type SentCounts,
+} from '../import/index.ts';
+import { requestHttp } from '../node/index.ts';
 import type { Disk } from '../ports/index.ts';
-import { nodeAt } from './asked-node.ts';
+import { type AskedNode, nodeAt } from './asked-node.ts';
 import type { ImportCommand } from './import-arguments.ts';
+import { inFolder, planText, timeText } from './import-plan.ts';
 import { count, Progress, type ProgressPorts, type ProgressState } from './progress.ts';
 import { demandNode, writeToNode } from './write-to-node.ts';
 
@@ -14,108 +29,227 @@ export interface ImportPorts extends ProgressPorts {
   readonly print: (text: string) => void;
 }
 
-/** Throws IMPORT_NOTHING, IMPORT_REFUSED, IMPORT_INTERRUPTED, and the errors of reading blocks. */
+/** Throws IMPORT_NOTHING, IMPORT_REFUSED, IMPORT_INTERRUPTED, IMPORT_INCOMPLETE, and the errors of the disk. */
 export async function runImportCommand(command: ImportCommand, ports: ImportPorts): Promise<void> {
-  const { disk, tell, print } = ports;
-  const blocks = chooseBlocks(command, disk);
-  if (command.labels.length === 0) {
-    tell(
-      'No --label is given. If this Prometheus has external labels, add each as --label=NAME=VALUE: it adds them only when it sends, ' +
-        'so the history would become other series.\n',
-    );
-  }
+  const { path, labels, isDryRun } = command;
+  if (!ports.disk.exists('')) throw new TimbalaError('IMPORT_NOTHING', `${path} does not exist`);
   const node = nodeAt(command.httpAddress);
+  const planWith = (replicaLabels: readonly string[]): ImportPlan => planImport(ports.disk, { labels, replicaLabels });
+  let plan = planWith([]);
+  demandSamples(plan, path);
   // Finds a wrong address at once, instead of after minutes of attempts.
-  if (!command.isDryRun) await demandNode(node);
-  const totals = { samplesCount: 0, skippedCount: 0, damagedCount: 0 };
-  const progress = new BlocksProgress(blocks, ports);
-  let last = command.after;
-  for (const block of blocks) {
-    let imported: ImportedBlock;
-    try {
-      imported = await importBlock(disk, block, {
-        labels: command.labels,
-        send: command.isDryRun ? async () => 0 : (body) => writeToNode(node, body, ports.clock),
-        onProgress: (samplesCount) => progress.show(samplesCount),
-      });
-    } catch (error) {
-      progress.end();
-      if (last === '' || hasCode(error, 'BLOCK_VERSION')) throw error;
-      const text = `${errorMessage(error)}. To continue after the last whole block, add --after=${last}`;
-      throw new TimbalaError('IMPORT_INTERRUPTED', text, { cause: error });
+  if (!isDryRun) await demandNode(node);
+  const replicaLabels = isDryRun || plan.replicaLabels.size === 0 ? [] : await replicaLabelsOf(node);
+  if (replicaLabels.length > 0) plan = planWith(replicaLabels);
+  const send: SendWrite = isDryRun ? async () => 0 : (body) => writeToNode(node, body, ports.clock);
+  await new DirectoryImport(command, plan, send, ports).run(() => planWith(replicaLabels));
+}
+
+function demandSamples(plan: ImportPlan, path: string): void {
+  if (plan.blocks.length + plan.heads.length + plan.incomplete.length > 0) return;
+  const what =
+    plan.hidden.length > 0
+      ? `has nothing to import. ${planText(plan, path).trimEnd()}`
+      : 'has neither blocks nor a WAL. Name the directory of --storage.tsdb.path, or a copy of a bucket of Thanos or Mimir';
+  throw new TimbalaError('IMPORT_NOTHING', `${path} ${what}`);
+}
+
+/** The node's `--replica-labels`. Empty if it does not tell them, as to a user who may only write. */
+async function replicaLabelsOf({ url, headers }: AskedNode): Promise<string[]> {
+  try {
+    const response = await requestHttp(`${url}/api/v1/status/flags`, { headers });
+    const { data } = (await response.json()) as { readonly data?: Readonly<Record<string, string>> };
+    return data?.['replica-labels']?.match(/[^\s,]+/g) ?? [];
+  } catch {
+    return [];
+  }
+}
+
+class DirectoryImport {
+  readonly #command: ImportCommand;
+  readonly #plan: ImportPlan;
+  readonly #send: SendWrite;
+  readonly #ports: ImportPorts;
+  readonly #progress: Progress;
+  /** The blocks to send. A Prometheus that runs may add more. */
+  readonly #blocks: PlannedBlock[];
+  /** What is missing and how to get it, each with its code. */
+  readonly #losses: string[];
+  /** Blocks that were removed while the import ran. */
+  readonly #vanished: PlannedBlock[] = [];
+  /** The `sources` of all blocks that have been read. */
+  readonly #readSources = new Set<string>();
+  readonly #totals = { samplesCount: 0, skippedCount: 0, blocksCount: 0 };
+  /** Samples that `meta.json` counts, of all blocks and of those that are finished. */
+  readonly #work = { all: 0, done: 0 };
+  /** The last block that `--after` can name. */
+  #last: string;
+
+  constructor(command: ImportCommand, plan: ImportPlan, send: SendWrite, ports: ImportPorts) {
+    const { after, path } = command;
+    const first = plan.blocks.findIndex(({ meta }) => meta.id === after) + 1;
+    if (after !== '' && first === 0) {
+      throw new TimbalaError('IMPORT_NOTHING', `${path} has no block ${after}, which --after names; import it without`);
     }
-    progress.finish(imported);
-    last = block.id;
-    totals.samplesCount += imported.samplesCount;
-    totals.skippedCount += imported.skippedCount;
-    totals.damagedCount += imported.losses.damagedChunksCount;
-    if (imported.losses.firstDamage) tell(`${imported.losses.firstDamage}. The other samples of the block were read\n`);
-  }
-  const what = command.isDryRun ? 'Read, and sent nothing' : 'Imported';
-  print(`${what}: ${count(totals.samplesCount, 'sample')} in ${count(blocks.length, 'block')}.\n`);
-  if (totals.skippedCount > 0) {
-    print(`The node skipped ${count(totals.skippedCount, 'sample')}; its log says why, such as its retention.\n`);
-  }
-  if (totals.damagedCount > 0) {
-    throw new TimbalaError(
-      'BLOCK_CORRUPT',
-      `${count(totals.damagedCount, 'chunk')} could not be read; all others were imported`,
+    for (const block of plan.blocks.slice(0, first)) this.#noteRead(block);
+    this.#blocks = plan.blocks.slice(first);
+    this.#command = command;
+    this.#plan = plan;
+    this.#send = send;
+    this.#ports = ports;
+    this.#progress = new Progress(ports);
+    this.#last = after;
+    this.#losses = plan.incomplete.map(
+      ({ directory, reason }) =>
+        `BLOCK_INCOMPLETE: ${directory || path} was left out: ${reason}. Copy it again. If the original is the same, ` +
+        'its upload or removal never finished: move it away',
     );
   }
-}
 
-function chooseBlocks({ path: directory, after }: ImportCommand, disk: Disk): readonly BlockMeta[] {
-  if (!disk.exists('')) throw new TimbalaError('IMPORT_NOTHING', `${directory} does not exist`);
-  const blocks = findBlocks(disk);
-  if (blocks.length === 0) {
-    const advice =
-      'Name the directory of --storage.tsdb.path. A young Prometheus has its samples in the WAL only: start it with ' +
-      '--web.enable-admin-api, call POST /api/v1/admin/tsdb/snapshot, and import the new directory below snapshots/';
-    throw new TimbalaError('IMPORT_NOTHING', `${directory} has no blocks of Prometheus. ${advice}`);
-  }
-  if (after === '') return blocks;
-  const index = blocks.findIndex(({ id }) => id === after);
-  if (index < 0) throw new TimbalaError('IMPORT_NOTHING', `${directory} has no block ${after}, which --after names`);
-  return blocks.slice(index + 1);
-}
-
-/** On a terminal, one line that changes; otherwise one line for each block. */
-class BlocksProgress {
-  readonly #ports: ImportPorts;
-  readonly #blocks: readonly BlockMeta[];
-  readonly #totalCount: number;
-  readonly #progress: Progress;
-  #doneBlocks = 0;
-  #doneCount = 0;
-
-  constructor(blocks: readonly BlockMeta[], ports: ImportPorts) {
-    this.#ports = ports;
-    this.#blocks = blocks;
-    this.#totalCount = blocks.reduce((sum, { samplesCount }) => sum + samplesCount, 0);
-    this.#progress = new Progress(ports);
+  /** `planAgain`: makes the plan for the directory as it is then. */
+  async run(planAgain: () => ImportPlan): Promise<void> {
+    this.#ports.tell(planText({ ...this.#plan, blocks: this.#blocks }, this.#command.path));
+    const opened = new Map<string, HeadFiles>();
+    try {
+      await this.#sendBlocks();
+      // The WALs are opened first: what a Prometheus has removed from them by then is in the blocks of the new plan.
+      for (const { folder } of this.#plan.heads) opened.set(folder, HeadFiles.open(this.#ports.disk, folder));
+      const later = planAgain();
+      this.#blocks.push(...this.#newBlocks(later));
+      await this.#sendBlocks();
+      for (const head of this.#plan.heads) {
+        const now = later.heads.find(({ folder }) => folder === head.folder) ?? head;
+        await this.#sendHead(opened.get(head.folder) as HeadFiles, now);
+      }
+    } catch (error) {
+      if (this.#last === '') throw error;
+      const text = `${errorMessage(error)}. To continue after the last whole block, add --after=${this.#last}`;
+      throw new TimbalaError('IMPORT_INTERRUPTED', [text, ...this.#allLosses()].join('\n  '), { cause: error });
+    } finally {
+      this.#progress.end();
+      for (const files of opened.values()) files.close();
+    }
+    this.#report();
   }
 
+  #newBlocks(later: ImportPlan): PlannedBlock[] {
+    const known = new Set(this.#plan.blocks.map(({ meta }) => meta.directory));
+    return later.blocks.filter((block) => !known.has(block.meta.directory) && !this.#isRead(block));
+  }
+
+  #noteRead({ folder, meta }: PlannedBlock): void {
+    for (const id of meta.sources) this.#readSources.add(`${folder}/${id}`);
+  }
+
+  #isRead({ folder, meta }: PlannedBlock): boolean {
+    return meta.sources.every((id) => this.#readSources.has(`${folder}/${id}`));
+  }
+
+  async #sendBlocks(): Promise<void> {
+    this.#work.all = this.#blocks.reduce((sum, { meta }) => sum + meta.samplesCount, 0);
+    for (const block of this.#blocks.slice(this.#totals.blocksCount)) {
+      const { id, directory, minTimeMs, maxTimeMs } = block.meta;
+      const imported = await importBlock(this.#ports.disk, block, this.#sending());
+      const { samplesCount, damage, failure, replacedNames } = imported;
+      this.#add(imported);
+      this.#totals.blocksCount++;
+      this.#work.done += block.meta.samplesCount;
+      const lost = [
+        damage.count > 0 &&
+          `BLOCK_CORRUPT: ${count(damage.count, 'chunk')} could not be read; all others were imported`,
+        damage.first,
+        failure,
+      ].filter(Boolean);
+      if (lost.length > 0 && !this.#ports.disk.exists(directory)) this.#vanished.push(block);
+      else this.#noteRead(block);
+      if (lost.length > 0 && this.#vanished.at(-1) !== block) {
+        this.#losses.push(`block ${directory || id}: ${lost.join('. ')}. Import another copy of this block`);
+      }
+      // An import that continues knows only the blocks that exist then.
+      if (this.#vanished.length === 0 && this.#plan.blocks.includes(block)) this.#last = id;
+      for (const name of replacedNames) {
+        this.#tell(
+          `block ${id}: its label ${name} replaces that of some series; their own is kept as exported_${name}`,
+        );
+      }
+      if (this.#ports.isTerminal) continue;
+      const state = this.#progress.describe(this.#state(0));
+      this.#tell(
+        `block ${id}, ${timeText(minTimeMs)} to ${timeText(maxTimeMs)}: ${count(samplesCount, 'sample')}; ${state}`,
+      );
+    }
+  }
+
+  async #sendHead(files: HeadFiles, head: PlannedHead): Promise<void> {
+    const imported = await importHead(files, head, this.#sending());
+    const { samplesCount, exemplarsCount, lastMs, damage, namelessCount, outOfOrderCount, isUnfinished } = imported;
+    this.#add(imported);
+    const wal = `the WAL${inFolder(head.folder)}`;
+    const until = lastMs === -Infinity ? '' : `, up to ${timeText(lastMs)}`;
+    this.#tell(`${wal}: ${count(samplesCount, 'sample')} and ${count(exemplarsCount, 'exemplar')}${until}`);
+    if (isUnfinished) this.#tell(`${wal} ends within a record. That is normal if Prometheus runs or was killed`);
+    if (outOfOrderCount > 0 && files.wbl.length === 0) {
+      const what = `${count(outOfOrderCount, 'sample')} out of order, which Prometheus does not show without wbl/`;
+      this.#tell(`${wal}: left out ${what}`);
+    }
+    const lost = [
+      damage.count > 0 && `is damaged in ${count(damage.count, 'place')}, first: ${damage.first}`,
+      namelessCount > 0 && `lacks the labels of ${count(namelessCount, 'sample')}`,
+    ].filter(Boolean);
+    if (lost.length === 0) return;
+    const remedy =
+      'All else was imported. If this Prometheus still runs, import a snapshot of it; otherwise another copy';
+    this.#losses.push(`WAL_CORRUPT: ${wal} ${lost.join('; it ')}. ${remedy}`);
+  }
+
+  #sending(): Sending {
+    return { send: this.#send, onProgress: (samplesCount) => this.#progress.show(this.#state(samplesCount)) };
+  }
+
+  /** `samplesCount`: those of the present block or WAL. */
   #state(samplesCount: number): ProgressState {
-    const share = this.#totalCount > 0 ? Math.min(1, samplesCount / this.#totalCount) : 1;
-    return { share, samplesCount, what: `${this.#doneBlocks} of ${this.#blocks.length} blocks` };
+    const { blocksCount, samplesCount: before } = this.#totals;
+    const { all, done } = this.#work;
+    // Nothing tells in advance how many samples a WAL has.
+    if (blocksCount === this.#blocks.length && samplesCount > 0) {
+      return { share: undefined, samplesCount: before + samplesCount, what: 'the WAL' };
+    }
+    const share = all > 0 ? Math.min(1, (done + samplesCount) / all) : 1;
+    return { share, samplesCount: before + samplesCount, what: `${blocksCount} of ${this.#blocks.length} blocks` };
   }
 
-  show(samplesCount: number): void {
-    this.#progress.show(this.#state(this.#doneCount + samplesCount));
+  #add({ samplesCount, skippedCount }: SentCounts): void {
+    this.#totals.samplesCount += samplesCount;
+    this.#totals.skippedCount += skippedCount;
   }
 
-  finish({ samplesCount }: ImportedBlock): void {
-    const block = this.#blocks[this.#doneBlocks++] as BlockMeta;
-    // Deleted samples and histograms count as finished.
-    this.#doneCount += Math.max(samplesCount, block.samplesCount);
-    if (this.#doneBlocks === this.#blocks.length) this.end();
-    if (this.#ports.isTerminal) return;
-    const [from, to] = [block.minTimeMs, block.maxTimeMs].map((ms) => new Date(ms).toISOString().slice(0, 16));
-    const state = this.#progress.describe(this.#state(this.#doneCount));
-    this.#ports.tell(`block ${block.id}, ${from} to ${to}: ${count(samplesCount, 'sample')}; ${state}\n`);
-  }
-
-  end(): void {
+  #tell(line: string): void {
     this.#progress.end();
+    this.#ports.tell(`${line}\n`);
+  }
+
+  #allLosses(): string[] {
+    const losses = [...this.#losses];
+    for (const { meta } of this.#vanished.filter((block) => !this.#isRead(block))) {
+      losses.push(`BLOCK_REMOVED: ${meta.directory} was removed during the import. Import again, or from a snapshot`);
+    }
+    const { skippedCount } = this.#totals;
+    if (skippedCount > 0) {
+      const remedy = 'Its log says why. If they are older than its --retention, raise that and import again';
+      losses.push(`SAMPLES_SKIPPED: the node skipped ${count(skippedCount, 'sample')}. ${remedy}`);
+    }
+    return losses;
+  }
+
+  #report(): void {
+    const { samplesCount, skippedCount, blocksCount } = this.#totals;
+    const losses = this.#allLosses();
+    const imported = losses.length > 0 ? 'Imported in part' : 'Imported';
+    const headsCount = this.#plan.heads.length;
+    const heads = headsCount === 0 ? '' : ` and ${count(headsCount, 'WAL')}`;
+    const what = `${count(samplesCount - skippedCount, 'sample')} in ${count(blocksCount, 'block')}${heads}`;
+    this.#ports.print(`${this.#command.isDryRun ? 'Read, and sent nothing' : imported}: ${what}.\n`);
+    if (losses.length === 0) return;
+    throw new TimbalaError('IMPORT_INCOMPLETE', ['samples are missing, so keep the source:', ...losses].join('\n  '));
   }
 }

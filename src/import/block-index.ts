@@ -1,9 +1,8 @@
 // Reads the file `index` of a Prometheus block: its symbols (all strings of labels), then the labels and the places of
 // the chunks of each series. Prometheus's repository describes the format in tsdb/docs/format/index.md.
 import { ByteReader, TimbalaError } from '../base/index.ts';
-import type { Disk } from '../ports/index.ts';
 import { crc32c } from '../wire/index.ts';
-import { FileWindow } from './file-window.ts';
+import type { FileWindow } from './file-window.ts';
 
 const magic = 0xbaaad700;
 const version = 2;
@@ -37,15 +36,17 @@ export class BlockIndex {
   readonly #seriesStart: number;
   readonly #seriesEnd: number;
 
-  /** Throws BLOCK_CORRUPT, BLOCK_VERSION. */
-  constructor(disk: Disk, path: string) {
-    const file = new FileWindow(disk, path);
+  /** The caller closes the file. Throws BLOCK_CORRUPT, BLOCK_VERSION. */
+  constructor(file: FileWindow) {
     this.#file = file;
     const header = bigEndian(file.at(0, 5));
     if (header.getUint32(0) !== magic) throw file.corrupt(0, 'this is not the index of a Prometheus block');
     if (header.getUint8(4) !== version) {
       const advice = 'Start a Prometheus of version 2 or 3 with this data, so that it writes the block again';
-      throw new TimbalaError('BLOCK_VERSION', `${path} has format ${header.getUint8(4)}, not ${version}. ${advice}`);
+      throw new TimbalaError(
+        'BLOCK_VERSION',
+        `${file.path} has format ${header.getUint8(4)}, not ${version}. ${advice}`,
+      );
     }
     const tocStart = Math.max(0, file.sizeBytes - tocBytes);
     const toc = checked(file, tocStart, tocBytes - checksumBytes);
@@ -107,10 +108,6 @@ export class BlockIndex {
     } catch (cause) {
       throw this.#file.corrupt(at, 'a series cannot be read', cause);
     }
-  }
-
-  close(): void {
-    this.#file.close();
   }
 }
 

@@ -1,4 +1,4 @@
-// Reads a large file from begin to end through a buffer, in steps of any size.
+// Reads the files of a source: a large one from begin to end through a buffer, in steps of any size, or a small one whole.
 import { mib, TimbalaError } from '../base/index.ts';
 import type { Disk, DiskFile } from '../ports/index.ts';
 
@@ -19,7 +19,10 @@ export class FileWindow {
   }
 
   /** A view that is valid until the next call. It is shorter only at the end of the file. */
-  upTo(offset: number, count: number): Uint8Array {
+  upTo(offset: number, wantedCount: number): Uint8Array {
+    // A damaged length may be of any size. The file ends where it ended when it was opened.
+    const count = Math.min(wantedCount, this.sizeBytes - offset);
+    if (count <= 0) return this.#buffer.subarray(0, 0);
     const isHeld = offset >= this.#start && offset + count <= this.#start + this.#length;
     if (!isHeld) {
       if (count > this.#buffer.length) this.#buffer = new Uint8Array(2 * count);
@@ -45,3 +48,16 @@ export class FileWindow {
     this.#file.close();
   }
 }
+
+export function readWhole(disk: Disk, path: string): Uint8Array<ArrayBuffer> {
+  const file = disk.open(path, 'read');
+  try {
+    const bytes = new Uint8Array(file.sizeBytes());
+    return bytes.subarray(0, file.read(bytes, 0));
+  } finally {
+    file.close();
+  }
+}
+
+/** The directory of the import itself has the empty path. */
+export const join = (directory: string, name: string): string => (directory === '' ? name : `${directory}/${name}`);

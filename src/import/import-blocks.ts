@@ -1,89 +1,55 @@
-// Sends the samples of Prometheus's blocks to a node, as ordinary writes. A node ignores samples that it has already.
-// So an import can be repeated, and may overlap with samples that Prometheus sends itself.
-import { compareBytes } from '../base/index.ts';
-import type { Disk } from '../ports/index.ts';
+// Sends the samples of a block to a node.
+import { TimbalaError } from '../base/index.ts';
 import { SampleBuffer } from '../model/index.ts';
-import { encodeHistogramMessage, encodeLabelFields, WriteRequestBuilder, wrapSnappy } from '../wire/index.ts';
-import { Block, type BlockLosses, type BlockMeta } from './block.ts';
-import { samplesPerRequest, type SendWrite, WriteRequests } from './requests.ts';
+import type { Disk } from '../ports/index.ts';
+import { Block } from './block.ts';
+import { removeRanges } from './chunk-samples.ts';
+import { Damage } from './damage.ts';
+import type { PlannedBlock } from './plan.ts';
+import { type Sending, type SentCounts, SeriesSender } from './series-sender.ts';
+import { SeriesLabeller } from './source-labels.ts';
 
-const requestBytesMax = 4 * 1024 * 1024;
-/** Number of histograms of one series that are added at a time. Each may take kilobytes. */
-const histogramsPerSeries = 100;
+/** Errors of reading. All others are of sending, and end the import. */
+const readingCodes = /^(?:BLOCK|DECODE|DISK)_/;
 
-export interface ImportOptions {
-  /**
-   * Labels that each series gets unless it has them. These are Prometheus's external labels, which its blocks do not
-   * contain.
-   */
-  readonly labels: readonly (readonly [name: string, value: string])[];
-  readonly send: SendWrite;
-  /** Called after each request with the number of samples of this block so far. */
-  readonly onProgress?: (samplesCount: number) => void;
+export interface ImportedBlock extends SentCounts {
+  /** Chunks that could not be read. */
+  readonly damage: Damage;
+  /** Why whole series are missing. Undefined: none is. */
+  readonly failure: string | undefined;
+  /** Labels in which series differ from the external labels of the block. */
+  readonly replacedNames: ReadonlySet<string>;
 }
 
-export interface ImportedBlock {
-  readonly samplesCount: number;
-  readonly skippedCount: number;
-  readonly losses: BlockLosses;
-}
-
-/** Throws BLOCK_CORRUPT, BLOCK_VERSION, and the errors of `send`. */
-export async function importBlock(disk: Disk, meta: BlockMeta, options: ImportOptions): Promise<ImportedBlock> {
-  const block = new Block(disk, meta);
-  const requests = new WriteRequests(options.send);
-  const builder = new WriteRequestBuilder();
-  const samples = new SampleBuffer();
-  let samplesCount = 0;
-  const flush = async (): Promise<void> => {
-    if (builder.samplesCount === 0) return;
-    samplesCount += builder.samplesCount;
-    await requests.add(wrapSnappy(builder.take()));
-    options.onProgress?.(samplesCount);
-  };
+/** Sends all that can be read. Throws the errors of `send`. */
+export async function importBlock(disk: Disk, planned: PlannedBlock, sending: Sending): Promise<ImportedBlock> {
+  const { meta, labels, covered } = planned;
+  const sender = new SeriesSender(sending);
+  const labeller = new SeriesLabeller(labels);
+  const floats = new SampleBuffer();
+  let block: Block | undefined;
+  let failure: string | undefined;
   try {
+    block = new Block(disk, meta);
+    let seriesCount = 0;
     for (const series of block.index.series()) {
-      const histograms = block.read(series, samples);
-      if (samples.count + histograms.length === 0) continue;
-      const labels = withLabels(
-        series.labels.map((symbol) => block.index.symbol(symbol)),
-        options.labels,
-      );
-      const fields = encodeLabelFields(labels);
-      for (let first = 0; first < samples.count; first += samplesPerRequest) {
-        const end = Math.min(samples.count, first + samplesPerRequest);
-        builder.addSeries(fields, samples.timestampsMs, samples.values, first, end);
-        if (builder.samplesCount >= samplesPerRequest || builder.sizeBytes >= requestBytesMax) await flush();
-      }
-      for (let first = 0; first < histograms.length; first += histogramsPerSeries) {
-        const messages = histograms
-          .slice(first, first + histogramsPerSeries)
-          .map(({ timeMs, histogram }) => encodeHistogramMessage(histogram, timeMs));
-        builder.addSeries(fields, [], new Float64Array(), 0, 0, messages);
-        if (builder.sizeBytes >= requestBytesMax) await flush();
-      }
+      seriesCount++;
+      const histograms = removeRanges(floats, block.read(series, floats), covered);
+      if (floats.count + histograms.length === 0) continue;
+      const labelFields = labeller.encode(block.labelsOf(series));
+      await sender.addFloats(labelFields, floats, 0, floats.count);
+      if (histograms.length > 0) await sender.addHistograms(labelFields, histograms);
     }
-    await flush();
-    await requests.settled();
+    // Zeros in place of series look like the padding between them, and no checksum covers that.
+    if (seriesCount < meta.seriesCount) {
+      failure = `BLOCK_CORRUPT: its index has ${seriesCount} of the ${meta.seriesCount} series that meta.json counts`;
+    }
+  } catch (error) {
+    if (!(error instanceof TimbalaError && readingCodes.test(error.code))) throw error;
+    failure = error.message;
   } finally {
-    block.close();
+    block?.close();
   }
-  return { samplesCount, skippedCount: requests.skippedCount, losses: block.losses };
+  const { replacedNames } = labeller;
+  return { ...(await sender.end()), damage: block?.damage ?? new Damage(), failure, replacedNames };
 }
-
-/** Adds labels and sorts by name. `symbols`: name, value, name, value, … */
-function withLabels(
-  symbols: readonly Uint8Array[],
-  added: ImportOptions['labels'],
-): (readonly [Uint8Array, Uint8Array])[] {
-  const labels: (readonly [Uint8Array, Uint8Array])[] = [];
-  for (let i = 0; i < symbols.length; i += 2) labels.push([symbols[i] as Uint8Array, symbols[i + 1] as Uint8Array]);
-  for (const [name, value] of added) {
-    const encodedName = utf8.encode(name);
-    if (labels.some(([other]) => compareBytes(other, encodedName) === 0)) continue;
-    labels.push([encodedName, utf8.encode(value)]);
-  }
-  return added.length === 0 ? labels : labels.sort(([a], [b]) => compareBytes(a, b));
-}
-
-const utf8 = new TextEncoder();

@@ -1,6 +1,17 @@
-export { type BlockMeta, findBlocks } from './block.ts';
-export { importBlock, type ImportedBlock } from './import-blocks.ts';
+export { counterSuffixes } from './downsampled.ts';
+export { HeadFiles } from './head/files.ts';
+export { importHead } from './head/import-head.ts';
+export { importBlock } from './import-blocks.ts';
+export {
+  type ImportPlan,
+  ownReplicaLabel,
+  planImport,
+  type PlannedBlock,
+  type PlannedHead,
+  tenantLabel,
+} from './plan.ts';
 export type { SendWrite } from './requests.ts';
+export type { Sending, SentCounts } from './series-sender.ts';
 export { letterCases } from './text/csv-header.ts';
 export { importText, textFormatNames, type TextReading } from './text/import-text.ts';
 export { decimalSigns } from './text/numbers.ts';

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimDisk } from '../../sim/disk.ts';
 import { ByteWriter } from '../base/index.ts';
+import { crc32c } from '../wire/index.ts';
 import { readTombstones } from './tombstones.ts';
 
 function diskWith(contents: Uint8Array): SimDisk {
@@ -23,7 +24,9 @@ test('deleted ranges are returned by series', () => {
     writer.uvarint(ref);
     for (const timeMs of [startMs, endMs]) writer.varint(timeMs);
   }
-  writer.u32(0);
+  const checksum = Buffer.alloc(4);
+  checksum.writeUInt32BE(crc32c(writer.view().subarray(5)));
+  writer.bytes(checksum);
   assert.deepEqual(
     [...readTombstones(diskWith(writer.copy()), 'tombstones')],
     [
@@ -43,4 +46,6 @@ test('a block without tombstones has no deleted ranges, and a damaged file stops
   assert.equal(readTombstones(new SimDisk(), 'tombstones').size, 0);
   const damaged = diskWith(Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8, 9));
   assert.throws(() => readTombstones(damaged, 'tombstones'), { code: 'BLOCK_CORRUPT' });
+  const changed = diskWith(Uint8Array.of(0x01, 0x30, 0xba, 0x30, 1, 7, 2, 4, 0, 0, 0, 0));
+  assert.throws(() => readTombstones(changed, 'tombstones'), { code: 'BLOCK_CORRUPT' });
 });

@@ -27,6 +27,6 @@ export {
   type WireLimits,
   type WriteVersion,
 } from './wire.ts';
-export { metadataTypes, type MetricMetadata } from './wire-metadata.ts';
+export { familyName, metadataTypes, type MetricMetadata } from './wire-metadata.ts';
 export { ProtobufReader } from './wire-protobuf.ts';
 export { labelLimits, type RejectionReason, rejectionReasons, type WireRejection } from './wire-rejections.ts';

@@ -74,7 +74,8 @@ const suffixes: Readonly<Record<string, readonly string[]>> = {
   summary: ['_count', '_sum'],
 };
 
-function familyName(metric: string, type: string): string {
+/** The name under which the metadata of a series stands. */
+export function familyName(metric: string, type: string): string {
   const suffix = suffixes[type]?.find((each) => metric.endsWith(each) && metric.length > each.length);
   return suffix === undefined ? metric : metric.slice(0, -suffix.length);
 }

@@ -52,6 +52,6 @@ export { unwrapSnappy, wrapSnappy } from './snappy.ts';
 export { ChunkFrameWriter, readChunkFrames, type StreamedSeries } from './streamed-chunks.ts';
 export { encodeExemplarMessage, encodeLabelFields, WriteRequestBuilder } from './write-request-builder.ts';
 export { type HeaderRefusal, readWriteHeaders, type WriteHeaders } from './write-headers.ts';
-export type { WriteVersion } from '../wasm/index.ts';
+export { familyName, metadataTypes, type MetricMetadata, type WriteVersion } from '../wasm/index.ts';
 export { csvColumns, guardFormula, labelColumn, labelOfColumn, unguardFormula } from './csv-cells.ts';
 export { nanText, specialValueBits, type ValueBits } from './special-values.ts';

@@ -1,7 +1,7 @@
 // Encodes requests of remote read (prometheus/prompb/remote.proto). streamed-chunks.ts reads the answers.
 import { ByteWriter } from '../base/index.ts';
 import { answerTypes, type ReadAnswerType, type ReadQuery } from './remote-read.ts';
-import { writeText } from './write-request-builder.ts';
+import { writeInt64, writeText } from './write-request-builder.ts';
 
 // Protobuf tags: field number << 3 | wire type.
 const requestTag = { query: 0x0a, answerType: 0x10 };
@@ -34,10 +34,7 @@ export function encodeReadRequest(
   return request.copy();
 }
 
-/** Writes an int64 as a varint of its two's complement. */
 function writeInteger(target: ByteWriter, tag: number, value: number): void {
   target.u8(tag);
-  let bits = BigInt.asUintN(64, BigInt(value));
-  for (; bits >= 128n; bits >>= 7n) target.u8(Number(bits & 127n) | 128);
-  target.u8(Number(bits));
+  writeInt64(target, value);
 }

@@ -1,6 +1,7 @@
 // Encodes a native histogram for remote write 1.0 and 2.0: the message Histogram of prometheus/prompb/types.proto.
 import { ByteWriter } from '../base/index.ts';
 import type { Buckets, NativeHistogram } from '../model/index.ts';
+import { writeInt64 } from './write-request-builder.ts';
 
 // Protobuf tags: field number << 3 | wire type. Integer and float counts have separate fields.
 const tags = {
@@ -10,6 +11,7 @@ const tags = {
   resetHint: 0x70,
   timestamp: 0x78,
   customBounds: [0x82, 0x01],
+  start: [0x88, 0x01],
 };
 const integerTags = { count: 0x08, zeroCount: 0x30 };
 const floatTags = { count: 0x11, zeroCount: 0x39 };
@@ -20,8 +22,12 @@ const spanTags = { offset: 0x08, length: 0x10 };
 /** Values of ResetHint. 0 is "unknown". */
 const resetHints = { reset: 1, gauge: 3 };
 
-/** `timestampMs` must not be negative. */
-export function encodeHistogramMessage(histogram: NativeHistogram, timestampMs: number): Uint8Array<ArrayBuffer> {
+/** `startMs`: when the counter began; 0 if unknown. */
+export function encodeHistogramMessage(
+  histogram: NativeHistogram,
+  timestampMs: number,
+  startMs = 0,
+): Uint8Array<ArrayBuffer> {
   const { hasFloatCounts, customBounds } = histogram;
   const message = new ByteWriter();
   const writeCount = (tag: keyof typeof integerTags, count: number): void => {
@@ -44,11 +50,15 @@ export function encodeHistogramMessage(histogram: NativeHistogram, timestampMs: 
     message.uvarint(histogram.isGauge ? resetHints.gauge : resetHints.reset);
   }
   message.u8(tags.timestamp);
-  message.uvarint(timestampMs);
+  writeInt64(message, timestampMs);
   if (customBounds.length > 0) {
     for (const byte of tags.customBounds) message.u8(byte);
     message.uvarint(8 * customBounds.length);
     for (const bound of customBounds) message.f64(bound);
+  }
+  if (startMs !== 0) {
+    for (const byte of tags.start) message.u8(byte);
+    writeInt64(message, startMs);
   }
   return message.copy();
 }

@@ -12,6 +12,8 @@ const exemplarTag = 0x1a;
 const histogramTag = 0x22;
 const sampleValueTag = 0x09;
 const sampleTimestampTag = 0x10;
+/** This field is from version 2.0. A node reads it in both versions, and other receivers ignore it. */
+const sampleStartTag = 0x18;
 const exemplarValueTag = 0x11;
 const exemplarTimestampTag = 0x18;
 
@@ -59,7 +61,7 @@ export function encodeLabelFields(
 
 /** An Exemplar message. */
 export function encodeExemplarMessage(
-  labels: Iterable<readonly [string, string]>,
+  labels: Iterable<readonly [string | Uint8Array, string | Uint8Array]>,
   value: number,
   timestampMs: number,
 ): Uint8Array<ArrayBuffer> {
@@ -68,9 +70,16 @@ export function encodeExemplarMessage(
   message.u8(exemplarValueTag);
   message.f64(value);
   message.u8(exemplarTimestampTag);
-  const time = new Uint8Array(negativeVarintBytes);
-  message.bytes(time.subarray(0, writeVarint(time, 0, timestampMs)));
+  writeInt64(message, timestampMs);
   return message.copy();
+}
+
+/** Writes the value of an int64 field, which may be negative. */
+export function writeInt64(target: ByteWriter, value: number): void {
+  if (value >= 0) return target.uvarint(value);
+  const bytes = new Uint8Array(negativeVarintBytes);
+  writeVarint(bytes, 0, value);
+  target.bytes(bytes);
 }
 
 /** Writes a field with a string, bytes or a message, which have the same form. Bytes of a string must be UTF-8. */
@@ -86,6 +95,8 @@ const isZero = (halves: Uint32Array, index: number): boolean => halves[2 * index
 
 const sampleBytesOf = (timestampMs: number, halves: Uint32Array, index: number): number =>
   (isZero(halves, index) ? 0 : 9) + (timestampMs === 0 ? 0 : 1 + varintBytes(timestampMs));
+
+const startBytesOf = (startMs: number): number => (startMs === 0 ? 0 : 1 + varintBytes(startMs));
 
 /** Collects samples for a request. It can be reused for any number of requests. */
 export class WriteRequestBuilder {
@@ -125,7 +136,8 @@ export class WriteRequestBuilder {
 
   /**
    * Adds samples of one series in one TimeSeries message: the floats from `first` until before `end`, and native
-   * histograms as messages from `encodeHistogramMessage`.
+   * histograms as messages from `encodeHistogramMessage`. `startsMs`: the start timestamps of the floats; 0 or
+   * missing if unknown.
    */
   addSeries(
     labelFields: Uint8Array,
@@ -134,10 +146,12 @@ export class WriteRequestBuilder {
     first = 0,
     end = timestampsMs.length,
     histograms: readonly Uint8Array[] = [],
+    startsMs?: ArrayLike<number>,
   ): void {
     const halves = new Uint32Array(values.buffer, values.byteOffset, 2 * values.length);
     let samplesBytes = 0;
     for (let i = first; i < end; i++) samplesBytes += 2 + sampleBytesOf(timestampsMs[i] as number, halves, i);
+    if (startsMs) for (let i = first; i < end; i++) samplesBytes += startBytesOf(startsMs[i] ?? 0);
     for (const { length } of histograms) samplesBytes += 1 + varintBytes(length) + length;
     this.#reserve(labelFields.length + samplesBytes + 16);
     const bytes = this.#bytes;
@@ -148,7 +162,11 @@ export class WriteRequestBuilder {
     at += labelFields.length;
     for (let i = first; i < end; i++) {
       const timestampMs = timestampsMs[i] as number;
-      at = this.#addSample(at, sampleBytesOf(timestampMs, halves, i), timestampMs, halves, i);
+      const startMs = startsMs?.[i] ?? 0;
+      at = this.#addSample(at, sampleBytesOf(timestampMs, halves, i) + startBytesOf(startMs), timestampMs, halves, i);
+      if (startMs === 0) continue;
+      bytes[at++] = sampleStartTag;
+      at = writeVarint(bytes, at, startMs);
     }
     for (const message of histograms) {
       bytes[at++] = histogramTag;

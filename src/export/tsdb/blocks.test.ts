@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimDisk } from '../../../sim/disk.ts';
 import { hourMs, TimbalaError } from '../../base/index.ts';
-import { Block, findBlocks } from '../../import/block.ts';
+import { Block } from '../../import/block.ts';
+import { findBlocks } from '../../import/folders.ts';
 import { SampleBuffer } from '../../model/index.ts';
 import type { StreamedSeries } from '../../wire/index.ts';
 import { FloatChunkEncoder } from '../../wire/prometheus-chunks/index.ts';
@@ -76,7 +77,7 @@ test('blocks have the series, labels and samples that were written', async () =>
     found.push(name);
   }
   assert.deepEqual(found, names);
-  assert.deepEqual(block.losses, { damagedChunksCount: 0, firstDamage: undefined });
+  assert.equal(block.damage.count, 0);
   block.close();
 
   const again = new SimDisk();

@@ -262,7 +262,6 @@ test('damaged chunks give an error or other samples', () => {
   );
 });
 
-test('an unsupported encoding is refused by its name', () => {
-  assert.match(unknownEncoding(5).message, /CHUNK_EXPERIMENTAL: its encoding 5 \(histogramST\) is experimental/);
+test('an unsupported encoding is refused by its number', () => {
   assert.match(unknownEncoding(9).message, /CHUNK_CORRUPT: there is no encoding 9/);
 });

@@ -3,7 +3,8 @@
 import { isStaleMarker, type SampleBuffer, staleMarkerHigh, staleMarkerLow } from '../../model/index.ts';
 import { BitReader } from './bit-reader.ts';
 import { DoubleColumn } from './columns.ts';
-import { chunkEncoding, corruptChunk } from './encodings.ts';
+import { chunkEncoding, chunkSamplesMax, corruptChunk } from './encodings.ts';
+import { StartColumn } from './start-column.ts';
 
 /** Widths of a timestamp's difference, by the number of ones in its prefix. */
 const xorWidths = [0, 14, 17, 20, 64];
@@ -12,7 +13,10 @@ export class FloatChunkDecoder {
   readonly #reader = new BitReader();
   readonly #value = new DoubleColumn();
 
-  /** Appends the samples to `into`. Throws CHUNK_CORRUPT. */
+  /**
+   * Appends the samples to `into`. Its `startsMs` may end before the samples do: the other starts are unknown. Throws
+   * CHUNK_CORRUPT.
+   */
   decode(encoding: number, data: Uint8Array, into: SampleBuffer): void {
     if (data.length < 3) throw corruptChunk('it is too short');
     const reader = this.#reader;
@@ -52,9 +56,7 @@ export class FloatChunkDecoder {
   #decodeXor2(samplesCount: number, into: SampleBuffer): void {
     const reader = this.#reader;
     const value = this.#value;
-    // Timbala does not use the start timestamps of chunks, so this skips them.
-    const hasFirstStart = reader.bits(1) === 1;
-    const startsFrom = reader.bits(7);
+    const starts = new StartColumn(reader.bits(8));
     let timeMs = 0;
     let deltaMs = 0;
     for (let i = 0; i < samplesCount; i++) {
@@ -64,7 +66,6 @@ export class FloatChunkDecoder {
         value.readFirst(reader);
         isStale = isStaleMarker(value.high, value.low);
         if (isStale) value.reset();
-        if (hasFirstStart) reader.varint();
       } else if (i === 1) {
         deltaMs = reader.uvarint();
         isStale = this.#changeValue2();
@@ -78,7 +79,8 @@ export class FloatChunkDecoder {
         }
       }
       if (i > 0) timeMs += deltaMs;
-      if (i > 0 && startsFrom > 0 && i >= startsFrom) reader.varbitInt();
+      const startMs = starts.read(reader, timeMs);
+      if (startMs !== 0) setNextStart(into, startMs);
       if (isStale) append(into, timeMs, staleMarkerHigh, staleMarkerLow);
       else append(into, timeMs, value.high, value.low);
       if (reader.isPastEnd) return;
@@ -107,6 +109,16 @@ function append(into: SampleBuffer, timeMs: number, high: number, low: number): 
   into.timestampsMs[at] = timeMs;
   into.valueHalves[2 * at] = low;
   into.valueHalves[2 * at + 1] = high;
+}
+
+function setNextStart(into: SampleBuffer, startMs: number): void {
+  let { startsMs } = into;
+  if (!startsMs || startsMs.length <= into.count) {
+    const grown = new Float64Array(2 * into.count + chunkSamplesMax);
+    if (startsMs) grown.set(startsMs);
+    startsMs = into.startsMs = grown;
+  }
+  startsMs[into.count] = startMs;
 }
 
 function twosComplement(reader: BitReader, width: number): number {

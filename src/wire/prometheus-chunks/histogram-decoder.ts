@@ -11,14 +11,17 @@ import { BitReader } from './bit-reader.ts';
 import { DoubleColumn, IntegerColumn } from './columns.ts';
 import { chunkEncoding, corruptChunk } from './encodings.ts';
 import { bucketsCount, readLayout } from './histogram-layout.ts';
+import { StartColumn } from './start-column.ts';
 
 export interface TimedHistogram {
   readonly timeMs: number;
   /** Undefined: a stale marker. */
   readonly histogram: NativeHistogram | undefined;
+  /** When the counter began. Left out if unknown. */
+  readonly startMs?: number;
 }
 
-/** The two highest bits of the byte after the number of samples. If both are set, the histograms are gauges. */
+/** Two bits in the head of a chunk. If both are set, the histograms are gauges. */
 const gaugeFlags = 3;
 
 /**
@@ -27,13 +30,18 @@ const gaugeFlags = 3;
  * HISTOGRAM_INVALID.
  */
 export function decodeHistogramChunk(encoding: number, data: Uint8Array): TimedHistogram[] {
-  const hasFloatCounts = encoding === chunkEncoding.floatHistogram;
+  const hasStarts = encoding >= chunkEncoding.histogramWithStarts;
+  const hasFloatCounts =
+    encoding === (hasStarts ? chunkEncoding.floatHistogramWithStarts : chunkEncoding.floatHistogram);
   const samples: TimedHistogram[] = [];
   if (data.length < 3) throw corruptChunk('it is too short');
   const reader = new BitReader();
   reader.open(data);
-  const samplesCount = reader.bits(16);
-  const isGauge = reader.bits(8) >>> 6 === gaugeFlags;
+  const [word, third] = [reader.bits(16), reader.bits(8)];
+  // Start timestamps need the third byte, so the flags move into the highest bits of the number of samples.
+  const samplesCount = hasStarts ? word & 0x3fff : word;
+  const isGauge = (hasStarts ? word >>> 14 : third >>> 6) === gaugeFlags;
+  const starts = new StartColumn(hasStarts ? third : 0);
   if (samplesCount === 0) return samples;
   const { schema, zeroThreshold, customBounds, positive, negative } = readLayout(reader);
   const newColumn = (): DoubleColumn | IntegerColumn => (hasFloatCounts ? new DoubleColumn() : new IntegerColumn());
@@ -50,12 +58,14 @@ export function decodeHistogramChunk(encoding: number, data: Uint8Array): TimedH
     const timeMs = isFirst ? time.readFirst(reader, true) : time.readNext(reader);
     const counts = { count: read(count), zeroCount: read(zeroCount), sum: read(sum) };
     // If the first sample is a stale marker, the layout is empty. Later stale markers have no buckets.
-    if (isStaleMarker(sum.high >>> 0, sum.low >>> 0)) samples.push({ timeMs, histogram: undefined });
-    else {
+    let histogram: NativeHistogram | undefined;
+    if (!isStaleMarker(sum.high >>> 0, sum.low >>> 0)) {
       const sides = { positive: positiveSide.read(reader, isFirst), negative: negativeSide.read(reader, isFirst) };
       const common = { schema, zeroThreshold, customBounds, hasFloatCounts, isGauge, isReset: false };
-      samples.push({ timeMs, histogram: { ...common, ...counts, ...sides } });
+      histogram = { ...common, ...counts, ...sides };
     }
+    const startMs = starts.read(reader, timeMs);
+    samples.push(startMs === 0 ? { timeMs, histogram } : { timeMs, histogram, startMs });
     if (reader.isPastEnd) throw corruptChunk('it ends in the middle of a histogram');
   }
   return samples;

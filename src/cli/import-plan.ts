@@ -1,0 +1,87 @@
+// The plan of `timbala import DIRECTORY` as text: sources, times, labels, and what is left out.
+import { minuteMs } from '../base/index.ts';
+import {
+  counterSuffixes,
+  type ImportPlan,
+  ownReplicaLabel,
+  type PlannedBlock,
+  type PlannedHead,
+  tenantLabel,
+} from '../import/index.ts';
+import { count } from './progress.ts';
+
+/** A bucket may have thousands of blocks that are left out for the same harmless reason. */
+const namedMax = 5;
+
+/** In UTC. */
+export function timeText(timeMs: number): string {
+  const date = new Date(timeMs);
+  return Number.isNaN(date.getTime()) ? `${timeMs} ms` : date.toISOString().replace(/\.\d+Z$/, 'Z');
+}
+
+export const inFolder = (folder: string): string => (folder === '' ? '' : ` in ${folder}`);
+
+export function planText(plan: ImportPlan, path: string): string {
+  const sources = Map.groupBy(plan.blocks, (each) =>
+    JSON.stringify([each.folder, each.labels, each.meta.resolutionMs]),
+  );
+  const hidden = Map.groupBy(plan.hidden, ({ reason }) => reason);
+  const lines = [
+    ...[...sources.values()].map(blocksLine),
+    ...plan.heads.map(headLine),
+    ...[...hidden].map(([reason, blocks]) => {
+      const names = blocks.slice(0, namedMax).map(({ directory }) => directory || path);
+      const more = blocks.length > namedMax ? ` and ${count(blocks.length - namedMax, 'other')}` : '';
+      return `left out, ${reason}: ${names.join(', ')}${more}`;
+    }),
+    ...plan.incomplete.map(({ directory, reason }) => `cannot be read: ${directory || path}: ${reason}`),
+  ];
+  return [`Plan for ${path}:`, ...lines.map((line) => `  ${line}`), ...notes(plan), ''].join('\n');
+}
+
+function blocksLine(blocks: readonly PlannedBlock[]): string {
+  const { folder, labels, meta } = blocks[0] as PlannedBlock;
+  const endMs = blocks.reduce((latestMs, each) => Math.max(latestMs, each.meta.maxTimeMs), -Infinity);
+  const samplesCount = blocks.reduce((sum, each) => sum + each.meta.samplesCount, 0);
+  const what =
+    meta.resolutionMs > 0 ? `downsampled to ${meta.resolutionMs / minuteMs} min` : count(samplesCount, 'sample');
+  const times = `${timeText(meta.minTimeMs)} to ${timeText(endMs)}`;
+  return `${count(blocks.length, 'block')}${inFolder(folder)}, ${times}, ${what}${labelsText(labels)}`;
+}
+
+function headLine({ folder, labels, fromMs }: PlannedHead): string {
+  const times = fromMs === -Infinity ? 'all its samples' : `samples from ${timeText(fromMs)} on, and late ones`;
+  return `the WAL${inFolder(folder)}, ${times}${labelsText(labels)}`;
+}
+
+function labelsText({ external, added }: PlannedHead['labels']): string {
+  const all = [...external, ...added.filter(([name]) => !external.some(([other]) => other === name))];
+  const pairs = all.map(([name, value]) => `${name}=${JSON.stringify(value)}`);
+  return all.length === 0 ? '' : `, with {${pairs.join(', ')}}`;
+}
+
+function* notes({ blocks, heads, replicaLabels }: ImportPlan): Generator<string> {
+  if (blocks.some(({ meta }) => meta.resolutionMs > 0)) {
+    yield (
+      `Downsampled blocks are read only for times that no finer block has. Names that end in ${counterSuffixes.join(', ')} ` +
+      'get the counter aggregate, all others sum ÷ count.'
+    );
+  }
+  for (const [name, isRenamed] of replicaLabels) {
+    yield isRenamed
+      ? `The label ${name} tells replicas apart. It is stored as ${ownReplicaLabel}, so that queries see one series. ` +
+        `If senders still use ${name}, the nodes need --replica-labels=${name}.`
+      : `The label ${name} seems to name a replica. It is stored as it is; with --replica-labels=${name}, nodes hide it.`;
+  }
+  const all = [...blocks, ...heads];
+  if (all.some(({ labels }) => labels.external.some(([name]) => name === tenantLabel))) {
+    yield `The label ${tenantLabel} keeps the folders apart. For other labels, import each folder alone with --label.`;
+  }
+  const lacksLabels = heads.length > 0 || blocks.some(({ meta }) => meta.externalLabels === undefined);
+  if (lacksLabels && all.every(({ labels }) => labels.added.length === 0)) {
+    yield (
+      'No --label is given. If this Prometheus has external labels, add each as --label=NAME=VALUE: it adds them only when it ' +
+      'sends, so the history would become other series.'
+    );
+  }
+}

@@ -1,0 +1,117 @@
+// What the directory of a block says about it: `meta.json` with the additions of Thanos and Mimir, and marks.
+import { hasCode } from '../base/index.ts';
+import type { Disk } from '../ports/index.ts';
+import { inputProblem } from './damage.ts';
+import { join, readWhole } from './file-window.ts';
+import type { LabelPairs } from './source-labels.ts';
+
+export interface BlockMeta {
+  readonly directory: string;
+  readonly id: string;
+  readonly minTimeMs: number;
+  /** Exclusive. */
+  readonly maxTimeMs: number;
+  readonly samplesCount: number;
+  readonly seriesCount: number;
+  /** Sorted by name. Undefined: the block is not from a bucket, so they are unknown. */
+  readonly externalLabels: LabelPairs | undefined;
+  /** Distance of the samples in a downsampled block; otherwise 0. */
+  readonly resolutionMs: number;
+  /** Ids of the blocks that were merged into this one. */
+  readonly parents: readonly string[];
+  /** Ids of the first blocks that had its samples. */
+  readonly sources: readonly string[];
+  /** True if it has only late samples, or only some of the series of its time. */
+  readonly isPartial: boolean;
+}
+
+/**
+ * `hidden`: the source does not show the block, so nothing is lost without it. `incomplete`: its samples can't be read.
+ */
+export type FoundBlock =
+  | { readonly state: 'whole'; readonly directory: string; readonly meta: BlockMeta }
+  | { readonly state: 'hidden'; readonly directory: string; readonly reason: string }
+  | { readonly state: 'incomplete'; readonly directory: string; readonly reason: string; readonly meta?: BlockMeta };
+
+/** A ULID, and the ending that Prometheus adds while it writes or removes the block. */
+const blockName = /(?:^|\/)(?:([0-7][0-9A-HJKMNP-TV-Z]{25})(\.tmp)?|[^/]+(\.tmp-for-(?:creation|deletion)))$/;
+
+export const isNamedAsBlock = (directory: string): boolean => blockName.test(directory);
+
+/** Undefined: `directory` is no block. `folder`: the directory above it, if that belongs to the import. */
+export function examineBlock(disk: Disk, directory: string, folder?: string): FoundBlock | undefined {
+  const [name, id, ...endings] = blockName.exec(directory) ?? [];
+  const hidden = (reason: string): FoundBlock => ({ state: 'hidden', directory, reason });
+  if (endings.some(Boolean)) return hidden('a temporary directory, whose samples are elsewhere');
+  try {
+    const names = new Set(disk.list(directory).map((entry) => entry.name));
+    const missing = ['meta.json', 'index', 'chunks'].filter((each) => !names.has(each));
+    if (name === undefined && missing.length > 1) return undefined;
+    // Mimir has a copy of each mark in the folder of the tenant.
+    const marks = folder === undefined ? [] : [`${id}-deletion-mark.json`, 'tenant-deletion-mark.json'];
+    if (names.has('deletion-mark.json') || marks.some((mark) => disk.exists(join(folder ?? '', `markers/${mark}`)))) {
+      return hidden('marked for deletion');
+    }
+    const incomplete = { state: 'incomplete', directory, reason: `it lacks ${missing.join(', ')}` } as const;
+    if (!names.has('meta.json')) return incomplete;
+    const described = parseMeta(directory, readWhole(disk, join(directory, 'meta.json')));
+    if (!described) return { ...incomplete, reason: 'its meta.json is cut off or damaged' };
+    const { meta, isDeletable, files } = described;
+    if (isDeletable) return hidden('all its samples are deleted');
+    // A copy from an object store has no empty directories.
+    if (missing.some((each) => each === 'index' || meta.samplesCount > 0)) return { ...incomplete, meta };
+    const short = files.find((file) => sizeOf(disk, join(directory, file.rel_path)) < (file.size_bytes ?? 0));
+    if (short) return { ...incomplete, meta, reason: `its file ${short.rel_path} is missing or cut off` };
+    return { state: 'whole', directory, meta };
+  } catch (error) {
+    return { state: 'incomplete', directory, reason: inputProblem(error) };
+  }
+}
+
+function sizeOf(disk: Disk, path: string): number {
+  try {
+    const file = disk.open(path, 'read');
+    const sizeBytes = file.sizeBytes();
+    file.close();
+    return sizeBytes;
+  } catch (error) {
+    if (hasCode(error, 'DISK_NOT_FOUND')) return 0;
+    throw error;
+  }
+}
+
+interface DescribedBlock {
+  readonly meta: BlockMeta;
+  readonly isDeletable: boolean;
+  /** The files that Thanos or Mimir has uploaded. */
+  readonly files: readonly { readonly rel_path: string; readonly size_bytes?: number }[];
+}
+
+/** Undefined if the bytes are not the description of a block. Go writes an empty list as null, or leaves it out. */
+function parseMeta(directory: string, bytes: Uint8Array): DescribedBlock | undefined {
+  try {
+    const { ulid, minTime, maxTime, stats, compaction, thanos } = JSON.parse(new TextDecoder().decode(bytes));
+    if (typeof ulid !== 'string' || typeof minTime !== 'number' || typeof maxTime !== 'number') return undefined;
+    const labels = Object.entries(thanos?.labels ?? {}).map(([name, value]) => [name, String(value)] as const);
+    const sources: string[] = [...(compaction?.sources ?? [])];
+    const meta = {
+      directory,
+      id: ulid,
+      minTimeMs: minTime,
+      maxTimeMs: maxTime,
+      samplesCount: Number(stats?.numSamples ?? 0),
+      seriesCount: Number(stats?.numSeries ?? 0),
+      externalLabels: thanos ? labels.toSorted(([a], [b]) => (a < b ? -1 : 1)) : undefined,
+      resolutionMs: Number(thanos?.downsample?.resolution ?? 0),
+      parents: (compaction?.parents ?? []).map((parent: { ulid: string }) => parent.ulid),
+      sources: sources.length > 0 ? sources : [ulid],
+      isPartial: (compaction?.hints ?? []).some((hint: string) => hint.startsWith('from-')),
+    };
+    const listed: DescribedBlock['files'] = thanos?.files ?? [];
+    // The size of meta.json itself is not known when the list is made.
+    const files = listed.filter((file) => /^(?:index|chunks\/\d+)$/.test(file.rel_path));
+    return { meta, isDeletable: compaction?.deletable === true, files };
+  } catch {
+    return undefined;
+  }
+}
