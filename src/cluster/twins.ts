@@ -2,10 +2,9 @@
 //
 // A clone of a whole disk has the store id of its original. At another address, it looks like a member whose address has changed.
 // The two differ in one thing: the name of a member that has moved no longer responds at the old address.
-import { compareBytes, TimbalaError } from '../base/index.ts';
+import { compareBytes, hasCode, TimbalaError } from '../base/index.ts';
 import type { ClusterState, Member } from './cluster-state/index.ts';
 import type { LocalStore } from './contracts.ts';
-import { isAbsence } from './hello.ts';
 import { askAround, claimantOf, introduce } from './introduction.ts';
 import { type ClusterNodeOptions, type ClusterPorts, decisionsOf, timingOf } from './options.ts';
 
@@ -76,7 +75,10 @@ function cloneError(evidence: string): TimbalaError {
   );
 }
 
-/** Whether a process other than this one responds under this node's name at an address. A refusal is a response. */
+/** What a running node may answer instead of its cluster state. No other error is a reason to end this process. */
+const refusals = ['PEER_STARTING', 'PEER_BUSY', 'CLUSTER_FOUNDING', 'RECORD_VERSION'];
+
+/** Whether a process other than this one responds under this node's name at an address. */
 async function isTwinAt(address: string, options: ClusterNodeOptions, ports: ClusterPorts): Promise<boolean> {
   const { links, random } = ports;
   // The address may lead to this very process, which recognises the question by a random text.
@@ -95,7 +97,7 @@ async function isTwinAt(address: string, options: ClusterNodeOptions, ports: Clu
     address: token,
   }).then(
     () => true,
-    (error: unknown) => !isAbsence(error),
+    (error: unknown) => refusals.some((code) => hasCode(error, code)),
   );
   links.onRequest = answer;
   links.setAddresses(new Map());

@@ -300,10 +300,12 @@ test('what an audit finds is marked by both, and each sends what the other lacks
   for (const { repairer } of [a, b]) repairer.stop();
 });
 
-test('marks of what is past retention are cleared without a question', async () => {
+test('marks of what is past retention and has rested are cleared without a question', async () => {
   const owners = await TestOwners.start(['a', 'b', 'c'], timing);
   const a = owners.get('a');
   await owners.settled(a.state.change((clusterState) => clusterState.withRetention(windowMs, 'a')));
+  await a.store.dropBefore(a.state.pastRetention, []);
+  await owners.world.runSettledUntil(() => false, minuteMs);
   a.mark(samplesOf(owners));
   a.repairer.start();
   assert.ok(await owners.world.runSettledUntil(() => a.state.marks.count === 0, minuteMs));
