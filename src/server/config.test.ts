@@ -19,6 +19,7 @@ test('defaults: port 9080 on every interface, ten years, advertised under the ho
       translationStrategy: 'UnderscoreEscapingWithSuffixes',
       promotedAttributes: [],
       keepsIdentifyingAttributes: false,
+      storesDeltas: false,
     },
     traceUrl: undefined,
     logLevel: 'info',

@@ -99,6 +99,7 @@ export function parseConfig(
       translationStrategy: parse('otlp-translation-strategy'),
       promotedAttributes: parse('otlp-promote-resource-attributes'),
       keepsIdentifyingAttributes: parse('otlp-keep-identifying-resource-attributes'),
+      storesDeltas: parse('otlp-native-delta-ingestion'),
     },
     traceUrl: parse('trace-url'),
     logLevel: parse('log-level'),

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { minuteMs } from '../base/index.ts';
 import { FieldReader } from '../wire/otlp/field-reader.ts';
 import { protobufOfJson } from '../wire/otlp/index.ts';
 import { atMs, type Json, otlpJson } from '../wire/otlp/test-requests.ts';
@@ -138,4 +139,77 @@ test('a node that can not write now answers 503, so that senders repeat the requ
   } finally {
     await alone.node.close();
   }
+});
+
+/** A metric of each kind with a temporality, which has counted `count` from `startMs` to `timeMs`. */
+function counted(aggregationTemporality: number, startMs: number, timeMs: number, count: number): Json[] {
+  const times = { startTimeUnixNano: `${startMs}000000`, ...atMs(timeMs) };
+  const of = (point: Json): Json => ({
+    aggregationTemporality,
+    isMonotonic: true,
+    dataPoints: [{ ...times, ...point }],
+  });
+  return [
+    { name: 'runs', description: 'Runs.', sum: of({ asInt: count }) },
+    { name: 'classic', histogram: of({ count, sum: count, bucketCounts: [count, 0], explicitBounds: [2] }) },
+    { name: 'native', exponentialHistogram: of({ count, sum: count, positive: { bucketCounts: [count] } }) },
+    { name: 'summed', summary: of({ count, sum: count, quantileValues: [{ quantile: 0.5, value: 1 }] }) },
+    { name: 'level', gauge: of({ asInt: count }) },
+  ];
+}
+
+async function valuesOf({ url }: TestNode, query: string, timeMs: number, usesStarts = false): Promise<number[]> {
+  const response = await fetch(
+    `${url}/api/v1/query?${new URLSearchParams({ query, time: String(timeMs / 1000) }).toString()}`,
+    {
+      headers: { 'x-prometheus-use-start-timestamps': String(usesStarts) },
+    },
+  );
+  const { data, warnings } = (await response.json()) as {
+    data: { result: { value: [number, string] }[] };
+    warnings?: string[];
+  };
+  assert.equal(warnings, undefined);
+  return data.result.map(({ value }) => Number(value[1]));
+}
+
+test('start times of all kinds are stored, so that increase finds what a counter had at its first export', async () => {
+  const endMs = Date.now();
+  const startMs = endMs - 2 * minuteMs;
+  for (const timeMs of [endMs - minuteMs, endMs]) {
+    await post(json, otlpJson({ 'service.name': 'short' }, counted(2, startMs, timeMs, 7)));
+  }
+  const names = await namesOf('{job="short"}');
+  assert.equal(names.length, 10);
+  for (const name of new Set(names)) {
+    assert.deepEqual(
+      await valuesOf(running, `max(start_timestamp(${name}{job="short"}))`, endMs, true),
+      [startMs / 1000],
+      name,
+    );
+  }
+  for (const query of ['increase(runs_total[5m])', 'histogram_count(increase(native[5m]))']) {
+    assert.deepEqual(await valuesOf(running, query, endMs, true), [7]);
+    assert.deepEqual(await valuesOf(running, query, endMs), [0], 'without the header');
+  }
+});
+
+test('with its option a node stores deltas as they come, and the documented queries add them up', async (t) => {
+  const node = await startTestNode(undefined, { 'otlp-native-delta-ingestion': 'on' });
+  t.after(() => node.node.close());
+  await node.node.ready;
+  const endMs = Date.now();
+  for (const [i, count] of [5, 3, 6, 6].entries()) {
+    const timeMs = endMs - (3 - i) * minuteMs;
+    const answer = await post(json, otlpJson(shop, counted(1, timeMs - minuteMs, timeMs, count)), node);
+    assert.equal(await answer.text(), '{}');
+  }
+  const expected = {
+    'sum_over_time(runs_total[5m])': 20,
+    'histogram_quantile(0.9, sum by (le) (sum_over_time(classic_bucket[5m])))': 1.8,
+    'histogram_count(sum(sum_over_time(native[5m])))': 20,
+  };
+  for (const [query, value] of Object.entries(expected)) assert.deepEqual(await valuesOf(node, query, endMs), [value]);
+  assert.deepEqual(await valuesOf(node, 'increase(runs_total[5m])', endMs, true), [20]);
+  assert.match(await (await fetch(`${node.url}/api/v1/metadata?metric=runs_total`)).text(), /"type":"unknown"/);
 });

@@ -23,7 +23,7 @@ const keys = ['http.route', 'http_route', 'le', 'job', '1st', '_hidden', 'ü', '
 const values = ['/a', '', 'ö 😀', 'a"b\\c'];
 
 /** Valid metrics of all kinds, each with some data points of one series. */
-function randomMetrics(random: SeededRandom, endMs: number): Json[] {
+function randomMetrics(random: SeededRandom, endMs: number, aggregationTemporality = 2): Json[] {
   const pick = <Item>(items: readonly Item[]): Item => items[random.below(items.length)] as Item;
   const counts = (length: number): number[] => Array.from({ length }, () => random.below(5));
   const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);
@@ -70,12 +70,13 @@ function randomMetrics(random: SeededRandom, endMs: number): Json[] {
     const attributes = attributesOf(Object.fromEntries(counts(4).map(() => [pick(keys), pick(values)])));
     const dataPoints = Array.from({ length: pointsEach }, (_, at) => ({
       ...atMs(endMs - spanMs + (at * spanMs) / pointsEach),
+      startTimeUnixNano: `${endMs - 2 * spanMs + i + at}000000`,
       exemplars: exemplarsOf(kind, endMs - spanMs + (at * spanMs) / pointsEach),
       attributes,
       flags: random.below(10) === 0 ? 1 : 0,
       ...pointOf[kind]?.(),
     }));
-    const data = { aggregationTemporality: 2, isMonotonic: random.below(2) === 0, dataPoints };
+    const data = { aggregationTemporality, isMonotonic: random.below(2) === 0, dataPoints };
     // The number keeps them apart.
     return { name: `${pick(nameParts)}.${pick(nameParts)}.x${i}`, unit: pick(units), [kind]: data };
   });
@@ -132,7 +133,12 @@ test('the settings of Prometheus have the same effect', { skip: !prometheus && s
     const requestOf = (job: string): Uint8Array<ArrayBuffer> =>
       otlpJson({ 'service.name': job, 'host.name': 'h', 'k8s.pod/name': 'p', 'http.route': 'r' }, metrics);
     await post(peer.url, 'otlp/v1/metrics', 'application/json', requestOf('theirs'));
-    const settings = { translationStrategy, promotedAttributes: promoted, keepsIdentifyingAttributes: true };
+    const settings = {
+      translationStrategy,
+      promotedAttributes: promoted,
+      keepsIdentifyingAttributes: true,
+      storesDeltas: false,
+    };
     for (const body of translated(requestOf('ours'), undefined, settings).bodies) {
       await post(peer.url, 'write', 'application/x-protobuf;proto=io.prometheus.write.v2.Request', body);
     }
@@ -182,4 +188,39 @@ test('Prometheus and a node store the same series', { skip: !prometheus && skipR
   const exemplars = await exemplarsOf(peer.url, 'json');
   assert.ok(exemplars.length > metricsCount / 2);
   assert.deepEqual(await exemplarsOf(ours.url, 'json'), exemplars);
+});
+
+test('both store the same deltas and start times', { skip: !prometheus && skipReason }, async (t) => {
+  assert(prometheus);
+  const directory = temporaryDirectory('otlp-deltas');
+  t.after(() => removeDirectory(directory));
+  const features = 'otlp-native-delta-ingestion,st-storage,use-start-timestamps,promql-experimental-functions';
+  const servers = await Promise.all([
+    startPrometheus({
+      directory: `${directory}/prometheus`,
+      binary: prometheus.path,
+      extraArguments: ['--web.enable-otlp-receiver', `--enable-feature=${features}`],
+    }),
+    startTimbala({ directory: `${directory}/timbala`, extraArguments: ['--otlp-native-delta-ingestion=on'] }),
+  ]);
+  t.after(() => Promise.all(servers.map((server) => server.kill())));
+  const nowMs = Date.now();
+  const request = otlpJson({ 'service.name': 'deltas' }, randomMetrics(new SeededRandom(seed + 2), nowMs, 1));
+  const [expected, stored] = await Promise.all(
+    servers.map(async ({ url }) => {
+      await post(url, 'otlp/v1/metrics', 'application/json', request);
+      const starts: string[] = [];
+      const series = await seriesOf(url, 'deltas', nowMs);
+      for (const name of new Set(series.map(({ metric }) => metric['__name__']))) {
+        const response = await fetch(`${url}/api/v1/query?time=${nowMs / 1000}&query=max(start_timestamp(${name}))`, {
+          headers: { 'x-prometheus-use-start-timestamps': 'true' },
+        });
+        const { data } = (await response.json()) as { data: { result: { value: [number, string] }[] } };
+        starts.push(...data.result.map(({ value }) => `${name} ${value[1]}`));
+      }
+      return { series, starts };
+    }),
+  );
+  assert.ok(expected && expected.starts.length > metricsCount && expected.starts.every((text) => !text.endsWith(' 0')));
+  assert.deepEqual(stored, expected);
 });

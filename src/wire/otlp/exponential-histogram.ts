@@ -8,12 +8,12 @@ import type { DenseBuckets, ExponentialPoint } from './messages.ts';
  */
 const zeroThreshold = 1e-128;
 
-/** Throws HISTOGRAM_INVALID if Prometheus would refuse the histogram, too. */
-export function nativeHistogramOf(point: ExponentialPoint): NativeHistogram {
+/** The counts of a delta may fall, like those of a gauge. Throws HISTOGRAM_INVALID if Prometheus would refuse the histogram, too. */
+export function nativeHistogramOf(point: ExponentialPoint, isDelta: boolean): NativeHistogram {
   return checkHistogram({
     schema: point.scale,
     hasFloatCounts: false,
-    isGauge: false,
+    isGauge: isDelta,
     isReset: false,
     count: point.count,
     sum: point.sum ?? 0,

@@ -3,7 +3,18 @@
 // trace ids are hexadecimal. Only fields that messages.ts reads are converted.
 import { ByteWriter, TimbalaError } from '../../base/index.ts';
 
-type Scalar = 'text' | 'base64' | 'hex' | 'bool' | 'varint' | 'zigzag' | 'fixed64' | 'double' | 'temporality';
+type Scalar =
+  | 'text'
+  | 'base64'
+  | 'hex'
+  | 'bool'
+  | 'varint'
+  | 'int64'
+  | 'zigzag'
+  | 'fixed64'
+  | 'sfixed64'
+  | 'double'
+  | 'temporality';
 interface JsonField {
   readonly number: number;
   readonly type: Scalar | (() => JsonFields);
@@ -20,7 +31,7 @@ const map = fields({ values: [1, () => keyValue] });
 const anyValue: JsonFields = fields({
   stringValue: [1, 'text'],
   boolValue: [2, 'bool'],
-  intValue: [3, 'varint'],
+  intValue: [3, 'int64'],
   doubleValue: [4, 'double'],
   arrayValue: [5, () => list],
   kvlistValue: [6, () => map],
@@ -28,25 +39,27 @@ const anyValue: JsonFields = fields({
 });
 const keyValue: JsonFields = fields({ key: [1, 'text'], value: [2, () => anyValue] });
 
+const times = { startTimeUnixNano: [2, 'fixed64'], timeUnixNano: [3, 'fixed64'] } as const;
+
 const exemplar = fields({
   filteredAttributes: [7, () => keyValue],
   timeUnixNano: [2, 'fixed64'],
   asDouble: [3, 'double'],
-  asInt: [6, 'fixed64'],
+  asInt: [6, 'sfixed64'],
   spanId: [4, 'hex'],
   traceId: [5, 'hex'],
 });
 const numberPoint = fields({
   attributes: [7, () => keyValue],
-  timeUnixNano: [3, 'fixed64'],
+  ...times,
   asDouble: [4, 'double'],
-  asInt: [6, 'fixed64'],
+  asInt: [6, 'sfixed64'],
   exemplars: [5, () => exemplar],
   flags: [8, 'varint'],
 });
 const histogramPoint = fields({
   attributes: [9, () => keyValue],
-  timeUnixNano: [3, 'fixed64'],
+  ...times,
   count: [4, 'fixed64'],
   sum: [5, 'double'],
   bucketCounts: [6, 'fixed64'],
@@ -57,7 +70,7 @@ const histogramPoint = fields({
 const buckets = fields({ offset: [1, 'zigzag'], bucketCounts: [2, 'varint'] });
 const exponentialPoint = fields({
   attributes: [1, () => keyValue],
-  timeUnixNano: [3, 'fixed64'],
+  ...times,
   count: [4, 'fixed64'],
   sum: [5, 'double'],
   scale: [6, 'zigzag'],
@@ -70,7 +83,7 @@ const exponentialPoint = fields({
 const quantile = fields({ quantile: [1, 'double'], value: [2, 'double'] });
 const summaryPoint = fields({
   attributes: [7, () => keyValue],
-  timeUnixNano: [3, 'fixed64'],
+  ...times,
   count: [4, 'fixed64'],
   sum: [5, 'double'],
   quantileValues: [6, () => quantile],
@@ -112,13 +125,33 @@ const depthMax = 400;
 
 /** `json`: an ExportMetricsServiceRequest. Throws WIRE_CORRUPT. */
 export function protobufOfJson(json: Uint8Array): Uint8Array {
-  let parsed: unknown;
+  const text = Buffer.from(json.buffer, json.byteOffset, json.length).toString();
+  const rewrite = (parsed: unknown): Uint8Array => new JsonRewriter().write(request, parsed, 'the request', 0).view();
   try {
-    parsed = JSON.parse(Buffer.from(json.buffer, json.byteOffset, json.length).toString());
+    return rewrite(parse(text));
+  } catch (error) {
+    if (!(error instanceof RoundedInteger)) throw error;
+    // Only now, because a reviver makes parsing several times slower. Most senders write large integers as strings.
+    return rewrite(parse(text, keepDigits));
+  }
+}
+
+/** JSON.parse has rounded an integer. */
+class RoundedInteger extends Error {}
+
+function parse(text: string, reviver?: typeof keepDigits): unknown {
+  try {
+    return JSON.parse(text, reviver);
   } catch (cause) {
     throw new TimbalaError('WIRE_CORRUPT', `the body is not JSON: ${String(cause)}; nothing was stored`, { cause });
   }
-  return new JsonRewriter().write(request, parsed, 'the request', 0).view();
+}
+
+const isRounded = (value: unknown): boolean => Number.isInteger(value) && !Number.isSafeInteger(value);
+
+/** Replaces a number that may have lost digits by its text. */
+function keepDigits(_key: string, value: unknown, context?: { readonly source?: string }): unknown {
+  return isRounded(value) ? context?.source : value;
 }
 
 class JsonRewriter {
@@ -163,14 +196,16 @@ class JsonRewriter {
         begin(wireTypes.eightBytes);
         return writer.f64(doubleOf(value, name));
       case 'fixed64':
+      case 'sfixed64':
         begin(wireTypes.eightBytes);
-        return writeFixed64(writer, integerOf(value, name));
+        return writeFixed64(writer, integerOf(value, name, type === 'sfixed64'));
       case 'varint':
+      case 'int64':
         begin(wireTypes.varint);
-        return writeVarint(writer, integerOf(value, name));
+        return writeVarint(writer, integerOf(value, name, type === 'int64'));
       case 'zigzag':
         begin(wireTypes.varint);
-        return writer.varint(Number(integerOf(value, name)));
+        return writer.varint(Number(integerOf(value, name, true)));
       case 'bool':
         if (typeof value !== 'boolean') throw wrong(name, 'true or false', value);
         begin(wireTypes.varint);
@@ -196,17 +231,32 @@ function doubleOf(value: unknown, name: string): number {
   return number;
 }
 
-function integerOf(value: unknown, name: string): bigint {
-  if (typeof value === 'string' && /^-?\d{1,20}$/.test(value)) return BigInt(value);
-  if (typeof value !== 'number' || !Number.isInteger(value)) throw wrong(name, 'an integer', value);
-  // JSON.parse has rounded the nanoseconds of a time. Most likely, the time had whole microseconds, so this restores
-  // them.
-  return Number.isSafeInteger(value) ? BigInt(value) : BigInt(Math.round(value / 1000)) * 1000n;
+/** Throws RoundedInteger. */
+function integerOf(value: unknown, name: string, isSigned: boolean): bigint {
+  if (isRounded(value)) throw new RoundedInteger();
+  const integer =
+    typeof value === 'string' ? parseInteger(value) : Number.isInteger(value) ? BigInt(value as number) : undefined;
+  if (integer === undefined) throw wrong(name, 'an integer', value);
+  if (integer !== (isSigned ? BigInt.asIntN(64, integer) : BigInt.asUintN(64, integer))) {
+    throw wrong(name, `${isSigned ? 'a signed' : 'an unsigned'} integer of 64 bits`, value);
+  }
+  return integer;
+}
+
+/** Exact, also for the form that programs give to large floats: 1.7662572e+18. */
+function parseInteger(text: string): bigint | undefined {
+  const [, whole, fraction = '', exponent = '0'] =
+    /^(-?\d{1,30})(?:\.(\d{1,30}))?(?:[eE]\+?(\d{1,2}))?$/.exec(text) ?? [];
+  if (whole === undefined) return undefined;
+  if (whole === text) return BigInt(text);
+  const scaled = BigInt(whole + fraction) * 10n ** BigInt(exponent);
+  const divisor = 10n ** BigInt(fraction.length);
+  return scaled % divisor === 0n ? scaled / divisor : undefined;
 }
 
 function temporalityOf(value: unknown, name: string): bigint {
   const found = temporalityNames.indexOf(String(value));
-  return found < 0 ? integerOf(value, name) : BigInt(found);
+  return found < 0 ? integerOf(value, name, true) : BigInt(found);
 }
 
 function writeFixed64(writer: ByteWriter, value: bigint): void {

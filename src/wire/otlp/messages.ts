@@ -25,6 +25,8 @@ export interface DataPoint {
   /** The fields that contain the attributes. Undefined if there are none. */
   readonly attributes: FieldReader | undefined;
   readonly timeMs: number;
+  /** The beginning of the time that the value covers. 0: unknown. */
+  readonly startMs: number;
   /** False if the sender reports that there is no value any more. The value fields are then meaningless. */
   readonly hasValue: boolean;
 }
@@ -172,9 +174,10 @@ function withExemplar(known: readonly OtlpExemplar[], reader: FieldReader): read
 export function readNumberPoint(reader: FieldReader): NumberPoint {
   let attributes: FieldReader | undefined;
   let exemplars = noExemplars;
-  let [timeMs, value, flags] = [0, 0, 0];
+  let [startMs, timeMs, value, flags] = [0, 0, 0, 0];
   while (reader.next()) {
     if (reader.field === 7) attributes = reader.span(attributes);
+    else if (reader.field === 2) startMs = reader.milliseconds();
     else if (reader.field === 3) timeMs = reader.milliseconds();
     else if (reader.field === 4) value = reader.double();
     else if (reader.field === 5) exemplars = withExemplar(exemplars, reader);
@@ -182,7 +185,7 @@ export function readNumberPoint(reader: FieldReader): NumberPoint {
     else if (reader.field === 8) flags = reader.unsigned();
     else reader.skip();
   }
-  return { attributes, timeMs, hasValue: hasValueIn(flags), value, exemplars };
+  return { attributes, startMs, timeMs, hasValue: hasValueIn(flags), value, exemplars };
 }
 
 export function readHistogramPoint(reader: FieldReader): HistogramPoint {
@@ -190,10 +193,11 @@ export function readHistogramPoint(reader: FieldReader): HistogramPoint {
   let exemplars = noExemplars;
   const bucketCounts: number[] = [];
   const bounds: number[] = [];
-  let [timeMs, count, flags] = [0, 0, 0];
+  let [startMs, timeMs, count, flags] = [0, 0, 0, 0];
   let sum: number | undefined;
   while (reader.next()) {
     if (reader.field === 9) attributes = reader.span(attributes);
+    else if (reader.field === 2) startMs = reader.milliseconds();
     else if (reader.field === 3) timeMs = reader.milliseconds();
     else if (reader.field === 4) count = reader.fixed64();
     else if (reader.field === 5) sum = reader.double();
@@ -203,18 +207,19 @@ export function readHistogramPoint(reader: FieldReader): HistogramPoint {
     else if (reader.field === 10) flags = reader.unsigned();
     else reader.skip();
   }
-  return { attributes, timeMs, hasValue: hasValueIn(flags), count, sum, bucketCounts, bounds, exemplars };
+  return { attributes, startMs, timeMs, hasValue: hasValueIn(flags), count, sum, bucketCounts, bounds, exemplars };
 }
 
 export function readExponentialPoint(reader: FieldReader): ExponentialPoint {
   let attributes: FieldReader | undefined;
   let exemplars = noExemplars;
-  let [timeMs, count, scale, zeroCount, flags] = [0, 0, 0, 0, 0];
+  let [startMs, timeMs, count, scale, zeroCount, flags] = [0, 0, 0, 0, 0, 0];
   let sum: number | undefined;
   let positive: DenseBuckets = { offset: 0, counts: [] };
   let negative = positive;
   while (reader.next()) {
     if (reader.field === 1) attributes = reader.span(attributes);
+    else if (reader.field === 2) startMs = reader.milliseconds();
     else if (reader.field === 3) timeMs = reader.milliseconds();
     else if (reader.field === 4) count = reader.fixed64();
     else if (reader.field === 5) sum = reader.double();
@@ -228,6 +233,7 @@ export function readExponentialPoint(reader: FieldReader): ExponentialPoint {
   }
   return {
     attributes,
+    startMs,
     timeMs,
     hasValue: hasValueIn(flags),
     count,
@@ -254,9 +260,10 @@ function readBuckets(reader: FieldReader): DenseBuckets {
 export function readSummaryPoint(reader: FieldReader): SummaryPoint {
   let attributes: FieldReader | undefined;
   const quantiles: { quantile: number; value: number }[] = [];
-  let [timeMs, count, sum, flags] = [0, 0, 0, 0];
+  let [startMs, timeMs, count, sum, flags] = [0, 0, 0, 0, 0];
   while (reader.next()) {
     if (reader.field === 7) attributes = reader.span(attributes);
+    else if (reader.field === 2) startMs = reader.milliseconds();
     else if (reader.field === 3) timeMs = reader.milliseconds();
     else if (reader.field === 4) count = reader.fixed64();
     else if (reader.field === 5) sum = reader.double();
@@ -264,7 +271,7 @@ export function readSummaryPoint(reader: FieldReader): SummaryPoint {
     else if (reader.field === 8) flags = reader.unsigned();
     else reader.skip();
   }
-  return { attributes, timeMs, hasValue: hasValueIn(flags), count, sum, quantiles };
+  return { attributes, startMs, timeMs, hasValue: hasValueIn(flags), count, sum, quantiles };
 }
 
 function readQuantile(reader: FieldReader): { quantile: number; value: number } {

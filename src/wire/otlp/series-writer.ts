@@ -2,8 +2,9 @@
 // labels. In version 2.0, each string is stored once in a request and series refer to it by number. Large translations
 // are divided into several bodies.
 import { ByteWriter, mib, TimbalaError } from '../../base/index.ts';
-import { metricNameLabel, staleMarkerHigh, staleMarkerLow } from '../../model/index.ts';
+import { metricNameLabel, type NativeHistogram, staleMarkerHigh, staleMarkerLow } from '../../model/index.ts';
 import { metadataTypes, type MetricMetadata } from '../../wasm/index.ts';
+import { encodeHistogramMessage } from '../remote-write-histogram.ts';
 import { wrapSnappy } from '../snappy.ts';
 import { writeText } from '../write-request-builder.ts';
 import type { OtlpExemplar } from './exemplars.ts';
@@ -22,6 +23,7 @@ const exemplarTag = 0x22;
 const metadataTag = 0x2a;
 const valueTag = 0x09;
 const timestampTag = 0x10;
+const startTag = 0x18;
 const exemplarValueTag = 0x11;
 const exemplarTimestampTag = 0x18;
 const typeTag = 0x08;
@@ -39,6 +41,7 @@ export class SeriesWriter {
   #writtenBytes = 0;
   #metadata: MetricMetadata = { metric: '', type: 'unknown', help: '', unit: '' };
   #common: PointLabels = { pairs: [], sizeBytes: 0, isReplaceable: false };
+  #startMs = 0;
 
   // State of the current body.
   readonly #symbols = new ByteWriter(4096);
@@ -66,9 +69,10 @@ export class SeriesWriter {
     this.#metadataMessage = undefined;
   }
 
-  /** Sets the labels of the following series. */
-  setLabels(labels: PointLabels): void {
+  /** Sets the labels and the start timestamp of the following series. 0: they have none. */
+  setPoint(labels: PointLabels, startMs: number): void {
     this.#common = labels;
+    this.#startMs = startMs;
   }
 
   /** An undefined `value` writes a stale marker. `own` replaces a common label with the same name. */
@@ -90,12 +94,16 @@ export class SeriesWriter {
     }
     sample.u8(timestampTag);
     sample.uvarint(timeMs);
-    // A stale marker has no observations, and therefore no exemplars.
+    // A stale marker has no observations, and therefore neither a start nor exemplars.
+    if (value !== undefined && this.#startMs > 0) {
+      sample.u8(startTag);
+      sample.uvarint(this.#startMs);
+    }
     this.#add(name, own, sampleTag, sample.view(), value === undefined ? noExemplars : exemplars);
   }
 
-  /** `message`: from encodeHistogramMessage. */
-  addHistogram(name: string, message: Uint8Array, exemplars: readonly OtlpExemplar[]): void {
+  addHistogram(name: string, timeMs: number, histogram: NativeHistogram, exemplars: readonly OtlpExemplar[]): void {
+    const message = encodeHistogramMessage(histogram, timeMs, this.#startMs);
     this.#add(name, undefined, histogramTag, message, exemplars);
   }
 

@@ -20,12 +20,15 @@ export interface OtlpSettings {
   readonly promotedAttributes: readonly string[];
   /** Whether `target_info` also has the attributes that `job` and `instance` are made from. */
   readonly keepsIdentifyingAttributes: boolean;
+  /** Whether sums and histograms with delta temporality are stored, with their values as they come. */
+  readonly storesDeltas: boolean;
 }
 
 export const usualOtlpSettings: OtlpSettings = {
   translationStrategy: 'UnderscoreEscapingWithSuffixes',
   promotedAttributes: [],
   keepsIdentifyingAttributes: false,
+  storesDeltas: false,
 };
 
 export const escapesNames = (strategy: TranslationStrategy): boolean => strategy.startsWith('Underscore');

@@ -79,10 +79,12 @@ const staleField = '09020000000000f07f';
 function sampleOf(message: Uint8Array): string {
   let value = 0;
   let timeMs: number | bigint = 0;
+  let start = '';
   const sample = FieldReader.of(message);
   while (sample.next()) {
     if (sample.field === 1) value = sample.double();
-    else timeMs = sample.integer();
+    else if (sample.field === 2) timeMs = sample.integer();
+    else start = ` since ${sample.integer()}`;
   }
-  return `${Buffer.from(message).toString('hex').startsWith(staleField) ? 'stale' : value} @${timeMs}`;
+  return `${Buffer.from(message).toString('hex').startsWith(staleField) ? 'stale' : value} @${timeMs}${start}`;
 }

@@ -194,6 +194,28 @@ test('JSON may use the field names of the schema, and numbers or strings for int
   }
 });
 
+test('integers that JSON has as numbers keep their digits', () => {
+  const samplesWith = (point: string): string[] =>
+    samplesIn(
+      translated(
+        new TextEncoder().encode(
+          `{"resourceMetrics":[{"scopeMetrics":[{"metrics":[{"name":"g","gauge":{"dataPoints":[${point}]}}]}]}]}`,
+        ),
+      ),
+    );
+  const withId = (id: string): string => `{"attributes":[{"key":"id","value":{"intValue":${id}}}],"asDouble":1e20}`;
+  for (const id of ['1234567890123456789', '9007199254740993', '9223372036854775807', '-9223372036854775808']) {
+    assert.deepEqual(samplesWith(withId(id)), [`g{id="${id}"} 100000000000000000000 @0`]);
+  }
+  const times = '"startTimeUnixNano":1.766257100001e+18,"timeUnixNano":1766257200123999999';
+  assert.deepEqual(samplesWith(`{${times},"asInt":9007199254740994}`), [
+    'g{} 9007199254740994 @1766257200123 since 1766257100001',
+  ]);
+  for (const id of ['9223372036854775808', '"9223372036854775808"', '1e300', '0.5', '12345678901234567.5']) {
+    assert.throws(() => samplesWith(withId(id)), /WIRE_CORRUPT: intValue must be (?:an|a signed) integer/, id);
+  }
+});
+
 test('damaged requests are either refused or read', () => {
   const whole = protobufOfJson(
     otlpJson({ ...shop, a: 'b' }, [

@@ -4,7 +4,6 @@
 import { errorMessage, hasCode, minuteMs } from '../../base/index.ts';
 import type { MetricMetadata } from '../../wasm/index.ts';
 import { type OtlpRefusalReason, otlpRefusalReasons } from '../otlp-answers.ts';
-import { encodeHistogramMessage } from '../remote-write-histogram.ts';
 import type { Attribute } from './attributes.ts';
 import { nativeHistogramOf } from './exponential-histogram.ts';
 import type { OtlpExemplar } from './exemplars.ts';
@@ -92,7 +91,7 @@ class Translator {
   #addMetric(metric: OtlpMetric): void {
     const { name, unit, kind, temporality, pointsCount } = metric;
     if (pointsCount === 0) return;
-    if (temporality !== undefined && temporality !== 'cumulative') {
+    if (temporality === 'unspecified' || (temporality === 'delta' && !this.#labels.settings.storesDeltas)) {
       return this.#refuse('OTLP_TEMPORALITY', metric, pointsCount, temporalityRemedy[temporality]);
     }
     const translated = metricName(name, unit, kind, this.#labels.settings.translationStrategy);
@@ -101,7 +100,8 @@ class Translator {
     }
     this.#series.setMetric({
       metric: translated,
-      type: metadataType[kind],
+      // No type means deltas. With that of a counter, Grafana would suggest `rate`.
+      type: temporality === 'delta' ? 'unknown' : metadataType[kind],
       help: metric.description,
       unit: metadataUnit(unit),
     });
@@ -124,12 +124,12 @@ class Translator {
     else this.#refusals.set(reason, { text: `metric ${JSON.stringify(name)}: ${why}`, pointsCount });
   }
 
-  #adderOf({ kind }: OtlpMetric, name: string): (reader: FieldReader) => void {
+  #adderOf({ kind, temporality }: OtlpMetric, name: string): (reader: FieldReader) => void {
     switch (kind) {
       case 'histogram':
         return (reader) => this.#addHistogram(name, readHistogramPoint(reader));
       case 'exponential histogram':
-        return (reader) => this.#addExponential(name, reader);
+        return (reader) => this.#addExponential(name, reader, temporality === 'delta');
       case 'summary':
         return (reader) => this.#addSummary(name, readSummaryPoint(reader));
       default:
@@ -142,9 +142,9 @@ class Translator {
     }
   }
 
-  /** Sets the labels for the following series of this data point. Throws OTLP_NAME. */
-  #begin({ attributes, timeMs }: DataPoint): void {
-    this.#series.setLabels(this.#labels.labelsOf(attributes, this.#target));
+  /** Sets the labels and the start for the following series of this data point. Throws OTLP_NAME. */
+  #begin({ attributes, startMs, timeMs }: DataPoint): void {
+    this.#series.setPoint(this.#labels.labelsOf(attributes, this.#target), startMs);
     this.#earliestMs = Math.min(this.#earliestMs, timeMs);
     this.#latestMs = Math.max(this.#latestMs, timeMs);
   }
@@ -169,12 +169,12 @@ class Translator {
     add(`${name}_bucket`, count, ['le', '+Inf'], exemplars);
   }
 
-  #addExponential(name: string, reader: FieldReader): void {
+  #addExponential(name: string, reader: FieldReader, isDelta: boolean): void {
     const point = readExponentialPoint(reader);
     // All kinds of series have the same stale marker.
-    const histogram = point.hasValue ? nativeHistogramOf(point) : undefined;
+    const histogram = point.hasValue ? nativeHistogramOf(point, isDelta) : undefined;
     this.#begin(point);
-    if (histogram) this.#series.addHistogram(name, encodeHistogramMessage(histogram, point.timeMs), point.exemplars);
+    if (histogram) this.#series.addHistogram(name, point.timeMs, histogram, point.exemplars);
     else this.#series.addSample(name, point.timeMs, undefined);
   }
 
@@ -199,7 +199,7 @@ class Translator {
     const labels = translateLabels(shown, { ...this.#target, promoted: [] }, translationStrategy);
     if (!labels.get('job') && !labels.get('instance')) return;
     this.#series.setMetric(targetInfo);
-    this.#series.setLabels(pointLabels(labels));
+    this.#series.setPoint(pointLabels(labels), 0);
     const samplesCount = Math.ceil((this.#latestMs - this.#earliestMs) / targetInfoIntervalMs);
     for (let i = Math.max(0, samplesCount - targetInfoSamplesMax); i < samplesCount; i++) {
       this.#series.addSample(targetInfo.metric, this.#earliestMs + i * targetInfoIntervalMs, 1);
@@ -210,9 +210,9 @@ class Translator {
 
 const temporalityRemedy = {
   delta:
-    'it has delta temporality, but only cumulative values are stored. Let the SDK send cumulative ones, or add the processor ' +
-    'deltatocumulative to the collector',
-  unspecified: 'it does not say that its values are cumulative, and others are not stored',
+    'it has delta temporality, but only cumulative values are stored. Let the SDK send cumulative ones, add the processor ' +
+    'deltatocumulative to the collector, or start the nodes with --otlp-native-delta-ingestion=on',
+  unspecified: 'it does not say whether its values are cumulative or deltas',
 };
 
 const metadataType = {
