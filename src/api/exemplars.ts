@@ -14,8 +14,8 @@ export async function answerExemplars(context: QueryContext, call: ApiCall): Pro
   if (endMs < startMs) throw new ApiError('bad_data', 'end timestamp must not be before start timestamp');
   const selectors = context.parse.selectorsOf(parse(context, call)).map(({ matchers }) => matchers);
   if (selectors.length === 0) return successJson({});
-  const found = await context.view.exemplars({ selectors, startMs, endMs }, call.control(undefined));
-  return exemplarsJson(found, context, completeness(context, call));
+  const { series, warnings } = await context.view.exemplars({ selectors, startMs, endMs }, call.control(undefined));
+  return exemplarsJson(series, context, [...completeness(context, call), ...warnings]);
 }
 
 function parse({ parse: { parseExpression } }: QueryContext, { parameters }: ApiCall): Expression {

@@ -4,7 +4,7 @@
 import { TimbalaError } from '../base/index.ts';
 import type { Labels } from '../model/index.ts';
 import { decodeFragmentRequest, encodeFragmentRequest } from './fragments/fragment-request.ts';
-import { type ExemplarRequest, findExemplars, type SeriesExemplars } from './kinds/find-exemplars.ts';
+import { type ExemplarRequest, findExemplars, type FoundExemplars } from './kinds/find-exemplars.ts';
 import { KindsQueryable, type PlacedSeries, type SampleRequest, type StoredSeries } from './kinds/united-kinds.ts';
 import { KnownPairs, PairedQueryable } from './pairs/paired-queryable.ts';
 import type { ReplicaLabels } from './pairs/replica-labels.ts';
@@ -23,7 +23,7 @@ export interface SeriesOfEachServer extends Pick<Queryable, 'select'> {
 
 export interface SeriesView extends Queryable {
   readonly ofEachServer: SeriesOfEachServer;
-  exemplars(request: ExemplarRequest, control: QueryControl): Promise<SeriesExemplars[]>;
+  exemplars(request: ExemplarRequest, control: QueryControl): Promise<FoundExemplars>;
   /**
    * Like `select`, if the storage is only this node's share of a cluster. Throws PARTIAL_INEXACT if a series consists of several stored
    * ones, because these have different owners.

@@ -2,7 +2,7 @@
 // one is down.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { minuteMs } from '../base/index.ts';
+import { dayMs, minuteMs } from '../base/index.ts';
 import { encodeSymbolizedRequest } from '../wasm/test-wire-symbols.ts';
 import { wrapSnappy } from '../wire/index.ts';
 import { TestCluster } from './test-cluster.ts';
@@ -69,4 +69,34 @@ test('every node finds the exemplars that any node accepted, also while one is d
   await cluster.startAgain(2);
   await cluster.ready();
   await assertAnswers(2, 4);
+});
+
+test('too many exemplars are thinned out over the whole range, with a warning', async () => {
+  const [daysCount, scrapesPerDay] = [3, 3600];
+  for (let day = 0; day < daysCount; day++) {
+    const series = Array.from({ length: seriesCount }, (_, i) => ({
+      labels: ['__name__', 'request_seconds_bucket', 'le', String(i)],
+      timestampsMs: [],
+      values: new Float64Array(0),
+      exemplars: Array.from({ length: scrapesPerDay }, (__, scrape) => ({
+        labels: ['trace_id', `${day}-${scrape}`.padStart(32, 'a')],
+        value: i,
+        timestampMs: endMs - (day + 1) * dayMs + (scrape * dayMs) / scrapesPerDay,
+      })),
+    }));
+    const response = await postWrite(cluster.at(0).url, wrapSnappy(encodeSymbolizedRequest(series)), headers);
+    assert.equal(response.status, 204, await response.text());
+  }
+  const response = await fetch(`${cluster.at(1).url}/api/v1/query_exemplars?query=request_seconds_bucket`);
+  const { data, warnings } = (await response.json()) as {
+    data: { exemplars: { timestamp: number }[] }[];
+    warnings: string[];
+  };
+  assert.match(warnings.join(), /^EXEMPLARS_THINNED: /);
+  assert.equal(data.length, seriesCount);
+  for (const { exemplars } of data) {
+    const days = Map.groupBy(exemplars, ({ timestamp }) => Math.ceil((endMs - timestamp * 1000) / dayMs));
+    const counts = Array.from(days.values(), ({ length }) => length);
+    assert.ok(counts.length === daysCount && counts.every((count) => count > 1300 && count < 2800), counts.join());
+  }
 });

@@ -29,7 +29,7 @@ async function found(world: World, asked = everything): Promise<string[]> {
   const { storage, clock } = world;
   if (storage.ingester.status().replaying) await clock.runUntil(storage.ingester.replayed);
   const session = storage.reader.openSession();
-  const series = await clock.runUntil(findExemplars(session, asked, control));
+  const { series } = await clock.runUntil(findExemplars(session, asked, control));
   session.close();
   return series.flatMap(({ labels, exemplars }) =>
     exemplars.map(({ labels: own, value, timestampMs }) =>

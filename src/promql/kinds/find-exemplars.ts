@@ -1,18 +1,23 @@
 // Finds the exemplars of series. As in queries, there is one series for all servers that scrape the same target, without the labels that
 // only the storage uses.
-import { decodeExemplars, type Exemplar, Labels, Matcher, SampleBuffer, valueKindLabel } from '../../model/index.ts';
+import { type Exemplar, Labels, Matcher, valueKindLabel } from '../../model/index.ts';
 import { type Copies, ReplicaLabels } from '../pairs/replica-labels.ts';
-import type { Queryable, QueryControl, SelectedSeries, TimeRange } from '../queryable.ts';
+import type { Queryable, QueryControl, TimeRange } from '../queryable.ts';
+import { exemplarLimits, ExemplarReader } from './exemplar-reader.ts';
+import type { StoredExemplars, TimedExemplar } from './exemplar-sieve.ts';
 import { ofKinds, withoutKind } from './united-kinds.ts';
-
-export interface TimedExemplar extends Exemplar {
-  readonly timestampMs: number;
-}
 
 export interface SeriesExemplars {
   readonly labels: Labels;
   /** Sorted by time, then by value. */
   readonly exemplars: readonly TimedExemplar[];
+}
+
+export interface FoundExemplars {
+  /** Sorted by labels; series without exemplars in the range are left out. */
+  readonly series: readonly SeriesExemplars[];
+  /** Says so if the exemplars were thinned out. */
+  readonly warnings: readonly string[];
 }
 
 export interface ExemplarRequest extends TimeRange {
@@ -22,18 +27,21 @@ export interface ExemplarRequest extends TimeRange {
 
 const ofExemplars = new Matcher(valueKindLabel, '=', 'exemplar');
 
-/** Sorted by labels; series without exemplars in the range are left out. `stored`: with a series for each server. */
+/** `stored`: with a series for each server. */
 export async function findExemplars(
-  stored: Pick<Queryable, 'select'>,
+  stored: Pick<Queryable, 'select' | 'series'>,
   { selectors, startMs, endMs }: ExemplarRequest,
   control: QueryControl,
   replica = new ReplicaLabels(),
-): Promise<SeriesExemplars[]> {
-  const requests = selectors.map((matchers) => ({ matchers: ofKinds(matchers, ofExemplars), startMs, endMs }));
+  limits = exemplarLimits,
+): Promise<FoundExemplars> {
+  const ofCompanions = selectors.map((matchers) => ofKinds(matchers, ofExemplars));
+  const read = await new ExemplarReader(stored, ofCompanions, control, limits).read({ startMs, endMs });
   /** By labels, because several selectors may match the same series. */
-  const found = new Map<string, Copies<SelectedSeries>>();
-  for (const [i, { series }] of (await stored.select(requests, control)).entries()) {
-    const groups = replica.areNamedBy(selectors[i] ?? [])
+  const found = new Map<string, Copies<StoredExemplars>>();
+  for (const [i, matchers] of selectors.entries()) {
+    const series = read.series.filter((each) => each.selectors.includes(i));
+    const groups = replica.areNamedBy(matchers)
       ? series.map((each) => ({ labels: each.labels, copies: [each] }))
       : replica.group(series);
     for (const group of groups) {
@@ -41,29 +49,14 @@ export async function findExemplars(
       if (group.copies.length > (found.get(key)?.copies.length ?? 0)) found.set(key, group);
     }
   }
-  const buffer = new SampleBuffer();
   const all = Array.from(found.values(), ({ labels, copies }) => ({
     labels: withoutKind(labels),
-    exemplars: unite(copies.map((copy) => read(copy, buffer, control))),
+    exemplars: unite(copies.map(({ exemplars }) => exemplars)),
   }));
-  return all.filter(({ exemplars }) => exemplars.length > 0).sort((a, b) => Labels.compare(a.labels, b.labels));
-}
-
-function read(series: SelectedSeries, buffer: SampleBuffer, control: QueryControl): TimedExemplar[] {
-  control.check();
-  series.read(buffer);
-  const found: TimedExemplar[] = [];
-  for (let i = 0; i < buffer.count; i++) {
-    // A damaged part may have lost the samples. A warning says so.
-    const encoded = buffer.bodies?.of(buffer, i);
-    if (!encoded) continue;
-    control.addBytes(4 * encoded.length);
-    const timestampMs = buffer.timestampsMs[i] as number;
-    for (const exemplar of decodeExemplars(encoded)) found.push({ ...exemplar, timestampMs });
-  }
-  control.addSamples(found.length);
-  control.countRead?.(found.length);
-  return found;
+  const thinned =
+    `EXEMPLARS_THINNED: there are more than ${limits.countMax} exemplars, so this is a choice from all over the range. ` +
+    'To get all, ask for a shorter range or for fewer series';
+  return { series: all.sort((a, b) => Labels.compare(a.labels, b.labels)), warnings: read.isThinned ? [thinned] : [] };
 }
 
 const observationOf = ({ labels, value }: Exemplar): string => `${value} ${labels.key()}`;
