@@ -33,7 +33,8 @@ const sourceEntries = () =>
 function isStale() {
   const built = join(output, 'index.html');
   if (!existsSync(built)) return true;
-  const others = [fileURLToPath(import.meta.url), join(root, 'package-lock.json')];
+  const shared = ['csv-cells.ts', 'series-text.ts'].map((file) => join(root, 'src', 'wire', file));
+  const others = [...shared, fileURLToPath(import.meta.url), join(root, 'package-lock.json')];
   const builtMs = statSync(built).mtimeMs;
   return [sources, ...sourceEntries(), ...others].some((file) => existsSync(file) && statSync(file).mtimeMs > builtMs);
 }

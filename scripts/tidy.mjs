@@ -28,7 +28,7 @@ const all = [
 const except = (...names) => all.filter((name) => !names.includes(name));
 const manual = 'docs/architecture.md';
 
-/** What each module may import: anything from `modules`, and only types from `types`. */
+/** What each module may import: anything from `modules`, only types from `types`, and the single `files`. */
 export const importTable = {
   base: { modules: [], types: [] },
   ports: { modules: ['base'], types: [] },
@@ -46,7 +46,7 @@ export const importTable = {
   server: { modules: except('import', 'export', 'node', 'cli', 'server'), types: [] },
   cli: { modules: ['base', 'import', 'export', 'node', 'server'], types: ['ports'] },
   sim: { modules: except('node', 'cli'), types: [] },
-  ui: { modules: [], types: [] },
+  ui: { modules: [], types: [], files: ['src/wire/csv-cells.ts'] },
 };
 
 const linesMax = 600;
@@ -86,7 +86,7 @@ function* importProblems(file, module, text) {
   for (const match of text.matchAll(/^(?:import|export)\s+(type\s+)?[^;]*?from\s+'(\.[^']+)'/gms)) {
     const target = normalize(join(dirname(file), match[2]));
     const targetModule = moduleOf(target);
-    if (targetModule === module) continue;
+    if (targetModule === module || allowed.files?.includes(target)) continue;
     const where = `${file}: imports ${target}`;
     const typesOnly = Boolean(match[1]) && allowed.types.includes(targetModule);
     if (!allowed.modules.includes(targetModule) && !typesOnly) {
@@ -187,9 +187,9 @@ function* tableProblems() {
       ([, module, text]) => [module, text],
     ),
   );
-  for (const [module, { modules, types }] of Object.entries(importTable)) {
+  for (const [module, { modules, types, files = [] }] of Object.entries(importTable)) {
     const missing = all.filter((name) => name !== module && !modules.includes(name));
-    const names = missing.length < modules.length ? `all but ${missing.join(', ')}` : modules.join(', ');
+    const names = missing.length < modules.length ? `all but ${missing.join(', ')}` : [...modules, ...files].join(', ');
     const expected = (names || 'nothing') + (types.length > 0 ? `; types of ${types.join(', ')}` : '');
     if (shown.get(module) !== expected) {
       yield `TIDY_TABLE: ${manual}: ${module} may import "${expected}", and the table says "${shown.get(module)}"`;

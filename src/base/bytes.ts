@@ -6,6 +6,11 @@ import { TimbalaError } from './errors.ts';
 const utf8Encoder = new TextEncoder();
 const utf8Decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
+const lenientDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+/** Decodes a name or a value of a label. A TextDecoder without options would drop a U+FEFF at its begin. */
+export const utf8Text = (bytes: Uint8Array): string => lenientDecoder.decode(bytes);
+
 const quietNan = 0x7ff8000000000000n;
 
 /** Decodes a zigzag number: 0, 1, 2, 3, … become 0, -1, 1, -2, …. */

@@ -28,7 +28,7 @@ export async function runExportCommand(command: ExportCommand, ports: ExportPort
   const format: ExportFormat = exportFormats[command.format];
   try {
     if ('text' in format) await ports.writeText(format.text(source), command.output);
-    else await format.writeTo(emptyDirectory(command, ports), source);
+    else await format.writeTo(emptyDirectory(command, ports), source, clock.nowMs());
   } finally {
     progress.end();
   }

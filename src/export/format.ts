@@ -1,5 +1,6 @@
 // The interface of a format for `timbala export`. Each format has a file of its own, and a line in formats.ts.
-import type { Labels, SampleBuffer } from '../model/index.ts';
+import { utf8Text } from '../base/index.ts';
+import { Labels, type SampleBuffer } from '../model/index.ts';
 import type { Disk } from '../ports/index.ts';
 import type { StreamedSeries } from '../wire/index.ts';
 
@@ -51,9 +52,11 @@ export interface ChunkSource {
   firstTime(range: ExportRange): Promise<number | undefined>;
 }
 
+export const labelsOf = ({ labels }: StreamedSeries): Labels => new Labels(labels.flat().map(utf8Text));
+
 /** A format with several files, for which the user names an empty directory. */
 export interface DirectoryExportFormat {
-  writeTo(directory: Disk, source: ChunkSource): Promise<void>;
+  writeTo(directory: Disk, source: ChunkSource, nowMs: number): Promise<void>;
 }
 
 export type ExportFormat = TextExportFormat | DirectoryExportFormat;

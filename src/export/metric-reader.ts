@@ -12,7 +12,7 @@ import {
   wrapSnappy,
 } from '../wire/index.ts';
 import { chunkEncoding, FloatChunkDecoder } from '../wire/prometheus-chunks/index.ts';
-import type { ExportedPiece, ExportRange } from './format.ts';
+import { type ExportedPiece, type ExportRange, labelsOf } from './format.ts';
 
 /** The calls of an export to a running node. */
 export interface ExportNode {
@@ -23,6 +23,12 @@ export interface ExportNode {
 }
 
 export type Selector = readonly ReadMatcher[];
+
+/**
+ * Matches every series. A node unites the servers of a pair unless a selector names a replica label, and `__replica__`
+ * is one whatever `--replica-labels` says.
+ */
+export const ofEachServer: ReadMatcher = { name: '__replica__', operator: '=~', value: '(?s:.*)' };
 
 const samplesPerPiece = 50_000;
 /** Number of series that a request names. More could make it too long. */
@@ -76,7 +82,6 @@ export class MetricReader {
   readonly #leaveOut: (count: number, what: string) => void;
   readonly #samples = new SampleBuffer();
   readonly #decoder = new FloatChunkDecoder();
-  readonly #text = new TextDecoder();
 
   constructor(node: ExportNode, leaveOut: (count: number, what: string) => void) {
     this.#node = node;
@@ -96,7 +101,7 @@ export class MetricReader {
   /** Reads the samples of these series that an answer lacks. */
   async *#readRest(all: readonly Labels[], range: ExportRange, before: Received): AsyncGenerator<ExportedPiece, void> {
     const { last, lastMs } = before;
-    const names = [...new Set(all.flatMap((labels) => labels.entries().map(([name]) => name)))];
+    const names = [...new Set([ofEachServer.name, ...all.flatMap((labels) => labels.entries().map(([name]) => name))])];
     // Also excludes the labels that the series does not have. Otherwise, the selector would match further series.
     const selectorOf = (labels: Labels): Selector =>
       names.map((name) => ({ name, operator: '=', value: labels.get(name) }));
@@ -149,7 +154,7 @@ export class MetricReader {
         received.error = error;
         return false;
       }
-      const labels = new Labels(series.labels.flat().map((text) => this.#text.decode(text)));
+      const labels = labelsOf(series);
       if (!received.begin(labels, series.queryIndex)) continue;
       samples.clear();
       for (const { encoding, data, maxTimeMs } of series.chunks) {

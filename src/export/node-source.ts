@@ -1,10 +1,10 @@
 // Reads the samples for an export from a running node. It finds metrics and times with the HTTP API, and reads samples
-// with remote read, which keeps all bits of a value.
+// with remote read, which keeps all bits of a value. It reads the series of each server of a pair, as they are stored.
 import { hourMs, TimbalaError } from '../base/index.ts';
 import { Labels, metricNameLabel } from '../model/index.ts';
 import type { ReadMatcher, StreamedSeries } from '../wire/index.ts';
-import type { ChunkSource, ExportedPiece, ExportRange, ExportSource } from './format.ts';
-import { type ExportNode, MetricReader, type Selector, streamSeries } from './metric-reader.ts';
+import { type ChunkSource, type ExportedPiece, type ExportRange, type ExportSource, labelsOf } from './format.ts';
+import { type ExportNode, MetricReader, ofEachServer, type Selector, streamSeries } from './metric-reader.ts';
 
 /** More than the range of times that a store can have. */
 const allTimes: ExportRange = { startMs: -(2 ** 43), endMs: 2 ** 43 };
@@ -141,9 +141,9 @@ export class NodeSource implements ExportSource, ChunkSource {
 }
 
 /** `finders`: the first query that has returned a series, by the key of the series. */
-function isFirstToFind(finders: Map<string, number>, { labels, queryIndex }: StreamedSeries): boolean {
-  const decoder = new TextDecoder();
-  const key = new Labels(labels.flat().map((text) => decoder.decode(text))).key();
+function isFirstToFind(finders: Map<string, number>, series: StreamedSeries): boolean {
+  const { queryIndex } = series;
+  const key = labelsOf(series).key();
   const first = finders.get(key) ?? queryIndex;
   finders.set(key, first);
   return first === queryIndex;
@@ -179,5 +179,5 @@ async function parseSelector(node: ExportNode, text: string): Promise<Selector> 
       `${text} is not a selector such as up{job="a"}; --start and --end choose the time`,
     );
   }
-  return matchers.map(({ name, type: operator, value }) => ({ name, operator, value }));
+  return [...matchers.map(({ name, type: operator, value }) => ({ name, operator, value })), ofEachServer];
 }

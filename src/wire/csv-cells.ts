@@ -1,5 +1,6 @@
-// Common rules for writing and reading Timbala's CSV files: names of columns, and protection of texts that a
-// spreadsheet would treat as formulas.
+// Common rules for writing and reading Timbala's CSV files: names of columns, cells, and protection of texts that a
+// spreadsheet would treat as formulas. The web interface uses this file too, so it must run in browsers.
+import { quoteText } from './series-text.ts';
 
 /** Accepted names of the columns that are not labels, in lower case. The first name is used for writing. */
 export const csvColumns = {
@@ -13,7 +14,7 @@ const labelPrefix = 'label:';
 const otherColumns: ReadonlySet<string> = new Set(Object.values(csvColumns).flat());
 
 /** Name of the column for a label. */
-export function labelColumn(label: string): string {
+function labelColumn(label: string): string {
   return otherColumns.has(label.trim().toLowerCase()) || label.startsWith(labelPrefix)
     ? `${labelPrefix}${label}`
     : label;
@@ -31,3 +32,44 @@ const atGuard = /(?<=^|[;\t\r\n])'(?='*[=+\-@])/g;
 export const guardFormula = (text: string): string => text.replace(atFormula, "'");
 
 export const unguardFormula = (text: string): string => text.replace(atGuard, '');
+
+/** True if a cell in the column `metric` is a whole series, such as up{job="a"}, and not only a name. */
+export const isSeriesCell = (text: string): boolean => text.includes('{') && /["=]/.test(text);
+
+/** Also quotes texts with spaces at their ends, because readers trim cells without quotes. */
+export function textCell(text: string): string {
+  const guarded = guardFormula(text);
+  return /[",;\r\n]|^\s|\s$/.test(guarded) ? `"${guarded.replaceAll('"', '""')}"` : guarded;
+}
+
+/** `value` must not be a NaN. A spreadsheet would treat +Inf and -Inf as formulas. */
+export function numberCell(value: number): string {
+  if (Number.isFinite(value)) return Object.is(value, -0) ? '-0' : String(value);
+  return value > 0 ? 'Inf' : guardFormula('-Inf');
+}
+
+const nameLabel = '__name__';
+
+/** The columns of a file with one sample per row: time, value, metric, and one for each other label. */
+export class CsvLayout {
+  readonly #names: ReadonlySet<string>;
+
+  /** `labelNames`: those of all series, in the order of their columns. */
+  constructor(labelNames: readonly string[]) {
+    this.#names = new Set(labelNames.filter((name) => name !== nameLabel));
+  }
+
+  get headerLine(): string {
+    const fixed = [csvColumns.time[0], csvColumns.value[0], csvColumns.metric[0]];
+    return `${[...fixed, ...Array.from(this.#names, (name) => textCell(labelColumn(name)))].join()}\n`;
+  }
+
+  /** What follows the value in each row of a series. Undefined if one of its labels has no column. */
+  rowEnd(labels: readonly (readonly [name: string, value: string])[]): string | undefined {
+    if (labels.some(([name]) => name !== nameLabel && !this.#names.has(name))) return undefined;
+    const byName = new Map(labels);
+    const name = byName.get(nameLabel) ?? '';
+    const metric = isSeriesCell(name) ? `{${quoteText(name)}}` : name;
+    return `,${[metric, ...Array.from(this.#names, (each) => byName.get(each) ?? '')].map(textCell).join()}\n`;
+  }
+}

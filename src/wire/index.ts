@@ -53,5 +53,13 @@ export { ChunkFrameWriter, readChunkFrames, type StreamedSeries } from './stream
 export { encodeExemplarMessage, encodeLabelFields, WriteRequestBuilder } from './write-request-builder.ts';
 export { type HeaderRefusal, readWriteHeaders, type WriteHeaders } from './write-headers.ts';
 export { familyName, metadataTypes, type MetricMetadata, type WriteVersion } from '../wasm/index.ts';
-export { csvColumns, guardFormula, labelColumn, labelOfColumn, unguardFormula } from './csv-cells.ts';
+export {
+  csvColumns,
+  CsvLayout,
+  guardFormula,
+  isSeriesCell,
+  labelOfColumn,
+  numberCell,
+  unguardFormula,
+} from './csv-cells.ts';
 export { nanText, specialValueBits, type ValueBits } from './special-values.ts';

@@ -68,7 +68,7 @@ function decodeMatcher(message: Uint8Array): ReadMatcher {
   const texts = ['', ''];
   for (const { number, bytes, value } of fieldsOf(message)) {
     if (number === 1 && value !== undefined) operator = operators[value] ?? '=';
-    else if (bytes) texts[number - 2] = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+    else if (bytes) texts[number - 2] = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
   }
   const [name = '', value = ''] = texts;
   return { name, operator, value };

@@ -127,7 +127,7 @@ test('what is shown can be taken along, and cells stay text in a spreadsheet', a
     ]);
     return readFileSync(await download.path(), 'utf8');
   };
-  assert.match(await downloaded('CSV'), /^time,value,__name__,formula\r\n\S+Z,-1\.5,taken,'=1\+1\r\n$/);
+  assert.match(await downloaded('CSV'), /^time,value,metric,formula\n\S+Z,-1\.5,taken,'=1\+1\n$/);
   assert.match(await downloaded('JSON'), /^\[\{"resultType":"vector","result":\[\{"metric":\{"__name__":"taken"/);
   await site.close();
 });

@@ -90,5 +90,5 @@ export function commonLabels(all: readonly Labels[]): Labels {
 }
 
 export function withoutLabels(labels: Labels, removed: Labels): Labels {
-  return Object.fromEntries(Object.entries(labels).filter(([name]) => !(name in removed)));
+  return Object.fromEntries(Object.entries(labels).filter(([name]) => !Object.hasOwn(removed, name)));
 }

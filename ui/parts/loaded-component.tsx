@@ -16,13 +16,18 @@ export function loadedComponent<Props extends object>(
     }, []);
     if (!loaded) return null;
     if (loaded.Content) return <loaded.Content {...props} />;
-    return (
-      <Notice kind="error" title="This page could not be loaded.">
-        The node does not respond, or it has been updated since you opened this page.{' '}
-        <button type="button" onClick={() => location.reload()}>
-          Load again
-        </button>
-      </Notice>
-    );
+    return <NotLoaded title="This page could not be loaded." />;
   };
+}
+
+/** For code that is loaded later, and has not arrived. */
+export function NotLoaded({ title }: { readonly title: string }) {
+  return (
+    <Notice kind="error" title={title}>
+      The node does not respond, or it has been updated since you opened this page.{' '}
+      <button type="button" onClick={() => location.reload()}>
+        Load again
+      </button>
+    </Notice>
+  );
 }

@@ -1,6 +1,6 @@
 // The whole cluster as a Queryable, for one query. The main thread plans the read and forwards the answers of other
 // nodes. The worker reads this node's share from its own reader, without encoding it.
-import { hasCode, minuteMs, present, type RpcPeer, TimbalaError } from '../../base/index.ts';
+import { hasCode, minuteMs, present, type RpcPeer, TimbalaError, utf8Text } from '../../base/index.ts';
 import { compareUtf8, decodeLabels, Labels, type ReadSegment } from '../../model/index.ts';
 import type { ReadEvent, ReadOptions, WantedOfShared } from '../../cluster/index.ts';
 import {
@@ -215,12 +215,11 @@ export class ClusterSession implements Queryable {
   }
 
   async #texts(request: WantedLabels, control: QueryControl, own: OwnTexts): Promise<string[]> {
-    const decoder = new TextDecoder();
     const found = await this.#labels(request, control, () => new Set<string>(), {
       own: async (into, share, attempt) => {
         for (const text of await own(share, attempt)) into.add(text);
       },
-      told: (into, text) => into.add(decoder.decode(text)),
+      told: (into, text) => into.add(utf8Text(text)),
     });
     return [...found].sort(compareUtf8);
   }

@@ -1,6 +1,12 @@
 // Writes one block for Prometheus, Thanos and Mimir: a directory with chunks, an index and `meta.json`. The directory
 // gets its final name when it is complete. Until then, it has a temporary name, and Prometheus removes such directories
 // when it starts.
+//
+// A block must not harm the Prometheus that takes it. Prometheus drops from its head and WAL all that is older than the
+// end of its newest block, and refuses samples before that time. Two marks in `meta.json` prevent this:
+// - It leaves out blocks with the hint `from-out-of-order` when it looks for the newest one. All blocks have the hint.
+// - The hint is lost if Prometheus merges the block with older ones of its own. So a recent block is also marked as
+//   `failed`, which keeps it out of such merges. It is still read, and merged with Prometheus's block of the same window.
 import type { Disk } from '../../ports/index.ts';
 import { chunkEncoding, type PrometheusChunk } from '../../wire/prometheus-chunks/index.ts';
 import { FileWriter } from './file-writer.ts';
@@ -19,6 +25,8 @@ export interface BlockRange {
   readonly startMs: number;
   /** Exclusive. */
   readonly endMs: number;
+  /** True if a running Prometheus may have samples of this range only in its head. */
+  readonly isRecent: boolean;
 }
 
 export class BlockWriter {
@@ -30,6 +38,7 @@ export class BlockWriter {
   #segmentsCount = 0;
   #chunksCount = 0;
   #fingerprint = 0;
+  #lastMs = -Infinity;
   readonly #samplesCount = { floats: 0, histograms: 0 };
 
   constructor(disk: Disk, range: BlockRange) {
@@ -66,6 +75,7 @@ export class BlockWriter {
     const samplesCount = ((data[0] as number) << 8) | (data[1] as number);
     this.#samplesCount[encoding === chunkEncoding.xor ? 'floats' : 'histograms'] += samplesCount;
     this.#chunksCount++;
+    this.#lastMs = Math.max(this.#lastMs, maxTimeMs);
     return { minTimeMs, maxTimeMs, place: (this.#segmentsCount - 1) * 2 ** 32 + offset };
   }
 
@@ -117,10 +127,12 @@ export class BlockWriter {
 
   #meta(id: string, seriesCount: number): string {
     const { floats, histograms } = this.#samplesCount;
+    const { startMs, endMs, isRecent } = this.#range;
     const meta = {
       ulid: id,
-      minTime: this.#range.startMs,
-      maxTime: this.#range.endMs,
+      minTime: startMs,
+      // Prometheus measures its retention from the end of the newest block, so this must not be in the future.
+      maxTime: isRecent ? this.#lastMs + 1 : endMs,
       stats: {
         numSamples: this.samplesCount,
         numFloatSamples: floats,
@@ -128,7 +140,7 @@ export class BlockWriter {
         numSeries: seriesCount,
         numChunks: this.#chunksCount,
       },
-      compaction: { level: 1, sources: [id] },
+      compaction: { level: 1, sources: [id], hints: ['from-out-of-order'], ...(isRecent && { failed: true }) },
       version: 1,
     };
     return `${JSON.stringify(meta, undefined, 2)}\n`;

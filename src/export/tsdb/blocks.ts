@@ -1,21 +1,24 @@
 // Writes Prometheus's blocks, one for every two hours with samples. The node streams chunks, which are copied
 // unchanged. Only the index of the current block is held in memory.
-import { hasCode, minuteMs, windowMs } from '../../base/index.ts';
+import { hasCode, hourMs, minuteMs, windowMs } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { StreamedSeries } from '../../wire/index.ts';
-import type { ChunkSource, ExportRange } from '../format.ts';
-import { BlockWriter } from './block-writer.ts';
+import { type ChunkSource, type ExportRange, labelsOf } from '../format.ts';
+import { type BlockRange, BlockWriter } from './block-writer.ts';
 
 const attemptsMax = 3;
+/** Prometheus writes a window to a block of its own an hour after its end. The second hour is a margin. */
+const inHeadMs = 2 * hourMs;
 
 /** Throws BLOCK_TOO_LARGE, and the errors of the source. Finished blocks stay. */
-export async function writeBlocks(directory: Disk, source: ChunkSource): Promise<void> {
+export async function writeBlocks(directory: Disk, source: ChunkSource, nowMs = Infinity): Promise<void> {
   const { endMs } = source.range;
   let startMs = windowOf(source.range.startMs);
   while (startMs <= endMs) {
+    const range = { startMs, endMs: startMs + windowMs, isRecent: startMs + windowMs + inHeadMs > nowMs };
     let outcome: Outcome;
     let attempt = 0;
-    do outcome = await tryBlock(directory, source, startMs, ++attempt === attemptsMax);
+    do outcome = await tryBlock(directory, source, range, ++attempt === attemptsMax);
     while (outcome === 'interrupted');
     startMs += windowMs;
     // A gap may last for years. One request for each of its windows would take minutes.
@@ -29,16 +32,14 @@ type Outcome = 'written' | 'empty' | 'interrupted';
 const windowOf = (timeMs: number): number => Math.floor(timeMs / windowMs) * windowMs;
 
 /** After an interruption, throws the error if this attempt `isLast`. Writes nothing if there are no samples. */
-async function tryBlock(directory: Disk, source: ChunkSource, startMs: number, isLast: boolean): Promise<Outcome> {
-  const endMs = startMs + windowMs;
+async function tryBlock(directory: Disk, source: ChunkSource, range: BlockRange, isLast: boolean): Promise<Outcome> {
+  const { startMs, endMs } = range;
   const asked = { startMs: Math.max(startMs, source.range.startMs), endMs: Math.min(endMs - 1, source.range.endMs) };
-  const decoder = new TextDecoder();
   let block: BlockWriter | undefined;
   try {
-    for await (const { labels, chunks } of inParts(source, asked)) {
-      block ??= new BlockWriter(directory, { startMs, endMs });
-      const texts = labels.map(([name, value]) => [decoder.decode(name), decoder.decode(value)] as const);
-      block.add(texts, chunks);
+    for await (const series of inParts(source, asked)) {
+      block ??= new BlockWriter(directory, range);
+      block.add(labelsOf(series).entries(), series.chunks);
     }
     block?.finish();
     return block ? 'written' : 'empty';

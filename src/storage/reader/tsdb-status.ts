@@ -1,4 +1,5 @@
 // Cardinality figures of the head, as in Prometheus's /api/v1/status/tsdb, and the series of a part. Companions count as no series.
+import { utf8Text } from '../../base/index.ts';
 import { Matcher, metricNameLabel, nameMatcher, valueKindLabel } from '../../model/index.ts';
 import type { HeadReader } from '../../wasm/index.ts';
 import type { CardinalityRow, TsdbStatus } from '../contracts.ts';
@@ -29,7 +30,6 @@ class TopRows {
 }
 
 export function tsdbStatus(reader: HeadReader, generations: readonly GenerationView[], limit: number): TsdbStatus {
-  const decoder = new TextDecoder();
   const byMetric = new TopRows(limit);
   const byValueCount = new TopRows(limit);
   const byMemory = new TopRows(limit);
@@ -41,7 +41,7 @@ export function tsdbStatus(reader: HeadReader, generations: readonly GenerationV
   }
   let labelPairsCount = 0;
   for (const nameBytes of reader.labelNames()) {
-    const name = decoder.decode(nameBytes);
+    const name = utf8Text(nameBytes);
     // An internal label, which no client has sent.
     if (name === valueKindLabel) continue;
     const seriesCountOf = (pair: number): number => reader.pairSeriesCount(pair) - (hiddenByPair.get(pair) ?? 0);
@@ -53,8 +53,8 @@ export function tsdbStatus(reader: HeadReader, generations: readonly GenerationV
       const seriesCount = seriesCountOf(pairId);
       const value = reader.pairValue(pairId);
       memoryBytes += value.length * seriesCount;
-      byPair.add(seriesCount, () => `${name}=${decoder.decode(value)}`);
-      if (name === metricNameLabel) byMetric.add(seriesCount, () => decoder.decode(value));
+      byPair.add(seriesCount, () => `${name}=${utf8Text(value)}`);
+      if (name === metricNameLabel) byMetric.add(seriesCount, () => utf8Text(value));
     }
     byValueCount.add(pairs.length, () => name);
     byMemory.add(memoryBytes, () => name);

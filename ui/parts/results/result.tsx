@@ -1,8 +1,11 @@
 // What stands around every result: progress, errors, warnings and infos of each expression, its size, and files to take along.
 import type { ComponentChildren } from 'preact';
-import { type CsvSample, samplesCsv, saveFile } from '../../base/export.ts';
+import { useState } from 'preact/hooks';
+import type { CsvSample } from '../../base/csv.ts';
 import type { Loaded } from '../../base/loaded.ts';
 import { shortNumber } from '../../base/numbers.ts';
+import { saveFile } from '../../base/save-file.ts';
+import { NotLoaded } from '../loaded-component.tsx';
 import { Annotations, FailureNotice, isPartial } from '../notice.tsx';
 import type { Outcome, Run } from './runs.ts';
 
@@ -23,10 +26,17 @@ export function Result<Frame>({ loaded, summary, detail, empty, samplesOf, child
   const { value: run, error, isLoading } = loaded;
   const isEmpty = run?.outcomes.every(({ series, failure }) => series.length === 0 && !failure) ?? false;
   const isCut = run?.outcomes.some(({ warnings }) => warnings.some(isPartial)) ?? false;
+  const [isCsvMissing, setCsvMissing] = useState(false);
+  const saveCsv = (shown: Run<Frame>) =>
+    import('../../base/csv.ts').then(
+      ({ samplesCsv }) => saveFile('query.csv', 'text/csv', samplesCsv(samplesOf(shown))),
+      () => setCsvMissing(true),
+    );
   return (
     <section aria-busy={isLoading} class={`result ${error ? 'outdated' : ''} ${isCut ? 'partial' : ''}`}>
       <div class={isLoading ? 'progress' : 'progress progress-done'} />
       {error && <FailureNotice failure={error} />}
+      {isCsvMissing && <NotLoaded title="The file could not be made." />}
       {run &&
         !error &&
         run.outcomes.map((outcome) => (
@@ -42,11 +52,7 @@ export function Result<Frame>({ loaded, summary, detail, empty, samplesOf, child
               {detail && ` ${detail(run)}`}
               <span class="result-took">, took {tookText(run)}</span>
             </p>
-            <button
-              type="button"
-              class="quiet"
-              onClick={() => saveFile('query.csv', 'text/csv', samplesCsv(samplesOf(run)))}
-            >
+            <button type="button" class="quiet" onClick={() => void saveCsv(run)}>
               CSV
             </button>
             <button type="button" class="quiet" onClick={() => saveJson(run)}>

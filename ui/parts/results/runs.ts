@@ -1,5 +1,5 @@
 // Sends PromQL expressions to the node, all at once. One that fails does not take the others along.
-import type { CsvSample } from '../../base/export.ts';
+import type { CsvSample } from '../../base/csv.ts';
 import { ApiFailure, askByForm, type Parameters } from '../../base/node-api.ts';
 import { type QueryData, type Series, seriesOf } from '../../base/series.ts';
 

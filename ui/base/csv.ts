@@ -1,0 +1,25 @@
+// A result as CSV, in the form that `timbala export` writes and `timbala import` reads. It is loaded when someone asks for the file. It
+// imports no code of the start page, which the bundler would then cut into more files.
+import { CsvLayout, numberCell, textCell } from '../../src/wire/csv-cells.ts';
+import type { Labels } from './series.ts';
+
+export interface CsvSample {
+  readonly labels: Labels;
+  readonly timeMs: number;
+  /** As the API writes it, or the description of a histogram. */
+  readonly value: string;
+}
+
+function valueCell(text: string): string {
+  const value = Number(text.replace(/Inf$/, 'Infinity'));
+  return Number.isNaN(value) ? textCell(text) : numberCell(value);
+}
+
+export function samplesCsv(samples: readonly CsvSample[]): string {
+  const layout = new CsvLayout([...new Set(samples.flatMap(({ labels }) => Object.keys(labels)))].sort());
+  const lines = samples.map(
+    ({ labels, timeMs, value }) =>
+      `${new Date(Math.round(timeMs)).toISOString()},${valueCell(value)}${layout.rowEnd(Object.entries(labels))}`,
+  );
+  return layout.headerLine + lines.join('');
+}
