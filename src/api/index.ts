@@ -20,7 +20,9 @@ export {
 } from './query-summary.ts';
 export { ApiError, errorAnswer, type ErrorType, successAnswer, toApiError } from './errors.ts';
 export { type LogInControl, logInHandler, logOutHandler, noLogIn, userHandler, userOf } from './log-in.ts';
-export { type OtlpBody, otlpHandler, type OtlpTranslator, type TranslatedWrites } from './otlp.ts';
+export { importTextHandler, type TextBody } from './import-text.ts';
+export { type OtlpBody, otlpHandler } from './otlp.ts';
+export type { TranslatedWrites, WriteTranslator } from './translated-writes.ts';
 export { Parameters, readChangeParameters, readParameterTexts } from './parameters.ts';
 export { evaluateSteps } from './query.ts';
 export { readRemoteReadTexts } from './remote-read.ts';

@@ -1,6 +1,6 @@
 // POST /api/v1/otlp/v1/metrics: OTLP over HTTP. A worker translates the request to remote write, whose bodies are then
 // stored like all writes. Rejected data points are reported as `partial_success`, and the others are stored.
-import { errorMessage, type Span, TimbalaError } from '../base/index.ts';
+import { errorMessage } from '../base/index.ts';
 import type { HttpAnswer, HttpHandler } from '../ports/index.ts';
 import type { WriteRejection } from '../storage/index.ts';
 import {
@@ -11,44 +11,15 @@ import {
   otlpEncodingOf,
   type OtlpPartialSuccess,
 } from '../wire/index.ts';
-import {
-  concernsSamples,
-  statusByCode,
-  type WriteBody,
-  type WriteLimits,
-  type WriteObserver,
-  type WriteQueue,
-} from './write.ts';
+import { type TranslatingDependencies, writeAll } from './translated-writes.ts';
+import { concernsSamples, samplesIn, statusByCode, type WriteBody } from './write.ts';
 
 export interface OtlpBody extends WriteBody {
   readonly encoding: OtlpEncoding;
   readonly isCompressed: boolean;
 }
 
-export interface TranslatedWrites {
-  /** In the order in which they must be written. */
-  readonly bodies: readonly WriteBody[];
-  /** Number of data points in the bodies. */
-  readonly pointsCount: number;
-  /** Data points that could not be translated. Each counts as one sample. */
-  readonly refusals: readonly WriteRejection[];
-}
-
-export interface OtlpTranslator {
-  /**
-   * Resolves when `write` does, because the bodies are freed then. Throws WIRE_CORRUPT, WIRE_TOO_LARGE and RPC_CLOSED.
-   */
-  translate<Result>(body: OtlpBody, write: (translated: TranslatedWrites) => Promise<Result>): Promise<Result>;
-}
-
-export interface OtlpDependencies {
-  readonly queue: WriteQueue;
-  readonly translator: OtlpTranslator;
-  readonly limits: WriteLimits;
-  readonly observer: WriteObserver;
-}
-
-export function otlpHandler({ queue, translator, limits, observer }: OtlpDependencies): HttpHandler {
+export function otlpHandler({ queue, translator, limits, observer }: TranslatingDependencies<OtlpBody>): HttpHandler {
   const refuse = (encoding: OtlpEncoding, code: string, status: number, message: string): HttpAnswer => {
     observer.refused(code, status, message);
     const retryAfter = status === 503 ? { 'retry-after': String(limits.retryAfterSeconds) } : {};
@@ -101,27 +72,6 @@ function unsupportedText(
   return `content encoding ${JSON.stringify(compression)} is not supported; compress with gzip, or not at all`;
 }
 
-/** Writes one body after the other, so that a large request does not fill the queue. Throws the first error. */
-async function writeAll(
-  queue: WriteQueue,
-  bodies: readonly WriteBody[],
-  span: Span | undefined,
-): Promise<WriteRejection[]> {
-  const byReason = new Map<string, WriteRejection>();
-  for (const body of bodies) {
-    const result = await queue.write(body, span);
-    if ('errorCode' in result) {
-      const { errorCode, errorMessage: message } = result;
-      throw new TimbalaError(errorCode, message.replace(`${errorCode}: `, ''));
-    }
-    for (const rejection of result.outcome.rejections) {
-      const earlier = byReason.get(rejection.reason) ?? { ...rejection, samplesCount: 0 };
-      byReason.set(rejection.reason, { ...earlier, samplesCount: earlier.samplesCount + rejection.samplesCount });
-    }
-  }
-  return [...byReason.values()];
-}
-
 /**
  * The translation counts data points exactly. Storage counts samples, and a histogram or a summary has several. So the
  * number of rejected data points may be too high, but never higher than the number of written ones.
@@ -134,10 +84,7 @@ function partialSuccessOf(
   const all = [...refusals, ...rejections];
   if (all.length === 0) return undefined;
   return {
-    rejectedDataPoints: countOf(refusals) + Math.min(pointsCount, countOf(rejections)),
+    rejectedDataPoints: samplesIn(refusals) + Math.min(pointsCount, samplesIn(rejections)),
     errorMessage: all.map(({ reason, text, samplesCount }) => `${reason}: ${text} (${samplesCount} in all)`).join('; '),
   };
 }
-
-const countOf = (rejections: readonly WriteRejection[]): number =>
-  rejections.reduce((sum, { samplesCount }) => sum + samplesCount, 0);

@@ -42,7 +42,7 @@ export interface WriteObserver {
 export const skippedHeader = 'x-timbala-skipped-samples';
 
 const plainText = { 'content-type': 'text/plain; charset=utf-8' };
-const text = (status: number, body: string, more: Readonly<Record<string, string>> = {}): HttpAnswer => ({
+export const textAnswer = (status: number, body: string, more: Readonly<Record<string, string>> = {}): HttpAnswer => ({
   status,
   headers: { ...plainText, ...more },
   body: `${body}\n`,
@@ -51,6 +51,9 @@ const text = (status: number, body: string, more: Readonly<Record<string, string
 // Never 429: by default, Prometheus drops a batch after 429, and repeats it after 503.
 export const statusByCode: Readonly<Record<string, number>> = {
   WIRE_CORRUPT: 400,
+  TEXT_INVALID: 400,
+  REQUEST_NOT_UNDERSTOOD: 400,
+  WRITE_TYPE_UNSUPPORTED: 415,
   WIRE_TOO_LARGE: 413,
   WIRE_MEMORY_EXHAUSTED: 503,
   WRITE_QUEUE_FULL: 503,
@@ -74,14 +77,14 @@ export function writeHandler(queue: WriteQueue, limits: WriteLimits, observer: W
     const status = statusByCode[code] ?? 500;
     observer.refused(code, status, message);
     const retryAfter = status === 503 ? { 'retry-after': String(limits.retryAfterSeconds) } : {};
-    return text(status, message, { ...retryAfter, ...writtenHeaders(version) });
+    return textAnswer(status, message, { ...retryAfter, ...writtenHeaders(version) });
   };
 
   return async (request) => {
     const { version, refusal } = readWriteHeaders(request.header('content-type'), request.header('content-encoding'));
     if (refusal) {
       observer.refused('WRITE_TYPE_UNSUPPORTED', refusal.statusCode, refusal.message);
-      return text(refusal.statusCode, refusal.message, writtenHeaders(version));
+      return textAnswer(refusal.statusCode, refusal.message, writtenHeaders(version));
     }
     let buffer: SharedArrayBuffer | undefined;
     try {
@@ -116,12 +119,20 @@ function answerOutcome(outcome: WriteOutcome, version: WriteVersion): HttpAnswer
   const headers = writtenHeaders(version, outcome.written);
   const rejections = outcome.rejections.filter(concernsSamples);
   if (rejections.length === 0) return { status: 204, headers };
-  const skippedCount = rejections.reduce((sum, { samplesCount }) => sum + samplesCount, 0);
-  const skipped = { ...headers, [skippedHeader]: String(skippedCount) };
-  if (version === 1) return { status: 204, headers: skipped };
-  const reasons = rejections.map(({ samplesCount, text: example }) => `${example} (${samplesCount})`);
+  const skipped = skippedAnswer(rejections);
+  if (version === 2) return { ...skipped, headers: { ...headers, ...skipped.headers } };
+  return { status: 204, headers: { [skippedHeader]: String(samplesIn(rejections)) } };
+}
+
+export const samplesIn = (rejections: readonly WriteRejection[]): number =>
+  rejections.reduce((sum, { samplesCount }) => sum + samplesCount, 0);
+
+/** For senders that do not repeat a request after 400. */
+export function skippedAnswer(rejections: readonly WriteRejection[]): HttpAnswer {
+  const skippedCount = samplesIn(rejections);
+  const reasons = rejections.map(({ samplesCount, text }) => `${text} (${samplesCount})`);
   const message = `SAMPLES_SKIPPED: ${skippedCount} samples can not be stored, all others are; ${reasons.join('; ')}`;
-  return text(400, message, skipped);
+  return textAnswer(400, message, { [skippedHeader]: String(skippedCount) });
 }
 
 /**

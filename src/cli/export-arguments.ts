@@ -5,7 +5,6 @@ import {
   exportFormats,
   type ExportRange,
 } from '../export/index.ts';
-import { timeOf } from '../import/index.ts';
 import {
   commandHelp,
   CommandOptions,
@@ -13,6 +12,7 @@ import {
   httpAddressVariable,
   type OptionTable,
 } from './command-options.ts';
+import { timeOption } from './time-option.ts';
 
 /** Writes samples of a running node to a file. */
 export interface ExportCommand {
@@ -58,16 +58,7 @@ export function parseExportCommand(
       'timbala import reads them back. See docs/operating/exporting.md.';
     return { kind: 'help', text: commandHelp(exportUsage, about, table) };
   }
-  const time = (name: 'start' | 'end'): number | undefined => {
-    const text = options.one(name);
-    if (text === undefined) return undefined;
-    try {
-      return timeOf(text);
-    } catch (error) {
-      throw options.refuse(`--${name}: ${error instanceof Error ? error.message : String(error)}`);
-    }
-  };
-  const [startMs, endMs] = [time('start'), time('end')];
+  const [startMs, endMs] = [timeOption(options, 'start'), timeOption(options, 'end')];
   const output = options.one('output');
   const format = options.choice('format', formatNames) ?? formatOf(output);
   if (!format) throw options.refuse(`the format is missing: --format=${formatNames.join('|')}`);

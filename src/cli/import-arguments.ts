@@ -1,5 +1,12 @@
 // Options of `timbala import`.
-import { decimalSigns, letterCases, textFormatNames, type TextReading, timeUnits } from '../import/index.ts';
+import {
+  decimalSigns,
+  escapeStyles,
+  letterCases,
+  textFormatNames,
+  type TextReading,
+  timeUnits,
+} from '../import/index.ts';
 import {
   commandHelp,
   CommandOptions,
@@ -7,6 +14,7 @@ import {
   httpAddressVariable,
   type OptionTable,
 } from './command-options.ts';
+import { timeOption } from './time-option.ts';
 
 /** Brings samples into a running node. */
 export interface ImportCommand {
@@ -20,7 +28,7 @@ export interface ImportCommand {
   /** Reads everything, but sends nothing. */
   readonly isDryRun: boolean;
   /** Options for what a text file itself does not say. */
-  readonly reading: TextReading;
+  readonly reading: TextReading & { readonly time?: number | 'now' | undefined };
 }
 
 export const importUsage =
@@ -33,8 +41,13 @@ const table: OptionTable = {
   after: ['BLOCK', 'continues an interrupted import of a directory after this block'],
   format: [textFormatNames.join('|'), 'format of a text file, if its name and its first line do not show it'],
   encoding: ['NAME', 'encoding of text that is not UTF-8, such as windows-1252'],
+  time: ['TIME', 'time of samples without one, as on a page of metrics: now, or such as 2024-01-31T13:00:00Z'],
   'time-unit': [timeUnits.join('|'), 'unit of times since 1970, if they have too few digits to show it'],
   'time-zone': ['ZONE', 'time zone of dates without one: UTC, +02:00 or a name such as Europe/Berlin'],
+  escapes: [
+    escapeStyles.join('|'),
+    'whether \\t and \\x1b in labels are kept, or are characters as promtool writes them',
+  ],
   decimal: [decimalSigns.join('|'), 'CSV: the decimal separator'],
   'letter-case': [letterCases.join('|'), 'CSV: whether names of labels in capitals are kept'],
   'time-column': ['NAME', 'CSV: the column of times, if it is not called time'],
@@ -46,7 +59,7 @@ const table: OptionTable = {
 const importHelp = (): string =>
   commandHelp(
     importUsage,
-    'Sends the history of a Prometheus, or the samples of a text file (OpenMetrics, JSON lines, CSV), to a running node.\n' +
+    'Sends the history of a Prometheus, or the samples of a text file (OpenMetrics, JSON, CSV), to a running node.\n' +
       'See docs/operating/importing.md.',
     table,
   );
@@ -76,8 +89,10 @@ export function parseImportCommand(
     reading: {
       format: options.choice('format', textFormatNames),
       encoding: options.one('encoding'),
+      time: options.one('time') === 'now' ? 'now' : timeOption(options, 'time'),
       timeUnit: options.choice('time-unit', timeUnits),
       timeZone: options.one('time-zone'),
+      escapes: options.choice('escapes', escapeStyles),
       decimal: options.choice('decimal', decimalSigns),
       letterCase: options.choice('letter-case', letterCases),
       timeColumn: options.one('time-column'),

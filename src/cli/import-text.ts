@@ -1,5 +1,6 @@
 // `timbala import FILE`: sends the samples of a text file to a running node, and shows the progress.
-import { importText } from '../import/index.ts';
+import { TimbalaError } from '../base/index.ts';
+import { type ImportedText, importText, type TextFinding } from '../import/index.ts';
 import type { InputFile } from '../node/index.ts';
 import { nodeAt } from './asked-node.ts';
 import type { ImportCommand } from './import-arguments.ts';
@@ -12,9 +13,11 @@ export interface TextImportPorts extends ProgressPorts {
   readonly print: (text: string) => void;
 }
 
-/** Throws TEXT_INVALID, IMPORT_REFUSED, and the errors of reading the file. */
+/** Throws TEXT_INVALID, IMPORT_INCOMPLETE, IMPORT_REFUSED, and the errors of reading the file. */
 export async function runTextImport(command: ImportCommand, ports: TextImportPorts): Promise<void> {
-  const { clock, print, file } = ports;
+  const { clock, file } = ports;
+  const { time, ...reading } = command.reading;
+  const timeMs = time === 'now' ? clock.nowMs() : time;
   const node = nodeAt(command.httpAddress);
   // Finds a wrong address at once, instead of after minutes of attempts.
   if (!command.isDryRun) await demandNode(node);
@@ -28,10 +31,10 @@ export async function runTextImport(command: ImportCommand, ports: TextImportPor
     }
   }
   try {
-    const { format, samplesCount, example, skippedCount } = await importText({
+    const imported = await importText({
       name: file.name,
       chunks: chunks(),
-      reading: command.reading,
+      reading: { ...reading, timeMs },
       labels: command.labels,
       send: command.isDryRun ? async () => 0 : (body) => writeToNode(node, body, clock),
       onProgress: (samplesCount) =>
@@ -41,13 +44,55 @@ export async function runTextImport(command: ImportCommand, ports: TextImportPor
         }),
     });
     progress.end();
-    const what = command.isDryRun ? 'Read, and sent nothing' : 'Imported';
-    print(`${what}: ${count(samplesCount, 'sample')} from ${file.name}, read as ${format}.\n`);
-    if (example !== '') print(`The first one: ${example}\n`);
-    if (skippedCount > 0) {
-      print(`The node skipped ${count(skippedCount, 'sample')}; its log says why, such as its retention.\n`);
-    }
+    report(imported, command, ports);
   } finally {
     progress.end();
   }
+}
+
+/** What each finding means, and whether samples of the file are missing because of it. */
+const meanings: Readonly<Record<TextFinding, { readonly isLoss?: true; readonly text: (times: number) => string }>> = {
+  'no line end': { text: () => 'the last line has no line end. It was read, but is wrong if the file was cut off' },
+  'no EOF': { text: () => 'no # EOF follows, with which OpenMetrics ends. The file may be cut off' },
+  'partial answer': { text: () => 'the answer of the query has warnings, so it may lack samples' },
+  'dumped NaN': {
+    text: (times) =>
+      `the file has ${count(times, 'NaN')}. promtool writes stale markers like this, too; ` +
+      'timbala import DIRECTORY tells them apart',
+  },
+  histogram: {
+    isLoss: true,
+    text: (times) =>
+      `left out ${count(times, 'native histogram')}, of which text shows only a part; ` +
+      'timbala import DIRECTORY reads them from the data of Prometheus',
+  },
+  conflict: {
+    isLoss: true,
+    text: (times) =>
+      `a series has two values in one millisecond (${count(times, 'time')} in the file), and only the larger is kept; ` +
+      'if they belong to different series, add the label that tells them apart',
+  },
+};
+
+/** Throws IMPORT_INCOMPLETE unless the node has taken every sample of the file. */
+function report(imported: ImportedText, { isDryRun }: ImportCommand, { file, print, tell }: TextImportPorts): void {
+  const { format, samplesCount, example, skippedCount, findings } = imported;
+  const losses: string[] = [];
+  if (skippedCount > 0) {
+    const reason = 'its log says why, such as times before its --retention, or in the future';
+    losses.push(`The node skipped ${count(skippedCount, 'sample')}; ${reason}`);
+  }
+  for (const [finding, { count: times, firstLine }] of findings) {
+    const { isLoss, text } = meanings[finding];
+    const said = `${file.name}, line ${firstLine}: ${text(times)}`;
+    if (isLoss) losses.push(said);
+    else tell(`Warning: ${said}.\n`);
+  }
+  const what = isDryRun ? 'Read, and sent nothing' : `Imported${losses.length > 0 ? ' in part' : ''}`;
+  print(`${what}: ${count(samplesCount - skippedCount, 'sample')} from ${file.name}, read as ${format}.\n`);
+  if (example !== '') print(`The first one: ${example}\n`);
+  if (!isDryRun && samplesCount > skippedCount) {
+    print('A smaller value does not replace a stored one of the same time. To correct values, delete them first.\n');
+  }
+  if (losses.length > 0) throw new TimbalaError('IMPORT_INCOMPLETE', losses.join('\n'));
 }

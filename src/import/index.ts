@@ -13,6 +13,6 @@ export {
 export type { SendWrite } from './requests.ts';
 export type { Sending, SentCounts } from './series-sender.ts';
 export { letterCases } from './text/csv-header.ts';
-export { importText, textFormatNames, type TextReading } from './text/import-text.ts';
-export { decimalSigns } from './text/numbers.ts';
-export { timeOf, timeUnits } from './text/times.ts';
+export { type ImportedText, importText, textFormatNames, type TextReading } from './text/import-text.ts';
+export { decimalSigns } from './text/decimals.ts';
+export { escapeStyles, type TextFinding, timeOf, timeUnits } from '../wire/text/index.ts';

@@ -70,7 +70,6 @@ function pathItem({ path, methods, access }: NodeRoute, description: RouteDescri
   }));
   const { parameters = [], bodyType } = description;
   const inQuery = parameters.map((name) => ({ name, in: 'query', ...describe(name), schema: schemaOf(name) }));
-  const form = bodyType ?? (parameters.length > 0 ? 'application/x-www-form-urlencoded' : undefined);
   const formSchema = {
     type: 'object',
     properties: Object.fromEntries(parameters.map((name) => [name, { ...schemaOf(name), ...describe(name) }])),
@@ -80,9 +79,11 @@ function pathItem({ path, methods, access }: NodeRoute, description: RouteDescri
     summary: description.text,
     'x-access': access,
     security: securityOf(access, isLogInOn),
-    ...(method === 'POST' && form !== undefined
-      ? { requestBody: { content: { [form]: bodyType === undefined ? { schema: formSchema } : {} } } }
-      : inQuery.length > 0 && { parameters: inQuery }),
+    ...(bodyType !== undefined && { requestBody: { content: { [bodyType]: {} } } }),
+    ...(inQuery.length > 0 &&
+      (method === 'POST' && bodyType === undefined
+        ? { requestBody: { content: { 'application/x-www-form-urlencoded': { schema: formSchema } } } }
+        : { parameters: inQuery })),
     responses: responsesOf(description),
   });
   return {

@@ -1,10 +1,10 @@
-// The main thread's client of the OTLP worker. The worker starts with the first OTLP request, because many nodes get
-// none. If it ends, the next request starts it again. It translates one request at a time, and pauses while earlier
-// translations use too much memory.
-import type { OtlpBody, OtlpTranslator, TranslatedWrites } from '../api/index.ts';
+// The main thread's client of the OTLP worker, which also translates the text format. The worker starts with the first
+// such request, because many nodes get none. If it ends, the next request starts it again. It translates one request at
+// a time, and pauses while earlier translations use too much memory.
+import type { TranslatedWrites, WriteTranslator } from '../api/index.ts';
 import { errorMessage, RpcPeer } from '../base/index.ts';
 import type { WorkerHandle, Workers } from '../ports/index.ts';
-import type { OtlpHandlers, OtlpStart } from './roles/otlp.ts';
+import type { OtlpHandlers, OtlpStart, UntranslatedBody } from './roles/otlp.ts';
 
 /** A translation may be this many times larger than its request: a histogram repeats its labels for each bucket. */
 const translationGrowthMax = 4;
@@ -14,7 +14,7 @@ interface StartedOtlpWorker {
   readonly peer: RpcPeer<OtlpHandlers>;
 }
 
-export class OtlpWorker implements OtlpTranslator {
+export class OtlpWorker implements WriteTranslator<UntranslatedBody> {
   readonly #workers: Workers;
   readonly #start: OtlpStart;
   #worker: StartedOtlpWorker | undefined;
@@ -29,7 +29,10 @@ export class OtlpWorker implements OtlpTranslator {
     this.#start = { ...start, translationBytesMax: translationGrowthMax * start.requestBytesMax };
   }
 
-  async translate<Result>(body: OtlpBody, write: (translated: TranslatedWrites) => Promise<Result>): Promise<Result> {
+  async translate<Result>(
+    body: UntranslatedBody,
+    write: (translated: TranslatedWrites) => Promise<Result>,
+  ): Promise<Result> {
     const translating = this.#turn.then(() => this.#translate(body));
     this.#turn = translating.catch(() => undefined);
     const { translated, sizeBytes } = await translating;
@@ -41,7 +44,7 @@ export class OtlpWorker implements OtlpTranslator {
     }
   }
 
-  async #translate(body: OtlpBody): Promise<{ translated: TranslatedWrites; sizeBytes: number }> {
+  async #translate(body: UntranslatedBody): Promise<{ translated: TranslatedWrites; sizeBytes: number }> {
     while (this.#heldBytes > this.#start.requestBytesMax) {
       await new Promise<void>((resolve) => {
         this.#onRelease = resolve;

@@ -26,6 +26,7 @@ export const parameterDescriptions: Readonly<Record<string, ParameterDescription
   end: parameter('string', '1766260800', 'end of the range, inclusive: seconds since 1970, or RFC 3339'),
   exclude_alerts: parameter('boolean', 'false', 'leaves out the alerts of each rule'),
   explain: parameter('boolean', 'false', 'adds what the node did for each part of the expression'),
+  extra_label: repeated('job=backup', 'NAME=VALUE: a label that each series gets'),
   force: parameter('boolean', 'true', 'decommissions the node even if fewer than three would remain'),
   fuzz_alg: parameter('string', 'subsequence', 'how texts are compared: subsequence or jarowinkler'),
   fuzz_threshold: parameter('integer', '0', 'least score of a match, in percent'),
@@ -57,6 +58,11 @@ export const parameterDescriptions: Readonly<Record<string, ParameterDescription
   step: parameter('string', '60', 'time between two results: seconds, or a duration such as 5m'),
   time: parameter('string', '1766260800', 'the time to evaluate at; now if it is missing'),
   timeout: parameter('string', '30s', 'how long the query may take'),
+  timestamp: parameter(
+    'integer',
+    '1766260800000',
+    'milliseconds since 1970 for samples without a time; by default now',
+  ),
   type: parameter('string', 'alert', 'alert or record'),
 };
 
@@ -64,7 +70,7 @@ export interface RouteDescription {
   readonly text: string;
   /** Names of the parameters. */
   readonly parameters?: readonly string[];
-  /** Media type of the request body, if the route takes a body instead of parameters. */
+  /** Media type of the request body, if the route takes one. Its parameters are then in the query string. */
   readonly bodyType?: string;
   /** Media type of the answer, if it is not JSON. Empty: the answer is 204 without a body. */
   readonly answerType?: string;
@@ -98,6 +104,15 @@ export const routeDescriptions: Readonly<Record<string, RouteDescription>> = {
     bodyType: protobuf,
     answerType: protobuf,
   }),
+  '/api/v1/import/prometheus': route('Stores samples in the text format', 'extra_label timestamp', {
+    bodyType: 'text/plain',
+    ...nothing,
+  }),
+  '/api/v1/import/prometheus/metrics/*': route(
+    'The same, with labels in the path as for a Pushgateway: * is job/JOB/NAME/VALUE/…',
+    'extra_label timestamp',
+    { bodyType: 'text/plain', ...text },
+  ),
   '/api/v1/read': route('Samples for a Prometheus or Thanos: remote read', '', {
     bodyType: protobuf,
     answerType: protobuf,

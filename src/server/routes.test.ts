@@ -65,7 +65,13 @@ const table: Readonly<Record<Access, readonly string[]>> = {
     '/tsdb-status',
     '/version',
   ],
-  write: ['/api/v1/otlp/v1/metrics', '/api/v1/write', '/write'],
+  write: [
+    '/api/v1/import/prometheus',
+    '/api/v1/import/prometheus/metrics/*',
+    '/api/v1/otlp/v1/metrics',
+    '/api/v1/write',
+    '/write',
+  ],
   admin: [
     '/api/v1/admin/cluster/decommission',
     '/api/v1/admin/cluster/recommission',
@@ -129,7 +135,7 @@ test('changing routes refuse foreign pages and host names, and unknown parameter
     [/HOST_REFUSED/, { host: 'evil.example:9080', origin: 'http://evil.example:9080' }],
   ];
   try {
-    assert.equal(changing.length, 11);
+    assert.equal(changing.length, 14);
     for (const { path, methods, access } of changing) {
       for (const method of methods) {
         for (const [expected, headers] of strangers) {

@@ -16,6 +16,7 @@ import {
   featuresHandler,
   flagsHandler,
   healthyHandler,
+  importTextHandler,
   interfaceAssetHandler,
   type InterfaceFiles,
   interfacePageHandler,
@@ -27,7 +28,6 @@ import {
   mayStopHandler,
   metadataHandler,
   otlpHandler,
-  type OtlpTranslator,
   Parameters,
   prometheusPages,
   type QueryActivity,
@@ -51,6 +51,7 @@ import {
   writeHandler,
   type WriteObserver,
   type WriteQueue,
+  type WriteTranslator,
 } from '../api/index.ts';
 import { errorMessage, hasCode } from '../base/index.ts';
 import { compileRegex } from '../model/index.ts';
@@ -63,10 +64,11 @@ import { selfMetrics } from './metrics/self-metrics.ts';
 import type { Access, NodeRoute } from './middleware.ts';
 import { openApiHandler } from './openapi.ts';
 import type { QueryPool } from './query-pool.ts';
+import type { UntranslatedBody } from './roles/otlp.ts';
 
 export interface RouteDependencies {
   readonly queue: WriteQueue;
-  readonly otlp: OtlpTranslator;
+  readonly otlp: WriteTranslator<UntranslatedBody>;
   readonly queries: QueryPool;
   readonly queryActivity: QueryActivity;
   readonly writeReport: WriteObserver;
@@ -127,8 +129,11 @@ export function nodeRoutes(dependencies: RouteDependencies): NodeRoute[] {
   const write = writeHandler(queue, limits, dependencies.writeReport);
   addFollowed('write', ['POST'], '/api/v1/write', write);
   addFollowed('write', ['POST'], '/write', write);
-  const otlp = otlpHandler({ queue, translator: dependencies.otlp, limits, observer: dependencies.writeReport });
-  addFollowed('write', ['POST'], '/api/v1/otlp/v1/metrics', otlp);
+  const translating = { queue, translator: dependencies.otlp, limits, observer: dependencies.writeReport };
+  addFollowed('write', ['POST'], '/api/v1/otlp/v1/metrics', otlpHandler(translating));
+  const importText = importTextHandler(translating, dependencies.nowMs);
+  addFollowed('write', ['POST', 'PUT'], '/api/v1/import/prometheus', importText);
+  addFollowed('write', ['POST', 'PUT'], '/api/v1/import/prometheus/metrics/*', importText);
 
   addQuery(getPost, '/api/v1/query', 'query');
   addQuery(getPost, '/api/v1/query_range', 'query_range');

@@ -1,6 +1,6 @@
 // Splits lines of CSV into cells (RFC 4180). Cells in quotes may contain separators, quotes and line ends, and keep
 // their spaces. Other cells are trimmed.
-import { lineCharactersMax, TextProblem } from './text-source.ts';
+import { inQuotes, lineCharactersMax, TextProblem } from '../../wire/text/index.ts';
 
 const quote = '"';
 
@@ -22,10 +22,7 @@ export class RowSplitter {
     return this.#open !== undefined;
   }
 
-  /**
-   * The cells of the row that ends with this line. Undefined if it continues. `line` has no
-   * . Throws TextProblem.
-   */
+  /** The cells of the row that ends with this line. Undefined if it continues. Throws TextProblem. */
   split(line: string): readonly string[] | undefined {
     if (this.#open === undefined && !line.includes(quote)) {
       const cells = line.split(this.#separator);
@@ -54,7 +51,7 @@ export class RowSplitter {
       at = this.#endOf(line, end + 1);
       if (line.slice(end + 1, at).trim() !== '') {
         throw new TextProblem(
-          `there is text behind the quote that ends ${JSON.stringify(cells.at(-1)?.slice(0, 50))}; double quotes within a cell`,
+          `there is text behind the quote that ends ${inQuotes(cells.at(-1) ?? '')}; double quotes within a cell`,
         );
       }
       at++;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { samplesOf, type TestFile } from './test-import.ts';
+import { importOf, samplesOf, type TestFile } from './test-import.ts';
 
 const one = '3ff0000000000000';
 const half = '3ff8000000000000';
@@ -31,6 +31,17 @@ const wideCsv = `"Time","up{instance=""Zürich""}","{__name__=""up"", instance="
 1704067200000,1,-100
 1704067215500,1.5,
 `;
+const results = [
+  {
+    metric: { __name__: 'up', instance: 'Zürich' },
+    values: [
+      [1704067200, '1'],
+      [1704067215.5, '1.5'],
+    ],
+  },
+  { metric: { __name__: 'up', instance: 'b' }, value: [1704067200, '-100'] },
+];
+const answer = { status: 'success', data: { resultType: 'matrix', result: results, stats: { a: [1] } } };
 const files = { 'a.om': openMetrics, 'a.jsonl': jsonLines, 'long.csv': longCsv, 'wide.csv': wideCsv };
 
 function utf16(text: string, isBigEndian: boolean): Uint8Array {
@@ -163,6 +174,39 @@ const csvSpellings: readonly (readonly [string, string, TestFile?])[] = [
     { reading: { timeColumn: 'when', valueColumn: 'reading', metricColumn: 'What' } },
   ],
   [
+    'Grafana: a table for each series',
+    '"Time","up{instance=""Zürich""}"\r\n1704067200000,1\r\n1704067215500,1.5\r\n"Time","up {instance=""b""}"\r\n1704067200000,-100',
+  ],
+  [
+    'Grafana: series to rows',
+    '"Time","Metric","Value"\n1704067200000,"up{instance=""Zürich""}",1\n1704067215500,"up{instance=""Zürich""}",1.5\n' +
+      '1704067200000,"{__name__=""up"", instance=""b""}",-100',
+  ],
+  [
+    'Grafana: series to rows, with legends',
+    '"Time","Metric","Value"\n1704067200000,Zürich,1\n1704067215500,Zürich,1.5\n1704067200000,b,-100',
+    { labels: [['__name__', 'up']], reading: { columnLabel: 'instance' } },
+  ],
+  [
+    'Grafana: the format Table',
+    '"Time","__name__","instance","Value #A"\n1704067200000,up,Zürich,1\n1704067215500,up,Zürich,1.5\n1704067200000,up,b,-100',
+  ],
+  [
+    'Grafana: series without a name',
+    wideCsv.replace('up{', 'Value {').replace('__name__=""up"", ', ''),
+    { labels: [['__name__', 'up']] },
+  ],
+  ['Grafana: for Excel', `\ufeffsep=,\r\n${wideCsv}`],
+  [
+    'tables whose columns differ',
+    'time,value,metric,job\n1704067200,,up,b\ntime,value,metric,instance\n' + longCsv.replace(/.*\n/, ''),
+  ],
+  ...[undefined, 'date'].map((timeColumn): [string, string, TestFile] => [
+    'a column for the date, and one for the time of day',
+    longCsv.replace('time', 'date,time').replaceAll('T00', ',0').replaceAll('Z,', ','),
+    { reading: { timeZone: 'UTC', timeColumn } },
+  ]),
+  [
     'columns called after a label',
     'Time,Zürich,b\n1704067200,1,-100\n1704067215.5,1.5,null',
     { labels: [['__name__', 'up']], reading: { columnLabel: 'instance', letterCase: 'keep' } },
@@ -191,6 +235,8 @@ test('spaces and apostrophes between thousands are ignored', async () => {
   );
 });
 
+const named: TestFile = { labels: [['__name__', 'm']] };
+const ofColumns: TestFile = { ...named, reading: { columnLabel: 'a' } };
 const row = (time: string, value = '1'): string => `time;value;metric\n${time};${value};up`;
 const refused: readonly (readonly [string | Uint8Array, RegExp, TestFile?])[] = [
   ['', /^TEXT_INVALID: file, line 1: the file is empty/],
@@ -210,7 +256,7 @@ const refused: readonly (readonly [string | Uint8Array, RegExp, TestFile?])[] = 
   ],
   ['{"metric":{"__name__":"up"},"values":[1,2],"timestamps":[1704067200000]}', /there are 2 values, but 1 timestamps/],
   ['{"metric":{"__name__":"up"},"values":[1,\n2]}', /line 1: the line ends before its object does.*jq -c/],
-  ['[{"metric":{}}]', /the file is one array.*jq -c '\.\[\]'/],
+  ['[{"metric":{}}]', /line 1: the object has no samples; expected the answer of a query/],
   [
     '{"metric":{"a":"b"},"values":[1],"timestamps":[1704067200000]}',
     /a series has no metric name.*--label=__name__=METRIC/,
@@ -249,11 +295,166 @@ const refused: readonly (readonly [string | Uint8Array, RegExp, TestFile?])[] = 
     `up{${Array.from({ length: 300 }, (_, i) => `a${i}="b"`).join()}} 1 1704067200.0`,
     /a series has 301 labels, more than a node stores/,
   ],
+  ['up 1 1e30\n', /line 1: there is no such time as 1e30/],
+  ['up 1 12345678901234567890.5\n', /line 1: there is no such time/, { reading: { timeUnit: 's' } }],
+  ...['2024-13-01T00:00:00Z', '2024-00-10T00:00:00Z', '2024-01-01T00:00:60Z', '2024-01-01T24:00:00Z'].map(
+    (time) => [row(time), /line 2: there is no such time/] as const,
+  ),
+  [row('2024-01-01T00:00:00+25:00'), /line 2: there is no such offset as \+25:00/],
+  [row('2024-01-01T00:00:00+02:75'), /line 2: there is no such offset/],
+  ['up 1e999 1704067200\n', /line 1: the value "1e999" is not a number/],
+  ['up 1 1704067200 down 0 1704067200\n', /line 1: "down 0 1704067200" follows the time/],
+  [
+    String.raw`up{a="C:\temp"} 1 1704067200000`,
+    /line 1: \\t in a label is one character.*--escapes=go.*--escapes=keep/,
+  ],
+  [String.raw`{__name__="up", a="\xff"} 1 1704067200000`, /line 1: \\xff in a label is not valid UTF-8/],
+  ['up 1 1704067200.250\nup 2 1704067215.2', /line 2: the text seems to be cut off: the last time, 1704067215.2,/],
+  ['up 1 170406720', /line 1: the text seems to be cut off/],
+  ['up 1 1704067200000\nup 2', /line 2: .*cut off: only the last sample has no time/, { reading: { timeMs: 1 } }],
+  ['# TYPE up gauge\nup 15', /line 2: .*cut off: the last value may lack digits/, { reading: { timeMs: 1 } }],
+  [openMetrics.replace('# EOF\n', ''), /line 5: the file seems to be cut off: .*# EOF/, { name: 'a.om' }],
+  [longCsv.slice(0, -3), /line 4: the text seems to be cut off: the last row has 3 of 4 cells/],
+  ['value,metric,time\n1,up,1704067200000\n1,up,17040672150', /line 3: the text seems to be cut off/],
+  [JSON.stringify(answer, undefined, 1).slice(0, 200), /line \d\d: the file is cut off/],
+  ['{"status":"error","errorType":"bad_data","error":"no"}', /line 1: the query has failed: "no"/],
+  ['{"status":"success","data":["job"]}', /line 1: .* begins no series; expected the answer of a query/],
+  ['{"data":{"resultType":"scalar","result":[1704067200,"1"]}}', /the answer of the query is a scalar/],
+  ['Time,a,a\n1704067200,1,2\n', /line 1: two columns stand for "a"/, ofColumns],
+  ['time,up{a="1"},up {a="1"}\n1704067200,1,2\n', /line 1: two columns stand for/],
+  ['time,value,metric,a,label:a\n1704067200,1,up,x,\n', /line 1: two columns stand for "a"/],
+  ['time,Time,up\n1704067200,1704067200,1\n', /line 1: two columns stand for "time"/],
+  ['time,eth0,eth1\n1704067200,1,2\n', /line 1: both the column "eth0" and --label.*--column-label/, named],
+  ['Time,Value,web\n1704067200,1,2\n', /line 1: the column "web" has numbers.*--value-column.*--column-label/, named],
+  ['time,value\n13:00:00,1\n', /line 1: the rows have a time of day, but no column "date"/, named],
+  ['Time,up\n1704067200,1.5 GiB\n', /line 2: the value 1.5 GiB has a unit.*Formatted data/],
   ['x'.repeat(17 * 1024 * 1024), /line 1: the line has more than 16777216 characters/, { chunkBytes: 2 ** 20 }],
 ];
 
 test('an unreadable file is refused with the line, and the option that decides', async () => {
   for (const [text, message, file] of refused) {
     await assert.rejects(samplesOf(text, file), { code: 'TEXT_INVALID', message }, message.source);
+  }
+});
+
+test('answers of queries are read as they are saved, whole or in pieces', async () => {
+  const texts = [
+    JSON.stringify(answer),
+    JSON.stringify(answer, undefined, 2),
+    JSON.stringify(results),
+    JSON.stringify([answer.data]),
+    results.map((each) => JSON.stringify(each)).join('\n'),
+    results.map((each) => JSON.stringify(each, undefined, 2)).join('\r\n'),
+  ];
+  for (const text of texts) {
+    assert.deepEqual(await samplesOf(text), expected, text);
+    assert.deepEqual(await samplesOf(' '.repeat(1000) + text, { chunkBytes: 7 }), expected, text);
+  }
+});
+
+/** The series and the times of the samples. */
+const seriesOf = async (text: string, file?: TestFile): Promise<string[]> =>
+  (await samplesOf(text, file)).map((line) => line.slice(0, -17));
+
+test('a column Value may be one of several series, and a name of a column may be any text', async () => {
+  const time = '1704067200000';
+  assert.deepEqual(await seriesOf(`Time,Value,"{a=""1""}"\n${time},1,2\n`, named), [`m ${time}`, `m{a="1"} ${time}`]);
+  assert.deepEqual(await seriesOf(`Time,Value,"sum(up{b=""1""})"\n${time},1,2\n`, ofColumns), [
+    `m{a="Value"} ${time}`,
+    String.raw`m{a="sum(up{b=\"1\"})"} ${time}`,
+  ]);
+});
+
+test('what is finer than a millisecond is cut off, in every notation', async () => {
+  const times = [
+    '1704067200.0009',
+    '1704067200.001',
+    '1704067200002999',
+    '1704067200003999999',
+    '2024-01-01T00:00:00.0049Z',
+  ];
+  assert.deepEqual(
+    await seriesOf(`time,up\n${times.map((time) => `${time},1\n`).join('')}`),
+    [0, 1, 2, 3, 4].map((ms) => `up 170406720000${ms}`),
+  );
+});
+
+test('bounds of histograms and summaries get the form of Prometheus 3, and other labels stay', async () => {
+  const forms = { '1': '1.0', '.50': '0.5', '-0': '0.0', '1000000': '1e+06', '0.00001': '1e-05', inf: '+Inf', x: 'x' };
+  for (const [given, stored] of Object.entries(forms)) {
+    const lines = [`g{le="${given}"}`, `h_bucket{le="${given}"}`, `s{le="${given}", quantile="${given}"}`];
+    const text = `# TYPE h histogram\n# TYPE s summary\n# TYPE g gauge\n${lines.join(' 1\n')} 1\n`;
+    assert.deepEqual(await seriesOf(text, { reading: { timeMs: 7 } }), [
+      `g{le="${given}"} 7`,
+      `h_bucket{le="${stored}"} 7`,
+      `s{le="${given}", quantile="${stored}"} 7`,
+    ]);
+  }
+});
+
+test('the escapes of promtool are read in its dump, and elsewhere as the option says', async () => {
+  const quoted = String.raw`"\t\x1b\u00a0\U0001f600\\t"`;
+  const stored = `up{A=${JSON.stringify('\t\u001b\u00a0😀\\t')}} 1704067200000`;
+  assert.deepEqual(await seriesOf(`{A=${quoted}, __name__="up"} 1 1704067200000\n`), [stored]);
+  const text = `up{A=${quoted}} 1 1704067200.000\n# EOF\n`;
+  assert.deepEqual(await seriesOf(text, { reading: { escapes: 'go' } }), [stored]);
+  assert.deepEqual(await seriesOf(text, { reading: { escapes: 'keep' } }), [
+    String.raw`up{A="\\t\\x1b\\u00a0\\U0001f600\\t"} 1704067200000`,
+  ]);
+});
+
+test('what may be wrong or is left out is reported with its line', async () => {
+  const dumped = '{__name__="up"} NaN 1704067200000\n{__name__="up"} {count:2, sum:3, (1,2]:2} 1704067215000\n';
+  const histograms = { ...results[0], histograms: [1, 2].map((time) => [time, { count: '1', buckets: [[0]] }]) };
+  const findings: readonly (readonly [string, string])[] = [
+    ...Object.values(files).map((text) => [text, ''] as const),
+    [openMetrics.trimEnd(), ''],
+    [longCsv.trimEnd(), 'no line end 1×, line 4'],
+    ['up 1 1704067200000', 'no line end 1×, line 1'],
+    [openMetrics.replace('# EOF\n', '\n'), 'no EOF 1×, line 5'],
+    [dumped, 'dumped NaN 1×, line 1; histogram 1×, line 2'],
+    [JSON.stringify(histograms), 'histogram 2×, line 1'],
+    [JSON.stringify({ ...answer, warnings: ['a node is down'] }), 'partial answer 1×, line 1'],
+    ['time,up\n1704067200,1\n1704067200,1\n1704067200.0001,2\n', 'conflict 1×, line 4'],
+  ];
+  for (const [text, told] of findings) {
+    const found = [...(await importOf(text)).findings];
+    assert.equal(found.map(([what, { count, firstLine }]) => `${what} ${count}×, line ${firstLine}`).join('; '), told);
+  }
+});
+
+test('a file that is cut anywhere in a line gives an error or a warning', async () => {
+  for (const [name, text] of Object.entries({ ...files, 'b.json': JSON.stringify(answer) })) {
+    for (let end = 1; end < text.trimEnd().length; end++) {
+      if (text[end - 1] === '\n' || text[end] === '\n') continue;
+      const isTold = await importOf(text.slice(0, end), { name }).then(
+        ({ findings }) => findings.size > 0,
+        (error: Error) => /^TEXT_INVALID: \S+, line [1-9]/.test(error.message),
+      );
+      assert.ok(isTold, text.slice(0, end));
+    }
+  }
+});
+
+test('the time is linear in the size for every kind of line, and messages are short', async () => {
+  const count = 200_000;
+  const names = Array.from({ length: count / 10 }, (_, i) => `a${i}`).join();
+  const texts = {
+    spaces: `{"metric":{"__name__":"up"},"values":["1${' '.repeat(count)}x"],"timestamps":[1704067200000]}\n`,
+    labels: `up{${'a="b",'.repeat(4 * count)}} 1 1704067200\n`,
+    escapes: `up{a="${'\\n'.repeat(35 * count)}"} 1 1704067200\n`,
+    exemplar: `up 1 1704067200000 # {${'} '.repeat(count)}\n`,
+    time: `time,up\n2024-01-01 00:00${' '.repeat(count)}x,1\n`,
+    'short rows of a wide table': `time,${names}\n${'1704067200,1\n'.repeat(count / 4)}`,
+    'short rows of a long table': `metric,time,value,${names}\n${'up,1704067200,1\n'.repeat(count / 4)}`,
+  };
+  for (const [what, text] of Object.entries(texts)) {
+    const before = process.cpuUsage();
+    const said = await samplesOf(text, { chunkBytes: 4096 }).then(
+      () => '',
+      (error: Error) => error.message,
+    );
+    assert.ok(process.cpuUsage(before).user < 3e6, what);
+    assert.match(said, /^(?:TEXT_INVALID: file, line \d: .{1,300})?$/, what);
   }
 });

@@ -1,13 +1,19 @@
 // Imports the samples of a text file of any supported format into a node. An unreadable line stops the import with an
 // error. A node ignores samples that it has already, so the file can be corrected and imported again.
-import { errorMessage, TimbalaError } from '../../base/index.ts';
-import type { SendWrite } from '../requests.ts';
+import { kib, TimbalaError } from '../../base/index.ts';
+import {
+  type ExpositionReading,
+  type TextLabels,
+  readOpenMetrics,
+  SampleSender,
+  TextProblem,
+  TextSource,
+} from '../../wire/text/index.ts';
+import { type SendWrite, WriteRequests } from '../requests.ts';
 import { readCsv } from './csv.ts';
 import type { CsvReading } from './csv-header.ts';
-import { readJsonLines } from './json-lines.ts';
-import { readOpenMetrics } from './openmetrics.ts';
-import { SampleSender } from './sample-sender.ts';
-import { TextProblem, TextSource } from './text-source.ts';
+import { readJson } from './json.ts';
+import { unpacked } from './unpack.ts';
 
 /** Formats by the ending of the file's name. */
 const endings = {
@@ -16,13 +22,13 @@ const endings = {
   csv: ['csv', 'tsv', 'tab'],
 } as const;
 
-const readers = { openmetrics: readOpenMetrics, jsonl: readJsonLines, csv: readCsv };
+const readers = { openmetrics: readOpenMetrics, jsonl: readJson, csv: readCsv };
 
 export type TextFormatName = keyof typeof readers;
 export const textFormatNames = Object.keys(readers) as readonly TextFormatName[];
 
 /** Options for what the file itself does not say. */
-export interface TextReading extends CsvReading {
+export interface TextReading extends CsvReading, ExpositionReading {
   readonly format?: TextFormatName | undefined;
   readonly encoding?: string | undefined;
 }
@@ -33,7 +39,7 @@ export interface TextImport {
   readonly chunks: AsyncIterable<Uint8Array>;
   readonly reading: TextReading;
   /** Labels that each series gets unless it has them. */
-  readonly labels: readonly (readonly [name: string, value: string])[];
+  readonly labels: TextLabels;
   readonly send: SendWrite;
   /** Called after each part of the file. */
   readonly onProgress?: (samplesCount: number) => void;
@@ -46,13 +52,23 @@ export interface ImportedText {
   readonly example: string;
   /** Number of samples that the node has skipped. */
   readonly skippedCount: number;
+  readonly findings: TextSource['findings'];
 }
 
 /** Throws TEXT_INVALID, and the errors of `send` and `chunks`. */
 export async function importText(file: TextImport): Promise<ImportedText> {
   const { name, reading, onProgress } = file;
-  const samples = new SampleSender(file.labels, file.send);
   let source: TextSource | undefined;
+  const requests = new WriteRequests(file.send);
+  const samples = new SampleSender({
+    labels: file.labels,
+    send: (body) => requests.add(body),
+    onConflict: () => source?.note('conflict'),
+  });
+  const end = async (): Promise<void> => {
+    await samples.flush();
+    await requests.settled();
+  };
   async function* chunks(): AsyncGenerator<Uint8Array> {
     for await (const chunk of file.chunks) {
       yield chunk;
@@ -60,23 +76,24 @@ export async function importText(file: TextImport): Promise<ImportedText> {
     }
   }
   try {
-    source = new TextSource(chunks(), reading.encoding);
+    source = new TextSource(unpacked(chunks()), { encoding: reading.encoding, mayBeCut: true });
     if (!(await source.more())) throw new TextProblem('the file is empty');
-    const format = reading.format ?? formatOf(name, source.text);
-    await readers[format](source, samples, reading);
-    await samples.end();
-    const { samplesCount, example, skippedCount } = samples;
-    return { format, samplesCount, example, skippedCount };
+    const ending = /\.(\w+)(?:\.gz)?$/.exec(name.toLowerCase())?.[1] ?? '';
+    const format = reading.format ?? formatOf(ending, source.text.slice(0, 64 * kib));
+    await readers[format](source, samples, { ...reading, isNamedOpenMetrics: ['om', 'openmetrics'].includes(ending) });
+    await end();
+    const { samplesCount, example } = samples;
+    return { format, samplesCount, example, skippedCount: requests.skippedCount, findings: source.findings };
   } catch (error) {
     if (!(error instanceof TextProblem)) throw error;
     // Sends the samples before the mistake, so that the next attempt has less to do.
-    await samples.end();
-    throw new TimbalaError('TEXT_INVALID', `${name}, line ${source?.line ?? 1}: ${errorMessage(error)}`);
+    await end();
+    const what = [error.message, error.advice].filter(Boolean).join('; ');
+    throw new TimbalaError('TEXT_INVALID', `${name}, line ${source?.line ?? 1}: ${what}`);
   }
 }
 
-function formatOf(name: string, text: string): TextFormatName {
-  const ending = /\.(\w+)(?:\.gz)?$/.exec(name.toLowerCase())?.[1] ?? '';
+function formatOf(ending: string, text: string): TextFormatName {
   const named = textFormatNames.find((format) => (endings[format] as readonly string[]).includes(ending));
   if (named) return named;
   if (/^\s*#\s+(?:HELP|TYPE|UNIT|EOF)\b/.test(text)) return 'openmetrics';

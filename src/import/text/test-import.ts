@@ -3,7 +3,7 @@ import { ByteReader } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import { parseExemplar } from '../../wasm/wire-exemplars.ts';
 import { unwrapSnappy } from '../../wire/index.ts';
-import { importText, type TextReading } from './import-text.ts';
+import { type ImportedText, importText, type TextReading } from './import-text.ts';
 
 /** `up{job="a"} 1704067200000 3ff0000000000000`: series, ms, bits of the value. */
 export function sampleLine(series: string, timeMs: number, high: number, low: number): string {
@@ -13,7 +13,9 @@ export function sampleLine(series: string, timeMs: number, high: number, low: nu
 /** The samples and exemplars of a write request, which consists of nested messages. */
 export function samplesIn(body: Uint8Array): string[] {
   const lines: string[] = [];
-  for (const [, series] of messagesIn(unwrapSnappy(body, 2 ** 28))) {
+  for (const [requestTag, series] of messagesIn(unwrapSnappy(body, 2 ** 28))) {
+    // Metadata.
+    if (requestTag === 0x1a) continue;
     const fields = [...messagesIn(series)];
     const pairs = fields.flatMap(([tag, label]) =>
       tag === 0x0a ? [...messagesIn(label)].map(([, text]) => Buffer.from(text).toString()) : [],
@@ -57,7 +59,13 @@ export interface TestFile {
   readonly chunkBytes?: number;
 }
 
-export async function samplesOf(contents: string | Uint8Array, file: TestFile = {}): Promise<string[]> {
+export const samplesOf = async (contents: string | Uint8Array, file: TestFile = {}): Promise<string[]> =>
+  (await importOf(contents, file)).lines;
+
+export async function importOf(
+  contents: string | Uint8Array,
+  file: TestFile = {},
+): Promise<ImportedText & { lines: string[] }> {
   const bytes = typeof contents === 'string' ? Buffer.from(contents) : contents;
   const { name = 'file', reading = {}, labels = [], chunkBytes = 64 * 1024 } = file;
   async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -68,6 +76,6 @@ export async function samplesOf(contents: string | Uint8Array, file: TestFile = 
     lines.push(...samplesIn(body));
     return 0;
   };
-  await importText({ name, chunks: chunks(), reading, labels, send });
-  return lines.sort();
+  const imported = await importText({ name, chunks: chunks(), reading, labels, send });
+  return { ...imported, lines: lines.sort() };
 }

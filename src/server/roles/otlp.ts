@@ -1,11 +1,12 @@
-// The OTLP worker: decompresses OTLP requests and translates them to remote write. It has its own thread, because a
-// translation would delay the answers of the main thread and the syncs of the ingester, and query workers may be busy
-// for seconds.
+// The OTLP worker: decompresses requests in OTLP or in the text format, and translates them to remote write. It has its
+// own thread, because a translation would delay the answers of the main thread and the syncs of the ingester, and query
+// workers may be busy for seconds.
 import { gunzipSync } from 'node:zlib';
-import type { OtlpBody, TranslatedWrites, WriteBody } from '../../api/index.ts';
+import type { OtlpBody, TextBody, TranslatedWrites, WriteBody } from '../../api/index.ts';
 import { hasCode, mib, RpcPeer, TimbalaError } from '../../base/index.ts';
 import { LabelCache, protobufOfJson, translateOtlp } from '../../wire/otlp/index.ts';
-import type { OtlpSettings } from '../../wire/index.ts';
+import type { OtlpSettings, WriteVersion } from '../../wire/index.ts';
+import { translateText } from '../../wire/text/index.ts';
 import type { RoleContext } from './role.ts';
 
 export interface OtlpStart {
@@ -17,21 +18,28 @@ export interface OtlpStart {
   readonly settings: OtlpSettings;
 }
 
+export type UntranslatedBody = OtlpBody | TextBody;
+
 export type OtlpHandlers = {
-  readonly translate: (body: OtlpBody) => TranslatedWrites;
+  readonly translate: (body: UntranslatedBody) => Promise<TranslatedWrites>;
 };
 
 export async function startOtlpRole({ start, channel }: RoleContext): Promise<void> {
   const { requestBytesMax, translationBytesMax, settings } = start as OtlpStart;
   const labels = new LabelCache(requestBytesMax, settings);
-  const translate = ({ buffer, lengthBytes, encoding, isCompressed }: OtlpBody): TranslatedWrites => {
+  const translate = async (body: UntranslatedBody): Promise<TranslatedWrites> => {
+    const { buffer, lengthBytes, encoding, isCompressed } = body;
     const sent = new Uint8Array(buffer, 0, lengthBytes);
     if (lengthBytes > requestBytesMax) throw tooLarge(requestBytesMax);
     const request = isCompressed ? decompress(sent, requestBytesMax) : sent;
+    if (body.encoding === 'text') {
+      const { bodies, samplesCount } = await translateText(request, body.terms, translationBytesMax);
+      return { bodies: bodies.map((each) => share(each, 1)), pointsCount: samplesCount, refusals: [] };
+    }
     const message = encoding === 'json' ? protobufOfJson(request) : request;
     const { bodies, pointsCount, refusals } = translateOtlp(message, translationBytesMax, labels);
     return {
-      bodies: bodies.map(share),
+      bodies: bodies.map((each) => share(each, 2)),
       pointsCount,
       refusals: refusals.map(({ reason, text, pointsCount: samplesCount }) => ({ reason, text, samplesCount })),
     };
@@ -54,8 +62,8 @@ function tooLarge(bytesMax: number): TimbalaError {
 }
 
 /** Moves the body to shared memory, so that the main thread and the ingester read it without a copy. */
-function share(body: Uint8Array): WriteBody {
+function share(body: Uint8Array, version: WriteVersion): WriteBody {
   const buffer = new SharedArrayBuffer(body.length);
   new Uint8Array(buffer).set(body);
-  return { buffer, lengthBytes: body.length, version: 2 };
+  return { buffer, lengthBytes: body.length, version };
 }

@@ -3,7 +3,7 @@
 // that decides.
 import { hourMs, minuteMs, dayMs, secondMs } from '../../base/index.ts';
 import { numberOf } from './numbers.ts';
-import { TextProblem } from './text-source.ts';
+import { cutOff, inQuotes, shortened, TextProblem } from './problem.ts';
 
 export const timeUnits = ['s', 'ms', 'us', 'ns'] as const;
 export type TimeUnit = (typeof timeUnits)[number];
@@ -20,10 +20,13 @@ type TimeStyle = 'openmetrics' | 'json' | 'text';
 
 /** Numbers in these ranges are times from 1973 to 5138 in the unit. */
 const sizes = { small: 1e8, s: 1e11, ms: 1e14, us: 1e17 };
-const unitsPerSecond: Readonly<Record<TimeUnit, number>> = { s: 1, ms: 1e3, us: 1e6, ns: 1e9 };
+/** The range of a Date. */
+const timeMsMax = 8.64e15;
+/** No clock is further from UTC. */
+const offsetMsMax = 14 * hourMs;
 
 const iso =
-  /^(\d{4})[-/](\d\d)[-/](\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?\s*(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i;
+  /^(\d{4})[-/](\d\d)[-/](\d\d)(?:[T ](\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?\s*(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i;
 
 /** The usual form, also that of `timbala export`: 2024-01-31T13:45:17.250Z. */
 const usualTime = /^.{10}T\d\d:\d\d:\d\d\.\d{3}Z$/;
@@ -35,6 +38,10 @@ export class TimeReader {
   /** Date of the last time, such as 2024-01-31T, and its value. Most neighbours have the same date. */
   #dayText = '';
   #dayMs = 0;
+  /** Length of the longest time so far. */
+  #lengthMax = 0;
+  /** True if a time was a number of seconds. */
+  hasSeconds = false;
 
   /** Throws TextProblem for an unknown time zone. */
   constructor({ timeUnit, timeZone }: TimeReading, style: TimeStyle) {
@@ -43,17 +50,32 @@ export class TimeReader {
     this.#zone = timeZone === undefined ? undefined : new Zone(timeZone);
   }
 
-  /** Rounded milliseconds since 1970. Throws TextProblem. */
+  get hasRead(): boolean {
+    return this.#lengthMax > 0;
+  }
+
+  /** Milliseconds since 1970; what is finer is cut off. Throws TextProblem. */
   read(text: string): number {
+    if (text.length > this.#lengthMax) this.#lengthMax = text.length;
     const value = numberOf(text);
-    if (!Number.isFinite(value)) return this.#readDate(text);
+    if (Number.isNaN(value)) return this.#readDate(text);
     if (this.#style === 'text' && /e/i.test(text)) {
-      throw new TextProblem(
-        `the time ${text} has an exponent, as spreadsheets shorten long numbers: digits are lost. Save the column as text or as dates`,
-      );
+      const what = `the time ${shortened(text)} has an exponent, as spreadsheets shorten long numbers: digits are lost`;
+      throw new TextProblem(`${what}. Save the column as text or as dates`);
     }
     const unit = this.#unit ?? this.#unitOf(Math.abs(value), text);
-    return Math.round(unit === 's' ? value * secondMs : value / (unitsPerSecond[unit] / secondMs));
+    if (unit === 's') this.hasSeconds = true;
+    const timeMs = wholeMs(value, unit, text);
+    if (Math.abs(timeMs) > timeMsMax) throw new TextProblem(`there is no such time as ${shortened(text)}`);
+    return timeMs;
+  }
+
+  /** Like `read`, for a time with which the file ends, without a line end. Refuses one that seems to lack digits. */
+  readLast(text: string): number {
+    // Since 2001, seconds have 10 digits and milliseconds 13.
+    const isShort = this.hasRead ? text.length < this.#lengthMax : /^(?:\d{1,9}|\d{11,12})$/.test(text);
+    if (isShort && !text.endsWith('Z')) throw cutOff(`the last time, ${shortened(text)}, is too short`);
+    return this.read(text);
   }
 
   #unitOf(size: number, text: string): TimeUnit {
@@ -66,9 +88,11 @@ export class TimeReader {
     if (this.#style === 'json' && isSmall) return 'ms';
     if (this.#style === 'text' && !isSmall) return 's';
     const advice = 'name the unit: --time-unit=s, ms, us or ns';
-    if (this.#style === 'json')
-      throw new TextProblem(`the time ${text} looks like seconds, but should be milliseconds; ${advice}`);
-    throw new TextProblem(`the time ${text} is near 1970 in seconds and in milliseconds; ${advice}`);
+    const doubt =
+      this.#style === 'json'
+        ? 'looks like seconds, but should be milliseconds'
+        : 'is near 1970 in seconds and in milliseconds';
+    throw new TextProblem(`the time ${shortened(text)} ${doubt}`, advice);
   }
 
   #readDate(text: string): number {
@@ -82,18 +106,19 @@ export class TimeReader {
     const match = iso.exec(text);
     if (!match)
       throw new TextProblem(
-        `${JSON.stringify(text)} is not a time: expected ISO 8601, such as 2024-01-31T13:45:00Z, or a number`,
+        `${inQuotes(text)} is not a time: expected ISO 8601, such as 2024-01-31T13:45:00Z, or a number`,
       );
     const [, year, month, day, hours = '0', minutes = '0', seconds = '0', fraction = '', zone] = match;
-    const dateMs = Date.UTC(Number(year), Number(month) - 1, Number(day));
-    const isValid =
-      new Date(dateMs).getUTCDate() === Number(day) &&
-      Number(hours) < 24 &&
-      Number(minutes) < 60 &&
-      Number(seconds) < 61;
-    if (!isValid) throw new TextProblem(`there is no such time as ${text}`);
+    const date = new Date(0);
+    // Unlike Date.UTC, this does not take the years below 100 for those after 1900.
+    const dateMs = date.setUTCFullYear(Number(year), Number(month) - 1, Number(day));
+    const isDate = date.getUTCMonth() === Number(month) - 1 && date.getUTCDate() === Number(day);
+    // Times since 1970 have no number for a leap second.
+    if (!isDate || Number(hours) > 23 || Number(minutes) > 59 || Number(seconds) > 59) {
+      throw new TextProblem(`there is no such time as ${shortened(text)}`);
+    }
     const minuteStartMs = dateMs + hourMs * Number(hours) + minuteMs * Number(minutes);
-    const timeMs = minuteStartMs + Math.round(secondMs * Number(`${seconds}.${fraction}`));
+    const timeMs = minuteStartMs + secondMs * Number(seconds) + Number(fraction.slice(0, 3).padEnd(3, '0'));
     if (zone !== undefined) {
       if (zone !== 'Z') return timeMs - offsetMs(zone);
       this.#dayText = text.slice(0, 11);
@@ -101,17 +126,35 @@ export class TimeReader {
       return timeMs;
     }
     if (!this.#zone) {
-      throw new TextProblem(`the time ${text} has no time zone; name it: --time-zone=UTC, +02:00 or Europe/Berlin`);
+      throw new TextProblem(
+        `the time ${shortened(text)} has no time zone`,
+        'name it: --time-zone=UTC, +02:00 or Europe/Berlin',
+      );
     }
     return this.#zone.toUtc(timeMs, text);
   }
 }
 
-/** The offset of `Z`, `UTC`, `+02:00`, `+0200` or `+02`. */
+/** Cuts off what is finer than a millisecond. `text` is the spelling of `value`. */
+function wholeMs(value: number, unit: TimeUnit, text: string): number {
+  if (unit === 'ms') return Math.floor(value);
+  if (unit === 's') {
+    // The product may be a little below the whole number that the text means.
+    const nearestMs = Math.round(value * secondMs);
+    return nearestMs / secondMs > value ? nearestMs - 1 : nearestMs;
+  }
+  const finerDigits = unit === 'us' ? 3 : 6;
+  // A number has fewer digits than nanoseconds need.
+  return /^\d+$/.test(text) ? Number(text.slice(0, -finerDigits)) : Math.floor(value / 10 ** finerDigits);
+}
+
+/** The offset of `Z`, `UTC`, `+02:00`, `+0200` or `+02`. Throws TextProblem. */
 function offsetMs(zone: string): number {
   const [, sign, hours, minutes = '0'] = /^([+-])(\d\d):?(\d\d)?$/.exec(zone) ?? [];
   if (sign === undefined) return 0;
-  return (sign === '-' ? -1 : 1) * (Number(hours) * hourMs + Number(minutes) * minuteMs);
+  const sizeMs = Number(hours) * hourMs + Number(minutes) * minuteMs;
+  if (Number(minutes) > 59 || sizeMs > offsetMsMax) throw new TextProblem(`there is no such offset as ${zone}`);
+  return sign === '-' ? -sizeMs : sizeMs;
 }
 
 /** A time zone, which may have daylight saving time. */
@@ -151,7 +194,7 @@ class Zone {
     if (timeMs !== undefined && found.length === 1) return timeMs;
     const why = timeMs === undefined ? 'was never shown by' : 'was shown twice by';
     throw new TextProblem(
-      `${text} ${why} clocks of ${this.#name}, which changed then. Save the file with times in UTC`,
+      `${shortened(text)} ${why} clocks of ${this.#name}, which changed then. Save the file with times in UTC`,
     );
   }
 

@@ -1,34 +1,9 @@
-// Parses values of samples. In CSV, 1,5 may mean one and a half, and 1.234 more than a thousand. The other numbers of
-// the file or an option decide.
-import { specialValueBits, type ValueBits } from '../../wire/index.ts';
-import type { SampleSender, ImportedSeries } from './sample-sender.ts';
-import { TextProblem } from './text-source.ts';
+// Numbers in CSV, where 1,5 may mean one and a half, and 1.234 more than a thousand. The other numbers of the file or an
+// option decide.
+import { shortened, TextProblem } from '../../wire/text/index.ts';
 
 export const decimalSigns = ['point', 'comma'] as const;
 export type DecimalSign = (typeof decimalSigns)[number];
-
-/** Also returns NaN if the text is not a number. */
-export function numberOf(text: string): number {
-  const value = Number(text);
-  // `Number` also accepts an empty text and other bases.
-  if (value === 0 && !text.includes('0')) return Number.NaN;
-  return text.charCodeAt(1) > 65 && /^0[^e]/i.test(text) ? Number.NaN : value;
-}
-
-/** Parses infinities and NaNs. Throws TextProblem for any other text. */
-export function specialBits(text: string): ValueBits {
-  const bits = specialValueBits(text);
-  if (!bits) throw new TextProblem(`the value ${JSON.stringify(text)} is not a number`);
-  return bits;
-}
-
-/** Adds a sample. `text` has a decimal point or is a special value. Throws TextProblem. */
-export function addSample(samples: SampleSender, series: ImportedSeries, timeMs: number, text: string): void {
-  const value = numberOf(text);
-  if (!Number.isNaN(value)) return samples.add(series, timeMs, value);
-  const { high, low } = specialBits(text);
-  samples.addBits(series, timeMs, high, low);
-}
 
 /** The decimal sign that a number proves. Undefined if it proves none: 1.234 and 1,234 may be thousands. */
 function signIn(text: string): DecimalSign | undefined {
@@ -57,11 +32,19 @@ export class DecimalReader {
   /** Throws TextProblem if the number is ambiguous. */
   plain(given: string): string {
     const text = typographic.test(given) ? given.replace(thousandsSpaces, '').replace('\u2212', '-') : given;
+    if (withUnit.test(text)) {
+      throw new TextProblem(
+        `the value ${shortened(given)} has a unit, so it may be scaled and rounded`,
+        'save plain numbers: in Grafana, turn off "Formatted data"',
+      );
+    }
     if (this.#given) return withoutThousands(text, this.#given);
     if (!/[.,]/.test(text) || !/\d/.test(text)) return text;
     this.#found ??= signIn(text);
     if (this.#found === undefined || text.includes(this.#found === 'comma' ? '.' : ',')) {
-      throw new TextProblem(`the value ${text} is ambiguous; name the sign before decimals: --decimal=point or comma`);
+      throw new TextProblem(
+        `the value ${shortened(text)} is ambiguous; name the sign before decimals: --decimal=point or comma`,
+      );
     }
     return this.#found === 'comma' ? text.replace(',', '.') : text;
   }
@@ -69,12 +52,14 @@ export class DecimalReader {
 
 /** Spaces, apostrophes and the typographic minus, which are not ambiguous in a number. */
 const typographic = /[\s'\u2212]/;
+/** Such as 25% or 1.5 GiB. */
+const withUnit = /^-?\d[\d.,]*(?:\s?%|\s[\p{L}°][\p{L}/]*)$/u;
 const thousandsSpaces = /(?<=\d)[\s'](?=\d{3}(?!\d))/g;
 const thousands = { point: /(?<=\d),(?=\d{3}(?!\d))/g, comma: /(?<=\d)\.(?=\d{3}(?!\d))/g };
 
 function withoutThousands(text: string, sign: DecimalSign): string {
   const joined = text.replace(thousands[sign], '');
   if (joined.includes(sign === 'point' ? ',' : '.'))
-    throw new TextProblem(`the value ${text} does not fit --decimal=${sign}`);
+    throw new TextProblem(`the value ${shortened(text)} does not fit --decimal=${sign}`);
   return joined.replace(',', '.');
 }

@@ -1,13 +1,20 @@
-// Sends the samples of a text file, in which series may alternate. It collects the samples of each series, so that a
-// request contains the labels only once. Its memory does not grow with the file.
+// Makes requests of remote write from the samples of a text, in which series may alternate. It collects the samples of
+// each series, so that a request contains the labels only once. Its memory does not grow with the text.
+import { kib, mib } from '../../base/index.ts';
 import { Labels, metricNameLabel } from '../../model/index.ts';
-import { encodeExemplarMessage, encodeLabelFields, WriteRequestBuilder, wrapSnappy } from '../../wire/index.ts';
-import { samplesPerRequest, type SendWrite, WriteRequests } from '../requests.ts';
-import { TextProblem } from './text-source.ts';
+import type { MetricMetadata } from '../../wasm/index.ts';
+import { encodeWriteRequest } from '../remote-write-encoder.ts';
+import { wrapSnappy } from '../snappy.ts';
+import { encodeExemplarMessage, encodeLabelFields, WriteRequestBuilder } from '../write-request-builder.ts';
+import { shortened, TextProblem } from './problem.ts';
+import type { TextLabels } from './series-parser.ts';
 
-const labelsBytesMax = 2 * 1024 * 1024;
-/** Number of series whose encoded labels are kept. */
-const seriesKeptMax = 100_000;
+/** Limits of a request: its samples, and the size of its labels, exemplars and metadata. */
+const samplesMax = 50_000;
+const labelsBytesMax = 2 * mib;
+/** Memory for the series that are kept to be found by their text, and what each takes beside its labels. */
+const knownBytesMax = 48 * mib;
+const seriesBytes = 400;
 /** Number of series whose names are kept, as examples for the user. */
 const namedMax = 100;
 
@@ -22,6 +29,10 @@ export class ImportedSeries {
   /** Number of the last request with this series, and the index of the series in it. */
   request = -1;
   place = 0;
+  /** The last sample: its time and the bits of its value. */
+  lastMs = Number.NaN;
+  lastHigh = 0;
+  lastLow = 0;
 
   constructor(labelFields: Uint8Array, name: string) {
     this.labelFields = labelFields;
@@ -29,15 +40,25 @@ export class ImportedSeries {
   }
 }
 
+export interface SendingOptions {
+  /** Labels that each series gets. One that has such a label keeps its own value, unless `replacesLabels`. */
+  readonly labels: TextLabels;
+  readonly replacesLabels?: boolean;
+  /** Takes the body of a request. Resolves when another one may be sent. */
+  readonly send: (body: Uint8Array<ArrayBuffer>) => Promise<void>;
+  /** Called for a sample that has the time of the one before it in its series, but another value. */
+  readonly onConflict?: () => void;
+}
+
 export class SampleSender {
   /** Number of all samples so far. */
   samplesCount = 0;
   /** The first sample as text, to show to the user. */
   example = '';
-  readonly #added: readonly (readonly [name: string, value: string])[];
-  readonly #requests: WriteRequests;
+  readonly #options: SendingOptions;
   readonly #builder = new WriteRequestBuilder();
   readonly #known = new Map<string, ImportedSeries>();
+  #knownBytes = 0;
   #lastText = '';
   #last: ImportedSeries | undefined;
   // The samples of the next request, in the order of the file.
@@ -47,19 +68,19 @@ export class SampleSender {
   #labelsBytes = 0;
   #count = 0;
   #exemplars: { readonly series: ImportedSeries; readonly message: Uint8Array }[] = [];
-  #places = new Uint32Array(samplesPerRequest);
-  #timesMs = new Float64Array(samplesPerRequest);
-  #values = new Float64Array(samplesPerRequest);
+  readonly #metadata = new Map<string, MetricMetadata>();
+  #places = new Uint32Array(kib);
+  #timesMs = new Float64Array(kib);
+  #values = new Float64Array(kib);
   #halves = new Uint32Array(this.#values.buffer);
 
-  /** `added`: labels that each series gets unless it has them. */
-  constructor(added: readonly (readonly [name: string, value: string])[], send: SendWrite) {
-    this.#added = added;
-    this.#requests = new WriteRequests(send);
+  constructor(options: SendingOptions) {
+    this.#options = options;
   }
 
-  get skippedCount(): number {
-    return this.#requests.skippedCount;
+  /** True if the labels that each series gets include a metric name. */
+  get addsName(): boolean {
+    return this.#options.labels.some(([name]) => name === metricNameLabel);
   }
 
   /** The series that `seriesOf` returned for this text. Undefined if there is none. */
@@ -76,7 +97,7 @@ export class SampleSender {
    * The series with the text `text`. `read` parses its labels, and is called only if the series is not cached. Throws
    * TextProblem.
    */
-  seriesOf(text: string, read: (text: string) => readonly (readonly [name: string, value: string])[]): ImportedSeries {
+  seriesOf(text: string, read: (text: string) => TextLabels): ImportedSeries {
     const known = this.knownSeries(text);
     if (known) return known;
     const labels = this.#checkedLabels(read(text));
@@ -84,29 +105,39 @@ export class SampleSender {
       encodeLabelFields(labels.entries()),
       this.#known.size < namedMax ? labels.toString() : '',
     );
-    if (this.#known.size >= seriesKeptMax) this.#known.clear();
+    if (this.#knownBytes >= knownBytesMax) this.forgetSeries();
+    this.#knownBytes += seriesBytes + text.length + series.labelFields.length;
     // A copy, because a substring would keep the whole text in memory.
     this.#known.set(Buffer.from(text).toString(), series);
     this.#last = series;
     return series;
   }
 
-  #checkedLabels(read: readonly (readonly [name: string, value: string])[]): Labels {
+  /** `seriesOf` reads each text again. Series that it has returned stay valid. */
+  forgetSeries(): void {
+    this.#known.clear();
+    this.#knownBytes = 0;
+    this.#last = undefined;
+  }
+
+  #checkedLabels(read: TextLabels): Labels {
     const names = new Set(read.map(([name]) => name));
     if (names.size < read.length) throw new TextProblem('a label is there twice');
-    const labels = Labels.of([...this.#added.filter(([name]) => !names.has(name)), ...read]);
+    if (names.has('')) throw new TextProblem('a label has no name');
+    const { labels: added, replacesLabels } = this.#options;
+    const labels = Labels.of(replacesLabels ? [...read, ...added] : [...added, ...read]);
     if (labels.metricName === '') {
-      throw new TextProblem(`a series has no metric name; name it: --label=${metricNameLabel}=METRIC`);
+      throw new TextProblem('a series has no metric name', `name it: --label=${metricNameLabel}=METRIC`);
     }
     const refuse = (what: string): TextProblem => new TextProblem(`${what}, more than a node stores`);
     if (labels.size > limits.labels) throw refuse(`a series has ${labels.size} labels`);
     let allBytes = 0;
     for (const [name, value] of labels.entries()) {
       if (!name.isWellFormed() || !value.isWellFormed())
-        throw new TextProblem(`the label ${name} is not valid Unicode`);
+        throw new TextProblem(`the label ${shortened(name)} is not valid Unicode`);
       const [nameBytes, valueBytes] = [Buffer.byteLength(name), Buffer.byteLength(value)];
       if (nameBytes > limits.nameBytes) throw refuse(`the name of a label has ${nameBytes} bytes`);
-      if (valueBytes > limits.valueBytes) throw refuse(`the label ${name} has ${valueBytes} bytes`);
+      if (valueBytes > limits.valueBytes) throw refuse(`the label ${shortened(name)} has ${valueBytes} bytes`);
       allBytes += nameBytes + valueBytes + limits.bytesPerLabel;
     }
     if (allBytes > limits.allBytes) throw refuse(`the labels of a series have ${allBytes} bytes`);
@@ -115,22 +146,37 @@ export class SampleSender {
 
   /** `value` must not be a NaN, because a number may lose its bits. */
   add(series: ImportedSeries, timeMs: number, value: number): void {
-    this.#values[this.#takePlace(series, timeMs)] = value;
+    const at = this.#takePlace(series, timeMs);
+    this.#values[at] = value;
+    this.#compareWithLast(series, at);
   }
 
   addBits(series: ImportedSeries, timeMs: number, high: number, low: number): void {
     const at = this.#takePlace(series, timeMs);
     this.#halves[2 * at] = low;
     this.#halves[2 * at + 1] = high;
+    this.#compareWithLast(series, at);
+  }
+
+  #compareWithLast(series: ImportedSeries, at: number): void {
+    const timeMs = this.#timesMs[at] as number;
+    const low = this.#halves[2 * at] as number;
+    const high = this.#halves[2 * at + 1] as number;
+    if (timeMs === series.lastMs && (low !== series.lastLow || high !== series.lastHigh)) this.#options.onConflict?.();
+    series.lastMs = timeMs;
+    series.lastLow = low;
+    series.lastHigh = high;
+  }
+
+  /** Replaces what was said about this metric since the last request. */
+  describe(metadata: MetricMetadata): void {
+    this.#metadata.set(metadata.metric, metadata);
+    // A character takes up to 3 bytes, and the fields take some more.
+    this.#labelsBytes += 3 * (metadata.metric.length + metadata.help.length + metadata.unit.length) + 32;
   }
 
   /** The series must have a sample already. */
-  addExemplar(
-    series: ImportedSeries,
-    timeMs: number,
-    value: number,
-    labels: readonly (readonly [name: string, value: string])[],
-  ): void {
+  addExemplar(series: ImportedSeries, timeMs: number, value: number, labels: TextLabels): void {
     const message = encodeExemplarMessage(labels, value, timeMs);
     this.#exemplars.push({ series, message });
     this.#labelsBytes += series.labelFields.length + message.length;
@@ -152,7 +198,6 @@ export class SampleSender {
     return at;
   }
 
-  /** A row of a wide table may have more samples than one request. */
   #grow(): void {
     const length = 2 * this.#timesMs.length;
     const [places, timesMs, halves] = [this.#places, this.#timesMs, this.#halves];
@@ -167,13 +212,13 @@ export class SampleSender {
 
   /** If true, call `flush`. */
   get isFull(): boolean {
-    return this.#count >= samplesPerRequest || this.#labelsBytes >= labelsBytesMax;
+    return this.#count >= samplesMax || this.#labelsBytes >= labelsBytesMax;
   }
 
   /** Sends the collected samples. Resolves when more can be added. Throws the errors of sending. */
   async flush(): Promise<void> {
     const count = this.#count;
-    if (count === 0) return;
+    if (count === 0 && this.#metadata.size === 0) return;
     const name = this.#series[0]?.name ?? '';
     if (this.samplesCount === 0 && name !== '') {
       const time = new Date(this.#timesMs[0] as number).toISOString();
@@ -209,12 +254,10 @@ export class SampleSender {
     this.#counts = [];
     this.#labelsBytes = 0;
     this.#count = 0;
-    await this.#requests.add(wrapSnappy(this.#builder.take()));
-  }
-
-  /** Sends the rest, and waits until the node has stored everything. */
-  async end(): Promise<void> {
-    await this.flush();
-    await this.#requests.settled();
+    let message: Uint8Array = this.#builder.take();
+    // Two protobuf messages in a row are one message with the fields of both.
+    if (this.#metadata.size > 0) message = Buffer.concat([message, encodeWriteRequest([], this.#metadata.values())]);
+    this.#metadata.clear();
+    await this.#options.send(wrapSnappy(message));
   }
 }
