@@ -10,6 +10,7 @@ import { benchBusyServer } from './busy.ts';
 import { benchCapacity } from './capacity.ts';
 import { benchGrowth } from './growth.ts';
 import { benchHistograms } from './histograms.ts';
+import { benchImport } from './import.ts';
 import { benchIngest } from './ingest.ts';
 import { findPeers, type Peer } from './peers.ts';
 import { benchLongRanges } from './long.ts';
@@ -24,7 +25,7 @@ import { findStores } from './stores.ts';
 import { targetsTable } from './targets.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|storage|replay|all [options]
-       npm run bench -- cluster|cluster-growth|capacity [options]
+       npm run bench -- cluster|cluster-growth|capacity|import [options]
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
        npm run bench -- placement
   --prometheus=PROGRAM       a Prometheus 3 (default: prometheus on PATH)
@@ -87,7 +88,7 @@ const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Ro
   replay: async (options) => (await benchReplay(options)).rows(),
 };
 
-/** Benchmarks of clusters, or of a node of one: what they start stands in their table's columns, the first compared with the others. */
+/** Benchmarks without peers: what they start stands in their table's columns, the first compared with the others. */
 const ofClusters: Readonly<
   Record<string, (options: BenchOptions) => Promise<{ readonly servers: readonly string[]; readonly rows: Row[] }>>
 > = {
@@ -99,6 +100,14 @@ const ofClusters: Readonly<
   },
   'cluster-growth': async (options) => ({ servers: ['timbala'], rows: await benchClusterGrowth(options) }),
   capacity: async (options) => ({ servers: ['timbala'], rows: await benchCapacity(options) }),
+  async import(options) {
+    const others = before === undefined ? [] : [{ name: 'before', checkout: before }];
+    const importers = [{ name: 'timbala', checkout: repositoryRoot }, ...others];
+    return {
+      servers: importers.map(({ name }) => name),
+      rows: await benchImport(options, flags.prometheus, importers),
+    };
+  },
 };
 
 function peers(): Peer[] {

@@ -41,7 +41,7 @@ export async function runImportCommand(command: ImportCommand, ports: ImportPort
   if (!isDryRun) await demandNode(node);
   const replicaLabels = isDryRun || plan.replicaLabels.size === 0 ? [] : await replicaLabelsOf(node);
   if (replicaLabels.length > 0) plan = planWith(replicaLabels);
-  const send: SendWrite = isDryRun ? async () => 0 : (body) => writeToNode(node, body, ports.clock);
+  const send: SendWrite = isDryRun ? async () => 0 : (body, version) => writeToNode(node, body, ports.clock, version);
   await new DirectoryImport(command, plan, send, ports).run(() => planWith(replicaLabels));
 }
 

@@ -18,7 +18,7 @@ interface WriteFailure extends RequestFailure {
 
 /** Checks that the node answers, and lets this user write. Throws IMPORT_REFUSED. */
 export async function demandNode(node: AskedNode): Promise<void> {
-  const failure = await tryWrite(node, emptyRequest);
+  const failure = await tryWrite(node, emptyRequest, 1);
   if (typeof failure === 'number') return;
   // A node that is busy gives a code. A proxy that reaches no node gives none.
   if (/^503 [A-Z_]+: /.test(failure.reason)) return;
@@ -26,10 +26,15 @@ export async function demandNode(node: AskedNode): Promise<void> {
 }
 
 /** Returns the number of samples that the node has skipped. Throws IMPORT_REFUSED. */
-export async function writeToNode(node: AskedNode, body: Uint8Array<ArrayBuffer>, clock: Clock): Promise<number> {
+export async function writeToNode(
+  node: AskedNode,
+  body: Uint8Array<ArrayBuffer>,
+  clock: Clock,
+  version: 1 | 2 = 1,
+): Promise<number> {
   const endMs = clock.monotonicMs() + patienceMs;
   for (;;) {
-    const failure = await tryWrite(node, body);
+    const failure = await tryWrite(node, body, version);
     if (typeof failure === 'number') return failure;
     const { status, reason, remedy } = failure;
     const isTemporary = status === undefined ? remedy === undefined : status >= 500 || status === 429;
@@ -41,19 +46,20 @@ export async function writeToNode(node: AskedNode, body: Uint8Array<ArrayBuffer>
   }
 }
 
-async function tryWrite(node: AskedNode, body: Uint8Array): Promise<number | WriteFailure> {
+async function tryWrite(node: AskedNode, body: Uint8Array, version: 1 | 2): Promise<number | WriteFailure> {
   const headers = {
     ...node.headers,
-    'content-type': 'application/x-protobuf',
+    'content-type': `application/x-protobuf${version === 2 ? ';proto=io.prometheus.write.v2.Request' : ''}`,
     'content-encoding': 'snappy',
-    'x-prometheus-remote-write-version': '0.1.0',
+    'x-prometheus-remote-write-version': version === 2 ? '2.0.0' : '0.1.0',
   };
   try {
     const response = await requestHttp(`${node.url}/api/v1/write`, { method: 'POST', headers, body });
     const { status, ok } = response;
     const text = await response.text();
-    // Only 204 means stored. The log-in page of a proxy comes with 200.
-    if (status === 204) return Number(response.headers.get('x-timbala-skipped-samples') ?? 0);
+    const skipped = response.headers.get('x-timbala-skipped-samples');
+    // 200 is no success: the log-in page of a proxy has it. In 2.0, skipped samples give 400, and the others are stored.
+    if (status === 204 || (status === 400 && skipped !== null)) return Number(skipped ?? 0);
     return { status, ...answerFailure(node, status, ok ? 'is not the answer of a node to a write' : text, 'write') };
   } catch (cause) {
     return connectionFailure(cause);

@@ -1,11 +1,12 @@
 // Sends several write requests at the same time, while the next one is built.
+import type { WriteVersion } from '../wire/index.ts';
 
 /** Samples in one request. The fixed cost of a request equals that of about ten thousand samples. */
 export const samplesPerRequest = 50_000;
 const requestsMax = 4;
 
-/** Sends the body of a remote write request. Returns the number of samples that the node has skipped. */
-export type SendWrite = (body: Uint8Array<ArrayBuffer>) => Promise<number>;
+/** Sends the body of a remote write request, by default of 1.0. Returns the number of samples that the node has skipped. */
+export type SendWrite = (body: Uint8Array<ArrayBuffer>, version?: WriteVersion) => Promise<number>;
 
 export class WriteRequests {
   readonly #send: SendWrite;
@@ -18,17 +19,17 @@ export class WriteRequests {
   }
 
   /** Resolves when another request can be added. Throws the error of an earlier request. */
-  async add(body: Uint8Array<ArrayBuffer>): Promise<void> {
-    const request = this.#run(body).finally(() => this.#open.delete(request));
+  async add(body: Uint8Array<ArrayBuffer>, version?: WriteVersion): Promise<void> {
+    const request = this.#run(body, version).finally(() => this.#open.delete(request));
     this.#open.add(request);
     if (this.#open.size >= requestsMax) await Promise.race(this.#open);
     if (this.#error !== undefined) throw this.#error;
   }
 
   /** Never rejects. */
-  async #run(body: Uint8Array<ArrayBuffer>): Promise<void> {
+  async #run(body: Uint8Array<ArrayBuffer>, version?: WriteVersion): Promise<void> {
     try {
-      const skippedCount = await this.#send(body);
+      const skippedCount = await this.#send(body, version);
       this.skippedCount += skippedCount;
     } catch (error) {
       this.#error ??= error;

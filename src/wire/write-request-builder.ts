@@ -12,8 +12,6 @@ const exemplarTag = 0x1a;
 const histogramTag = 0x22;
 const sampleValueTag = 0x09;
 const sampleTimestampTag = 0x10;
-/** This field is from version 2.0. A node reads it in both versions, and other receivers ignore it. */
-const sampleStartTag = 0x18;
 const exemplarValueTag = 0x11;
 const exemplarTimestampTag = 0x18;
 
@@ -96,8 +94,6 @@ const isZero = (halves: Uint32Array, index: number): boolean => halves[2 * index
 const sampleBytesOf = (timestampMs: number, halves: Uint32Array, index: number): number =>
   (isZero(halves, index) ? 0 : 9) + (timestampMs === 0 ? 0 : 1 + varintBytes(timestampMs));
 
-const startBytesOf = (startMs: number): number => (startMs === 0 ? 0 : 1 + varintBytes(startMs));
-
 /** Collects samples for a request. It can be reused for any number of requests. */
 export class WriteRequestBuilder {
   samplesCount = 0;
@@ -136,8 +132,7 @@ export class WriteRequestBuilder {
 
   /**
    * Adds samples of one series in one TimeSeries message: the floats from `first` until before `end`, and native
-   * histograms as messages from `encodeHistogramMessage`. `startsMs`: the start timestamps of the floats; 0 or
-   * missing if unknown.
+   * histograms as messages from `encodeHistogramMessage`.
    */
   addSeries(
     labelFields: Uint8Array,
@@ -146,12 +141,10 @@ export class WriteRequestBuilder {
     first = 0,
     end = timestampsMs.length,
     histograms: readonly Uint8Array[] = [],
-    startsMs?: ArrayLike<number>,
   ): void {
     const halves = new Uint32Array(values.buffer, values.byteOffset, 2 * values.length);
     let samplesBytes = 0;
     for (let i = first; i < end; i++) samplesBytes += 2 + sampleBytesOf(timestampsMs[i] as number, halves, i);
-    if (startsMs) for (let i = first; i < end; i++) samplesBytes += startBytesOf(startsMs[i] ?? 0);
     for (const { length } of histograms) samplesBytes += 1 + varintBytes(length) + length;
     this.#reserve(labelFields.length + samplesBytes + 16);
     const bytes = this.#bytes;
@@ -162,11 +155,7 @@ export class WriteRequestBuilder {
     at += labelFields.length;
     for (let i = first; i < end; i++) {
       const timestampMs = timestampsMs[i] as number;
-      const startMs = startsMs?.[i] ?? 0;
-      at = this.#addSample(at, sampleBytesOf(timestampMs, halves, i) + startBytesOf(startMs), timestampMs, halves, i);
-      if (startMs === 0) continue;
-      bytes[at++] = sampleStartTag;
-      at = writeVarint(bytes, at, startMs);
+      at = this.#addSample(at, sampleBytesOf(timestampMs, halves, i), timestampMs, halves, i);
     }
     for (const message of histograms) {
       bytes[at++] = histogramTag;

@@ -3,20 +3,27 @@
 import type { SeriesSender } from '../series-sender.ts';
 import type { HeadSeries } from './series-table.ts';
 
-/** A sample takes 52 bytes here, so a batch takes about 100 MiB. Untouched pages cost nothing. */
-const samplesMax = 2_000_000;
+/** A sample takes 52 bytes here, so a full batch takes about 100 MiB. */
+const samplesMax = 2 ** 21;
 
 class Columns {
-  readonly timestampsMs = new Float64Array(samplesMax);
-  readonly startsMs = new Float64Array(samplesMax);
-  readonly values = new Float64Array(samplesMax);
-  readonly halves = new Uint32Array(this.values.buffer);
+  readonly timestampsMs: Float64Array<ArrayBuffer>;
+  readonly startsMs: Float64Array;
+  readonly values: Float64Array<ArrayBuffer>;
+  readonly valueHalves: Uint32Array<ArrayBuffer>;
+
+  constructor(capacity: number) {
+    this.timestampsMs = new Float64Array(capacity);
+    this.startsMs = new Float64Array(capacity);
+    this.values = new Float64Array(capacity);
+    this.valueHalves = new Uint32Array(this.values.buffer);
+  }
 }
 
 export class FloatBatch {
-  readonly #places = new Uint32Array(samplesMax);
-  readonly #arrived = new Columns();
-  readonly #sorted = new Columns();
+  #places = new Uint32Array(2 ** 12);
+  #arrived = new Columns(this.#places.length);
+  #sorted = new Columns(this.#places.length);
   #series: HeadSeries[] = [];
   #counts: number[] = [];
   #count = 0;
@@ -34,12 +41,23 @@ export class FloatBatch {
     }
     (this.#counts[series.place] as number)++;
     const at = this.#count++;
-    const { timestampsMs, startsMs, halves } = this.#arrived;
+    if (at === this.#places.length) this.#grow();
+    const { timestampsMs, startsMs, valueHalves } = this.#arrived;
     this.#places[at] = series.place;
     timestampsMs[at] = timeMs;
     startsMs[at] = startMs;
-    halves[2 * at] = low;
-    halves[2 * at + 1] = high;
+    valueHalves[2 * at] = low;
+    valueHalves[2 * at + 1] = high;
+  }
+
+  #grow(): void {
+    const [places, arrived] = [this.#places, this.#arrived];
+    const capacity = Math.min(samplesMax, 8 * places.length);
+    this.#places = new Uint32Array(capacity);
+    this.#places.set(places);
+    [this.#arrived, this.#sorted] = [new Columns(capacity), new Columns(capacity)];
+    for (const column of ['timestampsMs', 'startsMs', 'valueHalves'] as const)
+      this.#arrived[column].set(arrived[column]);
   }
 
   async send(sender: SeriesSender): Promise<void> {
@@ -62,8 +80,8 @@ export class FloatBatch {
       const to = (next[this.#places[from] as number] as number)++;
       sorted.timestampsMs[to] = arrived.timestampsMs[from] as number;
       sorted.startsMs[to] = arrived.startsMs[from] as number;
-      sorted.halves[2 * to] = arrived.halves[2 * from] as number;
-      sorted.halves[2 * to + 1] = arrived.halves[2 * from + 1] as number;
+      sorted.valueHalves[2 * to] = arrived.valueHalves[2 * from] as number;
+      sorted.valueHalves[2 * to + 1] = arrived.valueHalves[2 * from + 1] as number;
     }
     return next;
   }

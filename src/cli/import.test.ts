@@ -1,0 +1,374 @@
+// Imports directories of Prometheus, Thanos and Mimir into a real node, and asks it what it has.
+import assert from 'node:assert/strict';
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { removeDirectory, temporaryDirectory } from '../../test/support/processes.ts';
+import { PrometheusApi } from '../../test/support/prometheus-api.ts';
+import { errorMessage, hourMs, secondMs } from '../base/index.ts';
+import { readWhole } from '../import/file-window.ts';
+import {
+  compressions,
+  downsampledChunk,
+  floatChunk,
+  headChunksFile,
+  putBlock,
+  putFile,
+  type TestBlock,
+  type TestSample,
+  walRecords,
+  walSegment,
+} from '../import/test-sources.ts';
+import { NodeDisk, SystemClock } from '../node/index.ts';
+import { startTestNode } from '../server/test-node.ts';
+import { parseArguments } from './arguments.ts';
+import { runImportCommand } from './import.ts';
+
+const originMs = Date.UTC(2024, 0, 1);
+const { series, floats, tombstone } = walRecords;
+const load = { __name__: 'load' };
+
+/** Samples at these seconds after the origin, whose values are the seconds. */
+const at = (...seconds: number[]): TestSample[] => seconds.map((second) => [originMs + second * secondMs, second]);
+const bucketMeta = (labels: object, resolution = 0): object => ({ thanos: { labels, downsample: { resolution } } });
+
+class Source {
+  readonly directory = temporaryDirectory('import');
+  readonly disk = new NodeDisk(this.directory);
+  readonly api: PrometheusApi;
+  /** Called with each text that the command prints. */
+  onText: (text: string) => void = () => {};
+
+  static async start(t: TestContext, given: Parameters<typeof startTestNode>[1] = {}): Promise<Source> {
+    const { node, url } = await startTestNode(undefined, { retention: '100y', ...given });
+    const source = new Source(url);
+    t.after(async () => {
+      await node.close();
+      removeDirectory(source.directory);
+    });
+    await node.ready;
+    return source;
+  }
+
+  private constructor(url: string) {
+    this.api = new PrometheusApi(url);
+  }
+
+  /** A block from one second to another, by default with one sample of `load` at its begin. */
+  block(from: number, to: number, more: Partial<TestBlock> = {}): string {
+    const [startMs, endMs] = [originMs + from * secondMs, originMs + to * secondMs];
+    return putBlock(this.disk, { startMs, endMs, series: [[load, floatChunk(at(from))]], ...more });
+  }
+
+  segment(path: string, ...records: Uint8Array[]): void {
+    putFile(this.disk, path, walSegment(records));
+  }
+
+  /** Returns what the command prints. Rejects with that and the error. */
+  async import(...options: string[]): Promise<string> {
+    const command = parseArguments(['import', this.directory, `--http-addr=${this.api.url}`, ...options], {});
+    assert.equal(command.kind, 'import');
+    let output = '';
+    const tell = (text: string): void => {
+      output += text;
+      this.onText(text);
+    };
+    try {
+      await runImportCommand(command, {
+        clock: new SystemClock(),
+        isTerminal: false,
+        tell,
+        print: tell,
+        disk: this.disk,
+      });
+    } catch (cause) {
+      throw new Error(output + errorMessage(cause), { cause });
+    }
+    return output;
+  }
+
+  /** For each series, its labels but the name, and its values. */
+  async stored(selector = 'load'): Promise<string[]> {
+    const result = await this.api.raw(`${selector}[2h]`, originMs + hourMs);
+    const texts = result.map(({ metric, values }) => {
+      const labels = Object.entries(metric).flatMap(([name, value]) => (name === '__name__' ? [] : `${name}=${value}`));
+      return [...labels, ...values.map(([, value]) => value)].join(' ');
+    });
+    return texts.toSorted();
+  }
+}
+
+test('the WAL continues the blocks, with its checkpoint, both compressions and late samples', async (t) => {
+  const source = await Source.start(t);
+  source.block(0, 10);
+  source.segment('wal/00000003', series(1, { __name__: 'load', replaced: 'by the checkpoint' }), floats(1, at(11)));
+  source.segment('wal/checkpoint.00000009.tmp/00000000');
+  // Sample 5 is not in the block, so it was deleted there.
+  source.segment('wal/checkpoint.00000003/00000000', series(1, load), floats(1, at(0, 5, 10)));
+  const refused: TestSample = [originMs + 20 * secondMs, 999];
+  putFile(
+    source.disk,
+    'wal/00000004',
+    walSegment([floats(1, [...at(20), refused, ...at(15, 16)])], compressions.snappy),
+  );
+  putFile(source.disk, 'wal/00000005', walSegment([series(2, load), floats(2, at(30, 25))], compressions.zstd));
+  source.segment('wbl/00000007', floats(1, at(15, 7)));
+
+  const plan = await source.import('--dry-run', '--label=region=eu');
+  assert.match(plan, /^ {2}1 block, 2024-01-01T00:00:00Z to 2024-01-01T00:00:10Z, 1 sample, with \{region="eu"\}$/m);
+  assert.match(plan, /^ {2}the WAL, samples from 2024-01-01T00:00:10Z on/m);
+  assert.deepEqual(await source.stored(), []);
+  assert.match(
+    await source.import('--label=region=eu'),
+    /up to 2024-01-01T00:00:30Z\nImported: 6 samples in 1 block and 1 WAL/,
+  );
+  assert.deepEqual(await source.stored(), ['region=eu 0 7 10 15 20 30']);
+});
+
+test('a block that somebody has added does not hide the samples of the WAL', async (t) => {
+  const source = await Source.start(t);
+  source.block(0, 100, { endMs: originMs + 100_001 });
+  source.block(1, 200, { meta: { compaction: { hints: ['from-out-of-order'] } } });
+  source.segment('wal/00000000', series(1, load), floats(1, at(50)));
+  await source.import();
+  assert.deepEqual(await source.stored(), ['0 1 50']);
+});
+
+test('deletes in the WAL hold, and a reference may pass to another series', async (t) => {
+  const source = await Source.start(t);
+  const [a, b, c] = [
+    { ...load, id: 'a' },
+    { ...load, id: 'b' },
+    { ...load, id: 'c' },
+  ];
+  source.segment('wal/00000000', series(1, a), series(2, b), floats(1, at(1, 2, 3, 4)), floats(2, at(1)));
+  source.segment(
+    'wal/00000001',
+    tombstone(1, originMs + 2000, originMs + 3000),
+    tombstone(2),
+    series(3, b),
+    series(1, c),
+    floats(3, at(5)),
+    floats(1, at(2)),
+  );
+  await source.import();
+  assert.deepEqual(await source.stored(), ['id=a 1 4', 'id=b 5', 'id=c 2']);
+});
+
+test('histograms, start timestamps, exemplars and metadata of the WAL arrive', async (t) => {
+  const source = await Source.start(t);
+  source.segment(
+    'wal/00000000',
+    series(1, { __name__: 'wait' }),
+    series(2, { __name__: 'size_count' }),
+    walRecords.metadata(2, 5, 'Sizes.'),
+    walRecords.histograms(1, at(3, 4)),
+    walRecords.floatWithStart(2, [originMs + 1000, 5], originMs),
+    walRecords.floatWithStart(2, [originMs + 9000, 7], originMs + 8000),
+    walRecords.exemplars(2, at(9), { trace_id: 'abc' }),
+  );
+  await source.import();
+  const { api } = source;
+  const time = String(originMs / 1000 + 10);
+  assert.match(JSON.stringify(await api.call('query', { query: 'wait', time })), /"count":"4","sum":"2"/);
+  const headers = { 'x-prometheus-use-start-timestamps': 'true' };
+  const resets = await fetch(`${api.url}/api/v1/query?query=resets(size_count[1m])&time=${time}`, { headers });
+  assert.match(await resets.text(), /,"1"\]/);
+  assert.match(
+    JSON.stringify(await api.call('query_exemplars', { query: 'size_count', end: time })),
+    /"trace_id":"abc"/,
+  );
+  const { data } = await api.get('metadata', { metric: 'size' });
+  assert.deepEqual(data, { size: [{ type: 'summary', help: 'Sizes.', unit: '' }] });
+});
+
+test('chunks_head gives what the WAL has lost, and the WAL what chunks_head has lost', async (t) => {
+  const source = await Source.start(t);
+  source.segment('wal/00000000', series(1, load), floats(1, at(10, 21, 30, 40)));
+  const late = { ...floatChunk(at(5)), encoding: 129 };
+  putFile(
+    source.disk,
+    'chunks_head/000002',
+    headChunksFile([
+      [1, floatChunk(at(20, 21))],
+      [1, late],
+      [9, floatChunk(at(6))],
+    ]),
+  );
+  putFile(source.disk, 'chunks_head/000004', headChunksFile([[1, floatChunk(at(40))]]));
+  assert.match(await source.import(), /Imported: 6 samples/);
+  assert.deepEqual(await source.stored(), ['5 10 20 21 30 40']);
+});
+
+test('a WAL may end within a record, but damage and gaps are named, and the rest is imported', async (t) => {
+  const source = await Source.start(t);
+  const whole = walSegment([series(1, load), floats(1, at(1)), floats(1, at(2))]);
+  putFile(source.disk, 'wal/00000000', whole.subarray(0, -3));
+  assert.match(await source.import(), /ends within a record.*\nImported: 1 sample/);
+
+  source.segment('wal/00000001', floats(1, at(3)));
+  await assert.rejects(
+    source.import(),
+    /WAL_CORRUPT: .* 1 place, first: wal\/00000000, offset \d+: the segment ends within/,
+  );
+  putFile(source.disk, 'wal/00000000', whole);
+
+  const long = Array.from({ length: 8000 }, (_, i): TestSample => [originMs + 4000 + i, 0]);
+  const changed = walSegment([floats(1, long), floats(1, at(20))]);
+  putFile(source.disk, 'wal/00000002', changed.fill(1, 40_000, 40_001));
+  await assert.rejects(source.import(), /Imported in part.*1 place, first: wal\/00000002, offset 32768: the checksum/s);
+  assert.deepEqual(await source.stored(), ['1 2 3 20']);
+
+  source.disk.removeFile('wal/00000002');
+  source.segment('wal/00000003', floats(7, at(30, 31)));
+  await assert.rejects(source.import(), /before wal\/00000003 is missing; it lacks the labels of 2 samples/);
+  source.disk.removeFile('wal/00000003');
+  source.segment('wal/00000002', Uint8Array.of(99));
+  await assert.rejects(source.import(), /the type 99, which may be of a newer Prometheus/);
+});
+
+test('a Prometheus may merge blocks and cut its WAL while the import runs', async (t) => {
+  const source = await Source.start(t);
+  const [first, second] = [source.block(0, 10), source.block(10, 20)];
+  source.segment('wal/00000000', series(1, load), floats(1, at(20)));
+  source.onText = (text) => {
+    if (!text.startsWith(`block ${first}`)) return;
+    const merged = [[load, floatChunk(at(0, 10))]] as const;
+    source.block(0, 20, { series: merged, meta: { compaction: { sources: [first, second] } } });
+    source.block(20, 30);
+    for (const path of [first, second, 'wal']) source.disk.removeTree(path);
+    source.segment('wal/checkpoint.00000000/00000000', series(1, load));
+    source.segment('wal/00000001', floats(1, at(30)));
+  };
+  await source.import();
+  assert.deepEqual(await source.stored(), ['0 10 20 30']);
+
+  const last = source.block(40, 50);
+  source.onText = (text) => text.startsWith('Plan') && source.disk.removeTree(last);
+  await assert.rejects(source.import(), new RegExp(`BLOCK_REMOVED: ${last}`));
+});
+
+test('each incomplete or damaged block is named, and all others are imported', async (t) => {
+  const source = await Source.start(t);
+  const { disk, directory } = source;
+  const change = (path: string, how: (bytes: Uint8Array) => Uint8Array): void =>
+    putFile(disk, path, how(readWhole(disk, path)));
+  const harms: readonly ((block: string) => void)[] = [
+    (block) => disk.removeFile(`${block}/index`),
+    (block) => disk.removeFile(`${block}/meta.json`),
+    (block) => disk.removeTree(`${block}/chunks`),
+    (block) => disk.removeFile(`${block}/chunks/000001`),
+    (block) => change(`${block}/meta.json`, (bytes) => bytes.subarray(0, 20)),
+    (block) => change(`${block}/index`, (bytes) => bytes.subarray(0, -9)),
+    (block) => change(`${block}/index`, (bytes) => bytes.fill(0, 48, 80)),
+    (block) => change(`${block}/chunks/000001`, (bytes) => bytes.fill(255, 8, 13)),
+    (block) => change(`${block}/tombstones`, (bytes) => bytes.subarray(0, 3)),
+  ];
+  const harmed = harms.map((harm, i) => {
+    const block = source.block(i, i + 1);
+    harm(block);
+    return block;
+  });
+  source.block(20, 21);
+  const linked = source.block(21, 22, { folder: 'snapshots' });
+  symlinkSync(join(directory, linked), join(directory, linked.replace('snapshots/', '')));
+  await assert.rejects(source.import(), ({ message }: Error) => {
+    const [, losses = ''] = message.split('IMPORT_INCOMPLETE');
+    for (const block of harmed) assert.ok(losses.includes(block), `${block} in ${message}`);
+    return true;
+  });
+  assert.deepEqual(await source.stored(), ['20 21']);
+});
+
+test('samples that the node skips make the import fail', async (t) => {
+  const source = await Source.start(t, { retention: '1d' });
+  await assert.rejects(source.import(), /IMPORT_NOTHING: .* has neither blocks nor a WAL/);
+  source.block(0, 10);
+  source.segment('wal/00000000', series(1, load), walRecords.floatWithStart(1, [originMs + hourMs, 1], originMs));
+  await assert.rejects(source.import(), /Imported in part: 0 samples.*skipped 2 samples.*--retention/s);
+});
+
+test('series of a bucket get the labels of their block, and keep their own under another name', async (t) => {
+  const source = await Source.start(t);
+  source.block(1, 10, { meta: bucketMeta({ cluster: 'eu' }) });
+  const own = ['a', 'b'].map((cluster) => [{ ...load, cluster }, floatChunk(at(2))] as const);
+  source.block(2, 10, { series: own, meta: bucketMeta({ cluster: 'us' }) });
+  const output = await source.import('--label=cluster=never');
+  assert.match(output, /1 sample, with \{cluster="eu"\}\n.*2 samples, with \{cluster="us"\}\n.*exported_cluster/s);
+  assert.deepEqual(await source.stored(), [
+    'cluster=eu 1',
+    'cluster=us exported_cluster=a 2',
+    'cluster=us exported_cluster=b 2',
+  ]);
+});
+
+for (const [given, label] of [
+  [{}, '__replica__'],
+  [{ 'replica-labels': 'prometheus_replica' }, 'prometheus_replica'],
+] as const) {
+  test(`the replicas of a bucket become a pair, by the label ${label}`, async (t) => {
+    const source = await Source.start(t, given);
+    for (const name of ['a', 'b'])
+      source.block(1, 10, { meta: bucketMeta({ cluster: 'eu', prometheus_replica: name }) });
+    await source.import();
+    assert.deepEqual(await source.stored(), ['cluster=eu 1']);
+    assert.equal((await source.stored(`load{${label}=~"a|b"}`)).length, 2);
+  });
+}
+
+test('the tenants of a Mimir stay apart, without what is deleted, merged or half written', async (t) => {
+  const source = await Source.start(t);
+  const put = (folder: string, second: number, more: object = {}): string =>
+    source.block(second, 100, {
+      folder,
+      meta: { ...bucketMeta({ __org_id__: folder, __compactor_shard_id__: '1_of_2' }), ...more },
+    });
+  const parent = put('shop', 1).replace('shop/', '');
+  put('shop', 2, { compaction: { parents: [{ ulid: parent }] } });
+  putFile(source.disk, `${put('shop', 3)}/deletion-mark.json`, '{}');
+  putFile(source.disk, `${put('shop', 4).replace('/', '/markers/')}-deletion-mark.json`, '{}');
+  const unfinished = put('shop', 5);
+  source.disk.rename(unfinished, `${unfinished}.tmp-for-creation`);
+  assert.doesNotMatch(await source.import('--dry-run'), /__tenant_id__|No --label/, 'one tenant needs no label');
+
+  put('bank', 6);
+  put('gone', 7);
+  putFile(source.disk, 'gone/markers/tenant-deletion-mark.json', '{}');
+  assert.match(await source.import(), /left out, marked for deletion: gone\/\w+, shop\/\w+, shop\/\w+\n/);
+  assert.deepEqual(await source.stored(), ['__tenant_id__=bank 6', '__tenant_id__=shop 2']);
+
+  put('bank', 8, { thanos: { files: [{ rel_path: 'chunks/000001', size_bytes: 1000 }] } });
+  await assert.rejects(
+    source.import(),
+    /BLOCK_INCOMPLETE: bank\/\w+ was left out: its file chunks\/000001 is missing or cut/,
+  );
+  assert.equal((await source.stored())[0], '__tenant_id__=bank 6');
+});
+
+test('a downsampled block gives only the times that no finer block has', async (t) => {
+  const source = await Source.start(t);
+  const put = (from: number, to: number, resolution: number, seconds: number[]): string => {
+    const column = (value: (second: number) => number) =>
+      floatChunk(at(...seconds).map(([timeMs, second]) => [timeMs, value(second)]));
+    const chunk = downsampledChunk(
+      column(() => 4),
+      column((second) => 4 * second),
+      column((second) => 1000 + second),
+    );
+    const both = [
+      [load, chunk],
+      [{ __name__: 'orders_total' }, chunk],
+    ] as const;
+    return source.block(from, to, { series: both, meta: bucketMeta({}, resolution) });
+  };
+  put(0, 300, 3_600_000, [1, 101, 201]);
+  put(100, 300, 300_000, [102, 202]);
+  const needless = put(200, 300, 300_000, [203]);
+  source.block(200, 300, { meta: bucketMeta({}) });
+  const output = await source.import();
+  assert.match(
+    output,
+    new RegExp(`downsampled to 60 min\n.*finer blocks cover its time: ${needless}\n.*sum ÷ count`, 's'),
+  );
+  assert.deepEqual([await source.stored(), await source.stored('orders_total')], [['1 102 200'], ['1001 1102']]);
+});
