@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { optionNames } from '../server/index.ts';
-import { editDistance, helpText, parseArguments } from './arguments.ts';
+import { editDistance, parseArguments } from './arguments.ts';
 
 test('options come from the command line, with = or a space, before the environment', () => {
   const command = parseArguments(['--retention', '5y', '--zone=a=b'], {
@@ -72,8 +72,39 @@ test('--help and --version work at any position', () => {
   assert.equal(parseArguments(['--version'], {}).kind, 'version');
 });
 
+function helpOf(line: string): string {
+  const command = parseArguments(line.split(' '), {});
+  assert.ok(command.kind === 'help', line);
+  return command.text;
+}
+
+test('each command and each action has a help of its own, however one asks for it', () => {
+  const actions = ['status', 'may-stop', 'decommission', 'recommission', 'remove'].map((action) => `cluster ${action}`);
+  for (const name of ['import', 'export', 'cluster', ...actions]) {
+    const text = helpOf(`help ${name}`);
+    assert.ok(text.startsWith(`Usage: timbala ${name} `) && !text.includes('--gossip-bind-addr'), text);
+    for (const line of [`${name} --help`, `${name} -h`, `--help ${name}`]) assert.equal(helpOf(line), text, line);
+  }
+  assert.match(helpOf('cluster may-stop --http-addr=a:1 --help'), /--wait=TIME/);
+  assert.match(helpOf('help decommission'), /--force/);
+  assert.doesNotMatch(helpOf('cluster help status'), /--wait|--force/);
+  assert.equal(helpOf('help'), helpOf('--help'));
+  assert.throws(() => helpOf('help backup'), /COMMAND_INVALID: help backup; the commands are cluster, import, export/);
+});
+
+test('the help of a node begins with the few options that most people need, and the commands', () => {
+  const [beginning = ''] = helpOf('help').split('\nCommands\n');
+  assert.deepEqual(beginning.match(/(?<=^ {2}--)[\w-]+/gm), [
+    'data-directory',
+    'http-bind-addr',
+    'web-config-file',
+    'peers',
+    'retention',
+  ]);
+});
+
 test('the help lists every option', () => {
-  const text = helpText();
+  const text = helpOf('--help');
   for (const name of optionNames) assert.match(text, new RegExp(`--${name}=`));
 });
 

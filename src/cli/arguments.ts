@@ -3,8 +3,9 @@
 // Kubernetes and others set variables with the same prefix.
 import { TimbalaError } from '../base/index.ts';
 import { httpAddressVariable } from './command-options.ts';
-import { type ExportCommand, exportUsage, parseExportCommand } from './export-arguments.ts';
-import { type ImportCommand, importUsage, parseImportCommand } from './import-arguments.ts';
+import { type ExportCommand, parseExportCommand } from './export-arguments.ts';
+import { type ClusterAction, clusterActions, clusterHelp, nodeHelp } from './help.ts';
+import { type ImportCommand, parseImportCommand } from './import-arguments.ts';
 import { environmentName, type OptionName, optionNames, options, parseDurationMs } from '../server/index.ts';
 
 export type Command =
@@ -28,7 +29,7 @@ export interface HelpCommand {
 /** A request of an operator to a running node. */
 export interface ClusterCommand {
   readonly kind: 'cluster';
-  readonly action: (typeof clusterActions)[number];
+  readonly action: ClusterAction;
   /** The node to remove. */
   readonly node: string;
   /** Address of the node that gets the request: HOST:PORT, or a URL, which may contain a user and a password. */
@@ -38,7 +39,8 @@ export interface ClusterCommand {
   readonly waitMs?: number;
 }
 
-const clusterActions = ['status', 'may-stop', 'decommission', 'recommission', 'remove'] as const;
+const commandNames = ['cluster', 'import', 'export'];
+const isHelpOption = (argument: string | undefined): boolean => argument === '--help' || argument === '-h';
 const clusterUsage =
   'timbala cluster status|may-stop|decommission|recommission|remove NODE [--http-addr=HOST:PORT|URL] [--wait=TIME] [--force]';
 
@@ -48,6 +50,9 @@ function parseClusterCommand(
   environment: Readonly<Record<string, string | undefined>>,
 ): ClusterCommand | HelpCommand {
   const [actionText, ...rest] = argv;
+  if (actionText === 'help' || argv.some(isHelpOption)) {
+    return { kind: 'help', text: clusterHelp(clusterActions.find((each) => argv.includes(each))) };
+  }
   const words: string[] = [];
   let httpAddress = environment[httpAddressVariable] || 'localhost:9080';
   let isForced = false;
@@ -55,13 +60,11 @@ function parseClusterCommand(
   for (let argument = rest.shift(); argument !== undefined; argument = rest.shift()) {
     const address = /^--http-addr(?:=(.*))?$/.exec(argument);
     const wait = /^--wait(?:=(.*))?$/.exec(argument);
-    if (argument === '--help' || argument === '-h') return { kind: 'help', text: helpText() };
     if (argument === '--force') isForced = true;
     else if (wait) waitText = wait[1] ?? rest.shift() ?? '';
     else if (address) httpAddress = address[1] ?? rest.shift() ?? '';
     else words.push(argument);
   }
-  if (actionText === '--help' || actionText === '-h') return { kind: 'help', text: helpText() };
   const action = clusterActions.find((each) => each === actionText);
   const [node = ''] = words;
   const wordsCount = action === 'remove' ? 1 : 0;
@@ -95,9 +98,14 @@ export function parseArguments(
   argv: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
 ): Command {
-  if (argv[0] === 'cluster') return parseClusterCommand(argv.slice(1), environment);
-  if (argv[0] === 'import') return parseImportCommand(argv.slice(1), environment);
-  if (argv[0] === 'export') return parseExportCommand(argv.slice(1), environment);
+  const [first, topic = ''] = argv;
+  if ((first === 'help' || isHelpOption(first)) && commandNames.includes(topic)) {
+    return parseArguments([...argv.slice(1), '--help'], environment);
+  }
+  if (first === 'help') return helpAbout(topic);
+  if (first === 'cluster') return parseClusterCommand(argv.slice(1), environment);
+  if (first === 'import') return parseImportCommand(argv.slice(1), environment);
+  if (first === 'export') return parseExportCommand(argv.slice(1), environment);
   const given: Partial<Record<OptionName, string>> = {};
   for (const name of optionNames) {
     const value = environment[environmentName(name)];
@@ -105,7 +113,7 @@ export function parseArguments(
   }
   const rest = [...argv];
   for (let argument = rest.shift(); argument !== undefined; argument = rest.shift()) {
-    if (argument === '--help' || argument === '-h') return { kind: 'help', text: helpText() };
+    if (isHelpOption(argument)) return { kind: 'help', text: nodeHelp() };
     if (argument === '--version') return { kind: 'version' };
     const match = /^--?([^=]+)(?:=(.*))?$/s.exec(argument);
     if (!match)
@@ -121,6 +129,14 @@ export function parseArguments(
     given[name] = value;
   }
   return { kind: 'serve', given, doubtfulVariables: doubtfulVariables(environment) };
+}
+
+/** `timbala help` with something else than a command. Throws COMMAND_INVALID. */
+function helpAbout(topic: string): HelpCommand {
+  const action = clusterActions.find((each) => each === topic);
+  if (action) return { kind: 'help', text: clusterHelp(action) };
+  if (topic === '' || topic === 'help' || topic.startsWith('-')) return { kind: 'help', text: nodeHelp() };
+  throw new TimbalaError('COMMAND_INVALID', `help ${topic}; the commands are ${commandNames.join(', ')}`);
 }
 
 function optionNamed(text: string): OptionName {
@@ -159,31 +175,4 @@ export function editDistance(from: string, to: string): number {
     previous = current;
   }
   return previous[to.length] ?? 0;
-}
-
-export function helpText(): string {
-  const rows = optionNames.map((name) => {
-    const { placeholder, help, defaultText } = options[name];
-    const byDefault = defaultText === '' ? '' : ` (default: ${defaultText})`;
-    return `  --${name}=${placeholder}\n      ${help}${byDefault}\n`;
-  });
-  return [
-    'Usage: timbala [options]\n',
-    `       ${clusterUsage}\n`,
-    `       ${importUsage}\n`,
-    `       ${exportUsage}\n\n`,
-    'Runs a node, which stores the metrics that Prometheus sends and answers PromQL.\n\nOptions\n',
-    ...rows,
-    '  --help\n      shows this text\n  --version\n      shows the version\n\n',
-    'Each option can also be set by an environment variable: --data-directory by TIMBALA_DATA_DIRECTORY.\n\n',
-    'timbala import sends the history of a Prometheus, or a text file, to a running node, and timbala export writes one: see\n',
-    'timbala import --help and timbala export --help.\n\n',
-    'The commands use a running node, by default the one at localhost:9080. If it has a log-in, set\n',
-    `${httpAddressVariable}=https://NAME:PASSWORD@HOST:PORT in the environment:\n`,
-    '  status        nodes of the cluster, their state, and what they are doing\n',
-    '  may-stop      ends with 0 if the cluster can do without this node now, otherwise with 1. --wait=10m waits so long for that\n',
-    '  decommission  moves the data of this node to the others; then it leaves. If fewer than three would remain: only with --force\n',
-    '  recommission  takes back a decommission, as long as the node is leaving\n',
-    '  remove NODE   removes a node that will not return; the others make new copies of its samples\n',
-  ].join('');
 }

@@ -3,4 +3,12 @@ export type { ClusterStatusPage } from './cluster/status.ts';
 export { formatHostPort, type NodeConfig, parseConfig } from './config.ts';
 export { planMemory } from './memory-plan.ts';
 export { type NodeFacts, type NodePorts, type StartedNode, startNode } from './node.ts';
-export { environmentName, type OptionName, optionNames, options, parseDurationMs } from './options.ts';
+export {
+  environmentName,
+  type OptionGroup,
+  optionGroups,
+  type OptionName,
+  optionNames,
+  options,
+  parseDurationMs,
+} from './options.ts';

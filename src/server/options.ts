@@ -226,7 +226,21 @@ function parseTraceUrl(text: string, context: z.RefinementCtx): string | undefin
   return z.NEVER;
 }
 
+/** The headings of the help, in its order. */
+export const optionGroups = {
+  usual: 'Options that most people need',
+  http: 'HTTP and browsers',
+  queries: 'Queries',
+  otlp: 'OpenTelemetry',
+  cluster: 'Cluster',
+  'peer-security': 'Encryption between nodes',
+  process: 'Memory, log and traces',
+} as const;
+
+export type OptionGroup = keyof typeof optionGroups;
+
 interface OptionDescription {
+  readonly group: OptionGroup;
   /** Parses the text of the option. */
   readonly schema: z.ZodType<unknown, string>;
   readonly placeholder: string;
@@ -236,156 +250,182 @@ interface OptionDescription {
 
 export const options = {
   'data-directory': {
+    group: 'usual',
     schema: z.string().min(1, 'a directory is needed'),
     placeholder: 'DIRECTORY',
     defaultText: 'data',
     help: 'directory for the samples; created if it is missing',
   },
   'http-bind-addr': {
+    group: 'usual',
     schema: hostPort,
     placeholder: 'HOST:PORT',
     defaultText: ':9080',
     help: 'address of the HTTP API; without a host, all interfaces',
   },
   'http-advertise-addr': {
+    group: 'http',
     schema: optionalHostPort,
     placeholder: 'HOST:PORT',
     defaultText: '',
     help: "address at which others reach the HTTP API, also the instance label of the node's own metrics; by default the host name",
   },
   'web-external-url': {
+    group: 'http',
     schema: word.transform(parseExternalUrl),
     placeholder: 'URL',
     defaultText: '',
     help: 'address at which browsers reach the node through a proxy, such as https://metrics.example/timbala',
   },
   'web-config-file': {
+    group: 'usual',
     schema: optionalPath,
     placeholder: 'FILE',
     defaultText: '',
     help: "users and certificates of the HTTP API, in the format of Prometheus's web configuration file; read again when it changes",
   },
   'http-cors-origin': {
+    group: 'http',
     schema: z.string().transform(parseOriginPattern),
     placeholder: 'REGEX',
     defaultText: '.*',
     help: 'origins whose web pages may read, such as https?://(a|b)\\.example; an origin that it names may also write and delete',
   },
   'http-host-names': {
+    group: 'http',
     schema: z.string().transform(parseHostNames),
     placeholder: 'NAME,…',
     defaultText: '',
     help: "further host names of the node, such as a proxy's. A browser may send changes only to a name that the node knows",
   },
   'http-admin': {
+    group: 'http',
     schema: onOff,
     placeholder: 'on|off',
     defaultText: 'on',
     help: 'off: refuse deletes and changes of the cluster over HTTP',
   },
   'gossip-bind-addr': {
+    group: 'cluster',
     schema: hostPort.refine(hasPeerPort, peerPortExpected),
     placeholder: 'HOST:PORT',
     defaultText: `:${gossipPortDefault}`,
     help: 'address for gossip between nodes (UDP and TCP); the next TCP port is for peers. Without --peers, the node founds a cluster',
   },
   'gossip-advertise-addr': {
+    group: 'cluster',
     schema: optionalHostPort.refine((address) => address === undefined || hasPeerPort(address), peerPortExpected),
     placeholder: 'HOST:PORT',
     defaultText: '',
     help: 'address at which other nodes reach this one, and its permanent name; by default the bound address or the host name',
   },
   peers: {
+    group: 'usual',
     schema: word.transform(parsePeers),
     placeholder: 'HOST[:PORT],…',
     defaultText: '',
     help: `gossip addresses of the nodes of the cluster, this one may be among them; the default port is ${gossipPortDefault}`,
   },
   zone: {
+    group: 'cluster',
     schema: z.string(),
     placeholder: 'NAME',
     defaultText: '',
     help: 'failure zone of the node, such as a rack. The copies of a sample are in different zones. Fixed once the node has joined',
   },
   'gossip-key-file': {
+    group: 'peer-security',
     schema: optionalPath,
     placeholder: 'FILE',
     defaultText: '',
     help: 'keys that encrypt gossip, one per line in base64. The first one encrypts, all decrypt. Read again on SIGHUP',
   },
   'peer-tls-cert': {
+    group: 'peer-security',
     schema: optionalPath,
     placeholder: 'FILE',
     defaultText: '',
     help: "certificate (PEM) for the host in the node's name; turns on TLS between nodes. Needs the next two options",
   },
   'peer-tls-key': {
+    group: 'peer-security',
     schema: optionalPath,
     placeholder: 'FILE',
     defaultText: '',
     help: 'private key (PEM) of this certificate',
   },
   'peer-tls-ca': {
+    group: 'peer-security',
     schema: optionalPath,
     placeholder: 'FILE',
     defaultText: '',
     help: 'certificate (PEM) of the authority that signed the certificates of all nodes',
   },
   'otlp-translation-strategy': {
+    group: 'otlp',
     schema: word.pipe(z.enum(translationStrategies, `expected ${translationStrategies.join(', ')}`)),
     placeholder: 'NAME',
     defaultText: usualOtlpSettings.translationStrategy,
     help: "how names of OTLP become names of Prometheus, as in the section otlp of Prometheus's configuration",
   },
   'otlp-promote-resource-attributes': {
+    group: 'otlp',
     schema: word.transform((text) => text.split(',').flatMap((name) => name.trim() || [])),
     placeholder: 'NAME,…',
     defaultText: '',
     help: 'attributes of OTLP resources that become labels of all their series, such as k8s.namespace.name',
   },
   'otlp-keep-identifying-resource-attributes': {
+    group: 'otlp',
     schema: onOff,
     placeholder: 'on|off',
     defaultText: 'off',
     help: 'on: target_info also has service.name, service.namespace and service.instance.id',
   },
   'otlp-native-delta-ingestion': {
+    group: 'otlp',
     schema: onOff,
     placeholder: 'on|off',
     defaultText: 'off',
     help: 'on: store sums and histograms with delta temporality as they come, to be queried with sum_over_time; off: refuse them',
   },
   'trace-url': {
+    group: 'process',
     schema: word.transform(parseTraceUrl),
     placeholder: 'URL',
     defaultText: '',
     help: 'endpoint that receives traces, OTLP over HTTP, such as http://collector:4318/v1/traces',
   },
   'log-level': {
+    group: 'process',
     schema: word.toLowerCase().pipe(z.enum(['debug', 'info', 'warn', 'error'], 'expected debug, info, warn or error')),
     placeholder: 'LEVEL',
     defaultText: 'info',
     help: 'least severe level that is logged: debug, info, warn or error',
   },
   'evaluation-interval': {
+    group: 'queries',
     schema: word.transform(parseInterval),
     placeholder: 'TIME',
     defaultText: '1m',
     help: 'step of subqueries that have none, such as max_over_time(x[1h:]); use the evaluation_interval of your Prometheus',
   },
   'replica-labels': {
+    group: 'queries',
     schema: z.string().transform(parseReplicaLabels),
     placeholder: 'NAME,…',
     defaultText: '',
     help: 'labels beside __replica__ that tell apart servers with the same targets, such as prometheus_replica; queries unite them',
   },
   memory: {
+    group: 'process',
     schema: word.transform(parseMemory),
     placeholder: 'SIZE',
     defaultText: '',
     help: 'memory that the node may use, such as 4GiB; by default the limit of its container, or the memory of the machine',
   },
   retention: {
+    group: 'usual',
     schema: word.transform(parseRetention),
     placeholder: 'TIME,SIZE',
     defaultText: '10y',
