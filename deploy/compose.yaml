@@ -4,9 +4,8 @@ name: timbala
 
 x-node: &node
   image: timbala
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  # The first service builds it. An image of this name in a registry would be somebody else's.
+  pull_policy: never
   # A node is known to the others by its host name, which is the name of its service.
   command: --peers=timbala-1,timbala-2,timbala-3 --retention=1y,20GB
   # Prometheus tries each of the three containers that have this name.
@@ -21,16 +20,21 @@ x-node: &node
 services:
   timbala-1:
     <<: *node
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
     hostname: timbala-1
     ports: ['127.0.0.1:9080:9080']
     volumes: ['timbala-1:/var/lib/timbala']
   timbala-2:
     <<: *node
+    depends_on: [timbala-1]
     hostname: timbala-2
     ports: ['127.0.0.1:9081:9080']
     volumes: ['timbala-2:/var/lib/timbala']
   timbala-3:
     <<: *node
+    depends_on: [timbala-1]
     hostname: timbala-3
     ports: ['127.0.0.1:9082:9080']
     volumes: ['timbala-3:/var/lib/timbala']

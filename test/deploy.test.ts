@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { parseAllDocuments } from 'yaml';
+import { parse, parseAllDocuments } from 'yaml';
 import { parseArguments } from '../src/cli/arguments.ts';
 import { parseConfig } from '../src/server/index.ts';
 import { removeDirectory, temporaryDirectory } from './support/processes.ts';
@@ -25,6 +25,19 @@ test('every option in deploy/ is understood', () => {
     const command = parseArguments(given, {});
     assert.ok(command.kind === 'serve');
     parseConfig(command.given, 'timbala-0');
+  }
+});
+
+test('in Compose one service builds the image, and the other nodes wait for it', () => {
+  type Service = { image: string; build?: object; pull_policy?: string; depends_on?: string[] };
+  const text = readFileSync(join(folder, 'compose.yaml'), 'utf8');
+  const { services } = parse(text, { merge: true }) as { services: Record<string, Service> };
+  const nodes = Object.entries(services).filter(([, { image }]) => image === 'timbala');
+  const builders = nodes.flatMap(([name, { build }]) => (build ? name : []));
+  assert.deepEqual([nodes.length, builders.length], [3, 1]);
+  for (const [, service] of nodes) {
+    assert.equal(service.pull_policy, 'never');
+    if (!service.build) assert.deepEqual(service.depends_on, builders);
   }
 });
 
