@@ -133,6 +133,7 @@ function replaceOutput(directory) {
 /** Where the interface can't be built, stderr says why, and an older one stays. */
 export async function buildInterface() {
   if (!isStale()) return;
+  console.error('Building build/ui/, the web interface, from ui/');
   mkdirSync(join(root, 'build'), { recursive: true });
   const directory = mkdtempSync(join(root, 'build', 'ui-'));
   try {

@@ -47,7 +47,14 @@ function compile(name, outputFile, extraFlags) {
     'abort=',
     ...extraFlags,
   ];
-  const result = spawnSync(process.execPath, [asc, ...flags], { stdio: 'inherit' });
+  // On stderr, because the command that follows may write data to stdout.
+  console.error(`Building build/kernels/${name}.wasm from kernels/${name}/`);
+  const result = spawnSync(process.execPath, [asc, ...flags], {
+    stdio: ['ignore', 'inherit', 'pipe'],
+    encoding: 'utf8',
+  });
+  // The compiler says this if its last round of optimising has made the code a little larger. Nobody can act on it.
+  process.stderr.write((result.stderr ?? '').replace(/^Last converge was suboptimal\.\r?\n/m, ''));
   if (result.status !== 0) throw new Error(`KERNEL_BUILD_FAILED: kernels/${name}: asc exited with ${result.status}`);
 }
 

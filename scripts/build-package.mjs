@@ -14,6 +14,7 @@ if (isPacking && !existsSync(join(root, 'build', 'ui', 'index.html'))) {
 }
 rmSync(join(root, 'dist'), { recursive: true, force: true });
 if (existsSync(compiler)) {
+  console.error('Building dist/, the JavaScript of the npm package, from src/');
   // Types are checked by `npm run check`.
   const flags = ['-p', join(root, 'tsconfig.package.json'), '--noCheck'];
   const { status } = spawnSync(process.execPath, [compiler, ...flags], { stdio: 'inherit' });

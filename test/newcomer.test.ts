@@ -1,0 +1,35 @@
+// What somebody meets first in a fresh checkout: `npm ci`, and commands in the documents.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { pages } from './support/documented-commands.ts';
+import { repositoryRoot } from './support/servers.ts';
+
+test('every package accepts Node 20, so that npm ci warns of none', () => {
+  const { packages } = JSON.parse(readFileSync(join(repositoryRoot, 'package-lock.json'), 'utf8')) as {
+    packages: Record<string, { engines?: { node?: string } }>;
+  };
+  const accepts20 = (range: string): boolean => {
+    const [, operator, major] = /^\s*(>=|\^)?\s*v?(\d+)/.exec(range) ?? [];
+    return major === undefined || (operator === '>=' ? Number(major) <= 20 : major === '20');
+  };
+  const refusing = Object.entries(packages).filter(
+    ([, { engines }]) => !(engines?.node ?? '*').split('||').some(accepts20),
+  );
+  assert.deepEqual(
+    refusing.map(([path]) => path),
+    [],
+  );
+});
+
+test('a page says how a checkout runs timbala before it gives such a command to type', () => {
+  const unexplained = pages.filter(({ text }) => {
+    const first = /^```sh\n(?:(?!```).*\n)*?(?:\w+=\S+ )*timbala /m.exec(text);
+    return first && !text.slice(0, first.index).includes('node scripts/timbala.mjs');
+  });
+  assert.deepEqual(
+    unexplained.map(({ file }) => file),
+    [],
+  );
+});
