@@ -22,7 +22,7 @@ async function commandCpuSeconds({ checkout }: Importer, source: string, url: st
   const command = [process.execPath, join(checkout, 'scripts', 'timbala.mjs'), 'import', source, `--http-addr=${url}`];
   const { stdout } = await promisify(execFile)('bash', ['-c', '"$@" >&2 && times', 'bash', ...command]);
   // The second line of `times` has the user and the system time of the shell's children.
-  const times = (stdout.split('\n')[1] ?? '').matchAll(/(\d+)m([\d.]+)s/g);
+  const times = [...(stdout.split('\n')[1] ?? '').matchAll(/(\d+)m([\d.]+)s/g)];
   return times.reduce((sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds), 0);
 }
 

@@ -63,7 +63,7 @@ export interface TestBlock {
 /** Returns the directory of the block. */
 export function putBlock(disk: Disk, { folder, startMs, endMs, series, meta }: TestBlock): string {
   const before = new Set(disk.list('').map(({ name }) => name));
-  const writer = new BlockWriter(disk, { startMs, endMs });
+  const writer = new BlockWriter(disk, { startMs, endMs, isRecent: false });
   for (const [labels, ...chunks] of series) writer.add(sorted(labels), chunks);
   writer.finish();
   const written = disk.list('').find(({ name }) => !before.has(name))?.name ?? '';
