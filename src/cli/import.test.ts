@@ -260,6 +260,7 @@ test('each incomplete or damaged block is named, and all others are imported', a
     (block) => disk.removeFile(`${block}/chunks/000001`),
     (block) => change(`${block}/meta.json`, (bytes) => bytes.subarray(0, 20)),
     (block) => change(`${block}/index`, (bytes) => bytes.subarray(0, -9)),
+    (block) => change(`${block}/index`, (bytes) => bytes.fill(0, 5, 32)),
     (block) => change(`${block}/index`, (bytes) => bytes.fill(0, 48, 80)),
     (block) => change(`${block}/chunks/000001`, (bytes) => bytes.fill(255, 8, 13)),
     (block) => change(`${block}/tombstones`, (bytes) => bytes.subarray(0, 3)),

@@ -56,6 +56,7 @@ export class BlockIndex {
     // The series end where the next section begins.
     this.#seriesEnd = Math.min(tocStart, ...sections.filter((start) => start > seriesStart));
     const symbolsBytes = bigEndian(file.at(symbolsStart, 4)).getUint32(0);
+    if (symbolsBytes < 4) throw file.corrupt(symbolsStart, 'the symbols are missing');
     this.#symbols = checked(file, symbolsStart + 4, symbolsBytes).slice();
     const count = bigEndian(this.#symbols).getUint32(0);
     if (count > symbolsBytes) throw file.corrupt(symbolsStart, `${count} symbols in ${symbolsBytes} bytes`);

@@ -1,7 +1,7 @@
 // Finds the folders below a directory that hold blocks or a WAL: the data directory of a Prometheus, the bucket of a
 // Thanos, the folder of each tenant of a Mimir.
 import type { Disk, DiskEntry } from '../ports/index.ts';
-import { type BlockMeta, examineBlock, type FoundBlock, isNamedAsBlock } from './block-meta.ts';
+import { examineBlock, type FoundBlock, isNamedAsBlock } from './block-meta.ts';
 import { inputProblem } from './damage.ts';
 import { join } from './file-window.ts';
 
@@ -22,11 +22,6 @@ export function findFolders(disk: Disk): SourceFolder[] {
   const entries = disk.list('');
   const own = examineBlock(disk, '');
   return own ? [{ directory: '', blocks: [own], hasHead: false }] : foldersBelow(disk, '', entries, 0);
-}
-
-/** The blocks that can be read. */
-export function findBlocks(disk: Disk): BlockMeta[] {
-  return findFolders(disk).flatMap(({ blocks }) => blocks.flatMap((each) => (each.state === 'whole' ? each.meta : [])));
 }
 
 function foldersBelow(disk: Disk, directory: string, entries: readonly DiskEntry[], depth: number): SourceFolder[] {

@@ -101,10 +101,12 @@ const placeOf = (meta: BlockMeta, id: string): string => `${id} ${meta.resolutio
 
 function coveredRanges(meta: BlockMeta, stream: readonly BlockMeta[]): SourceRange[] {
   if (meta.resolutionMs === 0) return [];
-  const overlaps = (other: BlockMeta): boolean => other.minTimeMs < meta.maxTimeMs && other.maxTimeMs > meta.minTimeMs;
-  return stream
-    .filter((other) => other.resolutionMs < meta.resolutionMs && !other.isPartial && overlaps(other))
-    .map(rangeOf);
+  const covers = (other: BlockMeta): boolean =>
+    other.resolutionMs < meta.resolutionMs &&
+    (meta.isPartial || !other.isPartial) &&
+    other.minTimeMs < meta.maxTimeMs &&
+    other.maxTimeMs > meta.minTimeMs;
+  return stream.filter(covers).map(rangeOf);
 }
 
 /** Mimir and Cortex note tenant and shard in labels that no query shows. */

@@ -6,7 +6,9 @@ import { SampleBuffer } from '../model/index.ts';
 import type { Disk } from '../ports/index.ts';
 import { crc32c, wrapSnappy } from '../wire/index.ts';
 import { FloatChunkEncoder, type PrometheusChunk } from '../wire/prometheus-chunks/index.ts';
+import type { BlockMeta } from './block-meta.ts';
 import { readWhole } from './file-window.ts';
+import { planImport } from './plan.ts';
 
 export type TestSample = readonly [timeMs: number, value: number];
 type TestLabels = Readonly<Record<string, string>>;
@@ -74,6 +76,11 @@ export function putBlock(disk: Disk, { folder, startMs, endMs, series, meta }: T
   const { stats } = JSON.parse(Buffer.from(readWhole(disk, `${directory}/meta.json`)).toString());
   putFile(disk, `${directory}/meta.json`, JSON.stringify({ ulid, minTime: startMs, maxTime: endMs, stats, ...meta }));
   return directory;
+}
+
+/** The blocks that an import would read. */
+export function findBlocks(disk: Disk): BlockMeta[] {
+  return planImport(disk, { labels: [], replicaLabels: [] }).blocks.map(({ meta }) => meta);
 }
 
 /** Writes Prometheus's big-endian numbers. */

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { SimDisk } from '../../../sim/disk.ts';
 import { hourMs, TimbalaError } from '../../base/index.ts';
 import { Block } from '../../import/block.ts';
-import { findBlocks } from '../../import/folders.ts';
+import { findBlocks } from '../../import/test-sources.ts';
 import { SampleBuffer } from '../../model/index.ts';
 import type { StreamedSeries } from '../../wire/index.ts';
 import { FloatChunkEncoder } from '../../wire/prometheus-chunks/index.ts';
