@@ -78,3 +78,21 @@ test('the status names a member that holds a format back, or lacks one that is i
   assert.match(notes(), /n1 runs an earlier version, which can't store or read the cluster's histograms/);
   assert.deepEqual(stage.end(), []);
 });
+
+test('a cluster of copies keeps its id, also if the first copy is that of a node that has left', async () => {
+  const stage = await Stage.set(1, undefined, 4);
+  const { cluster } = stage;
+  const ids = cluster.clusterIds;
+  const leaving = stage.node('n0');
+  await stage.finish(leaving.decommission());
+  assert.ok(await cluster.world.runSettledUntil(() => leaving.state.self?.state === 'left', minuteMs));
+  const names = [...cluster.machines.keys()];
+  for (const name of names) cluster.crash(name);
+  for (const [index, { name, disk }] of [...cluster.machines.values()].entries()) {
+    disk.storeId = `${index}`.repeat(32);
+    cluster.start(name, names);
+  }
+  assert.ok(await cluster.world.runSettledUntil(() => cluster.actives.length === names.length, minuteMs));
+  assert.deepEqual(cluster.clusterIds, ids);
+  assert.deepEqual(stage.end(), []);
+});

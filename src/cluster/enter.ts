@@ -237,12 +237,14 @@ class Search {
       const answers = await Promise.allSettled(claims);
       return answers.every((answer) => answer.status === 'fulfilled' && answer.value.clusterState === undefined);
     });
-    return isAllowed ? this.#beginning() : undefined;
+    return isAllowed ? this.#beginning(asked) : undefined;
   }
 
-  #beginning(): ClusterState {
+  #beginning(asked: ReadonlySet<string>): ClusterState {
     const { store, log } = this.#ports;
-    const resumed = this.#resumed;
+    // The first copy may be that of a node that has left, while the others stand at their addresses.
+    const areAllHere = this.#own?.members.every(({ address }) => asked.has(address));
+    const resumed = this.#resumed ?? (areAllHere ? this.#own : undefined);
     if (resumed) {
       const reason = 'all data directories of the cluster are copies';
       log.warn('cluster-continued', { clusterId: resumed.clusterId, reason });
