@@ -39,10 +39,10 @@ before(async () => {
 
 after(() => Promise.all([single.node.close(), cluster.close()]));
 
-function deleteAt(url: string, { startMs, endMs, of }: Delete): Promise<void> {
+async function deleteAt(url: string, { startMs, endMs, of }: Delete): Promise<void> {
   const form = new URLSearchParams({ start: String(startMs / 1000), end: String(endMs / 1000) });
   for (const { target, server } of of) form.append('match[]', selectorOf(target, server));
-  return sendUntilAccepted(() => fetch(`${url}/api/v1/admin/tsdb/delete_series`, { method: 'POST', body: form }));
+  await sendUntilAccepted(() => fetch(`${url}/api/v1/admin/tsdb/delete_series`, { method: 'POST', body: form }));
 }
 
 /** `urls`: the nodes with the option. */

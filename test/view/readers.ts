@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { minuteMs, type SeededRandom } from '../../src/base/index.ts';
 import { streamedSeries } from '../../src/server/test-node.ts';
 import { isSample, type Scrape, united, valueAt } from './model.ts';
-import { pick, scrapesCount, selectorOf, type Target } from './targets.ts';
+import { pick, scrapesCount, selectorOf, sendUntilAccepted, type Target } from './targets.ts';
 
 interface Matrix {
   readonly result: readonly {
@@ -23,11 +23,12 @@ export async function ask<Data>(
     Object.entries(parameters).map(([name, value]): [string, string] => [name, String(value)]),
   );
   const usesStarts = String(form.get('query')?.startsWith('start_timestamp') ?? false);
-  const response = await fetch(`${url}/api/v1/${path}?partial_response=false&${form}`, {
-    headers: { 'x-prometheus-use-start-timestamps': usesStarts },
-  });
-  const text = await response.text();
-  assert.equal(response.status, 200, text);
+  const headers = { 'x-prometheus-use-start-timestamps': usesStarts };
+  // Five nodes share one thread. On a busy machine they miss each other's deadlines, and rightly refuse to answer.
+  const text = await sendUntilAccepted(
+    () => fetch(`${url}/api/v1/${path}?partial_response=false&${form}`, { headers }),
+    200,
+  );
   assert.doesNotMatch(text, /__value_kind__/, `${path} ${form}`);
   return (JSON.parse(text) as { data: Data }).data;
 }

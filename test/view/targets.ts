@@ -164,18 +164,18 @@ export function sentSeries(labels: Readonly<Record<string, string>>, scrapes: re
   };
 }
 
-/** Repeats a request that gets 503, as clients must. Throws unless it gets 204 in the end. */
-export async function sendUntilAccepted(send: () => Promise<Response>): Promise<void> {
+/** Repeats a request that gets 503, as clients must. Returns the body, and throws unless it gets `status` in the end. */
+export async function sendUntilAccepted(send: () => Promise<Response>, status = 204): Promise<string> {
   for (let triesLeft = 5; ; triesLeft--) {
     const response = await send();
     const text = await response.text();
-    if (response.status === 204) return;
+    if (response.status === status) return text;
     if (response.status !== 503 || triesLeft === 0) throw new Error(`${response.status} ${text}`);
     await sleep(secondMs);
   }
 }
 
-export function write(url: string, series: readonly SymbolizedSeries[]): Promise<void> {
+export async function write(url: string, series: readonly SymbolizedSeries[]): Promise<void> {
   const headers = { ...writeHeaders, 'content-type': 'application/x-protobuf;proto=io.prometheus.write.v2.Request' };
-  return sendUntilAccepted(() => postWrite(url, wrapSnappy(encodeSymbolizedRequest(series)), headers));
+  await sendUntilAccepted(() => postWrite(url, wrapSnappy(encodeSymbolizedRequest(series)), headers));
 }
