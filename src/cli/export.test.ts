@@ -7,7 +7,7 @@ import { gunzipSync } from 'node:zlib';
 import { test, type TestContext } from 'node:test';
 import { openInputFile, SystemClock, writeTextFile } from '../node/index.ts';
 import { freePort } from '../../test/support/processes.ts';
-import { postWrite, startTestNode, type TestNode, writeBody } from '../server/test-node.ts';
+import { oneSample, postWrite, startTestNode, type TestNode, writeBody } from '../server/test-node.ts';
 import { parseArguments } from './arguments.ts';
 import { runExportCommand } from './export.ts';
 import { runTextImport } from './import-text.ts';
@@ -119,6 +119,31 @@ test('selectors and times restrict the export', async (t) => {
       ['"h20"', [startMs + 60_020]],
     ],
   );
+});
+
+test('an import warns of what may be wrong, and fails if the node lacks samples of the file', async (t) => {
+  const commands = new Commands(t);
+  const node = await start(t);
+  const file = commands.path('page.prom');
+  writeFileSync(file, 'shown 1');
+  const told = await commands.run(node, 'import', file, '--time=2024-01-01');
+  assert.match(told, /^Warning: page\.prom, line 1: the last line has no line end/);
+  assert.match(told, /shown 1 at 2024-01-01T00:00:00\.000Z\nA smaller value does not replace a stored one/);
+
+  writeFileSync(file, `shown 2\nshown 3\nshown 4 ${Date.now() + 3_600_000}\n`);
+  await assert.rejects(commands.run(node, 'import', file, '--time=now'), {
+    code: 'IMPORT_INCOMPLETE',
+    message: /The node skipped 1 sample;.*\npage\.prom, line 2: a series has two values in one millisecond/,
+  });
+  assert.match(commands.told, /^Imported in part: 2 samples/);
+});
+
+test('a selector may name a label that begins with U+FEFF', async (t) => {
+  const commands = new Commands(t);
+  const node = await start(t);
+  await postWrite(node.url, writeBody(['a', '\ufeffa'].map((host, i) => oneSample({ __name__: 'm', host }, startMs, i))));
+  await commands.run(node, 'export', 'm{host="\ufeffa"}', `--output=${commands.path('m.om')}`);
+  assert.equal(readFileSync(commands.path('m.om'), 'utf8'), 'm{host="\ufeffa"} 1 1704067200.000\n# EOF\n');
 });
 
 test('mistakes in a command, a file or an address are reported at once', async (t) => {

@@ -141,3 +141,9 @@ test('each format has the form that its other readers expect', async () => {
     `time,value,metric,host,mode\n2024-01-01T00:00:00.500Z,1.5,cpu,"a,b",'=1+1\n2024-01-01T00:00:01.000Z,stale,cpu,"a,b",'=1+1\n`,
   ]);
 });
+
+test('CSV counts the samples of a series that has a label without a column, and does not write them without it', async () => {
+  const source = sourceOf([[Labels.of({ __name__: 'late', host: 'a' }), [{ timeMs: firstMs, ...usualNan }]]]);
+  assert.equal(await textOf(csvFormat, { ...source, labelNames: async () => ['__name__'] }), 'time,value,metric\n');
+  assert.deepEqual(source.leftOut, ['1 newly labelled sample']);
+});

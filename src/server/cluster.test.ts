@@ -88,6 +88,15 @@ test('OTLP works like all writes: another node returns what one has accepted', a
   assert.match(await answer.text(), /"job":"shop".*"7"/);
 });
 
+test('text over HTTP works like all writes, and every reader keeps a U+FEFF at the begin of a label', async () => {
+  const body = 'from_text{marked="\ufeffa"} 7';
+  assert.equal((await fetch(`${cluster.at(0).url}/api/v1/import/prometheus`, { method: 'POST', body })).status, 204);
+  const asked = async (path: string): Promise<string> => (await fetch(`${cluster.at(2).url}/api/v1/${path}`)).text();
+  assert.match(await asked('query?query=from_text'), /"marked":"\ufeffa".*"7"/);
+  assert.match(await asked('label/marked/values'), /"data":\["\ufeffa"\]/);
+  await until(async () => (await asked('status/tsdb?limit=10000')).includes('marked=\ufeffa'), 'the label is counted');
+});
+
 test('every node shows all members, and the failure that the cluster can survive', async () => {
   const told = async (): Promise<ClusterStatusPage> => status(cluster.at(1));
   // The founder of the cluster was alone for a moment.

@@ -26,6 +26,7 @@ test('labels that all series share are told apart from the others', () => {
   ];
   assert.deepEqual(commonLabels(all), { job: 'a' });
   assert.deepEqual(withoutLabels({ job: 'a', instance: '1' }, { job: 'a' }), { instance: '1' });
+  assert.deepEqual(withoutLabels({ constructor: 'c' }, {}), { constructor: 'c' });
   assert.deepEqual(commonLabels(all.slice(1)), {}, 'a single series keeps its name');
 });
 
