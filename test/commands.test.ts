@@ -55,6 +55,9 @@ const unproved: Readonly<Record<string, string>> = {
 const here = {
   startNode: command('npm start -- --data-directory=/var/lib/timbala --retention='),
   query: command("curl 'http://localhost:9080/api/v1/query?query=up'"),
+  writeText: command(`curl -d 'backup_seconds`),
+  importPage: command('curl http://localhost:9100/metrics | timbala import'),
+  importAnswer: command('curl -G http://localhost:9090/api/v1/query'),
   importFile: command('timbala import cpu.csv'),
   exportAll: command('timbala export --output=all.jsonl.gz'),
   exportTable: command(`timbala export 'up{job="node"}' 'node_load1'`),
@@ -107,6 +110,17 @@ test('a node answers as README.md says', async () => {
     'http://localhost:9080': nodeUrl,
   });
   assert.match(answer, /"status":"success".*"job":"timbala"/);
+});
+
+test('curl writes a sample, and a page of metrics and the answer of a query are imported', async () => {
+  const valuesOf = async (query: string): Promise<string> =>
+    JSON.stringify((await new PrometheusApi(nodeUrl).query({ query, timeMs: Date.now() })).data?.result);
+  await run(here.writeText, { 'http://localhost:9080': nodeUrl });
+  assert.match(await valuesOf('backup_seconds{job="db"}'), /"42"/);
+  await run(here.importPage, { 'http://localhost:9100': nodeUrl });
+  assert.match(await valuesOf('timbala_head_series{instance="web-1"}'), /"value"/);
+  const told = await run(here.importAnswer, { 'http://localhost:9090': nodeUrl, node_load1: 'backup_seconds' });
+  assert.match(told, /Imported: 1 sample .*\nThe first one: backup_seconds\{job="db"\} 42/);
 });
 
 test('samples are imported and exported as the pages say', async () => {

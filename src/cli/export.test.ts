@@ -141,7 +141,10 @@ test('an import warns of what may be wrong, and fails if the node lacks samples 
 test('a selector may name a label that begins with U+FEFF', async (t) => {
   const commands = new Commands(t);
   const node = await start(t);
-  await postWrite(node.url, writeBody(['a', '\ufeffa'].map((host, i) => oneSample({ __name__: 'm', host }, startMs, i))));
+  await postWrite(
+    node.url,
+    writeBody(['a', '\ufeffa'].map((host, i) => oneSample({ __name__: 'm', host }, startMs, i))),
+  );
   await commands.run(node, 'export', 'm{host="\ufeffa"}', `--output=${commands.path('m.om')}`);
   assert.equal(readFileSync(commands.path('m.om'), 'utf8'), 'm{host="\ufeffa"} 1 1704067200.000\n# EOF\n');
 });

@@ -18,6 +18,8 @@ export interface CellReading {
   readonly samples: SampleSender;
   readonly times: TimeReader;
   readonly columnLabel: string | undefined;
+  /** The series of the columns so far, by their encoded labels. */
+  readonly columns: Map<string, ImportedSeries>;
   /** Adds a sample. `text` is the value as it is in the file. */
   readonly add: (series: ImportedSeries, timeMs: number, text: string) => void;
 }
@@ -31,8 +33,9 @@ export interface CsvTable {
 
 /** Throws TextProblem. */
 export function tableOf(header: CsvHeader, reading: CellReading): CsvTable {
-  const { valueAt } = header;
-  if (valueAt === undefined) return new WideTable(header, reading);
+  const { names, timeAt, clockAt, valueAt } = header;
+  const hasLabels = names.some((name, at) => name !== '' && at !== timeAt && at !== clockAt && at !== valueAt);
+  if (valueAt === undefined || !hasLabels) return new WideTable(header, reading);
   return new LongTable(header, valueAt, reading);
 }
 
@@ -127,22 +130,23 @@ class LongTable implements CsvTable {
 class WideTable implements CsvTable {
   readonly #header: CsvHeader;
   readonly #reading: CellReading;
-  /** The series of each column that has one. */
-  readonly #series: readonly (ImportedSeries | undefined)[];
+  /** For each column that has a series: the series, and its last time in an earlier table, which may be NaN. */
+  readonly #columns: readonly ({ readonly series: ImportedSeries; readonly earlierMs: number } | undefined)[];
 
   constructor(header: CsvHeader, reading: CellReading) {
     this.#header = header;
     this.#reading = reading;
-    const { samples } = reading;
+    const { samples, columns } = reading;
     const seen = new Set<string>();
-    this.#series = header.names.map((name, at) => {
+    this.#columns = header.names.map((name, at) => {
       if (at === header.timeAt || at === header.clockAt || name === '') return undefined;
-      // Keys of rows of a long table never begin like this.
-      const series = samples.seriesOf(`\n\n${name}`, () => labelsOfColumn(name, reading));
-      const key = Buffer.from(series.labelFields).toString('latin1');
+      const made = samples.newSeries(at === header.valueAt ? [] : labelsOfColumn(name, reading));
+      const key = Buffer.from(made.labelFields).toString('latin1');
       if (seen.has(key)) throw twoColumns(name);
       seen.add(key);
-      return series;
+      const series = columns.get(key) ?? made;
+      columns.set(key, series);
+      return { series, earlierMs: series.lastMs };
     });
   }
 
@@ -153,8 +157,11 @@ class WideTable implements CsvTable {
   read(cells: readonly string[]): void {
     const timeMs = timeOfRow(cells, this.#header, this.#reading.times);
     for (let at = 0; at < cells.length; at++) {
-      const [series, value] = [this.#series[at], cells[at] as string];
-      if (series && !isMissing(value)) this.#reading.add(series, timeMs, value);
+      const [column, value] = [this.#columns[at], cells[at] as string];
+      if (!column || isMissing(value)) continue;
+      // A later table may continue a series. If their times overlap, they are two series with one legend.
+      if (timeMs < column.earlierMs) throw twoColumns(this.#header.names[at] as string);
+      this.#reading.add(column.series, timeMs, value);
     }
   }
 }

@@ -34,6 +34,7 @@ export async function readCsv(source: TextSource, samples: SampleSender, reading
     samples,
     times,
     columnLabel: reading.columnLabel,
+    columns: new Map(),
     add: (series, timeMs, text) => {
       const value = numbers.hasPoint ? numberOf(text) : Number.NaN;
       if (!Number.isNaN(value)) samples.add(series, timeMs, value);

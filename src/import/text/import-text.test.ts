@@ -196,6 +196,7 @@ const csvSpellings: readonly (readonly [string, string, TestFile?])[] = [
     wideCsv.replace('up{', 'Value {').replace('__name__=""up"", ', ''),
     { labels: [['__name__', 'up']] },
   ],
+  ['two files in one', wideCsv.replace(/(.*\n)(.*\n)/, '$1$2$1')],
   ['Grafana: for Excel', `\ufeffsep=,\r\n${wideCsv}`],
   [
     'tables whose columns differ',
@@ -323,6 +324,8 @@ const refused: readonly (readonly [string | Uint8Array, RegExp, TestFile?])[] = 
   ['Time,a,a\n1704067200,1,2\n', /line 1: two columns stand for "a"/, ofColumns],
   ['time,up{a="1"},up {a="1"}\n1704067200,1,2\n', /line 1: two columns stand for/],
   ['time,value,metric,a,label:a\n1704067200,1,up,x,\n', /line 1: two columns stand for "a"/],
+  ['Time,a\n1704067200,1\n1704067215,1\nTime,a\n1704067200,2\n', /line 5: two columns stand for "a"/, ofColumns],
+  ['Time,Value\n1704067215,1\nTime,Value\n1704067200,2\n', /line 4: two columns stand for "Value"/, named],
   ['time,Time,up\n1704067200,1704067200,1\n', /line 1: two columns stand for "time"/],
   ['time,eth0,eth1\n1704067200,1,2\n', /line 1: both the column "eth0" and --label.*--column-label/, named],
   ['Time,Value,web\n1704067200,1,2\n', /line 1: the column "web" has numbers.*--value-column.*--column-label/, named],

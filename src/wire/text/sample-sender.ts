@@ -59,6 +59,7 @@ export class SampleSender {
   readonly #builder = new WriteRequestBuilder();
   readonly #known = new Map<string, ImportedSeries>();
   #knownBytes = 0;
+  #seriesCount = 0;
   #lastText = '';
   #last: ImportedSeries | undefined;
   // The samples of the next request, in the order of the file.
@@ -100,17 +101,22 @@ export class SampleSender {
   seriesOf(text: string, read: (text: string) => TextLabels): ImportedSeries {
     const known = this.knownSeries(text);
     if (known) return known;
-    const labels = this.#checkedLabels(read(text));
-    const series = new ImportedSeries(
-      encodeLabelFields(labels.entries()),
-      this.#known.size < namedMax ? labels.toString() : '',
-    );
+    const series = this.newSeries(read(text));
     if (this.#knownBytes >= knownBytesMax) this.forgetSeries();
     this.#knownBytes += seriesBytes + text.length + series.labelFields.length;
     // A copy, because a substring would keep the whole text in memory.
     this.#known.set(Buffer.from(text).toString(), series);
     this.#last = series;
     return series;
+  }
+
+  /** A series that the caller keeps itself. Throws TextProblem. */
+  newSeries(read: TextLabels): ImportedSeries {
+    const labels = this.#checkedLabels(read);
+    return new ImportedSeries(
+      encodeLabelFields(labels.entries()),
+      this.#seriesCount++ < namedMax ? labels.toString() : '',
+    );
   }
 
   /** `seriesOf` reads each text again. Series that it has returned stay valid. */
