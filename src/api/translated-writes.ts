@@ -34,11 +34,16 @@ export async function writeAll(
   span: Span | undefined,
 ): Promise<WriteRejection[]> {
   const byReason = new Map<string, WriteRejection>();
-  for (const body of bodies) {
+  for (const [index, body] of bodies.entries()) {
     const result = await queue.write(body, span);
     if ('errorCode' in result) {
       const { errorCode, errorMessage: message } = result;
-      throw new TimbalaError(errorCode, message.replace(`${errorCode}: `, ''));
+      const reason = message.replace(`${errorCode}: `, '');
+      // The storage speaks of this body only.
+      throw new TimbalaError(
+        errorCode,
+        index === 0 ? reason : reason.replace('nothing was stored', 'only a part was stored'),
+      );
     }
     for (const rejection of result.outcome.rejections) {
       const earlier = byReason.get(rejection.reason) ?? { ...rejection, samplesCount: 0 };
