@@ -19,7 +19,7 @@ if (chosen.length === 0 && !isLong) {
 }
 const folders = chosen.length > 0 ? chosen : ['src', 'ui', 'sim', 'test', 'bench', 'demo', 'scripts'];
 const found = folders.flatMap((folder) =>
-  /\.m?ts$/.test(folder) ? [folder] : globSync(`${folder}/**/*.test.{ts,mjs}`, { cwd: root }),
+  /\.(?:m?ts|mjs)$/.test(folder) ? [folder] : globSync(`${folder}/**/*.test.{ts,mjs}`, { cwd: root }),
 );
 const files = found.filter((file) => chosen.length > 0 || file.includes('.long.test.') === isLong);
 // Without files Node would look for tests by itself, and run everything.
