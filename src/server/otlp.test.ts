@@ -1,11 +1,11 @@
-// OTLP over HTTP to a whole node in this thread. Tests with real senders are in test/e2e/otlp-sdk.test.ts.
+// OTLP over HTTP to a whole node in this thread. Tests with real senders are in test/e2e/otlp-sdk.test.mjs.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { minuteMs } from '../base/index.ts';
 import { FieldReader } from '../wire/otlp/field-reader.ts';
 import { protobufOfJson } from '../wire/otlp/index.ts';
-import { atMs, type Json, otlpJson } from '../wire/otlp/test-requests.ts';
+import { atMs, attributesOf, type Json, otlpJson } from '../wire/otlp/test-requests.ts';
 import { startTestNode, type TestNode } from './test-node.ts';
 
 const path = '/api/v1/otlp/v1/metrics';
@@ -212,4 +212,20 @@ test('with its option a node stores deltas as they come, and the documented quer
   for (const [query, value] of Object.entries(expected)) assert.deepEqual(await valuesOf(node, query, endMs), [value]);
   assert.deepEqual(await valuesOf(node, 'increase(runs_total[5m])', endMs, true), [20]);
   assert.match(await (await fetch(`${node.url}/api/v1/metadata?metric=runs_total`)).text(), /"type":"unknown"/);
+});
+
+test('the smallest node stores a large request with start times', async (t) => {
+  const node = await startTestNode(undefined, { memory: '384MiB' });
+  t.after(() => node.node.close());
+  await node.node.ready;
+  const startMs = Date.now() - 60 * minuteMs;
+  const dataPoints = Array.from({ length: 20_000 }, (_, i) => ({
+    attributes: attributesOf({ id: String(i % 200) }),
+    startTimeUnixNano: `${startMs}000000`,
+    ...atMs(startMs + i + 1),
+    asInt: i,
+  }));
+  const answer = await post(json, otlpJson(shop, [{ name: 'large', gauge: { dataPoints } }]), node);
+  assert.equal(await answer.text(), '{}');
+  assert.deepEqual(await valuesOf(node, 'sum(count_over_time(large[2h]))', Date.now()), [dataPoints.length]);
 });

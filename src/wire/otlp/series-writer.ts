@@ -12,6 +12,11 @@ import type { PointLabels } from './series-labels.ts';
 
 /** A body ends when the labels of its series, written out, exceed this size: the store writes them out. */
 const labelBytesMax = 2 * mib;
+/**
+ * Or when it has this many series. The head reserves the worst case for each of them and for its start timestamp, and
+ * that must fit on the smallest node.
+ */
+const seriesCountMax = 4096;
 
 // Protobuf tags: field number << 3 | wire type.
 const symbolTag = 0x22;
@@ -51,6 +56,7 @@ export class SeriesWriter {
   readonly #references = new Map<PointLabels, Uint8Array>();
   #metadataMessage: Uint8Array | undefined;
   #labelBytes = 0;
+  #seriesCount = 0;
 
   // Message of the current series.
   readonly #message = new ByteWriter();
@@ -135,7 +141,8 @@ export class SeriesWriter {
     writeText(message, metadataTag, (this.#metadataMessage ??= this.#encodeMetadata()));
     writeText(this.#series, seriesTag, message.view());
     this.#labelBytes += common.sizeBytes + name.length;
-    if (this.#labelBytes > labelBytesMax) this.#cut();
+    this.#seriesCount++;
+    if (this.#labelBytes > labelBytesMax || this.#seriesCount === seriesCountMax) this.#cut();
   }
 
   #encodeExemplar({ labels, value, timeMs }: OtlpExemplar): Uint8Array {
@@ -205,6 +212,7 @@ export class SeriesWriter {
     this.#references.clear();
     this.#metadataMessage = undefined;
     this.#labelBytes = 0;
+    this.#seriesCount = 0;
     this.#numberOf('');
   }
 }
