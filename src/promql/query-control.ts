@@ -13,15 +13,15 @@ export interface QueryLimits {
 }
 
 export class LimitedQueryControl implements QueryControl {
+  readonly bytesMax: number;
   readonly #samplesMax: number;
-  readonly #bytesMax: number;
   readonly #state: () => 'run' | 'cancelled' | 'timeout';
   #samplesCount = 0;
   #bytesCount = 0;
 
   constructor(limits: QueryLimits = {}) {
     this.#samplesMax = limits.samplesMax ?? 50_000_000;
-    this.#bytesMax = limits.bytesMax ?? 1024 * mib;
+    this.bytesMax = limits.bytesMax ?? 1024 * mib;
     this.#state = limits.state ?? ((): 'run' => 'run');
   }
 
@@ -45,8 +45,8 @@ export class LimitedQueryControl implements QueryControl {
 
   /** If it throws, nothing was counted. */
   addBytes(count: number): void {
-    if (count > 0 && this.#bytesCount + count > this.#bytesMax) {
-      const limit = `${Math.floor(this.#bytesMax / mib)} MiB for intermediate results`;
+    if (count > 0 && this.#bytesCount + count > this.bytesMax) {
+      const limit = `${Math.floor(this.bytesMax / mib)} MiB for intermediate results`;
       throw new TimbalaError(
         'QUERY_TOO_MUCH_MEMORY',
         `query processing would take more than ${limit}; narrow its selectors or its range`,

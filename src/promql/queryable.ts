@@ -48,6 +48,8 @@ export interface QueryControl {
   addSamples(count: number): void;
   /** Counts memory of intermediate results; a negative number releases it. Throws QUERY_TOO_MUCH_MEMORY above the limit. */
   addBytes(count: number): void;
+  /** The limit of `addBytes`, for work that can do with less. Undefined: unknown. */
+  readonly bytesMax?: number;
   /** The time that the query has left, ms: a deadline for requests to other nodes. Undefined: no limit. */
   remainingMs?(): number;
   /** Reports samples that this node or another one has read from storage. The list of running queries shows them. */

@@ -54,6 +54,10 @@ export class SharedQueryControl implements QueryControl {
     this.countRead = limits.countRead ?? ((): void => {});
   }
 
+  get bytesMax(): number {
+    return this.#own.bytesMax;
+  }
+
   check(): void {
     this.#own.check();
   }

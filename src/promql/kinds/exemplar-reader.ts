@@ -9,16 +9,25 @@ import { CountedControl } from '../query-control.ts';
 import type { Queryable, QueryControl, SelectedSeries, TimeRange } from '../queryable.ts';
 import { ExemplarSieve, type StoredExemplars, type TimedExemplar } from './exemplar-sieve.ts';
 
-export const exemplarLimits = {
-  /** As many as a Prometheus keeps by default. */
-  countMax: 100_000,
+export interface ExemplarLimits {
+  readonly countMax: number;
   /** Of a cell with more exemplars, about this many are read. */
-  cellCount: 4_000,
-  /** A slice that needs more memory is given up for a shorter one. Enough for about 50,000 exemplars. */
-  sliceBytesMax: 16 * mib,
-};
+  readonly cellCount: number;
+  /** A slice that needs more memory is given up for a shorter one. */
+  readonly sliceBytesMax: number;
+}
 
-export type ExemplarLimits = typeof exemplarLimits;
+/** With enough memory, an answer has as many exemplars as a Prometheus keeps by default. */
+const ampleLimits: ExemplarLimits = { countMax: 100_000, cellCount: 4_000, sliceBytesMax: 16 * mib };
+/** These limits leave more than a quarter of this for the labels of series, and for other queries. */
+const ampleBytes = 64 * mib;
+
+/** `bytesMax`: the memory that the query may use. */
+export function exemplarLimits(bytesMax = ampleBytes): ExemplarLimits {
+  const scaled = (limit: number): number => Math.floor(limit * Math.min(1, bytesMax / ampleBytes));
+  const { countMax, cellCount, sliceBytesMax } = ampleLimits;
+  return { countMax: scaled(countMax), cellCount: scaled(cellCount), sliceBytesMax: scaled(sliceBytesMax) };
+}
 
 /** Other nodes read a series of a slice in one piece, before its size is known here. */
 const sliceMsMax = 32 * dayMs;
@@ -28,7 +37,7 @@ const cellsCountMax = 128;
 /** From one slice to the next, the length changes by at most this factor. */
 const sliceGrowthMax = 8;
 /** A selection needs this memory for a series, however short its range is. */
-const bytesPerSeries = 2 * kib;
+const bytesPerSeries = kib;
 /** Decoded exemplars take about this many times their encoded size. */
 const decodedFactor = 4;
 /** No exemplar takes less memory. */

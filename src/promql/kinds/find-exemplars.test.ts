@@ -164,3 +164,11 @@ test('an exemplar that both servers of a pair have is shown once, also if slices
     Array.from({ length: 900 }, (_, i) => nowMs + i * minuteMs),
   );
 });
+
+test('a query with little memory gets fewer exemplars instead of an error', async () => {
+  const stored = new Stored([{ labels: {}, firstMs: nowMs, everyMs: secondMs, count: 20_000 }]);
+  const control = new LimitedQueryControl({ bytesMax: 2048 * kib });
+  const { series, warnings } = await findExemplars(stored, { selectors: [[]], ...always }, control);
+  assert.match(warnings.join(), /more than 3125 exemplars/);
+  assert.ok((series[0]?.exemplars.length ?? 0) > 1000);
+});

@@ -33,7 +33,7 @@ export async function findExemplars(
   { selectors, startMs, endMs }: ExemplarRequest,
   control: QueryControl,
   replica = new ReplicaLabels(),
-  limits = exemplarLimits,
+  limits = exemplarLimits(control.bytesMax),
 ): Promise<FoundExemplars> {
   const ofCompanions = selectors.map((matchers) => ofKinds(matchers, ofExemplars));
   const read = await new ExemplarReader(stored, ofCompanions, control, limits).read({ startMs, endMs });
