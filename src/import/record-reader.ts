@@ -42,8 +42,10 @@ export class RecordReader {
   }
 
   uvarint(): number {
-    let value = 0;
-    for (let count = 0, scale = 1; count < varintBytesMax; count++, scale *= 128) {
+    let value = this.u8();
+    if (value < 128) return value;
+    value &= 127;
+    for (let count = 1, scale = 128; count < varintBytesMax; count++, scale *= 128) {
       const byte = this.u8();
       value += (byte & 127) * scale;
       if (byte < 128) return value;

@@ -1,6 +1,6 @@
 // Snappy's block format (google/snappy, format_description.txt). Blocks are written without compression, which every
-// reader accepts and which costs almost nothing. Reading supports all blocks but is slow, which is enough for small
-// requests. For remote write, the kernel `wire` decompresses.
+// reader accepts and which costs almost nothing. Reading supports all blocks, and is fast enough for small requests
+// and for imports. For remote write, the kernel `wire` decompresses.
 import { ByteReader, ByteWriter, TimbalaError } from '../base/index.ts';
 
 const literalBytesMax = 65_536;
@@ -38,9 +38,12 @@ export function unwrapSnappy(block: Uint8Array, bytesMax: number): Uint8Array<Ar
       const tag = reader.u8();
       const kind = tag & 3;
       if (kind === 0) {
-        const literal = reader.bytes(literalBytes(tag >>> 2, reader));
-        contents.set(literal, at);
-        at += literal.length;
+        const count = literalBytes(tag >>> 2, reader);
+        if (at + count > size) throw new Error('a literal beyond the end');
+        // A view costs more than copying a few bytes.
+        if (count <= shortLiteralBytesMax) reader.copyTo(contents, at, count);
+        else contents.set(reader.bytes(count), at);
+        at += count;
         continue;
       }
       const length = kind === 1 ? 4 + ((tag >>> 2) & 7) : 1 + (tag >>> 2);
@@ -54,6 +57,14 @@ export function unwrapSnappy(block: Uint8Array, bytesMax: number): Uint8Array<Ar
   } catch (cause) {
     throw new TimbalaError('WIRE_CORRUPT', `the body is not a snappy block: ${String(cause)}`, { cause });
   }
+}
+
+/** The first byte of a block's content, without decompression. Undefined if it has none, or is damaged. */
+export function firstSnappyByte(block: Uint8Array): number | undefined {
+  // After the size comes a literal, because there is nothing to copy yet.
+  const tagAt = block.findIndex((byte) => byte < 128) + 1;
+  const tag = block[tagAt] ?? 1;
+  return (tag & 3) === 0 ? block[tagAt + 1 + Math.max(0, (tag >>> 2) + 1 - shortLiteralBytesMax)] : undefined;
 }
 
 function literalBytes(code: number, reader: ByteReader): number {

@@ -21,7 +21,7 @@ const negativeVarintBytes = 10;
 function varintBytes(value: number): number {
   if (value < 0) return negativeVarintBytes;
   let bytes = 1;
-  for (let rest = value; rest >= 128; rest = Math.floor(rest / 128)) bytes++;
+  for (let limit = 128; value >= limit; limit *= 128) bytes++;
   return bytes;
 }
 
@@ -35,7 +35,8 @@ function writeVarint(out: Uint8Array, start: number, value: number): number {
     rest = Number(bits);
   }
   while (rest >= 128) {
-    out[at++] = (rest % 128) | 128;
+    // The bitwise operator takes the low bits of an integer of any size, and is much faster than `%`.
+    out[at++] = rest | 128;
     rest = Math.floor(rest / 128);
   }
   out[at++] = rest;

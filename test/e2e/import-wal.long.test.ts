@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { hourMs } from '../../src/base/index.ts';
-import { postWrite, until } from '../../src/server/test-node.ts';
+import { hourMs, minuteMs } from '../../src/base/index.ts';
+import { postWrite } from '../../src/server/test-node.ts';
 import { encodeHistogramMessage, encodeLabelFields, WriteRequestBuilder, wrapSnappy } from '../../src/wire/index.ts';
 import { freePort, removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { metricKey, PrometheusApi } from '../support/prometheus-api.ts';
@@ -170,7 +170,10 @@ async function importKilled(t: TestContext, compression: string, features: strin
   const fromMs = Date.now();
   // Blocks of one second soon lead to a checkpoint.
   let source = await start(config, '--storage.tsdb.min-block-duration=1s', '--storage.tsdb.max-block-duration=3s');
-  await until(() => readdirSync(join(data, 'wal')).some((name) => /^checkpoint\.\d+$/.test(name)), 'a checkpoint');
+  while (!readdirSync(join(data, 'wal')).some((name) => /^checkpoint\.\d+$/.test(name))) {
+    assert.ok(Date.now() < fromMs + 3 * minuteMs, 'Prometheus writes a checkpoint');
+    await sleep(200);
+  }
   await source.stop();
   // An orderly stop writes chunks_head.
   source = await start(config);

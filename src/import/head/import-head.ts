@@ -71,12 +71,12 @@ class HeadImport {
   }
 
   #readSeries(wal: readonly FileWindow[]): void {
-    let number = 0;
+    const types = [recordType.series, recordType.tombstones, recordType.metadata];
     // The second reading reports damaged pages.
-    for (const { bytes, file, offset } of readRecords(wal, new Damage())) {
+    for (const { bytes, file, offset, number } of readRecords(wal, { damage: new Damage(), types })) {
       const reader = new RecordReader(bytes);
       try {
-        this.#table.read(reader.u8(), reader, number++);
+        this.#table.read(reader.u8(), reader, number);
       } catch (error) {
         this.#damage.add(`${placeOf(file, offset)}: ${inputProblem(error)}`);
       }
@@ -111,14 +111,13 @@ class HeadImport {
   }
 
   async #sendRecords(segments: readonly FileWindow[], isLate: boolean): Promise<void> {
-    let number = 0;
     const onUnfinished = (): void => void (this.#found.isUnfinished = true);
-    for (const { bytes, file, offset } of readRecords(segments, this.#damage, onUnfinished)) {
+    for (const { bytes, file, offset, number } of readRecords(segments, { damage: this.#damage, onUnfinished })) {
       const reader = new RecordReader(bytes);
       const type = reader.u8();
       const record = sampleRecords[type];
       const report = (what: string): void => this.#damage.add(`${placeOf(file, offset)}: ${what}`);
-      if (!isLate) this.#table.advance(number++);
+      if (!isLate) this.#table.advance(number);
       try {
         if (record) {
           const cursor = new SampleCursor(reader, record.hasStarts);

@@ -3,7 +3,7 @@
 // reading goes on with the next page.
 import { zstdDecompressSync } from 'node:zlib';
 import { ByteWriter, errorMessage, kib, mib } from '../../base/index.ts';
-import { crc32c, unwrapSnappy } from '../../wire/index.ts';
+import { crc32c, firstSnappyByte, unwrapSnappy } from '../../wire/index.ts';
 import type { Damage } from '../damage.ts';
 import type { FileWindow } from '../file-window.ts';
 
@@ -18,12 +18,23 @@ const zstdFlag = 16;
 const recordBytesMax = 256 * mib;
 /** At best, snappy makes 64 bytes of 3. */
 const snappyRatioMax = 22;
+const noBytes = new Uint8Array();
 
 export interface WalRecord {
   /** Valid until the next record. */
   readonly bytes: Uint8Array;
   readonly file: FileWindow;
   readonly offset: number;
+  /** Counts the records of all segments, also those that are skipped. */
+  readonly number: number;
+}
+
+export interface RecordReading {
+  readonly damage: Damage;
+  /** Called if the last segment ends within a record. */
+  readonly onUnfinished?: () => void;
+  /** Records that begin with other bytes may be skipped, which saves their decompression. */
+  readonly types?: readonly number[];
 }
 
 interface Fragment {
@@ -37,13 +48,11 @@ export const placeOf = (file: FileWindow, offset: number): string => `${file.pat
 
 /**
  * A record that ends with the last segment is no damage: Prometheus is writing it or was killed, and has shown none of
- * its samples. `onUnfinished` is then called. Throws the errors of the disk.
+ * its samples. Throws the errors of the disk.
  */
-export function* readRecords(
-  segments: readonly FileWindow[],
-  damage: Damage,
-  onUnfinished?: () => void,
-): Generator<WalRecord> {
+export function* readRecords(segments: readonly FileWindow[], reading: RecordReading): Generator<WalRecord> {
+  const { damage, onUnfinished, types } = reading;
+  let number = 0;
   const last = segments.findLast(({ sizeBytes }) => sizeBytes > 0);
   const joined = new ByteWriter(pageBytes);
   for (const file of segments) {
@@ -70,9 +79,11 @@ export function* readRecords(
       }
       if (joined.length <= recordBytesMax) joined.bytes(data);
       if (kind === kinds.first || kind === kinds.middle) continue;
-      const bytes = decompress(joined.view(), flags);
+      number++;
+      const isSkipped = types && flags & snappyFlag && !types.includes(firstSnappyByte(joined.view()) ?? 0);
+      const bytes = isSkipped ? noBytes : decompress(joined.view(), flags);
       if (typeof bytes === 'string') report(begin, `a record cannot be decompressed: ${bytes}`);
-      else if (bytes.length > 0) yield { bytes, file, offset: begin };
+      else if (bytes.length > 0) yield { bytes, file, offset: begin, number };
       begin = undefined;
     }
     if (begin !== undefined) cutOff(begin);

@@ -35,7 +35,8 @@ export class SeriesTable {
   /** The last one of each metric. */
   readonly metadata = new Map<string, MetricMetadata>();
   readonly #labeller: SeriesLabeller;
-  readonly #byRef = new Map<number, HeadSeries>();
+  /** No Map: references are mostly consecutive, and V8 then makes an array of this, which each sample looks up. */
+  readonly #byRef: Record<number, HeadSeries> = {};
   /** A series gets another reference if it returns after a pause. */
   readonly #byLabels = new Map<string, HeadSeries>();
   /** One string for all series of a metric. */
@@ -51,7 +52,7 @@ export class SeriesTable {
   }
 
   get(ref: number): HeadSeries | undefined {
-    return this.#byRef.get(ref);
+    return this.#byRef[ref];
   }
 
   /** Reads the rest of a record if it is about series. `number` counts the records of the WAL. */
@@ -67,12 +68,12 @@ export class SeriesTable {
   /** Gives each reference its first series again, for the second reading of the WAL. */
   rewind(): void {
     this.#byLabels.clear();
-    for (const { ref, before } of [...this.#changes.values()].flat().toReversed()) this.#byRef.set(ref, before);
+    for (const { ref, before } of [...this.#changes.values()].flat().toReversed()) this.#byRef[ref] = before;
   }
 
   /** Call for each record of the second reading. */
   advance(number: number): void {
-    for (const { ref, after } of this.#changes.get(number) ?? []) this.#byRef.set(ref, after);
+    for (const { ref, after } of this.#changes.get(number) ?? []) this.#byRef[ref] = after;
   }
 
   #readSeries(reader: RecordReader, number: number): void {
@@ -88,22 +89,22 @@ export class SeriesTable {
       series = new HeadSeries(this.#labeller.encode(labels), this.#metrics.get(name) ?? name);
       this.#byLabels.set(key, series);
     }
-    const before = this.#byRef.get(ref);
-    this.#byRef.set(ref, series);
+    const before = this.#byRef[ref];
+    this.#byRef[ref] = series;
     if (!before || before === series) return;
     if (!this.#changes.has(number)) this.#changes.set(number, []);
     this.#changes.get(number)?.push({ ref, before, after: series });
   }
 
   #readTombstone(reader: RecordReader): void {
-    const series = this.#byRef.get(reader.i64());
+    const series = this.#byRef[reader.i64()];
     const range = { startMs: reader.varint(), endMs: reader.varint() };
     const isMoved = range.startMs <= -int64Max && range.endMs >= int64Max;
     if (series) series.deleted = isMoved ? [always] : [...series.deleted, range];
   }
 
   #readMetadata(reader: RecordReader): void {
-    const series = this.#byRef.get(reader.uvarint());
+    const series = this.#byRef[reader.uvarint()];
     const type = metadataTypes[reader.u8()] ?? 'unknown';
     const fields = new Map(readLabels(reader).map(([name, value]) => [utf8.decode(name), utf8.decode(value)]));
     const [help, unit] = [fields.get('HELP') ?? '', fields.get('UNIT') ?? ''];
