@@ -18,7 +18,7 @@ export interface ExemplarLimits {
 }
 
 /** With enough memory, an answer has as many exemplars as a Prometheus keeps by default. */
-const ampleLimits: ExemplarLimits = { countMax: 100_000, cellCount: 4_000, sliceBytesMax: 16 * mib };
+const ampleLimits: ExemplarLimits = { countMax: 100_000, cellCount: 8_000, sliceBytesMax: 16 * mib };
 /** These limits leave more than a quarter of this for the labels of series, and for other queries. */
 const ampleBytes = 64 * mib;
 
@@ -31,9 +31,10 @@ export function exemplarLimits(bytesMax = ampleBytes): ExemplarLimits {
 
 /** Other nodes read a series of a slice in one piece, before its size is known here. */
 const sliceMsMax = 32 * dayMs;
-/** Each slice costs some work for each series, so many series get fewer cells. */
-const cellsCountMin = 16;
-const cellsCountMax = 128;
+/** However short a slice is, each series decodes a whole block of exemplars for it. So many series get fewer cells. */
+const seriesReadsCount = 8192;
+const cellsCountMin = 24;
+const cellsCountMax = 64;
 /** From one slice to the next, the length changes by at most this factor. */
 const sliceGrowthMax = 8;
 /** A selection needs this memory for a series, however short its range is. */
@@ -42,6 +43,15 @@ const bytesPerSeries = kib;
 const decodedFactor = 4;
 /** No exemplar takes less memory. */
 const exemplarBytesMin = 32;
+
+interface Slicing {
+  readonly cellsCount: number;
+  /** The rest of a cell is skipped when it has given this many exemplars. */
+  readonly enoughCount: number;
+  /** The length of a slice is chosen for about this many exemplars. */
+  readonly sliceCount: number;
+  readonly bytesMax: number;
+}
 
 export interface ReadExemplars {
   readonly series: readonly StoredExemplars[];
@@ -109,11 +119,13 @@ export class ExemplarReader {
   }
 
   async #readInSlices(range: TimeRange): Promise<ReadExemplars> {
-    const { countMax, cellCount } = this.#limits;
+    const { countMax, cellCount, sliceBytesMax } = this.#limits;
     const seriesCount = await this.#seriesCount(range);
+    const bytesMax = sliceBytesMax + bytesPerSeries * seriesCount * this.#selectors.length;
     const control = new CountedControl(this.#control);
     let sieve = new ExemplarSieve(range, countMax, control);
-    for await (const found of this.#slices(range, seriesCount, Infinity)) {
+    const complete = { cellsCount: 1, enoughCount: Infinity, sliceCount: 2 * cellCount, bytesMax };
+    for await (const found of this.#slices(range, complete)) {
       sieve.add(found);
       if (sieve.isThinning) break;
     }
@@ -121,17 +133,19 @@ export class ExemplarReader {
     // From the beginning again: what has been read completely would otherwise get more than its share.
     control.giveBack();
     sieve = new ExemplarSieve(range, countMax, control);
-    for await (const found of this.#slices(range, seriesCount, cellCount / 2)) sieve.add(found);
+    const cellsCount = Math.min(cellsCountMax, Math.max(cellsCountMin, Math.floor(seriesReadsCount / seriesCount)));
+    const sampled = { cellsCount, enoughCount: cellCount / 2, sliceCount: cellCount, bytesMax };
+    for await (const found of this.#slices(range, sampled)) sieve.add(found);
     return { series: sieve.series, isThinned: true };
   }
 
-  /** Slices in the order of time. The rest of a cell is skipped when it has given `enoughCount` exemplars. */
-  async *#slices(range: TimeRange, seriesCount: number, enoughCount: number): AsyncGenerator<StoredExemplars[]> {
-    const { countMax, cellCount, sliceBytesMax } = this.#limits;
-    const bytesMax = sliceBytesMax + bytesPerSeries * seriesCount * this.#selectors.length;
-    const cellsCount = Math.min(cellsCountMax, Math.max(cellsCountMin, Math.floor(countMax / seriesCount)));
+  /** Slices in the order of time. */
+  async *#slices(
+    range: TimeRange,
+    { cellsCount, enoughCount, sliceCount, bytesMax }: Slicing,
+  ): AsyncGenerator<StoredExemplars[]> {
     const cellMs = Math.ceil(lengthMsOf(range) / cellsCount);
-    let sliceMs = cellMs;
+    let sliceMs = Math.ceil(lengthMsOf(range) / Math.max(cellsCount, sliceGrowthMax));
     for (let cellStartMs = range.startMs; cellStartMs <= range.endMs; cellStartMs += cellMs) {
       const cellEndMs = Math.min(cellStartMs + cellMs - 1, range.endMs);
       for (let startMs = cellStartMs, readCount = 0; startMs <= cellEndMs && readCount < enoughCount;) {
@@ -143,7 +157,7 @@ export class ExemplarReader {
         }
         yield found;
         const count = found.reduce((sum, { exemplars }) => sum + exemplars.length, 0);
-        sliceMs = Math.ceil(Math.min(cellMs, sliceGrowthMax * sliceMs, (lengthMs * cellCount) / count));
+        sliceMs = Math.ceil(Math.min(cellMs, sliceGrowthMax * sliceMs, (lengthMs * sliceCount) / count));
         startMs += lengthMs;
         readCount += count;
       }
