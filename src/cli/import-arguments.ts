@@ -59,7 +59,8 @@ const table: OptionTable = {
 const importHelp = (): string =>
   commandHelp(
     importUsage,
-    'Sends the history of a Prometheus, or the samples of a text file (OpenMetrics, JSON, CSV), to a running node.\n' +
+    'Sends old samples to a running node: the data directory of a Prometheus, a bucket of Thanos or Mimir in a directory,\n' +
+      'or a text file (OpenMetrics, JSON, CSV).\n' +
       'See docs/operating/importing.md.',
     table,
   );
