@@ -12,7 +12,7 @@ import type { PastRetention } from '../../model/index.ts';
 import { gib, mib, RpcPeer, runWithoutPause, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
 import { HeadReader, PagesKernel } from '../../wasm/index.ts';
-import { mergeBytesMax, type MergePlan, planMerge, planRewrite } from '../compact/plan.ts';
+import type { MergePlan } from '../compact/plan.ts';
 import type {
   AppliedDeletes,
   DamageReport,
@@ -33,12 +33,14 @@ import { Deletions } from '../reader/deletions.ts';
 import { hasRoom, renewReserve, withReserve } from '../space/reserve.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { renewStore } from '../state/store-identity.ts';
-import { isSettled, settled, unsettledIndex } from '../tombstones.ts';
+import { unsettledIndex } from '../tombstones.ts';
 import { catalogWindows } from '../windows.ts';
 import { CatalogVersions, partPath } from './catalog.ts';
+import { DeleteWork } from './delete-work.ts';
 import { Expiry } from './expiry.ts';
 import { FlushSource } from './flush-source.ts';
 import { refuseNewerFormats } from './format-check.ts';
+import { type CompactorMemory, MergeChoice } from './merge-choice.ts';
 import { answerCalls, runWithPauses } from './merge-pauses.ts';
 import { PartChecks } from './part-checks.ts';
 import { PartFiles } from './part-files.ts';
@@ -48,12 +50,7 @@ import { removeUnfinished, takeSnapshot } from './snapshot.ts';
 import { storeUsage } from './store-usage.ts';
 import { WorkUnderWay } from './work-under-way.ts';
 
-export interface CompactorMemory {
-  /** Limit for the index of one part while it is written. Further series go into another part. */
-  readonly partIndexBytesMax: number;
-  /** Limit for decoded blocks of the parts that are being merged. */
-  readonly mergeCacheBytesMax: number;
-}
+export type { CompactorMemory };
 
 export interface CompactorOptions extends StoragePorts {
   readonly retention: Retention;
@@ -74,10 +71,6 @@ export interface CompactorOptions extends StoragePorts {
 
 const maintenanceIntervalMs = 15 * secondMs;
 const memoryUsual: CompactorMemory = { partIndexBytesMax: 2 * gib, mergeCacheBytesMax: 32 * mib };
-/** Memory that a merge needs for each of its inputs. */
-const mergeInputBytes = mib;
-/** A merge may use this share of the free space, because the WAL needs room too. */
-const freeShareMax = 0.8;
 
 export class Compactor {
   /** Damage that the recovery found in MANIFEST and repaired. */
@@ -93,6 +86,8 @@ export class Compactor {
   readonly #drops: PartitionDrops;
   readonly #expiry: Expiry;
   readonly #checks: PartChecks;
+  readonly #deletes: DeleteWork;
+  readonly #choice: MergeChoice;
   readonly #work: WorkUnderWay;
   /** For one version of the catalog. */
   #usage: { readonly version: number; readonly usage: StoreUsage } | undefined;
@@ -102,7 +97,6 @@ export class Compactor {
   #mergeInputs: readonly PartEntry[] = [];
   #timer: Timer | undefined;
   #closing = false;
-  readonly #startedMs: number;
   #flushesTotal = 0;
   #compactionsTotal = 0;
 
@@ -131,7 +125,6 @@ export class Compactor {
     this.#options = options;
     this.#manifest = manifest;
     this.damage = manifest.damage;
-    this.#startedMs = options.clock.monotonicMs();
     this.#work = new WorkUnderWay(options.clock);
     this.#kernel = new PagesKernel(options.modules.pages);
     this.#memory = { ...memoryUsual, ...options.memory };
@@ -164,6 +157,16 @@ export class Compactor {
       pages: options.modules.pages,
       parts: () => manifest.state.parts,
       onDamaged: (part, reason) => this.#onDamaged(part, reason),
+    });
+    const shared = { ...options, state: manifest.state, expiry: this.#expiry };
+    this.#deletes = new DeleteWork({ ...shared, commit: (edit) => this.#commit(edit) });
+    this.#choice = new MergeChoice({
+      ...shared,
+      memory: this.#memory,
+      files: this.#files,
+      checks: this.#checks,
+      drops: this.#drops,
+      deletes: this.#deletes,
     });
     // An ingester may ask soon whether the disk has room.
     this.#renewReserve();
@@ -286,35 +289,9 @@ export class Compactor {
     this.#renewReserve();
     this.#tellReach();
     this.#tidyDrops();
-    const nowMs = this.#options.clock.nowMs();
-    const monotonicMs = this.#options.clock.monotonicMs();
-    const resting = new Set(this.#expiry.resting());
-    const plan = planMerge({
-      parts: this.#soundParts().filter((part) => !resting.has(part)),
-      nowMs,
-      ageMs: ({ id }) => monotonicMs - (this.#files.installedMs(id) ?? this.#startedMs),
-      eager,
-      // The inputs stay on disk until the output is complete.
-      bytesMax: Math.min(mergeBytesMax, this.#options.disk.freeBytes() * freeShareMax),
-      partsMax: Math.max(2, Math.floor(this.#memory.mergeCacheBytesMax / mergeInputBytes)),
-      indexBytesOf: (part) => this.#files.indexMemoryBytes(part),
-      indexBytesMax: this.#memory.partIndexBytesMax,
-      mustRewrite: (part) => this.#drops.isMostlyDropped(part, eager) || this.#holdsDeleted(part),
-    });
+    const plan = this.#choice.next(eager);
     if (plan) await this.#mergeAsWork(plan);
     return plan !== undefined;
-  }
-
-  #soundParts(): PartEntry[] {
-    const { damaged } = this.#checks;
-    return [...this.#manifest.state.parts.values()].filter(({ id }) => !damaged.has(id) && !this.#checks.isSuspect(id));
-  }
-
-  /** Whether the part may hold samples that were deleted after it was written. */
-  #holdsDeleted({ tombstoneSeq, minTimeMs, maxTimeMs }: PartEntry): boolean {
-    return [...this.#manifest.state.tombstones.values()].some(
-      ({ seq, startMs, endMs }) => seq > tombstoneSeq && startMs <= maxTimeMs && endMs >= minTimeMs,
-    );
   }
 
   async #mergeAsWork(plan: MergePlan): Promise<void> {
@@ -347,8 +324,7 @@ export class Compactor {
   /** Rewrites every part that holds deleted samples, including expired parts that have not been removed yet. */
   async cleanDeleted(): Promise<void> {
     await this.#repeat(async () => {
-      const nowMs = this.#options.clock.nowMs();
-      const plan = planRewrite(this.#soundParts(), nowMs, (part) => this.#holdsDeleted(part));
+      const plan = this.#choice.nextWithDeleted();
       if (plan) await this.#mergeAsWork(plan);
       return plan !== undefined;
     });
@@ -497,20 +473,11 @@ export class Compactor {
    * removed when its range is past retention.
    */
   applyRules(rules: readonly DeleteRuleRequest[]): Promise<AppliedDeletes> {
-    return this.#whileOpen(() => {
-      const addTombstones = this.#expiry.missingRules(rules);
-      if (addTombstones.length > 0) this.#commit({ addTombstones });
-      const { tombstoneSeq, tombstones } = this.#manifest.state;
-      return { throughSeq: tombstoneSeq, unsettled: [...tombstones.values()].filter((each) => !isSettled(each)) };
-    });
+    return this.#whileOpen(() => this.#deletes.apply(rules));
   }
 
-  /** All samples that these deletes hide are in parts. From now on, writes into their ranges are accepted and stay. */
   #settle(throughSeq: number): { catalogVersion: number } {
-    const open = [...this.#manifest.state.tombstones.values()].filter(
-      (each) => each.seq <= throughSeq && !isSettled(each),
-    );
-    if (open.length > 0) this.#commit({ addTombstones: open.map(settled) });
+    this.#deletes.settle(throughSeq);
     return { catalogVersion: this.#catalog.current.version };
   }
 
