@@ -17,7 +17,7 @@ export interface TimeRange {
   readonly endMs: number;
 }
 
-/** One series that matches. Valid until the query ends. */
+/** One series that matches. Valid until the query ends. Only the selection keeps its memory. */
 export interface SelectedSeries {
   readonly labels: Labels;
   /** Without it, a query may lack annotations about histograms that its result does not contain. */
@@ -79,6 +79,7 @@ export interface StepReach {
 export interface FragmentRequest {
   /** The input of `evaluateFragment` on the other node. */
   readonly encoded: Uint8Array;
+  /** The steps that are wanted now: all that `encoded` names, or those of one stretch. */
   readonly reach: StepReach;
 }
 
@@ -92,8 +93,10 @@ export interface FragmentAnswer {
 }
 
 export interface Queryable {
-  /** Returns one selection per request, in their order. The only asynchronous step before the evaluation. */
+  /** Returns one selection per request, in their order. The engine selects once for each stretch of a range. */
   select(requests: readonly SelectRequest[], control: QueryControl): Promise<Selection[]>;
+  /** Announces requests for several stretches, which should all read one state of the storage. Left out if all requests do so anyway. */
+  expectStretches?(): void;
   /**
    * Asks the nodes that hold the series to aggregate them. Undefined: not possible now, or slower. The engine then selects samples, as it
    * does for steps that the answer lacks. Must not throw an error that reading the samples would avoid.

@@ -9,6 +9,7 @@ import { WindowLookup } from './operators/sample-lookup.ts';
 import type { Grid } from './plan/grid.ts';
 import type { RangeSelectorNode } from './plan/plan-node.ts';
 import { windowRead } from './plan/selectors.ts';
+import type { QueryControl } from './queryable.ts';
 import type { MatrixSeries, VectorResult } from './result.ts';
 
 /** Reads a grid of one step. */
@@ -69,14 +70,21 @@ function orderOf(pieces: Pieces | undefined, series: MatrixSeries): number {
   return pieces ? Labels.compare(pieces[0].labels, series.labels) : 1;
 }
 
+/** The memory of a piece without its points, and of the labels of a series. */
+const pieceBytes = 256;
+const labelsBytes = 384;
+
 /** Joins the matrices of consecutive stretches of a grid. */
 export class StretchedMatrix {
   readonly #grid: Grid;
+  readonly #control: QueryControl;
   /** The pieces of each series, sorted by labels. */
   #series: Pieces[] = [];
+  #piecesCount = 0;
 
-  constructor(grid: Grid) {
+  constructor(grid: Grid, control: QueryControl) {
     this.#grid = grid;
+    this.#control = control;
   }
 
   /** `stretch` must be sorted by labels. */
@@ -90,10 +98,14 @@ export class StretchedMatrix {
         merged.push(earlier[next++] as Pieces);
         order = orderOf(earlier[next], series);
       }
-      if (order === 0) (earlier[next] as Pieces).push(series);
-      merged.push(order === 0 ? (earlier[next++] as Pieces) : [series]);
+      const pieces = order === 0 ? earlier[next++] : undefined;
+      // Each stretch has labels of its own; one copy is enough.
+      pieces?.push({ ...series, labels: pieces[0].labels });
+      merged.push(pieces ?? [series]);
     }
     this.#series = merged.concat(earlier.slice(next));
+    this.#control.addBytes(pieceBytes * stretch.length + labelsBytes * (this.#series.length - earlier.length));
+    this.#piecesCount += stretch.length;
   }
 
   /** Sorted by labels. To be called once, because it frees the stretches while it joins them. */
@@ -102,6 +114,7 @@ export class StretchedMatrix {
     const joined: MatrixSeries[] = [];
     for (let pieces = this.#series.pop(); pieces; pieces = this.#series.pop())
       joined.push(joinPieces(pieces, this.#grid, spans));
+    this.#control.addBytes(-pieceBytes * (this.#piecesCount - joined.length));
     return joined.reverse();
   }
 }

@@ -49,7 +49,7 @@ export type QueryValue = ScalarResult | StringResult | VectorResult | MatrixResu
 export interface QueryStats {
   /** Samples read from the storage, stale markers included. */
   samplesLoadedCount: number;
-  /** Series read from the storage, counted once for each selector. */
+  /** Series read from the storage, counted once for each selector. Of a long range: in the stretch with the most. */
   seriesLoadedCount: number;
   /** Points in the result. */
   samplesReturnedCount: number;

@@ -40,6 +40,7 @@ export function seriesView(stored: StoredSeries, { replicaLabels }: ViewScope, k
   return {
     ofEachServer,
     select: (requests, control) => united.select(requests, control),
+    expectStretches: () => stored.expectStretches?.(),
     series: (request, control) => united.series(request, control),
     labelNames: (request, control) => united.labelNames(request, control),
     labelValues: (name, request, control) => united.labelValues(name, request, control),

@@ -56,6 +56,7 @@ export interface StepsMessage {
   readonly histograms: readonly EvaluatedSteps['series'][number]['histograms'][] | undefined;
   readonly annotations: EvaluatedSteps['annotations'];
   readonly samplesLoadedCount: number;
+  readonly seriesLoadedCount: number;
 }
 
 /** Calls that a query worker serves. Chunks are transferred. */

@@ -5,7 +5,7 @@ import { Labels } from '../model/index.ts';
 import type { EvaluatedSteps } from '../promql/index.ts';
 import type { StepsMessage } from './query-protocol.ts';
 
-export function packSteps({ series, annotations, samplesLoadedCount }: EvaluatedSteps): StepsMessage {
+export function packSteps({ series, ...rest }: EvaluatedSteps): StepsMessage {
   const count = series.reduce((sum, { values }) => sum + values.length, 0);
   const startOf = new Map<Float64Array, number>();
   let timestampsCount = 0;
@@ -27,7 +27,7 @@ export function packSteps({ series, annotations, samplesLoadedCount }: Evaluated
   }
   const labelPairsJson = JSON.stringify(series.map(({ labels }) => labels.pairs));
   const histograms = series.some((each) => each.histograms) ? series.map((each) => each.histograms) : undefined;
-  return { labelPairsJson, ends, timestampsStarts, timestampsMs, values, histograms, annotations, samplesLoadedCount };
+  return { labelPairsJson, ends, timestampsStarts, timestampsMs, values, histograms, ...rest };
 }
 
 /** The message with its buffers in the transfer list. */
@@ -37,8 +37,7 @@ export function transferSteps(message: StepsMessage): Transferred<StepsMessage> 
 
 /** The returned series are views into the message's columns. */
 export function unpackSteps(message: StepsMessage): EvaluatedSteps {
-  const { labelPairsJson, ends, timestampsStarts, timestampsMs, values, histograms, annotations, samplesLoadedCount } =
-    message;
+  const { labelPairsJson, ends, timestampsStarts, timestampsMs, values, histograms, ...rest } = message;
   const series = (JSON.parse(labelPairsJson) as string[][]).map((pairs, index) => {
     const [from, to] = [ends[index - 1] ?? 0, ends[index] ?? 0];
     const start = timestampsStarts[index] ?? 0;
@@ -49,5 +48,5 @@ export function unpackSteps(message: StepsMessage): EvaluatedSteps {
       histograms: histograms?.[index],
     };
   });
-  return { series, annotations, samplesLoadedCount };
+  return { series, ...rest };
 }

@@ -25,6 +25,8 @@ export type ReadEvent =
       /** The earliest time that is read from one of them. Infinite if there are none. */
       readonly othersFromMs: number;
       readonly shared: readonly Share[];
+      /** Of a shared survey. Plans with the same number may read `own` from the same snapshot. */
+      readonly surveyNumber?: number;
     }
   | { readonly kind: 'frame'; readonly from: NodeName; readonly isShared: boolean; readonly frame: Uint8Array }
   | { readonly kind: 'end'; readonly warnings: readonly string[] };
@@ -63,6 +65,8 @@ export interface PlannedRead {
   readonly shares: readonly Share[];
   /** Each node's count of drops when it sent its marks. */
   readonly dropsCounts: ReadonlyMap<NodeName, number>;
+  /** As in the event `plan`. */
+  readonly surveyNumber?: number | undefined;
   readonly topologyHash: StateHash;
   readonly warnings: readonly string[];
   readonly counters: ReadCounters;
@@ -205,14 +209,22 @@ export class ClusterReadStream implements ReadStream {
     if (this.#failure) return;
     const abort = new AbortController();
     const signal = AbortSignal.any([this.#abort.signal, abort.signal]);
-    const { selection, own, shares } = planned;
+    const { selection, own, shares, surveyNumber } = planned;
     const others = [...new Set(shares.map(({ from }) => from))];
     const shared = shares.filter(({ isShared }) => isShared);
     // Ignores what comes with a request that follows an earlier plan.
     this.#isPlanTaken = false;
     const wanted = new Promise<WantedOfShared | undefined>((resolve) => (this.#afterPlan = resolve));
     const othersFromMs = Math.min(...shares.flatMap(({ segments }) => segments.map(({ fromMs }) => fromMs)));
-    const told = this.#offer({ kind: 'plan', selection, own, others, othersFromMs, shared });
+    const told = this.#offer({
+      kind: 'plan',
+      selection,
+      own,
+      others,
+      othersFromMs,
+      shared,
+      ...(surveyNumber && { surveyNumber }),
+    });
     const reads = shares.map(async (share) => {
       const wantedHere = share.isShared ? (await wanted)?.get(share.from) : undefined;
       if (!signal.aborted) await this.#forward(planned, share, wantedHere ?? selection.wanted, signal);

@@ -21,8 +21,9 @@ import {
   type ReadStream,
 } from './read-stream.ts';
 import { ReadServer } from './serve.ts';
+import { SharedSurvey, surveyedMsMax } from './shared-survey.ts';
 import { sharesOf } from './shares.ts';
-import { type Excluded, Surveyor } from './survey.ts';
+import { type Excluded, type Survey, Surveyor } from './survey.ts';
 
 /** How many scopes one read moves to the front of the repair. */
 const hurriedMax = 16;
@@ -48,9 +49,13 @@ export interface ReadOptions {
   readonly alone?: StepReach | undefined;
   /** Only these partitions are read, a bit each; undefined: all. */
   readonly partitions?: Uint8Array | undefined;
+  /** Reads with the same object here share a survey of the marks (shared-survey.ts). Undefined: the read makes its own. */
+  readonly surveyOf?: object | undefined;
   /** Of what the read is a part. */
   readonly span?: Span | undefined;
 }
+
+type Surveyed = Survey & Pick<PlannedRead, 'surveyNumber'>;
 
 /** Results that were derived from the marks under one topology. */
 class TopologyMemory {
@@ -74,6 +79,7 @@ export class ClusterReader {
   readonly #hurry: (scope: Scope) => void;
   readonly #surveyor: Surveyor;
   readonly #suspectUntilMs = new Map<NodeName, number>();
+  readonly #sharedSurveys = new WeakMap<object, SharedSurvey>();
   #remembered = new TopologyMemory('');
 
   constructor(
@@ -101,9 +107,10 @@ export class ClusterReader {
   open(selection: ReadSelection, options: ReadOptions): ReadStream {
     const { deadlineMs, alone, partitions, span, plan = this.#planner(selection, alone) } = options;
     const planHere = (input: PlanInput): ReadPlan => (partitions ? planWithin(plan(input), partitions) : plan(input));
+    const survey = this.#surveyFor(selection, options);
     const host: ReadHost = {
       clock: this.#state.clock,
-      plan: (excluded) => this.#plan(selection, excluded, planHere, span),
+      plan: (excluded) => this.#plan(selection, () => survey(excluded), planHere),
       noteStale: ({ source }) => {
         this.counters.stale++;
         if (source === undefined) return;
@@ -114,6 +121,21 @@ export class ClusterReader {
         new ReadOfPeer(this.#state, this.#exchange, this.#timing, { planned, share, wanted, span }, signal),
     };
     return new ClusterReadStream(host, deadlineMs);
+  }
+
+  /** The returned function makes or finds the survey for each attempt of one read. */
+  #surveyFor(
+    { fromMs, toMs }: ReadSelection,
+    { surveyOf, span }: ReadOptions,
+  ): (excluded: Excluded) => Promise<Surveyed> {
+    if (!surveyOf) return (excluded) => this.#surveyor.survey(fromMs, toMs, excluded, span);
+    const shared = this.#sharedSurveys.get(surveyOf) ?? new SharedSurvey();
+    this.#sharedSurveys.set(surveyOf, shared);
+    let attemptsCount = 0;
+    return (excluded) =>
+      shared.get({ isFirst: attemptsCount++ === 0, excluded, topologyHash: this.#state.topology.hash }, () =>
+        this.#surveyor.survey(-surveyedMsMax, surveyedMsMax, excluded, span),
+      );
   }
 
   /** For a while reads avoid a node that failed or can't read all that it has, if others suffice. */
@@ -148,20 +170,15 @@ export class ClusterReader {
   /** Throws READ_NOT_MEMBER, PlanStale. */
   async #plan(
     selection: ReadSelection,
-    excluded: Excluded,
+    survey: () => Promise<Surveyed>,
     plan: (input: PlanInput) => ReadPlan,
-    span: Span | undefined,
   ): Promise<PlannedRead> {
     const { self, name, isReady, topology, clusterState } = this.#state;
     if (!isReady || (self?.state !== 'active' && self?.state !== 'leaving')) {
       throw new TimbalaError('READ_NOT_MEMBER', `${name} is not a member of the cluster now; ask another node`);
     }
     this.counters.plans++;
-    const {
-      heard,
-      warnings: missing,
-      maySpare,
-    } = await this.#surveyor.survey(selection.fromMs, selection.toMs, excluded, span);
+    const { heard, warnings: missing, maySpare, surveyNumber } = await survey();
     this.#demandTopology(topology.hash);
     const planned = plan({
       fromMs: selection.fromMs,
@@ -188,6 +205,7 @@ export class ClusterReader {
       own,
       shares: sharesOf(sources, name, own),
       dropsCounts,
+      surveyNumber,
       topologyHash: topology.hash,
       warnings,
       demandUnchanged: () => {

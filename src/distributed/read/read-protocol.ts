@@ -13,6 +13,8 @@ export interface ReadCall {
   /** As in ReadOptions. */
   readonly alone?: StepReach | undefined;
   readonly partitions?: Uint8Array | undefined;
+  /** Reads with the same id share a survey of the marks, until `forgetSurvey`. Unique on the channel. */
+  readonly surveyId?: number | undefined;
 }
 
 export interface NextCall {
@@ -27,6 +29,7 @@ export type ClusterReadHandlers = {
   readonly open: (call: ReadCall) => Promise<ReadEvent>;
   readonly next: (argument: NextCall) => Promise<ReadEvent>;
   readonly cancel: (argument: { readonly readId: number }) => void;
+  readonly forgetSurvey: (argument: { readonly surveyId: number }) => void;
   /** Names of the owners of each of these partitions. Throws CLUSTER_NOT_JOINED. */
   readonly owners: (partitions: readonly number[]) => readonly (readonly string[])[];
   /** Reports damaged samples on this node. For a while, reads then prefer other nodes that have the same samples. */

@@ -31,6 +31,7 @@ export class ReadService {
       number,
       { readonly call: ReadCall; readonly stream: ReadStream; readonly span: Span | undefined }
     >();
+    const surveys = new Map<number, object>();
     const end = (readId: number): void => {
       const read = open.get(readId);
       open.delete(readId);
@@ -54,15 +55,18 @@ export class ReadService {
     // `Transferred` tells the channel which buffers to move. Callers see the plain types of ClusterReadHandlers.
     const handlers = {
       open: (call: ReadCall) => {
-        const { selection, deadlineMs, alone, partitions } = call;
+        const { selection, deadlineMs, alone, partitions, surveyId } = call;
+        const surveyOf = surveyId === undefined ? undefined : (surveys.get(surveyId) ?? {});
+        if (surveyId !== undefined && surveyOf) surveys.set(surveyId, surveyOf);
         const span = this.#spansByCall.get(call.callId)?.begin('read the cluster');
-        const stream = this.#reads.open(selection, { deadlineMs, alone, partitions, span });
+        const stream = this.#reads.open(selection, { deadlineMs, alone, partitions, surveyOf, span });
         open.set(call.readId, { call, stream, span });
         this.#keep(call.callId, stream);
         return next(call);
       },
       next,
       cancel: ({ readId }: { readonly readId: number }) => end(readId),
+      forgetSurvey: ({ surveyId }: { readonly surveyId: number }) => void surveys.delete(surveyId),
       owners: (partitions: readonly number[]) => partitions.map((partition) => this.#reads.owners(partition)),
       suspectOwn: () => this.#reads.suspectOwn(),
     } satisfies Record<keyof ClusterReadHandlers, unknown>;

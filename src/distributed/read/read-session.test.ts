@@ -25,6 +25,7 @@ function sessionOver(events: (ReadEvent | Promise<ReadEvent>)[]) {
     open: next,
     next,
     cancel: () => undefined,
+    forgetSurvey: () => undefined,
     owners: () => [],
     suspectOwn: () => undefined,
   } satisfies Handlers);

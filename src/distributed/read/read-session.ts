@@ -59,6 +59,9 @@ export interface ClusterSessionOptions {
 export class ClusterSession implements Queryable {
   readonly #options: ClusterSessionOptions;
   readonly #sessions = new Set<ReadSession>();
+  /** The snapshot for each survey that reads share. It stays open until the query ends. */
+  readonly #sessionsOfSurveys = new Map<number, ReadSession>();
+  #surveyId: number | undefined;
   readonly #warnings = new Set<string>();
   #isClosed = false;
   /** False if other nodes were read for the older half of a selected range. Usually they are read for the current window only. */
@@ -87,6 +90,12 @@ export class ClusterSession implements Queryable {
     this.#isClosed = true;
     for (const session of this.#sessions) session.close();
     this.#sessions.clear();
+    if (this.#surveyId !== undefined) this.#options.main.notify('forgetSurvey', { surveyId: this.#surveyId });
+  }
+
+  /** Further reads share one survey of the marks, and so one snapshot of this node's storage, unless the cluster changes. */
+  expectStretches(): void {
+    this.#surveyId ??= this.#options.readIds.take();
   }
 
   async select(requests: readonly SelectRequest[], control: QueryControl): Promise<Selection[]> {
@@ -272,7 +281,8 @@ export class ClusterSession implements Queryable {
     let isOver = false;
     let wantedOfShared: WantedOfShared | undefined;
     try {
-      let event = await main.call('open', { readId, callId, selection, deadlineMs, alone, partitions });
+      const surveyId = this.#surveyId;
+      let event = await main.call('open', { readId, callId, selection, deadlineMs, alone, partitions, surveyId });
       for (;;) {
         control.check();
         if (event.kind === 'end') {
@@ -287,7 +297,7 @@ export class ClusterSession implements Queryable {
         } else {
           attempt.giveBack();
           this.#giveBack(session);
-          session = this.#openSession();
+          session = this.#openSession(event);
           gathered = gathering();
           // The final event confirms the state that is read here. So this must be read before the next event is
           // requested.
@@ -306,15 +316,18 @@ export class ClusterSession implements Queryable {
     }
   }
 
-  #openSession(): ReadSession {
+  #openSession({ surveyNumber }: PlannedEvent): ReadSession {
     if (this.#isClosed) throw new TimbalaError('QUERY_CANCELLED', 'the query has ended already');
-    const session = this.#options.reader.openQuerySession();
+    const shared = surveyNumber === undefined ? undefined : this.#sessionsOfSurveys.get(surveyNumber);
+    const session = shared ?? this.#options.reader.openQuerySession();
     this.#sessions.add(session);
+    if (surveyNumber !== undefined) this.#sessionsOfSurveys.set(surveyNumber, session);
     return session;
   }
 
   #giveBack(session: ReadSession | undefined): void {
-    if (!session) return;
+    // Other reads may still use the snapshot of a shared survey.
+    if (!session || this.#surveyId !== undefined) return;
     session.close();
     this.#sessions.delete(session);
   }

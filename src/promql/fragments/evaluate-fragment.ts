@@ -46,17 +46,18 @@ export async function evaluateFragment(
   if (first === end) throw new TimbalaError('FRAGMENT_UNKNOWN', 'no step reads in the range alone that was asked for');
   const { query, lookbackDeltaMs } = request;
   const grid = pushable.grid.slice(first, end);
-  const { requests } = collectSelectors(pushable.aggregation, grid, lookbackDeltaMs);
   const view = seriesView(share, { replicaLabels: new ReplicaLabels(request.replicaLabels) });
-  const series = await view.selectShare(present(requests[0], 'the selector of the aggregation'), control);
   const evaluation = newEvaluation({ lookbackDeltaMs, delayedNameRemoval: false, control });
   const { annotations, stats } = evaluation;
   const partials = new JoinedPartials(end - first, control);
-  let namesTaken = '';
+  const namesTaken = new Set<string>();
   let firstStep = 0;
+  // A node of release 0.2.0 asks for all stretches at once.
   for (const stretch of stretchesOf(pushable.aggregation, grid, { lookbackDeltaMs, stretchMs })) {
     annotations.restart();
     const counted = new CountedControl(control);
+    const { requests } = collectSelectors(pushable.aggregation, stretch, lookbackDeltaMs);
+    const series = await view.selectShare(present(requests[0], 'the selector of the aggregation'), counted);
     const context: BuildContext = {
       text: query.text,
       evaluation: { ...evaluation, control: counted },
@@ -65,7 +66,9 @@ export async function evaluateFragment(
       buildVector,
     };
     const input = sourcedInput(pushable, stretch, context);
-    namesTaken = namesTakenFrom(series, input);
+    if (series.length > 0) namesTaken.add(namesTakenFrom(series, input));
+    if (namesTaken.size > 1) throw severalMetrics();
+    stats.seriesLoadedCount = Math.max(stats.seriesLoadedCount, series.length);
     partials.add(firstStep, await partialsOf(pushable, input, stretch, context, pause));
     counted.giveBack();
     firstStep += stretch.stepsCount;
@@ -74,8 +77,8 @@ export async function evaluateFragment(
     firstStep: first,
     stepsCount: end - first,
     samplesLoadedCount: stats.samplesLoadedCount,
-    seriesLoadedCount: series.length,
-    namesTaken,
+    seriesLoadedCount: stats.seriesLoadedCount,
+    namesTaken: [...namesTaken].join(),
     annotations: annotations.placed(),
     series: partials.series(),
   });
@@ -107,7 +110,11 @@ function namesTakenFrom(stored: readonly SelectedSeries[], input: VectorOperator
   const taken = metadataLabels.map((name) => stored[0]?.labels.get(name));
   const isCommon = stored.every(({ labels }) => metadataLabels.every((name, i) => labels.get(name) === taken[i]));
   if (isCommon) return JSON.stringify(taken);
-  throw new TimbalaError('PARTIAL_INEXACT', 'series of several metrics may be equal without their names');
+  throw severalMetrics();
+}
+
+function severalMetrics(): TimbalaError {
+  return new TimbalaError('PARTIAL_INEXACT', 'series of several metrics may be equal without their names');
 }
 
 async function partialsOf(

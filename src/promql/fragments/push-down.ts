@@ -11,7 +11,7 @@ import type { Grid } from '../plan/grid.ts';
 import { type AggregationNode, mapChildren, type PlanNode } from '../plan/plan-node.ts';
 import type { Plan, TimedQuery } from '../plan/planner.ts';
 import { CountedControl } from '../query-control.ts';
-import type { FragmentAnswer, SampleSource } from '../queryable.ts';
+import type { FragmentAnswer, SampleSource, StepReach } from '../queryable.ts';
 import { candidatesOf, demandUntied } from './candidates.ts';
 import { decodeFragment, type Fragment } from './fragment-frame.ts';
 import { encodeFragmentRequest } from './fragment-request.ts';
@@ -32,6 +32,7 @@ export interface PushedAggregation {
   readonly operator: VectorOperator<SourcedSeries>;
   readonly annotations: readonly PlacedAnnotation[];
   readonly remaining: readonly RemainingPart[];
+  readonly seriesLoadedCount: number;
 }
 
 export type PushedAggregations = ReadonlyMap<AggregationNode, PushedAggregation>;
@@ -41,22 +42,27 @@ export type PushedAggregations = ReadonlyMap<AggregationNode, PushedAggregation>
  */
 const askedAtOnceMax = 4;
 
-/** Throws only the errors of `control`. */
+/** Asks for `steps`, which are all steps of the plan or a stretch of them. Throws only the errors of `control`. */
 export async function pushDown(
   query: TimedQuery,
   { root, grid }: Plan,
+  steps: Grid,
   queryable: SampleSource,
   evaluation: Evaluation,
 ): Promise<PushedAggregations> {
   const pushed = new Map<AggregationNode, PushedAggregation>();
   // Fragments have no marks for delayed name removal. Start timestamps may be on other nodes than their samples.
-  const { delayedNameRemoval, usesStartTimestamps } = evaluation;
+  const { delayedNameRemoval, usesStartTimestamps, lookbackDeltaMs } = evaluation;
   if (!queryable.fragments || delayedNameRemoval || usesStartTimestamps) return pushed;
+  const inPlan = new Map(
+    findPushable(root, grid, lookbackDeltaMs).map(({ aggregation, reach }) => [aggregation, reach]),
+  );
   // One iterator for all concurrent loops, so that each aggregation is requested once.
-  const pushables = findPushable(root, grid, evaluation.lookbackDeltaMs).values();
+  const pushables = findPushable(root, steps, lookbackDeltaMs).values();
   const ask = async (): Promise<void> => {
     for (const pushable of pushables) {
-      const answered = await pushOne(query, pushable, queryable, evaluation);
+      const whole = inPlan.get(pushable.aggregation);
+      const answered = whole && (await pushOne(query, whole, pushable, queryable, evaluation));
       if (answered) pushed.set(pushable.aggregation, answered);
     }
   };
@@ -65,8 +71,13 @@ export async function pushDown(
   return pushed;
 }
 
+/**
+ * `whole`: the steps of the aggregation in the whole query. The request names these, because other nodes compare them with their own plan.
+ * The range of the read then limits it to the steps of `pushable`.
+ */
 async function pushOne(
   query: TimedQuery,
+  whole: StepReach,
   pushable: Pushable,
   queryable: SampleSource,
   evaluation: Evaluation,
@@ -82,11 +93,11 @@ async function pushOne(
       lookbackDeltaMs,
       positionStart: start,
       positionEnd: end,
-      reach,
+      reach: whole,
       replicaLabels: [],
     });
     const answer = await queryable.fragments?.({ encoded, reach }, counted);
-    return answer && unite(pushable, answer, { ...evaluation, control: counted });
+    return answer && unite(whole, pushable, answer, { ...evaluation, control: counted });
   } catch (error) {
     // If the query itself is wrong, reading the samples gives the right error.
     if (!(error instanceof TimbalaError) || error.code === 'ASSERTION_FAILED') throw error;
@@ -95,18 +106,23 @@ async function pushOne(
   }
 }
 
-function unite(pushable: Pushable, answer: FragmentAnswer, evaluation: Evaluation): PushedAggregation | undefined {
+function unite(
+  whole: StepReach,
+  pushable: Pushable,
+  answer: FragmentAnswer,
+  evaluation: Evaluation,
+): PushedAggregation | undefined {
   const { aggregation, grid, reach } = pushable;
   const { first, end } = stepsWithin(reach, answer.fromMs, answer.toMs);
   if (first === end) return undefined;
-  const expected = { firstStep: first, stepsCount: end - first, columnsCount: columnsCount(aggregation.operator) };
+  const firstStep = first + (reach.startMs - whole.startMs) / reach.stepMs;
+  const expected = { firstStep, stepsCount: end - first, columnsCount: columnsCount(aggregation.operator) };
   const fragments = answer.frames.map((frame) => decodeFragment(frame, expected, evaluation.control));
   demandSameNames(fragments);
   const operator = uniteSeries(pushable, fragments, grid.slice(first, end), evaluation);
-  for (const { samplesLoadedCount, seriesLoadedCount } of fragments) {
+  for (const { samplesLoadedCount } of fragments) {
     evaluation.stats.samplesLoadedCount += samplesLoadedCount;
     evaluation.control.countRead?.(samplesLoadedCount);
-    evaluation.stats.seriesLoadedCount += seriesLoadedCount;
   }
   return {
     firstStep: first,
@@ -114,6 +130,7 @@ function unite(pushable: Pushable, answer: FragmentAnswer, evaluation: Evaluatio
     operator,
     annotations: fragments.flatMap(({ annotations }) => annotations),
     remaining: [remainingPart(pushable, 0, first), remainingPart(pushable, end, grid.stepsCount)].flat(),
+    seriesLoadedCount: fragments.reduce((count, { seriesLoadedCount }) => count + seriesLoadedCount, 0),
   };
 }
 

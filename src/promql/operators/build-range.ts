@@ -11,7 +11,7 @@ import { type RangeSource, SelectorSource, SubquerySource } from './range-source
 export function buildRange(node: RangeNode, grid: Grid, context: BuildContext, withStarts = false): RangeSource {
   if (node.kind === 'range-selector') {
     const selection = context.selectionOf(node);
-    context.evaluation.explanation?.note(node.position, selection.series.length);
+    context.evaluation.explanation?.note(node.position, selection);
     return new SelectorSource(node, selection, context.evaluation, withStarts);
   }
   const innerGrid = subqueryGrid(grid, node);

@@ -21,7 +21,7 @@ export function buildInfo(node: CallNode, grid: Grid, context: BuildContext): Ve
   ) as InstantSelectorNode;
   const input = context.buildVector(vector, grid, context);
   const selection = context.selectionOf(selector);
-  context.evaluation.explanation?.note(selector.position, selection.series.length);
+  context.evaluation.explanation?.note(selector.position, selection);
   const infos = new InstantSelectorOperator(selector, selection, grid, context.evaluation, 'float-timestamps');
   return new InfoOperator({ input, infos }, new AddedLabels(selector.matchers), grid.stepsCount, context.evaluation);
 }

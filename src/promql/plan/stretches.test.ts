@@ -40,8 +40,15 @@ test('long windows make stretches longer, so that few samples are read twice', (
   assert.equal(stretches('avg_over_time(x[360d])', 360).stepsCounts.length, 1);
 });
 
+test('a range with `@` is cut, unless each stretch would read a long window again', () => {
+  for (const text of ['x / (x @ start())', 'x and topk(1, rate(x[1d] @ end()))']) {
+    assert.equal(stretches(text, 360).stepsCounts.length, 12, text);
+  }
+  assert.equal(stretches('x and topk(1, rate(x[360d] @ end()))', 360).stepsCounts.length, 1);
+});
+
 test('a range is not cut if a step depends on other steps', () => {
-  for (const text of ['x / (x @ start())', 'topk(1, x @ 0)', 'quantile(scalar(y), x)', 'limit_ratio(scalar(y), x)']) {
+  for (const text of ['topk(scalar(y), x @ 0)', 'quantile(scalar(y), x)', 'limit_ratio(scalar(y), x)']) {
     assert.equal(stretches(text, 360).stepsCounts.length, 1, text);
   }
 });

@@ -1,6 +1,6 @@
 // Cuts the steps of a range query into stretches, which can be evaluated separately. The engine evaluates the stretches of a long range one
-// after the other. The storage then unpacks each block once for all series, and drops it before the next stretch, so memory does not grow
-// with the range. Several threads may evaluate the stretches of a large query at the same time.
+// after the other, each with a selection of its own, so memory does not grow with the range. Several threads may evaluate the stretches of
+// a large query at the same time.
 import { dayMs } from '../../base/index.ts';
 import type { Grid } from './grid.ts';
 import { type PlanNode, some } from './plan-node.ts';
@@ -45,14 +45,16 @@ export function cutInto(countMax: number, root: PlanNode, grid: Grid, lookbackDe
 /** False if the result of a step depends on other steps. */
 function isSameInStretches(root: PlanNode): boolean {
   return !some(root, (node) => {
-    // A selector with `@` has the value of the query's first step.
-    if (node.kind === 'step-invariant') return some(node, isSelector);
+    // Each stretch evaluates such a subtree again, at its own first step. That changes only a parameter that depends on the step.
+    if (node.kind === 'step-invariant') return some(node, hasComputedParameter);
     // The warnings of these operators name the lowest and highest parameter of all steps.
     const namesExtremes = node.kind === 'aggregation' && ['quantile', 'limit_ratio'].includes(node.operator);
-    return namesExtremes && node.parameter?.kind !== 'number';
+    return namesExtremes && hasComputedParameter(node);
   });
 }
 
-function isSelector({ kind }: PlanNode): boolean {
-  return kind === 'instant-selector' || kind === 'range-selector';
+function hasComputedParameter(node: PlanNode): boolean {
+  return (
+    node.kind === 'aggregation' && node.parameter !== undefined && !['number', 'string'].includes(node.parameter.kind)
+  );
 }

@@ -72,7 +72,6 @@ interface LabelTexts {
 export class ReadSession {
   readonly #reader: Reader;
   readonly #clock: Clock;
-  readonly #keys = new TimestampKeys();
   #view: Promise<View> | undefined;
   #closed = false;
   /** Whether replicas have read samples of the head, which may not be on disk yet. */
@@ -159,7 +158,7 @@ export class ReadSession {
     control.check();
     const list = cached?.list ?? this.#listSeries(key, overlap, sources, members, control);
     const fingerprintOf = (series: number): Uint8Array => this.#reader.fingerprint(list.labels[series] as Labels);
-    const parts = { sources, places: list, range: { startMs, endMs }, fingerprintOf, keys: this.#keys };
+    const parts = { sources, places: list, range: { startMs, endMs }, fingerprintOf, keys: new TimestampKeys() };
     return { series: new SelectionReader(parts).series(list) };
   }
 

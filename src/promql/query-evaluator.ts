@@ -1,0 +1,116 @@
+// One query while it is evaluated: selects the series that some of its steps need, and evaluates a long range stretch by stretch. Each
+// stretch has a selection of its own, which nothing refers to afterwards. So a series costs time and memory only in the stretches in which
+// it has samples. Within a stretch, series are in label order, as they would be in a selection for the whole range.
+import { present } from '../base/index.ts';
+import { pushDown } from './fragments/push-down.ts';
+import { stitch } from './fragments/stitch.ts';
+import { samplesPerHistogram } from './histograms/index.ts';
+import { buildVector } from './operators/build.ts';
+import type { BuildContext } from './operators/build-context.ts';
+import type { Evaluation } from './operators/operator.ts';
+import { removeMarkedNames } from './operators/series-naming.ts';
+import type { Grid } from './plan/grid.ts';
+import { type PlanNode, planType } from './plan/plan-node.ts';
+import type { Plan, TimedQuery } from './plan/planner.ts';
+import { collectSelectors } from './plan/selectors.ts';
+import { stretchesOf } from './plan/stretches.ts';
+import { CountedControl } from './query-control.ts';
+import type { SampleSource, SelectedSeries } from './queryable.ts';
+import type { MatrixSeries } from './result.ts';
+import { collectGridMatrix, StretchedMatrix } from './result-collector.ts';
+
+/** The series for some steps of a query. */
+export interface SelectedSteps {
+  /** Builds operators for these steps, or for some of them if `pushed` is empty. */
+  readonly context: BuildContext;
+  /** The amount to read: the sum of the time ranges of all series, ms. Histograms count more. */
+  readonly readMs: number;
+}
+
+export class QueryEvaluator {
+  readonly plan: Plan;
+  readonly evaluation: Evaluation;
+  readonly #query: TimedQuery;
+  readonly #source: SampleSource;
+  readonly #stretchMs: number;
+
+  constructor(query: TimedQuery, plan: Plan, source: SampleSource, evaluation: Evaluation, stretchMs: number) {
+    this.#query = query;
+    this.plan = plan;
+    this.#source = source;
+    this.evaluation = evaluation;
+    this.#stretchMs = stretchMs;
+  }
+
+  stretchesOf(steps: Grid): Grid[] {
+    const { lookbackDeltaMs } = this.evaluation;
+    return stretchesOf(this.plan.root, steps, { lookbackDeltaMs, stretchMs: this.#stretchMs });
+  }
+
+  /** Lets other nodes aggregate what they can of `steps`, and selects the series for the rest. `evaluation` counts their memory. */
+  async select(steps: Grid, evaluation = this.evaluation): Promise<SelectedSteps> {
+    const { control, lookbackDeltaMs, usesStartTimestamps, stats, explanation } = evaluation;
+    const endSelection = explanation?.beginSelection();
+    const pushed = await pushDown(this.#query, this.plan, steps, this.#source, evaluation);
+    const remaining = new Map(Array.from(pushed, ([node, { remaining: parts }]) => [node, parts]));
+    const { requests, indexOf } = collectSelectors(this.plan.root, steps, lookbackDeltaMs, remaining);
+    const asked = usesStartTimestamps ? requests.map((request) => ({ ...request, withStarts: true })) : requests;
+    const selections = asked.length > 0 ? await this.#source.select(asked, control) : [];
+    endSelection?.();
+    let seriesCount = 0;
+    for (const { seriesLoadedCount } of pushed.values()) seriesCount += seriesLoadedCount;
+    for (const index of indexOf.values()) seriesCount += selections[index]?.series.length ?? 0;
+    stats.seriesLoadedCount = Math.max(stats.seriesLoadedCount, seriesCount);
+    const mayHaveHistograms = selections.some(({ series }) => series.some((each) => each.mayHaveHistograms));
+    const context: BuildContext = {
+      text: this.#query.text,
+      evaluation: { ...evaluation, mayHaveHistograms },
+      pushed: new Map(Array.from(pushed, ([node, aggregation]) => [node, (within) => stitch(aggregation, within)])),
+      selectionOf: (node) => present(selections[present(indexOf.get(node), 'request')], 'selection'),
+      buildVector,
+    };
+    const readMs = requests.reduce(
+      (total, { startMs, endMs }, index) => total + (endMs - startMs) * weightOf(selections[index]?.series ?? []),
+      0,
+    );
+    return { context, readMs };
+  }
+
+  /** The result at `steps`, from series that are selected already. */
+  matrixOf(steps: Grid, context: BuildContext): MatrixSeries[] {
+    context.evaluation.annotations.restart();
+    context.evaluation.explanation?.restart();
+    const named = removeMarkedNames(buildVector(asVector(this.plan.root), steps, context), steps.stepsCount);
+    // The points of the result outlast a stretch.
+    return collectGridMatrix(named, steps, this.evaluation);
+  }
+
+  /** The result at `steps`. Selects for one stretch at a time, and releases its memory before the next. */
+  async matrixInStretches(steps: Grid, annotations = this.evaluation.annotations): Promise<MatrixSeries[]> {
+    const matrix = new StretchedMatrix(steps, this.evaluation.control);
+    for (const stretch of this.stretchesOf(steps)) {
+      const control = new CountedControl(this.evaluation.control);
+      const series = await this.#stretch(stretch, { ...this.evaluation, annotations, control }).finally(() =>
+        control.giveBack(),
+      );
+      matrix.add(series);
+    }
+    return matrix.join();
+  }
+
+  /** A function of its own, so that no variable keeps the selection while the next one is made. */
+  async #stretch(steps: Grid, evaluation: Evaluation): Promise<MatrixSeries[]> {
+    return this.matrixOf(steps, (await this.select(steps, evaluation)).context);
+  }
+}
+
+/** The number of series of floats that take as long to evaluate. */
+function weightOf(series: readonly SelectedSeries[]): number {
+  return series.reduce((sum, { mayHaveHistograms }) => sum + (mayHaveHistograms ? samplesPerHistogram : 1), 0);
+}
+
+/** The result of a scalar over many steps is a series without labels. */
+function asVector(root: PlanNode): PlanNode {
+  if (planType(root) !== 'scalar') return root;
+  return { kind: 'call', function: 'vector', arguments: [root], position: root.position };
+}
