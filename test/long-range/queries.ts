@@ -9,6 +9,7 @@ const ofCounters = ['rate', 'rate', 'increase', 'increase', 'resets', 'delta', '
 const overTime = ['min', 'max', 'sum', 'avg', 'count', 'last', 'first', 'present'].map((name) => `${name}_over_time`);
 const ofHistograms = ['rate', 'rate', 'increase', 'increase', 'delta', 'resets', 'count_over_time', 'last_over_time'];
 const filters = ['', '', '', 'job="job0"', 'job!="job1"', 'every="15s"', 'every=~"60s|300s"', 'pod=~"pod[0-4]"'];
+const subqueries = ['6h:1h', '1d:2h', '2h:30m', '3d:1d'];
 const stepsMs = [0.5, 1, 1, 1, 2, 3, 6, 6, 12, 24, 48].map((hours) => hours * hourMs);
 const oddStepsMs = [5 * minuteMs, 47 * minuteMs + 1, 100 * minuteMs];
 
@@ -65,7 +66,7 @@ class Expressions {
     switch (this.#random.below(16)) {
       case 0:
       case 1:
-        return `${pick(this.#random, overTime)}((${inner})[${pick(this.#random, ['6h:1h', '1d:2h', '2h:30m', '3d:1d'])}]${this.#modifiers()})`;
+        return `${pick(this.#random, overTime)}((${inner})[${pick(this.#random, subqueries)}]${this.#modifiers()})`;
       case 2:
         return `${inner} ${pick(this.#random, ['*', 'or', 'and', 'unless'])} ${this.#aggregated()}`;
       case 3:
