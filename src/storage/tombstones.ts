@@ -10,7 +10,7 @@
 // Drops of partitions are a separate mechanism: they hide what a part held of a partition before the drop.
 import { holdsPartition, partitionsBytes } from '../base/index.ts';
 import type { Labels, Matcher, SampleBuffer } from '../model/index.ts';
-import type { PartitionDrop, Tombstone } from './manifest/manifest-edit.ts';
+import type { PartEntry, PartitionDrop, Tombstone } from './manifest/manifest-edit.ts';
 import type { TimeInterval } from './part/index.ts';
 import { decodeSelectors, encodeSelectors, isSelected } from './selectors.ts';
 
@@ -35,6 +35,15 @@ export function settled(tombstone: Tombstone): Tombstone {
   return isSettled(tombstone) ? tombstone : { ...tombstone, rule: { id: `${settledPrefix}${id}`, selectors } };
 }
 
+/** What decides which tombstones apply to a part. */
+export type PartSpan = Pick<PartEntry, 'tombstoneSeq' | 'minTimeMs' | 'maxTimeMs'>;
+
+/** Whether the tombstone may hide samples of the part. */
+export const isPending = ({ seq, startMs, endMs }: Tombstone, part: PartSpan): boolean =>
+  seq > part.tombstoneSeq && startMs <= part.maxTimeMs && endMs >= part.minTimeMs;
+
+export const selectorsOf = ({ rule }: Tombstone): Matcher[][] => (rule ? decodeSelectors(rule.selectors) : []);
+
 /** The tombstones that apply to the head and to new writes. */
 export const unsettledIndex = (tombstones: Iterable<Tombstone>): TombstoneIndex =>
   new TombstoneIndex([...tombstones].filter((tombstone) => !isSettled(tombstone)));
@@ -47,15 +56,15 @@ export class TombstoneIndex {
   readonly minMs: number;
   readonly maxMs: number;
 
-  /** Takes only tombstones after `afterSeq`; the earlier ones have been applied already. */
-  constructor(tombstones: Iterable<Tombstone>, afterSeq = 0) {
+  /** `decode` may return selectors that it has decoded before. */
+  constructor(tombstones: Iterable<Tombstone>, decode = selectorsOf) {
     let minMs = Number.POSITIVE_INFINITY;
     let maxMs = Number.NEGATIVE_INFINITY;
-    for (const { seq, startMs, endMs, fingerprints, rule } of tombstones) {
-      if (seq <= afterSeq) continue;
+    for (const tombstone of tombstones) {
+      const { startMs, endMs, fingerprints, rule } = tombstone;
       minMs = Math.min(minMs, startMs);
       maxMs = Math.max(maxMs, endMs);
-      if (rule) this.#rules.push({ startMs, endMs, selectors: decodeSelectors(rule.selectors) });
+      if (rule) this.#rules.push({ startMs, endMs, selectors: decode(tombstone) });
       for (let at = 0; at < fingerprints.length; at += 16) {
         const key = fingerprintKey(fingerprints.subarray(at, at + 16));
         const intervals = this.#intervals.get(key);

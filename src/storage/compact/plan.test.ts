@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { dayMs, gib, hourMs, mib } from '../../base/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { alignedWindow, catalogWindow, catalogWindows } from '../windows.ts';
-import { lateRestMs, planMerge, type PlanOptions } from './plan.ts';
+import { planMerge, type PlanOptions } from './plan.ts';
 
 const nowMs = Date.UTC(2026, 10, 24, 7, 30);
 let lastId = 0;
@@ -16,9 +16,7 @@ function part(timeMs: number, level: number, sizeBytes = mib): PartEntry {
 }
 
 function plan(parts: readonly PartEntry[], options: Partial<PlanOptions> = {}): number[] | undefined {
-  return planMerge({ parts, nowMs, ageMs: () => 0, eager: false, mustRewrite: () => false, ...options })?.inputs.map(
-    ({ id }) => id,
-  );
+  return planMerge({ parts, nowMs, eager: false, mustRewrite: () => false, ...options })?.inputs.map(({ id }) => id);
 }
 
 /** Merges until the planner has nothing left to do. Returns the remaining parts and the number of merges. */
@@ -32,7 +30,7 @@ function mergeAll(
     const decided = planMerge({
       parts: left,
       nowMs,
-      ageMs: () => 0,
+
       eager: false,
       mustRewrite: () => false,
       ...options,
@@ -49,7 +47,7 @@ suite('merge planning', () => {
   test('the parts of a settled day become one part', () => {
     const yesterday = Math.floor(nowMs / dayMs) * dayMs - dayMs;
     const parts = Array.from({ length: 12 }, (_, i) => part(yesterday + i * 2 * hourMs, 0));
-    const decided = planMerge({ parts, nowMs, ageMs: () => 0, eager: false, mustRewrite: () => false });
+    const decided = planMerge({ parts, nowMs, eager: false, mustRewrite: () => false });
     assert.deepEqual(decided?.window, alignedWindow(yesterday, 1));
     assert.equal(decided?.inputs.length, 12);
     assert.equal(plan(parts, { nowMs: yesterday + dayMs + hourMs }), undefined, 'not before it has settled');
@@ -64,7 +62,7 @@ suite('merge planning', () => {
     assert.equal(left.length, windows.length);
   });
 
-  test('a small late part stays beside the main part until there are many, it is large, or it has rested', () => {
+  test('a small late part stays beside the main part until the late parts reach a tenth of it', () => {
     const timeMs = nowMs - 2 * dayMs;
     const main = part(timeMs, catalogWindow(timeMs, nowMs).level, 1000 * mib);
     const late = (sizeBytes: number): PartEntry => part(timeMs, main.level, sizeBytes);
@@ -78,14 +76,36 @@ suite('merge planning', () => {
     const large = late(200 * mib);
     assert.deepEqual(plan([main, large])?.toSorted(), [main.id, large.id].toSorted());
     const small = late(mib);
-    assert.deepEqual(plan([main, small], { ageMs: () => lateRestMs })?.toSorted(), [main.id, small.id].toSorted());
     assert.deepEqual(plan([main, small], { eager: true })?.toSorted(), [main.id, small.id].toSorted());
+  });
+
+  test('no large part is rewritten for a small one, whatever their levels, also if a window has several', () => {
+    const timeMs = nowMs - 100 * dayMs;
+    const sized = fc.record({ level: fc.nat(3), sizeBytes: fc.nat(34).map((bits) => 2 ** bits) });
+    fc.assert(
+      fc.property(fc.array(sized, { maxLength: 40 }), (made) => {
+        const parts = made.map(({ level, sizeBytes }) => part(timeMs, level, sizeBytes));
+        const sizes = parts.filter(({ id }) => plan(parts)?.includes(id)).map(({ sizeBytes }) => sizeBytes);
+        assert.ok(sizes.reduce((sum, size) => sum + size, 0) >= 1.1 * Math.max(0, ...sizes));
+        const small = mergeAll(parts).left.filter(({ sizeBytes }) => sizeBytes < 16 * gib);
+        assert.ok(small.length <= 14, `${small.length} parts stay: each should be ten times the next`);
+      }),
+      { seed: 1 },
+    );
+  });
+
+  test('new windows are merged before old ones', () => {
+    const [old, recent] = [400, 100].map((days) => [part(nowMs - days * dayMs, 3), part(nowMs - days * dayMs, 3)]);
+    assert.deepEqual(
+      plan([...(old ?? []), ...(recent ?? [])]),
+      recent?.map(({ id }) => id),
+    );
   });
 
   test('an eager plan also merges the parts of the present day, and later parts join them when the day is over', () => {
     const today = [part(nowMs - 5 * hourMs, 0), part(nowMs - 3 * hourMs, 0)];
     assert.equal(plan(today), undefined);
-    const decided = planMerge({ parts: today, nowMs, ageMs: () => 0, eager: true, mustRewrite: () => false });
+    const decided = planMerge({ parts: today, nowMs, eager: true, mustRewrite: () => false });
     assert.deepEqual(decided?.window, alignedWindow(nowMs, 1));
     const merged = part(nowMs, 1, 2 * mib);
     const later = part(nowMs, 0);
@@ -107,7 +127,7 @@ suite('merge planning', () => {
         fc.boolean(),
         (made, eager) => {
           const parts = made.map(([day, level, size]) => part(nowMs - day * dayMs, level, size * gib));
-          const decided = planMerge({ parts, nowMs, ageMs: () => 0, eager, mustRewrite: () => false });
+          const decided = planMerge({ parts, nowMs, eager, mustRewrite: () => false });
           if (decided) {
             const size = decided.inputs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
             assert.ok(size <= 32 * gib);

@@ -1,18 +1,18 @@
 // Decides which parts to merge next, from the catalog and the time only.
 //
 // Each window of the catalog (windows.ts) should hold one part. When small windows become part of a larger one, their parts are merged.
-// Late parts are those that arrive after their window has got its main part. They are first merged with each other. They join the main part
-// when together they reach a tenth of its size, or when one has rested long enough.
-import { dayMs, gib, hourMs, present } from '../../base/index.ts';
+// Late parts are those that arrive after their window has got its main part. No part is rewritten for less than a tenth of its size, so
+// small late parts are only merged with each other. The parts that stay in a window therefore shrink quickly in size, and are few.
+import { dayMs, gib } from '../../base/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { alignedWindow, catalogWindow, containsWindow, type Window, windowSettleMs } from '../windows.ts';
 
 /** Size limit of a merge. A larger one would delay deletes and retention for too long, and need twice its size on disk meanwhile. */
 export const mergeBytesMax = 32 * gib;
-const lateShareMin = 0.1;
+/** A part is rewritten if this share of it is hidden, or if other parts add this much to it. */
+export const changedShareMin = 0.1;
+/** Small parts wait until there are this many. */
 const latePartsMax = 4;
-/** A late part older than this is merged, whatever its size. */
-export const lateRestMs = hourMs;
 
 export interface MergePlan {
   readonly inputs: readonly PartEntry[];
@@ -22,11 +22,9 @@ export interface MergePlan {
 export interface PlanOptions {
   readonly parts: Iterable<PartEntry>;
   readonly nowMs: number;
-  /** How long a part has existed, as far as this process knows. */
-  readonly ageMs: (part: PartEntry) => number;
   /** Merge everything that can be merged, without waiting for more parts. This includes today's parts, as if the day were over. */
   readonly eager: boolean;
-  /** Parts that must be rewritten because they hold deleted samples, even if there is nothing to merge them with. */
+  /** Parts that must be rewritten because of what is hidden in them, even if there is nothing to merge them with. */
   readonly mustRewrite: (part: PartEntry) => boolean;
   readonly bytesMax?: number;
   /** Number of inputs of one merge; unlimited by default. */
@@ -36,7 +34,7 @@ export interface PlanOptions {
   readonly indexBytesMax?: number;
 }
 
-/** The next merge, oldest window first; undefined if there is nothing to merge. */
+/** The next merge; undefined if there is none. New windows go first: most queries read them, and their parts would pile up meanwhile. */
 export function planMerge(options: PlanOptions): MergePlan | undefined {
   const catalogMs = options.eager ? options.nowMs + dayMs + windowSettleMs : options.nowMs;
   for (const { window, parts } of groupByWindow(options.parts, catalogMs)) {
@@ -46,7 +44,7 @@ export function planMerge(options: PlanOptions): MergePlan | undefined {
   return undefined;
 }
 
-/** The next part that must be rewritten on its own, oldest window first. */
+/** The next part that must be rewritten on its own, newest window first. */
 export function planRewrite(
   parts: Iterable<PartEntry>,
   nowMs: number,
@@ -75,16 +73,16 @@ function groupByWindow(parts: Iterable<PartEntry>, nowMs: number): Group[] {
     if (group) group.parts.push(part);
     else groups.set(key, { window, parts: [part] });
   }
-  return [...groups.values()].sort((a, b) => a.window.startMs - b.window.startMs);
+  return [...groups.values()].sort((a, b) => b.window.startMs - a.window.startMs);
 }
 
 function chooseInputs(parts: readonly PartEntry[], window: Window, options: PlanOptions): PartEntry[] {
   const fits = (run: readonly PartEntry[]): boolean => fitsMerge(run, window, options);
   const sorted = parts.toSorted((a, b) => a.startMs - b.startMs || b.sizeBytes - a.sizeBytes || a.id - b.id);
-  const lower = sorted.filter((part) => part.level < window.level);
-  const whole = lower.length > 0 || options.eager ? fittingRun(sorted, fits) : [];
+  const isGrown = sorted.some((part) => part.level < window.level);
+  const whole = options.eager ? fittingRun(sorted, fits) : isGrown ? worthwhileRun(sorted, fits) : [];
   if (whole.length > 1) return whole;
-  const late = chooseLate(sorted, options, fits);
+  const late = chooseLate(sorted, fits);
   if (late.length > 1) return late;
   return sorted.filter(options.mustRewrite).slice(0, 1);
 }
@@ -111,19 +109,37 @@ function fittingRun(parts: readonly PartEntry[], fits: (run: readonly PartEntry[
   return run.length > 1 ? run : [];
 }
 
-function chooseLate(
-  parts: readonly PartEntry[],
-  options: PlanOptions,
-  fits: (run: readonly PartEntry[]) => boolean,
-): PartEntry[] {
-  if (parts.length < 2) return [];
-  const bySize = parts.toSorted((a, b) => b.sizeBytes - a.sizeBytes || a.id - b.id);
-  const main = present(bySize[0], 'largest part');
-  const late = bySize.slice(1);
-  const rested = late.some((part) => options.ageMs(part) >= lateRestMs);
-  const intoMain = rested || sizeOf(late) >= lateShareMin * main.sizeBytes;
-  if (intoMain && fits(bySize)) return bySize;
-  return late.length >= latePartsMax ? fittingRun(late, fits) : [];
+/** The same, without parts that would be rewritten for too little. */
+function worthwhileRun(parts: readonly PartEntry[], fits: (run: readonly PartEntry[]) => boolean): PartEntry[] {
+  for (let left = parts; ;) {
+    const run = fittingRun(left, fits);
+    const [largest, ...others] = bySize(run);
+    if (!largest || isWorthwhile(largest, others)) return run;
+    left = left.filter((part) => part !== largest);
+  }
+}
+
+/** The largest part to which smaller ones add enough, with those. A window of a large node has several main parts. */
+function chooseLate(parts: readonly PartEntry[], fits: (run: readonly PartEntry[]) => boolean): PartEntry[] {
+  const sorted = bySize(parts);
+  for (const [index, main] of sorted.entries()) {
+    const smaller = sorted.slice(index + 1);
+    const isSmall = main.sizeBytes < changedShareMin * (sorted[0]?.sizeBytes ?? 0);
+    if (isSmall && smaller.length + 1 < latePartsMax) break;
+    const late: PartEntry[] = [];
+    for (const part of smaller) if (fits([main, ...late, part])) late.push(part);
+    if (isWorthwhile(main, late)) return [main, ...late];
+  }
+  return [];
+}
+
+function isWorthwhile(main: PartEntry, others: readonly PartEntry[]): boolean {
+  return sizeOf(others) >= changedShareMin * main.sizeBytes;
+}
+
+/** Largest first. */
+function bySize(parts: readonly PartEntry[]): PartEntry[] {
+  return parts.toSorted((a, b) => b.sizeBytes - a.sizeBytes || a.id - b.id);
 }
 
 function sizeOf(parts: readonly PartEntry[]): number {

@@ -12,7 +12,7 @@ import type { PastRetention } from '../../model/index.ts';
 import { gib, mib, RpcPeer, runWithoutPause, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
 import { HeadReader, PagesKernel } from '../../wasm/index.ts';
-import type { MergePlan } from '../compact/plan.ts';
+import { mergeBytesMax, type MergePlan } from '../compact/plan.ts';
 import type {
   AppliedDeletes,
   DamageReport,
@@ -34,11 +34,10 @@ import { hasRoom, renewReserve, withReserve } from '../space/reserve.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { renewStore } from '../state/store-identity.ts';
 import { unsettledIndex } from '../tombstones.ts';
-import { catalogWindows } from '../windows.ts';
 import { CatalogVersions, partPath } from './catalog.ts';
 import { DeleteWork } from './delete-work.ts';
 import { Expiry } from './expiry.ts';
-import { FlushSource } from './flush-source.ts';
+import { FlushSource, windowsToFlush } from './flush-source.ts';
 import { refuseNewerFormats } from './format-check.ts';
 import { type CompactorMemory, MergeChoice } from './merge-choice.ts';
 import { answerCalls, runWithPauses } from './merge-pauses.ts';
@@ -70,7 +69,7 @@ export interface CompactorOptions extends StoragePorts {
 }
 
 const maintenanceIntervalMs = 15 * secondMs;
-const memoryUsual: CompactorMemory = { partIndexBytesMax: 2 * gib, mergeCacheBytesMax: 32 * mib };
+const memoryUsual: CompactorMemory = { partIndexBytesMax: 2 * gib, mergeCacheBytesMax: 32 * mib, mergeBytesMax };
 
 export class Compactor {
   /** Damage that the recovery found in MANIFEST and repaired. */
@@ -158,13 +157,18 @@ export class Compactor {
       parts: () => manifest.state.parts,
       onDamaged: (part, reason) => this.#onDamaged(part, reason),
     });
-    const shared = { ...options, state: manifest.state, expiry: this.#expiry };
+    const shared = {
+      ...options,
+      kernel: this.#kernel,
+      state: manifest.state,
+      expiry: this.#expiry,
+      checks: this.#checks,
+    };
     this.#deletes = new DeleteWork({ ...shared, commit: (edit) => this.#commit(edit) });
     this.#choice = new MergeChoice({
       ...shared,
       memory: this.#memory,
       files: this.#files,
-      checks: this.#checks,
       drops: this.#drops,
       deletes: this.#deletes,
     });
@@ -230,20 +234,14 @@ export class Compactor {
   #flushParts(request: FlushRequest): readonly PartEntry[] {
     const { ingester, generation } = request;
     const reader = this.#headReader(request);
-    const { samplesCount, minMs, maxMs } = reader.generationStats(request.slot);
     const add: PartEntry[] = [];
     try {
-      if (samplesCount > 0) {
-        const refs = reader.sortedRefs(request.slot);
-        const tombstones = unsettledIndex(this.#manifest.state.tombstones.values());
-        // Expired samples are flushed too. Acknowledged samples are only removed as whole parts, after a period of rest.
-        for (const window of catalogWindows(minMs, maxMs, this.#options.clock.nowMs())) {
-          const range = { startMs: window.startMs, endMs: window.endMs - 1 };
-          const source = this.#work.following(new FlushSource(reader, request.slot, refs, range, tombstones));
-          const { tombstoneSeq } = this.#manifest.state;
-          const steps = this.#files.write({ window, source, tombstoneSeq, generation });
-          add.push(...runWithoutPause(steps));
-        }
+      const tombstones = unsettledIndex(this.#manifest.state.tombstones.values());
+      const { tombstoneSeq } = this.#manifest.state;
+      // Expired samples are flushed too. Acknowledged samples are only removed as whole parts, after a period of rest.
+      for (const flushed of windowsToFlush(reader, request.slot, this.#options.clock.nowMs())) {
+        const source = this.#work.following(new FlushSource(reader, request.slot, flushed, tombstones));
+        add.push(...runWithoutPause(this.#files.write({ window: flushed.window, source, tombstoneSeq, generation })));
       }
       this.#files.install(add);
       this.#commit(request.final ? { add, flushed: { ingester, generation } } : { add });
@@ -289,6 +287,7 @@ export class Compactor {
     this.#renewReserve();
     this.#tellReach();
     this.#tidyDrops();
+    await runWithPauses(this.#options.clock, this.#deletes.survey());
     const plan = this.#choice.next(eager);
     if (plan) await this.#mergeAsWork(plan);
     return plan !== undefined;
@@ -324,6 +323,7 @@ export class Compactor {
   /** Rewrites every part that holds deleted samples, including expired parts that have not been removed yet. */
   async cleanDeleted(): Promise<void> {
     await this.#repeat(async () => {
+      await runWithPauses(this.#options.clock, this.#deletes.survey());
       const plan = this.#choice.nextWithDeleted();
       if (plan) await this.#mergeAsWork(plan);
       return plan !== undefined;
@@ -356,7 +356,7 @@ export class Compactor {
       const source = mergeParts(opened, {
         ...(tombstones.size === 0
           ? {}
-          : { deletedIntervals: (own, labels, seq) => deletions.ofPart(seq)?.(own, labels) ?? [] }),
+          : { deletedIntervals: (own, labels, meta) => deletions.ofPart(meta)?.(own, labels) ?? [] }),
         ...(drops.size === 0 ? {} : { isDropped: this.#drops.lookup() }),
       });
       const replaces = inputs.map(({ id }) => id);

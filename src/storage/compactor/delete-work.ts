@@ -1,17 +1,48 @@
-// The compactor's work on deletes: it records them in MANIFEST, settles them, and knows which parts still hold what they hide.
+// The compactor's work on deletes: it records them in MANIFEST, settles them, and finds out what they hide in each part.
+//
+// A delete rewrites no part by itself. If it hides nothing in a part, the part's entry in MANIFEST gets the number of the delete, and the
+// delete is no longer pending there. Otherwise readers leave out what it hides, until enough of the part is hidden to rewrite it.
+import { mib, type Steps } from '../../base/index.ts';
+import type { Disk } from '../../ports/index.ts';
+import type { PagesKernel } from '../../wasm/index.ts';
 import type { AppliedDeletes, DeleteRuleRequest } from '../contracts.ts';
 import type { ManifestEdit, ManifestState, PartEntry } from '../manifest/manifest-edit.ts';
-import { isSettled, settled } from '../tombstones.ts';
+import { isPartDamage, openPart, type Part, PartCaches } from '../part/index.ts';
+import { Deletions } from '../reader/deletions.ts';
+import { isPending, isSettled, settled, undeletedRanges } from '../tombstones.ts';
+import { partPath } from './catalog.ts';
 import type { Expiry } from './expiry.ts';
+import type { PartChecks } from './part-checks.ts';
 
 export interface DeleteWorkOptions {
+  readonly disk: Disk;
+  readonly kernel: PagesKernel;
   readonly state: ManifestState;
   readonly expiry: Expiry;
+  readonly checks: PartChecks;
   readonly commit: (edit: ManifestEdit) => void;
 }
 
+/** What the pending deletes hide in a part. */
+interface Hidden {
+  /** Number of the last delete that is counted. */
+  readonly seq: number;
+  /** Number of the first delete that hides anything; infinite if there is none. */
+  readonly firstSeq: number;
+  /** Of the part's samples or of its series, whichever is more: deleted series cost queries time even if they have few samples. */
+  readonly share: number;
+}
+
+/**
+ * A part with more pending deletes is rewritten, however little they hide. Queries match each series against them, and MANIFEST keeps them.
+ */
+export const pendingDeletesMax = 100;
+const cacheBytes = 8 * mib;
+
 export class DeleteWork {
   readonly #options: DeleteWorkOptions;
+  /** By part id. A start asks the indexes again. */
+  readonly #hidden = new Map<number, Hidden>();
 
   constructor(options: DeleteWorkOptions) {
     this.#options = options;
@@ -33,10 +64,86 @@ export class DeleteWork {
     if (open.length > 0) commit({ addTombstones: open.map(settled) });
   }
 
-  /** Whether the part may hold samples that were deleted after it was written. */
-  holdsDeleted({ tombstoneSeq, minTimeMs, maxTimeMs }: PartEntry): boolean {
-    return [...this.#options.state.tombstones.values()].some(
-      ({ seq, startMs, endMs }) => seq > tombstoneSeq && startMs <= maxTimeMs && endMs >= minTimeMs,
-    );
+  /** The share of a part that deletes hide, as of the last `survey`. It is 1 if the part has too many pending deletes. */
+  hiddenShare(entry: PartEntry): number {
+    if (!this.#hidden.has(entry.id)) return 0;
+    const pending = [...this.#options.state.tombstones.values()].filter((each) => isPending(each, entry));
+    return pending.length > pendingDeletesMax ? 1 : (this.#hidden.get(entry.id)?.share ?? 0);
   }
+
+  /** Asks the index of each part about its new deletes, and notes in MANIFEST those that hide nothing. No merge may run meanwhile. */
+  *survey(): Steps<void> {
+    const { state, checks, commit } = this.#options;
+    for (const id of this.#hidden.keys()) if (!state.parts.has(id)) this.#hidden.delete(id);
+    const deletions = new Deletions({ tombstones: [...state.tombstones.values()], drops: [] });
+    const noted: PartEntry[] = [];
+    for (const entry of checks.sound()) {
+      const hidden = yield* this.#hiddenIn(entry, deletions);
+      if (!hidden) continue;
+      const tombstoneSeq = Math.min(hidden.seq, hidden.firstSeq - 1, this.#firstDropSeq(entry) - 1);
+      if (deletions.pending(entry).some(({ seq }) => seq <= tombstoneSeq)) noted.push({ ...entry, tombstoneSeq });
+    }
+    // Retention may have removed a part during a pause.
+    const add = noted.filter(({ id }) => state.parts.has(id));
+    if (add.length > 0) commit({ add });
+  }
+
+  /**
+   * A part's number never passes a drop, even one that hides nothing there. Merges go by the older number in meta.json, and drops are
+   * joined by the numbers in MANIFEST (partition-drops.ts), so both must lie between the same drops.
+   */
+  #firstDropSeq({ tombstoneSeq }: PartEntry): number {
+    return Math.min(...[...this.#options.state.drops.keys()].filter((seq) => seq > tombstoneSeq));
+  }
+
+  /** Undefined if no delete is pending, or if the part cannot be read. */
+  *#hiddenIn(entry: PartEntry, deletions: Deletions): Steps<Hidden | undefined> {
+    const { disk, kernel, state, checks } = this.#options;
+    const seq = deletions.pending(entry).at(-1)?.seq;
+    const known = this.#hidden.get(entry.id);
+    if (seq === undefined || !state.parts.has(entry.id)) {
+      this.#hidden.delete(entry.id);
+      return undefined;
+    }
+    if (known && known.seq >= seq) return known;
+    let part: Part | undefined;
+    try {
+      part = openPart(disk, partPath(entry.id), kernel, new PartCaches({ bytesMax: cacheBytes }));
+      const hidden = yield* measure(part, entry, deletions, known);
+      this.#hidden.set(entry.id, hidden);
+      return hidden;
+    } catch (error) {
+      if (!isPartDamage(error)) throw error;
+      checks.suspect(entry.id);
+      return undefined;
+    } finally {
+      part?.close();
+    }
+  }
+}
+
+/** `known`: the result for the earlier deletes. Decodes no values. */
+function* measure(part: Part, entry: PartEntry, deletions: Deletions, known: Hidden | undefined): Steps<Hidden> {
+  const pending = deletions.pending(entry);
+  const { seq: knownSeq = 0, firstSeq = Number.POSITIVE_INFINITY, share = 0 } = known ?? {};
+  const seq = pending.at(-1)?.seq ?? knownSeq;
+  const first = pending.find((each) => each.seq > knownSeq && deletions.hiddenIn(part, [each]).length > 0);
+  yield;
+  if (!first) return { seq, firstSeq, share };
+  const all = { startMs: entry.minTimeMs, endMs: entry.maxTimeMs };
+  const deleted = deletions.ofPart(entry);
+  let samplesCount = 0;
+  let seriesCount = 0;
+  for (const position of deletions.hiddenIn(part, pending)) {
+    const intervals = deleted?.(part.fingerprint(position), () => part.labels(position)) ?? [];
+    const leftCount = undeletedRanges(all, intervals).reduce((sum, left) => sum + part.countOf(position, left), 0);
+    samplesCount += part.countOf(position, all) - leftCount;
+    if (leftCount === 0) seriesCount++;
+    yield;
+  }
+  return {
+    seq,
+    firstSeq: Math.min(firstSeq, first.seq),
+    share: Math.max(samplesCount / entry.samplesCount, seriesCount / entry.seriesCount),
+  };
 }

@@ -21,7 +21,7 @@ import {
 } from '../retention/retention.ts';
 import { SendersTime } from '../retention/senders.ts';
 import { StateFiles } from '../state/state-files.ts';
-import { isSettled, ruleIdOf } from '../tombstones.ts';
+import { isPending, isSettled, ruleIdOf } from '../tombstones.ts';
 import { partPath } from './catalog.ts';
 import { tombstonesOfRules } from './deletes.ts';
 
@@ -168,10 +168,7 @@ export class Expiry {
       (tombstone) =>
         (tombstone.endMs < goneMs || (isSettled(tombstone) && this.#knowsDeletes)) &&
         !this.#inForce.has(ruleIdOf(tombstone) ?? '') &&
-        !kept.some(
-          ({ tombstoneSeq, minTimeMs, maxTimeMs }) =>
-            tombstone.seq > tombstoneSeq && tombstone.startMs <= maxTimeMs && tombstone.endMs >= minTimeMs,
-        ),
+        !kept.some((part) => isPending(tombstone, part)),
     );
     if (remove.length === 0 && expired.length === 0) return undefined;
     return {

@@ -1,8 +1,8 @@
 // Chooses the compactor's next merge. It gathers what the planner (compact/plan.ts) needs to know about the disk, the memory and the parts.
 import { mib } from '../../base/index.ts';
 import type { Clock, Disk } from '../../ports/index.ts';
-import { mergeBytesMax, type MergePlan, planMerge, planRewrite } from '../compact/plan.ts';
-import type { ManifestState, PartEntry } from '../manifest/manifest-edit.ts';
+import { changedShareMin, type MergePlan, planMerge, planRewrite } from '../compact/plan.ts';
+import type { PartEntry } from '../manifest/manifest-edit.ts';
 import type { DeleteWork } from './delete-work.ts';
 import type { Expiry } from './expiry.ts';
 import type { PartChecks } from './part-checks.ts';
@@ -14,13 +14,14 @@ export interface CompactorMemory {
   readonly partIndexBytesMax: number;
   /** Limit for decoded blocks of the parts that are being merged. */
   readonly mergeCacheBytesMax: number;
+  /** Limit for the inputs of one merge together. */
+  readonly mergeBytesMax: number;
 }
 
 export interface MergeChoiceOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly memory: CompactorMemory;
-  readonly state: ManifestState;
   readonly files: PartFiles;
   readonly checks: PartChecks;
   readonly expiry: Expiry;
@@ -35,40 +36,37 @@ const freeShareMax = 0.8;
 
 export class MergeChoice {
   readonly #options: MergeChoiceOptions;
-  readonly #startedMs: number;
 
   constructor(options: MergeChoiceOptions) {
     this.#options = options;
-    this.#startedMs = options.clock.monotonicMs();
   }
 
   /** The next merge; undefined if there is none. `eager`: everything that can be merged, without waiting for more parts. */
   next(eager: boolean): MergePlan | undefined {
-    const { disk, clock, memory, files, expiry, drops, deletes } = this.#options;
-    const monotonicMs = clock.monotonicMs();
+    const { disk, clock, memory, files, checks, expiry } = this.#options;
     const resting = new Set(expiry.resting());
     return planMerge({
-      parts: this.#soundParts().filter((part) => !resting.has(part)),
+      parts: checks.sound().filter((part) => !resting.has(part)),
       nowMs: clock.nowMs(),
-      ageMs: ({ id }) => monotonicMs - (files.installedMs(id) ?? this.#startedMs),
       eager,
       // The inputs stay on disk until the output is complete.
-      bytesMax: Math.min(mergeBytesMax, disk.freeBytes() * freeShareMax),
+      bytesMax: Math.min(memory.mergeBytesMax, disk.freeBytes() * freeShareMax),
       partsMax: Math.max(2, Math.floor(memory.mergeCacheBytesMax / mergeInputBytes)),
       indexBytesOf: (part) => files.indexMemoryBytes(part),
       indexBytesMax: memory.partIndexBytesMax,
-      mustRewrite: (part) => drops.isMostlyDropped(part, eager) || deletes.holdsDeleted(part),
+      mustRewrite: (part) => this.#hidesEnough(part, eager),
     });
   }
 
   /** The next part that holds deleted samples, including expired parts that have not been removed yet. */
   nextWithDeleted(): MergePlan | undefined {
-    const { clock, deletes } = this.#options;
-    return planRewrite(this.#soundParts(), clock.nowMs(), (part) => deletes.holdsDeleted(part));
+    const { clock, checks, deletes } = this.#options;
+    return planRewrite(checks.sound(), clock.nowMs(), (part) => deletes.hiddenShare(part) > 0);
   }
 
-  #soundParts(): PartEntry[] {
-    const { state, checks } = this.#options;
-    return [...state.parts.values()].filter(({ id }) => !checks.damaged.has(id) && !checks.isSuspect(id));
+  #hidesEnough(part: PartEntry, eager: boolean): boolean {
+    const { drops, deletes } = this.#options;
+    const share = drops.hiddenShare(part, eager) + deletes.hiddenShare(part);
+    return eager ? share > 0 : share >= changedShareMin;
   }
 }

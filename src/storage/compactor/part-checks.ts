@@ -71,6 +71,11 @@ export class PartChecks {
     return this.#damaged;
   }
 
+  /** The present parts, without damaged ones and those that wait for an urgent check. */
+  sound(): PartEntry[] {
+    return [...this.#options.parts().values()].filter(({ id }) => !this.#damaged.has(id) && !this.isSuspect(id));
+  }
+
   isSuspect(id: number): boolean {
     return this.#suspects.has(id);
   }

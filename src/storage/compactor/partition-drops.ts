@@ -1,4 +1,4 @@
-// Finds out what drops of partitions hide in parts: which series a merge leaves out, and which parts should be rewritten because of drops.
+// Finds out what drops of partitions hide in parts: which series a merge leaves out, and how much of each part is hidden.
 import { mib } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
@@ -7,8 +7,6 @@ import { openPart, PartCaches, partitionOf } from '../part/index.ts';
 import { DropIndex } from '../tombstones.ts';
 import { partPath } from './catalog.ts';
 
-/** A part is only rewritten because of drops if they hide at least this share of its samples. */
-const droppedShareMin = 0.1;
 /** Number of parts whose digests may be read between two calls of `tidy`. A large part takes tens of milliseconds. */
 const readsMax = 4;
 
@@ -26,25 +24,25 @@ export class PartitionDrops {
     this.#state = state;
   }
 
-  /** Whether drops hide enough of the part to rewrite it. Otherwise the series stay hidden until the part is merged for another reason. */
-  isMostlyDropped(entry: PartEntry, eager: boolean): boolean {
-    const { drops, tombstoneSeq } = this.#state;
+  /** The share of a part's samples that drops hide. Unless `eager`, it may take some calls until this is known. */
+  hiddenShare(entry: PartEntry, eager: boolean): number {
+    const { drops } = this.#state;
     const pending = new DropIndex(drops.values(), entry.tombstoneSeq);
-    if (pending.isEmpty) return false;
+    if (pending.isEmpty) return 0;
+    const seq = Math.max(...drops.keys());
     let known = this.#hiddenCounts.get(entry.id);
-    if (known?.seq !== tombstoneSeq && (eager || this.#readsCount < readsMax)) {
+    if (known?.seq !== seq && (eager || this.#readsCount < readsMax)) {
       this.#readsCount++;
       const part = openPart(this.#disk, partPath(entry.id), this.#kernel, new PartCaches({ bytesMax: mib }));
       try {
         const dropped = part.digests().filter(({ partition }) => pending.has(partition));
-        known = { seq: tombstoneSeq, samplesCount: dropped.reduce((sum, { count }) => sum + count, 0) };
+        known = { seq, samplesCount: dropped.reduce((sum, { count }) => sum + count, 0) };
         this.#hiddenCounts.set(entry.id, known);
       } finally {
         part.close();
       }
     }
-    if (!known) return false;
-    return known.samplesCount > (eager ? 0 : droppedShareMin * entry.samplesCount);
+    return (known?.samplesCount ?? 0) / entry.samplesCount;
   }
 
   /** Returns a function that tells whether a series is hidden in a part that has applied tombstones up to a number. */

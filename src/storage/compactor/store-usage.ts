@@ -3,7 +3,7 @@
 import { type Matcher, metricNameLabel } from '../../model/index.ts';
 import type { DeleteInForce, StoreUsage, WindowUsage } from '../contracts.ts';
 import type { ManifestState, PartEntry, Tombstone } from '../manifest/manifest-edit.ts';
-import { decodeSelectors } from '../selectors.ts';
+import { isPending, selectorsOf } from '../tombstones.ts';
 
 /** Number of deletes listed, newest first, and length of the text of each. */
 const deletesMax = 100;
@@ -37,18 +37,13 @@ export function usageByWindow(parts: readonly PartEntry[]): WindowUsage[] {
   return [...windows.values()].sort((a, b) => a.startMs - b.startMs || a.endMs - b.endMs);
 }
 
-function describeDelete(
-  { seq, startMs, endMs, rule, fingerprints }: Tombstone,
-  parts: readonly PartEntry[],
-): DeleteInForce {
-  const holding = parts.filter(
-    (part) => part.tombstoneSeq < seq && part.minTimeMs <= endMs && part.maxTimeMs >= startMs,
-  );
-  const selectors = rule ? decodeSelectors(rule.selectors) : [];
+function describeDelete(tombstone: Tombstone, parts: readonly PartEntry[]): DeleteInForce {
+  const { startMs, endMs, fingerprints } = tombstone;
+  const holding = parts.filter((part) => isPending(tombstone, part));
   return {
     startMs,
     endMs,
-    selectors: selectors.map(selectorText),
+    selectors: selectorsOf(tombstone).map(selectorText),
     seriesCount: fingerprints.length / 16,
     partsCount: holding.length,
     partsBytes: holding.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),

@@ -77,7 +77,7 @@ class PartMerger implements SeriesSource {
   #append({ part, position }: Cursor, fingerprint: Uint8Array): void {
     const samples = this.#samples;
     const labels = (): Labels => part.labels(position);
-    const deleted = this.#options.deletedIntervals?.(fingerprint, labels, part.meta.tombstoneSeq) ?? [];
+    const deleted = this.#options.deletedIntervals?.(fingerprint, labels, part.meta) ?? [];
     const lastMs = samples.count > 0 ? present(samples.timestampsMs[samples.count - 1], 'sample') : -Infinity;
     if (deleted.length === 0 && lastMs < part.timeRange(position).minTimeMs) {
       part.read(position, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY, samples);

@@ -147,6 +147,12 @@ export class Part {
     return this.#timelines.holds(this.#series.timelineId(position), startMs, endMs);
   }
 
+  /** The number of a series' samples in the range. Does not decode values. */
+  countOf(position: number, { startMs, endMs }: TimeInterval): number {
+    this.#checkPosition(position);
+    return this.#timelines.view(this.#series.timelineId(position), startMs, endMs).count;
+  }
+
   /** Undefined if all series have samples in the range. */
   #holding(range: TimeInterval | undefined): KeepsTimeline | undefined {
     if (!range || (range.startMs <= this.meta.minTimeMs && range.endMs >= this.meta.maxTimeMs)) return undefined;

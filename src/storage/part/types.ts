@@ -90,11 +90,11 @@ export interface TimeInterval {
 
 /** What a merge should leave out. */
 export interface MergeOptions {
-  /** Deleted intervals of a series, in any order, for an input that has applied tombstones up to `tombstoneSeq`. */
+  /** Deleted intervals of a series, in any order, in one input. */
   readonly deletedIntervals?: (
     fingerprint: Uint8Array,
     labels: () => Labels,
-    tombstoneSeq: number,
+    input: PartMeta,
   ) => readonly TimeInterval[];
   /** Whether a drop hides a series completely, for an input that has applied tombstones up to `tombstoneSeq`. */
   readonly isDropped?: (fingerprint: Uint8Array, tombstoneSeq: number) => boolean;

@@ -1,9 +1,13 @@
 // The deletes and drops of one version of the catalog, prepared for fast lookups in each source. This is done once for each version, so
 // that queries share the decoded selectors and partitions.
-import type { Labels } from '../../model/index.ts';
-import { partitionOf, type TimeInterval } from '../part/index.ts';
+//
+// A part is only asked about the deletes that are pending for it. The compactor limits their number (compactor/delete-work.ts), so a store
+// may have any number of deletes.
+import type { Labels, Matcher } from '../../model/index.ts';
+import type { Tombstone } from '../manifest/manifest-edit.ts';
+import { type Part, partitionOf, type TimeInterval } from '../part/index.ts';
 import type { Catalog } from '../protocol.ts';
-import { DropIndex, TombstoneIndex, unsettledIndex } from '../tombstones.ts';
+import { DropIndex, isPending, type PartSpan, selectorsOf, TombstoneIndex, unsettledIndex } from '../tombstones.ts';
 
 /**
  * Returns the deleted intervals of a series in a source. Undefined if nothing in the source is deleted. `labels` is only called if there
@@ -14,14 +18,16 @@ export type DeletedIntervals = ((fingerprint: Uint8Array, labels: () => Labels) 
 const allTime: readonly TimeInterval[] = [{ startMs: Number.NEGATIVE_INFINITY, endMs: Number.POSITIVE_INFINITY }];
 
 export class Deletions {
-  readonly #catalog: Pick<Catalog, 'tombstones' | 'drops'>;
+  readonly catalog: Pick<Catalog, 'tombstones' | 'drops'>;
   readonly #drops = new Map<number, DropIndex>();
-  readonly #ofParts = new Map<number, DeletedIntervals>();
+  readonly #selectors = new Map<Tombstone, Matcher[][]>();
+  readonly #pending = new WeakMap<PartSpan, readonly Tombstone[]>();
+  readonly #ofParts = new WeakMap<PartSpan, DeletedIntervals>();
   /** For the head. Drops and settled deletes do not apply to it, because all its samples are newer. */
   readonly ofHead: DeletedIntervals;
 
   constructor(catalog: Pick<Catalog, 'tombstones' | 'drops'>) {
-    this.#catalog = catalog;
+    this.catalog = catalog;
     this.ofHead = intervalsOf(unsettledIndex(catalog.tombstones), new DropIndex([], 0));
   }
 
@@ -29,20 +35,63 @@ export class Deletions {
   drops(tombstoneSeq: number): DropIndex {
     let index = this.#drops.get(tombstoneSeq);
     if (!index) {
-      index = new DropIndex(this.#catalog.drops, tombstoneSeq);
+      index = new DropIndex(this.catalog.drops, tombstoneSeq);
       this.#drops.set(tombstoneSeq, index);
     }
     return index;
   }
 
-  /** Everything that is deleted in such a part. */
-  ofPart(tombstoneSeq: number): DeletedIntervals {
-    if (!this.#ofParts.has(tombstoneSeq)) {
-      const tombstones = new TombstoneIndex(this.#catalog.tombstones, tombstoneSeq);
-      this.#ofParts.set(tombstoneSeq, intervalsOf(tombstones, this.drops(tombstoneSeq)));
+  /** The deletes that may hide samples of a part, by their numbers. */
+  pending(span: PartSpan): readonly Tombstone[] {
+    let pending = this.#pending.get(span);
+    if (!pending) {
+      pending = this.catalog.tombstones.filter((each) => isPending(each, span)).sort((a, b) => a.seq - b.seq);
+      this.#pending.set(span, pending);
     }
-    return this.#ofParts.get(tombstoneSeq);
+    return pending;
   }
+
+  /** Everything that is deleted or dropped in a part. */
+  ofPart(span: PartSpan): DeletedIntervals {
+    if (!this.#ofParts.has(span)) {
+      const tombstones = new TombstoneIndex(this.pending(span), (each) => this.selectorsOf(each));
+      this.#ofParts.set(span, intervalsOf(tombstones, this.drops(span.tombstoneSeq)));
+    }
+    return this.#ofParts.get(span);
+  }
+
+  /** The positions of the series of which these deletes hide samples, ascending. Reads only the index and timestamps. */
+  hiddenIn(part: Part, tombstones: readonly Tombstone[]): Uint32Array {
+    const lists = tombstones.flatMap((tombstone) => [
+      ...this.selectorsOf(tombstone).map((matchers) => part.select(matchers, tombstone)),
+      listedIn(part, tombstone),
+    ]);
+    const all = new Uint32Array(lists.reduce((sum, { length }) => sum + length, 0));
+    let at = 0;
+    for (const positions of lists) {
+      all.set(positions, at);
+      at += positions.length;
+    }
+    return all.sort().filter((position, index) => position !== all[index - 1]);
+  }
+
+  selectorsOf(tombstone: Tombstone): Matcher[][] {
+    let selectors = this.#selectors.get(tombstone);
+    if (!selectors) {
+      selectors = selectorsOf(tombstone);
+      this.#selectors.set(tombstone, selectors);
+    }
+    return selectors;
+  }
+}
+
+/** Deletes of early releases list fingerprints, which the index does not have. */
+function listedIn(part: Part, tombstone: Tombstone): Uint32Array {
+  if (tombstone.fingerprints.length === 0) return new Uint32Array(0);
+  const index = new TombstoneIndex([tombstone]);
+  return part
+    .select([], tombstone)
+    .filter((position) => index.intervals(part.fingerprint(position), () => part.labels(position)).length > 0);
 }
 
 function intervalsOf(tombstones: TombstoneIndex, drops: DropIndex): DeletedIntervals {

@@ -10,7 +10,7 @@ import type { HeadFrame } from '../../wasm/index.ts';
 import type { HeadExtent } from '../head/head-postings.ts';
 import { labelsBytesUsual, longTextBytes } from '../label-memory.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
-import { isPartDamage, type Part, partitionOf, type TimeInterval } from '../part/index.ts';
+import { isPartDamage, partitionOf, type TimeInterval } from '../part/index.ts';
 import type { Catalog, GenerationView, HeadSnapshot } from '../protocol.ts';
 import { horizonOf } from '../retention/retention.ts';
 import type { DamagedParts } from './damaged-parts.ts';
@@ -22,6 +22,7 @@ import { membersOfBoth, partitionsOfBitmap, refsInPartitions } from './partition
 import type { HeadView, Reader } from './reader.ts';
 import type { CachedSelection } from './series-list-cache.ts';
 import { type SeriesList, uniteFingerprints, uniteSeries } from './series-list.ts';
+import { ShownLabels } from './shown-labels.ts';
 import { ActiveSource, FrozenSource, PartSource, seriesPerFrame, type Source } from './sources.ts';
 
 /** After this many lookups, other queries of the thread may run. */
@@ -64,8 +65,8 @@ interface Overlap {
 
 /** Reads names or values of labels from parts and heads. */
 interface LabelTexts {
-  /** In order. Only the range and the limit of `request` are used. */
-  ofPart(part: Part, matchers: readonly Matcher[] | undefined, request: ReadLabelRequest): string[];
+  /** In order. */
+  ofPart(shown: ShownLabels, matchers: readonly Matcher[] | undefined): string[];
   ofHead(head: HeadView, extent: HeadExtent): string[];
 }
 
@@ -206,18 +207,18 @@ export class ReadSession {
 
   /**
    * All series of some partitions that may have samples in the range, for replicas to compare or copy. Series without samples read as
-   * empty. `of`: parts and head, or only the head.
+   * empty. `of`: the sources to read.
    */
   async selectPartitions(
     partitions: Uint32Array,
     range: TimeInterval,
     control: ReadControl,
-    of: 'all' | 'head' = 'all',
+    of: 'all' | 'head' | 'parts' = 'all',
   ): Promise<ReplicaSeries[]> {
     const view = await this.#open();
     const startMs = Math.max(range.startMs, view.horizonMs);
     const whole = overlapping(view, startMs, range.endMs);
-    const overlap = { parts: of === 'all' ? whole.parts : [], generations: whole.generations };
+    const overlap = { parts: of === 'head' ? [] : whole.parts, generations: of === 'parts' ? [] : whole.generations };
     if (overlap.generations.length > 0) this.hasReadHead = true;
     const members: Uint32Array<ArrayBufferLike>[] = [];
     for (const entry of overlap.parts) members.push(await this.#reader.positionsOf(entry, partitions));
@@ -321,7 +322,7 @@ export class ReadSession {
   ): Promise<Source[]> {
     const deletions = this.#reader.deletions(catalog);
     const sources: Source[] = parts.map((entry, i) => {
-      const deleted = deletions.ofPart(entry.tombstoneSeq);
+      const deleted = deletions.ofPart(entry);
       const damaged = this.#damaged;
       const onDamage = damaged && ((error: unknown) => damaged.add(entry, error));
       return new PartSource(this.#reader.part(entry), members[i] as Uint32Array, deleted, onDamage);
@@ -408,21 +409,21 @@ export class ReadSession {
   #lookUp({ catalog }: View, { parts, generations }: Overlap, i: number): MemberLookup {
     const deletions = this.#reader.deletions(catalog);
     const entry = parts[i];
-    if (entry) return lookUpInPart(this.#reader.part(entry), deletions.ofPart(entry.tombstoneSeq));
+    if (entry) return lookUpInPart(this.#reader.part(entry), deletions.ofPart(entry));
     const { headId, slot } = generations[i - parts.length] as GenerationView;
     return lookUpInHead(this.#reader.head(headId), slot, deletions.ofHead);
   }
 
   labelNames(request: ReadLabelRequest, control: ReadControl): Promise<string[]> {
     return this.#gather(request, control, {
-      ofPart: (part, matchers, range) => part.labelNames(matchers, range),
+      ofPart: (shown, matchers) => shown.names(matchers),
       ofHead: ({ index }, extent) => index.labelNames(request.selectors, extent),
     });
   }
 
   labelValues(name: string, request: ReadLabelRequest, control: ReadControl): Promise<string[]> {
     return this.#gather(request, control, {
-      ofPart: (part, matchers, range) => part.labelValues(name, matchers, range, range.limit),
+      ofPart: (shown, matchers) => shown.values(name, matchers, request.limit),
       ofHead: ({ index }, extent) => index.labelValues(name, request.selectors, extent),
     });
   }
@@ -430,10 +431,11 @@ export class ReadSession {
   async #gather(request: ReadLabelRequest, control: ReadControl, from: LabelTexts): Promise<string[]> {
     const view = await this.#open();
     const shown = ofShown(view, request);
-    return this.#readWhole(view, shown, (overlap) => this.#gatherOf(overlap, shown, control, from));
+    return this.#readWhole(view, shown, (overlap) => this.#gatherOf(view, overlap, shown, control, from));
   }
 
   #gatherOf(
+    { catalog }: View,
     { parts, generations }: Overlap,
     request: ReadLabelRequest,
     control: ReadControl,
@@ -442,9 +444,9 @@ export class ReadSession {
     const found = new Found(texts, request.limit, control);
     for (const entry of parts) {
       control.check();
-      const part = this.#reader.part(entry);
+      const shown = new ShownLabels(this.#reader.part(entry), entry, this.#reader.deletions(catalog), request);
       for (const matchers of request.selectors.length > 0 ? request.selectors : [undefined]) {
-        for (const text of from.ofPart(part, matchers, request)) found.add(text);
+        for (const text of from.ofPart(shown, matchers)) found.add(text);
       }
     }
     for (const headId of new Set(generations.map((generation) => generation.headId))) {
