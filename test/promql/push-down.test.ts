@@ -24,6 +24,7 @@ const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 1500);
 const engine = new PromqlEngine();
 /** Some of the ranges are longer, and are answered in several. */
 const stretchMs = 1_000_000;
+const inStretches = new PromqlEngine({ stretchMs: 400_000 });
 const unlimited = (): QueryControl => new LimitedQueryControl({ samplesMax: Infinity, bytesMax: Infinity });
 
 function loaded(series: Iterable<DataSeries>): MemoryQueryable {
@@ -139,7 +140,9 @@ function nextAsk(random: SeededRandom, text: string): Ask {
   if (random.below(2) === 0) return (queryable) => engine.instantQuery({ text, timeMs }, queryable, unlimited());
   const stepMs = pick(random, [15_000, 60_000, 47_001, 300_000]);
   const range = { text, startMs: timeMs, endMs: timeMs + stepMs * random.below(60), stepMs };
-  return (queryable) => engine.rangeQuery(range, queryable, unlimited());
+  // Nodes of release 0.2.0 ask for all stretches at once.
+  const asking = pick(random, [engine, inStretches]);
+  return (queryable) => asking.rangeQuery(range, queryable, unlimited());
 }
 
 /** All that is asked for, or a stretch of it. */
@@ -171,6 +174,21 @@ test(`random queries over shares of the series answer as over all of them (seed 
     if (shared.answeredCount > 0 && !shared.hasSelected) pushedCount++;
   }
   assert(pushedCount > queriesCount / 8, `only ${pushedCount} of ${queriesCount} queries did without samples`);
+});
+
+test('other nodes get one request for each stretch, and evaluate all its steps', async () => {
+  const data = makeData(seed);
+  const range = { startMs: dataStartMs, endMs: dataStartMs + 4_000_000, stepMs: 20_000 };
+  for (const text of ['count({__name__=~".+"})', 'max_over_time(count({__name__=~".+"})[1m:7s])']) {
+    const shared = new SharedQueryable(loaded(data), [loaded(data)], ({ reach }) => ({
+      fromMs: reach.startMs - reach.beforeMs,
+      toMs: reach.startMs + (reach.stepsCount - 1) * reach.stepMs + reach.afterMs,
+    }));
+    const query = { text, ...range, lookbackDeltaMs: 30_000 };
+    const found = await outcome((asked) => inStretches.rangeQuery(query, asked, unlimited()), shared);
+    assert.deepEqual(found, await outcome((asked) => engine.rangeQuery(query, asked, unlimited()), loaded(data)));
+    assert.deepEqual([shared.answeredCount, shared.hasSelected], [10, false], text);
+  }
 });
 
 test('groups of topk come in the order of their first series, though it may not be among the best', async () => {

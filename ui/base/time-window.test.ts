@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { stepFor, timesOf, windowOf } from './time-window.ts';
 
 test('a step is round, and as long as the range needs', () => {
-  const steps = [300, 3_600, 86_400, 30 * 86_400, 3_650 * 86_400].map(stepFor);
+  const steps = [300, 3_600, 86_400, 30 * 86_400, 3_650 * 86_400].map((rangeS) => stepFor(rangeS));
   assert.deepEqual(steps, [1, 15, 300, 10_800, 2 * 604_800]);
 });
 
@@ -17,4 +17,12 @@ test('steps stay at the same times while the end moves on', () => {
 test('no chosen step asks for more than a node answers', () => {
   const window = windowOf(30 * 86_400, 1e9, 1);
   assert.ok(timesOf(window).length <= 11_000);
+});
+
+test('steps of long ranges lie on whole hours, also if a chosen step has to be widened', () => {
+  const isOnHours = (days: number, stepS?: number): boolean =>
+    Object.values(windowOf(days * 86_400, 1_800_001_234.5, stepS)).every((seconds) => seconds % 3_600 === 0);
+  for (const days of [7, 12.3, 30, 90, 365, 3_650]) assert.ok(isOnHours(days), `${days} days`);
+  for (const days of [365, 1_000, 3_650]) assert.ok(isOnHours(days, 60), `${days} days by a minute`);
+  assert.equal(windowOf(30 * 86_400, 1e9, 5_400).stepS, 5_400, 'a chosen step that the node answers stays');
 });

@@ -64,6 +64,17 @@ test('an abandoned attempt frees its memory', async () => {
   assert.equal(opened.count, 0);
 });
 
+test('reads that share a survey share a snapshot, and a new survey gets a new one', async () => {
+  const { session, opened } = sessionOver([1, 1, 2, 2].flatMap((surveyNumber) => [{ ...plan, surveyNumber }, end]));
+  session.expectStretches();
+  for (const expected of [1, 1, 2, 2]) {
+    await session.select([request], new LimitedQueryControl());
+    assert.equal(opened.count, expected);
+  }
+  session.close();
+  assert.equal(opened.count, 0);
+});
+
 test('if a read fails, or gets its plan after the query has ended, its snapshot of the storage is closed', async () => {
   const failing = sessionOver([plan, Promise.reject(new TimbalaError('READ_UNSETTLED', 'of late'))]);
   await assert.rejects(failing.session.select([request], new LimitedQueryControl()), { code: 'READ_UNSETTLED' });
