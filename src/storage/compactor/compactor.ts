@@ -35,6 +35,7 @@ import { StateFiles } from '../state/state-files.ts';
 import { renewStore } from '../state/store-identity.ts';
 import { unsettledIndex } from '../tombstones.ts';
 import { CatalogVersions, partPath } from './catalog.ts';
+import { CorrectionWork } from './correction-work.ts';
 import { DeleteWork } from './delete-work.ts';
 import { Expiry } from './expiry.ts';
 import { FlushSource, windowsToFlush } from './flush-source.ts';
@@ -86,6 +87,8 @@ export class Compactor {
   readonly #expiry: Expiry;
   readonly #checks: PartChecks;
   readonly #deletes: DeleteWork;
+  /** Only members of a cluster compare digests. */
+  readonly #corrections: CorrectionWork | undefined;
   readonly #choice: MergeChoice;
   readonly #work: WorkUnderWay;
   /** For one version of the catalog. */
@@ -165,6 +168,7 @@ export class Compactor {
       checks: this.#checks,
     };
     this.#deletes = new DeleteWork({ ...shared, commit: (edit) => this.#commit(edit) });
+    this.#corrections = options.isReplica ? new CorrectionWork({ ...shared, files: this.#files }) : undefined;
     this.#choice = new MergeChoice({
       ...shared,
       memory: this.#memory,
@@ -290,6 +294,9 @@ export class Compactor {
     await runWithPauses(this.#options.clock, this.#deletes.survey());
     const plan = this.#choice.next(eager);
     if (plan) await this.#mergeAsWork(plan);
+    // An eager run merges first, which leaves less to correct.
+    if (this.#corrections && !(eager && plan))
+      await runWithPauses(this.#options.clock, this.#corrections.update(eager));
     return plan !== undefined;
   }
 

@@ -131,11 +131,11 @@ function* measure(part: Part, entry: PartEntry, deletions: Deletions, known: Hid
   yield;
   if (!first) return { seq, firstSeq, share };
   const all = { startMs: entry.minTimeMs, endMs: entry.maxTimeMs };
-  const deleted = deletions.ofPart(entry);
+  const deleted = deletions.tombstonesOf(entry);
   let samplesCount = 0;
   let seriesCount = 0;
   for (const position of deletions.hiddenIn(part, pending)) {
-    const intervals = deleted?.(part.fingerprint(position), () => part.labels(position)) ?? [];
+    const intervals = deleted.intervals(part.fingerprint(position), () => part.labels(position));
     const leftCount = undeletedRanges(all, intervals).reduce((sum, left) => sum + part.countOf(position, left), 0);
     samplesCount += part.countOf(position, all) - leftCount;
     if (leftCount === 0) seriesCount++;

@@ -1,8 +1,7 @@
 // Lets replicas read this node's samples by partition: digests of windows, and the samples themselves. Both contain every sample once and
 // no deleted ones.
 //
-// Digests are computed from the samples. The digests stored in parts would count a sample twice if two parts hold it
-// (docs/formats/digests.md). A partition has only a few series, so this is cheap.
+// Digests of windows are computed from the samples. Totals over longer times come from the digests that parts store (digest-totals.ts).
 //
 // All samples behind an answer are on disk, because peers take a digest as proof that they are stored.
 import { kib, present, windowMs } from '../../base/index.ts';

@@ -1,28 +1,25 @@
 // Computes digests of many partitions over a long time. Each sample counts once, even if several sources hold it.
 //
-// Parts store digests of their partitions. Adding them up could count a sample twice, if two sources have samples of a partition in the
-// same window. So a stored digest is only used if no other source has samples of its partition in that window. Everything else is read.
+// A group of parts (part-groups.ts) that lies wholly in the range counts with its stored digests, less its correction. Samples are only
+// read from the head, from groups that the range cuts, and from parts at the times at which the head has late samples.
 import { type Digest, SampleBuffer } from '../../model/index.ts';
-import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { partitionOf, type TimeInterval } from '../part/index.ts';
-import type { Catalog } from '../protocol.ts';
+import { lowerBound } from '../part/slots.ts';
+import type { Deletions } from '../reader/deletions.ts';
 import type { Reader } from '../reader/reader.ts';
 import type { ReadControl, ReadSession } from '../reader/session.ts';
-import { chunkPartitions, chunksOf, piecesOf } from './pieces.ts';
+import { computeCorrection, type CorrectionInput, DigestSums } from './correction.ts';
+import { CorrectionFiles } from './correction-files.ts';
+import { groupsOf, needsCorrection, newestSeqOf, type PartGroup } from './part-groups.ts';
+import { chunkPartitions, chunksOf } from './pieces.ts';
 
-interface Total {
-  samplesCount: number;
-  sum: bigint;
-}
-
-/** A stretch of time with all parts in it. Their windows lie in one another, and no other part overlaps it. Half-open. */
-interface Stretch {
-  readonly startMs: number;
+/** Where the head has samples at the times of a group. */
+interface Late {
+  readonly partitions: Set<number>;
+  startMs: number;
   endMs: number;
-  readonly parts: PartEntry[];
 }
 
-const sumMask = (1n << 128n) - 1n;
 const unlimited: ReadControl = { check: () => undefined, addBytes: () => undefined };
 
 /**
@@ -37,21 +34,20 @@ export async function digestTotals(
   const session = reader.openSession();
   try {
     const totals = new Totals(reader, session, partitions);
-    await totals.add(startMs, endMs);
+    await totals.add({ startMs, endMs: endMs - 1 });
     // This covers all samples that the session has shown.
     if (session.hasReadHead) await reader.ingester.call('sync', {});
-    return totals.digests;
+    return Array.from(partitions, (partition) => totals.sums.of(partition));
   } finally {
     session.close();
   }
 }
 
 class Totals {
-  readonly digests: Total[];
+  readonly sums = new DigestSums();
   readonly #reader: Reader;
   readonly #session: ReadSession;
   readonly #partitions: Uint32Array;
-  readonly #indexOf = new Map<number, number>();
   readonly #samples = new SampleBuffer();
   #chunkLength = 1;
 
@@ -59,112 +55,114 @@ class Totals {
     this.#reader = reader;
     this.#session = session;
     this.#partitions = partitions;
-    this.digests = Array.from(partitions, () => ({ samplesCount: 0, sum: 0n }));
-    for (const [index, partition] of partitions.entries()) this.#indexOf.set(partition, index);
   }
 
-  async add(startMs: number, endMs: number): Promise<void> {
+  async add(asked: TimeInterval): Promise<void> {
     this.#chunkLength = chunkPartitions(await this.#session.seriesCountMax());
     const { catalog, horizonMs } = await this.#session.extent();
-    const whole = stretchesOf(catalog.parts).filter(
-      (stretch) =>
-        stretch.startMs >= startMs &&
-        stretch.endMs <= endMs &&
-        stretch.parts.every((part) => part.minTimeMs >= horizonMs && !hasPendingTombstones(part, catalog)),
-    );
-    const inHead = await this.#headPartitions(whole);
-    let restMs = startMs;
-    for (const [index, stretch] of whole.entries()) {
-      await this.#read(this.#partitions, { startMs: restMs, endMs: stretch.startMs - 1 });
-      const unclear = this.#addFromParts(stretch.parts, catalog, inHead[index] ?? new Set());
-      await this.#read(unclear, { startMs: stretch.startMs, endMs: stretch.endMs - 1 });
-      restMs = stretch.endMs;
+    const range = { ...asked, startMs: Math.max(asked.startMs, horizonMs) };
+    const groups = groupsOf(catalog.parts).filter((each) => each.startMs <= range.endMs && each.endMs >= range.startMs);
+    const inHead = await this.#addHead(range, groups);
+    for (const group of groups) {
+      if (group.startMs < range.startMs || group.endMs > range.endMs) {
+        const cut = { startMs: Math.max(group.startMs, range.startMs), endMs: Math.min(group.endMs, range.endMs) };
+        await this.#read(this.#partitions, cut, 'all', 'add');
+        continue;
+      }
+      await this.#addStored(group, this.#reader.deletions(catalog));
+      const late = inHead.get(group);
+      if (!late) continue;
+      // Late samples may repeat or replace samples of parts.
+      const partitions = Uint32Array.from(late.partitions).sort();
+      await this.#read(partitions, late, 'all', 'add');
+      await this.#read(partitions, late, 'parts', 'subtract');
     }
-    await this.#read(this.#partitions, { startMs: restMs, endMs: endMs - 1 });
   }
 
-  /** For each stretch, the partitions for which the head has samples in it. */
-  async #headPartitions(stretches: readonly Stretch[]): Promise<Set<number>[]> {
-    const found = stretches.map(() => new Set<number>());
-    const [first, last] = [stretches[0], stretches.at(-1)];
-    if (!first || !last) return found;
-    const range = { startMs: first.startMs, endMs: last.endMs - 1 };
-    for (const chunk of chunksOf(this.#partitions, this.#chunkLength)) {
-      for (const series of await this.#session.selectPartitions(chunk, range, unlimited, 'head')) {
-        series.read(this.#samples);
-        const { timestampsMs, count } = this.#samples;
-        if (count === 0) continue;
-        const partition = partitionOf(series.fingerprint);
-        let at = 0;
-        for (const [index, { startMs, endMs }] of stretches.entries()) {
-          while (at < count && (timestampsMs[at] as number) < startMs) at++;
-          if (at < count && (timestampsMs[at] as number) < endMs) found[index]?.add(partition);
-        }
+  /** Adds the samples of the head that lie outside all groups. Returns where the others lie. */
+  async #addHead(range: TimeInterval, groups: readonly PartGroup[]): Promise<Map<PartGroup, Late>> {
+    const found = new Map<PartGroup, Late>();
+    await this.#visit(this.#partitions, range, 'head', (fingerprint) => {
+      const timestampsMs = this.#samples.timestampsMs;
+      const { count } = this.#samples;
+      const partition = partitionOf(fingerprint);
+      let at = 0;
+      for (const group of groups) {
+        if (at === count) return;
+        if (group.endMs < (timestampsMs[at] as number)) continue;
+        const from = lowerBound(timestampsMs, at, count, group.startMs);
+        this.sums.add(partition, this.#digestOf(fingerprint, at, from));
+        at = lowerBound(timestampsMs, from, count, group.endMs + 1);
+        if (at === from) continue;
+        const late = found.get(group) ?? { partitions: new Set(), startMs: Infinity, endMs: -Infinity };
+        found.set(group, late);
+        late.partitions.add(partition);
+        late.startMs = Math.min(late.startMs, timestampsMs[from] as number);
+        late.endMs = Math.max(late.endMs, timestampsMs[at - 1] as number);
       }
-      await this.#reader.breathe();
-    }
+      this.sums.add(partition, this.#digestOf(fingerprint, at, count));
+    });
     return found;
   }
 
-  /** Adds the digests of partitions that only one part holds. Returns the other partitions, ascending, which must be read. */
-  #addFromParts(parts: readonly PartEntry[], catalog: Catalog, inHead: ReadonlySet<number>): Uint32Array {
-    const alone = new Map<number, Digest>();
-    const unclear = new Set(inHead);
-    for (const entry of parts) {
-      const drops = this.#reader.deletions(catalog).drops(entry.tombstoneSeq);
-      for (const { partition, count, sum } of this.#reader.part(entry).digestsOf(this.#partitions)) {
-        if (drops.has(partition)) continue;
-        if (alone.has(partition)) unclear.add(partition);
-        alone.set(partition, { samplesCount: count, sum });
+  async #addStored(group: PartGroup, deletions: Deletions): Promise<void> {
+    const dropped = deletions.drops(newestSeqOf(group));
+    const partitions = this.#partitions.filter((partition) => !dropped.has(partition));
+    if (partitions.length === 0) return;
+    for (const entry of group.parts) {
+      const drops = deletions.drops(entry.tombstoneSeq);
+      for (const { partition, count, sum } of this.#reader.part(entry).digestsOf(partitions)) {
+        if (!drops.has(partition)) this.sums.add(partition, { samplesCount: count, sum });
       }
+      await this.#reader.breathe();
     }
-    for (const [partition, digest] of alone) if (!unclear.has(partition)) this.#add(partition, digest);
-    return Uint32Array.from(unclear).sort();
+    if (!needsCorrection(group, deletions)) return;
+    const files = new CorrectionFiles(this.#reader.disk);
+    const stored = files.find({ group, deletions, open: (entry) => this.#reader.part(entry) });
+    const correction = stored ?? (await this.#computeCorrection(group, deletions, partitions));
+    for (const partition of partitions) this.sums.subtract(partition, correction.of(partition));
   }
 
-  #add(partition: number, { samplesCount, sum }: Digest): void {
-    const total = this.digests[this.#indexOf.get(partition) ?? -1];
-    if (!total) return;
-    total.samplesCount += samplesCount;
-    total.sum = (total.sum + sum) & sumMask;
+  /** For a group whose correction the compactor has not written yet. */
+  async #computeCorrection(group: PartGroup, deletions: Deletions, partitions: Uint32Array): Promise<DigestSums> {
+    const reader = this.#reader;
+    const inputs: CorrectionInput[] = [];
+    for (const entry of group.parts) {
+      inputs.push({ entry, part: reader.part(entry), positions: await reader.positionsOf(entry, partitions) });
+    }
+    const sumOf = (fingerprint: Uint8Array, samples: SampleBuffer): bigint =>
+      reader.digestOf(fingerprint, samples, 0, samples.count);
+    for (const steps = computeCorrection({ group, inputs, deletions, sumOf }); ; await reader.breathe()) {
+      const step = steps.next();
+      if (step.done) return step.value;
+    }
   }
 
-  /** Reads the samples of some partitions in a range, and adds their digests. */
-  async #read(partitions: Uint32Array, range: TimeInterval): Promise<void> {
-    if (partitions.length === 0 || range.startMs > range.endMs) return;
-    for (const piece of await piecesOf(this.#session, range)) {
-      for (const chunk of chunksOf(partitions, this.#chunkLength)) {
-        for (const series of await this.#session.selectPartitions(chunk, piece, unlimited)) {
-          series.read(this.#samples);
-          const { count } = this.#samples;
-          if (count === 0) continue;
-          const { fingerprint } = series;
-          const sum = this.#reader.digestOf(fingerprint, this.#samples, 0, count);
-          this.#add(partitionOf(fingerprint), { samplesCount: count, sum });
-        }
-        await this.#reader.breathe();
+  /** Reads the samples of some partitions, and adds or subtracts their digests. */
+  #read(partitions: Uint32Array, range: TimeInterval, of: 'all' | 'parts', how: 'add' | 'subtract'): Promise<void> {
+    return this.#visit(partitions, range, of, (fingerprint) => {
+      this.sums[how](partitionOf(fingerprint), this.#digestOf(fingerprint, 0, this.#samples.count));
+    });
+  }
+
+  /** Calls `visit` for each series, while its samples are in `#samples`. */
+  async #visit(
+    partitions: Uint32Array,
+    range: TimeInterval,
+    of: 'all' | 'head' | 'parts',
+    visit: (fingerprint: Uint8Array) => void,
+  ): Promise<void> {
+    for (const chunk of chunksOf(partitions, this.#chunkLength)) {
+      for (const series of await this.#session.selectPartitions(chunk, range, unlimited, of)) {
+        series.read(this.#samples);
+        visit(series.fingerprint);
       }
+      await this.#reader.breathe();
     }
   }
-}
 
-/** Windows nest, so if the windows of two parts overlap, one lies in the other. */
-function stretchesOf(parts: readonly PartEntry[]): Stretch[] {
-  const stretches: Stretch[] = [];
-  for (const part of parts.toSorted((a, b) => a.startMs - b.startMs || b.endMs - a.endMs)) {
-    const last = stretches.at(-1);
-    if (last && part.startMs < last.endMs) {
-      last.parts.push(part);
-      last.endMs = Math.max(last.endMs, part.endMs);
-    } else {
-      stretches.push({ startMs: part.startMs, endMs: part.endMs, parts: [part] });
-    }
+  #digestOf(fingerprint: Uint8Array, from: number, to: number): Digest {
+    const sum = to > from ? this.#reader.digestOf(fingerprint, this.#samples, from, to) : 0n;
+    return { samplesCount: to - from, sum };
   }
-  return stretches;
-}
-
-function hasPendingTombstones(part: PartEntry, { tombstones }: Catalog): boolean {
-  return tombstones.some(
-    ({ seq, startMs, endMs }) => seq > part.tombstoneSeq && startMs <= part.maxTimeMs && endMs >= part.minTimeMs,
-  );
 }

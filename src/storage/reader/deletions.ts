@@ -22,7 +22,7 @@ export class Deletions {
   readonly #drops = new Map<number, DropIndex>();
   readonly #selectors = new Map<Tombstone, Matcher[][]>();
   readonly #pending = new WeakMap<PartSpan, readonly Tombstone[]>();
-  readonly #ofParts = new WeakMap<PartSpan, DeletedIntervals>();
+  readonly #ofParts = new WeakMap<PartSpan, TombstoneIndex>();
   /** For the head. Drops and settled deletes do not apply to it, because all its samples are newer. */
   readonly ofHead: DeletedIntervals;
 
@@ -53,11 +53,17 @@ export class Deletions {
 
   /** Everything that is deleted or dropped in a part. */
   ofPart(span: PartSpan): DeletedIntervals {
-    if (!this.#ofParts.has(span)) {
-      const tombstones = new TombstoneIndex(this.pending(span), (each) => this.selectorsOf(each));
-      this.#ofParts.set(span, intervalsOf(tombstones, this.drops(span.tombstoneSeq)));
+    return intervalsOf(this.tombstonesOf(span), this.drops(span.tombstoneSeq));
+  }
+
+  /** The same without drops. */
+  tombstonesOf(span: PartSpan): TombstoneIndex {
+    let index = this.#ofParts.get(span);
+    if (!index) {
+      index = new TombstoneIndex(this.pending(span), (each) => this.selectorsOf(each));
+      this.#ofParts.set(span, index);
     }
-    return this.#ofParts.get(span);
+    return index;
   }
 
   /** The positions of the series of which these deletes hide samples, ascending. Reads only the index and timestamps. */

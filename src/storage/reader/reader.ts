@@ -3,7 +3,7 @@
 import { LRUCache } from 'lru-cache';
 import { hasCode, mib, present, RpcPeer, type Served } from '../../base/index.ts';
 import { encodeLabels, type Labels, type SampleBuffer } from '../../model/index.ts';
-import type { Channel } from '../../ports/index.ts';
+import type { Channel, Disk } from '../../ports/index.ts';
 import { HeadReader, PagesKernel } from '../../wasm/index.ts';
 import type { StoragePorts, TsdbStatus } from '../contracts.ts';
 import { HeadIndex } from '../head/head-postings.ts';
@@ -40,6 +40,7 @@ export interface HeadView {
 export class Reader {
   readonly ingester: RpcPeer<IngesterForReader>;
   readonly lists: SeriesListCache;
+  readonly disk: Disk;
   readonly #options: ReaderOptions;
   readonly #kernel: PagesKernel;
   readonly #caches: PartCaches;
@@ -87,6 +88,7 @@ export class Reader {
     this.#cacheBytesMax = options.caches?.bytesMax ?? cacheBytesUsual;
     this.lists = new SeriesListCache(Math.ceil(listsShare * this.#cacheBytesMax));
     this.#caches = new PartCaches({ ...options.caches, onCorrupt: (path) => this.#suspect(path) });
+    this.disk = options.disk;
     this.ingester = new RpcPeer<IngesterForReader>(options.ingester);
     this.#reportVersions();
   }
