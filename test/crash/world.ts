@@ -56,7 +56,7 @@ const smallWire = { bodyBytesMax: 256 * kib, decompressedBytesMax: 256 * kib, ca
 export const startMs = Date.UTC(2026, 5, 3, 10, 0);
 export const labelsOf = (series: number): Labels => Labels.of({ __name__: `m${series % 3}`, series: `${series}` });
 
-const quietLog: Log = {
+export const quietLog: Log = {
   debug: () => undefined,
   info: () => undefined,
   warn: () => undefined,

@@ -39,3 +39,14 @@ test('each of thousands of keys finds its own block', () => {
   for (const block of blocks) caches.set(block.key, block);
   for (const block of [...blocks, ...blocks.toReversed()]) assert.equal(caches.get(block.key), block);
 });
+
+test('a thread can open any number of files in its life, and none gets the serial of one that is still open', () => {
+  const caches = new PartCaches({ bytesMax: 200 });
+  const open = caches.takeSerial();
+  for (let i = 0; i < 2200; i++) {
+    const serials = new Set(Array.from({ length: 1000 }, () => caches.takeSerial()));
+    assert.ok(serials.size === 1000 && !serials.has(open));
+    assert.ok(Number.isSafeInteger((Math.max(...serials) + 1) * 2 ** 32 - 1));
+    caches.forget(serials);
+  }
+});

@@ -26,6 +26,11 @@ export interface Cached {
   free?(): void;
 }
 
+/** Keeps what it has read last outside the cache, because a scan needs it many times in a row. */
+export interface Holder {
+  letGo(): void;
+}
+
 /** A file that is opened when it is first read. It may be closed to open others, and is then opened again. */
 export interface LazyFile {
   readonly disk: Disk;
@@ -34,6 +39,11 @@ export interface LazyFile {
 
 /** Enough for a few hundred series over a month. */
 const samplesBytesUsual = 32 * mib;
+
+/** Keys must be exact numbers, which allows for this many serials with 2³² blocks each. */
+const serialsMax = 2 ** 21;
+/** What holders may keep when no read is under way, as a share of the cache's limit. */
+const heldShare = 1 / 12;
 
 const recentBits = 10;
 
@@ -93,22 +103,46 @@ export class PartCaches {
   readonly onCorrupt: (path: string) => void;
   /** Least recently used first. */
   readonly #open = new Map<LazyFile, DiskFile>();
-  #nextSerial = 1;
+  readonly #serialsInUse = new Set<number>();
+  #lastSerial = 0;
+  readonly #heldBytesMax: number;
+  #holders: Holder[] = [];
+  #heldBytes = 0;
 
   constructor(options: PartCachesOptions = {}) {
     const bytesMax = options.bytesMax ?? 256 * mib;
     const samplesBytesMax = Math.ceil(Math.min(samplesBytesUsual, bytesMax / 2));
     this.samples = new BlockCache(samplesBytesMax);
     this.#blocks = new BlockCache(bytesMax - samplesBytesMax);
+    this.#heldBytesMax = heldShare * bytesMax;
     this.#openFilesMax = options.openFilesMax ?? 256;
     this.onCorrupt = options.onCorrupt ?? (() => undefined);
   }
 
-  /** Returns a new serial number. Keys are serial · 2³² + n, for up to 2³² blocks. */
+  /** Returns a serial number that is not in use, until it is given to `forget`. Keys are serial · 2³² + n, for up to 2³² blocks. */
   takeSerial(): number {
-    // Keys must be exact numbers, which allows for 2²¹ serials with 2³² blocks each.
-    assert(this.#nextSerial < 2 ** 21, 'a cache has served two million files; it is time for a new one');
-    return this.#nextSerial++;
+    assert(this.#serialsInUse.size < serialsMax, 'fewer than two million files are in use at a time');
+    do this.#lastSerial = (this.#lastSerial + 1) % serialsMax;
+    while (this.#serialsInUse.has(this.#lastSerial));
+    this.#serialsInUse.add(this.#lastSerial);
+    return this.#lastSerial;
+  }
+
+  /** To be called when a holder begins to keep about `sizeBytes`. It keeps them until `trim` tells it to let go. */
+  hold(holder: Holder, sizeBytes: number): void {
+    this.#holders.push(holder);
+    this.#heldBytes += sizeBytes;
+  }
+
+  /**
+   * Lets all holders go if they keep too much. Otherwise each of the hundreds of parts that a thread has read would keep a megabyte for
+   * good. To be called between reads: one that takes turns between many parts needs all their holders.
+   */
+  trim(): void {
+    if (this.#heldBytes <= this.#heldBytesMax) return;
+    for (const holder of this.#holders) holder.letGo();
+    this.#holders = [];
+    this.#heldBytes = 0;
   }
 
   get(key: number): Cached | undefined {
@@ -128,8 +162,9 @@ export class PartCaches {
     return this.#open.size;
   }
 
-  /** Removes all blocks whose keys have one of these serial numbers. */
+  /** Removes all blocks whose keys have one of these serial numbers, which must not be used any more. */
   forget(serials: ReadonlySet<number>): void {
+    for (const serial of serials) this.#serialsInUse.delete(serial);
     this.#blocks.forget(serials);
     this.samples.forget(serials);
   }

@@ -1,7 +1,7 @@
 // Search trees over blocks, which are written once (docs/formats/index.md, "Trees"). Leaves hold the entries. The fences above them store
 // the first ordinal of each child, and in some trees its first key. The root is in the part's footer, which stays in memory.
 import { ByteReader, ByteWriter, present, type TimbalaError } from '../../base/index.ts';
-import type { Cached } from './block-cache.ts';
+import type { Cached, Holder, PartCaches } from './block-cache.ts';
 import { type BlockFile, type BlockFileWriter, blockKind, type BlockPointer } from './block-file.ts';
 
 /** Size limit for a block of fences, and therefore for a root. */
@@ -158,7 +158,7 @@ interface LeafPointer extends BlockPointer {
 export type LeafDecoder<L extends Leaf> = (payload: Uint8Array, firstOrdinal: number) => L;
 
 /** Reads a tree. Its leaves are in `leafFile`, its fences in `fencesFile`. */
-export class BlockTree<L extends Leaf> {
+export class BlockTree<L extends Leaf> implements Holder {
   readonly #leafFile: BlockFile;
   readonly #fencesFile: BlockFile;
   readonly #kind: number;
@@ -175,6 +175,15 @@ export class BlockTree<L extends Leaf> {
     this.#root = new Fences(root);
   }
 
+  get caches(): PartCaches {
+    return this.#leafFile.caches;
+  }
+
+  /** A key of the cache that no block has, for something that is derived from this tree. It is forgotten with the tree's file. */
+  get spareKey(): number {
+    return (this.#leafFile.serial + 1) * 2 ** 32 - 1 - this.#kind;
+  }
+
   get isEmpty(): boolean {
     return this.#root.ordinals.length === 0;
   }
@@ -187,8 +196,13 @@ export class BlockTree<L extends Leaf> {
     if (ordinal < leaf.firstOrdinal || ordinal >= leaf.firstOrdinal + leaf.count) {
       throw this.corrupt(ordinal, `entry ${ordinal} of section ${this.#kind} is missing`);
     }
+    if (!last) this.#leafFile.caches.hold(this, leaf.sizeBytes);
     this.#last = leaf;
     return leaf;
+  }
+
+  letGo(): void {
+    this.#last = undefined;
   }
 
   /** The leaf that contains this key, if any does. The tree must not be empty. */

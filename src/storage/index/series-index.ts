@@ -1,8 +1,9 @@
 // Finds the series of a part that match given matchers, and reads their labels (docs/formats/index.md). It reads blocks through the shared
-// cache, and keeps only the roots and a few small caches itself. Positions are ranks in label order.
+// cache, and keeps more only until that cache is trimmed. Positions are ranks in label order.
 import { ByteReader, ByteWriter, kib, TimbalaError } from '../../base/index.ts';
 import { Labels, type Matcher } from '../../model/index.ts';
 import { listedBytes, longTextBytes } from '../label-memory.ts';
+import type { Cached, Holder, PartCaches } from './block-cache.ts';
 import type { BlockTree, Leaf } from './block-tree.ts';
 import { pairKey, postingsBlockBytes } from './index-writer.ts';
 import { decodePostings } from './postings.ts';
@@ -17,7 +18,7 @@ const pairStringsBytesMax = 256 * kib;
 const keptTextBytesPerRow = 128;
 /** Limit for the labels of all series in a leaf. Without it, a small damaged leaf of shared labels could expand to any size. */
 const leafPairsMax = 4 * 1024 * 1024;
-/** Number of matcher results that each part keeps, and the largest result that is kept. Only matchers that had to scan values are kept. */
+/** Number of matcher results that are cached for each part, and the largest one. Only those of matchers that had to scan values are. */
 const matcherResultsMax = 16;
 const matcherResultRunsMax = 65_536;
 
@@ -90,23 +91,35 @@ interface NameRange {
   readonly end: number;
 }
 
+/** The latest results of matchers in one part, the oldest first. They are one entry of the cache. */
+interface MatcherResults extends Cached {
+  readonly byMatcher: ReadonlyMap<string, Runs>;
+}
+
 /** Decides by the timeline whether a series is selected. */
 export type KeepsTimeline = (timelineId: number) => boolean;
 
-export class SeriesIndex {
+export class SeriesIndex implements Holder {
   readonly #trees: SeriesIndexTrees;
   readonly #counts: SeriesIndexCounts;
+  readonly #caches: PartCaches;
   readonly #pairStrings = new Map<number, readonly [name: string, value: string]>();
   #pairStringsBytes = 0;
-  readonly #matcherResults = new Map<string, Runs>();
   /** The series that a function selects from all series. A dashboard asks for several labels over the same range. */
-  readonly #keptOfAll = new WeakMap<KeepsTimeline, Runs>();
+  #keptOfAll = new WeakMap<KeepsTimeline, Runs>();
   /** The last row that `labelBytes` wrote: its pairs, and the offset at which each ends. */
   readonly #walk = { ids: [] as number[], ends: [] as number[], bytes: new ByteWriter() };
 
   constructor(trees: SeriesIndexTrees, counts: SeriesIndexCounts) {
     this.#trees = trees;
     this.#counts = counts;
+    this.#caches = trees.series.caches;
+  }
+
+  letGo(): void {
+    this.#pairStrings.clear();
+    this.#pairStringsBytes = 0;
+    this.#keptOfAll = new WeakMap();
   }
 
   labels(position: number): Labels {
@@ -172,6 +185,7 @@ export class SeriesIndex {
     const nameId = leaf.nameIds[index] as number;
     const names = this.#trees.names.leafAt(nameId);
     const pair = [names.names.get(nameId - names.firstOrdinal), leaf.values.get(index)] as const;
+    if (this.#pairStringsBytes === 0) this.#caches.hold(this, pairStringsBytesMax);
     this.#pairStringsBytes += listedBytes(pair[1]);
     if (this.#pairStringsBytes > pairStringsBytesMax) {
       this.#pairStrings.clear();
@@ -199,7 +213,9 @@ export class SeriesIndex {
       else kept.push(position, position + 1);
     });
     const runs = Uint32Array.from(kept);
-    if (matchers.length === 0) this.#keptOfAll.set(keeps, runs);
+    if (matchers.length > 0) return runs;
+    this.#keptOfAll.set(keeps, runs);
+    this.#caches.hold(this, runs.byteLength);
     return runs;
   }
 
@@ -276,7 +292,7 @@ export class SeriesIndex {
   /** Finds the series whose values decide the matcher, by testing all values that may. */
   #scanValues(range: NameRange, matcher: Matcher): Runs {
     const key = matcher.toString();
-    const known = this.#matcherResults.get(key);
+    const known = this.#matcherResults()?.byMatcher.get(key);
     if (known) return known;
     const excluding = matcher.matchesEmpty;
     // If the matcher has a prefix, only values with that prefix can match. This does not help when looking for values that do not match.
@@ -287,13 +303,19 @@ export class SeriesIndex {
     });
     const runs = unite(lists, this.#counts.series);
     if (runs.length <= matcherResultRunsMax) {
-      for (const oldest of this.#matcherResults.keys()) {
-        if (this.#matcherResults.size < matcherResultsMax) break;
-        this.#matcherResults.delete(oldest);
-      }
-      this.#matcherResults.set(key, runs);
+      const kept = [...(this.#matcherResults()?.byMatcher ?? []), [key, runs] as const].slice(-matcherResultsMax);
+      const sizeBytes = kept.reduce(
+        (bytes, [text, each]) => bytes + listedBytes(text) + each.buffer.byteLength + 256,
+        0,
+      );
+      const results: MatcherResults = { byMatcher: new Map(kept), sizeBytes };
+      this.#caches.set(this.#trees.series.spareKey, results);
     }
     return runs;
+  }
+
+  #matcherResults(): MatcherResults | undefined {
+    return this.#caches.get(this.#trees.series.spareKey) as MatcherResults | undefined;
   }
 
   /** Calls `visit` for the values of a name that begin with `prefix`, in order. */

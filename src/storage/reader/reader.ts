@@ -151,6 +151,7 @@ export class Reader {
 
   /** Throws PART_CORRUPT. */
   part(entry: PartEntry): Part {
+    this.#caches.trim();
     let part = this.#parts.get(entry.id);
     if (part) return part;
     const directory = `parts/${entry.id}`;
