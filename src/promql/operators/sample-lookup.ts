@@ -1,5 +1,5 @@
 // Finds the samples of a series that belong to each step of a grid. Series of one target share their timestamps
-// (SampleBuffer.timestampsKey), so the indexes are cached by that key, and only the first of these series needs a search.
+// (SampleBuffer.timestampsKey), so the indexes are cached by that key, and only the first two of these series need a search.
 import type { SampleBuffer } from '../../model/index.ts';
 import { type Grid, referenceMs, type Reference } from '../plan/grid.ts';
 import type { TimeRange } from '../queryable.ts';
@@ -16,24 +16,46 @@ interface StepIndexes {
   hasGaps: boolean;
 }
 
-/** The cache of an operator, by timestamps key. */
+/** The memory of an entry of the cache without its indexes. */
+const entryBytes = 64;
+
+/**
+ * The cache of an operator, by timestamps key. Indexes are kept only when a second series has the same timestamps. Each pod has timestamps
+ * of its own, and to make new arrays for it would cost much more than to fill them.
+ */
 class KeptIndexes {
-  readonly #byKey = new Map<object, StepIndexes>();
+  /** Undefined: one series had this key. */
+  readonly #byKey = new Map<object, StepIndexes | undefined>();
+  readonly #scratch: StepIndexes;
+  readonly #fill: (into: StepIndexes, samples: SampleBuffer) => void;
   #bytes = 0;
 
-  get(key: object | undefined): StepIndexes | undefined {
-    return key && this.#byKey.get(key);
+  constructor(count: number, fill: (into: StepIndexes, samples: SampleBuffer) => void) {
+    this.#scratch = makeIndexes(count);
+    this.#fill = fill;
   }
 
-  keep(key: object | undefined, kept: StepIndexes): void {
-    if (!key) return;
-    const { byteLength } = kept.indexes;
-    if (this.#bytes + byteLength > keptBytesMax) {
+  /** If the next call overwrites the result, this removes the key of `samples`, so that no caller keeps anything by the result. */
+  of(samples: SampleBuffer): StepIndexes {
+    const key = samples.timestampsKey;
+    const kept = key && this.#byKey.get(key);
+    if (kept) return kept;
+    const shared = key && this.#byKey.has(key) ? makeIndexes(this.#scratch.indexes.length) : undefined;
+    if (key) this.#keep(key, shared);
+    if (!shared) samples.timestampsKey = undefined;
+    const found = shared ?? this.#scratch;
+    this.#fill(found, samples);
+    return found;
+  }
+
+  #keep(key: object, kept: StepIndexes | undefined): void {
+    const bytes = entryBytes + (kept?.indexes.byteLength ?? 0);
+    if (this.#bytes + bytes > keptBytesMax) {
       this.#byKey.clear();
       this.#bytes = 0;
     }
     this.#byKey.set(key, kept);
-    this.#bytes += byteLength;
+    this.#bytes += bytes;
   }
 }
 
@@ -42,47 +64,37 @@ export class InstantLookup {
   /** The time at which the selector reads, by step. */
   readonly references: Float64Array;
   readonly lookbackDeltaMs: number;
-  readonly #kept = new KeptIndexes();
-  readonly #scratch: StepIndexes;
+  readonly #kept: KeptIndexes;
 
   constructor(reference: Reference, grid: Grid, lookbackDeltaMs: number) {
     this.references = stepReferences(reference, grid);
     this.lookbackDeltaMs = lookbackDeltaMs;
-    this.#scratch = makeIndexes(grid.stepsCount);
+    this.#kept = new KeptIndexes(grid.stepsCount, (into, samples) =>
+      fillInstantIndexes(into, samples, this.references, lookbackDeltaMs),
+    );
   }
 
   /** By step: an index into `samples`, or -1. Valid until the next call. */
   find(samples: SampleBuffer): StepIndexes {
-    const kept = this.#kept.get(samples.timestampsKey);
-    if (kept) return kept;
-    const found = samples.timestampsKey ? makeIndexes(this.references.length) : this.#scratch;
-    fillInstantIndexes(found, samples, this.references, this.lookbackDeltaMs);
-    this.#kept.keep(samples.timestampsKey, found);
-    return found;
+    return this.#kept.of(samples);
   }
 }
 
 /** For range selectors: the samples inside the window (reference − range, reference] of each step. */
 export class WindowLookup {
   readonly references: Float64Array;
-  readonly #rangeMs: number;
-  readonly #kept = new KeptIndexes();
-  readonly #scratch: StepIndexes;
+  readonly #kept: KeptIndexes;
 
   constructor(reference: Reference, grid: Grid, rangeMs: number) {
     this.references = stepReferences(reference, grid);
-    this.#rangeMs = rangeMs;
-    this.#scratch = makeIndexes(2 * grid.stepsCount);
+    this.#kept = new KeptIndexes(2 * grid.stepsCount, ({ indexes }, samples) =>
+      fillWindowBounds(indexes, samples, this.references, rangeMs),
+    );
   }
 
-  /** By step: the first index at 2 × step, the exclusive end at 2 × step + 1. Valid until the next call. */
+  /** By step: the first index at 2 × step, the exclusive end at 2 × step + 1. Valid until the next call, unless `samples` keeps its key. */
   bounds(samples: SampleBuffer): Int32Array {
-    const kept = this.#kept.get(samples.timestampsKey);
-    if (kept) return kept.indexes;
-    const found = samples.timestampsKey ? makeIndexes(2 * this.references.length) : this.#scratch;
-    fillWindowBounds(found.indexes, samples, this.references, this.#rangeMs);
-    this.#kept.keep(samples.timestampsKey, found);
-    return found.indexes;
+    return this.#kept.of(samples).indexes;
   }
 }
 

@@ -27,12 +27,16 @@ export interface ColumnsLeaf extends Leaf {
   readonly pages: readonly Uint8Array[];
 }
 
+/** A column with at most this many timestamps is decoded each time. That is faster than to make an array for it, and to cache that. */
+const shortColumnMax = 64;
+const noTimes = new Float64Array();
+
 /** The timestamps of one page. */
 class Column implements Cached {
-  readonly timesMs: Float64Array<ArrayBuffer>;
+  readonly timesMs: Float64Array;
   readonly sizeBytes: number;
 
-  constructor(timesMs: Float64Array<ArrayBuffer>) {
+  constructor(timesMs: Float64Array) {
     this.timesMs = timesMs;
     this.sizeBytes = timesMs.byteLength + 128;
   }
@@ -47,13 +51,14 @@ class Column implements Cached {
  * with earlier timestamps.
  */
 export class TimestampsKey {
-  readonly #following = new WeakMap<object, TimestampsKey>();
+  #following: WeakMap<object, TimestampsKey> | undefined;
   /** The last call of `after`. The next one nearly always has the same argument. */
   #last: { readonly previous: object; readonly key: TimestampsKey } | undefined;
 
   /** The key for the timestamps of `previous` followed by those of this key. */
   after(previous: object): TimestampsKey {
     if (this.#last?.previous === previous) return this.#last.key;
+    this.#following ??= new WeakMap();
     let key = this.#following.get(previous);
     if (!key) this.#following.set(previous, (key = new TimestampsKey()));
     this.#last = { previous, key };
@@ -70,8 +75,8 @@ export interface ViewPiece {
   /** Indexes of the samples in the range: [from, to). */
   readonly from: number;
   readonly to: number;
-  /** Becomes empty when the cache frees the column. Read it through `timesOf`. */
-  timesMs: Float64Array<ArrayBuffer>;
+  /** Empty until it is needed, and when the cache frees the column. Read it through `timesOf`. */
+  timesMs: Float64Array;
 }
 
 /** The timestamps of a timeline that lie in a range. */
@@ -124,7 +129,7 @@ export class TimelineReader {
     const cached = this.#caches.samples.get(key) as RangeView | undefined;
     if (cached && cached.startMs === startMs && cached.endMs === endMs) return cached;
     const view = this.#makeView(this.pagesOf(timelineId), startMs, endMs);
-    this.#caches.samples.set(key, view);
+    if (view.count > 0) this.#caches.samples.set(key, view);
     return view;
   }
 
@@ -139,16 +144,18 @@ export class TimelineReader {
       const from = lowerBound(times, 0, times.length, startMs);
       const to = lowerBound(times, from, times.length, endMs + 1);
       if (from === to) continue;
-      pieces.push({ page, samplesCount: times.length, from, to, timesMs: times.subarray(from, to) });
+      pieces.push({ page, samplesCount: times.length, from, to, timesMs: noTimes });
       count += to - from;
     }
     return { startMs, endMs, count, pieces, key: new TimestampsKey(), sizeBytes: 256 + 256 * pieces.length };
   }
 
   /** The timestamps of a piece of this timeline's view. Valid until any part reads something else. */
-  timesOf(timeline: TimelinePages, piece: ViewPiece): Float64Array<ArrayBuffer> {
-    if (piece.timesMs.length === 0) piece.timesMs = this.#column(timeline, piece.page).subarray(piece.from, piece.to);
-    return piece.timesMs;
+  timesOf(timeline: TimelinePages, piece: ViewPiece): Float64Array {
+    if (piece.timesMs.length > 0) return piece.timesMs;
+    const { page, samplesCount, from, to } = piece;
+    if (samplesCount <= shortColumnMax) return this.#decode(timeline, page).subarray(from, to);
+    return (piece.timesMs = this.#column(timeline, page).subarray(from, to));
   }
 
   /** Returns a function that tells whether a timeline has timestamps within [startMs, endMs]. It remembers its results. */
@@ -181,12 +188,21 @@ export class TimelineReader {
     return end - first > 2 || (first < end && (isWithin(first) || isWithin(end - 1)));
   }
 
-  /** Valid until the cache of samples gets another entry. */
-  #column(timeline: TimelinePages, page: number): Float64Array<ArrayBuffer> {
-    const id = present(timeline.columnIds[page], 'page');
-    const key = this.#columnsSerial * 2 ** 32 + id;
+  /** Valid until the cache of samples gets another entry, or the kernel decodes timestamps. */
+  #column(timeline: TimelinePages, page: number): Float64Array {
+    const key = this.#columnsSerial * 2 ** 32 + present(timeline.columnIds[page], 'page');
     const cached = this.#caches.samples.get(key) as Column | undefined;
     if (cached) return cached.timesMs;
+    const decoded = this.#decode(timeline, page);
+    if (decoded.length <= shortColumnMax) return decoded;
+    const timesMs = decoded.slice();
+    this.#caches.samples.set(key, new Column(timesMs));
+    return timesMs;
+  }
+
+  /** A view of the kernel's timestamps. */
+  #decode(timeline: TimelinePages, page: number): Float64Array {
+    const id = present(timeline.columnIds[page], 'page');
     const leaf = this.#columns.leafAt(id);
     const index = id - leaf.firstOrdinal;
     const count = present(leaf.samplesCounts[index], 'column');
@@ -198,9 +214,7 @@ export class TimelineReader {
         throw this.#columns.corrupt(id, `column ${id}, ${errorMessage(cause)}`, cause);
       throw cause;
     }
-    const timesMs = this.#kernel.times.slice(0, count);
-    this.#caches.samples.set(key, new Column(timesMs));
-    return timesMs;
+    return this.#kernel.times.subarray(0, count);
   }
 
   /** The first and the last timestamp of a timeline. */
