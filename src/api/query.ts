@@ -124,6 +124,7 @@ function explainText({ selectMs, parts }: ExplainedQuery): string {
     series: part.seriesCount,
     points: part.pointsCount,
     samplesRead: part.samplesCount,
+    samplesFromRollups: part.rolledUpCount,
     totalTime: part.durationMs / 1000,
     unmatched: part.unmatched && { left: alone(part.unmatched.left), right: alone(part.unmatched.right) },
     parts: part.parts.map(told),

@@ -30,9 +30,22 @@ export { compareUtf8, Labels, metricNameLabel, ownJob } from './labels.ts';
 export { appendSamples, mergeSamples } from './merge-samples.ts';
 export { compileRegex, Matcher, type MatchOperator, nameMatcher } from './matcher.ts';
 export {
+  keepUsable,
+  type RolledUp,
+  rollupAt,
+  type RollupField,
+  rollupFields,
+  Rollups,
+  rollupsInRowMin,
+  rollupWidth,
+  type RollupWindows,
+} from './rollups.ts';
+export { type RollupSource, RollupUniter } from './unite-rollups.ts';
+export {
   compareValueBits,
   type HistogramSamples,
   isStaleMarker,
+  type OmittedSamples,
   SampleBuffer,
   staleMarkerHigh,
   staleMarkerLow,

@@ -21,6 +21,14 @@ export interface HistogramSamples {
   readonly encoded: readonly Uint8Array[];
 }
 
+/** The samples that were not read, because rollups stand for them (rollups.ts). */
+export interface OmittedSamples {
+  /** Ascending timestamps of the samples after which some are omitted. */
+  readonly afterMs: readonly number[];
+  /** Entry i is the number of all samples that are omitted before `afterMs[i]`. One further entry has the total. */
+  readonly totals: readonly number[];
+}
+
 /**
  * A growing buffer for samples of one series: in time order, with one sample per timestamp. The reader owns the buffer
  * and may reuse it. A read may replace the arrays, so get them from the buffer again after each read.
@@ -47,6 +55,8 @@ export class SampleBuffer {
    * floats.
    */
   bodies: SampleBodies | undefined;
+  /** For queries that use rollups. Usually undefined: the buffer has all samples. */
+  omitted: OmittedSamples | undefined;
   /** If false, no value is a stale marker. */
   mayHoldStale = false;
   /**
@@ -77,6 +87,7 @@ export class SampleBuffer {
     this.histograms = undefined;
     this.startsMs = undefined;
     this.bodies = undefined;
+    this.omitted = undefined;
     this.mayHoldStale = false;
     this.timestampsKey = undefined;
   }

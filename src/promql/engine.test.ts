@@ -310,6 +310,7 @@ test('stats count the samples that were loaded and returned', async () => {
   const { stats } = await over('x', [4, 5], loaded(two));
   assert.deepEqual(stats, {
     samplesLoadedCount: 10,
+    samplesRolledUpCount: 0,
     seriesLoadedCount: 2,
     samplesReturnedCount: 3,
     samplesPeakCount: 7,

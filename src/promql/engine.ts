@@ -14,7 +14,7 @@ import { Grid, subqueryGrid } from './plan/grid.ts';
 import { isRange, planType, type RangeNode } from './plan/plan-node.ts';
 import { type Plan, planQuery } from './plan/planner.ts';
 import { cutInto, stretchMsUsual } from './plan/stretches.ts';
-import { QueryEvaluator } from './query-evaluator.ts';
+import { type EvaluatorOptions, QueryEvaluator } from './query-evaluator.ts';
 import type { QueryControl, Queryable, TimeRange } from './queryable.ts';
 import type { MatrixSeries, QueryResult, QueryValue } from './result.ts';
 import {
@@ -34,6 +34,8 @@ export interface EngineOptions {
   readonly delayedNameRemoval?: boolean;
   /** The engine evaluates a long range in stretches of about this length (plan/stretches.ts). */
   readonly stretchMs?: number;
+  /** False: this node reads samples even where rollups give the same. For tests. */
+  readonly usesRollups?: boolean;
   /** Other threads help with a range query that reads at least this much: the sum of the time ranges of all its series, ms. */
   readonly sharedFromMs?: number;
 }
@@ -88,14 +90,17 @@ export class PromqlEngine {
   readonly #lookbackDeltaMs: number;
   readonly #subqueryStepMs: number;
   readonly #delayedNameRemoval: boolean;
-  readonly #stretchMs: number;
+  readonly #evaluatorOptions: EvaluatorOptions;
   readonly #sharedFromMs: number;
 
   constructor(options: EngineOptions = {}) {
     this.#lookbackDeltaMs = options.lookbackDeltaMs ?? 5 * minuteMs;
     this.#subqueryStepMs = options.subqueryStepMs ?? minuteMs;
     this.#delayedNameRemoval = options.delayedNameRemoval ?? false;
-    this.#stretchMs = options.stretchMs ?? stretchMsUsual;
+    this.#evaluatorOptions = {
+      stretchMs: options.stretchMs ?? stretchMsUsual,
+      usesRollups: options.usesRollups ?? true,
+    };
     this.#sharedFromMs = options.sharedFromMs ?? sharedFromMsUsual;
   }
 
@@ -149,7 +154,7 @@ export class PromqlEngine {
       { lookbackDeltaMs, delayedNameRemoval: this.#delayedNameRemoval, usesStartTimestamps, control },
       explainWith && { text, nowMs: explainWith },
     );
-    return new QueryEvaluator(timed, planQuery(timed), queryable, evaluation, this.#stretchMs);
+    return new QueryEvaluator(timed, planQuery(timed), queryable, evaluation, this.#evaluatorOptions);
   }
 
   /** A range of several stretches. Nothing is selected yet, so it is shared if even one series would be enough work. */

@@ -23,6 +23,8 @@ export interface ExplainedPart {
   readonly pointsCount: number;
   /** Samples read from the storage, for this part and those below. */
   readonly samplesCount: number;
+  /** Further samples, which rollups stood for. */
+  readonly rolledUpCount: number;
   readonly durationMs: number;
   /** Of an operator that pairs the series of two vectors. */
   readonly unmatched?: { readonly left: Unmatched; readonly right: Unmatched };
@@ -62,6 +64,7 @@ class GrowingPart {
   readonly series = new SeriesTally();
   pointsCount = 0;
   samplesCount = 0;
+  rolledUpCount = 0;
   durationMs = 0;
   unmatched: { readonly left: SeriesTally; readonly right: SeriesTally } | undefined;
   readonly #position: Position;
@@ -89,12 +92,13 @@ class GrowingPart {
   }
 
   explained(query: string): ExplainedPart {
-    const { pointsCount, samplesCount, durationMs, unmatched } = this;
+    const { pointsCount, samplesCount, rolledUpCount, durationMs, unmatched } = this;
     return {
       text: query.slice(this.#position.start, this.#position.end),
       seriesCount: this.series.seriesCount,
       pointsCount,
       samplesCount,
+      rolledUpCount,
       durationMs,
       ...(unmatched && { unmatched: { left: unmatched.left.told(), right: unmatched.right.told() } }),
       parts: this.#parts.map((part) => part.explained(query)),
@@ -172,12 +176,13 @@ export class Explanation {
 
   #measure<Result>(part: GrowingPart, work: () => Result): Result {
     const startMs = this.#nowMs();
-    const samplesBefore = this.#stats.samplesLoadedCount;
+    const { samplesLoadedCount, samplesRolledUpCount } = this.#stats;
     try {
       return work();
     } finally {
       part.durationMs += this.#nowMs() - startMs;
-      part.samplesCount += this.#stats.samplesLoadedCount - samplesBefore;
+      part.samplesCount += this.#stats.samplesLoadedCount - samplesLoadedCount;
+      part.rolledUpCount += this.#stats.samplesRolledUpCount - samplesRolledUpCount;
     }
   }
 }

@@ -24,6 +24,7 @@ export type {
   SelectedSeries,
   Selection,
   SelectRequest,
+  Sparing,
   StepReach,
   TimeRange,
 } from './queryable.ts';

@@ -27,24 +27,29 @@ export interface SelectedSteps {
   readonly readMs: number;
 }
 
+export interface EvaluatorOptions {
+  readonly stretchMs: number;
+  readonly usesRollups: boolean;
+}
+
 export class QueryEvaluator {
   readonly plan: Plan;
   readonly evaluation: Evaluation;
   readonly #query: TimedQuery;
   readonly #source: SampleSource;
-  readonly #stretchMs: number;
+  readonly #options: EvaluatorOptions;
 
-  constructor(query: TimedQuery, plan: Plan, source: SampleSource, evaluation: Evaluation, stretchMs: number) {
+  constructor(query: TimedQuery, plan: Plan, source: SampleSource, evaluation: Evaluation, options: EvaluatorOptions) {
     this.#query = query;
     this.plan = plan;
     this.#source = source;
     this.evaluation = evaluation;
-    this.#stretchMs = stretchMs;
+    this.#options = options;
   }
 
   stretchesOf(steps: Grid): Grid[] {
     const { lookbackDeltaMs } = this.evaluation;
-    return stretchesOf(this.plan.root, steps, { lookbackDeltaMs, stretchMs: this.#stretchMs });
+    return stretchesOf(this.plan.root, steps, { lookbackDeltaMs, stretchMs: this.#options.stretchMs });
   }
 
   /** Lets other nodes aggregate what they can of `steps`, and selects the series for the rest. `evaluation` counts their memory. */
@@ -54,7 +59,11 @@ export class QueryEvaluator {
     const pushed = await pushDown(this.#query, this.plan, steps, this.#source, evaluation);
     const remaining = new Map(Array.from(pushed, ([node, { remaining: parts }]) => [node, parts]));
     const { requests, indexOf } = collectSelectors(this.plan.root, steps, lookbackDeltaMs, remaining);
-    const asked = usesStartTimestamps ? requests.map((request) => ({ ...request, withStarts: true })) : requests;
+    const asked = requests.map((request) => {
+      // Rollups know nothing of the resets that start timestamps show.
+      if (usesStartTimestamps) return { ...request, withStarts: true, rollups: undefined };
+      return this.#options.usesRollups ? request : { ...request, rollups: undefined };
+    });
     const selections = asked.length > 0 ? await this.#source.select(asked, control) : [];
     endSelection?.();
     let seriesCount = 0;

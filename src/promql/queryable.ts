@@ -1,6 +1,6 @@
 // The interface between the PromQL engine and a storage. The same engine reads a node's own parts and head, the memory of a test, or
 // other nodes.
-import type { Labels, Matcher, SampleBuffer } from '../model/index.ts';
+import type { Labels, Matcher, RollupField, Rollups, RollupWindows, SampleBuffer } from '../model/index.ts';
 
 export interface SelectRequest {
   readonly matchers: readonly Matcher[];
@@ -9,6 +9,20 @@ export interface SelectRequest {
   readonly endMs: number;
   /** True: the selected series need `starts`, if the storage has any. */
   readonly withStarts?: boolean;
+  /** Given if only these windows are evaluated. `read` may then put rollups in the place of samples, and set `omitted`. */
+  readonly rollups?: RollupWindows | undefined;
+  /** Given with `rollups` if other nodes may answer with rollups in the place of samples. */
+  readonly sparing?: Sparing | undefined;
+}
+
+/** Other nodes cannot know if their rollups hold for a series that is united with others. So the reader may need more samples. */
+export interface Sparing {
+  /** Ascending ranges whose samples are needed beside the rollups. */
+  readonly needed: readonly TimeRange[];
+  /** Called if a node has left out samples. */
+  onSpared(): void;
+  /** Called by a `read` that lacks the samples of this range. */
+  onLacking(range: TimeRange): void;
 }
 
 /** Inclusive on both sides, ms. */
@@ -28,6 +42,8 @@ export interface SelectedSeries {
    * PART_CORRUPT, and SAMPLES_NO_ROOM if there are more samples than `into` may hold.
    */
   read(into: SampleBuffer, range?: TimeRange): void;
+  /** Replaces the contents of `into` by the rollups in the range of the request. Left out: there are none. */
+  readRollups?(into: Rollups, field: RollupField): void;
   /**
    * Reads the start timestamps of the counter in the same way: one for each sample, at the sample's timestamp, as a value in ms. Left out:
    * no start timestamp is known.

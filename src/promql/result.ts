@@ -49,6 +49,8 @@ export type QueryValue = ScalarResult | StringResult | VectorResult | MatrixResu
 export interface QueryStats {
   /** Samples read from the storage, stale markers included. */
   samplesLoadedCount: number;
+  /** Samples that this thread did not read, because rollups stood for them. */
+  samplesRolledUpCount: number;
   /** Series read from the storage, counted once for each selector. Of a long range: in the stretch with the most. */
   seriesLoadedCount: number;
   /** Points in the result. */

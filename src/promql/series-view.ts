@@ -9,6 +9,8 @@ import { KindsQueryable, type PlacedSeries, type SampleRequest, type StoredSerie
 import { KnownPairs, PairedQueryable } from './pairs/paired-queryable.ts';
 import type { ReplicaLabels } from './pairs/replica-labels.ts';
 import type { LabelRequest, Queryable, QueryControl, SelectedSeries, SelectRequest } from './queryable.ts';
+import { withRollups } from './rollups/rolled-up-series.ts';
+import { selectRolledUp } from './rollups/select-rolled-up.ts';
 
 /** What decides how a reader sees the stored series. The node that receives a query decides it for all nodes. */
 export interface ViewScope {
@@ -39,7 +41,7 @@ export function seriesView(stored: StoredSeries, { replicaLabels }: ViewScope, k
   const fragments = stored.fragments?.bind(stored);
   return {
     ofEachServer,
-    select: (requests, control) => united.select(requests, control),
+    select: (requests, control) => selectRolledUp(united, requests, control),
     expectStretches: () => stored.expectStretches?.(),
     series: (request, control) => united.series(request, control),
     labelNames: (request, control) => united.labelNames(request, control),
@@ -54,7 +56,7 @@ export function seriesView(stored: StoredSeries, { replicaLabels }: ViewScope, k
       if (series.some(({ mayHaveHistograms }) => mayHaveHistograms)) {
         throw inexact('the floats of series with histograms may be on other nodes');
       }
-      return series;
+      return withRollups(series, request, control);
     },
     ...(fragments && {
       fragments: ({ encoded, reach }, control) => {

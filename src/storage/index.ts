@@ -43,3 +43,4 @@ export { StateFiles } from './state/state-files.ts';
 export type { PartEntry } from './manifest/manifest-edit.ts';
 export { identifyStore, type StoreIdentity } from './state/store-identity.ts';
 export { decodeSelectors, encodeSelectors, selectorsFromPlain, selectorsToPlain } from './selectors.ts';
+export { rangesOutside } from './tombstones.ts';

@@ -126,7 +126,7 @@ export function isDeleted(timestampMs: number, intervals: readonly TimeInterval[
 }
 
 /** The parts of a range that lie outside all intervals, ascending. */
-export function undeletedRanges(range: TimeInterval, intervals: readonly TimeInterval[]): TimeInterval[] {
+export function rangesOutside(range: TimeInterval, intervals: readonly TimeInterval[]): TimeInterval[] {
   const left: TimeInterval[] = [];
   let { startMs } = range;
   for (const interval of [...intervals].sort((a, b) => a.startMs - b.startMs)) {

@@ -8,11 +8,14 @@ import {
   type InstantQuery,
   LimitedQueryControl,
   PromqlEngine,
+  type Queryable,
+  type QueryResult,
   type RangeQuery,
 } from '../../src/promql/index.ts';
 import type { World } from '../crash/world.ts';
 import { randomHistory } from './history.ts';
 import { randomQuery } from './queries.ts';
+import { SpreadStore } from './spread.ts';
 import { fillStore, withView } from './store.ts';
 
 const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 500);
@@ -24,22 +27,29 @@ interface Variant {
   readonly options: EngineOptions;
   /** How much a value may differ from that of the reference: this share of its size, or of 1 if it is smaller. 0: no bit may differ. */
   readonly tolerance: number;
+  /** Other nodes have most of the series. */
+  readonly isSpread?: boolean;
 }
 
 /** Selects once, and reads every sample. */
-const reference: EngineOptions = { stretchMs: Infinity };
+const reference: EngineOptions = { stretchMs: Infinity, usesRollups: false };
 
 const variants: readonly Variant[] = [
   { name: 'stretches of 7 hours', options: { ...reference, stretchMs: 7 * hourMs }, tolerance: 0 },
   { name: 'stretches of 8 days', options: { ...reference, stretchMs: 8 * dayMs }, tolerance: 0 },
+  { name: 'rollups', options: { stretchMs: Infinity }, tolerance: 1e-12 },
+  { name: 'rollups in stretches', options: { stretchMs: 3 * dayMs }, tolerance: 1e-12 },
+  { name: 'rollups of other nodes', options: {}, tolerance: 1e-12, isSpread: true },
 ];
 
+type WithView = (ask: (view: Queryable) => Promise<QueryResult>) => Promise<QueryResult>;
+
 /** The result without its statistics, or that the query is wrong. Of several errors, stretches may find another one first. */
-async function outcome(world: World, options: EngineOptions, query: InstantQuery | RangeQuery) {
+async function outcome(viewed: WithView, options: EngineOptions, query: InstantQuery | RangeQuery) {
   const engine = new PromqlEngine(options);
   const control = new LimitedQueryControl();
   try {
-    const { value, warnings, infos } = await withView(world, (view) =>
+    const { value, warnings, infos } = await viewed((view) =>
       'timeMs' in query ? engine.instantQuery(query, view, control) : engine.rangeQuery(query, view, control),
     );
     return { value, warnings: warnings.toSorted(), infos: infos.toSorted() };
@@ -78,16 +88,25 @@ async function assertAllPlacesAreUsed({ storage, clock }: World): Promise<void> 
 
 for (let asked = 0, seed = firstSeed; asked < queriesCount; asked += queriesPerStore, seed++) {
   const count = Math.min(queriesPerStore, queriesCount - asked);
-  test(`${count} random queries have the same answer with ${variants.map(({ name }) => name).join(', ')} (seed ${seed})`, async () => {
+  test(`${count} random queries have the same answer with ${variants.map(({ name }) => name).join(', ')} (seed ${seed})`, async (t) => {
     const random = new SeededRandom(seed);
     const { world, eventsMs } = await fillStore(random, randomHistory(random));
     await assertAllPlacesAreUsed(world);
+    const spread = new SpreadStore(world);
+    const rolledUp = new Set<number>();
     let answeredCount = 0;
     for (let i = 0; i < count; i++) {
       const query = randomQuery(random, eventsMs);
-      const expected = await outcome(world, reference, query);
-      for (const { name, options, tolerance } of variants) {
-        const found = difference(await outcome(world, options, query), expected, tolerance);
+      const alone: WithView = async (ask) => {
+        const result = await withView(world, ask);
+        if (result.stats.samplesRolledUpCount > 0) rolledUp.add(i);
+        return result;
+      };
+      const expected = await outcome(alone, reference, query);
+      assert.ok(!rolledUp.has(i), 'the reference reads every sample');
+      for (const { name, options, tolerance, isSpread } of variants) {
+        const viewed: WithView = isSpread ? (ask) => spread.withView(ask) : alone;
+        const found = difference(await outcome(viewed, options, query), expected, tolerance);
         assert.equal(found, undefined, `query ${i} with ${name}: ${JSON.stringify(query)}: ${found}`);
       }
       const { value } = expected;
@@ -95,6 +114,8 @@ for (let asked = 0, seed = firstSeed; asked < queriesCount; asked += queriesPerS
         answeredCount++;
     }
     assert.ok(answeredCount > 0.7 * count, `only ${answeredCount} queries had a result`);
+    assert.ok(rolledUp.size > 0.1 * count, `only ${rolledUp.size} queries used rollups`);
+    t.diagnostic(`${answeredCount} queries had a result, and ${rolledUp.size} used rollups`);
     await world.clock.runUntil(world.storage.close());
   });
 }

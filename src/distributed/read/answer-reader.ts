@@ -3,15 +3,16 @@
 // requested.
 import { mib, TimbalaError } from '../../base/index.ts';
 import type { ReadSelection } from '../../cluster/index.ts';
-import { encodeLabels, type Labels, type ReadSegment, SampleBuffer } from '../../model/index.ts';
+import { encodeLabels, type Labels, type ReadSegment, type SampleBuffer } from '../../model/index.ts';
 import type { Queryable } from '../../promql/index.ts';
 import type { ReadControl, Reader, ReadSession } from '../../storage/index.ts';
 import { readCancelled } from '../store/replica-store.ts';
 import { KnownSeries } from './known-series.ts';
 import { SampleFrameWriter } from './sample-frame.ts';
-import { keepRanges, SegmentRanges } from './segment-ranges.ts';
+import { SegmentRanges } from './segment-ranges.ts';
 import { SegmentSession } from './segment-session.ts';
 import { writeTextFrames } from './text-frame.ts';
+import { SparingReader } from './spared-samples.ts';
 import { decodeWanted, type Wanted, type WantedLabels } from './wanted.ts';
 
 /** Memory for the snapshots of one answer, and of all active answers. */
@@ -82,7 +83,8 @@ export class AnswerReader {
     }));
     const selections = await session.select(clipped, control);
     const writer = new SampleFrameWriter();
-    const samples = new SampleBuffer();
+    const reader = new SparingReader();
+    const { samples, rollups } = reader;
     for (const [request, { series }] of selections.entries()) {
       const knownHere = known?.[request] && new KnownSeries(known[request]);
       for (const [i, one] of series.entries()) {
@@ -93,10 +95,13 @@ export class AnswerReader {
         }
         const within = ranges.of(this.#reader.partitionOf(one.labels));
         if (within.length === 0) continue;
-        one.read(samples);
-        keepRanges(samples, within);
+        reader.read(one, within, requests[request]?.spare);
         if (samples.count === 0 || (knownHere && this.#isKnown(knownHere, one.labels, samples))) continue;
         const labelBytes = encodeLabels(one.labels);
+        for (let from = 0; from < rollups.count;) {
+          from = writer.addRollups(request, labelBytes, rollups, from);
+          if (writer.isFull) yield writer.take();
+        }
         for (let from = 0; from < samples.count;) {
           from = writer.add(request, labelBytes, samples, from);
           if (writer.isFull) yield writer.take();

@@ -8,12 +8,16 @@ import {
   encodeLabels,
   Labels,
   mergeSamples,
+  type RollupField,
+  Rollups,
+  RollupUniter,
   SampleBuffer,
   TimestampKeys,
 } from '../../model/index.ts';
-import type { SelectedSeries, TimeRange } from '../../promql/index.ts';
+import type { SelectedSeries, Sparing, TimeRange } from '../../promql/index.ts';
 import { firstAtLeast } from './segment-ranges.ts';
 import { corrupt, type FrameEntry, readSampleFrame } from './sample-frame.ts';
+import { sparedRanges } from './spared-samples.ts';
 
 interface Piece {
   readonly timestampsMs: Float64Array;
@@ -27,12 +31,25 @@ interface Piece {
 /** The samples of one series in the answer of one node, in pieces in time order. */
 class Told {
   readonly labelBytes: Uint8Array;
-  readonly pieces: Piece[];
+  readonly pieces: Piece[] = [];
+  /** Usually undefined: the node has sent all samples. */
+  rollups: Rollups | undefined;
+  #spared: readonly TimeRange[] | undefined;
   #labels: Labels | undefined;
 
-  constructor(labelBytes: Uint8Array, piece: Piece) {
+  constructor(labelBytes: Uint8Array) {
     this.labelBytes = labelBytes;
-    this.pieces = [piece];
+  }
+
+  /** Reports the times in `range` whose samples the node has left out. */
+  reportLacking(range: TimeRange | undefined, sparing: Sparing): void {
+    if (!this.rollups) return;
+    this.#spared ??= sparedRanges(this.rollups, sparing.needed);
+    for (const spared of this.#spared) {
+      const startMs = Math.max(spared.startMs, range?.startMs ?? -Infinity);
+      const endMs = Math.min(spared.endMs, range?.endMs ?? Infinity);
+      if (startMs <= endMs) sparing.onLacking({ startMs, endMs });
+    }
   }
 
   /** Throws LABELS_CORRUPT. */
@@ -81,11 +98,11 @@ export class AnswerUnion {
     const keys = new Map<number, object | undefined>();
     for (const entry of readSampleFrame(frame)) {
       const ofRequest = told[entry.request];
-      if (!ofRequest) throw corrupt(frame, entry.timestampsAt);
-      const piece = this.#piece(entry, keys);
-      const last = ofRequest.at(-1);
-      if (last && areEqual(last.labelBytes, entry.labelBytes)) last.pieces.push(piece);
-      else ofRequest.push(new Told(entry.labelBytes, piece));
+      if (!ofRequest) throw corrupt(frame, entry.labelBytes.byteOffset - frame.byteOffset);
+      let last = ofRequest.at(-1);
+      if (!last || !areEqual(last.labelBytes, entry.labelBytes)) ofRequest.push((last = new Told(entry.labelBytes)));
+      if ('rollups' in entry) (last.rollups ??= new Rollups()).add(entry.rollups);
+      else last.pieces.push(this.#piece(entry, keys));
     }
   }
 
@@ -101,11 +118,12 @@ export class AnswerUnion {
    * The series of a request, merged with `own`, the series of this node in the order of their labels. Throws
    * LABELS_CORRUPT.
    */
-  series(request: number, own: readonly SelectedSeries[]): readonly SelectedSeries[] {
+  series(request: number, own: readonly SelectedSeries[], sparing?: Sparing): readonly SelectedSeries[] {
     const told = [...this.#bySource.values()].map((byRequest) => byRequest[request] ?? []);
     const heads = told.filter((list) => list.length > 0).map((list) => new Head(list));
     if (heads.length === 0) return own;
-    const scratch = new Scratch();
+    if (told.some((list) => list.some(({ rollups }) => rollups))) sparing?.onSpared();
+    const shared = new Shared(this.#keys, sparing);
     const united: SelectedSeries[] = [];
     let ownPlace = 0;
     while (ownPlace < own.length || heads.some(({ current }) => current)) {
@@ -116,16 +134,12 @@ export class AnswerUnion {
         // The series of this node is the next one, alone or together with those of other nodes.
         ownPlace++;
         if (ownSeries)
-          united.push(others.length === 0 ? ownSeries : this.#unite(ownSeries.labels, ownSeries, others, scratch));
+          united.push(others.length === 0 ? ownSeries : new UnitedSeries(ownSeries.labels, ownSeries, others, shared));
       } else {
-        united.push(this.#unite(least.labels, undefined, others, scratch));
+        united.push(new UnitedSeries(least.labels, undefined, others, shared));
       }
     }
     return united;
-  }
-
-  #unite(labels: Labels, own: SelectedSeries | undefined, others: readonly Told[], scratch: Scratch): UnitedSeries {
-    return new UnitedSeries(labels, own, others, this.#keys, scratch);
   }
 }
 
@@ -174,43 +188,54 @@ function orderOf(series: Told, other: Told | Labels | undefined): number {
   return Labels.compare(series.labels, isTold ? other.labels : other);
 }
 
-class Scratch {
+/** What all series of a request share. */
+class Shared {
   readonly other = new SampleBuffer();
   readonly merged = new SampleBuffer();
+  readonly uniter = new RollupUniter();
+  readonly keys: TimestampKeys;
+  readonly sparing: Sparing | undefined;
+
+  constructor(keys: TimestampKeys, sparing: Sparing | undefined) {
+    this.keys = keys;
+    this.sparing = sparing;
+  }
 }
 
 class UnitedSeries implements SelectedSeries {
   readonly labels: Labels;
   readonly #own: SelectedSeries | undefined;
   readonly #others: readonly Told[];
-  readonly #keys: TimestampKeys;
-  readonly #scratch: Scratch;
+  readonly #shared: Shared;
 
-  constructor(
-    labels: Labels,
-    own: SelectedSeries | undefined,
-    others: readonly Told[],
-    keys: TimestampKeys,
-    scratch: Scratch,
-  ) {
+  constructor(labels: Labels, own: SelectedSeries | undefined, others: readonly Told[], shared: Shared) {
     this.labels = labels;
     this.#own = own;
     this.#others = others;
-    this.#keys = keys;
-    this.#scratch = scratch;
+    this.#shared = shared;
+  }
+
+  readRollups(into: Rollups, field: RollupField): void {
+    const ofOthers = this.#others.map((told) => {
+      const alone = new UnitedSeries(this.labels, undefined, [told], this.#shared);
+      return { read: alone.read.bind(alone), readRollups: (table: Rollups) => told.rollups && table.add(told.rollups) };
+    });
+    this.#shared.uniter.unite(this.#own ? [this.#own, ...ofOthers] : ofOthers, field, into);
   }
 
   read(into: SampleBuffer, range?: TimeRange): void {
     if (this.#own) this.#own.read(into, range);
     else into.clear();
     let isChanged = false;
-    for (const { pieces } of this.#others) {
-      for (const whole of pieces) {
+    const { keys, sparing } = this.#shared;
+    for (const told of this.#others) {
+      if (sparing) told.reportLacking(range, sparing);
+      for (const whole of told.pieces) {
         const piece = range ? cut(whole, range) : whole;
         if (piece.timestampsMs.length > 0) isChanged = this.#add(into, piece) || isChanged;
       }
     }
-    if (isChanged) into.timestampsKey = this.#keys.ofColumn(into.timestampsMs, 0, into.count);
+    if (isChanged) into.timestampsKey = keys.ofColumn(into.timestampsMs, 0, into.count);
   }
 
   /** True if the timestamps have changed, so that their key is no longer valid. */
@@ -221,7 +246,7 @@ class UnitedSeries implements SelectedSeries {
       return false;
     }
     if (endsWith(into, piece)) return false;
-    const { other, merged } = this.#scratch;
+    const { other, merged } = this.#shared;
     fill(other, piece);
     const isBehind = (into.timestampsMs[into.count - 1] as number) < (other.timestampsMs[0] as number);
     if (isBehind) appendSamples(into, other);

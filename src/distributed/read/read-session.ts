@@ -100,7 +100,11 @@ export class ClusterSession implements Queryable {
 
   async select(requests: readonly SelectRequest[], control: QueryControl): Promise<Selection[]> {
     if (requests.length === 0) return [];
-    const wanted = encodeWanted({ kind: 'samples', requests });
+    const sparingly = requests.map(({ rollups, sparing, ...request }) => ({
+      ...request,
+      spare: rollups && sparing && { windows: rollups, needed: sparing.needed },
+    }));
+    const wanted = encodeWanted({ kind: 'samples', requests: sparingly });
     const fromMs = Math.min(...requests.map(({ startMs }) => startMs));
     const toMs = Math.max(...requests.map(({ endMs }) => endMs));
     const { gathered, warnings } = await this.#read({ fromMs, toMs, wanted }, control, () => {
@@ -121,9 +125,9 @@ export class ClusterSession implements Queryable {
         },
         add: (source, frame) => union.add(source, frame),
         finish: () =>
-          requests.map((_, request) => {
+          requests.map(({ sparing }, request) => {
             const ofOwn = own[request]?.series ?? [];
-            const series = union.series(request, ofOwn);
+            const series = union.series(request, ofOwn, sparing);
             // The series of this node were counted when they were found.
             control.addBytes(labelsBytesUsual * (series.length - ofOwn.length));
             return { series };

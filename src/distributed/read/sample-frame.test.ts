@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { kib, mib } from '../../base/index.ts';
 import { addBodies, SampleBuffer, standInOf } from '../../model/index.ts';
-import { readSampleFrame, SampleFrameWriter } from './sample-frame.ts';
+import { type FrameEntry, readSampleFrame, SampleFrameWriter } from './sample-frame.ts';
 
 test('histograms survive a round trip, in frames of limited size however large they are', () => {
   const labelBytes = Uint8Array.of(1, 2, 3);
@@ -23,7 +23,7 @@ test('histograms survive a round trip, in frames of limited size however large t
   }
   if (!writer.isEmpty) frames.push(writer.take());
   assert.ok(frames.length > 2 && frames.every(({ length }) => length < 1.2 * mib), `${frames.map((f) => f.length)}`);
-  const entries = frames.flatMap((frame) => [...readSampleFrame(frame)]);
+  const entries = frames.flatMap((frame) => [...readSampleFrame(frame)] as FrameEntry[]);
   assert.ok(entries.every(({ request }) => request === 7));
   assert.deepEqual(
     entries.flatMap(({ timestampsMs }) => [...timestampsMs]),

@@ -2,7 +2,7 @@
 // own, but the samples of a series may continue in the next one. Columns begin at multiples of eight bytes, so that
 // they can be read without a copy. Although connections have checksums, the reader checks all lengths.
 import { discard, kib, TimbalaError } from '../../base/index.ts';
-import type { SampleBodies, SampleBuffer } from '../../model/index.ts';
+import { rollupAt, Rollups, rollupWidth, type SampleBodies, type SampleBuffer } from '../../model/index.ts';
 
 const version = 1;
 const frameHeaderBytes = 8;
@@ -12,6 +12,9 @@ const frameBytesMax = 1024 * kib;
 const entrySamplesMax = 32 * 1024;
 /** Flag in the field of the request: histograms or exemplars follow the samples. */
 const bodiesFlag = 0x8000_0000;
+/** Flag in the same field: the entry has rollups instead of samples. */
+const rollupsFlag = 0x4000_0000;
+const entryRollupsMax = 256;
 /** Number of earlier timestamp columns that a new entry is compared with. In label order, series of many targets may alternate. */
 const columnsKeptMax = 32;
 
@@ -45,16 +48,9 @@ export class SampleFrameWriter {
     const count = taken?.length ?? Math.min(samples.count - from, entrySamplesMax);
     const isWhole = count === samples.count;
     const columnBytes = 8 * count;
-    this.#reserve(entryHeaderBytes + padded(labelBytes.length) + 2 * columnBytes);
     const columnAt = this.#length + entryHeaderBytes + padded(labelBytes.length);
     const known = isWhole ? this.#knownColumn(samples) : undefined;
-    const timestampsAt = known?.at ?? columnAt;
-    this.#view.setUint32(this.#length, taken ? (request | bodiesFlag) >>> 0 : request, true);
-    this.#view.setUint32(this.#length + 4, labelBytes.length, true);
-    this.#view.setUint32(this.#length + 8, count, true);
-    this.#view.setUint32(this.#length + 12, timestampsAt, true);
-    this.#bytes.set(labelBytes, this.#length + entryHeaderBytes);
-    this.#length = columnAt;
+    this.#beginEntry([request + (taken ? bodiesFlag : 0), count, known?.at ?? columnAt], labelBytes, 2 * columnBytes);
     if (!known) {
       this.#bytes.set(bytesOf(samples.timestampsMs, from, count), columnAt);
       this.#length += columnBytes;
@@ -63,8 +59,39 @@ export class SampleFrameWriter {
     this.#bytes.set(bytesOf(samples.values, from, count), this.#length);
     this.#length += columnBytes;
     if (taken) this.#addBodies(taken);
-    this.#entriesCount++;
     return from + count;
+  }
+
+  /** Like `add`, for rollups. They must be added before the samples of their series. */
+  addRollups(request: number, labelBytes: Uint8Array, rollups: Rollups, from: number): number {
+    const count = Math.min(rollups.count - from, entryRollupsMax);
+    const numbers = bytesOf(rollups.numbers, from * rollupWidth, count * rollupWidth);
+    const hasBodies = rollups.histograms.size > 0;
+    this.#beginEntry([request + rollupsFlag + (hasBodies ? bodiesFlag : 0), count, 0], labelBytes, numbers.length);
+    this.#bytes.set(numbers, this.#length);
+    this.#length += numbers.length;
+    if (hasBodies) {
+      this.#addBodies(
+        Array.from({ length: 2 * count }, (_, i) => rollups.histograms.get(endMsOf(rollups, 2 * from + i))),
+      );
+    }
+    return from + count;
+  }
+
+  /** Writes the header and the labels of an entry, and reserves `restBytes` after them. */
+  #beginEntry(
+    [requestField, count, timestampsAt]: readonly [number, number, number],
+    labelBytes: Uint8Array,
+    restBytes: number,
+  ): void {
+    this.#reserve(entryHeaderBytes + padded(labelBytes.length) + restBytes);
+    this.#view.setUint32(this.#length, requestField, true);
+    this.#view.setUint32(this.#length + 4, labelBytes.length, true);
+    this.#view.setUint32(this.#length + 8, count, true);
+    this.#view.setUint32(this.#length + 12, timestampsAt, true);
+    this.#bytes.set(labelBytes, this.#length + entryHeaderBytes);
+    this.#length += entryHeaderBytes + padded(labelBytes.length);
+    this.#entriesCount++;
   }
 
   /** Writes the lengths of all bodies, then their bytes. */
@@ -136,6 +163,10 @@ function takeBodies(samples: SampleBuffer, bodies: SampleBodies, from: number): 
   return taken;
 }
 
+/** The timestamps of the first and the last sample of each rollup, in turn. */
+const endMsOf = (rollups: Rollups, index: number): number =>
+  rollups.get(index >> 1, index % 2 === 0 ? rollupAt.firstMs : rollupAt.lastMs);
+
 const padded = (bytesCount: number): number => (bytesCount + 7) & ~7;
 
 /** The bytes of a part of a column, without a copy. */
@@ -156,8 +187,13 @@ export interface FrameEntry {
   readonly timestampsAt: number;
 }
 
+/** Rollups of one series in a frame. Their numbers are a view into the frame. */
+export interface RollupsEntry extends Pick<FrameEntry, 'request' | 'labelBytes'> {
+  readonly rollups: Rollups;
+}
+
 /** Reads the entries of a frame. The frame must begin at a multiple of eight in its buffer. Throws ANSWER_CORRUPT. */
-export function* readSampleFrame(frame: Uint8Array): Generator<FrameEntry, void, undefined> {
+export function* readSampleFrame(frame: Uint8Array): Generator<FrameEntry | RollupsEntry, void, undefined> {
   const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength);
   const demand = (isFine: boolean, at: number): void => {
     if (!isFine) throw corrupt(frame, at);
@@ -173,6 +209,14 @@ export function* readSampleFrame(frame: Uint8Array): Generator<FrameEntry, void,
     const timestampsAt = view.getUint32(at + 12, true);
     const labelsAt = at + entryHeaderBytes;
     const columnAt = labelsAt + padded(labelsLength);
+    const request = requestField % rollupsFlag;
+    const labelBytes = frame.subarray(labelsAt, labelsAt + labelsLength);
+    if ((requestField & rollupsFlag) !== 0) {
+      const { rollups, end } = readRollups(frame, columnAt, count, hasBodies);
+      yield { request, labelBytes, rollups };
+      at = end;
+      continue;
+    }
     const valuesAt = timestampsAt === columnAt ? columnAt + 8 * count : columnAt;
     demand(labelsAt + labelsLength <= frame.length && valuesAt + 8 * count <= frame.length, at);
     demand(timestampsAt % 8 === 0 && timestampsAt >= frameHeaderBytes && timestampsAt <= columnAt, at);
@@ -181,8 +225,8 @@ export function* readSampleFrame(frame: Uint8Array): Generator<FrameEntry, void,
     const found = hasBodies ? readBodies(frame, end, count) : { bodies: undefined, end };
     demand(found.end <= frame.length, end);
     yield {
-      request: hasBodies ? requestField - bodiesFlag : requestField,
-      labelBytes: frame.subarray(labelsAt, labelsAt + labelsLength),
+      request,
+      labelBytes,
       timestampsMs: new Float64Array(frame.buffer, frame.byteOffset + timestampsAt, count),
       values: new Float64Array(frame.buffer, frame.byteOffset + valuesAt, count),
       bodies: found.bodies,
@@ -191,6 +235,22 @@ export function* readSampleFrame(frame: Uint8Array): Generator<FrameEntry, void,
     at = found.end;
   }
   demand(at === frame.length, at);
+}
+
+function readRollups(
+  frame: Uint8Array,
+  at: number,
+  count: number,
+  hasBodies: boolean,
+): { readonly rollups: Rollups; readonly end: number } {
+  const numbersEnd = at + 8 * rollupWidth * count;
+  const { bodies, end } = hasBodies ? readBodies(frame, numbersEnd, 2 * count) : { bodies: [], end: numbersEnd };
+  if (end > frame.length) throw corrupt(frame, at);
+  const rollups = new Rollups();
+  rollups.numbers = new Float64Array(frame.buffer as ArrayBuffer, frame.byteOffset + at, rollupWidth * count);
+  rollups.count = count;
+  for (const [i, encoded] of bodies.entries()) rollups.histograms.set(endMsOf(rollups, i), encoded);
+  return { rollups, end };
 }
 
 /** Returns views into the frame. If the bodies are longer than the frame, `end` lies after it. */

@@ -1,6 +1,6 @@
 // A session that contains only some partitions and times of this node's storage. A share of a query is evaluated over
 // it.
-import type { Labels, ReadSegment, SampleBuffer } from '../../model/index.ts';
+import type { Labels, ReadSegment, RollupField, Rollups, SampleBuffer } from '../../model/index.ts';
 import type { LabelRequest, Queryable, SelectedSeries, SelectRequest, TimeRange } from '../../promql/index.ts';
 import type { ReadControl, ReadSession } from '../../storage/index.ts';
 import { keepRanges, SegmentRanges } from './segment-ranges.ts';
@@ -68,5 +68,11 @@ class SeriesInRanges implements SelectedSeries {
   read(into: SampleBuffer, range?: TimeRange): void {
     this.#series.read(into, range);
     keepRanges(into, this.#ranges);
+  }
+
+  readRollups(into: Rollups, field: RollupField): void {
+    into.clear();
+    this.#series.readRollups?.(into, field);
+    into.keepWithin(this.#ranges);
   }
 }

@@ -1,7 +1,8 @@
 // The request of a cluster read, encoded for the protocols: one byte for the kind, then JSON. Kind 2 is a fragment of
 // an aggregation, which PromQL encodes (docs/formats/fragments.md). Other kinds are reserved for later versions.
 import { ByteReader, ByteWriter, TimbalaError } from '../../base/index.ts';
-import type { Matcher } from '../../model/index.ts';
+import { type Matcher, rollupFields, type RollupWindows } from '../../model/index.ts';
+import type { TimeRange } from '../../promql/index.ts';
 import { type ReadRequest, selectorsFromPlain, selectorsToPlain } from '../../storage/index.ts';
 
 /**
@@ -20,10 +21,15 @@ export interface WantedLabels {
   readonly limit: number | undefined;
 }
 
+export interface WantedSamples extends ReadRequest {
+  /** Given if rollups that serve these windows may take the place of samples, except in the ranges `needed`. */
+  readonly spare?: { readonly windows: RollupWindows; readonly needed: readonly TimeRange[] } | undefined;
+}
+
 export type Wanted =
   | {
       readonly kind: 'samples';
-      readonly requests: readonly ReadRequest[];
+      readonly requests: readonly WantedSamples[];
       /**
        * For each request, the series that the asking node has already (known-series.ts). The answer leaves out equal
        * ones.
@@ -45,7 +51,7 @@ const facets: readonly string[] = ['series', 'names', 'values'] satisfies Wanted
 export function encodeWanted(wanted: Exclude<Wanted, { kind: 'fragment' }>): Uint8Array<ArrayBuffer> {
   const plain =
     wanted.kind === 'samples'
-      ? wanted.requests.map(({ matchers, startMs, endMs }) => [selectorsToPlain([matchers]), startMs, endMs])
+      ? wanted.requests.map(samplesToPlain)
       : { ...wanted.request, selectors: selectorsToPlain(wanted.request.selectors) };
   const json = new TextEncoder().encode(JSON.stringify(plain));
   const known = wanted.kind === 'samples' ? wanted.known : undefined;
@@ -95,10 +101,33 @@ function readable<Result>(read: () => Result): Result {
   }
 }
 
-function samplesFrom(plain: unknown): ReadRequest {
-  const [selectors, startMs, endMs] = listFrom(plain);
+function samplesToPlain({ matchers, startMs, endMs, spare }: WantedSamples): unknown[] {
+  const plain = [selectorsToPlain([matchers]), startMs, endMs];
+  if (!spare) return plain;
+  const { field, firstEndMs, lastEndMs, stepMs, rangeMs } = spare.windows;
+  const needed = spare.needed.map((range) => [range.startMs, range.endMs]);
+  return [...plain, [field, firstEndMs, lastEndMs, stepMs, rangeMs, needed]];
+}
+
+function samplesFrom(plain: unknown): WantedSamples {
+  const [selectors, startMs, endMs, spare] = listFrom(plain);
   const [matchers = []] = selectorsFromPlain(selectors);
-  return { matchers, startMs: numberFrom(startMs), endMs: numberFrom(endMs) };
+  const request = { matchers, ...rangeFrom([startMs, endMs]) };
+  return spare === undefined ? request : { ...request, spare: spareFrom(spare) };
+}
+
+/** A field of a later version is no error, because samples serve every query. */
+function spareFrom(plain: unknown): WantedSamples['spare'] {
+  const [name, firstEndMs, lastEndMs, stepMs, rangeMs, needed] = listFrom(plain);
+  const field = rollupFields.find((each) => each === name);
+  if (!field) return undefined;
+  const ends = { firstEndMs: numberFrom(firstEndMs), lastEndMs: numberFrom(lastEndMs), stepMs: numberFrom(stepMs) };
+  return { windows: { field, ...ends, rangeMs: numberFrom(rangeMs) }, needed: listFrom(needed).map(rangeFrom) };
+}
+
+function rangeFrom(plain: unknown): TimeRange {
+  const [startMs, endMs] = listFrom(plain);
+  return { startMs: numberFrom(startMs), endMs: numberFrom(endMs) };
 }
 
 function labelsFrom(plain: Readonly<Record<string, unknown>>): WantedLabels {

@@ -16,3 +16,4 @@ export { rangeFunctions } from './range-functions.ts';
 export type { RangeFunction, RangeWindow } from './range-window.ts';
 export { smoothingProblem } from './rate.ts';
 export { hasRestarted, hasStartedAfter, overlaps } from './start-timestamps.ts';
+export { countOverTime } from './over-time.ts';

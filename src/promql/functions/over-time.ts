@@ -18,20 +18,21 @@ export const sumOverTime: RangeFunction = ({ values, first, end }) => {
 };
 
 /** The sum divided by the count. If the sum overflows, the remaining values are added to an incremental mean. */
-export const avgOverTime: RangeFunction = ({ values, first, end }) => {
+export const avgOverTime: RangeFunction = (window) => {
+  const { values, first, end } = window;
+  const count = countOverTime(window);
   let sum = values[first] as number;
   let compensation = 0;
   for (let i = first + 1; i < end; i++) {
     const value = values[i] as number;
     const next = sum + value;
     if (next === Infinity || next === -Infinity) {
-      return incrementalMean(values, i, end, i - first, sum, compensation);
+      return incrementalMean(values, i, end, i - first, sum, compensation) * ((end - first) / count);
     }
     if (Math.abs(sum) >= Math.abs(value)) compensation += sum - next + value;
     else compensation += value - next + sum;
     sum = next;
   }
-  const count = end - first;
   return sum / count + compensation / count;
 };
 
@@ -58,7 +59,7 @@ function incrementalMean(
   return mean.total;
 }
 
-export const countOverTime: RangeFunction = ({ first, end }) => end - first;
+export const countOverTime = ({ first, end, omittedCount = 0 }: RangeWindow): number => end - first + omittedCount;
 export const presentOverTime: RangeFunction = () => 1;
 export const firstOverTime: RangeFunction = ({ values, first }) => values[first] as number;
 export const lastOverTime: RangeFunction = ({ values, end }) => values[end - 1] as number;

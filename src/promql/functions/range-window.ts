@@ -10,6 +10,8 @@ export interface RangeWindow {
   first: number;
   /** Exclusive. A window has at least one sample, unless there are histograms beside the floats. */
   end: number;
+  /** Further samples of the window, which rollups stand for (plan/rollup-windows.ts names the functions that may get any). */
+  omittedCount?: number;
   /** The window is (rangeStartMs, rangeEndMs], left-open as in Prometheus 3. */
   rangeStartMs: number;
   rangeEndMs: number;

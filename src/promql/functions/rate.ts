@@ -2,6 +2,7 @@
 // Prometheus's order (extrapolatedRate, instantValue, linearRegression upstream), so that results are equal in every bit.
 import { durationSeconds, formatFixed } from '../numbers/index.ts';
 import { KahanSum } from './kahan.ts';
+import { countOverTime } from './over-time.ts';
 import type { RangeFunction, RangeWindow } from './range-window.ts';
 import { hasRestarted, hasStartedAfter, overlaps } from './start-timestamps.ts';
 
@@ -49,7 +50,7 @@ function hasOverlap({ timestampsMs, first, end }: RangeWindow, startsMs: Float64
  */
 function extrapolated(window: RangeWindow, isCounter: boolean, isRate: boolean): number {
   const { timestampsMs, values, first, end, rangeStartMs, rangeEndMs } = window;
-  const intervalsCount = end - first - 1;
+  const intervalsCount = countOverTime(window) - 1;
   const firstMs = timestampsMs[first] as number;
   const beganMs = isCounter ? (window.startsMs?.[first] ?? 0) : 0;
   const hasBegun = hasStartedAfter(rangeStartMs, beganMs, firstMs);

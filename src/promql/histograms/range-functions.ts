@@ -1,4 +1,5 @@
 // Range functions over windows with histograms, by name. All other range functions ignore histograms.
+import { countOverTime } from '../functions/index.ts';
 import { countChanges, countResets } from './count-pairs.ts';
 import type { HistogramAt } from './float-histogram.ts';
 import { HistogramTotal } from './histogram-total.ts';
@@ -40,7 +41,7 @@ export const mixedFunctions: ReadonlyMap<string, MixedFunction> = new Map<string
   ['idelta', lastChange(false)],
   ['sum_over_time', totalOverTime(false)],
   ['avg_over_time', totalOverTime(true)],
-  ['count_over_time', ({ floats, histograms }) => floats.end - floats.first + histograms.length],
+  ['count_over_time', ({ floats, histograms }) => countOverTime(floats) + histograms.length],
   ['present_over_time', () => 1],
   ['absent_over_time', () => 1],
   ['first_over_time', (window) => firstOf(window).value],

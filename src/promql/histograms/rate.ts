@@ -59,7 +59,7 @@ function factorSince(beganMs: number, { floats, histograms }: MixedWindow): numb
 function extrapolationFactor({ floats, histograms }: MixedWindow, change: FloatHistogram, isCounter: boolean): number {
   const [first, last] = [histograms[0], histograms.at(-1)] as [HistogramAt, HistogramAt];
   const sampled = (last.timeMs - first.timeMs) / 1000;
-  const averageInterval = sampled / (histograms.length - 1);
+  const averageInterval = sampled / (histograms.length + (floats.omittedCount ?? 0) - 1);
   const threshold = averageInterval * 1.1;
   let toStart = (first.timeMs - floats.rangeStartMs) / 1000;
   let toEnd = (floats.rangeEndMs - last.timeMs) / 1000;

@@ -1,7 +1,17 @@
 // Shows queries one series for the floats, the histograms and the start timestamps of a metric. The storage keeps histograms and start
 // timestamps under companions of the series (model/companions.ts). Queries never see the companions.
 import { partitionsBytes, partitionsCount } from '../../base/index.ts';
-import { isCompanion, kindOf, Labels, Matcher, SampleBuffer, valueKindLabel } from '../../model/index.ts';
+import {
+  isCompanion,
+  kindOf,
+  Labels,
+  Matcher,
+  type RollupField,
+  type Rollups,
+  RollupUniter,
+  SampleBuffer,
+  valueKindLabel,
+} from '../../model/index.ts';
 import type {
   LabelRequest,
   Queryable,
@@ -182,11 +192,14 @@ function united({ series }: Selection): Selection {
     kinds[kind === undefined ? 'floats' : kind === 'start' ? 'starts' : 'histograms'] = each;
   }
   const standIns = new SampleBuffer();
+  const uniter = new RollupUniter();
   const all = Array.from(byKey.values(), (kinds) => ({
     labels: kinds.labels,
     mayHaveHistograms: kinds.histograms !== undefined,
     starts: kinds.starts,
     read: (into: SampleBuffer, range?: TimeRange) => read(kinds, standIns, into, range),
+    readRollups: (into: Rollups, field: RollupField) =>
+      uniter.unite([kinds.floats ?? [], kinds.histograms ?? []].flat(), field, into),
   }));
   return { series: all.sort((a, b) => Labels.compare(a.labels, b.labels)) };
 }

@@ -29,7 +29,7 @@ export function counterRows(isRate: boolean): RowFunction {
 }
 
 function extrapolate(timestampsMs: Float64Array, windows: Windows, isRate: boolean): Extrapolation {
-  const { bounds, references, rangeMs } = windows;
+  const { bounds, references, rangeMs, omitted } = windows;
   const stepsCount = references.length;
   const rangeSeconds = durationSeconds(rangeMs);
   const sampledAt = new Float64Array(stepsCount);
@@ -44,7 +44,7 @@ function extrapolate(timestampsMs: Float64Array, windows: Windows, isRate: boole
     const lastMs = timestampsMs[first + intervalsCount] as number;
     const endMs = references[step] as number;
     const sampled = (lastMs - firstMs) / 1000;
-    const averageInterval = sampled / intervalsCount;
+    const averageInterval = sampled / (intervalsCount + (omitted?.[step] ?? 0));
     const threshold = averageInterval * 1.1;
     let toStart = (firstMs - (endMs - rangeMs)) / 1000;
     let toEnd = (endMs - lastMs) / 1000;

@@ -92,6 +92,7 @@ export function readStored(
   series.read(into, range);
   const count = into.count + (into.histograms?.encoded.length ?? 0);
   stats.samplesLoadedCount += count;
+  stats.samplesRolledUpCount += into.omitted?.totals.at(-1) ?? 0;
   control.countRead?.(count);
   return into.histograms && readHistograms(into.histograms, !needsTotalsOnly);
 }

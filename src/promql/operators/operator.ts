@@ -154,7 +154,13 @@ export function newEvaluation(
     Partial<Pick<Evaluation, 'usesStartTimestamps'>>,
   explain?: { readonly text: string; readonly nowMs: () => number },
 ): Evaluation {
-  const stats = { samplesLoadedCount: 0, seriesLoadedCount: 0, samplesReturnedCount: 0, samplesPeakCount: 0 };
+  const stats = {
+    samplesLoadedCount: 0,
+    samplesRolledUpCount: 0,
+    seriesLoadedCount: 0,
+    samplesReturnedCount: 0,
+    samplesPeakCount: 0,
+  };
   const explanation = explain && new Explanation(explain.text, stats, explain.nowMs);
   const loaded = new LoadedSeries(of.control, stats);
   const known = { usesStartTimestamps: false, mayHaveHistograms: false, ...of };

@@ -1,6 +1,6 @@
 // Functions over range vectors (rate, max_over_time, …). The operator reads the samples of a series once, and calls the function with the
 // window of every step.
-import type { SampleBuffer } from '../../model/index.ts';
+import type { OmittedSamples, SampleBuffer } from '../../model/index.ts';
 import type { Annotation, AnnotationSite } from '../annotations.ts';
 import type { RangeFunction, RangeWindow } from '../functions/index.ts';
 import {
@@ -83,6 +83,8 @@ class WindowFiller implements RowFiller {
   readonly #parametersAtStep: Float64Array;
   readonly #work: WorkMeter;
   readonly #metricNameNow: () => string;
+  /** By step, for the current series. Undefined: it has no rollups. */
+  #omitted: Float64Array | undefined;
 
   constructor(options: RangeFunctionOptions, first: number, end: number, metricNameNow: () => string) {
     this.#options = options;
@@ -98,6 +100,7 @@ class WindowFiller implements RowFiller {
       values: new Float64Array(),
       first: 0,
       end: 0,
+      omittedCount: 0,
       rangeStartMs: 0,
       rangeEndMs: 0,
       stepMs: 0,
@@ -112,7 +115,10 @@ class WindowFiller implements RowFiller {
     this.#window.values = samples.values;
     this.#window.startsMs = samples.startsMs;
     const bounds = this.#lookup.bounds(samples);
-    const windows = { bounds, references: this.#lookup.references, rangeMs: this.#options.rangeMs };
+    const { references } = this.#lookup;
+    const { rangeMs } = this.#options;
+    this.#omitted = samples.omitted && omittedByStep(samples.omitted, references, rangeMs, this.#omitted);
+    const windows = { bounds, references, rangeMs, omitted: this.#omitted };
     if (histograms || samples.startsMs) this.#fillMixed(row, bounds, histograms ?? []);
     else if (!this.#computeRow?.(row, samples, windows)) this.#fillByWindow(row, bounds);
   }
@@ -123,6 +129,7 @@ class WindowFiller implements RowFiller {
     const parameters = this.#parameters;
     window.first = bounds[2 * step] as number;
     window.end = bounds[2 * step + 1] as number;
+    window.omittedCount = this.#omitted?.[step] ?? 0;
     window.rangeEndMs = this.#lookup.references[step] as number;
     window.rangeStartMs = window.rangeEndMs - this.#options.rangeMs;
     window.stepMs = this.#grid.timeMs(step);
@@ -188,4 +195,20 @@ class WindowFiller implements RowFiller {
     if (window.first < window.end) site.tell(messages.ignoredInRange(metricName));
     return computeFloats();
   }
+}
+
+/** The omitted samples of a rollup are in a window if the first sample of the rollup is. */
+function omittedByStep(
+  { afterMs, totals }: OmittedSamples,
+  references: Float64Array,
+  rangeMs: number,
+  into: Float64Array = new Float64Array(references.length),
+): Float64Array {
+  for (let step = 0, first = 0, end = 0; step < references.length; step++) {
+    const endMs = references[step] as number;
+    while (end < afterMs.length && (afterMs[end] as number) <= endMs) end++;
+    while (first < end && (afterMs[first] as number) <= endMs - rangeMs) first++;
+    into[step] = (totals[end] as number) - (totals[first] as number);
+  }
+  return into;
 }

@@ -9,6 +9,8 @@ export interface Windows {
   /** By step: the end of the window, ms. */
   readonly references: Float64Array;
   readonly rangeMs: number;
+  /** By step: further samples of the window, which rollups stand for. Usually undefined. */
+  readonly omitted: Float64Array | undefined;
 }
 
 /** Fills `row`. Returns false if it cannot handle the series; the caller must then evaluate each window on its own. */

@@ -5,7 +5,7 @@ import type { RowFunction } from './row-function.ts';
 
 export function sumRows(isAverage: boolean): RowFunction {
   let totals = new Float64Array(0);
-  return (row, samples, { bounds }) => {
+  return (row, samples, { bounds, omitted }) => {
     if (totals.length <= samples.count) totals = new Float64Array(2 * samples.count + 1);
     if (!addUp(samples, totals)) return false;
     let presentCount = 0;
@@ -17,7 +17,7 @@ export function sumRows(isAverage: boolean): RowFunction {
         continue;
       }
       const sum = (totals[end] as number) - (totals[first] as number);
-      row.values[step] = isAverage ? sum / (end - first) : sum;
+      row.values[step] = isAverage ? sum / (end - first + (omitted?.[step] ?? 0)) : sum;
       row.presence[step] = 1;
       presentCount++;
     }

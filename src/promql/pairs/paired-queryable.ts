@@ -4,7 +4,7 @@
 // Which samples count depends on their neighbours, so copies are selected for a wider range than the query asks for. Five minutes more are
 // enough for most. Series that are scraped less often are selected again, for a range that holds their neighbours.
 import { hourMs, kib } from '../../base/index.ts';
-import { type Labels, Matcher } from '../../model/index.ts';
+import { type Labels, Matcher, RollupUniter } from '../../model/index.ts';
 import type {
   LabelRequest,
   Queryable,
@@ -14,6 +14,7 @@ import type {
   SelectRequest,
   TimeRange,
 } from '../queryable.ts';
+import { readPairedRollups } from './paired-rollups.ts';
 import type { ReplicaLabels } from './replica-labels.ts';
 import { intervalMaxMs, neighbourMs } from './shown-samples.ts';
 import { clipped, CopiesReader, widened } from './unite-copies.ts';
@@ -92,8 +93,11 @@ export class PairedQueryable implements Queryable {
       return { request, pairs: groups.map(({ labels, copies }): Pair => ({ labels, copies, selected })) };
     });
     await this.#selectNeighbours(all, reader, control);
+    const uniter = new RollupUniter();
     return all.map(({ request, pairs }, index) =>
-      isWide[index] ? { series: pairs.map((pair) => united(pair, request, reader)) } : (selections[index] as Selection),
+      isWide[index]
+        ? { series: pairs.map((pair) => united(pair, request, reader, uniter)) }
+        : (selections[index] as Selection),
     );
   }
 
@@ -162,12 +166,13 @@ function matchersFor(series: readonly Pair[]): Matcher[] {
   });
 }
 
-function united(pair: Pair, asked: TimeRange, reader: CopiesReader): SelectedSeries {
+function united(pair: Pair, asked: TimeRange, reader: CopiesReader, uniter: RollupUniter): SelectedSeries {
   const { labels, copies } = pair;
   return {
     labels,
     mayHaveHistograms: copies.some(({ mayHaveHistograms }) => mayHaveHistograms),
     read: (into, range = asked) => reader.read(pair, clipped(range, asked), into),
+    readRollups: (into, field) => readPairedRollups(pair, asked, field, uniter, into),
     starts: copies.some(({ starts }) => starts)
       ? { read: (into, range = asked) => reader.readStarts(pair, clipped(range, asked), into) }
       : undefined,

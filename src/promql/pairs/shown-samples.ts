@@ -99,6 +99,11 @@ function gapFillers(own: CopyTimeline, earlierMs: Float64Array, { startMs, endMs
   return fillersMs;
 }
 
+/** True if a gap between two samples shows no stale marker of a later server, nor a sample whose interval is `intervalMs` or more. */
+export function isUnfilled(gapMs: number, intervalMs: number): boolean {
+  return gapMs < neighbourMs && gapMs / 2 <= gapShare * intervalMs;
+}
+
 /** The scrape interval of a sample: the distance to its nearest neighbour. */
 function intervalAt({ samplesMs, markersMs }: CopyTimeline, index: number): number {
   const timeMs = samplesMs[index] as number;

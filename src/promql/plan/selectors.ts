@@ -9,6 +9,7 @@ import {
   type PlanNode,
   type RangeSelectorNode,
 } from './plan-node.ts';
+import { rollupWindowsOf } from './rollup-windows.ts';
 
 /** Some steps of an aggregation, with a node and a grid of their own. */
 export interface AggregationPart {
@@ -52,31 +53,32 @@ export function collectSelectors(
   const indexOf = new Map<PlanNode, number>();
   const indexByKey = new Map<string, number>();
 
-  const add = (node: InstantSelectorNode | RangeSelectorNode, over: Grid): void => {
+  const add = (node: InstantSelectorNode | RangeSelectorNode, parent: PlanNode | undefined, over: Grid): void => {
     const window = windowRead(node, lookbackDeltaMs);
     // Windows are left-open: a sample exactly `rangeMs` old is outside.
     const startMs = referenceMs(window, over.startMs) - window.rangeMs + 1;
     const endMs = referenceMs(window, over.lastMs);
     const narrowing = node.kind === 'instant-selector' ? node.narrowing : undefined;
     const matchers = narrowing ? [...node.matchers, ...narrowing] : node.matchers;
-    const key = `${startMs} ${endMs} ${matchers.map(String).join()}`;
+    const rollups = rollupWindowsOf(node, parent, over);
+    const key = `${startMs} ${endMs} ${JSON.stringify(rollups)} ${matchers.map(String).join()}`;
     let index = indexByKey.get(key);
     if (index === undefined) {
-      index = requests.push({ matchers, startMs, endMs }) - 1;
+      index = requests.push({ matchers, startMs, endMs, ...(rollups && { rollups }) }) - 1;
       indexByKey.set(key, index);
     }
     indexOf.set(node, index);
   };
 
-  const visit = (node: PlanNode, over: Grid): PlanNode => {
+  const visit = (node: PlanNode, over: Grid, parent?: PlanNode): PlanNode => {
     const parts = node.kind === 'aggregation' ? split.get(node) : undefined;
     if (parts) {
       for (const { aggregation, grid: partGrid } of parts) visit(aggregation, partGrid);
       return node;
     }
-    if (node.kind === 'instant-selector' || node.kind === 'range-selector') add(node, over);
+    if (node.kind === 'instant-selector' || node.kind === 'range-selector') add(node, parent, over);
     const inner = gridOfChildren(node, over);
-    return mapChildren(node, (child) => visit(child, inner));
+    return mapChildren(node, (child) => visit(child, inner, node));
   };
   visit(root, grid);
   return { requests, indexOf };

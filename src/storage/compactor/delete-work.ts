@@ -9,7 +9,7 @@ import type { AppliedDeletes, DeleteRuleRequest } from '../contracts.ts';
 import type { ManifestEdit, ManifestState, PartEntry } from '../manifest/manifest-edit.ts';
 import { isPartDamage, openPart, type Part, PartCaches } from '../part/index.ts';
 import { Deletions } from '../reader/deletions.ts';
-import { isPending, isSettled, settled, undeletedRanges } from '../tombstones.ts';
+import { isPending, isSettled, settled, rangesOutside } from '../tombstones.ts';
 import { partPath } from './catalog.ts';
 import type { Expiry } from './expiry.ts';
 import type { PartChecks } from './part-checks.ts';
@@ -136,7 +136,7 @@ function* measure(part: Part, entry: PartEntry, deletions: Deletions, known: Hid
   let seriesCount = 0;
   for (const position of deletions.hiddenIn(part, pending)) {
     const intervals = deleted.intervals(part.fingerprint(position), () => part.labels(position));
-    const leftCount = undeletedRanges(all, intervals).reduce((sum, left) => sum + part.countOf(position, left), 0);
+    const leftCount = rangesOutside(all, intervals).reduce((sum, left) => sum + part.countOf(position, left), 0);
     samplesCount += part.countOf(position, all) - leftCount;
     if (leftCount === 0) seriesCount++;
     yield;

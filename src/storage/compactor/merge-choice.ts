@@ -3,6 +3,8 @@ import { mib } from '../../base/index.ts';
 import type { Clock, Disk } from '../../ports/index.ts';
 import { changedShareMin, type MergePlan, planMerge, planRewrite } from '../compact/plan.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
+import { getsRollups, isPartDamage, readMeta } from '../part/index.ts';
+import { partPath } from './catalog.ts';
 import type { DeleteWork } from './delete-work.ts';
 import type { Expiry } from './expiry.ts';
 import type { PartChecks } from './part-checks.ts';
@@ -36,6 +38,7 @@ const freeShareMax = 0.8;
 
 export class MergeChoice {
   readonly #options: MergeChoiceOptions;
+  readonly #withRollups = new WeakSet<PartEntry>();
 
   constructor(options: MergeChoiceOptions) {
     this.#options = options;
@@ -45,17 +48,35 @@ export class MergeChoice {
   next(eager: boolean): MergePlan | undefined {
     const { disk, clock, memory, files, checks, expiry } = this.#options;
     const resting = new Set(expiry.resting());
-    return planMerge({
-      parts: checks.sound().filter((part) => !resting.has(part)),
+    const parts = checks.sound().filter((part) => !resting.has(part));
+    // The inputs stay on disk until the output is complete.
+    const bytesMax = Math.min(memory.mergeBytesMax, disk.freeBytes() * freeShareMax);
+    const merge = planMerge({
+      parts,
       nowMs: clock.nowMs(),
       eager,
-      // The inputs stay on disk until the output is complete.
-      bytesMax: Math.min(memory.mergeBytesMax, disk.freeBytes() * freeShareMax),
+      bytesMax,
       partsMax: Math.max(2, Math.floor(memory.mergeCacheBytesMax / mergeInputBytes)),
       indexBytesOf: (part) => files.indexMemoryBytes(part),
       indexBytesMax: memory.partIndexBytesMax,
       mustRewrite: (part) => this.#hidesEnough(part, eager),
     });
+    // Rollups only make queries faster. So they wait for all other merges, and leave half of the free space.
+    const getsThem = (part: PartEntry): boolean => this.#lacksRollups(part) && part.sizeBytes <= disk.freeBytes() / 2;
+    return merge ?? planRewrite(parts, clock.nowMs(), getsThem);
+  }
+
+  /** True for a part that an earlier release has written, and that would get rollups now. */
+  #lacksRollups(part: PartEntry): boolean {
+    if (!getsRollups(part) || this.#withRollups.has(part)) return false;
+    try {
+      if (readMeta(this.#options.disk, partPath(part.id)).meta.rollupBytes === undefined) return true;
+    } catch (error) {
+      // The checks of parts find the damage, and report it.
+      if (!isPartDamage(error)) throw error;
+    }
+    this.#withRollups.add(part);
+    return false;
   }
 
   /** The next part that holds deleted samples, including expired parts that have not been removed yet. */

@@ -18,9 +18,11 @@ export const blockKind = {
   digests: 9,
   fences: 10,
   footer: 11,
-  // 12 is reserved for page summaries.
+  rollups: 12,
   partitions: 13,
   histograms: 14,
+  outlines: 15,
+  hourlyHistograms: 16,
 };
 
 /** The place of a block, including its header but not its padding. */

@@ -30,12 +30,12 @@ export class HistogramWriter {
   #firstKey = keyOf(0, 0);
   #count = 0;
 
-  constructor(file: BlockFileWriter) {
-    this.#tree = new BlockTreeWriter(file, blockKind.histograms);
+  constructor(file: BlockFileWriter, kind = blockKind.histograms) {
+    this.#tree = new BlockTreeWriter(file, kind);
   }
 
-  /** Adds the histograms or exemplars of a series. Series must come in ascending order of position. */
-  add(position: number, samples: SampleBuffer): void {
+  /** Adds the histograms or exemplars of a series, or those at `indexes`. Series must come in ascending order of position. */
+  add(position: number, samples: SampleBuffer, indexes?: readonly number[]): void {
     const { bodies, timestampsMs, count } = samples;
     if (!bodies) return;
     let times: number[] = [];
@@ -45,7 +45,8 @@ export class HistogramWriter {
       times = [];
       encoded = [];
     };
-    for (let i = 0; i < count; i++) {
+    for (let n = 0; n < (indexes?.length ?? count); n++) {
+      const i = indexes?.[n] ?? n;
       const body = bodies.of(samples, i);
       if (!body) continue;
       times.push(timestampsMs[i] as number);

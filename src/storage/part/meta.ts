@@ -23,8 +23,8 @@ export const partFile = {
 /** The trees that every part has. Readers skip trees that they do not know. */
 const treeNames = ['names', 'pairs', 'postings', 'series', 'timelines', 'columns', 'tiles', 'digests'] as const;
 export type TreeName = (typeof treeNames)[number];
-/** Optional trees. Parts of earlier versions do not have them, nor do parts without histograms. */
-const laterTreeNames = ['partitions', 'histograms'] as const;
+/** Optional trees. Parts of earlier versions do not have them, nor do parts that have nothing for them. */
+const laterTreeNames = ['partitions', 'histograms', 'outlines', 'rollups', 'hourlyHistograms'] as const;
 export type LaterTreeName = (typeof laterTreeNames)[number];
 
 export interface TreeRoot {

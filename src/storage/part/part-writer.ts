@@ -10,6 +10,7 @@ import { DigestTable, partitionOf, writeDigests } from './digests.ts';
 import { HistogramWriter } from './histograms.ts';
 import { indexMagic, pagesMagic, partFile, partFormat, writeFooter, writeMeta } from './meta.ts';
 import { PartitionColumn, writePartitions } from './partitions.ts';
+import { getsRollups, RollupWriter } from './rollup-writer.ts';
 import { stripeOf, stripeWidthMs } from './slots.ts';
 import { TileWriter } from './tile-writer.ts';
 import { TimelineWriter } from './timeline-writer.ts';
@@ -36,6 +37,7 @@ export class PartWriter {
   readonly #timelines: TimelineWriter;
   readonly #tiles: TileWriter;
   readonly #histograms: HistogramWriter;
+  readonly #rollups: RollupWriter | undefined;
   readonly #digests = new DigestTable();
   readonly #partitions = new PartitionColumn();
   #samplesCount = 0;
@@ -64,6 +66,7 @@ export class PartWriter {
     const stripesCount = Math.ceil((endMs - startMs) / this.#stripeMs);
     this.#tiles = new TileWriter(this.#pages, kernel, stripesCount, contentHashKey);
     this.#histograms = new HistogramWriter(this.#pages);
+    this.#rollups = getsRollups(options) ? new RollupWriter(this.#index, kernel) : undefined;
   }
 
   /** Number of samples added so far. */
@@ -119,6 +122,7 @@ export class PartWriter {
     assert(firstMs >= startMs && lastMs < endMs, 'samples lie in the window of their part');
     const timeline = this.#timelines.timelineOf(samples);
     if (samples.bodies) this.#histograms.add(this.#rows.count, samples);
+    this.#rollups?.add(this.#rows.count, timeline.id, series);
     this.#rows.add(series.labelBytes, timeline.id);
     const kernel = this.#kernel;
     kernel.beginDigest(fingerprint);
@@ -152,6 +156,7 @@ export class PartWriter {
     const digests = writeDigests(this.#digests, this.#index);
     const partitions = writePartitions(this.#partitions, this.#index);
     const histograms = this.#histograms.finish(this.#index);
+    const rollups = this.#rollups?.finish();
     const seriesCount = this.#rows.count;
     writeFooter(this.#index, {
       startMs,
@@ -166,6 +171,7 @@ export class PartWriter {
         digests,
         partitions,
         ...(histograms && { histograms }),
+        ...rollups,
       },
     });
     const meta: PartMeta = {
@@ -183,6 +189,7 @@ export class PartWriter {
       pagesBytes: this.#pages.sizeBytes,
       indexBytes: this.#index.sizeBytes,
       timestampsBytes: this.#timelines.columnsBytes,
+      ...(this.#rollups && { rollupBytes: this.#rollups.sizeBytes }),
     };
     this.#pages.finish();
     this.#index.finish();

@@ -1,7 +1,15 @@
 // Reads a part. Opening it reads only meta.json and the footer of the index. The fences in the footer stay in memory (at most 64 KiB);
 // everything else is read block by block through the shared cache. See docs/formats/part.md.
 import { assert } from '../../base/index.ts';
-import { addBodies, type Labels, Matcher, SampleBuffer, valueKindLabel } from '../../model/index.ts';
+import {
+  addBodies,
+  type Labels,
+  Matcher,
+  type RollupField,
+  type Rollups,
+  SampleBuffer,
+  valueKindLabel,
+} from '../../model/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import type { PartCaches } from '../index/block-cache.ts';
@@ -18,7 +26,8 @@ import {
 import { decodeDigestsLeaf, type DigestsLeaf, DigestTable, findDigests, partitionOf, readDigests } from './digests.ts';
 import { decodePartitionsLeaf, findPositions, type PartitionsLeaf } from './partitions.ts';
 import { decodeHistogramsLeaf, findHistograms, type HistogramsLeaf } from './histograms.ts';
-import { type Footer, partFile, readFooter, readMeta, type TreeName } from './meta.ts';
+import { type CountedTree, decodeEntriesLeaf, RollupReader } from './rollup-reader.ts';
+import { type Footer, type LaterTreeName, partFile, readFooter, readMeta, type TreeName } from './meta.ts';
 import { decodeTilesLeaf, TileReader } from './tile-reader.ts';
 import { decodeColumnsLeaf, decodeTimelinesLeaf, TimelineReader, type TimestampsKey } from './timeline-reader.ts';
 import type { PartitionDigest, PartMeta, TimeInterval } from './types.ts';
@@ -67,7 +76,8 @@ export class Part {
   /** Undefined for parts of earlier versions. */
   readonly #partitions: BlockTree<PartitionsLeaf> | undefined;
   /** Undefined for parts without histograms and exemplars. */
-  readonly #histograms: { readonly tree: BlockTree<HistogramsLeaf>; readonly entriesCount: number } | undefined;
+  readonly #histograms: CountedTree<HistogramsLeaf> | undefined;
+  readonly #rollups: RollupReader | undefined;
   /** Positions of series whose samples stand for histograms or exemplars. Determined when they are first needed. */
   #companions: ReadonlySet<number> | undefined;
 
@@ -127,12 +137,20 @@ export class Part {
       this.#timelines.pagesOf(this.#series.timelineId(position)),
     );
     this.#digests = tree(index, 'digests', decodeDigestsLeaf);
-    const { partitions, histograms } = footer.trees;
-    this.#partitions = partitions && open(index, blockKind.partitions, partitions.root, decodePartitionsLeaf);
-    this.#histograms = histograms && {
-      tree: open(pages, blockKind.histograms, histograms.root, decodeHistogramsLeaf),
-      entriesCount: histograms.entriesCount,
+    const later = <L extends Leaf>(
+      file: BlockFile,
+      name: LaterTreeName,
+      decode: LeafDecoder<L>,
+    ): CountedTree<L> | undefined => {
+      const found = footer.trees[name];
+      return found && { tree: open(file, blockKind[name], found.root, decode), entriesCount: found.entriesCount };
     };
+    this.#partitions = later(index, 'partitions', decodePartitionsLeaf)?.tree;
+    this.#histograms = later(pages, 'histograms', decodeHistogramsLeaf);
+    const outlines = later(index, 'outlines', decodeEntriesLeaf);
+    const rollups = later(index, 'rollups', decodeEntriesLeaf);
+    const hourlyHistograms = later(index, 'hourlyHistograms', decodeHistogramsLeaf);
+    this.#rollups = outlines && rollups && new RollupReader({ outlines, rollups, hourlyHistograms }, kernel);
     this.#trees = trees;
   }
 
@@ -235,6 +253,18 @@ export class Part {
     if (into.count === 0) into.timestampsKey = key;
     else if (into.timestampsKey) into.timestampsKey = key?.after(into.timestampsKey);
     into.count = at;
+  }
+
+  /** False if no series has rollups. */
+  get hasRollups(): boolean {
+    return this.#rollups !== undefined;
+  }
+
+  /** Replaces the contents of `into` by the rollups of a series that lie wholly in the range. */
+  readRollups(position: number, range: TimeInterval, field: RollupField, into: Rollups): void {
+    this.#checkPosition(position);
+    if (!this.#rollups) return into.clear();
+    this.#rollups.read({ position, timelineId: () => this.#series.timelineId(position) }, range, field, into);
   }
 
   #hasHistograms(position: number): boolean {

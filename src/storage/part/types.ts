@@ -62,6 +62,8 @@ export interface PartMeta {
   readonly indexBytes: number;
   /** The bytes of `pagesBytes` that hold timestamps. */
   readonly timestampsBytes: number;
+  /** The bytes of `indexBytes` that hold rollups. Absent if the window is too short for them, or an earlier release wrote the part. */
+  readonly rollupBytes?: number;
 }
 
 /** The result of writing a part. The directory is complete and synced, but still has its temporary name. */

@@ -2,7 +2,7 @@
 // deleted. A *member* is a series' number in the source: its position in a part, or its reference in a head.
 import type { Labels } from '../../model/index.ts';
 import type { Part, TimeInterval } from '../part/index.ts';
-import { undeletedRanges } from '../tombstones.ts';
+import { rangesOutside } from '../tombstones.ts';
 import type { DeletedIntervals } from './deletions.ts';
 import type { HeadView } from './reader.ts';
 
@@ -33,7 +33,7 @@ function lookUp(
     labels,
     isDeleted: (member, range) => {
       const intervals = deleted?.(fingerprint(member), () => labels(member)) ?? [];
-      return intervals.length > 0 && !undeletedRanges(range, intervals).some((left) => holds(member, left));
+      return intervals.length > 0 && !rangesOutside(range, intervals).some((left) => holds(member, left));
     },
   };
 }

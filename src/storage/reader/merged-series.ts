@@ -1,8 +1,18 @@
 // The series of a selection, as the query engine reads them: with the samples of all sources in time order. If sources follow each other in
 // time, their samples go directly into the engine's buffer. They are merged only if they overlap.
-import { appendSamples, type Labels, mergeSamples, SampleBuffer, type TimestampKeys } from '../../model/index.ts';
+import {
+  appendSamples,
+  type Labels,
+  mergeSamples,
+  type RollupField,
+  type Rollups,
+  type RollupSource,
+  RollupUniter,
+  SampleBuffer,
+  type TimestampKeys,
+} from '../../model/index.ts';
 import type { TimeInterval } from '../part/index.ts';
-import { maskSamples } from '../tombstones.ts';
+import { maskSamples, rangesOutside } from '../tombstones.ts';
 import type { FingerprintList, SeriesList, SeriesPlaces } from './series-list.ts';
 import type { Source } from './sources.ts';
 
@@ -26,6 +36,8 @@ export class SelectionReader {
   readonly #keys: TimestampKeys | undefined;
   readonly #other = new SampleBuffer();
   readonly #scratch = new SampleBuffer();
+  /** Undefined if no source has rollups. */
+  readonly #uniter: RollupUniter | undefined;
 
   constructor({ sources, places, range, fingerprintOf, keys }: SelectionOptions) {
     this.#sources = sources;
@@ -33,10 +45,12 @@ export class SelectionReader {
     this.#range = range;
     this.#fingerprintOf = fingerprintOf;
     this.#keys = keys;
+    this.#uniter = sources.some(({ readRollups }) => readRollups) ? new RollupUniter() : undefined;
   }
 
   series({ labels }: SeriesList): MergedSeries[] {
-    return labels.map((own, index) => new MergedSeries(own, this, index));
+    const Series = this.#uniter ? SeriesWithRollups : MergedSeries;
+    return labels.map((own, index) => new Series(own, this, index));
   }
 
   replicaSeries({ fingerprints }: FingerprintList): ReplicaSeries[] {
@@ -65,6 +79,28 @@ export class SelectionReader {
       const index = placeIndex[place] as number;
       this.#add(source, index, { startMs, endMs }, source.deletedIntervals(index, fingerprint), into);
     }
+  }
+
+  readRollups(series: number, into: Rollups, field: RollupField): void {
+    const { firstPlace, placeSource, placeIndex } = this.#places;
+    const sources: RollupSource[] = [];
+    for (let place = firstPlace[series] as number; place < (firstPlace[series + 1] as number); place++) {
+      const source = this.#sources[placeSource[place] as number] as Source;
+      const index = placeIndex[place] as number;
+      const deleted = source.deletedIntervals(index, () => this.#fingerprintOf(series));
+      sources.push({
+        extent: { startMs: source.minMs, endMs: source.maxMs },
+        read: (samples, range) => {
+          samples.clear();
+          this.#add(source, index, range, deleted, samples);
+        },
+        readRollups: (rollups) => {
+          source.readRollups?.(index, this.#range, field, rollups);
+          if (deleted.length > 0) rollups.keepWithin(rangesOutside(this.#range, deleted));
+        },
+      });
+    }
+    this.#uniter?.unite(sources, field, into);
   }
 
   #add(
@@ -127,18 +163,27 @@ export class SelectionReader {
 
 export class MergedSeries {
   readonly labels: Labels;
-  readonly #reader: SelectionReader;
-  readonly #index: number;
+  protected readonly reader: SelectionReader;
+  protected readonly index: number;
 
   constructor(labels: Labels, reader: SelectionReader, index: number) {
     this.labels = labels;
-    this.#reader = reader;
-    this.#index = index;
+    this.reader = reader;
+    this.index = index;
   }
 
   /** `range` is clipped to the selection's range; both ends are inclusive. Samples past retention are left out. */
   read(into: SampleBuffer, range?: TimeInterval): void {
-    this.#reader.read(this.#index, into, range);
+    this.reader.read(this.index, into, range);
+  }
+
+  /** Replaces the contents of `into` by the rollups in the selection's range. Left out if the selection has none. */
+  readRollups?(into: Rollups, field: RollupField): void;
+}
+
+class SeriesWithRollups extends MergedSeries {
+  override readRollups(into: Rollups, field: RollupField): void {
+    this.reader.readRollups(this.index, into, field);
   }
 }
 

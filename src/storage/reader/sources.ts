@@ -1,10 +1,12 @@
 // The sources of a selection's samples: parts, frozen generations of the head, and the active generation up to what was written when the
 // query began. Each source numbers its own series, and appends their samples in time order.
-import { addBodies, type Labels, type SampleBuffer } from '../../model/index.ts';
+import { addBodies, type Labels, type RollupField, type Rollups, type SampleBuffer } from '../../model/index.ts';
 import type { HeadFrame, HeadReader } from '../../wasm/index.ts';
 import type { HeadIndex } from '../head/head-postings.ts';
-import type { Part, TimeInterval } from '../part/index.ts';
+import { isPartDamage, type Part, type TimeInterval } from '../part/index.ts';
 import type { DeletedIntervals } from './deletions.ts';
+
+type ReadRollups = (index: number, range: TimeInterval, field: RollupField, into: Rollups) => void;
 
 export interface Source {
   /** Time range of all samples in the source, inclusive. */
@@ -23,6 +25,8 @@ export interface Source {
    */
   read(index: number, startMs: number, endMs: number, into: SampleBuffer): void;
   readonly appendsAnywhere: boolean;
+  /** Replaces the contents of `into` by the rollups in the range, whatever is deleted. Undefined: no series has any. */
+  readonly readRollups?: ReadRollups | undefined;
   /** True if `read` sets the timestamps key, or leaves a valid one. */
   readonly keepsTimestampsKey: boolean;
   /** The deleted intervals of a series in this source. `fingerprint` is called only if anything is deleted. */
@@ -37,6 +41,7 @@ export class PartSource implements Source {
   readonly inLabelOrder = true;
   readonly appendsAnywhere = false;
   readonly keepsTimestampsKey = true;
+  readonly readRollups: ReadRollups | undefined;
   readonly #part: Part;
   readonly #positions: Uint32Array;
   readonly #deleted: DeletedIntervals;
@@ -50,6 +55,17 @@ export class PartSource implements Source {
     this.#onDamage = onDamage;
     this.minMs = part.meta.minTimeMs;
     this.maxMs = part.meta.maxTimeMs;
+    this.readRollups = part.hasRollups ? this.#readRollups.bind(this) : undefined;
+  }
+
+  /** Damaged rollups cost only time, because the samples are read in their place. The part reports the damage itself. */
+  #readRollups(index: number, range: TimeInterval, field: RollupField, into: Rollups): void {
+    try {
+      this.#part.readRollups(this.#positions[index] as number, range, field, into);
+    } catch (error) {
+      if (!isPartDamage(error)) throw error;
+      into.clear();
+    }
   }
 
   get seriesCount(): number {

@@ -244,13 +244,16 @@ const ofReads: Readonly<Record<string, Example>> = {
     ],
     writeSampleFrame,
     (bytes) =>
-      Array.from(readSampleFrame(bytes), ({ request, labelBytes, timestampsMs, values, bodies }) => ({
-        request,
-        labelBytes,
-        timestampsMs,
-        values,
-        bodies,
-      })),
+      Array.from(
+        readSampleFrame(bytes) as Iterable<FrameEntry>,
+        ({ request, labelBytes, timestampsMs, values, bodies }) => ({
+          request,
+          labelBytes,
+          timestampsMs,
+          values,
+          bodies,
+        }),
+      ),
   ),
   'frame of texts': example(
     ['Bern', 'Zürich'].map((text) => new TextEncoder().encode(text)),

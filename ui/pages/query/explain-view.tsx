@@ -101,6 +101,13 @@ function Explanation({ explained }: { readonly explained: Explained }) {
                 <th scope="col" class="number extra">
                   Samples read
                 </th>
+                <th
+                  scope="col"
+                  class="number extra"
+                  title="Samples that were not read, because hourly rollups stood for them"
+                >
+                  From rollups
+                </th>
                 <th scope="col" class="number">
                   Time
                 </th>
@@ -118,6 +125,7 @@ function Explanation({ explained }: { readonly explained: Explained }) {
                     <td class="number">{part.series.toLocaleString('en')}</td>
                     <td class="number extra">{part.totalTime > 0 && shortNumber(part.points)}</td>
                     <td class="number extra">{part.totalTime > 0 && shortNumber(part.samplesRead)}</td>
+                    <td class="number extra">{part.totalTime > 0 && shortNumber(part.samplesFromRollups)}</td>
                     <td class="number explained-time" style={barOf(0, longestS > 0 ? part.totalTime / longestS : 0)}>
                       {part.totalTime > 0 ? shortNumber(part.totalTime, 'seconds', 3) : ''}
                     </td>
@@ -144,7 +152,7 @@ function Unpaired({ left, right, indent }: UnpairedProps) {
   if (left.series + right.series === 0) return null;
   return (
     <tr>
-      <td colSpan={5} class="explained-alone" style={{ paddingLeft: indent }}>
+      <td colSpan={6} class="explained-alone" style={{ paddingLeft: indent }}>
         <Alone side="left" {...left} />
         <Alone side="right" {...right} />
       </td>

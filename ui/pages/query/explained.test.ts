@@ -8,6 +8,7 @@ test('each part stands before those that it is made of', () => {
     series: 1,
     points: 1,
     samplesRead: 1,
+    samplesFromRollups: 0,
     totalTime: 1,
     parts,
   });

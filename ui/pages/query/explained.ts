@@ -19,6 +19,7 @@ export interface Part {
   readonly series: number;
   readonly points: number;
   readonly samplesRead: number;
+  readonly samplesFromRollups: number;
   readonly totalTime: number;
   /** Of an operator between two vectors. */
   readonly unmatched?: Pairing;

@@ -1,0 +1,87 @@
+// One storage, read as if its partitions were spread over three nodes: the real questions, answers and their union, with a plan that is
+// made here. For some days, each partition is read from two nodes, as it is while copies may differ.
+import assert from 'node:assert/strict';
+import { dayMs, type Handlers, partitionsBytes, present, RpcPeer } from '../../src/base/index.ts';
+import type { ReadEvent, ReadSelection } from '../../src/cluster/index.ts';
+import type { ClusterReadHandlers } from '../../src/distributed/index.ts';
+import { AnswerReader } from '../../src/distributed/read/answer-reader.ts';
+import { ClusterSession, ReadIds } from '../../src/distributed/read/index.ts';
+import type { ReadSegment } from '../../src/model/index.ts';
+import { createInlineChannel } from '../../src/ports/index.ts';
+import { type Queryable, ReplicaLabels, seriesView } from '../../src/promql/index.ts';
+import type { World } from '../crash/world.ts';
+import { bordersMs } from './history.ts';
+
+const doubtful = {
+  fromMs: present(bordersMs[2], 'border') - dayMs / 3,
+  toMs: present(bordersMs[2], 'border') + dayMs / 2,
+};
+/** In each byte of the bitmap. */
+const bitsOfNodes = [0b0000_0011, 0b0001_1100, 0b1110_0000];
+
+export class SpreadStore {
+  /** Of all answers of other nodes. */
+  sentBytes = 0;
+  readonly #world: World;
+  readonly #answers: AnswerReader;
+  readonly #readIds = new ReadIds();
+  readonly #main: RpcPeer<ClusterReadHandlers>;
+
+  constructor(world: World) {
+    this.#world = world;
+    this.#answers = new AnswerReader(world.storage.reader, () => assert.fail('no fragment is asked for'));
+    const [workerEnd, mainEnd] = createInlineChannel();
+    let events: AsyncGenerator<ReadEvent, void> | undefined;
+    const next = async (): Promise<ReadEvent> => (await events?.next())?.value ?? { kind: 'end', warnings: [] };
+    void new RpcPeer(mainEnd, {
+      open: ({ selection }: { selection: ReadSelection }) => {
+        events = this.#read(selection);
+        return next();
+      },
+      next,
+      cancel: () => undefined,
+      forgetSurvey: () => undefined,
+    } satisfies Handlers);
+    this.#main = new RpcPeer(workerEnd);
+  }
+
+  async *#read(selection: ReadSelection): AsyncGenerator<ReadEvent, void> {
+    const segmentsOf = (node: number): ReadSegment[] => {
+      const partitions = (of: number) => new Uint8Array(partitionsBytes).fill(present(bitsOfNodes[of % 3], 'node'));
+      const second = {
+        fromMs: Math.max(selection.fromMs, doubtful.fromMs),
+        toMs: Math.min(selection.toMs, doubtful.toMs),
+      };
+      return [
+        { fromMs: selection.fromMs, toMs: selection.toMs, partitions: partitions(node) },
+        ...(second.fromMs <= second.toMs ? [{ ...second, partitions: partitions(node + 1) }] : []),
+      ];
+    };
+    yield {
+      kind: 'plan',
+      selection,
+      own: segmentsOf(0),
+      others: ['1', '2'],
+      othersFromMs: selection.fromMs,
+      shared: [],
+    };
+    for (const node of [1, 2]) {
+      for await (const frame of this.#answers.read(selection, segmentsOf(node))) {
+        this.sentBytes += frame.length;
+        yield { kind: 'frame', from: String(node), isShared: false, frame };
+      }
+    }
+  }
+
+  /** Calls `ask` with the view that a query has of the cluster. Other nodes do not aggregate. */
+  async withView<Result>(ask: (view: Queryable) => Promise<Result>): Promise<Result> {
+    const { storage, clock } = this.#world;
+    const session = new ClusterSession({ reader: storage.reader, main: this.#main, readIds: this.#readIds, callId: 1 });
+    const { fragments: _, ...view } = seriesView(session, { replicaLabels: new ReplicaLabels([]) });
+    try {
+      return await clock.runUntil(ask(view));
+    } finally {
+      session.close();
+    }
+  }
+}
