@@ -61,7 +61,9 @@ test('parts of the last release get rollups, it still opens them, and damaged ro
 
   await server?.stop();
   const parts = join(directory, 'data', 'parts');
-  const index = join(parts, String(Math.max(...readdirSync(parts).map((name) => Number.parseInt(name)))), 'index');
+  const hasRollups = (name: string): boolean =>
+    /"rollupBytes": [1-9]/.test(readFileSync(join(parts, name, 'meta.json'), 'utf8'));
+  const index = join(parts, readdirSync(parts).find(hasRollups) ?? '', 'index');
   const bytes = readFileSync(index);
   let at = 16;
   while (bytes.readUInt8(at) !== blockKind.rollups) at += 16 + 16 * Math.ceil(bytes.readUInt32LE(at + 4) / 16);
