@@ -7,6 +7,7 @@ import {
   type OmittedSamples,
   rollupAt,
   Rollups,
+  rollupWidth,
   type RollupWindows,
   SampleBuffer,
 } from '../../model/index.ts';
@@ -94,11 +95,12 @@ class RolledUpReader {
     const { afterMs, totals } = collected.omitted;
     into.reserve(2 * (end - first));
     const { timestampsMs, values } = into;
-    for (let index = first; index < end; index++) {
-      const count = rollups.get(index, rollupAt.count);
-      const firstMs = rollups.get(index, rollupAt.firstMs);
-      const lastMs = rollups.get(index, rollupAt.lastMs);
-      const field = rollups.get(index, rollupAt.field);
+    const { numbers } = rollups;
+    for (let at = first * rollupWidth; at < end * rollupWidth; at += rollupWidth) {
+      const count = numbers[at + rollupAt.count] as number;
+      const firstMs = numbers[at + rollupAt.firstMs] as number;
+      const lastMs = numbers[at + rollupAt.lastMs] as number;
+      const field = numbers[at + rollupAt.field] as number;
       if (count > 2) {
         afterMs.push(firstMs);
         totals.push((totals[totals.length - 1] as number) + count - 2);
@@ -115,7 +117,7 @@ class RolledUpReader {
         values[into.count++] = field;
       }
       timestampsMs[into.count] = lastMs;
-      values[into.count++] = rollups.get(index, rollupAt.last);
+      values[into.count++] = numbers[at + rollupAt.last] as number;
     }
   }
 }

@@ -1,7 +1,7 @@
 // Writes the hourly rollups of a part (docs/formats/part.md, "Rollups"). What depends on timestamps only is stored once
 // for each timeline, as its *outline*. Rollups are derived from the samples: digests and repair never see them.
 import { ByteWriter, dayMs, hourMs, kib } from '../../base/index.ts';
-import { decodeLabels, GrowthDetector, kindOf, type SampleBuffer } from '../../model/index.ts';
+import { decodeLabels, GrowthDetector, kindOf, rollupsInRowMin, type SampleBuffer } from '../../model/index.ts';
 import { type PagesKernel, pageSamplesMax } from '../../wasm/index.ts';
 import { type BlockFileWriter, blockKind } from '../index/block-file.ts';
 import { BlockTreeWriter } from '../index/block-tree.ts';
@@ -147,7 +147,7 @@ export class RollupWriter {
 
 /**
  * The index at which each hour with samples begins, and the count after them. An hour is left-open, like the windows of
- * PromQL. Undefined if the series is too sparse for rollups.
+ * PromQL. Undefined if the series is too sparse or too short for rollups.
  */
 function boundsOfHours({ timestampsMs, count }: SampleBuffer): number[] | undefined {
   const bounds = [0];
@@ -156,7 +156,7 @@ function boundsOfHours({ timestampsMs, count }: SampleBuffer): number[] | undefi
     const endMs = Math.ceil((timestampsMs[first] as number) / hourMs) * hourMs;
     bounds.push((first = lowerBound(timestampsMs, first + 1, count, endMs + 1)));
   }
-  return bounds;
+  return bounds.length > rollupsInRowMin ? bounds : undefined;
 }
 
 /** For each hour: the first timestamp, the count, the time to the last sample, and the last, least and greatest gap. */

@@ -27,7 +27,7 @@ import { kernel, testOptions } from '../../../src/storage/part/test-support.ts';
 
 const startMs = 20_000 * dayMs;
 const range = { startMs, endMs: startMs + dayMs };
-const timesMs = Array.from({ length: 301 }, (_, i) => startMs + i * minuteMs - (i % 60 === 7 ? 900 : 0));
+const timesMs = Array.from({ length: 421 }, (_, i) => startMs + i * minuteMs - (i % 60 === 7 ? 900 : 0));
 /** By hour: rising, falling and rising, with a NaN, with values that no sum can hold, constant. */
 const values = timesMs.map((_, i) => ({ 70: 3, 80: 999, 130: NaN, 190: 1e100 })[i] ?? Math.min(i, 241) / 4);
 /** Reset in the second hour. */
@@ -98,7 +98,7 @@ function outline(hour: number): number[] {
 }
 
 function ofFloats(field: RollupField): number[][] {
-  const hours = { counter: [0, 1, 5], sum: [0, 1, 2, 5] }[field as string] ?? [0, 1, 2, 4, 5];
+  const hours = { counter: [0, 1, 5, 6, 7], sum: [0, 1, 2, 5, 6, 7] }[field as string] ?? [0, 1, 2, 4, 5, 6, 7];
   return hours.map((hour) => {
     const some = values.slice(Math.max(0, 60 * hour - 59), 60 * hour + 1);
     const sum = some.slice(0, -1).reduce((a, b) => a + b, 0);
@@ -111,7 +111,7 @@ const rowsOf = ({ count, numbers }: Rollups): number[][] =>
   Array.from({ length: count }, (_, i) => [...numbers.subarray(i * rollupWidth, (i + 1) * rollupWidth)]);
 
 function assertHistograms(rollups: Rollups): void {
-  const hours = [0, 1, 3, 4, 5];
+  const hours = [0, 1, 3, 4, 5, 6, 7];
   assert.deepEqual(
     rowsOf(rollups).map((row) => row.slice(0, -1)),
     hours.map((hour) => [...outline(hour), NaN]),
