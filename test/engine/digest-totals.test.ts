@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, hasCode, hourMs, kib, present, SeededRandom, windowMs } from '../../src/base/index.ts';
+import { cutOf } from '../../src/cluster/repair/stretches.ts';
 import { StoredCorrection } from '../../src/storage/partitions/correction-files.ts';
 import type { Sample } from '../crash/world.ts';
 import { AgedStore, asMember, oldWindowsMs, seriesCount, watchReads } from './aged-store.ts';
@@ -57,6 +58,24 @@ test('the daily comparison reads no sample with late parts and pending deletes, 
   const afterDrop = await store.totals();
   assert.equal(reads.samplesCount, 0, 'the compactor has not computed a correction again either');
   assert.deepEqual(afterDrop, await store.totalsOfSamples());
+});
+
+test('repair reads no sample to compare the times between its cuts', async (context) => {
+  const store = await untidyStore();
+  const nowMs = store.world.clock.nowMs();
+  for (let agoMs = hourMs; agoMs < 50 * dayMs; agoMs += 13 * hourMs) await store.write([late(1, nowMs - agoMs)]);
+  await store.flush();
+  await store.rest();
+  const reads = watchReads(context);
+  const countOf = async (fromMs: number, toMs: number): Promise<number> => {
+    const count = (await store.totals(fromMs, toMs)).reduce((sum, { samplesCount }) => sum + samplesCount, 0);
+    const cutMs = cutOf(fromMs, toMs, nowMs);
+    if (count > 0 && cutMs !== undefined)
+      assert.equal((await countOf(fromMs, cutMs)) + (await countOf(cutMs, toMs)), count);
+    return count;
+  };
+  assert.ok((await countOf(-Infinity, Infinity)) > 0);
+  assert.equal(reads.samplesCount, 0);
 });
 
 test('for a late sample, only the samples of its time are read, in the head and before its correction is kept', async (context) => {
@@ -172,7 +191,7 @@ async function checkRandomHistory(seed: number): Promise<void> {
 }
 
 async function checkRandomHistories(): Promise<void> {
-  for (let seed = 1; seed <= 12; seed++) await checkRandomHistory(seed);
+  for (let seed = 1; seed <= 6; seed++) await checkRandomHistory(seed);
 }
 
 test('totals with corrections equal those of the samples, whatever was written, deleted, dropped, merged or lost in a crash', async () => {

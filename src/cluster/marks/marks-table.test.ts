@@ -176,3 +176,21 @@ test('one write renews all its cells, whether they are new, marked, confirmed or
     assert.deepEqual([marks.get(each)?.version, marks.get(each)?.confirmed], [marks.history, []]);
   assert.equal(marks.count, scopes.length);
 });
+
+test('the mark of a whole partition remembers its oldest window, until it is saved or marked for all time', () => {
+  const marks = new MarksTable();
+  for (let window = 10; window < 40; window++) marks.markWritten([cellKey(7, window * windowMs)]);
+  assert.equal(marks.oldestWindowMs(7), 10 * windowMs);
+  marks.markPartition(7, 35 * windowMs);
+  assert.equal(marks.oldestWindowMs(7), 10 * windowMs);
+  const loaded = new MarksTable();
+  loaded.load(marks.encode('topology'));
+  assert.equal(loaded.oldestWindowMs(7), Number.NEGATIVE_INFINITY);
+  marks.markPartition(7);
+  marks.markPartition(7, 35 * windowMs);
+  assert.equal(marks.oldestWindowMs(7), Number.NEGATIVE_INFINITY);
+  marks.clear(whole);
+  marks.markWritten([cell]);
+  marks.markPartition(7, 35 * windowMs);
+  assert.equal(marks.oldestWindowMs(7), scope.windowStartMs, 'it covers the marks of cells that it replaces');
+});

@@ -6,7 +6,8 @@
 //   samples have marks of their cells. Copies between nodes set no marks: their sender keeps its marks until all owners have
 //   them.
 // - Every mark has a version. A confirmation counts only for the version for which it was requested.
-// - Memory is limited to `windowsMax` windows. If there are more, marks of the oldest become marks of whole partitions.
+// - Memory is limited to `windowsMax` windows. If there are more, marks of the oldest become marks of whole partitions. Such a mark
+//   remembers its oldest window, so that repair can leave out the years before. Readers and the saved marks take it for all time.
 import { windowMs } from '../../base/index.ts';
 import { decode, encode, list, struct, text } from '../codec.ts';
 import { isOfWindow, type CellKey, cellPartition, cellWindowStartMs, type Scope } from '../contracts.ts';
@@ -45,6 +46,8 @@ export class MarksTable {
   readonly #lists = new OwnerLists();
   readonly #whole = new MarkLayer(undefined);
   readonly #windows = new Map<number, MarkLayer>();
+  /** By partition, for marks of whole partitions that do not cover all time. */
+  readonly #oldestMs = new Map<number, number>();
   #history = 0;
   #shape = 0;
 
@@ -81,7 +84,7 @@ export class MarksTable {
     if (this.#windows.size >= windowsMax) {
       const oldest = Math.min(...this.#windows.keys());
       if (oldest > windowStartMs) return undefined;
-      for (const partition of this.#windows.get(oldest)?.partitions() ?? []) this.markPartition(partition);
+      for (const partition of this.#windows.get(oldest)?.partitions() ?? []) this.markPartition(partition, oldest);
       this.#windows.delete(oldest);
     }
     const layer = new MarkLayer(windowStartMs);
@@ -107,7 +110,7 @@ export class MarksTable {
       }
       const partition = cell - firstOfWindow;
       if (layer) this.#mark(layer, partition, version);
-      else this.markPartition(partition);
+      else this.markPartition(partition, cellWindowStartMs(cell));
       i = layer ? layer.renew(cells, i + 1, firstOfWindow, version) : i + 1;
     }
   }
@@ -117,15 +120,24 @@ export class MarksTable {
     if (layer.set(partition, nobodyListed, version, since)) this.#changed(layer);
   }
 
-  /** Marks everything that the node has of a partition. This covers the marks of its cells. */
-  markPartition(partition: number): void {
+  /** Marks everything that the node has of a partition, from a window on. This covers the marks of its cells. */
+  markPartition(partition: number, fromMs = Number.NEGATIVE_INFINITY): void {
     let since = ++this.#history;
+    let oldestMs = fromMs;
     for (const layer of this.#layers()) {
       if (!layer.isMarked(partition)) continue;
       since = Math.min(since, layer.sinces[partition] ?? since);
+      oldestMs = Math.min(oldestMs, layer.windowStartMs ?? this.oldestWindowMs(partition));
       if (layer !== this.#whole) this.#clear(layer, partition);
     }
+    if (Number.isFinite(oldestMs)) this.#oldestMs.set(partition, oldestMs);
+    else this.#oldestMs.delete(partition);
     if (this.#whole.set(partition, nobodyListed, this.#history, since)) this.#changed(this.#whole);
+  }
+
+  /** Start of the first window that the mark of a whole partition covers; −∞ if it covers all time. */
+  oldestWindowMs(partition: number): number {
+    return this.#oldestMs.get(partition) ?? Number.NEGATIVE_INFINITY;
   }
 
   /** The owners of partitions have changed: keeps only the listed owners for which `stays` is true. */
@@ -180,6 +192,7 @@ export class MarksTable {
 
   #clear(layer: MarkLayer, partition: number): void {
     layer.clear(partition);
+    if (layer === this.#whole) this.#oldestMs.delete(partition);
     this.#changed(layer);
     if (layer.count === 0 && layer.windowStartMs !== undefined) this.#windows.delete(layer.windowStartMs);
   }

@@ -87,8 +87,8 @@ export class RepairAnswerer {
       }
       if (!isEqual) return this.#differs({ from, store, scope: { partition, windowStartMs }, mark, theirs, ours });
       if (mark && state.topology === topology) this.#confirm({ partition, windowStartMs }, mark.version, from, store);
-      // Also if the message that should end its lease was lost.
-      this.#leases.end(partition, from);
+      // Also if the message that should end its lease was lost. After a range with an end, it goes on with other times.
+      if (isAll) this.#leases.end(partition, from);
       return 'equal';
     });
   }

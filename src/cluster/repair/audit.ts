@@ -1,12 +1,11 @@
 // Compares partitions without marks: the totals of every owned partition once in a period, with a random owner. A difference
 // (damaged bits, a bug) becomes a mark. Open windows are left out, because writes in progress always make them differ.
-import { dayMs, errorMessage } from '../../base/index.ts';
+import { errorMessage, hasCode } from '../../base/index.ts';
 import { digestsMax, type NodeName, windowStartOf } from '../contracts.ts';
 import type { Backoff } from './backoff.ts';
 import { OwnerSession, type RepairContext } from './session.ts';
+import { partMsMax } from './stretches.ts';
 
-/** The time that the largest parts cover. */
-const partMsMax = 32 * dayMs;
 /** A period has at least this many questions of `digestsMax`, so that each is little work. */
 const turnsOfPeriod = 64;
 
@@ -16,6 +15,8 @@ export class Auditor {
   readonly #random: () => number;
   #partitions: Iterator<number>;
   #dueMs = 0;
+  /** Partitions in a turn. It is halved if an owner misses the deadline, and grows slowly again. Smaller turns come more often. */
+  #countMax = digestsMax;
 
   constructor(context: RepairContext, backoff: Backoff, random: () => number) {
     this.#context = context;
@@ -28,7 +29,7 @@ export class Auditor {
     const { state, timing } = this.#context;
     const nowMs = state.clock.monotonicMs();
     if (nowMs < this.#dueMs) return;
-    const count = Math.min(digestsMax, Math.ceil(state.held.size / turnsOfPeriod));
+    const count = Math.min(this.#countMax, Math.ceil(state.held.size / turnsOfPeriod));
     this.#dueMs = nowMs + (timing.auditPeriodMs * count) / Math.max(1, state.held.size);
     const endMs = windowStartOf(state.clock.nowMs() - timing.windowGraceMs);
     const byOwner = new Map<NodeName, number[]>();
@@ -42,7 +43,9 @@ export class Auditor {
     for (const [owner, partitions] of byOwner) {
       try {
         await this.#compare(owner, partitions, endMs);
+        this.#countMax = Math.min(digestsMax, this.#countMax + 1);
       } catch (error) {
+        if (hasCode(error, 'PEER_TIMEOUT')) this.#countMax = Math.ceil(count / 2);
         this.#backoff.failed(owner, error);
         state.log.debug('audit-failed', { owner, reason: errorMessage(error) });
       }

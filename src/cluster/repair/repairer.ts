@@ -5,7 +5,7 @@
 // An owner that does not respond delays no other: the next batch goes to the others, while the loop still waits for this one.
 // One owner gets questions about one batch at a time.
 import type { Digest, Extent } from '../../model/index.ts';
-import { errorMessage, hasCode, mib, windowMs } from '../../base/index.ts';
+import { errorMessage, hasCode, windowMs } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import { allFingerprints, digestsMax, type NodeName, type Scope, windowStartOf } from '../contracts.ts';
 import type { OwnerToken } from '../decisions.ts';
@@ -15,15 +15,10 @@ import type { Topology } from '../topology.ts';
 import { Auditor } from './audit.ts';
 import type { Backoff } from './backoff.ts';
 import { BatchPicker } from './batch.ts';
+import { inChunks } from './chunks.ts';
 import type { Leases } from './leases.ts';
 import { OwnerSession, type RepairContext, wholeSamplesMax } from './session.ts';
-
-/**
- * How many partitions are sent at once, and about how many samples they may have together. After each group its partitions are
- * confirmed, even if the next one fails. Both nodes must read all of their samples within the deadline of one question.
- */
-const chunkPartitionsMax = 64;
-const chunkSamplesMax = 8 * mib;
+import { partMsMax, roundedDown } from './stretches.ts';
 
 const sizeGrowth = 1.25;
 
@@ -164,7 +159,7 @@ export class Repairer {
     }
     const position = marks.history;
     const missing = marked.map((mark) => this.#picker.missingOwners(mark));
-    const fromMs = state.comparedFromMs;
+    const fromMs = windowStartMs === undefined ? this.#oldestOf(marked) : state.comparedFromMs;
     const partitions = Uint32Array.from(marked, ({ scope }) => scope.partition);
     const digests = await (windowStartMs === undefined
       ? state.store.digestsOf(partitions, fromMs ?? Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY)
@@ -194,6 +189,14 @@ export class Repairer {
     // Answers that come too late for the batch count as well: marks remember which owners confirmed which version.
     for (const { done } of await this.#silentOf(shares)) void done.then(() => this.#finish(batch));
     return this.#finish(batch);
+  }
+
+  /** From when on whole partitions must be compared; undefined: always. It is rounded, because a part that is cut must be read. */
+  #oldestOf(marked: readonly ScopedMark[]): number | undefined {
+    const { marks, comparedFromMs = Number.NEGATIVE_INFINITY } = this.#context.state;
+    const oldestMs = Math.min(...marked.map(({ scope }) => marks.oldestWindowMs(scope.partition)));
+    const fromMs = Math.max(comparedFromMs, roundedDown(oldestMs, partMsMax));
+    return Number.isFinite(fromMs) ? fromMs : undefined;
   }
 
   /** Waits for all. Resolves with those that are not done and did not respond for a while. */
@@ -297,7 +300,7 @@ export class Repairer {
   }
 
   async #send(session: OwnerSession, items: readonly Item[], fromMs: number | undefined): Promise<void> {
-    await this.#inChunks(session, items, fromMs, async (extent, reason) => {
+    await this.#inChunks(session, inChunks(byPartition(items)), fromMs, async (extent, reason) => {
       await session.push(extent, reason);
       return [...extent.partitions];
     });
@@ -305,25 +308,26 @@ export class Repairer {
 
   /** For partitions that both nodes have, and for large cells, sends only what differs. */
   async #sendDiffering(session: OwnerSession, items: readonly Item[], fromMs: number | undefined): Promise<void> {
-    await this.#inChunks(session, items, fromMs, (extent, reason) =>
-      items[0]?.scope.windowStartMs === undefined
-        ? session.pushDiffering(extent, reason)
-        : session.pushRanges(extent.partitions, extent.startMs, reason),
+    if (items.length === 0) return;
+    const isWhole = items[0]?.scope.windowStartMs === undefined;
+    // Whole partitions are searched together, and divided when it is known which times must be read.
+    const chunks = isWhole ? [byPartition(items)] : inChunks(byPartition(items));
+    await this.#inChunks(session, chunks, fromMs, (extent, reason) =>
+      isWhole ? session.pushDiffering(extent, reason) : session.pushRanges(extent.partitions, extent.startMs, reason),
     );
   }
 
-  /** Confirms the results of `send`, chunk after chunk. */
+  /** Confirms the results of `send`, chunk after chunk, even if the next one fails. */
   async #inChunks(
     session: OwnerSession,
-    items: readonly Item[],
+    chunks: Iterable<readonly Item[]>,
     fromMs: number | undefined,
     send: (extent: Extent, reason: CopyReason) => Promise<readonly number[]>,
   ): Promise<void> {
-    const { windowStartMs } = items[0]?.scope ?? {};
-    const startMs = windowStartMs ?? fromMs ?? Number.NEGATIVE_INFINITY;
-    const endMs = windowStartMs === undefined ? Number.POSITIVE_INFINITY : windowStartMs + windowMs;
-    const sorted = items.toSorted((a, b) => a.scope.partition - b.scope.partition);
-    for (const chunk of inChunks(sorted)) {
+    for (const chunk of chunks) {
+      const { windowStartMs } = chunk[0]?.scope ?? {};
+      const startMs = windowStartMs ?? fromMs ?? Number.NEGATIVE_INFINITY;
+      const endMs = windowStartMs === undefined ? Number.POSITIVE_INFINITY : windowStartMs + windowMs;
       const partitions = Uint32Array.from(chunk, ({ scope }) => scope.partition);
       const reason = this.#reasonOf(chunk);
       const sent = new Set(await send({ partitions, startMs, endMs, range: allFingerprints }, reason));
@@ -366,16 +370,6 @@ export class Repairer {
   }
 }
 
-function* inChunks(items: readonly Item[]): Generator<Item[]> {
-  let chunk: Item[] = [];
-  let samplesCount = 0;
-  for (const item of items) {
-    samplesCount += item.digest.samplesCount;
-    if (chunk.length >= chunkPartitionsMax || (chunk.length > 0 && samplesCount > chunkSamplesMax)) {
-      yield chunk;
-      [chunk, samplesCount] = [[], item.digest.samplesCount];
-    }
-    chunk.push(item);
-  }
-  if (chunk.length > 0) yield chunk;
+function byPartition(items: readonly Item[]): Item[] {
+  return items.toSorted((a, b) => a.scope.partition - b.scope.partition);
 }

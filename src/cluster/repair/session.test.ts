@@ -50,23 +50,25 @@ function watchReadings(owner: TestOwner): { atOnce: number } {
 }
 
 test('one comparison sends exactly the cells that differ', async () => {
+  const nowWindow = Math.floor((await pair()).a.state.clock.nowMs() / windowMs);
   const sample = fc.record({
     series: fc.integer({ min: 0, max: seriesCount - 1 }),
-    window: fc.integer({ min: 0, max: 30 }),
+    // Long ago, and around the present.
+    window: fc.oneof(fc.integer({ min: 0, max: 30 }), fc.integer({ min: nowWindow - 1000, max: nowWindow + 20 })),
     isOfA: fc.boolean(),
     isOfB: fc.boolean(),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(sample, { maxLength: 60 }), async (drawn) => {
+    fc.asyncProperty(fc.array(sample, { maxLength: 60 }), fc.boolean(), async (drawn, isCoarse) => {
       const { owners, a, b } = await pair();
       const places = [...new Map(drawn.map((each) => [`${each.series}@${each.window}`, each])).values()];
       const held = (isHeld: (place: (typeof places)[number]) => boolean): Sample[] =>
         places.filter(isHeld).map(({ series, window }) => sampleAt(series, window));
       a.hold(held(({ isOfA }) => isOfA));
       b.hold(held(({ isOfB }) => isOfB));
-      const sent = await owners.settled(a.session('b').pushDiffering(all, 'repair'));
+      const sent = await owners.settled(a.session('b')[isCoarse ? 'pushDiffering' : 'pushWindows'](all, 'repair'));
       assert.deepEqual(sent, [...all.partitions]);
-      assert.equal(a.askedCount('compare'), 1);
+      if (!isCoarse) assert.equal(a.askedCount('compare'), 1);
       const bothWays = new Set([...a.store.disk.samples.keys(), ...held(({ isOfB }) => isOfB).map(keyOf)]);
       assert.deepEqual(new Set(b.store.disk.samples.keys()), bothWays);
       // Of a cell in which the two differ, all that a has; of no other cell anything.
@@ -125,7 +127,7 @@ test('a question holds a bounded number of digests; answers to its pieces are pu
   a.hold(samples);
   // Of each of the three it lacks another window.
   b.hold(samples.filter(({ series, timestampMs }) => timestampMs !== (10 + series) * windowMs));
-  const sent = await owners.settled(a.session('b').pushDiffering(all, 'repair'));
+  const sent = await owners.settled(a.session('b').pushWindows(all, 'repair'));
   assert.equal(sent.length, partitionsCount);
   assert.equal(a.askedCount('compare'), 3);
   assert.equal(a.context.counters.repairSamplesSent, 3);

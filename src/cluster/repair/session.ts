@@ -10,8 +10,10 @@ import type { CopyReason, Finding } from '../messages.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
 import type { CellDigests } from './cell-digests.ts';
+import { inChunks } from './chunks.ts';
 import type { Pacer } from './pacer.ts';
 import { checkQuestion, compareQuestion, copyQuestion, countCopy, type RepairCounters } from './questions.ts';
+import { cutOf, endOfTimeMs } from './stretches.ts';
 
 /** Cells with up to this much are sent whole. Of larger ones only the ranges that differ. */
 export const wholeSamplesMax = 65_536;
@@ -124,13 +126,17 @@ export class OwnerSession {
     partitions: readonly number[],
     digests: readonly Digest[],
   ): Promise<readonly Finding[]> {
-    const { counters } = this.#context;
+    const { counters, state } = this.#context;
+    // If a range without an end is equal, the owner takes that as a confirmation of its own mark. So only all of the time may have none.
+    const isPartial =
+      range.windowStartMs === undefined && (range.fromMs ?? -Infinity) > (state.comparedFromMs ?? -Infinity);
+    const toMs = range.toMs ?? (isPartial ? endOfTimeMs : undefined);
     const asked = partitions.map((partition, index) => ({
       partition,
       samplesCount: digests[index]?.samplesCount ?? 0,
       sum: digests[index]?.sum ?? 0n,
     }));
-    const { findings } = (await this.#ask(checkQuestion, { ...range, digests: asked })).body;
+    const { findings } = (await this.#ask(checkQuestion, { ...range, toMs, digests: asked })).body;
     counters.comparisons += findings.length;
     for (const [index, finding] of findings.entries()) {
       if (finding === 'equal') counters.equal++;
@@ -161,11 +167,54 @@ export class OwnerSession {
   }
 
   /**
-   * The same for partitions of which both nodes have something. Sends only windows that differ, and of large cells only ranges
-   * of fingerprints that differ. Resolves with the partitions of which the owner now has everything; another node fills the
-   * others.
+   * The same for partitions of which both nodes have something. It compares totals of ever shorter times, the newest first, which costs
+   * neither node any reading. Only the windows of parts that differ are read. Resolves with the partitions of which the owner now has
+   * everything; another node fills the others.
    */
   async pushDiffering(extent: Extent, reason: CopyReason): Promise<readonly number[]> {
+    const cutMs = cutOf(extent.startMs, extent.endMs, this.#context.state.clock.nowMs());
+    const sides = cutMs === undefined ? [{}] : [{ startMs: cutMs }, { endMs: cutMs }];
+    let { partitions } = extent;
+    for (const side of sides) {
+      const refused = await this.#pushStretch({ ...extent, ...side, partitions }, reason);
+      partitions = partitions.filter((partition) => !refused.has(partition));
+    }
+    return [...partitions];
+  }
+
+  /** Compares the totals of an extent, and looks closer where they differ. Resolves with the partitions that another node fills. */
+  async #pushStretch(extent: Extent, reason: CopyReason): Promise<Set<number>> {
+    const { store, clock } = this.#context.state;
+    const { partitions, startMs, endMs } = extent;
+    if (partitions.length === 0) return new Set();
+    // What only the owner has can't be sent from here.
+    const held = (await store.digestsOf(partitions, startMs, endMs))
+      .map((digest, index) => ({ partition: partitions[index] ?? 0, digest }))
+      .filter(({ digest }) => digest.samplesCount > 0);
+    if (held.length === 0) return new Set();
+    const fromMs = Number.isFinite(startMs) ? startMs : undefined;
+    const findings = await this.check(
+      { windowStartMs: undefined, fromMs, toMs: Math.min(endMs, endOfTimeMs), isAudit: false },
+      held.map(({ partition }) => partition),
+      held.map(({ digest }) => digest),
+    );
+    const refused = new Set(held.filter((_, index) => findings[index] !== 'equal').map(({ partition }) => partition));
+    const differing = held.filter((_, index) => findings[index] === 'differs' || findings[index] === 'empty');
+    if (differing.length === 0) return refused;
+    const isFinest = cutOf(startMs, endMs, clock.nowMs()) === undefined;
+    for (const chunk of isFinest ? inChunks(differing) : [differing]) {
+      const some = { ...extent, partitions: Uint32Array.from(chunk, ({ partition }) => partition) };
+      const sent = await (isFinest ? this.pushWindows(some, reason) : this.pushDiffering(some, reason));
+      for (const partition of sent) refused.delete(partition);
+    }
+    return refused;
+  }
+
+  /**
+   * Reads all samples of an extent on both nodes. Sends only windows that differ, and of large cells only ranges of fingerprints that
+   * differ. Resolves as `pushDiffering`.
+   */
+  async pushWindows(extent: Extent, reason: CopyReason): Promise<readonly number[]> {
     const { state, counters } = this.#context;
     const own = await this.#digests(extent);
     const differing = await this.#compare(extent, [{ range: extent.range, digests: own }]);

@@ -1,0 +1,42 @@
+// The last release works on a directory with corrections and with deletes that were only noted, and this version is right afterwards.
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { hourMs, minuteMs } from '../../src/base/index.ts';
+import { SimClock } from '../../sim/clock.ts';
+import * as worlds from '../crash/world.ts';
+import { lastRelease } from '../support/last-release.ts';
+import { AgedStore, asMember, oldWindowsMs } from './aged-store.ts';
+
+test('the last release ignores corrections, and those that it has outdated are not used again', async () => {
+  const old = (await import(join(lastRelease(), 'test/crash/world.ts'))) as typeof worlds;
+  const [firstMs = 0, secondMs = 0] = oldWindowsMs;
+  const late = (series: number, timestampMs: number) => ({ series, timestampMs, bits: 1n << 62n });
+  const store = await AgedStore.filled(asMember);
+  await store.write([late(1, firstMs), late(77, firstMs), late(2, secondMs)]);
+  await store.flush();
+  await store.delete(77);
+  await store.rest();
+  const expected = await worlds.readAll(store.world);
+  const files = store.world.disk.list('corrections');
+  assert.equal(files.length, 2);
+
+  store.world.disk.crash();
+  const clock = new SimClock(store.world.clock.nowMs());
+  const back = await old.openWorld(store.world.disk.afterCrash(undefined), { ...asMember, clock });
+  assert.deepEqual(await old.readAll(back), expected);
+  await clock.runUntil(back.storage.ingester.write(old.body([late(3, secondMs + hourMs)])));
+  await clock.runUntil(back.storage.ingester.flushNow());
+  expected.set(`3 ${secondMs + hourMs}`, 1n << 62n);
+  const check = async (): Promise<void> => {
+    assert.deepEqual(back.disk.list('corrections'), files);
+    store.world = { ...back, disk: back.disk.afterCrash(undefined) };
+    await store.restart();
+    assert.deepEqual(await worlds.readAll(store.world), expected);
+    assert.deepEqual(await store.totals(), await store.totalsOfSamples());
+  };
+  await check();
+  await clock.advance(2 * minuteMs);
+  assert.ok(back.storage.compactor.status().compactionsTotal > 0);
+  await check();
+});
