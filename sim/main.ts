@@ -1,7 +1,7 @@
 // Simulated clusters from the command line:
 //   npm run sim -- SEED [SECONDS]     one seed, the same every time
 //   npm run sim -- seeds FIRST COUNT  many seeds: what was checked, and each violated promise
-//   npm run sim -- mutants            planted bugs, and what shows each of them
+//   npm run sim -- mutants [WORDS]    planted bugs, or those with these words in their names, and what shows each of them
 //   npm run sim -- membership [SIZE…] gossip: how fast a death is found, and what it costs, by the size of the cluster
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
@@ -62,19 +62,20 @@ async function runSeeds(first: number, count: number): Promise<boolean> {
   return violatedCount === 0;
 }
 
-async function runMutants(): Promise<boolean> {
+async function runMutants(words: string): Promise<boolean> {
   let isEachCaught = true;
   for (const [name, mutant] of Object.entries(mutants)) {
+    if (!name.includes(words)) continue;
     const caught = await catchMutant(mutant, 80);
     isEachCaught &&= caught !== undefined;
-    print(`${name.padEnd(36)} ${caught ?? 'NOT CAUGHT'}`);
+    print(`${name.padEnd(46)} ${caught ?? 'NOT CAUGHT'}`);
   }
   return isEachCaught;
 }
 
 async function main([what = 'seeds', ...rest]: readonly string[]): Promise<boolean> {
   const numbers = rest.map(Number);
-  if (what === 'mutants') return runMutants();
+  if (what === 'mutants') return runMutants(rest.join(' '));
   if (what === 'membership') {
     await printMeasurements(numbers);
     return true;

@@ -163,7 +163,8 @@ export const setBackToSnapshot: Case = async (seed, plant) => {
   cluster.crash(b);
   if (machine && snapshot) machine.disk = snapshot;
   cluster.start(b, [a, c]);
-  await stage.pass(5 * secondMs);
+  // It replays its WAL twice, because it becomes a new store.
+  await stage.pass(10 * secondMs);
   // Now only node a has the samples. A read may leave out a, but not b as well.
   cluster.network.heal();
   stage.split(a);

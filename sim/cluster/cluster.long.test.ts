@@ -38,6 +38,11 @@ test('a hundred clusters keep every promise under faults', async (t) => {
     'leave taken back',
     'retention changed during growth',
     'older member',
+    'piecesStored',
+    'piecesFailed',
+    'delete during a fill',
+    'crash during a fill',
+    'owners changed during a fill',
   ]) {
     assert.ok((totals[event] ?? 0) > 0, `${event} happened`);
   }

@@ -25,7 +25,8 @@ import {
 import type { ClusterLinks } from './framed-links.ts';
 import { isOpen, noteKnownDeletes } from './known-deletes.ts';
 import { ClusterNetwork } from './links.ts';
-import { matchersOf, ModelDisk, type ModelStore } from './model-store.ts';
+import { ModelDisk } from './model-disk.ts';
+import { matchersOf, type ModelStore } from './model-store.ts';
 import { isOutside } from './outsiders.ts';
 import { type Plant, Process } from './process.ts';
 
@@ -72,6 +73,8 @@ export class SimCluster {
   writesCount = 0;
   #readsCount = 0;
   writesFailed = 0;
+  /** All processes that were started, for their counters. */
+  readonly processes: Process[] = [];
   readonly plant: Plant;
   /** Stores whose nodes have acknowledged a histogram. */
   readonly #storingHistograms = new Set<string>();
@@ -144,6 +147,7 @@ export class SimCluster {
         return this.machines.get(other)?.disk.isOfOlderRelease ? floatFormats : undefined;
       },
     });
+    this.processes.push(machine.process);
     const { store } = machine.process;
     store.onAbandoned = () => this.world.schedule(0, () => this.#startAsAnother(name, store, peers));
     store.onCopied = (sample) => this.#copied(sample, name);

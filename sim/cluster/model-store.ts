@@ -35,8 +35,10 @@ import {
   rangeBitsOf,
   type Sample,
 } from './data.ts';
+import { ModelPieces, type PieceBugs } from './model-pieces.ts';
+import type { ModelDisk } from './model-disk.ts';
 
-export interface StoreBugs {
+export interface StoreBugs extends PieceBugs {
   readonly acksBeforeSync?: boolean;
   readonly acksDuplicatesBeforeSync?: boolean;
   /** Samples that the store has already, written or copied, are not reported. So their cells get no marks. */
@@ -55,46 +57,6 @@ export interface StoreBugs {
   readonly cutsUnasked?: boolean;
   /** A flush removes samples that the last retention that storage got has expired, though the cluster has a longer one now. */
   readonly cutsAtToldRetention?: boolean;
-}
-
-/** The content of a machine's disk. It survives crashes, but not wipes. */
-export class ModelDisk {
-  storeId: string;
-  /** How many appends have ever been synced. */
-  position = 0;
-  readonly samples = new Map<string, Sample>();
-  /** Cells of samples from clients in WAL files that still exist. */
-  readonly logCells = new Set<number>();
-  readonly states = new Map<StateName, Uint8Array>();
-  /** Settled deletes: they hide only samples that were appended before them. */
-  readonly settledDeletes = new Set<string>();
-  /** How often each sample was appended. Only for the planted bug `digestsByXor`. */
-  readonly appends = new Map<string, { readonly sample: Sample; count: number }>();
-  isFull = false;
-  /** Its machine runs a release that refuses histograms from other nodes. */
-  isOfOlderRelease = false;
-  /** Expired samples stay after their rest, as they do in a part that also has newer ones. */
-  keepsExpired = false;
-  /** Start of the oldest window for which the limit in bytes has room. */
-  sizeFloorMs = Number.NEGATIVE_INFINITY;
-  syncMsMax = 10;
-  /** How long it takes to load each durable state. */
-  loadMs = 0;
-
-  constructor(storeId: string) {
-    this.storeId = storeId;
-  }
-
-  /** A copy like a snapshot of the file system. */
-  copy(): ModelDisk {
-    const copy = new ModelDisk(this.storeId);
-    copy.position = this.position;
-    for (const [key, sample] of this.samples) copy.samples.set(key, sample);
-    for (const cell of this.logCells) copy.logCells.add(cell);
-    for (const [name, bytes] of this.states) copy.states.set(name, bytes);
-    for (const id of this.settledDeletes) copy.settledDeletes.add(id);
-    return copy;
-  }
 }
 
 /** So few that most reads take several frames. */
@@ -130,6 +92,7 @@ const storedLagMs = 4 * hourMs;
 
 export class ModelStore implements LocalStore {
   readonly disk: ModelDisk;
+  readonly pieces: ModelPieces;
   isReady = false;
   isBusy = false;
   #onLogCut: (() => Uint8Array) | undefined;
@@ -172,6 +135,14 @@ export class ModelStore implements LocalStore {
     if (bugs.forgetsSettled) disk.settledDeletes.clear();
     this.#replayMs = world.random.below(2) === 0 ? 0 : world.random.below(3000);
     this.dictionary = world.random.below(1_000_000);
+    this.pieces = new ModelPieces({
+      bugs,
+      disk,
+      within: (delayMsMax, result) => this.#after(0.1 + world.random.float() * delayMsMax, result),
+      samples: (withHidden) => (withHidden ? [...disk.samples.values()] : this.visible),
+      settledDeletes: () => disk.settledDeletes,
+      add: (samples, appliedIds) => this.#addPiece(samples, appliedIds),
+    });
   }
 
   get id(): string {
@@ -336,6 +307,13 @@ export class ModelStore implements LocalStore {
     this.#pending = this.#pending.filter((other) => other !== pending);
     for (const sample of pending.samples) this.#arrivedMs.set(keyOf(sample), this.#world.nowMs);
     storeSynced(this.disk, pending, this.#bugs);
+  }
+
+  #addPiece(arrived: readonly Sample[], appliedIds: ReadonlySet<string> | undefined): void {
+    const later = appliedIds ? [...this.#deletes.keys()].filter((id) => !appliedIds.has(id)) : [];
+    const samples = arrived.filter((sample) => !this.#isDeleted(sample, later));
+    for (const sample of samples) this.#arrivedMs.set(keyOf(sample), this.#world.nowMs);
+    storeSamples(this.disk, { samples, origin: 'copied' }, this.#bugs);
   }
 
   /** The machine loses power. Each append that was not synced survives or is lost. */
@@ -569,8 +547,12 @@ export class ModelStore implements LocalStore {
   }
 }
 
-function storeSynced(disk: ModelDisk, { samples, origin }: Pending, bugs: StoreBugs): void {
+function storeSynced(disk: ModelDisk, pending: Pending, bugs: StoreBugs): void {
   disk.position++;
+  storeSamples(disk, pending, bugs);
+}
+
+function storeSamples(disk: ModelDisk, { samples, origin }: Pending, bugs: StoreBugs): void {
   for (const sample of samples) {
     const key = keyOf(sample);
     const other = disk.samples.get(key);

@@ -17,6 +17,7 @@ import {
   setBackToSnapshot,
   writtenWhileDropping,
 } from './cases.ts';
+import { deletedBeforeFill, deletedWhileFilled, filledFromDamagedDisks } from './fill-cases.ts';
 import {
   grownAfterRest,
   grownWhileResting,
@@ -122,4 +123,8 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'leaves that count on each other': { case: leftTogether, decisions: { staysActive: () => true } },
   'resting samples left behind': { case: grownWhileResting, decisions: { comparedLimitMs: (horizonMs) => horizonMs } },
   'histograms given up for an older member': { case: histogramsBesideOlderMember, decisions: { keptEdition: () => 0 } },
+  'a piece that brings deleted samples back': { case: deletedWhileFilled, store: { numbersPiecesAtCommit: true } },
+  'a part sent with what a delete hides': { case: deletedBeforeFill, store: { sendsHiddenSamples: true } },
+  'a piece that nobody checks': { case: filledFromDamagedDisks, store: { trustsPieces: true } },
+  'a wait for pieces without an end': { case: filledFromDamagedDisks, decisions: { waitsForPieces: () => true } },
 };

@@ -4,7 +4,8 @@ import { hourMs, windowMs } from '../../src/base/index.ts';
 import type { ClusterNode, NodeName } from '../../src/cluster/index.ts';
 import type { SimCluster } from './cluster.ts';
 import { encodeSamples, seriesCount } from './data.ts';
-import { matchersOf, ModelDisk } from './model-store.ts';
+import { ModelDisk } from './model-disk.ts';
+import { matchersOf } from './model-store.ts';
 import { type Launch, Process } from './process.ts';
 
 /** The beginning of their addresses. */

@@ -20,7 +20,8 @@ import type { Attempt } from './checker.ts';
 import { partitionsCount } from './data.ts';
 import type { ClusterLinks } from './framed-links.ts';
 import type { Endpoint } from './links.ts';
-import { type ModelDisk, ModelStore, type StoreBugs } from './model-store.ts';
+import type { ModelDisk } from './model-disk.ts';
+import { ModelStore, type StoreBugs } from './model-store.ts';
 
 /** Replaces parts of a cluster, in most cases by a bug. */
 export interface Plant {
@@ -50,6 +51,8 @@ export const simTiming: Partial<ClusterTiming> = {
   repairPatienceMs: 300,
   repairBackoffMs: 2000,
   leaseMs: 3000,
+  fillPatienceMs: 4000,
+  pieceChunkBytes: 256,
   dropIntervalMs: 900,
   dropDelayMsMax: 500,
   windowGraceMs: 5000,

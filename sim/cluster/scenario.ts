@@ -2,7 +2,7 @@
 // machines crash, disks fill, links fail, nodes join, leave, are wiped and are removed, and an operator is at work (operator.ts).
 // Phase two ends all faults, and the cluster must recover by itself.
 import { hourMs, minuteMs, secondMs, windowMs } from '../../src/base/index.ts';
-import { type ClusterNode, windowStartOf } from '../../src/cluster/index.ts';
+import { type ClusterCounters, type ClusterNode, windowStartOf } from '../../src/cluster/index.ts';
 import type { Violation } from './checker.ts';
 import { SimCluster } from './cluster.ts';
 import { seriesCount } from './data.ts';
@@ -26,6 +26,10 @@ export interface Outcome {
   readonly correctionsChecked: number;
   readonly writesCount: number;
   readonly writesFailed: number;
+  /** Pieces that nodes have committed, their samples, and pieces that have failed. */
+  readonly piecesStored: number;
+  readonly pieceSamples: number;
+  readonly piecesFailed: number;
   readonly framesCount: number;
   readonly counts: Readonly<Record<string, number>>;
 }
@@ -107,6 +111,7 @@ class Scenario implements Site {
     this.#repeat(100 + random.below(200), () => this.#cluster.read(random.below(8) === 0));
     this.#repeat(300 + random.below(900), () => this.#fault());
     this.#repeat(200 + random.below(400), () => this.#correct());
+    this.#repeat(500 + random.below(1500), () => this.#disturbFill());
     if (random.below(2) === 0) this.#repeat(1000 + random.below(9000), () => this.#retain());
     const operator = new Operator(this.#cluster, this);
     if (random.below(3) > 0) this.#repeat(1000 + random.below(3000), () => operator.act());
@@ -179,6 +184,27 @@ class Scenario implements Site {
     } else this.#changeMembers(machine.name, dice);
   }
 
+  /** Pieces are under way for a moment only, which other faults would seldom hit. */
+  #disturbFill(): void {
+    const cluster = this.#cluster;
+    const { random, machines } = cluster;
+    const filling = cluster.some(cluster.nodes.filter(({ filler }) => filler.status()));
+    const machine = cluster.some(machines.values());
+    if (!filling || !machine) return;
+    const dice = random.below(8);
+    if (dice < 3) this.#delete('delete during a fill');
+    else if (dice < 5) {
+      const name = dice === 3 ? filling.state.name : machine.name;
+      this.count('crash during a fill');
+      cluster.crash(name);
+      cluster.world.schedule(random.below(2000), () => cluster.start(name, this.#names()));
+    } else if (dice < 6) {
+      this.count('owners changed during a fill');
+      this.#changeMembers(machine.name, 82 + random.below(18));
+    } else if (dice < 7) machine.disk.damagesPieces = !machine.disk.damagesPieces;
+    else machine.disk.pieceMsMax = 2000;
+  }
+
   /** All machines lose power at once. They restart within 4 s, sometimes with copies of their directories. */
   #losePower(): void {
     this.count('power loss');
@@ -208,9 +234,9 @@ class Scenario implements Site {
     this.#cluster.start(machine.name, this.#names());
   }
 
-  #delete(): void {
+  #delete(what = 'delete'): void {
     if (this.#cluster.checker.deletes.length >= deletesMax) return;
-    this.count('delete');
+    this.count(what);
     const series = [this.#cluster.random.below(seriesCount), this.#cluster.random.below(seriesCount)];
     void this.#cluster.delete(series);
   }
@@ -339,6 +365,8 @@ export async function runScenario(seed: number, options: ScenarioOptions = {}): 
   await scenario.run();
   for (const node of cluster.nodes) node.stop();
   const { checker, world, network } = cluster;
+  const filled = (counter: keyof ClusterCounters['fill']): number =>
+    cluster.processes.reduce((sum, { node }) => sum + (node?.counters().fill[counter] ?? 0), 0);
   return {
     seed,
     violations: checker.violations,
@@ -351,6 +379,9 @@ export async function runScenario(seed: number, options: ScenarioOptions = {}): 
     correctionsChecked: checker.correctionsChecked,
     writesCount: cluster.writesCount,
     writesFailed: cluster.writesFailed,
+    piecesStored: filled('piecesStored'),
+    pieceSamples: filled('pieceSamplesStored'),
+    piecesFailed: filled('piecesFailed'),
     framesCount: network.framesCount,
     counts: scenario.counts,
   };

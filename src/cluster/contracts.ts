@@ -16,6 +16,7 @@ import type {
   WindowDigest,
   WriteGroups,
 } from '../model/index.ts';
+import type { CheckedPiece, PieceChunk, PieceExtent, StoredWindow } from '../ports/index.ts';
 
 /** A node's name: unique in the cluster, kept for ever. */
 export type NodeName = string;
@@ -91,7 +92,43 @@ export interface ReadSelection {
 }
 
 /** Durable state of the protocols. Each is replaced as a whole: written to another file, synced, renamed. */
-export type StateName = 'record' | 'marks' | 'lives' | 'clone';
+export type StateName = 'record' | 'marks' | 'lives' | 'clone' | 'filled';
+
+/** A piece that this store makes for another. */
+export interface OutgoingPiece {
+  /** Resolves when the piece is complete. A piece without samples has no files. */
+  readonly fileSizes: Promise<readonly number[]>;
+  read(chunk: PieceChunk): Promise<Uint8Array>;
+  /** Ends the work on it, and frees its space. Called once. */
+  release(): Promise<void>;
+}
+
+/** A piece that this store gets from another. Nothing shows its samples before it is committed, and a restart forgets it. */
+export interface IncomingPiece {
+  /** Throws if the disk has no room for these files. */
+  begin(fileSizes: readonly number[]): Promise<void>;
+  /** Takes over the buffer of `bytes`. */
+  write(chunk: PieceChunk, bytes: Uint8Array): Promise<void>;
+  /** Throws if the piece is damaged, or has samples outside its extent. */
+  check(): Promise<CheckedPiece>;
+  /** Frees its space, unless it was committed. Called once, and not during a commit. */
+  release(): Promise<void>;
+}
+
+/** Moves old samples in bulk, without the WAL (docs/formats/pieces.md). */
+export interface PieceStore {
+  /** The windows in which the store has parts. */
+  windows(): Promise<readonly StoredWindow[]>;
+  /** Begins to make a piece, without the samples that deletes and drops hide by now. Recent samples may be missing. */
+  open(extent: PieceExtent): Promise<OutgoingPiece>;
+  /**
+   * Must resolve before the piece is asked for. `deletes` are those in force, which the sender will have applied: they do not
+   * hide the piece's samples. Deletes that this store hears of later do.
+   */
+  expect(extent: PieceExtent, deletes: readonly DeleteRequest[]): Promise<IncomingPiece>;
+  /** Adds the samples of all these pieces to the store, or of none. */
+  commit(pieces: readonly CheckedPiece[]): Promise<void>;
+}
 
 /**
  * A node's own storage, as replication uses it. Everything that resolves is durable. Errors reject and change nothing that was
@@ -99,6 +136,7 @@ export type StateName = 'record' | 'marks' | 'lives' | 'clone';
  */
 export interface LocalStore {
   readonly id: StoreId;
+  readonly pieces: PieceStore;
 
   /** False while the WAL is replayed. Meanwhile the node accepts samples, but answers neither reads nor comparisons. */
   readonly isReady: boolean;

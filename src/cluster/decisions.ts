@@ -68,6 +68,11 @@ export const decisions = {
     return own.samplesCount === theirs.samplesCount && own.sum === theirs.sum;
   },
 
+  /** Whether repair still leaves partitions to pieces, which have failed for this long. */
+  waitsForPieces(stalledMs: number, patienceMs: number): boolean {
+    return stalledMs < patienceMs;
+  },
+
   /** Whether a node may drop a partition that it does not own. */
   mayDrop(isMarked: boolean): boolean {
     return !isMarked;

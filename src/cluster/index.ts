@@ -1,5 +1,6 @@
 export * from './contracts.ts';
 export { nameOfStore } from './enter.ts';
+export type { FillStatus } from './fill/index.ts';
 export { commonFormats, type Formats, ownFormats, type ToldFormats } from './formats.ts';
 export { decisions, type Decisions, type OwnerToken, ownerToken, replicasCount } from './decisions.ts';
 export {

@@ -192,6 +192,11 @@ export class NodeState {
     return this.#owned.has(partition);
   }
 
+  /** Ascending. */
+  ownedPartitions(): number[] {
+    return [...this.#owned];
+  }
+
   get ownedCount(): number {
     return this.#owned.size;
   }

@@ -8,6 +8,7 @@ import { Deleter, refuseProposals } from './deletes.ts';
 import { Departures, forgetWishToLeave } from './departures.ts';
 import { clusterStateAtStart } from './enter.ts';
 import { Exchange } from './exchange.ts';
+import { createFillCounters, type FillCounters, FilledPartitions, Filler } from './fill/index.ts';
 import { commonFormats, editionOf, type ToldFormats } from './formats.ts';
 import { Greeter } from './hello.ts';
 import { MetadataPuller } from './metric-metadata.ts';
@@ -49,6 +50,7 @@ export class ClusterNode {
   readonly state: NodeState;
   readonly writer: Writer;
   readonly reader: ClusterReader;
+  readonly filler: Filler;
   readonly repairer: Repairer;
   readonly dropper: Dropper;
   readonly #exchange: Exchange;
@@ -60,6 +62,7 @@ export class ClusterNode {
   readonly #isAlive: Liveness;
   readonly #toldFormats: ToldFormats;
   readonly #repairCounters = createRepairCounters();
+  readonly #fillCounters = createFillCounters();
   readonly #pacer: Pacer;
   readonly #backoff: Backoff;
   readonly #backlog = new Backlog();
@@ -73,7 +76,8 @@ export class ClusterNode {
   #timer: Timer | undefined;
   #isStopped = false;
 
-  private constructor(options: ClusterNodeOptions, ports: ClusterPorts, timing: ClusterTiming, state: NodeState) {
+  private constructor(options: ClusterNodeOptions, ports: ClusterPorts, state: NodeState, filled: FilledPartitions) {
+    const timing = timingOf(options);
     const { store, clock, links, random } = ports;
     this.state = state;
     this.#timing = timing;
@@ -102,7 +106,11 @@ export class ClusterNode {
       pacer: this.#pacer,
       cellDigests: new CellDigests(this.state),
     };
-    const leases = new Leases(clock, timing.leaseMs);
+    this.filler = new Filler({ ...context, counters: this.#fillCounters }, filled, {
+      toldFormats: this.#toldFormats,
+      isAlive: this.#isAlive,
+    });
+    const leases = new Leases(clock, timing.leaseMs, (node, partition) => this.filler.isFilling(node, partition));
     void new RepairAnswerer(context, leases);
     this.repairer = new Repairer(context, this.#backoff, leases, () => random.float());
     this.dropper = new Dropper(this.state, timing, () => this.tellAll());
@@ -148,13 +156,13 @@ export class ClusterNode {
       clusterState,
     );
     // Before the first answer: the node's partitions and marks must be known when a cluster state or samples arrive.
-    await state.load();
+    const [filled] = await Promise.all([FilledPartitions.load(state), state.load()]);
     onClusterState(clusterState);
     // The requests that the last run was working on have failed.
     await refuseProposals(state);
     await forgetWishToLeave(state);
     if (options.retention) await applyRetention(state, options.retention);
-    const node = new ClusterNode(options, ports, timingOf(options), state);
+    const node = new ClusterNode(options, ports, state, filled);
     node.#run();
     void node.#finishStart().catch((error: unknown) => {
       ports.log.error('replay-failed', { reason: errorMessage(error) });
@@ -182,6 +190,7 @@ export class ClusterNode {
 
   #run(): void {
     this.#tick();
+    this.filler.start();
     this.repairer.start();
     this.dropper.start();
   }
@@ -190,6 +199,7 @@ export class ClusterNode {
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
+    this.filler.stop();
     this.repairer.stop();
     this.dropper.stop();
     this.#metadata?.stop();
@@ -245,6 +255,7 @@ export class ClusterNode {
     return clusterStatus(this.state, this.#isAlive, this.#toldFormats, {
       dueCount: this.#backlogStatus().dueCount,
       droppingCount: this.dropper.underWayCount,
+      fill: this.filler.status(),
       copyBytesPerSecondMax: Math.round(this.#pacer.bytesPerSecond),
     });
   }
@@ -260,6 +271,7 @@ export class ClusterNode {
       heldCount: this.state.held.size,
       backlog: this.#backlogStatus(),
       vitals: this.#vitals(),
+      fill: this.filler.status(),
     };
   }
 
@@ -293,6 +305,7 @@ export class ClusterNode {
       write: { ...this.writer.counters },
       read: { ...this.reader.counters },
       repair: { ...this.#repairCounters },
+      fill: { ...this.#fillCounters },
       drop: { partitionsDropped: this.dropper.partitionsDropped },
     };
   }
@@ -374,6 +387,7 @@ export interface ClusterCounters {
   readonly write: WriteCounters;
   readonly read: ReadCounters;
   readonly repair: RepairCounters;
+  readonly fill: FillCounters;
   readonly drop: { readonly partitionsDropped: number };
 }
 

@@ -1,10 +1,29 @@
 // A set of partitions with one byte for each: every request adds its partitions, so that must cost next to nothing.
-import { partitionsCount } from '../base/index.ts';
+import { holdsPartition, partitionsCount } from '../base/index.ts';
 import type { CellKey } from './contracts.ts';
 
 export class PartitionSet {
   #has = new Uint8Array(8);
   #size = 0;
+
+  constructor(partitions: Iterable<number> = []) {
+    for (const partition of partitions) this.add(partition);
+  }
+
+  static ofBitmap(bitmap: Uint8Array): PartitionSet {
+    const set = new PartitionSet();
+    for (let partition = 0; partition < 8 * bitmap.length; partition++) {
+      if (holdsPartition(bitmap, partition)) set.add(partition);
+    }
+    return set;
+  }
+
+  /** One bit for each partition, little-endian. Those beyond its end are not in the set. */
+  toBitmap(): Uint8Array {
+    const bitmap = new Uint8Array(this.#has.length / 8);
+    for (const partition of this) bitmap[partition >> 3] = (bitmap[partition >> 3] as number) | (1 << (partition & 7));
+    return bitmap;
+  }
 
   get size(): number {
     return this.#size;

@@ -5,6 +5,7 @@ import { clockText } from './clocks.ts';
 import { commonFormats, formatNotes, type ToldFormats } from './formats.ts';
 import type { NodeName, StateHash, StoreId } from './contracts.ts';
 import { acksForNow, type ClusterState, type Member, type MemberState, soleActive } from './cluster-state/index.ts';
+import type { FillStatus } from './fill/index.ts';
 import type { NodeState } from './node-state.ts';
 import { retentionNotes } from './retention.ts';
 
@@ -55,6 +56,8 @@ export interface ClusterStatus {
     readonly partitionsCount: number;
     readonly dueCount: number;
   };
+  /** How far pieces have filled this node; undefined if it lacks no partition. */
+  readonly fill?: FillStatus | undefined;
   /** Current limit for repair and rebalancing; lower while nodes are busy. */
   readonly copyBytesPerSecondMax: number;
   /** Partitions that this node owns, that it has samples of, and that it has samples of without owning them. */
@@ -80,15 +83,16 @@ export function whyAlone({ onlyEntry }: ClusterState): string | undefined {
 
 export type Liveness = (name: NodeName) => boolean | undefined;
 
+interface Work extends Pick<ClusterStatus, 'fill' | 'copyBytesPerSecondMax'> {
+  readonly dueCount: number;
+  readonly droppingCount: number;
+}
+
 export function clusterStatus(
   state: NodeState,
   isAlive: Liveness,
   toldFormats: ToldFormats,
-  {
-    dueCount,
-    droppingCount,
-    copyBytesPerSecondMax,
-  }: { readonly dueCount: number; readonly droppingCount: number; readonly copyBytesPerSecondMax: number },
+  { dueCount, droppingCount, fill, copyBytesPerSecondMax }: Work,
 ): ClusterStatus {
   const { clusterState, marks, name, store } = state;
   const clocks = state.clocks.offsets(new Set(clusterState.members.map((member) => member.name)));
@@ -127,6 +131,7 @@ export function clusterStatus(
     members,
     losses,
     marks: { marksCount: marks.count, ...marks.kinds(), dueCount },
+    fill,
     copyBytesPerSecondMax,
     partitions: { owned: state.ownedCount, held: state.held.size, foreign },
     waitingFor: waitingFor(state),
@@ -204,6 +209,11 @@ function underWay(status: Omit<ClusterStatus, 'underWay'>, isReplayed: boolean):
   }
   for (const { name, marksCount } of status.waitingFor) {
     if (isDead(name)) lines.push(`${marksCount} dirty marks wait for ${name}, which does not respond`);
+  }
+  if (status.fill) {
+    const { windowsDoneCount, windowsCount, trouble } = status.fill;
+    const line = `this node is filled with parts of the others: ${windowsDoneCount} of ${windowsCount} windows are here`;
+    lines.push(trouble === undefined ? line : `${line}; the last attempt has failed: ${trouble}`);
   }
   if (status.marks.dueCount > 0) {
     lines.push(`${status.marks.dueCount} comparisons are due: nodes compare their copies and send what is missing`);

@@ -1,5 +1,5 @@
 // All timeouts and intervals of the protocols. The values are those of production.
-import { dayMs, minuteMs, secondMs } from '../base/index.ts';
+import { dayMs, kib, minuteMs, secondMs } from '../base/index.ts';
 
 export const defaultClusterTiming = {
   /** Deadline of a client's write. */
@@ -40,6 +40,10 @@ export const defaultClusterTiming = {
   repairBackoffMs: 10 * secondMs,
   /** While one node fills a partition, others can't compare it. That ends when the node has sent nothing for this long. */
   leaseMs: 5 * secondMs,
+  /** Repair waits for the pieces that fill a node, unless they have failed for this long. A sender may restart meanwhile. */
+  fillPatienceMs: 5 * minuteMs,
+  /** A piece travels in chunks of this size. At the lowest rate of copies, a sender gives out two in a second. */
+  pieceChunkBytes: 512 * kib,
   /** How often the node looks for partitions and windows to drop. */
   dropIntervalMs: 5 * secondMs,
   /** Each drop flushes the head. So while a node hands over partitions, it collects the finished ones for up to this long. */

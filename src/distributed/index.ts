@@ -10,5 +10,7 @@ export {
   serveReplicaReader,
 } from './store/channels.ts';
 export { IngesterGate } from './store/ingester-gate.ts';
+export { connectPieceFiles, type PieceMethods, servePieceFiles } from './store/piece-channels.ts';
+export type { ReplicaPieceFiles } from './store/replica-pieces.ts';
 export { ingesterForReplica, watchLosses } from './store/replica-ingester.ts';
 export { ReplicaStore } from './store/replica-store.ts';

@@ -9,7 +9,7 @@ export interface HeapLimits {
   readonly maxYoungGenerationSizeMb: number;
 }
 
-export type HeapRole = 'ingester' | 'compactor' | 'replica' | 'gossip' | 'query' | 'otlp' | 'passwords';
+export type HeapRole = 'ingester' | 'compactor' | 'replica' | 'pieces' | 'gossip' | 'query' | 'otlp' | 'passwords';
 
 export interface MemoryPlan {
   /** Limit of the whole node. */
@@ -26,6 +26,9 @@ export interface MemoryPlan {
   readonly partIndexBytesMax: number;
   /** Decoded blocks of the parts that are being merged. */
   readonly mergeCacheBytesMax: number;
+  /** The same two for pieces that fill another node. Those that fill this one have a cache of this size, too. */
+  readonly pieceIndexBytesMax: number;
+  readonly pieceCacheBytesMax: number;
   readonly queryWorkersMax: number;
   /** Queries that are evaluated at the same time. Others wait. */
   readonly queriesActiveMax: number;
@@ -56,6 +59,8 @@ const shares = {
   request: 0.06,
   partIndex: 0.12,
   mergeCache: 0.03,
+  pieceIndex: 0.03,
+  pieceCache: 0.01,
   queries: 0.3,
 };
 
@@ -90,6 +95,8 @@ export function planMemory(memoryBytes: number, processorsCount: number, isClust
     pendingBytesMax: part(shares.pending, 64 * mib),
     partIndexBytesMax: part(shares.partIndex, 2 * gib),
     mergeCacheBytesMax: part(shares.mergeCache, 32 * mib),
+    pieceIndexBytesMax: part(shares.pieceIndex, 2 * gib),
+    pieceCacheBytesMax: part(shares.pieceCache, 32 * mib),
     queryWorkersMax: workersMax,
     queriesActiveMax: Math.max(
       workersMax,
@@ -101,6 +108,7 @@ export function planMemory(memoryBytes: number, processorsCount: number, isClust
       ingester: heap(512, 6),
       compactor: heap(1024, 6),
       replica: heap(1024, 16),
+      pieces: heap(1024, 6),
       gossip: heap(256, 4),
       query: heap(2048, 24),
       otlp: heap(512, 16),

@@ -37,6 +37,8 @@ export type { MetadataDifference } from './ingester/metadata-store.ts';
 export { Reader, type ReaderOptions } from './reader/reader.ts';
 export { type ReadControl, type ReadRequest, ReadSession } from './reader/session.ts';
 export { CellReader } from './partitions/cell-reader.ts';
+export type { PieceCommits } from './compactor/piece-commits.ts';
+export { PieceFiles } from './pieces/piece-files.ts';
 export { restMs } from './retention/retention.ts';
 export { hasRoom } from './space/reserve.ts';
 export { StateFiles } from './state/state-files.ts';

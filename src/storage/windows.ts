@@ -3,7 +3,7 @@
 //
 // At any moment, the *catalog* divides all time into windows that do not overlap: the older the samples, the larger the window. Ten years
 // therefore need about 139 parts. A backfill of ten years also writes one part for each window of the catalog, not one for every two hours.
-import { assert, dayMs, hourMs, present, windowMs } from '../base/index.ts';
+import { assert, dayMs, hourMs, present, TimbalaError, windowMs } from '../base/index.ts';
 
 export interface Window {
   /** Index into windowWidthsMs. */
@@ -50,4 +50,11 @@ export function* catalogWindows(minMs: number, maxMs: number, nowMs: number): Ge
 
 export function containsWindow(outer: Window, inner: { readonly startMs: number; readonly endMs: number }): boolean {
   return outer.startMs <= inner.startMs && inner.endMs <= outer.endMs;
+}
+
+/** The level of a window that another node has named. Throws PIECE_INVALID if it is none. */
+export function levelOfWindow({ startMs, endMs }: Omit<Window, 'level'>): number {
+  const level = windowWidthsMs.indexOf(endMs - startMs);
+  if (level >= 0 && startMs % (endMs - startMs) === 0) return level;
+  throw new TimbalaError('PIECE_INVALID', `the time from ${startMs} to ${endMs} is no window of parts`);
 }

@@ -16,6 +16,7 @@ import {
   serveReplicaReader,
 } from '../../src/distributed/index.ts';
 import { AnswerUnion } from '../../src/distributed/read/answer-union.ts';
+import { connectPieceFiles } from '../../src/distributed/store/piece-channels.ts';
 import { readerForReplica } from '../../src/distributed/read/index.ts';
 import { knownSeries } from '../../src/distributed/read/known-series.ts';
 import { encodeWanted } from '../../src/distributed/read/wanted.ts';
@@ -88,6 +89,7 @@ async function openAcross(disk: SimDisk, seed = 1): Promise<Node> {
     ingester: connectReplicaIngester(ingesterHere, () => store.marksForLogCut()),
     compactor: connectReplicaCompactor(compactorHere),
     reader: connectReplicaReader(readerHere),
+    pieceFiles: connectPieceFiles(() => assert.fail('no pieces are sent')),
     isBusy: () => false,
   });
   return { clock, disk, replica: { storage }, store, fatal };

@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { gib, hourMs, RpcPeer } from '../../src/base/index.ts';
 import { SystemClock, ThreadWorkers } from '../../src/node/index.ts';
+import type { Log } from '../../src/ports/index.ts';
 import { openReplicaStore } from '../../src/server/cluster/store.ts';
 import type { CompactorHandlers, CompactorEvents, IngesterHandlers } from '../../src/server/ingester-protocol.ts';
 import { planMemory } from '../../src/server/memory-plan.ts';
@@ -18,6 +19,7 @@ import { body } from '../crash/world.ts';
 
 const workers = new ThreadWorkers(new URL('../../src/cli/worker.ts', import.meta.url));
 const clock = new SystemClock();
+const log: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {}, child: () => log };
 const nowMs = Date.now();
 
 interface Node {
@@ -54,7 +56,7 @@ async function open(dataDirectory: string): Promise<Node> {
   const compactor = new RpcPeer<CompactorHandlers>(compactorWorker.channel, listener);
   const hasClientsWaiting = (): boolean => false;
   const actors = { ingester, compactor, replicaIngester, replicaCompactor, hasClientsWaiting };
-  const opened = await openReplicaStore(actors, start, workers, clock);
+  const opened = await openReplicaStore(actors, start, { workers, clock, log });
   const kill = async (): Promise<void> => {
     await Promise.all([ingesterWorker, compactorWorker, opened.reader].map((worker) => worker.terminate()));
   };

@@ -6,6 +6,7 @@
 import { hourMs, minuteMs, secondMs } from '../../base/index.ts';
 import type { NodeName } from '../contracts.ts';
 import type { MemberState } from '../cluster-state/index.ts';
+import type { FillStatus } from '../fill/index.ts';
 import type { LostStoreStatus, MemberStatus } from '../status.ts';
 import type { MemberReport, Presence } from './reports.ts';
 
@@ -211,6 +212,7 @@ class Situation {
         ...this.#progressOf([node]),
       })),
       ...this.#members.flatMap((member) => this.#moveEvent(member)),
+      ...this.#members.flatMap((member) => fillEvent(member)),
     ];
     // Copies for one of these reasons are reported there, and an absent node is expected back.
     if (this.#missing.length > 0 || events.some(({ progress }) => progress !== undefined)) return events;
@@ -266,6 +268,9 @@ class Situation {
 
   /** Copies that these members still have to compare or send. No time is given if one of them can't tell its own. */
   #progressOf(names: readonly NodeName[]): Pick<ClusterEvent, 'progress' | 'leftMs'> {
+    // Marks wait for the pieces, which are most of the work.
+    const fills = this.#members.flatMap(({ presence, report }) => (presence === 'here' && report?.fill) || []);
+    if (fills.length > 0) return progressOfFills(fills);
     const backlogs = this.#members.flatMap(({ name, report }) =>
       report && report.backlog.dueCount > 0 && names.includes(name) ? report.backlog : [],
     );
@@ -343,6 +348,36 @@ function missingEvent(
       ? 'Start it again. If it will not come back, remove it.'
       : 'Start it again. Remove it only if the others will not come back either: what only these had is then lost.',
   };
+}
+
+function fillEvent({ name: node, presence, report }: MemberOutlook): ClusterEvent[] {
+  const fill = presence === 'here' ? report?.fill : undefined;
+  if (!fill) return [];
+  const { windowsDoneCount, windowsCount, trouble } = fill;
+  const done = windowsCount > 0 ? ` It has ${windowsDoneCount} of ${windowsCount} windows.` : '';
+  const event = {
+    node,
+    what: `${node} is being filled with older samples, the newest first.`,
+    ...progressOfFills([fill]),
+  };
+  if (trouble === undefined)
+    return [{ ...event, level: 'info', doing: `The other nodes send it finished parts.${done}` }];
+  return [
+    {
+      ...event,
+      level: 'warning',
+      risk: `The last attempt has failed: ${trouble}.`,
+      doing: `It tries again. If that keeps failing, the other nodes send single samples, which takes much longer.${done}`,
+    },
+  ];
+}
+
+/** The nodes are filled at the same time, so the slowest decides. */
+function progressOfFills(fills: readonly FillStatus[]): Pick<ClusterEvent, 'progress' | 'leftMs'> {
+  const sizeBytes = fills.reduce((sum, fill) => sum + fill.sizeBytes, 0);
+  const doneBytes = fills.reduce((sum, fill) => sum + fill.doneBytes, 0);
+  const leftMs = Math.max(...fills.map((fill) => fill.leftMs ?? Number.POSITIVE_INFINITY));
+  return { progress: doneBytes / Math.max(1, sizeBytes), leftMs: Number.isFinite(leftMs) ? leftMs : undefined };
 }
 
 function fullEvent(node: NodeName, writableCount: number): ClusterEvent {

@@ -1,9 +1,10 @@
 // What members report for operators: version, disk, load, and how much copying is left. No decision depends on it.
 import { hasCode, secondMs } from '../../base/index.ts';
-import { type Encoded, boolean, extensible, optional, struct, text, uvarint } from '../codec.ts';
+import { type Codec, type Encoded, boolean, lengthened, optional, struct, text, uvarint } from '../codec.ts';
 import type { NodeName } from '../contracts.ts';
 import { diskFailureCode } from '../disk-failure.ts';
 import type { Exchange, Question } from '../exchange.ts';
+import { type FillStatus, fillStatusCodec } from '../fill/index.ts';
 import type { ToldFormats } from '../formats.ts';
 import { helloQuestion, isAbsence } from '../hello.ts';
 import { nothing } from '../messages.ts';
@@ -32,7 +33,7 @@ const vitalsCodec = struct({
 /** What a node reports about its process and its disk. */
 export type MemberVitals = Encoded<typeof vitalsCodec>;
 
-export const reportCodec = extensible(
+export const reportCodec = lengthened(
   struct({
     /** False while it replays its WAL after a start. */
     isReplayed: boolean,
@@ -41,6 +42,8 @@ export const reportCodec = extensible(
     backlog: struct({ dueCount: uvarint, doneCount: uvarint, leftMs: optional(uvarint) }),
     vitals: optional(vitalsCodec),
   }),
+  struct({ fill: optional(fillStatusCodec) }) as Codec<{ readonly fill?: FillStatus | undefined }>,
+  { fill: undefined },
 );
 
 export type MemberReport = Omit<Encoded<typeof reportCodec>, 'rest'>;

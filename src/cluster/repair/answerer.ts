@@ -106,7 +106,8 @@ export class RepairAnswerer {
     // Both nodes ask each other at this moment: one of them must go first.
     const goesFirst =
       ours.samplesCount === theirs.samplesCount && this.#leases.isAsking(from, partition) && name < from;
-    if (goesFirst || this.#leases.holder(partition, from, topology.hash) !== undefined) {
+    const isFilled = this.#leases.waitsForPieces(name, scope);
+    if (isFilled || goesFirst || this.#leases.holder(partition, from, topology.hash) !== undefined) {
       this.#counters.refusedLeased++;
       return 'leased';
     }

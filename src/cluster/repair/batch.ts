@@ -190,7 +190,9 @@ export class BatchPicker {
     if (this.#leases.holder(partition, state.name, state.topology.hash) !== undefined) return false;
     const missing = this.missingOwners(mark);
     if (missing.length === 0) return true;
-    return this.#isOpen(windowStartMs) ? missing.every(this.#mayAsk) : missing.some(this.#mayAsk);
+    if (this.#leases.waitsForPieces(state.name, mark.scope)) return false;
+    const mayAsk = (owner: NodeName): boolean => this.#mayAsk(owner) && !this.#leases.waitsForPieces(owner, mark.scope);
+    return this.#isOpen(windowStartMs) ? missing.every(mayAsk) : missing.some(mayAsk);
   }
 
   /** Other owners that have not confirmed. */

@@ -1,12 +1,16 @@
 // Which node fills which partition here. Several nodes have what a new owner lacks. The first one that compares sends it, and
 // the others must come later, so that nothing is sent twice. If two nodes compare with each other at once, one gives way.
+// Whole partitions that pieces are filling (fill/) are left to those.
 import type { Clock } from '../../ports/index.ts';
-import type { NodeName, StateHash } from '../contracts.ts';
+import type { NodeName, Scope, StateHash } from '../contracts.ts';
 
 /** A lease ends after this many idle times, even if its holder is busy with other partitions. */
 const lifetimes = 12;
 
+export type IsFilling = (node: NodeName, partition: number) => boolean;
+
 export class Leases {
+  readonly #isFilling: IsFilling;
   readonly #clock: Clock;
   readonly #idleMs: number;
   readonly #leases = new Map<
@@ -18,9 +22,15 @@ export class Leases {
   /** Partitions that this node is comparing with others. */
   readonly #asking = new Map<NodeName, ReadonlySet<number>>();
 
-  constructor(clock: Clock, idleMs: number) {
+  constructor(clock: Clock, idleMs: number, isFilling: IsFilling = () => false) {
+    this.#isFilling = isFilling;
     this.#clock = clock;
     this.#idleMs = idleMs;
+  }
+
+  /** Whether pieces are filling this scope at a node. Single windows are repaired meanwhile: they have what clients wrote. */
+  waitsForPieces(node: NodeName, { partition, windowStartMs }: Scope): boolean {
+    return windowStartMs === undefined && this.#isFilling(node, partition);
   }
 
   /** A holder has sent samples, or has finished. */

@@ -6,7 +6,8 @@ import type { Log } from '../../ports/index.ts';
 import { digestOf, partitionOf, partitionsCount, type Sample } from '../../../sim/cluster/data.ts';
 import { simTiming } from '../../../sim/cluster/process.ts';
 import { ClusterNetwork, type Endpoint } from '../../../sim/cluster/links.ts';
-import { ModelDisk, ModelStore } from '../../../sim/cluster/model-store.ts';
+import { ModelDisk } from '../../../sim/cluster/model-disk.ts';
+import { ModelStore } from '../../../sim/cluster/model-store.ts';
 import { SimWorld } from '../../../sim/world.ts';
 import {
   type NodeName,

@@ -14,7 +14,7 @@ import type {
 } from '../../model/index.ts';
 import { RpcPeer, Transferred, type Served } from '../../base/index.ts';
 import type { ReadSelection } from '../../cluster/index.ts';
-import type { Channel } from '../../ports/index.ts';
+import type { Channel, StoredWindow } from '../../ports/index.ts';
 import type {
   AppendedCells,
   AppliedDeletes,
@@ -60,6 +60,10 @@ type CompactorMethods = {
     readonly rules: readonly DeleteRuleRequest[];
   }) => void;
   readonly applyRules: (rules: readonly DeleteRuleRequest[]) => Promise<AppliedDeletes>;
+  readonly windows: (argument: Record<string, never>) => StoredWindow[];
+  readonly catalogVersion: (argument: Record<string, never>) => number;
+  readonly tombstoneSeq: (deleteIds: readonly string[]) => number;
+  readonly commitPieces: (directories: readonly string[]) => void;
 };
 
 /** Served by the protocols' thread to the compactor. */
@@ -166,6 +170,10 @@ export function serveReplicaCompactor(channel: Channel, compactor: ReplicaCompac
   const handlers: Served<CompactorMethods> = {
     dropBefore: ({ past, rules }) => compactor.dropBefore(past, rules),
     applyRules: (rules) => compactor.applyRules(rules),
+    windows: () => compactor.pieces.windows(),
+    catalogVersion: () => compactor.pieces.catalogVersion(),
+    tombstoneSeq: (deleteIds) => compactor.pieces.tombstoneSeq(deleteIds),
+    commitPieces: (directories) => compactor.pieces.commit(directories),
   };
   const peer = new RpcPeer<ListenerMethods>(channel, handlers);
   compactor.attach({
@@ -188,6 +196,12 @@ export function connectReplicaCompactor(channel: Channel): ReplicaCompactor {
   return {
     dropBefore: (past, rules) => peer.call('dropBefore', { past, rules }),
     applyRules: (rules) => peer.call('applyRules', rules),
+    pieces: {
+      windows: () => peer.call('windows', {}),
+      catalogVersion: () => peer.call('catalogVersion', {}),
+      tombstoneSeq: (deleteIds) => peer.call('tombstoneSeq', deleteIds),
+      commit: (directories) => peer.call('commitPieces', directories),
+    },
     attach: (listener) => {
       attached = listener;
       if (reached) listener.reach(reached);

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import { hasCode, TimbalaError } from '../../base/index.ts';
+import type { ReplicaPieceFiles } from './replica-pieces.ts';
 import { type ReplicaCompactor, type ReplicaIngester, type ReplicaReader, ReplicaStore } from './replica-store.ts';
 
 const extent: Extent = {
@@ -28,6 +29,7 @@ function storeOf(actors: { readonly ingester?: Partial<ReplicaIngester>; readonl
     ingester: (actors.ingester ?? {}) as ReplicaIngester,
     compactor: { attach: () => undefined } as Partial<ReplicaCompactor> as ReplicaCompactor,
     reader: (actors.reader ?? {}) as ReplicaReader,
+    pieceFiles: {} as ReplicaPieceFiles,
     isBusy: () => false,
   });
   return { clock, store };

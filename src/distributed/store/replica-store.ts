@@ -14,7 +14,7 @@ import type {
   SamplesPayload,
 } from '../../model/index.ts';
 import { hasCode, TimbalaError } from '../../base/index.ts';
-import type { DeleteRequest, LocalStore, ReadSelection } from '../../cluster/index.ts';
+import type { DeleteRequest, LocalStore, PieceStore, ReadSelection } from '../../cluster/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type {
   AppendedCells,
@@ -28,6 +28,7 @@ import type {
   WriteRejection,
   WrittenCounts,
 } from '../../storage/index.ts';
+import { piecesForReplica, type ReplicaPieceCommits, type ReplicaPieceFiles } from './replica-pieces.ts';
 
 type Eventually<Result> = Result | Promise<Result>;
 
@@ -50,6 +51,7 @@ export interface ReplicaIngester {
 }
 
 export interface ReplicaCompactor {
+  readonly pieces: ReplicaPieceCommits;
   dropBefore(past: PastRetention, rules: readonly DeleteRuleRequest[]): Promise<void>;
   applyRules(rules: readonly DeleteRuleRequest[]): Promise<AppliedDeletes>;
   attach(listener: CompactorListener): void;
@@ -75,6 +77,7 @@ export interface ReplicaStoreOptions {
   readonly ingester: ReplicaIngester;
   readonly compactor: ReplicaCompactor;
   readonly reader: ReplicaReader;
+  readonly pieceFiles: ReplicaPieceFiles;
   /** True if the queues of writes are more than half full. */
   readonly isBusy: () => boolean;
 }
@@ -84,6 +87,7 @@ const dropLingerMs = 1000;
 
 export class ReplicaStore implements LocalStore {
   readonly id: string;
+  readonly pieces: PieceStore;
   /** Set by the protocols. Returns whether other members have everything that this store holds. */
   mayAbandon: (() => boolean) | undefined;
   readonly #options: ReplicaStoreOptions;
@@ -104,6 +108,7 @@ export class ReplicaStore implements LocalStore {
 
   constructor(options: ReplicaStoreOptions) {
     this.id = options.id;
+    this.pieces = piecesForReplica(options.pieceFiles, options.compactor.pieces);
     this.#options = options;
     options.compactor.attach({
       reach: (reach) => {

@@ -1,9 +1,11 @@
 // The storage of a cluster member in one thread: the engine, the identity of the store, and the replica store over
 // them. In a server, ingester, compactor and reader are workers (server/cluster/store.ts).
+import { mib } from '../../base/index.ts';
 import {
   identifyStore,
   type InlineStorage,
   openStorage,
+  PieceFiles,
   type StorageOptions,
   type StoreIdentity,
 } from '../../storage/index.ts';
@@ -39,6 +41,12 @@ export async function openReplicaStorage(options: Omit<StorageOptions, 'replicat
       ingester: ingesterForReplica(ingester),
       compactor,
       reader: readerForReplica(storage.reader, clock),
+      pieceFiles: new PieceFiles({
+        ...options,
+        reader: storage.reader,
+        indexMemoryBytesMax: options.memory?.partIndexBytesMax ?? 64 * mib,
+        cacheBytesMax: 8 * mib,
+      }),
       isBusy: () => ingester.status().pendingBytes > busyBytesMin,
     });
     opened.resolve(store);

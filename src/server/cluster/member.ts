@@ -93,7 +93,7 @@ export class ClusterMember {
   static async open(options: ClusterMemberOptions, ports: ClusterMemberPorts): Promise<ClusterMember> {
     const { config, actors, start } = options;
     const { clock, log, network, random, workers } = ports;
-    const opened = await openReplicaStore(actors, start, workers, clock);
+    const opened = await openReplicaStore(actors, start, ports);
     // The connections need the identity of the member, which needs the connections. So the member is set afterwards.
     const late: { member?: ClusterMember; gossip?: GossipClient } = {};
     let links: PeerConnections | undefined;
@@ -131,7 +131,7 @@ export class ClusterMember {
       return late.member;
     } catch (error) {
       links?.close();
-      await opened.reader.terminate();
+      await opened.close();
       throw explainBindFailure(error, config.gossipBind);
     }
   }
@@ -439,6 +439,6 @@ export class ClusterMember {
     if (hasLeft) await node.tellAll();
     this.#links.close();
     if (hasLeft) await this.#gossip.leave(gossipLeaveMs).catch(() => undefined);
-    await Promise.all([this.#gossip.close(), this.#opened.reader.terminate()]);
+    await Promise.all([this.#gossip.close(), this.#opened.close()]);
   }
 }

@@ -1,7 +1,7 @@
 // Connects the threads of this node's storage for the cluster's protocols. The ingester and the compactor serve their
-// parts on channels of their own, and a separate worker reads. The main thread holds the object that calls them.
+// parts on channels of their own, and separate workers read. The main thread holds the object that calls them.
 import { RpcPeer } from '../../base/index.ts';
-import type { Channel, Clock, WorkerHandle, Workers } from '../../ports/index.ts';
+import type { Channel, Clock, Log, WorkerHandle, Workers } from '../../ports/index.ts';
 import {
   connectReplicaCompactor,
   connectReplicaIngester,
@@ -12,9 +12,8 @@ import {
 import type { StoreIdentity } from '../../storage/index.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../ingester-protocol.ts';
 import type { StorageStart } from '../roles/index.ts';
-
-/** The numbers of query workers begin with 1. */
-const readerId = 0;
+import { PieceWorker } from './piece-worker.ts';
+import { startReadingWorker } from './reading-worker.ts';
 
 /** The threads of storage, and the main thread's ends of their channels for the protocols. */
 export interface StorageActors {
@@ -32,6 +31,8 @@ export interface OpenedStore {
   readonly gate: IngesterGate;
   /** The worker that reads for the protocols. */
   readonly reader: WorkerHandle;
+  /** Ends the workers. */
+  close(): Promise<void>;
 }
 
 /**
@@ -41,15 +42,13 @@ export interface OpenedStore {
 export async function openReplicaStore(
   actors: StorageActors,
   start: StorageStart,
-  workers: Workers,
-  clock: Clock,
+  { workers, clock, log }: { readonly workers: Workers; readonly clock: Clock; readonly log: Log },
 ): Promise<OpenedStore> {
   const { ingester, compactor, replicaIngester, replicaCompactor, hasClientsWaiting } = actors;
-  const [ingesterEnd, readerOfIngester] = workers.createChannel();
-  const [compactorEnd, readerOfCompactor] = workers.createChannel();
-  ingester.notify('connectReader', { readerId, channel: ingesterEnd }, [ingesterEnd]);
-  compactor.notify('connectReader', { readerId, channel: compactorEnd }, [compactorEnd]);
-  const reader = workers.spawn('replica', start, { ingester: readerOfIngester, compactor: readerOfCompactor });
+  const storage = { ingester, compactor, start, workers };
+  const { worker: reader } = startReadingWorker('replica', storage);
+  const pieces = new PieceWorker(storage, clock, log);
+  const close = async (): Promise<void> => void (await Promise.all([reader.terminate(), pieces.close()]));
   const opened = Promise.withResolvers<ReplicaStore>();
   opened.promise.catch(() => undefined); // the caller gets the error, too
   try {
@@ -63,13 +62,14 @@ export async function openReplicaStore(
       ingester: gate.ingester,
       compactor: connectReplicaCompactor(replicaCompactor),
       reader: connectReplicaReader(reader.channel),
+      pieceFiles: pieces.files,
       isBusy: () => gate.isOverHalf || hasClientsWaiting(),
     });
     opened.resolve(store);
-    return { store, identity, gate, reader };
+    return { store, identity, gate, reader, close };
   } catch (error) {
     opened.reject(error);
-    await reader.terminate();
+    await close();
     throw error;
   }
 }

@@ -70,6 +70,14 @@ const repairHelps: Helps<ClusterCounters['repair']> = {
   handoverBytesReceived: 'Bytes received after a change of owners or of their stores.',
 };
 
+const fillHelps: Helps<ClusterCounters['fill']> = {
+  pieceBytesSent: 'Bytes of pieces sent: finished parts that fill another node.',
+  pieceBytesReceived: 'Bytes of pieces received.',
+  piecesStored: 'Pieces that this node has checked and committed.',
+  pieceSamplesStored: 'Samples in the pieces that this node has committed.',
+  piecesFailed: 'Pieces that this node asked for and that did not arrive, were damaged, or had no room.',
+};
+
 const dropHelps: Helps<ClusterCounters['drop']> = {
   partitionsDropped: 'Partitions deleted here after their owners had confirmed them.',
 };
@@ -171,17 +179,18 @@ export function clusterFamilies(collected: ClusterCollected): MetricFamily[] {
   ];
 }
 
-function protocolFamilies({ write, read, repair, drop }: ClusterCounters): MetricFamily[] {
+function protocolFamilies({ write, read, repair, fill, drop }: ClusterCounters): MetricFamily[] {
   return [
     ...counterFamilies('timbala_cluster_writes', writeHelps, [{ labels: [], counters: { ...write } }]),
     ...counterFamilies('timbala_cluster_read', readHelps, [{ labels: [], counters: { ...read } }]),
     ...counterFamilies('timbala_cluster_repair', repairHelps, [{ labels: [], counters: { ...repair } }]),
+    ...counterFamilies('timbala_cluster', fillHelps, [{ labels: [], counters: { ...fill } }]),
     ...counterFamilies('timbala_cluster', dropHelps, [{ labels: [], counters: { ...drop } }]),
   ];
 }
 
 function statusFamilies(status: ClusterStatus): MetricFamily[] {
-  const { members, losses, marks, partitions, waitingFor } = status;
+  const { members, losses, marks, partitions, waitingFor, fill } = status;
   const states = ['joining', 'active', 'leaving', 'left', 'removed'] as const;
   const inState = states.map((state) =>
     single(['state', state], members.filter((each) => each.state === state).length),
@@ -208,6 +217,9 @@ function statusFamilies(status: ClusterStatus): MetricFamily[] {
     ),
     family('timbala_cluster_losses', 'Lost data directories whose new copies are not complete.', [
       single([], losses.filter(({ isHealed }) => !isHealed).length),
+    ]),
+    family('timbala_cluster_fill_windows_left', 'Windows for which this node still waits for pieces.', [
+      single([], fill ? fill.windowsCount - fill.windowsDoneCount : 0),
     ]),
     family('timbala_cluster_deletes', 'Deletes that all nodes apply.', [single([], status.deletesCount)]),
     family('timbala_cluster_retention_seconds', 'Retention of the cluster; 0: no limit.', [

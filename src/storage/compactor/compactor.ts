@@ -46,6 +46,7 @@ import { PartChecks } from './part-checks.ts';
 import { PartFiles } from './part-files.ts';
 import { recoverParts } from './part-recovery.ts';
 import { PartitionDrops } from './partition-drops.ts';
+import { PieceCommits } from './piece-commits.ts';
 import { removeUnfinished, takeSnapshot } from './snapshot.ts';
 import { storeUsage } from './store-usage.ts';
 import { WorkUnderWay } from './work-under-way.ts';
@@ -75,6 +76,7 @@ const memoryUsual: CompactorMemory = { partIndexBytesMax: 2 * gib, mergeCacheByt
 export class Compactor {
   /** Damage that the recovery found in MANIFEST and repaired. */
   readonly damage: readonly DamageReport[];
+  readonly pieces: PieceCommits;
   readonly #options: CompactorOptions;
   readonly #manifest: Manifest;
   readonly #catalog: CatalogVersions;
@@ -175,6 +177,15 @@ export class Compactor {
       files: this.#files,
       drops: this.#drops,
       deletes: this.#deletes,
+    });
+    this.pieces = new PieceCommits({
+      ...options,
+      kernel: this.#kernel,
+      manifest,
+      catalog: this.#catalog,
+      files: this.#files,
+      commit: (edit) => this.#commit(edit),
+      whileOpen: (job) => this.#whileOpen(job),
     });
     // An ingester may ask soon whether the disk has room.
     this.#renewReserve();

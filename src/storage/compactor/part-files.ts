@@ -8,10 +8,10 @@ import type { Clock, Disk, Log, Random } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import type { Manifest } from '../manifest/manifest-file.ts';
-import { type PartOptions, type PartSummary, PartWriter, type SeriesSource } from '../part/index.ts';
+import { type PartOptions, type PartSummary, PartWriter, readWholeMeta, type SeriesSource } from '../part/index.ts';
 import type { Window } from '../windows.ts';
 import { partPath } from './catalog.ts';
-import { asideSuffix } from './part-recovery.ts';
+import { asideSuffix, entryOf } from './part-recovery.ts';
 
 export interface PartFilesPorts {
   readonly disk: Disk;
@@ -30,6 +30,8 @@ export interface PartFilesPorts {
  * years.
  */
 const compressionLevels = [1, 6, 6, 6];
+
+export const compressionLevelOf = (level: number): number => compressionLevels[level] ?? 6;
 
 const indexBytesPerSeries = 250;
 /** A flush gets the memory for indexes that a paused merge leaves, but at least this share, so that its parts are not tiny. */
@@ -89,7 +91,7 @@ export class PartFiles {
     const id = this.#nextId++;
     const contentHashKey = new Uint8Array(16);
     random.fill(contentHashKey);
-    const compressionLevel = compressionLevels[level] ?? 6;
+    const compressionLevel = compressionLevelOf(level);
     const options = { startMs, endMs, level, contentHashKey, compressionLevel, indexMemoryBytesMax, ...extra };
     const summary = yield* this.#fill(new PartWriter(disk, `${partPath(id)}.tmp`, options, this.#kernel), source);
     if (!summary) return false;
@@ -126,6 +128,14 @@ export class PartFiles {
         return source.next();
       },
     };
+  }
+
+  /** Treats a complete part in another directory of parts/ as if it had just been written. */
+  take(directory: string): PartEntry {
+    const { disk } = this.#ports;
+    const entry = entryOf(this.#nextId++, readWholeMeta(disk, directory));
+    disk.rename(directory, `${partPath(entry.id)}.tmp`);
+    return entry;
   }
 
   /** Gives the written parts their final names, durably. */

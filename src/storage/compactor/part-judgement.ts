@@ -78,5 +78,7 @@ function isHeldElsewhere(
   replaced: ReadonlySet<number>,
 ): boolean {
   if (generation !== undefined) return isComplete && walGenerations.has(generation);
-  return replaces?.every((id) => found.get(id) !== undefined && !replaced.has(id)) ?? false;
+  // A piece from another node replaces nothing.
+  if (replaces === undefined || replaces.length === 0) return false;
+  return replaces.every((id) => found.get(id) !== undefined && !replaced.has(id));
 }

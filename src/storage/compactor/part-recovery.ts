@@ -106,7 +106,7 @@ function refuseEmpty(absentCount: number, foundCount: number, namedCount: number
   );
 }
 
-function entryOf(id: number, { meta, sizeBytes }: FoundPart): PartEntry {
+export function entryOf(id: number, { meta, sizeBytes }: FoundPart): PartEntry {
   const { level, startMs, endMs, minTimeMs, maxTimeMs, seriesCount, samplesCount, tombstoneSeq } = meta;
   return { id, level, startMs, endMs, minTimeMs, maxTimeMs, seriesCount, samplesCount, sizeBytes, tombstoneSeq };
 }

@@ -2,7 +2,7 @@ export { PartCaches, type PartCachesOptions } from '../index/block-cache.ts';
 export { mergeParts } from './merge.ts';
 export { damagedPartId, isPartDamage } from './damage.ts';
 export { DigestTable, partitionOf } from './digests.ts';
-export { readMeta, readWholeMeta } from './meta.ts';
+export { indexMagic, pagesMagic, partFile, readMeta, readWholeMeta, writeMeta } from './meta.ts';
 export { openPart, Part } from './part.ts';
 export { PartWriter } from './part-writer.ts';
 export { getsRollups } from './rollup-writer.ts';

@@ -15,6 +15,8 @@ export function mergeParts(inputs: readonly Part[], options: MergeOptions = {}):
   return new PartMerger(inputs, options);
 }
 
+const allTime: TimeInterval = { startMs: Number.NEGATIVE_INFINITY, endMs: Number.POSITIVE_INFINITY };
+
 /** The present position in one input. */
 interface Cursor {
   readonly part: Part;
@@ -79,12 +81,13 @@ class PartMerger implements SeriesSource {
     const labels = (): Labels => part.labels(position);
     const deleted = this.#options.deletedIntervals?.(fingerprint, labels, part.meta) ?? [];
     const lastMs = samples.count > 0 ? present(samples.timestampsMs[samples.count - 1], 'sample') : -Infinity;
+    const { startMs, endMs } = this.#options.range ?? allTime;
     if (deleted.length === 0 && lastMs < part.timeRange(position).minTimeMs) {
-      part.read(position, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY, samples);
+      part.read(position, startMs, endMs, samples);
       return;
     }
     this.#other.clear();
-    part.read(position, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY, this.#other);
+    part.read(position, startMs, endMs, this.#other);
     for (const interval of deleted) removeInterval(this.#other, interval);
     unite(samples, this.#other, this.#merged);
     [this.#samples, this.#merged] = [this.#merged, samples];

@@ -92,6 +92,8 @@ export interface TimeInterval {
 
 /** What a merge should leave out. */
 export interface MergeOptions {
+  /** Samples outside this range are left out. */
+  readonly range?: TimeInterval;
   /** Deleted intervals of a series, in any order, in one input. */
   readonly deletedIntervals?: (
     fingerprint: Uint8Array,

@@ -1,0 +1,126 @@
+// Nodes are filled with pieces in simulated clusters: who sends what, and when repair waits.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { minuteMs, secondMs, windowMs } from '../../src/base/index.ts';
+import type { ClusterNode } from '../../src/cluster/index.ts';
+import { partitionOf, seriesCount } from './data.ts';
+import { fillCases, stageOfFill } from './fill-cases.ts';
+import { series, Stage } from './stage.ts';
+
+const repairedCount = (node: ClusterNode | undefined): number | undefined =>
+  node?.counters().repair.handoverSamplesReceived;
+const pieceSamplesCount = (node: ClusterNode | undefined): number | undefined =>
+  node?.counters().fill.pieceSamplesStored;
+
+/** A cluster in which each series has one sample in each of twelve windows of pieces. */
+async function aged(seed: number, nodesCount: number): Promise<Stage> {
+  const stage = await Stage.set(seed, undefined, nodesCount);
+  const { cluster } = stage;
+  for (let age = 1; age <= 12; age++) {
+    const timestampMs = cluster.nowMs - 2 * age * windowMs;
+    const samples = Array.from({ length: seriesCount }, (_, each) => ({ ...cluster.newSample(each), timestampMs }));
+    cluster.write(samples, 3, stage.node('n0'));
+  }
+  await stage.pass(secondMs);
+  await untilHealed(stage);
+  return stage;
+}
+
+async function untilHealed({ cluster }: Stage): Promise<void> {
+  await cluster.world.runSettledUntil(() => cluster.unhealed() === undefined, 5 * minuteMs);
+  assert.equal(cluster.unhealed(), undefined);
+}
+
+const samplesOf = ({ cluster }: Stage, name: string) => [...(cluster.machines.get(name)?.disk.samples.values() ?? [])];
+
+for (const [name, run] of Object.entries(fillCases)) {
+  test(`promises are kept: ${name}`, async () => {
+    for (let seed = 1; seed <= 3; seed++) assert.deepEqual(await run(seed), [], `seed ${seed}`);
+  });
+}
+
+test('a node that joins gets each sample once, in pieces from several senders, and repair sends nothing', async () => {
+  const stage = await aged(1, 3);
+  stage.cluster.add('n3', ['n0']);
+  await untilHealed(stage);
+  assert.ok(samplesOf(stage, 'n3').length > 0);
+  assert.equal(pieceSamplesCount(stage.node('n3')), samplesOf(stage, 'n3').length);
+  assert.equal(repairedCount(stage.node('n3')), 0);
+  assert.equal(stage.node('n3').counters().fill.piecesStored, 12);
+  for (const name of stage.owners) assert.ok(stage.node(name).counters().fill.pieceBytesSent > 0, name);
+  assert.deepEqual(stage.end(), []);
+});
+
+test('the nodes that take over from one that leaves are filled with pieces', async () => {
+  const stage = await aged(2, 5);
+  await stage.finish(stage.node(stage.owner(0)).decommission());
+  await untilHealed(stage);
+  const staying = stage.cluster.actives;
+  assert.equal(staying.length, 4);
+  assert.ok(staying.some((node) => (pieceSamplesCount(node) ?? 0) > 0));
+  assert.deepEqual(staying.map(repairedCount), [0, 0, 0, 0]);
+  assert.deepEqual(stage.end(), []);
+});
+
+test('the newest windows come first, and a restart continues with those that are missing', async () => {
+  const stage = await aged(3, 3);
+  const { cluster } = stage;
+  cluster.replaysFirst = true;
+  cluster.wipe('n2', ['n0']);
+  await cluster.world.runSettledUntil(() => samplesOf(stage, 'n2').length >= 5 * seriesCount, minuteMs);
+  const status = stage.node('n2').status().fill;
+  assert.deepEqual([status?.windowsCount, (status?.leftMs ?? 0) > 0], [12, true]);
+  cluster.crash('n2');
+  const before = samplesOf(stage, 'n2');
+  assert.ok(before.every(({ timestampMs }) => timestampMs > cluster.nowMs - 17 * windowMs));
+  cluster.start('n2', ['n0']);
+  await untilHealed(stage);
+  assert.equal(pieceSamplesCount(stage.node('n2')), 12 * seriesCount - before.length);
+  assert.equal(repairedCount(stage.node('n2')), 0);
+  assert.equal(stage.node('n2').status().fill, undefined);
+  assert.deepEqual(stage.end(), []);
+});
+
+test('if a sender dies, the other one sends its pieces', async () => {
+  const stage = await aged(4, 3);
+  const { cluster } = stage;
+  cluster.wipe('n2', ['n0']);
+  await cluster.world.runSettledUntil(() => samplesOf(stage, 'n2').length > 0, minuteMs);
+  cluster.crash('n1');
+  await stage.pass(20 * secondMs);
+  assert.equal(pieceSamplesCount(stage.node('n2')), 12 * seriesCount);
+  assert.equal(repairedCount(stage.node('n2')), 0);
+  assert.deepEqual(stage.end(), []);
+});
+
+test('senders stop waiting for a receiver that has died', async () => {
+  const fill = await stageOfFill(5);
+  const { stage, replaced } = fill;
+  const waits = (): boolean => stage.node(stage.owner(0)).filler.isFilling(replaced, partitionOf(series));
+  fill.wipe().pieceMsMax = 10 * minuteMs;
+  await fill.untilReceiving();
+  await stage.pass(10 * secondMs);
+  assert.equal(waits(), true);
+  stage.cluster.crash(replaced);
+  await stage.pass(4 * secondMs);
+  assert.equal(waits(), false);
+  assert.deepEqual(stage.end(), []);
+});
+
+test('a full disk is reported, and the filling continues when there is room', async () => {
+  const fill = await stageOfFill(6);
+  const disk = fill.wipe();
+  disk.isFull = true;
+  await fill.stage.cluster.world.runSettledUntil(() => fill.node()?.status().fill?.trouble !== undefined, minuteMs);
+  assert.match(fill.node()?.status().fill?.trouble ?? '', /DISK_FULL/);
+  disk.isFull = false;
+  assert.deepEqual(await fill.end(), []);
+  assert.equal(pieceSamplesCount(fill.node()), 40);
+});
+
+test('beside a member of an earlier release, repair sends everything', async () => {
+  const fill = await stageOfFill(7, { hasOldMember: true });
+  fill.wipe();
+  assert.deepEqual(await fill.end(), []);
+  assert.deepEqual([pieceSamplesCount(fill.node()), repairedCount(fill.node())], [0, 40]);
+});

@@ -1,0 +1,204 @@
+// The loop that fills this node with pieces when it owns partitions whose past it lacks: after it has joined, replaced a lost
+// store, or taken over from a node that has gone.
+//
+// Pieces confirm nothing. Repair compares afterwards as always, and finds little to send. Until then it must leave these
+// partitions alone, or it would send them a second time. That wait ends by itself: this node ends it if no piece has arrived for
+// a while, and other nodes end it if they no longer hear from this one.
+import { errorMessage } from '../../base/index.ts';
+import type { Timer } from '../../ports/index.ts';
+import type { NodeName } from '../contracts.ts';
+import { commonFormats, type ToldFormats } from '../formats.ts';
+import { PartitionSet } from '../partition-set.ts';
+import type { Liveness } from '../status.ts';
+import type { Topology } from '../topology.ts';
+import type { FilledPartitions } from './filled.ts';
+import type { Sender } from './plan.ts';
+import type { FillStatus } from './progress.ts';
+import { type FillContext, fillingQuestion, offerQuestion } from './questions.ts';
+import { Round, type RoundHost } from './round.ts';
+import { PieceSender } from './sender.ts';
+
+/** A node tells this often within the time of a lease what it fills, so that one message may be lost. */
+const tellsPerLease = 3;
+/** The pause after a failed round is this share of the time for which rounds have failed. */
+const pauseShare = 0.25;
+
+export interface FillerPorts {
+  readonly toldFormats: ToldFormats;
+  readonly isAlive: Liveness;
+}
+
+export class Filler {
+  readonly #context: FillContext;
+  readonly #filled: FilledPartitions;
+  readonly #ports: FillerPorts;
+  readonly #sender: PieceSender;
+  readonly #stop = new AbortController();
+  readonly #host: RoundHost;
+  /** What other nodes have said that they fill. */
+  readonly #others = new Map<NodeName, { readonly partitions: PartitionSet; readonly untilMs: number }>();
+  /** As of `#seen`. */
+  #lacking: readonly number[] = [];
+  #seen: { readonly topology: Topology; readonly dropsCount: number } | undefined;
+  /** False while a member does not read pieces. */
+  #isPossible = true;
+  #isWorking = false;
+  #round: Round | undefined;
+  /** Since when rounds have failed without storing a further window, and why. */
+  #stall: { readonly sinceMs: number; readonly reason: string } | undefined;
+  /** A window that is stored a second time is no progress. */
+  readonly #storedStartsMs = new Set<number>();
+  #roundDueMs = 0;
+  /** Undefined if the others think that this node fills nothing. */
+  #toldMs: number | undefined;
+  #timer: Timer | undefined;
+
+  constructor(context: FillContext, filled: FilledPartitions, ports: FillerPorts) {
+    const { state, exchange, timing } = context;
+    this.#context = context;
+    this.#filled = filled;
+    this.#ports = ports;
+    this.#sender = new PieceSender(context, filled);
+    // The epoch differs after every start.
+    let pieceId = Math.floor(state.epoch / 2);
+    this.#host = {
+      signal: this.#stop.signal,
+      nextPieceId: () => pieceId++,
+      onStored: ({ startMs }) => {
+        if (!this.#storedStartsMs.has(startMs)) this.#stall = undefined;
+        this.#storedStartsMs.add(startMs);
+      },
+    };
+    exchange.answer(fillingQuestion, async ({ from, body: { partitions } }) => {
+      if (partitions.size === 0) this.#others.delete(from);
+      else this.#others.set(from, { partitions, untilMs: state.clock.monotonicMs() + timing.leaseMs });
+      return { body: {} };
+    });
+  }
+
+  start(): void {
+    const { state, timing } = this.#context;
+    this.#timer = state.clock.setTimer(timing.repairIntervalMs, () => {
+      this.#turn();
+      this.start();
+    });
+  }
+
+  stop(): void {
+    this.#stop.abort();
+    this.#timer?.cancel();
+    this.#sender.stop();
+  }
+
+  /** Whether repair must leave a partition of this or another node to pieces. */
+  isFilling(node: NodeName, partition: number): boolean {
+    const { name, clock } = this.#context.state;
+    if (node === name) return this.#filled.isLacking(partition) && this.#makesRepairWait;
+    const told = this.#others.get(node);
+    return told !== undefined && told.partitions.has(partition) && clock.monotonicMs() < told.untilMs;
+  }
+
+  /** Undefined unless there are windows to fill. */
+  status(): FillStatus | undefined {
+    const status = this.#round?.progress.status(this.#stall?.reason);
+    return status && (status.windowsCount > 0 || status.trouble !== undefined) ? status : undefined;
+  }
+
+  get #stalledMs(): number {
+    return this.#stall ? this.#context.state.clock.monotonicMs() - this.#stall.sinceMs : 0;
+  }
+
+  get #makesRepairWait(): boolean {
+    const { state, timing } = this.#context;
+    return this.#isPossible && state.decisions.waitsForPieces(this.#stalledMs, timing.fillPatienceMs);
+  }
+
+  #turn(): void {
+    const { state } = this.#context;
+    const { topology, dropsCount, clusterState, name, clock } = state;
+    // Without a trusted clock it would fetch what is past retention.
+    if (!state.isReady || !state.clocks.hasHeard) return;
+    if (this.#seen?.topology !== topology || this.#seen.dropsCount !== dropsCount) {
+      this.#seen = { topology, dropsCount };
+      void this.#filled.forgetDropped();
+      this.#noteLacking();
+    }
+    if (this.#lacking.length > 0) {
+      this.#isPossible = commonFormats(clusterState, name, this.#ports.toldFormats).has('pieces');
+      if (!this.#isWorking && clock.monotonicMs() >= this.#roundDueMs) void this.#work();
+    }
+    this.#tell();
+  }
+
+  #noteLacking(): void {
+    this.#lacking = this.#filled.lacking();
+    if (this.#lacking.length > 0) return;
+    this.#round = this.#stall = undefined;
+    this.#storedStartsMs.clear();
+    this.#isPossible = true;
+  }
+
+  #tell(): void {
+    const { state, exchange, timing } = this.#context;
+    const nowMs = state.clock.monotonicMs();
+    const isFilling = this.#lacking.length > 0 && this.#makesRepairWait;
+    const isDue =
+      this.#toldMs === undefined ? isFilling : !isFilling || nowMs - this.#toldMs >= timing.leaseMs / tellsPerLease;
+    if (!isDue) return;
+    this.#toldMs = isFilling ? nowMs : undefined;
+    const partitions = new PartitionSet(isFilling ? this.#lacking : []);
+    // A node that misses it asks, and is refused.
+    for (const peer of this.#peers())
+      exchange.ask(peer, fillingQuestion, { partitions }, timing.askDeadlineMs).catch(() => {});
+  }
+
+  #peers(): NodeName[] {
+    const { clusterState, name } = this.#context.state;
+    return clusterState.members.flatMap((member) => (member.name === name ? [] : member.name));
+  }
+
+  /** Never rejects. */
+  async #work(): Promise<void> {
+    const { state, timing } = this.#context;
+    this.#isWorking = true;
+    // With a member of an earlier release, repair sends everything.
+    const work = this.#isPossible ? this.#fill(this.#lacking) : this.#filled.add(this.#lacking).then(() => undefined);
+    const reason = await work.catch(errorMessage);
+    this.#stall =
+      reason === undefined ? undefined : { sinceMs: this.#stall?.sinceMs ?? state.clock.monotonicMs(), reason };
+    this.#roundDueMs = state.clock.monotonicMs() + Math.min(pauseShare * this.#stalledMs, timing.fillPatienceMs);
+    this.#noteLacking();
+    this.#isWorking = false;
+  }
+
+  /** Runs one round. Resolves with the reason if it has left partitions unfilled. */
+  async #fill(lacking: readonly number[]): Promise<string | undefined> {
+    const { senders, failure } = await this.#askForOffers();
+    const round = new Round(this.#context, this.#host, senders, lacking);
+    this.#round = round;
+    if (!(await round.run()) || this.#stop.signal.aborted) return round.failure;
+    // What nobody offers is complete as it is, unless a member that did not answer has it.
+    const isKnown = (partition: number): boolean =>
+      failure === undefined || senders.some(({ partitions }) => partitions.has(partition));
+    const done = lacking.filter((partition) => isKnown(partition) && !round.unfinished.has(partition));
+    await this.#filled.add(done);
+    return done.length === lacking.length ? undefined : (round.failure ?? failure);
+  }
+
+  async #askForOffers(): Promise<{ senders: Sender[]; failure: string | undefined }> {
+    const { exchange, timing } = this.#context;
+    let failure: string | undefined;
+    const ask = async (name: NodeName): Promise<Sender[]> => {
+      // A member that is stuck must not delay the others for long.
+      const deadlineMs = this.#ports.isAlive(name) === false ? timing.askDeadlineMs : timing.copyDeadlineMs;
+      try {
+        return [{ name, ...(await exchange.ask(name, offerQuestion, {}, deadlineMs)).body }];
+      } catch (error) {
+        failure = errorMessage(error);
+        return [];
+      }
+    };
+    const senders = (await Promise.all(this.#peers().map(ask))).flat();
+    return { senders, failure };
+  }
+}

@@ -1,0 +1,4 @@
+export { FilledPartitions } from './filled.ts';
+export { Filler } from './filler.ts';
+export { type FillStatus, fillStatusCodec } from './progress.ts';
+export { createFillCounters, type FillCounters } from './questions.ts';

@@ -1,0 +1,91 @@
+// The questions with which a node is filled (docs/formats/pieces.md), and their counters. They are asked only if all members
+// read the format `pieces`.
+import { partitionsBytes, TimbalaError } from '../../base/index.ts';
+import { boolean, bytes, type Codec, type Encoded, integer, list, optional, struct, uvarint } from '../codec.ts';
+import type { Exchange, Question } from '../exchange.ts';
+import { nothing } from '../messages.ts';
+import type { NodeState } from '../node-state.ts';
+import { PartitionSet } from '../partition-set.ts';
+import type { Pacer } from '../repair/index.ts';
+import type { ClusterTiming } from '../timing.ts';
+
+export const partitionSet: Codec<PartitionSet> = {
+  write: (writer, set) => bytes.write(writer, set.toBitmap()),
+  read: (reader) => {
+    const bitmap = bytes.read(reader);
+    if (bitmap.length > partitionsBytes) throw new TimbalaError('DECODE_RANGE', `${bitmap.length} bytes of partitions`);
+    return PartitionSet.ofBitmap(bitmap);
+  },
+};
+
+function question<Request, Reply>(
+  kind: Question<Request, Reply>['kind'],
+  topic: string,
+  request: Codec<Request>,
+  reply: Codec<Reply>,
+): Question<Request, Reply> {
+  return { kind, topic, request, reply };
+}
+
+/** Tells which partitions the asking node is filling. Repair leaves them alone, until this has not been repeated for a while. */
+export const fillingQuestion = question('hello', 'filling', struct({ partitions: partitionSet }), nothing);
+
+const offer = struct({
+  /** Partitions of which the node has the whole past. */
+  partitions: partitionSet,
+  windows: list(struct({ startMs: integer, endMs: integer, sizeBytes: uvarint })),
+});
+
+export type Offer = Encoded<typeof offer>;
+
+export const offerQuestion = question('compare', 'offer', nothing, offer);
+
+const pieceRequest = struct({
+  /** Chosen by the asking node. The first question with a number begins the work, and repeated ones wait for it. */
+  pieceId: uvarint,
+  startMs: integer,
+  endMs: integer,
+  fromMs: integer,
+  partitions: partitionSet,
+  /** How many samples the asking node has of each of these partitions, from `fromMs` on. Empty if it has none at all. */
+  samplesCounts: list(uvarint),
+});
+
+export type PieceRequest = Encoded<typeof pieceRequest>;
+
+/** The reply has no sizes while the piece is being made. */
+export const pieceQuestion = question('compare', 'piece', pieceRequest, struct({ fileSizes: optional(list(uvarint)) }));
+
+const chunkRequest = struct({
+  pieceId: uvarint,
+  chunk: struct({ file: uvarint, offset: uvarint, sizeBytes: uvarint }),
+  /** The asking node is busy with clients, so the sender slows down. */
+  isBusy: boolean,
+});
+
+export type ChunkRequest = Encoded<typeof chunkRequest>;
+
+export const chunkQuestion = question('copy', 'piece-chunk', chunkRequest, struct({ bytes }));
+
+export const pieceEndQuestion = question('compare', 'piece-end', struct({ pieceId: uvarint }), nothing);
+
+export const createFillCounters = () => ({
+  pieceBytesSent: 0,
+  pieceBytesReceived: 0,
+  /** Pieces that were committed, and their samples. */
+  piecesStored: 0,
+  pieceSamplesStored: 0,
+  /** Pieces that did not arrive, were damaged, or had no room. */
+  piecesFailed: 0,
+});
+
+export type FillCounters = ReturnType<typeof createFillCounters>;
+
+export interface FillContext {
+  readonly state: NodeState;
+  readonly exchange: Exchange;
+  readonly timing: ClusterTiming;
+  readonly counters: FillCounters;
+  /** The same as for repair: both share one limit. */
+  readonly pacer: Pacer;
+}

@@ -1,0 +1,172 @@
+// One pass over all windows, the newest first, for the partitions that a node lacks.
+//
+// The pieces of a window are committed together, so the compactor merges them at most once. If a sender fails, its partitions
+// go to the next one that has them. What no sender could give is left for another round.
+import { errorMessage, TimbalaError } from '../../base/index.ts';
+import type { CheckedPiece, PieceExtent, PieceWindow, StoredWindow } from '../../ports/index.ts';
+import type { IncomingPiece, NodeName } from '../contracts.ts';
+import { chooseSender, overlap, type PlannedWindow, planWindows, type Sender } from './plan.ts';
+import { FillProgress } from './progress.ts';
+import type { FillContext } from './questions.ts';
+import { countSamples } from './totals.ts';
+import { Transfer } from './transfer.ts';
+
+/** While one piece is made, a second can travel and a third be checked. */
+const windowsUnderWayMax = 3;
+
+export interface RoundHost {
+  readonly signal: AbortSignal;
+  nextPieceId(): number;
+  onStored(window: PieceWindow): void;
+}
+
+export class Round {
+  readonly progress: FillProgress;
+  /** Partitions of which a window has failed. */
+  readonly unfinished = new Set<number>();
+  /** Why the last piece has failed. */
+  failure: string | undefined;
+  readonly #context: FillContext;
+  readonly #host: RoundHost;
+  readonly #lacking: Uint32Array;
+  readonly #windows: readonly PlannedWindow[];
+  /** Senders that did not respond. They are not asked again in this round. */
+  readonly #silent = new Set<NodeName>();
+  /** Pieces under way count far more than finished ones, which only make senders take turns. */
+  readonly #loads = new Map<NodeName, number>();
+  #ownWindows: readonly StoredWindow[] = [];
+
+  constructor(context: FillContext, host: RoundHost, senders: readonly Sender[], lacking: readonly number[]) {
+    const { comparedFromMs = Number.NEGATIVE_INFINITY, clock } = context.state;
+    this.#context = context;
+    this.#host = host;
+    this.#lacking = Uint32Array.from(lacking);
+    this.#windows = planWindows(senders, lacking).filter(({ endMs }) => endMs > comparedFromMs);
+    this.progress = new FillProgress(clock, this.#windows);
+  }
+
+  /** Resolves with false if it has ended early, because owners have changed. Throws the errors of this node's store. */
+  async run(): Promise<boolean> {
+    const { state } = this.#context;
+    const { topology } = state;
+    if (this.#windows.length === 0) return true;
+    this.#ownWindows = await state.store.pieces.windows();
+    const left = this.#windows.toReversed();
+    const work = async (): Promise<void> => {
+      while (state.topology.hasOwnersOf(topology) && !this.#host.signal.aborted) {
+        const window = left.pop();
+        if (!window) return;
+        await this.#fill(window);
+      }
+    };
+    await Promise.all(Array.from({ length: windowsUnderWayMax }, work));
+    return left.length === 0;
+  }
+
+  /** Never rejects. */
+  async #fill(window: PlannedWindow): Promise<void> {
+    const { state } = this.#context;
+    const incoming: IncomingPiece[] = [];
+    try {
+      const { pieces, failed } = await this.#gather(window, incoming);
+      if (pieces.length > 0) await this.#commit(window, pieces);
+      for (const partition of failed) this.unfinished.add(partition);
+      if (failed.length === 0) this.progress.done(window, pieces.length > 0);
+    } catch (error) {
+      this.#failed(window, state.name, error);
+      for (const partition of this.#lacking) this.unfinished.add(partition);
+    }
+    for (const piece of incoming) await this.#release(piece);
+  }
+
+  /** Adds the pieces that the caller must release to `incoming`. */
+  async #gather(
+    window: PlannedWindow,
+    incoming: IncomingPiece[],
+  ): Promise<{ pieces: CheckedPiece[]; failed: Uint32Array }> {
+    const { state } = this.#context;
+    const { startMs, endMs } = window;
+    const pieces: CheckedPiece[] = [];
+    const isOffered = (partition: number): boolean =>
+      window.senders.some(({ partitions }) => partitions.has(partition));
+    let left = this.#lacking.filter(isOffered);
+    let { senders } = window;
+    for (;;) {
+      senders = senders.filter(({ name }) => !this.#silent.has(name));
+      const share = chooseSender(senders, left, (name) => this.#loads.get(name) ?? 0);
+      if (!share) return { pieces, failed: left };
+      const { sender, partitions } = share;
+      senders = senders.filter((other) => other !== sender);
+      const fromMs = Math.max(startMs, state.comparedFromMs ?? startMs);
+      try {
+        const piece = await this.#fetch(sender.name, { startMs, endMs, fromMs, partitions }, incoming);
+        if (piece) pieces.push(piece);
+        left = left.filter((partition) => !sender.partitions.has(partition));
+      } catch (error) {
+        this.#failed(window, sender.name, error);
+        if (error instanceof TimbalaError && error.code.startsWith('PEER_')) this.#silent.add(sender.name);
+      }
+    }
+  }
+
+  async #fetch(sender: NodeName, extent: PieceExtent, incoming: IncomingPiece[]): Promise<CheckedPiece | undefined> {
+    const { state } = this.#context;
+    const weight = this.#windows.length;
+    this.#addLoad(sender, weight + 1);
+    let into: IncomingPiece | undefined;
+    try {
+      const hasParts = this.#ownWindows.some((own) => overlap(own, extent));
+      const samplesCounts = hasParts ? await countSamples(state.store, extent) : [];
+      into = await state.store.pieces.expect(extent, state.clusterState.deletes);
+      const order = { sender, extent, samplesCounts, pieceId: this.#host.nextPieceId() };
+      const piece = await new Transfer(this.#context, order, this.#host.signal).run(into);
+      incoming.push(into);
+      return piece;
+    } catch (error) {
+      // The next sender's piece may need the room.
+      if (into) await this.#release(into);
+      throw error;
+    } finally {
+      this.#addLoad(sender, -weight);
+    }
+  }
+
+  #addLoad(sender: NodeName, load: number): void {
+    this.#loads.set(sender, (this.#loads.get(sender) ?? 0) + load);
+  }
+
+  async #commit(window: PieceWindow, pieces: readonly CheckedPiece[]): Promise<void> {
+    const { state, counters } = this.#context;
+    await state.store.pieces.commit(pieces);
+    let samplesCount = 0;
+    for (const piece of pieces) {
+      // A partition is the cell of the first window.
+      state.noteCopied(piece.partitions);
+      samplesCount += piece.samplesCount;
+    }
+    counters.piecesStored += pieces.length;
+    counters.pieceSamplesStored += samplesCount;
+    state.log.info('window-filled', {
+      fromMs: window.startMs,
+      toMs: window.endMs,
+      pieces: pieces.length,
+      samplesCount,
+    });
+    this.#host.onStored(window);
+  }
+
+  #failed({ startMs, endMs }: PieceWindow, node: NodeName, error: unknown): void {
+    const { state, counters } = this.#context;
+    if (this.#host.signal.aborted) return;
+    this.failure = errorMessage(error);
+    counters.piecesFailed++;
+    state.log.warn('piece-failed', { node, fromMs: startMs, toMs: endMs, reason: this.failure });
+  }
+
+  async #release(piece: IncomingPiece): Promise<void> {
+    await piece.release().catch((error: unknown) => {
+      if (!this.#host.signal.aborted)
+        this.#context.state.log.warn('piece-not-removed', { reason: errorMessage(error) });
+    });
+  }
+}

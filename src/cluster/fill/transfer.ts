@@ -1,0 +1,95 @@
+// Fetches one piece from one sender, chunk by chunk, and has the store check it.
+import { hasCode, TimbalaError } from '../../base/index.ts';
+import type { CheckedPiece, PieceChunk, PieceExtent } from '../../ports/index.ts';
+import type { IncomingPiece, NodeName } from '../contracts.ts';
+import type { Question } from '../exchange.ts';
+import { PartitionSet } from '../partition-set.ts';
+import { chunkQuestion, type FillContext, pieceEndQuestion, pieceQuestion } from './questions.ts';
+
+const chunksUnderWayMax = 3;
+/** A piece may have gigabytes, so it is not given up for one broken connection. */
+const attemptsMax = 3;
+const passingCodes = ['PEER_TIMEOUT', 'PEER_UNREACHABLE', 'PEER_BUSY'];
+
+export interface PieceOrder {
+  readonly sender: NodeName;
+  /** Never used before with this sender. */
+  readonly pieceId: number;
+  readonly extent: PieceExtent;
+  /** See `pieceQuestion`. */
+  readonly samplesCounts: readonly number[];
+}
+
+export class Transfer {
+  readonly #context: FillContext;
+  readonly #order: PieceOrder;
+  readonly #signal: AbortSignal;
+
+  constructor(context: FillContext, order: PieceOrder, signal: AbortSignal) {
+    this.#context = context;
+    this.#order = order;
+    this.#signal = signal;
+  }
+
+  /** Resolves with undefined if the sender has nothing that this node lacks. Throws the errors of the sender and of `into`. */
+  async run(into: IncomingPiece): Promise<CheckedPiece | undefined> {
+    const { exchange, timing } = this.#context;
+    const { sender, pieceId } = this.#order;
+    try {
+      const fileSizes = await this.#awaitPiece();
+      if (fileSizes.length === 0) return undefined;
+      await into.begin(fileSizes);
+      await this.#copy(chunksOf(fileSizes, timing.pieceChunkBytes), into);
+    } finally {
+      // If this is lost, the sender gives up the piece a little later.
+      exchange.ask(sender, pieceEndQuestion, { pieceId }, timing.copyDeadlineMs).catch(() => {});
+    }
+    return into.check();
+  }
+
+  async #awaitPiece(): Promise<readonly number[]> {
+    const { pieceId, extent, samplesCounts } = this.#order;
+    const request = { ...extent, pieceId, samplesCounts, partitions: new PartitionSet(extent.partitions) };
+    for (;;) {
+      const { fileSizes } = await this.#ask(pieceQuestion, request);
+      if (fileSizes) return fileSizes;
+    }
+  }
+
+  /** The first failure closes `chunks`, which ends the other loops. Nothing is written after this has ended. */
+  async #copy(chunks: Generator<PieceChunk>, into: IncomingPiece): Promise<void> {
+    const { state, counters } = this.#context;
+    const { pieceId, sender } = this.#order;
+    const copy = async (): Promise<void> => {
+      for (const chunk of chunks) {
+        const { bytes } = await this.#ask(chunkQuestion, { pieceId, chunk, isBusy: state.store.isBusy });
+        counters.pieceBytesReceived += bytes.length;
+        if (bytes.length !== chunk.sizeBytes) throw new TimbalaError('PIECE_INVALID', `${sender} sent half a chunk`);
+        await into.write(chunk, bytes);
+      }
+    };
+    const outcomes = await Promise.allSettled(Array.from({ length: chunksUnderWayMax }, copy));
+    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+  }
+
+  async #ask<Request, Reply>(question: Question<Request, Reply>, request: Request): Promise<Reply> {
+    const { exchange, timing, state } = this.#context;
+    for (let attempt = 1; ; attempt++) {
+      this.#signal.throwIfAborted();
+      try {
+        return (await exchange.ask(this.#order.sender, question, request, timing.copyDeadlineMs)).body;
+      } catch (error) {
+        if (attempt === attemptsMax || !passingCodes.some((code) => hasCode(error, code))) throw error;
+      }
+      await new Promise<void>((resolve) => state.clock.setTimer(timing.askDeadlineMs / 2, resolve));
+    }
+  }
+}
+
+function* chunksOf(fileSizes: readonly number[], chunkBytes: number): Generator<PieceChunk> {
+  for (const [file, fileBytes] of fileSizes.entries()) {
+    for (let offset = 0; offset < fileBytes; offset += chunkBytes) {
+      yield { file, offset, sizeBytes: Math.min(chunkBytes, fileBytes - offset) };
+    }
+  }
+}

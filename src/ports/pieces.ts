@@ -1,0 +1,37 @@
+// Types for pieces, shared by a node's storage and the protocols of a cluster. A piece has the samples of some partitions in
+// one window, as the files of finished parts (docs/formats/pieces.md).
+
+/** An aligned window of parts: 2 h, 1 d, 8 d or 32 d. Half-open. */
+export interface PieceWindow {
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+export interface StoredWindow extends PieceWindow {
+  /** Of the parts in it. */
+  readonly sizeBytes: number;
+}
+
+/** The samples that belong in a piece. */
+export interface PieceExtent extends PieceWindow {
+  /** Ascending. */
+  readonly partitions: Uint32Array;
+  /** Earlier samples of the window are left out. */
+  readonly fromMs: number;
+}
+
+/** A stretch of bytes in one of a piece's files, which are numbered from 0. */
+export interface PieceChunk {
+  readonly file: number;
+  readonly offset: number;
+  readonly sizeBytes: number;
+}
+
+/** A piece that has arrived whole, and is ready to be committed. */
+export interface CheckedPiece {
+  /** Where storage keeps its parts until then. */
+  readonly directories: readonly string[];
+  /** The partitions of which it has samples. */
+  readonly partitions: Uint32Array;
+  readonly samplesCount: number;
+}

@@ -1,0 +1,40 @@
+// Starts a worker that reads this node's storage for the cluster.
+import type { RpcPeer } from '../../base/index.ts';
+import type { WorkerHandle, Workers } from '../../ports/index.ts';
+import type { CompactorHandlers, IngesterHandlers } from '../ingester-protocol.ts';
+import type { StorageStart } from '../roles/index.ts';
+
+/** The numbers of query workers begin with 1. */
+const readerIds = { replica: 0, pieces: -1 };
+
+export interface ReadStorage {
+  readonly ingester: RpcPeer<IngesterHandlers>;
+  readonly compactor: RpcPeer<CompactorHandlers>;
+  readonly start: StorageStart;
+  readonly workers: Workers;
+}
+
+export interface ReadingWorker {
+  readonly worker: WorkerHandle;
+  /** Lets storage remove what the worker has kept on disk. */
+  disconnect(): void;
+}
+
+/** A role's previous worker must have been disconnected. */
+export function startReadingWorker(
+  role: keyof typeof readerIds,
+  { ingester, compactor, start, workers }: ReadStorage,
+): ReadingWorker {
+  const readerId = readerIds[role];
+  const [ingesterEnd, readerOfIngester] = workers.createChannel();
+  const [compactorEnd, readerOfCompactor] = workers.createChannel();
+  ingester.notify('connectReader', { readerId, channel: ingesterEnd }, [ingesterEnd]);
+  compactor.notify('connectReader', { readerId, channel: compactorEnd }, [compactorEnd]);
+  return {
+    worker: workers.spawn(role, start, { ingester: readerOfIngester, compactor: readerOfCompactor }),
+    disconnect() {
+      ingester.notify('disconnectReader', { readerId });
+      compactor.notify('disconnectReader', { readerId });
+    },
+  };
+}

@@ -1,0 +1,95 @@
+// The compactor's share in the work on pieces (pieces/): it says what there is to send, and commits pieces that were checked.
+//
+// The numbers of deletes belong to one store. So a piece gets the number that this store had *before* it asked for the piece, like the
+// result of a merge. The sender has applied the deletes up to there, and they must not hide corrected values. Later ones hide
+// samples in the piece.
+import { mib } from '../../base/index.ts';
+import { valueKindLabel } from '../../model/index.ts';
+import type { Clock, Disk, StoredWindow } from '../../ports/index.ts';
+import type { PagesKernel } from '../../wasm/index.ts';
+import type { ManifestEdit, PartEntry } from '../manifest/manifest-edit.ts';
+import type { Manifest } from '../manifest/manifest-file.ts';
+import { openPart, PartCaches } from '../part/index.ts';
+import { withReserve } from '../space/reserve.ts';
+import { isSettled, ruleIdOf } from '../tombstones.ts';
+import { catalogWindow, containsWindow } from '../windows.ts';
+import type { CatalogVersions } from './catalog.ts';
+import type { PartFiles } from './part-files.ts';
+
+export interface PieceCommitsOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly kernel: PagesKernel;
+  readonly manifest: Manifest;
+  readonly catalog: CatalogVersions;
+  readonly files: PartFiles;
+  readonly commit: (edit: ManifestEdit) => void;
+  /** Runs a job, unless the compactor has been closed. */
+  readonly whileOpen: (job: () => void) => Promise<void>;
+}
+
+export class PieceCommits {
+  readonly #options: PieceCommitsOptions;
+
+  constructor(options: PieceCommitsOptions) {
+    this.#options = options;
+  }
+
+  /** The windows into which the parts will have been merged soon. If the clock went back, one may lie in another. */
+  async windows(): Promise<StoredWindow[]> {
+    const { manifest, clock } = this.#options;
+    const windows = new Map<string, StoredWindow>();
+    for (const part of manifest.state.parts.values()) {
+      const current = catalogWindow(part.startMs, clock.nowMs());
+      const { startMs, endMs } = containsWindow(current, part) ? current : part;
+      const key = `${startMs} ${endMs}`;
+      windows.set(key, { startMs, endMs, sizeBytes: (windows.get(key)?.sizeBytes ?? 0) + part.sizeBytes });
+    }
+    return [...windows.values()];
+  }
+
+  /** This version has all deletes that were applied so far. */
+  async catalogVersion(): Promise<number> {
+    return this.#options.catalog.current.version;
+  }
+
+  /**
+   * The number for a piece that is asked for from now on. `deleteIds`: the deletes that the sender will have applied. A delete that is not
+   * among them and is not settled has only just arrived, and the sender may not hear of it.
+   */
+  async tombstoneSeq(deleteIds: readonly string[]): Promise<number> {
+    const { tombstones, tombstoneSeq } = this.#options.manifest.state;
+    const applied = new Set(deleteIds);
+    const unknown = [...tombstones.values()].filter((each) => !isSettled(each) && !applied.has(ruleIdOf(each) ?? ''));
+    return unknown.reduce((least, { seq }) => Math.min(least, seq - 1), tombstoneSeq);
+  }
+
+  /** Makes the parts in these directories parts of this store, all or none, durably. */
+  commit(directories: readonly string[]): Promise<void> {
+    const { disk, manifest, files, commit, whileOpen } = this.#options;
+    return whileOpen(() => {
+      if (!manifest.mayHoldCompanions && directories.some((directory) => this.#hasCompanions(directory))) {
+        withReserve(disk, () => manifest.allowCompanions());
+      }
+      const add: PartEntry[] = [];
+      try {
+        for (const directory of directories) add.push(files.take(directory));
+        files.install(add);
+        commit({ add });
+      } catch (error) {
+        files.removeFailed(add);
+        throw error;
+      }
+    });
+  }
+
+  #hasCompanions(directory: string): boolean {
+    const { disk, kernel } = this.#options;
+    const part = openPart(disk, directory, kernel, new PartCaches({ bytesMax: mib }));
+    try {
+      return part.labelValues(valueKindLabel, [], undefined, 1).length > 0;
+    } finally {
+      part.close();
+    }
+  }
+}

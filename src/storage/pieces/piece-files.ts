@@ -1,0 +1,187 @@
+// The pieces that this store is sending or receiving, by numbers that the caller chooses and never uses twice.
+//
+// This runs outside the compactor, so that flushes and merges go on. Files are read and written in chunks, and only one piece is written at
+// a time. So the memory is that of one index and two caches, whatever the size of a part.
+import { present, type Steps, TimbalaError } from '../../base/index.ts';
+import type { CheckedPiece, DiskFile, PieceChunk, PieceExtent } from '../../ports/index.ts';
+import { PagesKernel } from '../../wasm/index.ts';
+import type { StoragePorts } from '../contracts.ts';
+import type { Catalog } from '../protocol.ts';
+import type { Reader } from '../reader/reader.ts';
+import { hasRoom } from '../space/reserve.ts';
+import { checkPiece } from './piece-check.ts';
+import { filesOfPart, filesPerPart, pieceDirectory, removePiece } from './piece-paths.ts';
+import { PieceWriter } from './piece-writer.ts';
+
+export interface PieceFilesOptions extends StoragePorts {
+  readonly reader: Reader;
+  /** Limit for the index of one part while it is written. */
+  readonly indexMemoryBytesMax: number;
+  /** Limit for decoded blocks of a piece that is checked. */
+  readonly cacheBytesMax: number;
+}
+
+/** Pieces may use this share of the free space, because the WAL needs room too. */
+const freeShareMax = 0.8;
+const roomCheckIntervalMs = 100;
+
+interface OpenPiece {
+  directories: readonly string[];
+  /** Bytes that it has still to write. */
+  promisedBytes: number;
+  /** Keeps parts on disk that are sent as they are. */
+  catalog?: Catalog;
+  /** Its long work, which must end before its files are removed. */
+  work?: Promise<unknown>;
+  isReleased?: boolean;
+}
+
+export class PieceFiles {
+  readonly #options: PieceFilesOptions & { readonly kernel: PagesKernel };
+  readonly #open = new Map<number, OpenPiece>();
+  #writing: Promise<unknown> = Promise.resolve();
+  #roomCheckDueMs = 0;
+
+  constructor(options: PieceFilesOptions) {
+    this.#options = { ...options, kernel: new PagesKernel(options.modules.pages) };
+  }
+
+  /**
+   * Makes a piece of this version of the catalog, or a later one. Resolves with the sizes of its files; there are none if it has no
+   * samples. Throws PART_CORRUPT, PIECE_INVALID, PIECE_RELEASED and the disk's errors.
+   */
+  make(pieceId: number, extent: PieceExtent, catalogVersionMin: number): Promise<number[]> {
+    const piece: OpenPiece = { directories: [], promisedBytes: 0 };
+    this.#open.set(pieceId, piece);
+    const made = this.#writing.then(async () => {
+      refuseReleased(piece);
+      piece.catalog = await this.#options.reader.enterCatalog(catalogVersionMin);
+      const writer = new PieceWriter(this.#options, piece.catalog, extent);
+      this.#promiseRoom(piece, await this.#run(writer.choose()));
+      await this.#run(writer.write(pieceId, () => this.#refuseGoingOn(piece)));
+      piece.promisedBytes = 0;
+      piece.directories = writer.directories;
+      return piece.directories
+        .flatMap(filesOfPart)
+        .map((path) => this.#withFile(path, 'read', (file) => file.sizeBytes()));
+    });
+    this.#writing = piece.work = made.catch(() => undefined);
+    return made;
+  }
+
+  /** The caller owns the result. It is shorter than the chunk only at the end of the file. */
+  read(pieceId: number, { file, offset, sizeBytes }: PieceChunk): Uint8Array<ArrayBuffer> {
+    const bytes = new Uint8Array(sizeBytes);
+    const count = this.#withFile(this.#pathOf(pieceId, file), 'read', (opened) => opened.read(bytes, offset));
+    return bytes.subarray(0, count);
+  }
+
+  /** Prepares to receive files of these sizes. Throws DISK_FULL if they would leave too little room, and PIECE_INVALID. */
+  receive(pieceId: number, fileSizes: readonly number[]): void {
+    const { disk } = this.#options;
+    const length = fileSizes.length / filesPerPart;
+    if (!Number.isInteger(length)) throw new TimbalaError('PIECE_INVALID', `${fileSizes.length} files are no parts`);
+    const piece = {
+      directories: Array.from({ length }, (_, index) => pieceDirectory(pieceId, index)),
+      promisedBytes: 0,
+    };
+    this.#open.set(pieceId, piece);
+    this.#promiseRoom(
+      piece,
+      fileSizes.reduce((sum, sizeBytes) => sum + sizeBytes, 0),
+    );
+    for (const directory of piece.directories) {
+      disk.makeDirectory(directory);
+      for (const path of filesOfPart(directory)) disk.open(path, 'create').close();
+    }
+  }
+
+  write(pieceId: number, { file, offset }: PieceChunk, bytes: Uint8Array): void {
+    const piece = this.#piece(pieceId);
+    this.#refuseGoingOn(piece);
+    this.#withFile(this.#pathOf(pieceId, file), 'write', (opened) => opened.write(bytes, offset));
+    piece.promisedBytes -= bytes.length;
+  }
+
+  /** Syncs a piece that has arrived, and checks it. See `checkPiece`. */
+  check(pieceId: number, extent: PieceExtent, tombstoneSeq: number): Promise<CheckedPiece> {
+    const piece = this.#piece(pieceId);
+    const { directories } = piece;
+    const checked = this.#sync(directories).then(() =>
+      this.#run(checkPiece(this.#options, { directories, extent, tombstoneSeq })),
+    );
+    piece.work = checked.catch(() => undefined);
+    return checked;
+  }
+
+  /** Ends the work on a piece, and removes its files unless they were committed. Also those that an earlier thread has left. */
+  async release(pieceId: number): Promise<void> {
+    const piece = this.#open.get(pieceId);
+    if (piece) piece.isReleased = true;
+    await piece?.work;
+    if (this.#open.delete(pieceId) && piece?.catalog) this.#options.reader.leaveCatalog(piece.catalog);
+    removePiece(this.#options.disk, pieceId);
+  }
+
+  async #sync(directories: readonly string[]): Promise<void> {
+    for (const path of directories.flatMap(filesOfPart)) {
+      const file = this.#options.disk.open(path, 'write');
+      await file.syncAsync().finally(() => file.close());
+    }
+  }
+
+  #promiseRoom(piece: OpenPiece, sizeBytes: number): void {
+    const promisedBytes = [...this.#open.values()].reduce((sum, other) => sum + other.promisedBytes, 0);
+    const roomBytes = Math.floor(freeShareMax * this.#options.disk.freeBytes() - promisedBytes);
+    if (sizeBytes > Math.max(0, roomBytes)) {
+      throw new TimbalaError(
+        'DISK_FULL',
+        `a piece needs ${Math.ceil(sizeBytes)} bytes; there is room for ${roomBytes}`,
+      );
+    }
+    piece.promisedBytes = sizeBytes;
+  }
+
+  /** If something else has filled the disk, the piece gives its space back to the WAL. */
+  #refuseGoingOn(piece: OpenPiece): void {
+    refuseReleased(piece);
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs < this.#roomCheckDueMs) return;
+    if (!hasRoom(this.#options.disk)) throw new TimbalaError('DISK_FULL', 'the disk has no room for a piece');
+    this.#roomCheckDueMs = nowMs + roomCheckIntervalMs;
+  }
+
+  #piece(pieceId: number): OpenPiece {
+    const piece = this.#open.get(pieceId) ?? { directories: [], promisedBytes: 0, isReleased: true };
+    refuseReleased(piece);
+    return piece;
+  }
+
+  #pathOf(pieceId: number, file: number): string {
+    const directory = this.#piece(pieceId).directories[Math.floor(file / filesPerPart)];
+    if (directory === undefined) throw new TimbalaError('PIECE_INVALID', `the piece has no file ${file}`);
+    return present(filesOfPart(directory)[file % filesPerPart], 'a file of a part');
+  }
+
+  #withFile<Result>(path: string, mode: 'read' | 'write', use: (file: DiskFile) => Result): Result {
+    const file = this.#options.disk.open(path, mode);
+    try {
+      return use(file);
+    } finally {
+      file.close();
+    }
+  }
+
+  /** Pauses regularly, so that chunks of other pieces are read and written meanwhile. */
+  async #run<Result>(steps: Steps<Result>): Promise<Result> {
+    for (;;) {
+      const step = steps.next();
+      if (step.done) return step.value;
+      await this.#options.reader.breathe();
+    }
+  }
+}
+
+function refuseReleased({ isReleased }: OpenPiece): void {
+  if (isReleased) throw new TimbalaError('PIECE_RELEASED', 'this piece has been given up; ask for another');
+}
