@@ -17,10 +17,13 @@ interface Extrapolation {
 
 export function counterRows(isRate: boolean): RowFunction {
   const byBounds = new WeakMap<Int32Array, Extrapolation>();
+  let scratch: Extrapolation | undefined;
   return (row, samples, windows) => {
     // Without a key, the next series overwrites the array of bounds.
     const kept = samples.timestampsKey && byBounds.get(windows.bounds);
-    const extrapolation = kept ?? extrapolate(samples.timestampsMs, windows, isRate);
+    const { stepsCount } = row;
+    const extrapolation = kept ?? (samples.timestampsKey ? makeRoom(stepsCount) : (scratch ??= makeRoom(stepsCount)));
+    if (!kept) extrapolate(samples.timestampsMs, windows, isRate, extrapolation);
     if (samples.timestampsKey && !kept) byBounds.set(windows.bounds, extrapolation);
     const rangeSeconds = isRate ? durationSeconds(windows.rangeMs) : 1;
     fillRow(row, samples.values, findResets(samples), windows.bounds, extrapolation, rangeSeconds);
@@ -28,17 +31,22 @@ export function counterRows(isRate: boolean): RowFunction {
   };
 }
 
-function extrapolate(timestampsMs: Float64Array, windows: Windows, isRate: boolean): Extrapolation {
+function makeRoom(stepsCount: number): Extrapolation {
+  // One buffer, because to make one costs more than to fill it.
+  const all = new Float64Array(4 * stepsCount);
+  const column = (index: number): Float64Array => all.subarray(index * stepsCount, (index + 1) * stepsCount);
+  return { sampled: column(0), toStart: column(1), toEnd: column(2), factor: column(3) };
+}
+
+function extrapolate(timestampsMs: Float64Array, windows: Windows, isRate: boolean, into: Extrapolation): void {
   const { bounds, references, rangeMs, omitted } = windows;
   const stepsCount = references.length;
   const rangeSeconds = durationSeconds(rangeMs);
-  const sampledAt = new Float64Array(stepsCount);
-  const toStartAt = new Float64Array(stepsCount);
-  const toEndAt = new Float64Array(stepsCount);
-  const factorAt = new Float64Array(stepsCount).fill(NaN);
+  const { sampled: sampledAt, toStart: toStartAt, toEnd: toEndAt, factor: factorAt } = into;
   for (let step = 0; step < stepsCount; step++) {
     const first = bounds[2 * step] as number;
     const intervalsCount = (bounds[2 * step + 1] as number) - first - 1;
+    factorAt[step] = NaN;
     if (intervalsCount < 1) continue;
     const firstMs = timestampsMs[first] as number;
     const lastMs = timestampsMs[first + intervalsCount] as number;
@@ -56,7 +64,6 @@ function extrapolate(timestampsMs: Float64Array, windows: Windows, isRate: boole
     toEndAt[step] = toEnd;
     factorAt[step] = isRate ? factor / rangeSeconds : factor;
   }
-  return { sampled: sampledAt, toStart: toStartAt, toEnd: toEndAt, factor: factorAt };
 }
 
 /** The indexes of samples that are lower than the sample before. */

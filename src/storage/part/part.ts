@@ -12,7 +12,7 @@ import {
 } from '../../model/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
-import type { PartCaches } from '../index/block-cache.ts';
+import type { Holder, PartCaches } from '../index/block-cache.ts';
 import { BlockFile, blockKind } from '../index/block-file.ts';
 import { BlockTree, type Leaf, type LeafDecoder } from '../index/block-tree.ts';
 import {
@@ -28,6 +28,7 @@ import { decodePartitionsLeaf, findPositions, type PartitionsLeaf } from './part
 import { decodeHistogramsLeaf, findHistograms, type HistogramsLeaf } from './histograms.ts';
 import { type CountedTree, decodeEntriesLeaf, RollupReader } from './rollup-reader.ts';
 import { type Footer, type LaterTreeName, partFile, readFooter, readMeta, type TreeName } from './meta.ts';
+import { lowerBound } from './slots.ts';
 import { decodeTilesLeaf, TileReader } from './tile-reader.ts';
 import { decodeColumnsLeaf, decodeTimelinesLeaf, TimelineReader, type TimestampsKey } from './timeline-reader.ts';
 import type { PartitionDigest, PartMeta, TimeInterval } from './types.ts';
@@ -47,6 +48,7 @@ export function openPart(disk: Disk, directory: string, kernel: PagesKernel, cac
     }
     return new Part(directory, { meta, metaBytes: bytesCount, footer }, { pages, index }, kernel);
   } catch (error) {
+    caches.forget(new Set([pages.serial, index.serial]));
     pages.close();
     index.close();
     throw error;
@@ -57,7 +59,7 @@ export function openPart(disk: Disk, directory: string, kernel: PagesKernel, cac
 const seriesPerStep = 16;
 
 /** An open part, which never changes. A series' *position* is its rank in label order: 0 to seriesCount − 1. */
-export class Part {
+export class Part implements Holder {
   readonly directory: string;
   readonly meta: PartMeta;
   /** Size of all files together. */
@@ -78,8 +80,8 @@ export class Part {
   /** Undefined for parts without histograms and exemplars. */
   readonly #histograms: CountedTree<HistogramsLeaf> | undefined;
   readonly #rollups: RollupReader | undefined;
-  /** Positions of series whose samples stand for histograms or exemplars. Determined when they are first needed. */
-  #companions: ReadonlySet<number> | undefined;
+  /** Positions of series whose samples stand for histograms or exemplars. Ascending; found when they are needed. */
+  #companions: Float64Array | undefined;
 
   /** Use `openPart`. */
   constructor(
@@ -176,6 +178,7 @@ export class Part {
     if (!range || (range.startMs <= this.meta.minTimeMs && range.endMs >= this.meta.maxTimeMs)) return undefined;
     const { startMs, endMs } = range;
     if (this.#held?.startMs !== startMs || this.#held.endMs !== endMs) {
+      if (!this.#held) this.#pages.caches.hold(this, this.#footer.trees.timelines.entriesCount);
       this.#held = { startMs, endMs, keeps: this.#timelines.holding(startMs, endMs) };
     }
     return this.#held.keeps;
@@ -268,8 +271,18 @@ export class Part {
   }
 
   #hasHistograms(position: number): boolean {
-    this.#companions ??= new Set(this.#series.select([new Matcher(valueKindLabel, '=~', 'histogram|exemplar')]));
-    return this.#companions.has(position);
+    if (!this.#companions) {
+      this.#companions = new Float64Array(
+        this.#series.select([new Matcher(valueKindLabel, '=~', 'histogram|exemplar')]),
+      );
+      this.#pages.caches.hold(this, this.#companions.byteLength);
+    }
+    return this.#companions[lowerBound(this.#companions, 0, this.#companions.length, position)] === position;
+  }
+
+  letGo(): void {
+    this.#companions = undefined;
+    this.#held = undefined;
   }
 
   /** The first and last timestamp of a series. Does not decode values. */
