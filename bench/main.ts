@@ -23,8 +23,9 @@ import type { BenchOptions } from './run.ts';
 import { benchStorage } from './storage.ts';
 import { findStores } from './stores.ts';
 import { targetsTable } from './targets.ts';
+import { benchYears } from './years.ts';
 
-const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|storage|replay|all [options]
+const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|years|storage|replay|all [options]
        npm run bench -- cluster|cluster-growth|capacity|import [options]
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
        npm run bench -- placement
@@ -34,7 +35,7 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|
   --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too
   --twice                    measures this version twice, to show how much it differs from itself
   --only=NAME[,NAME]         timbala, prometheus, victoriametrics
-  --scenario=PATTERN         of ingest, long and cluster: only scenarios whose name matches this regular expression
+  --scenario=PATTERN         of ingest, long, years and cluster: only scenarios whose name matches this regular expression
   --scale=FACTOR             0.1: a tenth of the load (default 1)
   --rounds=N                 interleaved rounds, of which the median counts (default 3)
   --connections=N            of the sender (default 4)
@@ -84,6 +85,7 @@ const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Ro
   histograms: async (options) => (await benchHistograms(options)).rows(),
   growth: async (options) => (await benchGrowth(options)).rows(),
   long: (options) => benchLongRanges(options, new RegExp(flags.scenario, 'i')),
+  years: (options) => benchYears(options, new RegExp(flags.scenario, 'i')),
   storage: async (options) => (await benchStorage(options)).rows(),
   replay: async (options) => (await benchReplay(options)).rows(),
 };

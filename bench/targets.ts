@@ -28,6 +28,15 @@ const targets = [
   target('C2', /^C2 .*geometric mean$/, ['≤', 0.5, vm]),
   target('L1', /^L1 .*against writes alone$/, ['≤', 2]),
   target('G1', /^G1 /, ['≤', 1.1]),
+  target('Y1', /^Y ten years against a year: pods of one namespace$/, ['≤', 12]),
+  // The timeout of queries, and the node's option --memory.
+  target('Y2', /^Y ten years: all pods, by the clock$/, ['≤', 120_000]),
+  target('Y2', /^Y ten years: highest memory$/, ['≤', 1024]),
+  target('Y3', /^Y 300 series: a year of .*, by the clock$/, ['≤', 0.1, vm]),
+  target('Y3', /^Y 300 series: disk that rollups add$/, ['≤', 5]),
+  target('Y4', /^Y ten years against .*: the last hour$/, ['≤', 1.3]),
+  target('Y5', /^Y (?:ten years: pods of one namespace|a year: all pods), CPU time$/, ['≤', 2, vm]),
+  target('Y6', /^Y ten years: disk$/, ['≤', 0.25, vm]),
 ];
 
 function judge(row: Row, [comparison, limit, peer]: Bound) {
