@@ -45,8 +45,9 @@ export function DeletesInForce({ deletes, count }: { readonly deletes: readonly 
   return (
     <>
       <p class="quiet-text">
-        What they name is hidden from queries. Its space comes back when the parts are rewritten, which the node does by
-        itself.
+        What they name is hidden from queries. It stays on the disk until its part is rewritten, which the node does
+        when a tenth of the part is hidden. To remove it now, send <code>POST /api/v1/admin/tsdb/clean_tombstones</code>
+        .
         {count > deletes.length && ` Of ${count.toLocaleString('en')} deletes the newest ${deletes.length} are listed.`}
       </p>
       <Table
