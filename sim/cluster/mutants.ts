@@ -19,6 +19,7 @@ import {
 } from './cases.ts';
 import { deletedBeforeFill, deletedWhileFilled, filledFromDamagedDisks } from './fill-cases.ts';
 import {
+  foundedByUnlisted,
   grownAfterRest,
   grownWhileResting,
   histogramsBesideOlderMember,
@@ -114,7 +115,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   },
   'a wrong clock that drops': { firstSeed: 4, decisions: { isClockTrusted: () => true } },
   'a sum that heeds no marks': { heardForSums: (heard) => new Map([...heard.keys()].map((name) => [name, new Map()])) },
-  'a founder that nobody asks': { firstSeed: 74, decisions: { askedClaimants: () => [] } },
+  'a founder that nobody asks': { case: foundedByUnlisted, firstSeed: 6, decisions: { askedClaimants: () => [] } },
   'a read without two members': { firstSeed: 3, decisions: { mayLeaveOut: (storesCount) => storesCount <= 2 } },
   'a copy that calls its former cluster': { decisions: { asksFormerMembers: () => true } },
   'a clone that passes for a moved member': { decisions: { isTwin: () => false } },

@@ -2,6 +2,7 @@
 // violation under the planted bug for which it was made.
 import { hourMs, minuteMs, secondMs } from '../../src/base/index.ts';
 import type { NodeName } from '../../src/cluster/index.ts';
+import { SimCluster } from './cluster.ts';
 import { partitionsCount, seriesCount } from './data.ts';
 import { type Case, lastWindow, series, Stage } from './stage.ts';
 
@@ -154,6 +155,24 @@ export const histogramsBesideOlderMember: Case = async (seed, plant) => {
   return stage.end();
 };
 
+/** Two nodes list each other. A third lists one of them, and may found the cluster: neither of the two lists it. */
+export const foundedByUnlisted: Case = async (seed, plant) => {
+  const cluster = new SimCluster(seed, plant);
+  cluster.replaysFirst = false;
+  // The third one has the smallest store id, and is asking already when the others start.
+  cluster.add('n0', ['n1'], 1);
+  for (const { disk } of cluster.machines.values()) disk.storeId = '1'.padStart(32, '0');
+  cluster.add('n1', ['n2'], 100);
+  cluster.add('n2', ['n1'], 480 + cluster.random.below(40));
+  await cluster.world.runSettledUntil(() => cluster.nodes.length === 3, minuteMs);
+  const { checker, clusterIds, world, nodes } = cluster;
+  if (clusterIds.size !== 1 || nodes.length < 3) {
+    checker.fail('not-healed', world.nowMs, `${nodes.length} nodes are in ${clusterIds.size} clusters`);
+  }
+  for (const node of nodes) node.stop();
+  return checker.violations;
+};
+
 export const operatorCases: Readonly<Record<string, Case>> = {
   refusedAndRepeated,
   refusedButHeard,
@@ -163,4 +182,5 @@ export const operatorCases: Readonly<Record<string, Case>> = {
   grownWhileResting,
   grownAfterRest,
   histogramsBesideOlderMember,
+  foundedByUnlisted,
 };
