@@ -133,10 +133,13 @@ async function grow(cluster: LocalCluster, steady: SteadyLoad): Promise<Growth> 
 
 async function handedOver({ nodes }: LocalCluster): Promise<{ samplesCount: number; bytes: number }> {
   const total = async (what: string): Promise<number> => {
-    const name = `timbala_cluster_repair_handover_${what}_received_total`;
+    const name = `timbala_cluster_${what}_total`;
     return (await Promise.all(nodes.map(({ url }) => counter(url, name)))).reduce((sum, value) => sum + value, 0);
   };
-  return { samplesCount: await total('samples'), bytes: await total('bytes') };
+  return {
+    samplesCount: (await total('repair_handover_samples_received')) + (await total('piece_samples_stored')),
+    bytes: (await total('repair_handover_bytes_received')) + (await total('piece_bytes_received')),
+  };
 }
 
 function rowsOf({ moved, movedBytes, activeMs, doneMs, before, during }: Growth, retries: number, held: Held): Row[] {

@@ -8,6 +8,7 @@ import { benchCluster } from './cluster.ts';
 import { benchClusterGrowth } from './cluster-growth.ts';
 import { benchBusyServer } from './busy.ts';
 import { benchCapacity } from './capacity.ts';
+import { benchFill } from './fill.ts';
 import { benchGrowth } from './growth.ts';
 import { benchHistograms } from './histograms.ts';
 import { benchImport } from './import.ts';
@@ -26,7 +27,7 @@ import { targetsTable } from './targets.ts';
 import { benchYears } from './years.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|years|storage|replay|all [options]
-       npm run bench -- cluster|cluster-growth|capacity|import [options]
+       npm run bench -- cluster|cluster-growth|fill|capacity|import [options]
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
        npm run bench -- placement
   --prometheus=PROGRAM       a Prometheus 3 (default: prometheus on PATH)
@@ -74,6 +75,11 @@ const { values: flags, positionals } = parseArgs({
 });
 
 const before = flags.before === undefined ? undefined : resolve(flags.before);
+const versions = [
+  { name: 'timbala', checkout: repositoryRoot },
+  ...(before === undefined ? [] : [{ name: 'before', checkout: before }]),
+];
+const versionNames = versions.map(({ name }) => name);
 
 /** What `all` runs: the benchmarks of a single node that have targets. */
 const withTargets = ['ingest', 'query', 'busy', 'growth', 'storage', 'replay'];
@@ -102,14 +108,8 @@ const ofClusters: Readonly<
   },
   'cluster-growth': async (options) => ({ servers: ['timbala'], rows: await benchClusterGrowth(options) }),
   capacity: async (options) => ({ servers: ['timbala'], rows: await benchCapacity(options) }),
-  async import(options) {
-    const others = before === undefined ? [] : [{ name: 'before', checkout: before }];
-    const importers = [{ name: 'timbala', checkout: repositoryRoot }, ...others];
-    return {
-      servers: importers.map(({ name }) => name),
-      rows: await benchImport(options, flags.prometheus, importers),
-    };
-  },
+  fill: async (options) => ({ servers: versionNames, rows: await benchFill(options, versions) }),
+  import: async (options) => ({ servers: versionNames, rows: await benchImport(options, flags.prometheus, versions) }),
 };
 
 function peers(): Peer[] {

@@ -6,7 +6,7 @@ import {
   type OutgoingPiece,
   type PieceStore,
 } from '../../src/cluster/index.ts';
-import type { CheckedPiece, PieceExtent, StoredWindow } from '../../src/ports/index.ts';
+import type { CheckedPiece, PieceExtent, StoredWindow } from '../../src/model/index.ts';
 import { crc32 } from 'node:zlib';
 import { decodeSamples, encodeSamples, partitionOf, type Sample } from './data.ts';
 
@@ -28,6 +28,9 @@ export interface PieceHost {
   /** The samples on disk, with or without those that deletes hide. */
   samples(withHidden: boolean): readonly Sample[];
   settledDeletes(): Iterable<string>;
+  nowMs(): number;
+  /** See `ModelStore.onCopied`. */
+  onCopied(sample: Sample): void;
   /** Stores samples, except those that a delete matches which is not among `appliedIds`. */
   add(samples: readonly Sample[], appliedIds: ReadonlySet<string> | undefined): void;
 }
@@ -35,6 +38,8 @@ export interface PieceHost {
 /** Wider than the windows of repair, as in production. */
 const pieceWindowMs = 2 * windowMs;
 const stepMsMax = 1;
+/** The samples of a piece that has taken longer may have expired on its way. */
+const promptMsMax = 4000;
 
 export class ModelPieces implements PieceStore {
   readonly #host: PieceHost;
@@ -95,6 +100,7 @@ export class ModelPieces implements PieceStore {
       stepMsMax,
       () => new Set([...host.settledDeletes(), ...deletes.map(({ id }) => id)]),
     );
+    const askedMs = host.nowMs();
     let files: Uint8Array[] = [];
     return {
       begin: async (fileSizes) => {
@@ -105,6 +111,7 @@ export class ModelPieces implements PieceStore {
       check: () =>
         host.within(host.disk.pieceMsMax, () => {
           const samples = files.flatMap((file) => this.#samplesOf(file));
+          if (host.nowMs() - askedMs < promptMsMax) for (const sample of samples) host.onCopied(sample);
           const partitions = Uint32Array.from(new Set(samples.map(({ series }) => partitionOf(series))));
           const piece = { directories: [], partitions, samplesCount: samples.length };
           this.#checked.set(piece, { samples, appliedIds });

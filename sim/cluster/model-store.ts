@@ -141,6 +141,8 @@ export class ModelStore implements LocalStore {
       within: (delayMsMax, result) => this.#after(0.1 + world.random.float() * delayMsMax, result),
       samples: (withHidden) => (withHidden ? [...disk.samples.values()] : this.visible),
       settledDeletes: () => disk.settledDeletes,
+      nowMs: () => world.nowMs,
+      onCopied: (sample) => this.onCopied?.(sample),
       add: (samples, appliedIds) => this.#addPiece(samples, appliedIds),
     });
   }

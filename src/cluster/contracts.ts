@@ -4,19 +4,22 @@
 // docs/cluster.md defines partition, window, cell, store and node.
 import { partitionsCount, windowMs } from '../base/index.ts';
 import type {
+  CheckedPiece,
   Digest,
   Extent,
   FingerprintRange,
   PastRetention,
+  PieceChunk,
+  PieceExtent,
   ReadSegment,
   ReceivedSamples,
   SampleOrigin,
   SamplesPayload,
-  WriteTerms,
+  StoredWindow,
   WindowDigest,
   WriteGroups,
+  WriteTerms,
 } from '../model/index.ts';
-import type { CheckedPiece, PieceChunk, PieceExtent, StoredWindow } from '../ports/index.ts';
 
 /** A node's name: unique in the cluster, kept for ever. */
 export type NodeName = string;

@@ -16,6 +16,7 @@ import { type ClusterNodeOptions, type ClusterPorts, decisionsOf, timingOf } fro
 import {
   Backlog,
   farewellEvent,
+  fillLines,
   type MemberOutlook,
   type MemberReport,
   type Outlook,
@@ -281,7 +282,10 @@ export class ClusterNode {
     losses,
     state,
     partitions,
-  }: ClusterStatus): Promise<Outlook & { readonly members: readonly MemberOutlook[] }> {
+    underWay,
+  }: ClusterStatus): Promise<
+    Outlook & Pick<ClusterStatus, 'underWay'> & { readonly members: readonly MemberOutlook[] }
+  > {
     const heard = await this.#reports.gather();
     const current = new Set(this.state.clusterState.members.map(({ name }) => name));
     const outlooks = members.map((member): MemberOutlook => {
@@ -291,7 +295,8 @@ export class ClusterNode {
       return { ...member, presence, silentMs: this.state.clocks.silentMs(member.name), ...heard.get(member.name) };
     });
     const notes = notesOf(this.state, this.#toldFormats);
-    return { members: outlooks, ...outlookOf(outlooks, losses, farewellEvent(state, partitions.held), notes) };
+    const outlook = outlookOf(outlooks, losses, farewellEvent(state, partitions.held), notes);
+    return { ...outlook, members: outlooks, underWay: [...fillLines(outlooks), ...underWay] };
   }
 
   /** Afterwards `status` and `outlook` contain nothing that was heard before this call. */

@@ -210,11 +210,6 @@ function underWay(status: Omit<ClusterStatus, 'underWay'>, isReplayed: boolean):
   for (const { name, marksCount } of status.waitingFor) {
     if (isDead(name)) lines.push(`${marksCount} dirty marks wait for ${name}, which does not respond`);
   }
-  if (status.fill) {
-    const { windowsDoneCount, windowsCount, trouble } = status.fill;
-    const line = `this node is filled with parts of the others: ${windowsDoneCount} of ${windowsCount} windows are here`;
-    lines.push(trouble === undefined ? line : `${line}; the last attempt has failed: ${trouble}`);
-  }
   if (status.marks.dueCount > 0) {
     lines.push(`${status.marks.dueCount} comparisons are due: nodes compare their copies and send what is missing`);
   }

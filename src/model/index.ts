@@ -29,6 +29,7 @@ export { decodeLabels, encodeLabels } from './label-bytes.ts';
 export { compareUtf8, Labels, metricNameLabel, ownJob } from './labels.ts';
 export { appendSamples, mergeSamples } from './merge-samples.ts';
 export { compileRegex, Matcher, type MatchOperator, nameMatcher } from './matcher.ts';
+export type { CheckedPiece, PieceChunk, PieceExtent, PieceWindow, StoredWindow } from './pieces.ts';
 export {
   keepUsable,
   type RolledUp,

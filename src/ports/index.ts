@@ -28,4 +28,3 @@ export type { ProcessUsage } from './process.ts';
 export type { Random } from './random.ts';
 export type { Channel, WorkerHandle, Workers } from './workers.ts';
 export { createInlineChannel } from './inline-channel.ts';
-export type { CheckedPiece, PieceChunk, PieceExtent, PieceWindow, StoredWindow } from './pieces.ts';

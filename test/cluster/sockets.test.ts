@@ -5,17 +5,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { hasCode, kib, mib, partitionsCount, secondMs, windowMs, yearMs } from '../../src/base/index.ts';
-import { allOf, ClusterNode, PeerConnections, type Place, Placement } from '../../src/cluster/index.ts';
+import { windowMs } from '../../src/base/index.ts';
+import { allOf, type ClusterNode } from '../../src/cluster/index.ts';
 import { Matcher, SampleBuffer } from '../../src/model/index.ts';
-import { NodeDisk, NodeNetwork, SystemClock, SystemRandom } from '../../src/node/index.ts';
-import type { Log } from '../../src/ports/index.ts';
+import { NodeDisk } from '../../src/node/index.ts';
 import { AnswerUnion } from '../../src/distributed/read/answer-union.ts';
 import { encodeWanted } from '../../src/distributed/read/wanted.ts';
-import { openReplicaStorage } from '../../src/distributed/store/test-replica-storage.ts';
-import { loadTestModule } from '../../src/wasm/test-modules.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
+import { startMachine, until } from './socket-machines.ts';
 
 const seriesCount = 60;
 const names = ['a', 'b', 'c'];
@@ -23,82 +20,8 @@ const intervalMs = 1_000;
 // In a window that has ended, so that its replicas are compared.
 const startMs = Math.floor(Date.now() / windowMs) * windowMs - 1.5 * windowMs;
 const root = mkdtempSync(join(tmpdir(), 'timbala-cluster-'));
-const clock = new SystemClock();
-const random = new SystemRandom();
-const log: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {}, child: () => log };
-const modules = { wire: loadTestModule('wire'), head: loadTestModule('head'), pages: loadTestModule('pages') };
-const limits = {
-  headBytesMax: 16 * mib,
-  wire: { bodyBytesMax: 64 * kib, decompressedBytesMax: 64 * kib, cacheBytesMax: 64 * kib },
-};
-const timing = {
-  lateWritePauseMs: 0,
-  exchangeIntervalMs: 100,
-  repairIntervalMs: 20,
-  repairBackoffMs: 200,
-  hintAfterMs: 300,
-};
-
-async function start(name: string, port: number, peers: readonly string[]) {
-  const directory = join(root, name);
-  const disk = new NodeDisk(directory);
-  const { storage, store } = await openReplicaStorage({
-    disk,
-    clock,
-    random,
-    log,
-    modules,
-    limits,
-    retention: { timeMs: yearMs },
-  });
-  const identity = {
-    clusterId: '0'.repeat(32),
-    node: name,
-    store: store.id,
-    stateHash: '0'.repeat(32),
-    formats: new Map([['samples', 1]]),
-  };
-  const links = await PeerConnections.start(
-    { clock, network: new NodeNetwork(), random, log },
-    { bind: { host: '127.0.0.1', port }, store, identity: () => identity },
-  );
-  const place: Place = (members, previous) =>
-    previous instanceof Placement ? previous.change(members) : Placement.build(members);
-  const address = `127.0.0.1:${port}`;
-  const options = { name, address, zone: '', weight: 1_000, peers, partitionsCount, place, timing };
-  const found = async (): Promise<ClusterNode> => {
-    // What the node holds is known only then.
-    await store.ready();
-    for (;;) {
-      try {
-        return await ClusterNode.start(options, { store, links, clock, random, log });
-      } catch (error) {
-        if (!hasCode(error, 'CLUSTER_NOT_FOUND')) throw error;
-        await sleep(50);
-      }
-    }
-  };
-  return {
-    name,
-    address,
-    links,
-    store,
-    found,
-    stop: async (node: ClusterNode): Promise<void> => {
-      node.stop();
-      links.close();
-      await storage.close();
-    },
-  };
-}
-
-async function until(condition: () => boolean, what: () => string): Promise<void> {
-  const endMs = clock.monotonicMs() + 20 * secondMs;
-  while (!condition()) {
-    assert.ok(clock.monotonicMs() < endMs, what());
-    await sleep(20);
-  }
-}
+const start = (name: string, port: number, peers: readonly string[]) =>
+  startMachine({ name, port, peers, disk: new NodeDisk(join(root, name)) });
 
 /** One sample of each series. */
 function bodyAt(step: number): Uint8Array {

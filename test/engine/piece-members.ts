@@ -2,8 +2,8 @@
 import { dayMs, kib, mib, partitionsCount } from '../../src/base/index.ts';
 import type { DeleteRequest, IncomingPiece, LocalStore } from '../../src/cluster/index.ts';
 import { openReplicaStorage } from '../../src/distributed/store/test-replica-storage.ts';
-import { Matcher } from '../../src/model/index.ts';
-import type { CheckedPiece, Log, PieceExtent } from '../../src/ports/index.ts';
+import { type CheckedPiece, Matcher, type PieceExtent } from '../../src/model/index.ts';
+import type { Log } from '../../src/ports/index.ts';
 import { type CompactorMemory, encodeSelectors } from '../../src/storage/index.ts';
 import { alignedWindow } from '../../src/storage/windows.ts';
 import { SimClock } from '../../sim/clock.ts';

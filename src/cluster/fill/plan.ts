@@ -1,5 +1,5 @@
 // Decides from the offers of the other members which windows a node fills, and which sender it asks for which partitions.
-import type { PieceWindow, StoredWindow } from '../../ports/index.ts';
+import type { PieceWindow, StoredWindow } from '../../model/index.ts';
 import type { NodeName } from '../contracts.ts';
 import type { Offer } from './questions.ts';
 

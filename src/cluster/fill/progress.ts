@@ -1,5 +1,6 @@
 // How far a round of filling is, and the time left at its pace so far. Sizes are estimates from the senders' parts.
-import type { Clock, StoredWindow } from '../../ports/index.ts';
+import type { Clock } from '../../ports/index.ts';
+import type { StoredWindow } from '../../model/index.ts';
 import { type Encoded, optional, struct, text, uvarint } from '../codec.ts';
 
 export const fillStatusCodec = struct({

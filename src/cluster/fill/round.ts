@@ -3,7 +3,7 @@
 // The pieces of a window are committed together, so the compactor merges them at most once. If a sender fails, its partitions
 // go to the next one that has them. What no sender could give is left for another round.
 import { errorMessage, TimbalaError } from '../../base/index.ts';
-import type { CheckedPiece, PieceExtent, PieceWindow, StoredWindow } from '../../ports/index.ts';
+import type { CheckedPiece, PieceExtent, PieceWindow, StoredWindow } from '../../model/index.ts';
 import type { IncomingPiece, NodeName } from '../contracts.ts';
 import { chooseSender, overlap, type PlannedWindow, planWindows, type Sender } from './plan.ts';
 import { FillProgress } from './progress.ts';

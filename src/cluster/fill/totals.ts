@@ -1,5 +1,5 @@
 // Decides from the numbers of samples which partitions of a window a node lacks.
-import type { PieceExtent } from '../../ports/index.ts';
+import type { PieceExtent } from '../../model/index.ts';
 import type { LocalStore } from '../contracts.ts';
 
 /**

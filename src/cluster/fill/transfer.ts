@@ -1,6 +1,6 @@
 // Fetches one piece from one sender, chunk by chunk, and has the store check it.
 import { hasCode, TimbalaError } from '../../base/index.ts';
-import type { CheckedPiece, PieceChunk, PieceExtent } from '../../ports/index.ts';
+import type { CheckedPiece, PieceChunk, PieceExtent } from '../../model/index.ts';
 import type { IncomingPiece, NodeName } from '../contracts.ts';
 import type { Question } from '../exchange.ts';
 import { PartitionSet } from '../partition-set.ts';

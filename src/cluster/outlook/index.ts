@@ -3,6 +3,7 @@ export {
   aloneText,
   type ClusterEvent,
   farewellEvent,
+  fillLines,
   type MemberOutlook,
   onlyCopyText,
   type Outlook,

@@ -149,3 +149,33 @@ test('progress and time left are those of the nodes that copy, and no time is to
   const [leaving] = look(4, { d: { state: 'leaving', report: repairing } }).events;
   assert.match(`${leaving?.what} ${leaving?.doing}`, /d leaves.* 10 of 65,536 partitions are left/);
 });
+
+const fill = {
+  windowsCount: 120,
+  windowsDoneCount: 40,
+  sizeBytes: 800,
+  doneBytes: 200,
+  leftMs: 7_200_000,
+  trouble: undefined,
+};
+
+test('while pieces fill a node, they and not the marks give the progress and the time left', () => {
+  const { events, tolerance } = look(3, { a: { report: repairing }, c: { report: { ...atRest, fill } } }, lostStoreOfC);
+  assert.deepEqual(
+    events.map(({ what, progress, leftMs }) => [what, progress, leftMs]),
+    [
+      ['c lost its data directory, or was set back to a copy.', 0.25, 7_200_000],
+      ['c is being filled with older samples, the newest first.', 0.25, 7_200_000],
+    ],
+  );
+  assert.match(tolerance.text, /c is being rebuilt, about 2 h left/);
+});
+
+test('a filling that fails is a warning with its reason', () => {
+  const report = { ...atRest, fill: { ...fill, leftMs: undefined, trouble: 'DISK_FULL: no room' } };
+  const [event] = look(4, { d: { report } }).events;
+  assert.deepEqual(
+    [event?.level, event?.node, event?.risk],
+    ['warning', 'd', 'The last attempt has failed: DISK_FULL: no room.'],
+  );
+});

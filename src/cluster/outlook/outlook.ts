@@ -269,7 +269,7 @@ class Situation {
   /** Copies that these members still have to compare or send. No time is given if one of them can't tell its own. */
   #progressOf(names: readonly NodeName[]): Pick<ClusterEvent, 'progress' | 'leftMs'> {
     // Marks wait for the pieces, which are most of the work.
-    const fills = this.#members.flatMap(({ presence, report }) => (presence === 'here' && report?.fill) || []);
+    const fills = this.#members.flatMap((member) => fillOf(member) ?? []);
     if (fills.length > 0) return progressOfFills(fills);
     const backlogs = this.#members.flatMap(({ name, report }) =>
       report && report.backlog.dueCount > 0 && names.includes(name) ? report.backlog : [],
@@ -350,8 +350,11 @@ function missingEvent(
   };
 }
 
-function fillEvent({ name: node, presence, report }: MemberOutlook): ClusterEvent[] {
-  const fill = presence === 'here' ? report?.fill : undefined;
+const fillOf = ({ presence, report }: MemberOutlook): FillStatus | undefined =>
+  presence === 'here' ? report?.fill : undefined;
+
+function fillEvent(member: MemberOutlook): ClusterEvent[] {
+  const [node, fill] = [member.name, fillOf(member)];
   if (!fill) return [];
   const { windowsDoneCount, windowsCount, trouble } = fill;
   const done = windowsCount > 0 ? ` It has ${windowsDoneCount} of ${windowsCount} windows.` : '';
@@ -370,6 +373,18 @@ function fillEvent({ name: node, presence, report }: MemberOutlook): ClusterEven
       doing: `It tries again. If that keeps failing, the other nodes send single samples, which takes much longer.${done}`,
     },
   ];
+}
+
+/** For `underWay` of the status: a line for each member that is being filled. */
+export function fillLines(members: readonly MemberOutlook[]): string[] {
+  return members.flatMap((member) => {
+    const fill = fillOf(member);
+    if (!fill) return [];
+    const { progress = 0, leftMs } = progressOfFills([fill]);
+    const done = `${fill.windowsDoneCount} of ${fill.windowsCount} windows, ${Math.floor(100 * progress)} %`;
+    const trouble = fill.trouble === undefined ? '' : `; the last attempt has failed: ${fill.trouble}`;
+    return `${member.name} is being filled with older samples: ${done}${leftText(leftMs)}${trouble}`;
+  });
 }
 
 /** The nodes are filled at the same time, so the slowest decides. */

@@ -5,16 +5,17 @@ import type {
   Extent,
   PastRetention,
   ReadSegment,
+  ReceivedSamples,
   SampleOrigin,
-  WriteTerms,
+  SamplesPayload,
+  StoredWindow,
   WindowDigest,
   WriteGroups,
-  ReceivedSamples,
-  SamplesPayload,
+  WriteTerms,
 } from '../../model/index.ts';
 import { RpcPeer, Transferred, type Served } from '../../base/index.ts';
 import type { ReadSelection } from '../../cluster/index.ts';
-import type { Channel, StoredWindow } from '../../ports/index.ts';
+import type { Channel } from '../../ports/index.ts';
 import type {
   AppendedCells,
   AppliedDeletes,

@@ -1,6 +1,7 @@
 // Connects the protocols with the files of pieces, in their own thread. Chunks are moved, not copied.
 import { RpcPeer, type Served, Transferred } from '../../base/index.ts';
-import type { Channel, CheckedPiece, PieceChunk, PieceExtent } from '../../ports/index.ts';
+import type { Channel } from '../../ports/index.ts';
+import type { CheckedPiece, PieceChunk, PieceExtent } from '../../model/index.ts';
 import type { PieceFiles } from '../../storage/index.ts';
 import type { ReplicaPieceFiles } from './replica-pieces.ts';
 

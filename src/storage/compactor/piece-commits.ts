@@ -4,8 +4,8 @@
 // result of a merge. The sender has applied the deletes up to there, and they must not hide corrected values. Later ones hide
 // samples in the piece.
 import { mib } from '../../base/index.ts';
-import { valueKindLabel } from '../../model/index.ts';
-import type { Clock, Disk, StoredWindow } from '../../ports/index.ts';
+import { type StoredWindow, valueKindLabel } from '../../model/index.ts';
+import type { Clock, Disk } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import type { ManifestEdit, PartEntry } from '../manifest/manifest-edit.ts';
 import type { Manifest } from '../manifest/manifest-file.ts';

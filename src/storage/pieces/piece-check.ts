@@ -1,6 +1,7 @@
 // Checks the parts of a piece that has arrived, and gives them descriptions of this store.
 import { type Steps, TimbalaError } from '../../base/index.ts';
-import type { CheckedPiece, Disk, PieceExtent } from '../../ports/index.ts';
+import type { Disk } from '../../ports/index.ts';
+import type { CheckedPiece, PieceExtent } from '../../model/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { indexMagic, openPart, pagesMagic, PartCaches, partFile, type PartMeta, writeMeta } from '../part/index.ts';
 import { levelOfWindow } from '../windows.ts';

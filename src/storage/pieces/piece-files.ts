@@ -3,7 +3,8 @@
 // This runs outside the compactor, so that flushes and merges go on. Files are read and written in chunks, and only one piece is written at
 // a time. So the memory is that of one index and two caches, whatever the size of a part.
 import { present, type Steps, TimbalaError } from '../../base/index.ts';
-import type { CheckedPiece, DiskFile, PieceChunk, PieceExtent } from '../../ports/index.ts';
+import type { DiskFile } from '../../ports/index.ts';
+import type { CheckedPiece, PieceChunk, PieceExtent } from '../../model/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
 import type { StoragePorts } from '../contracts.ts';
 import type { Catalog } from '../protocol.ts';

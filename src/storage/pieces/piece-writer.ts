@@ -3,7 +3,8 @@
 //
 // So a piece has no hidden samples, and the numbers of this store's deletes mean nothing in it. Samples in the head are not included.
 import type { Steps } from '../../base/index.ts';
-import type { Disk, PieceExtent, Random } from '../../ports/index.ts';
+import type { Disk, Random } from '../../ports/index.ts';
+import type { PieceExtent } from '../../model/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { partPath } from '../compactor/catalog.ts';
 import { compressionLevelOf } from '../compactor/part-files.ts';
