@@ -84,14 +84,19 @@ const kinds = [
 ];
 
 for (const { name, query, idleCount } of kinds) {
-  test(`${name} over twenty stretches visits each pod a few times, with the memory of a stretch`, async () => {
+  test(`${name} over twenty stretches visits each pod about once, with the memory of a stretch`, async () => {
     const long = await ask(query(daysCount), {}, idleCount);
-    assert.ok(long.visitedCount <= 3 * podsCount * daysCount, `${long.visitedCount} visits`);
+    assert.ok(long.visitedCount <= 1.2 * podsCount * daysCount, `${long.visitedCount} visits`);
     const atOnce = await ask(query(daysCount), { stretchMs: Infinity });
     assert.deepEqual(long.value, atOnce.value);
     assert.ok(long.peakBytes < atOnce.peakBytes / 5, `${long.peakBytes} bytes against ${atOnce.peakBytes}`);
   });
 }
+
+test('a few days of an old part visit only the pods of those days', async () => {
+  const { visitedCount } = await ask({ ...lastDays(303), endMs: todayMs - 300 * dayMs });
+  assert.equal(visitedCount, 4 * podsCount);
+});
 
 test('the series of a result count as memory, whichever stretch they come from', async () => {
   const { value, peakBytes } = await ask(lastDays(daysCount, 'rate(cpu_total[1d])'));

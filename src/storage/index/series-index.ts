@@ -55,7 +55,7 @@ class KeptLabels {
   #textBytesLeft: number;
 
   constructor(count: number) {
-    this.#rows = Array.from<undefined>({ length: count });
+    this.#rows = Array<Labels | undefined>(count);
     this.#textBytesLeft = keptTextBytesPerRow * count;
   }
 
@@ -528,7 +528,7 @@ export function decodeSeriesLeaf(payload: Uint8Array, firstOrdinal: number): Ser
   }
   const labels = new KeptLabels(count);
   const sizeBytes = 12 * count + 12 * pairs.length + 160 * count;
-  return { firstOrdinal, count, ends, pairs: Uint32Array.from(pairs), timelines, labels, sizeBytes };
+  return { firstOrdinal, count, ends, pairs: new Uint32Array(pairs), timelines, labels, sizeBytes };
 }
 
 /**

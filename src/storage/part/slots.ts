@@ -54,7 +54,7 @@ function fits(timestampsMs: Float64Array, count: number, widthMs: number): boole
 }
 
 /** The first index in [from, to) with a timestamp of `timeMs` or later; `to` if there is none. */
-export function lowerBound(timestampsMs: Float64Array, from: number, to: number, timeMs: number): number {
+export function lowerBound(timestampsMs: ArrayLike<number>, from: number, to: number, timeMs: number): number {
   let low = from;
   let high = to;
   while (low < high) {

@@ -7,14 +7,19 @@ import type { BlockTree, Leaf } from '../index/block-tree.ts';
 import { boundedCount } from '../index/series-index.ts';
 import { lowerBound, slotWidthsMs, stripeOf } from './slots.ts';
 
-/** The pages of a series in time order, with the starts of their slots and the numbers of their columns. */
+/**
+ * The pages of a series in time order, with the starts of their slots and the numbers of their columns. The arrays are plain ones, which
+ * are much faster to make than typed ones: each pod has a timeline of its own, often of one page.
+ */
 export interface TimelinePages {
-  readonly slotStartsMs: Float64Array;
-  readonly columnIds: Uint32Array;
+  readonly slotStartsMs: readonly number[];
+  readonly columnIds: readonly number[];
   readonly widthMs: number;
   /** The stripe of each page, and the number of the page among those of the series in that stripe. */
-  readonly stripes: Uint32Array;
-  readonly pagesInStripe: Uint32Array;
+  readonly stripes: readonly number[];
+  readonly pagesInStripe: readonly number[];
+  /** The last view of a timeline of one page. It is so small that the cache would cost more. */
+  view: RangeView | undefined;
 }
 
 export interface TimelinesLeaf extends Leaf {
@@ -125,11 +130,13 @@ export class TimelineReader {
 
   /** The timestamps within [startMs, endMs]. Keeps one view for each timeline, because a query reads the same range of all series. */
   view(timelineId: number, startMs: number, endMs: number): RangeView {
-    const key = this.#viewsSerial * 2 ** 32 + timelineId;
-    const cached = this.#caches.samples.get(key) as RangeView | undefined;
-    if (cached && cached.startMs === startMs && cached.endMs === endMs) return cached;
-    const view = this.#makeView(this.pagesOf(timelineId), startMs, endMs);
-    if (view.count > 0) this.#caches.samples.set(key, view);
+    const timeline = this.pagesOf(timelineId);
+    const key = timeline.columnIds.length > 1 ? this.#viewsSerial * 2 ** 32 + timelineId : undefined;
+    const known = key === undefined ? timeline.view : (this.#caches.samples.get(key) as RangeView | undefined);
+    if (known && known.startMs === startMs && known.endMs === endMs) return known;
+    const view = this.#makeView(timeline, startMs, endMs);
+    if (key === undefined) timeline.view = view;
+    else this.#caches.samples.set(key, view);
     return view;
   }
 
@@ -241,7 +248,7 @@ export function decodeTimelinesLeaf(
     timelines.push(timeline);
     pagesTotal += timeline.columnIds.length;
   }
-  return { firstOrdinal, count, timelines, sizeBytes: 512 * count + 20 * pagesTotal };
+  return { firstOrdinal, count, timelines, sizeBytes: 640 * count + 32 * pagesTotal };
 }
 
 function readTimeline(reader: ByteReader, windowStartMs: number, stripeMs: number): TimelinePages {
@@ -250,10 +257,10 @@ function readTimeline(reader: ByteReader, windowStartMs: number, stripeMs: numbe
   const count = reader.uvarint();
   // A page takes at least two bytes.
   if (count === 0 || count > reader.remaining / 2) throw new TimbalaError('DECODE_TIMELINE', `${count} pages`);
-  const slotStartsMs = new Float64Array(count);
-  const columnIds = new Uint32Array(count);
-  const stripes = new Uint32Array(count);
-  const pagesInStripe = new Uint32Array(count);
+  const slotStartsMs = Array<number>(count);
+  const columnIds = Array<number>(count);
+  const stripes = Array<number>(count);
+  const pagesInStripe = Array<number>(count);
   let slot = 0;
   let columnId = 0;
   for (let page = 0; page < count; page++) {
@@ -266,7 +273,7 @@ function readTimeline(reader: ByteReader, windowStartMs: number, stripeMs: numbe
     const continues = page > 0 && stripes[page - 1] === stripe;
     pagesInStripe[page] = continues ? (pagesInStripe[page - 1] as number) + 1 : 0;
   }
-  return { slotStartsMs, columnIds, widthMs, stripes, pagesInStripe };
+  return { slotStartsMs, columnIds, widthMs, stripes, pagesInStripe, view: undefined };
 }
 
 export function decodeColumnsLeaf(payload: Uint8Array, firstOrdinal: number): ColumnsLeaf {

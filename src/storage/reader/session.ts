@@ -18,6 +18,7 @@ import type { DeletedIntervals } from './deletions.ts';
 import { lookUpInHead, lookUpInPart, type MemberLookup } from './member-lookup.ts';
 import { type MergedSeries, type ReplicaSeries, SelectionReader } from './merged-series.ts';
 import { Found, labelSets, texts } from './found-labels.ts';
+import { daysWithin, membersWithin } from './part-members.ts';
 import { membersOfBoth, partitionsOfBitmap, refsInPartitions } from './partition-index.ts';
 import type { HeadView, Reader } from './reader.ts';
 import type { CachedSelection } from './series-list-cache.ts';
@@ -152,9 +153,16 @@ export class ReadSession {
     { startMs, endMs, matchers }: ReadRequest,
     control: ReadControl,
   ): Promise<{ series: MergedSeries[] }> {
-    const key = this.#selectionKey(matchers, overlap);
+    const days = overlap.parts.map((entry) => daysWithin(entry, { startMs, endMs }));
+    const key = this.#selectionKey(matchers, overlap, days);
     const cached = this.#completeList(key, matchers, overlap, control);
-    const members = cached?.members ?? this.#findMembers(matchers, overlap, control);
+    const members = cached?.members ?? [
+      ...overlap.parts.map((entry, i) => {
+        control.check();
+        return membersWithin(this.#reader.part(entry), matchers, days[i] as TimeInterval);
+      }),
+      ...this.#findMembers(matchers, { ...overlap, parts: [] }, control),
+    ];
     const sources = await this.#sources(view, overlap, members, control);
     control.check();
     const list = cached?.list ?? this.#listSeries(key, overlap, sources, members, control);
@@ -288,9 +296,9 @@ export class ReadSession {
     return [...starts].sort((a, b) => a - b);
   }
 
-  #selectionKey(matchers: readonly Matcher[], { parts, generations }: Overlap): string {
+  #selectionKey(matchers: readonly Matcher[], { parts, generations }: Overlap, days: readonly TimeInterval[]): string {
     const ofHeads = generations.map(({ headId, generation }) => `${headId}/${generation}`);
-    const ofParts = parts.map(({ id }) => id);
+    const ofParts = parts.map(({ id }, i) => [id, days[i]?.startMs, days[i]?.endMs]);
     return JSON.stringify([matchers.map(({ name, operator, value }) => [name, operator, value]), ofParts, ofHeads]);
   }
 
