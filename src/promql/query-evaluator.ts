@@ -2,7 +2,7 @@
 // stretch has a selection of its own, which nothing refers to afterwards. So a series costs time and memory only in the stretches in which
 // it has samples. Within a stretch, series are in label order, as they would be in a selection for the whole range.
 import { present } from '../base/index.ts';
-import { pushDown } from './fragments/push-down.ts';
+import { PushDown } from './fragments/push-down.ts';
 import { stitch } from './fragments/stitch.ts';
 import { samplesPerHistogram } from './histograms/index.ts';
 import { buildVector } from './operators/build.ts';
@@ -37,12 +37,14 @@ export class QueryEvaluator {
   readonly evaluation: Evaluation;
   readonly #query: TimedQuery;
   readonly #source: SampleSource;
+  readonly #pushDown: PushDown;
   readonly #options: EvaluatorOptions;
 
   constructor(query: TimedQuery, plan: Plan, source: SampleSource, evaluation: Evaluation, options: EvaluatorOptions) {
     this.#query = query;
     this.plan = plan;
     this.#source = source;
+    this.#pushDown = new PushDown(query, plan, source);
     this.evaluation = evaluation;
     this.#options = options;
   }
@@ -56,7 +58,7 @@ export class QueryEvaluator {
   async select(steps: Grid, evaluation = this.evaluation): Promise<SelectedSteps> {
     const { control, lookbackDeltaMs, usesStartTimestamps, stats, explanation } = evaluation;
     const endSelection = explanation?.beginSelection();
-    const pushed = await pushDown(this.#query, this.plan, steps, this.#source, evaluation);
+    const pushed = await this.#pushDown.ask(steps, evaluation);
     const remaining = new Map(Array.from(pushed, ([node, { remaining: parts }]) => [node, parts]));
     const { requests, indexOf } = collectSelectors(this.plan.root, steps, lookbackDeltaMs, remaining);
     const asked = requests.map((request) => {

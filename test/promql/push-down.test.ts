@@ -2,7 +2,7 @@
 // over all series in one place: random queries, random shares, random stretches of time that are answered by fragments.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorMessage, SeededRandom } from '../../src/base/index.ts';
+import { errorMessage, SeededRandom, TimbalaError } from '../../src/base/index.ts';
 import { Labels } from '../../src/model/index.ts';
 import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import {
@@ -189,6 +189,24 @@ test('other nodes get one request for each stretch, and evaluate all its steps',
     assert.deepEqual(found, await outcome((asked) => engine.rangeQuery(query, asked, unlimited()), loaded(data)));
     assert.deepEqual([shared.answeredCount, shared.hasSelected], [10, false], text);
   }
+});
+
+test('an aggregation that other nodes refuse for two stretches in a row is not requested again', async () => {
+  const all = loaded(makeData(seed));
+  const query = {
+    text: 'count({__name__=~".+"})',
+    startMs: dataStartMs,
+    endMs: dataStartMs + 4_000_000,
+    stepMs: 20_000,
+  };
+  const ask: Ask = (asked) => inStretches.rangeQuery({ ...query, lookbackDeltaMs: 30_000 }, asked, unlimited());
+  let requestsCount = 0;
+  const shared = new SharedQueryable(all, [all], ({ reach }) => {
+    if ([2, 4, 5].includes(++requestsCount)) throw new TimbalaError('READ_NOT_SHARED', 'not now');
+    return { fromMs: reach.startMs - reach.beforeMs, toMs: reach.startMs + reach.stepMs + reach.afterMs };
+  });
+  assert.deepEqual(await outcome(ask, shared), await outcome(ask, all));
+  assert.equal(requestsCount, 5);
 });
 
 test('groups of topk come in the order of their first series, though it may not be among the best', async () => {

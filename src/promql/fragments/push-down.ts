@@ -42,33 +42,49 @@ export type PushedAggregations = ReadonlyMap<AggregationNode, PushedAggregation>
  */
 const askedAtOnceMax = 4;
 
-/** Asks for `steps`, which are all steps of the plan or a stretch of them. Throws only the errors of `control`. */
-export async function pushDown(
-  query: TimedQuery,
-  { root, grid }: Plan,
-  steps: Grid,
-  queryable: SampleSource,
-  evaluation: Evaluation,
-): Promise<PushedAggregations> {
-  const pushed = new Map<AggregationNode, PushedAggregation>();
-  // Fragments have no marks for delayed name removal. Start timestamps may be on other nodes than their samples.
-  const { delayedNameRemoval, usesStartTimestamps, lookbackDeltaMs } = evaluation;
-  if (!queryable.fragments || delayedNameRemoval || usesStartTimestamps) return pushed;
-  const inPlan = new Map(
-    findPushable(root, grid, lookbackDeltaMs).map(({ aggregation, reach }) => [aggregation, reach]),
-  );
-  // One iterator for all concurrent loops, so that each aggregation is requested once.
-  const pushables = findPushable(root, steps, lookbackDeltaMs).values();
-  const ask = async (): Promise<void> => {
-    for (const pushable of pushables) {
-      const whole = inPlan.get(pushable.aggregation);
-      const answered = whole && (await pushOne(query, whole, pushable, queryable, evaluation));
-      if (answered) pushed.set(pushable.aggregation, answered);
-    }
-  };
-  await Promise.all(Array.from({ length: askedAtOnceMax }, ask));
-  evaluation.control.check();
-  return pushed;
+/** After failing for this many stretches in a row, an aggregation is no longer requested: the cause lasts, and each attempt costs time. */
+const failuresMax = 2;
+
+/** The requests of one query. */
+export class PushDown {
+  readonly #query: TimedQuery;
+  readonly #plan: Plan;
+  readonly #source: SampleSource;
+  readonly #failuresCounts = new Map<AggregationNode, number>();
+
+  constructor(query: TimedQuery, plan: Plan, source: SampleSource) {
+    this.#query = query;
+    this.#plan = plan;
+    this.#source = source;
+  }
+
+  /** Asks for `steps`, which are all steps of the plan or a stretch of them. Throws only the errors of `control`. */
+  async ask(steps: Grid, evaluation: Evaluation): Promise<PushedAggregations> {
+    const pushed = new Map<AggregationNode, PushedAggregation>();
+    // Fragments have no marks for delayed name removal. Start timestamps may be on other nodes than their samples.
+    const { delayedNameRemoval, usesStartTimestamps, lookbackDeltaMs } = evaluation;
+    if (!this.#source.fragments || delayedNameRemoval || usesStartTimestamps) return pushed;
+    const { root, grid } = this.#plan;
+    const inPlan = new Map(
+      findPushable(root, grid, lookbackDeltaMs).map(({ aggregation, reach }) => [aggregation, reach]),
+    );
+    // One iterator for all concurrent loops, so that each aggregation is requested once.
+    const pushables = findPushable(root, steps, lookbackDeltaMs).values();
+    const askNext = async (): Promise<void> => {
+      for (const pushable of pushables) {
+        const { aggregation } = pushable;
+        const whole = inPlan.get(aggregation);
+        const failuresCount = this.#failuresCounts.get(aggregation) ?? 0;
+        if (!whole || failuresCount === failuresMax) continue;
+        const answered = await pushOne(this.#query, whole, pushable, this.#source, evaluation);
+        if (answered) pushed.set(aggregation, answered);
+        this.#failuresCounts.set(aggregation, answered ? 0 : failuresCount + 1);
+      }
+    };
+    await Promise.all(Array.from({ length: askedAtOnceMax }, askNext));
+    evaluation.control.check();
+    return pushed;
+  }
 }
 
 /**
