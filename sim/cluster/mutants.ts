@@ -19,6 +19,7 @@ import {
 } from './cases.ts';
 import { deletedBeforeFill, deletedWhileFilled, filledFromDamagedDisks } from './fill-cases.ts';
 import {
+  clonedWhileRunning,
   foundedByUnlisted,
   grownAfterRest,
   grownWhileResting,
@@ -71,8 +72,8 @@ export interface Mutant extends Plant {
 export const mutants: Readonly<Record<string, Mutant>> = {
   'an ack before sync': { case: retriedThenPowerLost, store: { acksBeforeSync: true } },
   'a duplicate acked before sync': { case: retriedThenPowerLost, store: { acksDuplicatesBeforeSync: true } },
-  'log cut before its marks are saved': { case: restartedTwice, firstSeed: 36, store: { cutsUnasked: true } },
-  'a dropped hint': { firstSeed: 4, decisions: { mayDrop: () => true } },
+  'log cut before its marks are saved': { case: restartedTwice, firstSeed: 37, store: { cutsUnasked: true } },
+  'a dropped hint': { firstSeed: 5, decisions: { mayDrop: () => true } },
   'a wrong merge order': { firstSeed: 6, store: { prefersLastArrived: true } },
   'an XOR digest': { case: retriedWhileAway, store: { digestsByXor: true } },
   'owners that agree while empty': {
@@ -101,7 +102,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'a join without confirmations': { case: joinedAcrossSplit, decisions: { isJoinConfirmed: () => true } },
   'a quorum of one': { decisions: { quorum: () => 1 } },
   'a frame under an old dictionary': { store: { ignoresDictionaries: true }, keepsDictionaries: true },
-  'a forgotten delete': { firstSeed: 2, store: { forgetsDeletes: true }, hasOldMember: true },
+  'a forgotten delete': { firstSeed: 6, store: { forgetsDeletes: true }, hasOldMember: true },
   'a deleted value sent as new': { case: deletedWhileSent, decisions: { areSentAfter: () => true } },
   'a delete applied again': { case: correctedWhileAway, store: { forgetsSettled: true } },
   'a corrected value deleted with the wrong one': { case: correctedWhileAway, store: { takesWhileSettling: true } },
@@ -113,16 +114,20 @@ export const mutants: Readonly<Record<string, Mutant>> = {
     case: writtenWhileDropping,
     decisions: { countsForNothing: () => false },
   },
-  'a wrong clock that drops': { firstSeed: 4, decisions: { isClockTrusted: () => true } },
+  'a wrong clock that drops': { firstSeed: 16, decisions: { isClockTrusted: () => true } },
   'a sum that heeds no marks': { heardForSums: (heard) => new Map([...heard.keys()].map((name) => [name, new Map()])) },
   'a founder that nobody asks': { case: foundedByUnlisted, firstSeed: 6, decisions: { askedClaimants: () => [] } },
   'a read without two members': { firstSeed: 3, decisions: { mayLeaveOut: (storesCount) => storesCount <= 2 } },
   'a copy that calls its former cluster': { decisions: { asksFormerMembers: () => true } },
-  'a clone that passes for a moved member': { decisions: { isTwin: () => false } },
+  'a clone that passes for a moved member': { case: clonedWhileRunning, decisions: { isTwin: () => false } },
   'a refused delete that returns': { case: refusedAndRepeated, decisions: { fencedStores: () => [] } },
   'a refused delete that one node has applied': { case: refusedButHeard, decisions: { takesRefused: () => false } },
   'leaves that count on each other': { case: leftTogether, decisions: { staysActive: () => true } },
-  'resting samples left behind': { case: grownWhileResting, decisions: { comparedLimitMs: (horizonMs) => horizonMs } },
+  'resting samples left behind': {
+    case: grownWhileResting,
+    firstSeed: 7,
+    decisions: { comparedLimitMs: (horizonMs) => horizonMs },
+  },
   'histograms given up for an older member': { case: histogramsBesideOlderMember, decisions: { keptEdition: () => 0 } },
   'a piece that brings deleted samples back': { case: deletedWhileFilled, store: { numbersPiecesAtCommit: true } },
   'a part sent with what a delete hides': { case: deletedBeforeFill, store: { sendsHiddenSamples: true } },

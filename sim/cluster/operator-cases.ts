@@ -4,6 +4,7 @@ import { hourMs, minuteMs, secondMs } from '../../src/base/index.ts';
 import type { NodeName } from '../../src/cluster/index.ts';
 import { SimCluster } from './cluster.ts';
 import { partitionsCount, seriesCount } from './data.ts';
+import { Outsiders } from './outsiders.ts';
 import { type Case, lastWindow, series, Stage } from './stage.ts';
 
 /** Writes wrong values. Returns the steps of their correction. */
@@ -173,6 +174,16 @@ export const foundedByUnlisted: Case = async (seed, plant) => {
   return checker.violations;
 };
 
+/** Somebody starts a clone of a member's disk at another address, while the member runs. */
+export const clonedWhileRunning: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 3);
+  const outsiders = new Outsiders(stage.cluster);
+  outsiders.startClone(stage.owner(0));
+  await stage.pass(10 * secondMs);
+  outsiders.stopAll();
+  return stage.end();
+};
+
 export const operatorCases: Readonly<Record<string, Case>> = {
   refusedAndRepeated,
   refusedButHeard,
@@ -183,4 +194,5 @@ export const operatorCases: Readonly<Record<string, Case>> = {
   grownAfterRest,
   histogramsBesideOlderMember,
   foundedByUnlisted,
+  clonedWhileRunning,
 };

@@ -14,10 +14,9 @@ import { body, histogramSample, type Sample } from '../crash/world.ts';
 const windowsCount = 80;
 const partMs = 32 * dayMs;
 const endMs = Math.floor(Date.now() / partMs) * partMs - partMs;
-const timesMs = Array.from(
-  { length: 4 * windowsCount },
-  (_, index) => endMs - (index + 0.5) * (partMs / 4),
-).toReversed();
+const timesMs = Array.from({ length: windowsCount }, (_, index) => endMs - (windowsCount - index) * partMs).flatMap(
+  (startMs) => [1, 2, 3, 4].map((minutes) => startMs + minutes * minuteMs),
+);
 const floatSeries = Array.from({ length: 30 }, (_, series) => series);
 const histogramSeries = 30;
 const bitsOf = (value: number): bigint => new BigUint64Array(Float64Array.of(value).buffer)[0] ?? 0n;
@@ -39,8 +38,11 @@ async function everything({
   return answer.data?.result ?? assert.fail(answer.error);
 }
 
-const filledWindows = (log: string): string[] =>
-  log.split('\n').flatMap((line) => /window-filled.*fromMs\W+(\d+)/.exec(line)?.[1] ?? []);
+/** The starts of the windows that a log names as filled, without the current one, which has the nodes' own metrics. */
+const filledWindows = (log: string): number[] =>
+  Array.from(log.matchAll(/"fromMs":(\d+).*"window-filled"/g), ([, fromMs]) => Number(fromMs)).filter(
+    (fromMs) => fromMs < endMs,
+  );
 
 test(
   'a node that is killed while it is filled continues, and has every sample in the end',
@@ -81,7 +83,7 @@ test(
     const before = filledWindows(firstLog);
     assert.ok(before.length > 0 && partsCount() < windowsCount, `killed after ${before.length} windows`);
     assert.ok(
-      before.every((fromMs) => Number(fromMs) >= endMs - (partsCount() + 3) * partMs),
+      before.every((fromMs) => fromMs >= endMs - (partsCount() + 3) * partMs),
       'the newest come first',
     );
 
@@ -97,7 +99,8 @@ test(
       later.filter((fromMs) => before.includes(fromMs)),
       [],
     );
-    assert.equal(keptCount + later.length, windowsCount);
+    // The parts that it has kept include those of the current window.
+    assert.ok(later.length >= windowsCount - keptCount && later.length <= windowsCount - keptCount + 2);
     assert.deepEqual(
       readdirSync(parts).filter((name) => name.startsWith('0')),
       [],
