@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { hourMs, SeededRandom } from '../../src/base/index.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { countingHistograms } from '../../src/model/test-histograms.ts';
 import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
 import { encodeHistogramMessage, encodeLabelFields, WriteRequestBuilder, wrapSnappy } from '../../src/wire/index.ts';
@@ -107,3 +108,36 @@ test('release 0.1.0 does not join a cluster that stores histograms, and the stat
   assert.equal(await valueOf(b, 'count_over_time(latency[6h])'), '4');
   assert.equal((await a.status())?.members.length, 3);
 });
+
+for (const away of ['the last release', 'this version']) {
+  test(`a member of ${away} that has missed many windows is repaired by members of the other`, async (t) => {
+    const [ofAway, ofOthers] = away === 'this version' ? [undefined, lastRelease()] : [lastRelease(), undefined];
+    const nodes = await prepare(t, [ofOthers, ofOthers, ofAway]);
+    const [a, b, c] = nodes as [LocalNode, LocalNode, LocalNode];
+    /** In more windows than a node keeps marks of, and in several windows of parts. */
+    const write = async (offsetMs: number): Promise<void> => {
+      for (let index = 0; index < 40; index++) {
+        const body = writeBody([oneSample({ __name__: 'meter' }, sampleMs - index * 50 * hourMs - offsetMs, 1)]);
+        await until(async () => (await postWrite(a.url, body)).ok, 'the write is acknowledged');
+      }
+    };
+    /** After an owner was away, repair may pause for a minute. */
+    const repaired = async (): Promise<void> => {
+      for (const endMs = Date.now() + 2 * minuteMs; ; await sleep(200)) {
+        const statuses = await Promise.all(nodes.map((node) => node.status()));
+        if (statuses.every((status) => status?.marks.dueCount === 0)) return;
+        assert.ok(Date.now() < endMs, 'marks are left');
+      }
+    };
+    await start(a, b, c);
+    await write(0);
+    await repaired();
+    await c.kill();
+    await write(1);
+    assert.ok(((await a.status())?.marks.partitionsCount ?? 0) > 0);
+    await start(c);
+    await repaired();
+    await Promise.all([a.kill(), b.kill()]);
+    assert.equal(await valueOf(c, 'count_over_time(meter[100d])'), '80');
+  });
+}
