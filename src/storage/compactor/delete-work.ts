@@ -5,6 +5,7 @@
 import { mib, type Steps } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
+import { changedShareMin } from '../compact/plan.ts';
 import type { AppliedDeletes, DeleteRuleRequest } from '../contracts.ts';
 import type { ManifestEdit, ManifestState, PartEntry } from '../manifest/manifest-edit.ts';
 import { isPartDamage, openPart, type Part, PartCaches } from '../part/index.ts';
@@ -134,16 +135,15 @@ function* measure(part: Part, entry: PartEntry, deletions: Deletions, known: Hid
   const deleted = deletions.tombstonesOf(entry);
   let samplesCount = 0;
   let seriesCount = 0;
+  const shareOf = (): number => Math.max(samplesCount / entry.samplesCount, seriesCount / entry.seriesCount);
   for (const position of deletions.hiddenIn(part, pending)) {
     const intervals = deleted.intervals(part.fingerprint(position), () => part.labels(position));
     const leftCount = rangesOutside(all, intervals).reduce((sum, left) => sum + part.countOf(position, left), 0);
     samplesCount += part.countOf(position, all) - leftCount;
     if (leftCount === 0) seriesCount++;
+    // The part will be rewritten, however much more is hidden.
+    if (shareOf() >= changedShareMin) break;
     yield;
   }
-  return {
-    seq,
-    firstSeq: Math.min(firstSeq, first.seq),
-    share: Math.max(samplesCount / entry.samplesCount, seriesCount / entry.seriesCount),
-  };
+  return { seq, firstSeq: Math.min(firstSeq, first.seq), share: shareOf() };
 }
