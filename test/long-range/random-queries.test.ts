@@ -2,6 +2,7 @@
 // `TIMBALA_TEST_QUERIES=20000 npm test -- test/long-range/random-queries.test.ts`; TIMBALA_TEST_SEED chooses other data and queries.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import { dayMs, hasCode, hourMs, SeededRandom } from '../../src/base/index.ts';
 import {
   type EngineOptions,
@@ -61,7 +62,9 @@ async function outcome(viewed: WithView, options: EngineOptions, query: InstantQ
 
 /** The first difference, with the way to it. Only values, counts and sums are compared with the tolerance. */
 function difference(found: unknown, expected: unknown, tolerance: number, path = ''): string | undefined {
-  if (Object.is(found, expected)) return undefined;
+  if (isDeepStrictEqual(found, expected)) return undefined;
+  // No answer shows whether a histogram follows a reset. That is known only if the histogram before it was read too.
+  if (path.endsWith('.hint') && found !== 'gauge' && expected !== 'gauge') return undefined;
   if (typeof found === 'number' && typeof expected === 'number' && tolerance > 0 && !/Ms\b/.test(path)) {
     if (Number.isFinite(expected) && Math.abs(found - expected) <= tolerance * Math.max(1, Math.abs(expected)))
       return undefined;
