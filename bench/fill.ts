@@ -19,7 +19,7 @@ const seriesCount = 1000;
 const historyDays = 32;
 const samplesPerBody = 20_000;
 const timeoutMs = 60 * minuteMs;
-const pollMs = 250;
+const pollMs = 500;
 const [megabyte, terabyte] = [1e6, 1e12];
 
 export interface Version {

@@ -36,3 +36,9 @@ test('the sender with the most partitions is asked, and of equal ones that with 
   };
   assert.deepEqual([chosen(1, 2, 3), chosen(1, 2, 3, 4), chosen(5)], ['b 1,2,3', 'c 2,3,4', undefined]);
 });
+
+test('senders whose offers differ a little take turns', () => {
+  const all = Array.from({ length: 100 }, (_, partition) => partition);
+  const senders = [senderOf('a', all), senderOf('b', all.slice(3))];
+  assert.equal(chooseSender(senders, Uint32Array.from(all), (name) => (name === 'a' ? 1 : 0))?.sender.name, 'b');
+});

@@ -12,6 +12,9 @@ export interface PlannedWindow extends StoredWindow {
   readonly senders: readonly Sender[];
 }
 
+/** Senders seldom offer exactly as many partitions. If the largest offer always won, one sender would do all the work. */
+const largeShareMin = 0.9;
+
 export const overlap = (a: PieceWindow, b: PieceWindow): boolean => a.startMs < b.endMs && b.startMs < a.endMs;
 
 /**
@@ -36,8 +39,8 @@ export function planWindows(all: readonly Sender[], lacking: readonly number[]):
 }
 
 /**
- * The sender of the next piece, and its partitions; undefined if none has any of them. It is the one that has the most, because
- * each sender reads its whole window, and one piece is smaller than several. Of equal ones, it is that with the least `load`.
+ * The sender of the next piece, and its partitions; undefined if none has any of them. It is one that has about the most, because
+ * each sender reads its whole window, and one piece is smaller than several. Of these, it is that with the least `load`.
  */
 export function chooseSender(
   senders: readonly Sender[],
@@ -48,6 +51,7 @@ export function chooseSender(
     sender,
     partitions: partitions.filter((partition) => sender.partitions.has(partition)),
   }));
-  shares.sort((a, b) => b.partitions.length - a.partitions.length || load(a.sender.name) - load(b.sender.name));
-  return shares.find((share) => share.partitions.length > 0);
+  const countMin = Math.max(1, ...shares.map((share) => largeShareMin * share.partitions.length));
+  const large = shares.filter((share) => share.partitions.length >= countMin);
+  return large.sort((a, b) => load(a.sender.name) - load(b.sender.name))[0];
 }
