@@ -101,8 +101,8 @@ test('senders stop waiting for a receiver that has died', async () => {
   await fill.untilReceiving();
   await stage.pass(10 * secondMs);
   assert.equal(waits(), true);
-  const sender = stage.node(stage.owner(0));
-  const { underWay } = await stage.finish(sender.outlook(sender.status()));
+  const receiver = stage.node(replaced);
+  const { underWay } = await stage.finish(receiver.outlook(receiver.status()));
   assert.match(underWay[0] ?? '', /^n\d is being filled with older samples: 0 of 1 windows, 0 %$/);
   stage.cluster.crash(replaced);
   await stage.pass(4 * secondMs);
