@@ -61,3 +61,4 @@ export {
   prometheusPages,
   redirectHandler,
 } from './web-interface.ts';
+export { type BackupAnswerer, backupHandler } from './backup.ts';

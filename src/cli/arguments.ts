@@ -2,6 +2,7 @@
 // refused, with a suggestion. Unknown environment variables are only reported if they resemble an option, because
 // Kubernetes and others set variables with the same prefix.
 import { TimbalaError } from '../base/index.ts';
+import { type BackupCommand, backupCommandNames, parseBackupCommand } from './backup-arguments.ts';
 import { httpAddressVariable } from './command-options.ts';
 import { type ExportCommand, parseExportCommand } from './export-arguments.ts';
 import { type ClusterAction, clusterActions, clusterHelp, nodeHelp } from './help.ts';
@@ -14,6 +15,7 @@ export type Command =
   | ClusterCommand
   | ImportCommand
   | ExportCommand
+  | BackupCommand
   | {
       readonly kind: 'serve';
       readonly given: Readonly<Partial<Record<OptionName, string>>>;
@@ -39,7 +41,7 @@ export interface ClusterCommand {
   readonly waitMs?: number;
 }
 
-const commandNames = ['cluster', 'import', 'export'];
+const commandNames = ['cluster', 'import', 'export', ...backupCommandNames];
 const isHelpOption = (argument: string | undefined): boolean => argument === '--help' || argument === '-h';
 const clusterUsage =
   'timbala cluster status|may-stop|decommission|recommission|remove NODE [--http-addr=HOST:PORT|URL] [--wait=TIME] [--force]';
@@ -106,6 +108,7 @@ export function parseArguments(
   if (first === 'cluster') return parseClusterCommand(argv.slice(1), environment);
   if (first === 'import') return parseImportCommand(argv.slice(1), environment);
   if (first === 'export') return parseExportCommand(argv.slice(1), environment);
+  if (backupCommandNames.includes(first ?? '')) return parseBackupCommand(argv, environment);
   const given: Partial<Record<OptionName, string>> = {};
   for (const name of optionNames) {
     const value = environment[environmentName(name)];

@@ -1,4 +1,4 @@
-// Parses the options of `import` and `export`, and prints their help. One table defines both.
+// Parses the options of a command, and prints their help. One table defines both.
 import { TimbalaError } from '../base/index.ts';
 
 /** By name: a placeholder for the value (empty for a switch), and the help text. */
@@ -28,7 +28,7 @@ export class CommandOptions {
     const words: string[] = [];
     const rest = [...argv];
     for (let argument = rest.shift(); argument !== undefined; argument = rest.shift()) {
-      const [, name, value] = /^--([a-z-]+)(?:=(.*))?$/s.exec(argument) ?? [];
+      const [, name, value] = /^--([a-z\d-]+)(?:=(.*))?$/s.exec(argument) ?? [];
       const option = name === undefined || !Object.hasOwn(table, name) ? undefined : table[name];
       if (name === undefined || !option) {
         if (argument.startsWith('-') && argument !== '-' && argument !== '-h' && argument !== '--help') {

@@ -1,4 +1,4 @@
-// The help of a node and of `timbala cluster`. Import and export have theirs beside their options.
+// The help of a node and of `timbala cluster`. The other commands have theirs beside their options.
 import { type OptionGroup, optionGroups, type OptionName, optionNames, options } from '../server/index.ts';
 import { commandHelp, httpAddressOption, type OptionTable } from './command-options.ts';
 
@@ -25,6 +25,10 @@ export function nodeHelp(): string {
       '  cluster  shows the cluster of a running node, or changes its members\n' +
       '  import   sends the history of a Prometheus, or a text file, to a running node\n' +
       '  export   writes samples of a running node to a file\n' +
+      '  backup   saves the cluster of a running node; lists, verifies and prunes backups\n' +
+      '  restore  adds the samples of a backup to a running node or cluster\n' +
+      '  compare  says in which days and series two clusters or backups differ\n' +
+      '  sync     sends a running cluster what it lacks of another\n' +
       '  help     shows this text; timbala help COMMAND shows that of a command\n',
     ...others,
     'Other\n  --help\n      shows this text\n  --version\n      shows the version\n',

@@ -18,6 +18,7 @@ import {
   onUncaughtError,
   ownAddresses,
   openInputFile,
+  openObjectStore,
   packageVersion,
   PinoLog,
   processorsCount,
@@ -26,6 +27,7 @@ import {
   readGossipKeys,
   readStreamSecurity,
   readText,
+  scratchDisk,
   SystemClock,
   SystemRandom,
   ThreadWorkers,
@@ -33,6 +35,7 @@ import {
 } from '../node/index.ts';
 import { type NodeConfig, parseConfig, planMemory, type StartedNode, startNode } from '../server/index.ts';
 import { type Command, parseArguments } from './arguments.ts';
+import type { BackupCommand } from './backup-arguments.ts';
 import type { ImportCommand } from './import-arguments.ts';
 import type { ProgressPorts } from './progress.ts';
 
@@ -179,6 +182,23 @@ async function runImport(importCommand: ImportCommand): Promise<void> {
   await runImportCommand(importCommand, { ...progressPorts(), print, disk: new NodeDisk(importCommand.path) });
 }
 
+async function runBackups(backupCommand: BackupCommand): Promise<void> {
+  const [{ runBackupCommand }, { connectRunning }, { PagesKernel }] = await Promise.all([
+    import('./backup-commands.ts'),
+    import('./running-store.ts'),
+    import('../wasm/index.ts'),
+  ]);
+  const ports = { ...progressPorts(), print, random: new SystemRandom(), openObjects: openObjectStore };
+  await runBackupCommand(backupCommand, {
+    ...ports,
+    connect: (httpAddress) => connectRunning(httpAddress, ports.clock, ports.random),
+    openScratch: async () => ({
+      disk: scratchDisk(),
+      kernel: new PagesKernel((await loadKernels(kernelDirectory, ['pages'])).pages),
+    }),
+  });
+}
+
 /** Ends the process if the command fails. */
 async function run(running: Promise<void>): Promise<void> {
   try {
@@ -196,6 +216,7 @@ else if (command.kind === 'cluster') {
   const { runClusterCommand } = await import('./cluster.ts');
   await run(runClusterCommand(command).then(print));
 } else if (command.kind === 'import') await run(runImport(command));
+else if (command.kind === 'backups') await run(runBackups(command));
 else if (command.kind === 'export') {
   const { runExportCommand } = await import('./export.ts');
   const ports = progressPorts();

@@ -17,7 +17,7 @@ export interface ProgressPorts {
 export interface ProgressState {
   /** The finished share, from 0 to 1. Undefined if it is unknown. */
   readonly share: number | undefined;
-  readonly samplesCount: number;
+  readonly samplesCount?: number;
   /** Description of the finished part, such as "2 of 9 blocks". */
   readonly what?: string;
 }
@@ -46,8 +46,11 @@ export class Progress {
 
   describe({ share, samplesCount, what }: ProgressState): string {
     const elapsedMs = Math.max(1, this.#ports.clock.monotonicMs() - this.#startMs);
-    const perSecond = Math.round((samplesCount / elapsedMs) * secondMs);
-    const parts = [`${count(samplesCount, 'sample')}, ${perSecond.toLocaleString('en')} a second`];
+    const parts: string[] = [];
+    if (samplesCount !== undefined) {
+      const perSecond = Math.round((samplesCount / elapsedMs) * secondMs);
+      parts.push(`${count(samplesCount, 'sample')}, ${perSecond.toLocaleString('en')} a second`);
+    }
     if (what !== undefined) parts.unshift(what);
     if (share !== undefined) {
       parts.unshift(`${Math.floor(100 * share)} %`);

@@ -51,3 +51,4 @@ export { ClusterState, type Member, type MemberState } from './cluster-state/ind
 export { type ClusterStatus, type Liveness, type LostStoreStatus, type MemberStatus, whyAlone } from './status.ts';
 export { type ClusterTiming, defaultClusterTiming } from './timing.ts';
 export type { PartitionOrder, Place } from './topology.ts';
+export type { MemberForBackups } from './backups.ts';

@@ -2,6 +2,7 @@
 // Everything outside is a port, so that the simulator runs whole clusters in one thread.
 import { errorMessage, secondMs, type Span } from '../base/index.ts';
 import type { Random, Timer } from '../ports/index.ts';
+import { MemberForBackups } from './backups.ts';
 import type { DecodedWrite, DeleteRequest, NodeName, ReadSelection } from './contracts.ts';
 import type { OwnerToken } from './decisions.ts';
 import { Deleter, refuseProposals } from './deletes.ts';
@@ -52,6 +53,7 @@ export class ClusterNode {
   readonly writer: Writer;
   readonly reader: ClusterReader;
   readonly filler: Filler;
+  readonly backups: MemberForBackups;
   readonly repairer: Repairer;
   readonly dropper: Dropper;
   readonly #exchange: Exchange;
@@ -99,6 +101,7 @@ export class ClusterNode {
     this.reader = new ClusterReader(this.state, this.#exchange, timing, options.partitionsCount, (scope) =>
       this.repairer.hurry(scope),
     );
+    this.backups = new MemberForBackups(this.state, this.#exchange, this.reader, timing, this.#toldFormats);
     const context = {
       state: this.state,
       exchange: this.#exchange,

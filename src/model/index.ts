@@ -26,7 +26,7 @@ export { decodeHistogram, encodedTotals, encodeHistogram, writeHistogram } from 
 export { GrowthDetector } from './growing-histograms.ts';
 export { addBodies, SampleBodies, standInOf, uniteBodies } from './stand-ins.ts';
 export { decodeLabels, encodeLabels } from './label-bytes.ts';
-export { compareUtf8, Labels, metricNameLabel, ownJob } from './labels.ts';
+export { compareUtf8, isOwnMetric, Labels, metricNameLabel, ownJob } from './labels.ts';
 export { appendSamples, mergeSamples } from './merge-samples.ts';
 export { compileRegex, Matcher, type MatchOperator, nameMatcher } from './matcher.ts';
 export type { CheckedPiece, PieceChunk, PieceExtent, PieceWindow, StoredWindow } from './pieces.ts';

@@ -26,3 +26,5 @@ export { SystemRandom } from './random.ts';
 export { readGossipKeys, readStreamSecurity, readText } from './secrets.ts';
 export { ThreadWorkers, type WorkerStart, workerStart } from './workers.ts';
 export { memoryBytes } from './memory-limit.ts';
+export { openObjectStore } from './objects.ts';
+export { scratchDisk } from './scratch.ts';

@@ -24,6 +24,7 @@ export type {
   StreamHandlers,
   StreamListener,
 } from './network.ts';
+export type { ObjectPlace, ObjectRange, ObjectStore, OpenObjectStore, StoredObject } from './object-store.ts';
 export type { ProcessUsage } from './process.ts';
 export type { Random } from './random.ts';
 export type { Channel, WorkerHandle, Workers } from './workers.ts';

@@ -37,6 +37,9 @@ export type IngesterHandlers = {
     readonly firstGroup: number;
   }) => MetadataDifference;
   readonly mergeMetadata: (entries: Uint8Array) => void;
+  /** This and the next serve backups. The second saves the file at once, and throws METADATA_NOT_SAVED. */
+  readonly allMetadata: (argument: undefined) => Uint8Array;
+  readonly restoreMetadata: (entries: Uint8Array) => void;
   /** Writes the head to parts, and the metadata to its file. */
   readonly flush: (argument: undefined) => Promise<void>;
   /** Only on a single node. Resolves when the deletes are durable. */
@@ -53,6 +56,13 @@ export type CompactorHandlers = {
   readonly cleanDeleted: (argument: undefined) => Promise<void>;
   /** Resolves to the name of the new directory in snapshots/. */
   readonly snapshot: (argument: undefined) => Promise<string>;
+  /** This and the next two serve backups and restores; see PieceCommits. */
+  readonly catalogVersion: (argument: undefined) => Promise<number>;
+  readonly tombstoneSeq: (deleteIds: readonly string[]) => Promise<number>;
+  readonly commitRestored: (argument: {
+    readonly directories: readonly string[];
+    readonly dayStartMs: number;
+  }) => Promise<void>;
   readonly close: (argument: undefined) => Promise<void>;
 };
 

@@ -9,7 +9,16 @@ export interface HeapLimits {
   readonly maxYoungGenerationSizeMb: number;
 }
 
-export type HeapRole = 'ingester' | 'compactor' | 'replica' | 'pieces' | 'gossip' | 'query' | 'otlp' | 'passwords';
+export type HeapRole =
+  | 'ingester'
+  | 'compactor'
+  | 'replica'
+  | 'pieces'
+  | 'shares'
+  | 'gossip'
+  | 'query'
+  | 'otlp'
+  | 'passwords';
 
 export interface MemoryPlan {
   /** Limit of the whole node. */
@@ -26,7 +35,7 @@ export interface MemoryPlan {
   readonly partIndexBytesMax: number;
   /** Decoded blocks of the parts that are being merged. */
   readonly mergeCacheBytesMax: number;
-  /** The same two for pieces that fill another node. Those that fill this one have a cache of this size, too. */
+  /** The same two for pieces of filling, and again for backups. Those that fill this one have a cache of this size, too. */
   readonly pieceIndexBytesMax: number;
   readonly pieceCacheBytesMax: number;
   readonly queryWorkersMax: number;
@@ -109,6 +118,7 @@ export function planMemory(memoryBytes: number, processorsCount: number, isClust
       compactor: heap(1024, 6),
       replica: heap(1024, 16),
       pieces: heap(1024, 6),
+      shares: heap(1024, 6),
       gossip: heap(256, 4),
       query: heap(2048, 24),
       otlp: heap(512, 16),

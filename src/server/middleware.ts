@@ -13,10 +13,10 @@ import type { Traces } from './tracing/index.ts';
 
 /**
  * The permission that a route needs.
- * `public`: none, because supervisors call it. `read`: reads stored data. `write`: adds samples. `admin`: deletes data,
- * or changes what the node does.
+ * `public`: none, because supervisors call it. `read`: reads stored data. `write`: adds samples. `backup`: reads
+ * all of it in bulk. `admin`: deletes data, or changes what the node does.
  */
-export type Access = 'public' | 'read' | 'write' | 'admin';
+export type Access = 'public' | 'read' | 'write' | 'backup' | 'admin';
 
 export interface NodeRoute extends HttpRoute {
   readonly access: Access;
@@ -49,7 +49,7 @@ export function newFormRoom(clock: Clock): BodyRoom {
 /** Every answer needs this header: a cache must not give the answer for one origin to another. */
 export const commonHeaders: Readonly<Record<string, string>> = { vary: 'origin' };
 
-const changes = (access: Access): boolean => access === 'write' || access === 'admin';
+const changes = (access: Access): boolean => access !== 'public' && access !== 'read';
 
 export function guarded(route: NodeRoute, rules: Rules): HttpRoute {
   const { path, access, handler } = route;

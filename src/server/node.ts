@@ -13,6 +13,7 @@ import {
   type IngesterStatus,
   type ReplayReport,
 } from '../storage/index.ts';
+import { BackupDoor } from './backups/door.ts';
 import type { BodyQueue } from './body-queue.ts';
 import { mayStopCheck } from './cluster/may-stop.ts';
 import type { ClusterMember } from './cluster/member.ts';
@@ -137,6 +138,7 @@ class Node implements StartedNode {
   readonly #metrics: NodeMetrics;
   readonly #vitals: Vitals;
   readonly #selfScrape: SelfScrape;
+  readonly #backups: BackupDoor;
   readonly ready: Promise<ReplayReport>;
   readonly failed: Promise<never>;
   #front: HttpFront | undefined;
@@ -201,6 +203,12 @@ class Node implements StartedNode {
       log,
       instance: formatHostPort(config.httpAdvertise),
       collect: () => this.#collect(),
+    });
+    this.#backups = new BackupDoor({
+      ...ports,
+      storage: { ingester: this.#ingester.peer, compactor: this.#compactor.peer, start, workers },
+      isReady: () => this.#isReady,
+      member: config.cluster && (() => this.#joinedMember().backups),
     });
     this.failed = this.#watchActors();
     // Prevents an unhandled rejection if the node is closed before anyone awaits this promise.
@@ -278,8 +286,17 @@ class Node implements StartedNode {
     const isRetentionGiven = given.retention !== undefined && retention.namesTime;
     const start = this.#storageStart;
     const { ClusterMember: Member } = await import('./cluster/member.ts');
+    const answerShareCall = (message: Uint8Array): Promise<Uint8Array> => this.#backups.answerMember(message);
     this.#member = await Member.open(
-      { config: cluster, retention, isRetentionGiven, start, actors, vitals: () => this.#vitals.current },
+      {
+        config: cluster,
+        retention,
+        isRetentionGiven,
+        start,
+        actors,
+        vitals: () => this.#vitals.current,
+        answerShareCall,
+      },
       this.#ports,
     );
     this.#member.failed.catch((error: unknown) => this.#memberFailed.reject(error));
@@ -347,6 +364,7 @@ class Node implements StartedNode {
         recommission: async () => this.#joinedMember().recommission(),
         remove: async (target) => this.#joinedMember().remove(target),
       },
+      answerBackup: (message, mayChange) => this.#backups.answer(message, mayChange),
       storageStatus: () => this.#storageStatus(),
       nodeStatus: () => this.#nodeStatus(),
       deleteSeries: (selectors, startMs, endMs) => this.#deleteSeries(selectors, startMs, endMs),
@@ -493,7 +511,7 @@ class Node implements StartedNode {
     this.#selfScrape.stop();
     await this.#front?.close(closeGraceMs);
     await this.#queue.room.idle();
-    await Promise.all([this.#otlp.close(), this.#queries.close()]);
+    await Promise.all([this.#otlp.close(), this.#queries.close(), this.#backups.close()]);
     await this.#member?.close();
     // The end of a worker has been reported already.
     const report = (error: unknown): void => {

@@ -72,7 +72,9 @@ const table: Readonly<Record<Access, readonly string[]>> = {
     '/api/v1/write',
     '/write',
   ],
+  backup: ['/api/v1/backup'],
   admin: [
+    '/api/v1/admin/restore',
     '/api/v1/admin/cluster/decommission',
     '/api/v1/admin/cluster/recommission',
     '/api/v1/admin/cluster/remove',
@@ -110,7 +112,7 @@ function send(url: string, method: string, headers: Readonly<Record<string, stri
 }
 
 test('the table has the access of every route', () => {
-  const found: Record<Access, string[]> = { public: [], read: [], write: [], admin: [] };
+  const found: Record<Access, string[]> = { public: [], read: [], write: [], backup: [], admin: [] };
   for (const { access, path } of routes) found[access].push(path);
   for (const paths of Object.values(found)) paths.sort();
   assert.deepEqual(found, table);

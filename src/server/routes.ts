@@ -4,6 +4,8 @@ import {
   alertsHandler,
   type ApiCall,
   ApiError,
+  type BackupAnswerer,
+  backupHandler,
   buildInfoHandler,
   cleanTombstonesHandler,
   type DeleteSeriesDependencies,
@@ -96,6 +98,7 @@ export interface RouteDependencies {
   deleteSeries: DeleteSeriesDependencies['deleteSeries'];
   readonly cleanDeleted: TsdbMaintenance['cleanDeleted'];
   readonly snapshot: TsdbMaintenance['snapshot'];
+  readonly answerBackup: BackupAnswerer;
   nowMs(): number;
   /** Writes the head to parts. */
   flush(): Promise<void>;
@@ -199,6 +202,8 @@ export function nodeRoutes(dependencies: RouteDependencies): NodeRoute[] {
   );
   add('admin', ['POST', 'PUT'], '/api/v1/admin/tsdb/clean_tombstones', cleanTombstonesHandler(dependencies));
   add('admin', ['POST', 'PUT'], '/api/v1/admin/tsdb/snapshot', snapshotHandler(dependencies));
+  add('backup', ['POST'], '/api/v1/backup', backupHandler(dependencies.answerBackup, false));
+  add('admin', ['POST'], '/api/v1/admin/restore', backupHandler(dependencies.answerBackup, true));
   add('admin', ['POST'], '/api/v1/admin/cluster/decommission', decommissionHandler(dependencies.cluster));
   add('admin', ['POST'], '/api/v1/admin/cluster/recommission', recommissionHandler(dependencies.cluster));
   add('admin', ['POST'], '/api/v1/admin/cluster/remove', removeHandler(dependencies.cluster));

@@ -4,6 +4,7 @@
 // At any moment, the *catalog* divides all time into windows that do not overlap: the older the samples, the larger the window. Ten years
 // therefore need about 139 parts. A backfill of ten years also writes one part for each window of the catalog, not one for every two hours.
 import { assert, dayMs, hourMs, present, TimbalaError, windowMs } from '../base/index.ts';
+import type { StoredWindow } from '../model/index.ts';
 
 export interface Window {
   /** Index into windowWidthsMs. */
@@ -46,6 +47,18 @@ export function* catalogWindows(minMs: number, maxMs: number, nowMs: number): Ge
     assert(window.endMs > timeMs, 'windows move forward');
     timeMs = window.endMs;
   }
+}
+
+/** The windows into which these parts will have been merged soon. If the clock went back, one may lie in another. */
+export function storedWindows(parts: Iterable<StoredWindow>, nowMs: number): StoredWindow[] {
+  const windows = new Map<string, StoredWindow>();
+  for (const part of parts) {
+    const current = catalogWindow(part.startMs, nowMs);
+    const { startMs, endMs } = containsWindow(current, part) ? current : part;
+    const key = `${startMs} ${endMs}`;
+    windows.set(key, { startMs, endMs, sizeBytes: (windows.get(key)?.sizeBytes ?? 0) + part.sizeBytes });
+  }
+  return [...windows.values()];
 }
 
 export function containsWindow(outer: Window, inner: { readonly startMs: number; readonly endMs: number }): boolean {

@@ -84,6 +84,18 @@ export function planAlone(
   return { sources, ownerlessCount: 0, selection: { ...selection, fromMs, toMs } };
 }
 
+/** Each partition from one node for the whole range. Undefined if the marks do not allow that. */
+export function planWholeAlone(input: PlanInput, memory: AloneMemory): ReadPlan | undefined {
+  const { fromMs, toMs } = input;
+  const [first] = stretchesOf(input, memory);
+  if (first?.fromMs !== fromMs || first.toMs !== toMs) return undefined;
+  const shares = Array.from(
+    sharesOf(input, first.alone),
+    ([name, partitions]) => [name, [{ fromMs, toMs, partitions }]] as const,
+  );
+  return { sources: new Map(shares), ownerlessCount: 0 };
+}
+
 /** Joins segments as long as every partition has an owner that serves all of them. */
 function* stretchesOf(input: PlanInput, memory: AloneMemory): Generator<Stretch> {
   let current: Stretch | undefined;

@@ -8,7 +8,7 @@ import type { NodeName, StateHash, Scope, ReadSelection } from '../contracts.ts'
 import type { Exchange } from '../exchange.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
-import { AloneMemory, mayBeServedAlone, planAlone } from './plan-alone.ts';
+import { AloneMemory, mayBeServedAlone, planAlone, planWholeAlone } from './plan-alone.ts';
 import { noReads } from './counters.ts';
 import { partitionsIn, type PlanInput, PlanMemory, planRead, planWithin, type ReadPlan } from './plan.ts';
 import { ReadOfPeer } from './read-of-peer.ts';
@@ -121,6 +121,25 @@ export class ClusterReader {
         new ReadOfPeer(this.#state, this.#exchange, this.#timing, { planned, share, wanted, span }, signal),
     };
     return new ClusterReadStream(host, deadlineMs);
+  }
+
+  /**
+   * For backups: plans a read whose shares the caller asks for by itself, each partition from one node if the marks allow it. The
+   * caller must check the topology and the counts of drops afterwards. Throws READ_NOT_MEMBER and READ_UNSETTLED.
+   */
+  async planShares(fromMs: number, toMs: number): Promise<PlannedRead & { readonly isAlone: boolean }> {
+    let isAlone = false;
+    const plan = (input: PlanInput): ReadPlan => {
+      const alone = planWholeAlone(input, this.#memory.alone);
+      isAlone = alone !== undefined;
+      return alone ?? planRead(input, this.#memory.plans);
+    };
+    try {
+      const survey = (): Promise<Survey> => this.#surveyor.survey(fromMs, toMs, new Map());
+      return { ...(await this.#plan({ fromMs, toMs, wanted: new Uint8Array() }, survey, plan)), isAlone };
+    } catch (error) {
+      throw error instanceof PlanStale ? new TimbalaError('READ_UNSETTLED', 'the cluster has just changed') : error;
+    }
   }
 
   /** The returned function makes or finds the survey for each attempt of one read. */

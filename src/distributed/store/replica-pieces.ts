@@ -9,8 +9,8 @@ type Eventual<Methods> = {
     : never;
 };
 
-export type ReplicaPieceFiles = Eventual<PieceFiles>;
-export type ReplicaPieceCommits = Pick<PieceCommits, keyof PieceCommits>;
+export type ReplicaPieceFiles = Eventual<Omit<PieceFiles, 'totalsOf' | 'sift'>>;
+export type ReplicaPieceCommits = Pick<PieceCommits, 'windows' | 'catalogVersion' | 'tombstoneSeq' | 'commit'>;
 
 export function piecesForReplica(files: ReplicaPieceFiles, commits: ReplicaPieceCommits): PieceStore {
   let lastId = 0;

@@ -14,6 +14,7 @@ import {
   type ReadOptions,
   type ReadStream,
   type ReadSelection,
+  type MemberForBackups,
   type MemberVitals,
   whyAlone,
 } from '../../cluster/index.ts';
@@ -48,6 +49,8 @@ export interface ClusterMemberOptions {
   readonly start: StorageStart;
   readonly actors: StorageActors;
   readonly vitals: () => MemberVitals;
+  /** Answers what the node that serves a backup or a restore asks of this one. */
+  readonly answerShareCall: (message: Uint8Array) => Promise<Uint8Array>;
 }
 
 /** Supported format versions, in the form for gossip. */
@@ -210,6 +213,7 @@ export class ClusterMember {
           return new Promise(() => {});
         }
         this.#node = node;
+        node.backups.answerWith(this.#options.answerShareCall);
         this.#ports.log.info('cluster-joined', { clusterId: node.state.clusterState.clusterId, node: this.#name });
         this.#noteActive();
         this.#noteFixed(node);
@@ -345,6 +349,11 @@ export class ClusterMember {
   #joinedNode(): ClusterNode {
     if (this.#node) return this.#node;
     throw new TimbalaError('CLUSTER_NOT_JOINED', 'this node has not found its cluster yet; ask another node, or wait');
+  }
+
+  /** Throws CLUSTER_NOT_JOINED. */
+  get backups(): MemberForBackups {
+    return this.#joinedNode().backups;
   }
 
   /** Name of this node in the cluster. */

@@ -1,56 +1,47 @@
-// The piece worker runs only while pieces are sent or received, because most nodes do neither for months. If it dies, its pieces fail and
+// A piece worker runs only while pieces are sent or received, because most nodes do neither for months. If it dies, its pieces fail and
 // the node goes on: the next call starts another worker.
-import { errorMessage, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
-import { connectPieceFiles, type PieceMethods, type ReplicaPieceFiles } from '../../distributed/index.ts';
+import { errorMessage, type Handlers, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
-import { type ReadingWorker, type ReadStorage, startReadingWorker } from './reading-worker.ts';
+import { type ReadingRole, type ReadingWorker, type ReadStorage, startReadingWorker } from './reading-worker.ts';
 
 const idleMsMax = 30 * secondMs;
 
-interface Running extends ReadingWorker {
-  readonly peer: RpcPeer<PieceMethods>;
-}
-
-export class PieceWorker {
-  readonly files: ReplicaPieceFiles;
+export class PieceWorker<Methods extends Handlers> {
+  readonly #role: ReadingRole;
   readonly #storage: ReadStorage;
+  readonly #clock: Clock;
   readonly #log: Log;
   readonly #openIds = new Set<number>();
-  #running: Running | undefined;
+  #running: (ReadingWorker & { readonly peer: RpcPeer<Methods> }) | undefined;
   #idle: Timer | undefined;
   #isClosed = false;
 
-  constructor(storage: ReadStorage, clock: Clock, log: Log) {
+  constructor(role: ReadingRole, storage: ReadStorage, clock: Clock, log: Log) {
+    this.#role = role;
     this.#storage = storage;
+    this.#clock = clock;
     this.#log = log;
-    const files = connectPieceFiles(() => this.#peer());
-    const opened = (id: number): number => {
-      this.#idle?.cancel();
-      this.#openIds.add(id);
-      return id;
-    };
-    this.files = {
-      ...files,
-      make: (id, extent, catalogVersion) => files.make(opened(id), extent, catalogVersion),
-      receive: (id, fileSizes) => files.receive(opened(id), fileSizes),
-      release: async (id) => {
-        try {
-          await files.release(id);
-        } finally {
-          this.#openIds.delete(id);
-          this.#idle?.cancel();
-          if (this.#openIds.size === 0 && !this.#isClosed)
-            this.#idle = clock.setTimer(idleMsMax, () => void this.#end());
-        }
-      },
-    };
   }
 
-  #peer(): RpcPeer<PieceMethods> {
+  /** Keeps the worker running until `letGo`. Returns the id. */
+  hold(id: number): number {
+    this.#idle?.cancel();
+    this.#openIds.add(id);
+    return id;
+  }
+
+  letGo(id: number): void {
+    this.#openIds.delete(id);
+    this.#idle?.cancel();
+    if (this.#openIds.size === 0 && !this.#isClosed)
+      this.#idle = this.#clock.setTimer(idleMsMax, () => void this.#end());
+  }
+
+  peer(): RpcPeer<Methods> {
     if (this.#isClosed) throw new TimbalaError('STORAGE_CLOSED', 'the node is stopping');
     if (this.#running) return this.#running.peer;
-    const started = startReadingWorker('pieces', this.#storage);
-    const running = { ...started, peer: new RpcPeer<PieceMethods>(started.worker.channel) };
+    const started = startReadingWorker(this.#role, this.#storage);
+    const running = { ...started, peer: new RpcPeer<Methods>(started.worker.channel) };
     this.#running = running;
     void started.worker.ended.then((cause) => {
       if (this.#running !== running) return undefined;

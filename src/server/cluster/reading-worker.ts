@@ -1,11 +1,13 @@
-// Starts a worker that reads this node's storage for the cluster.
+// Starts a worker that reads this node's storage for the cluster, or for backups.
 import type { RpcPeer } from '../../base/index.ts';
 import type { WorkerHandle, Workers } from '../../ports/index.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../ingester-protocol.ts';
 import type { StorageStart } from '../roles/index.ts';
 
 /** The numbers of query workers begin with 1. */
-const readerIds = { replica: 0, pieces: -1 };
+const readerIds = { replica: 0, pieces: -1, shares: -2 };
+
+export type ReadingRole = keyof typeof readerIds;
 
 export interface ReadStorage {
   readonly ingester: RpcPeer<IngesterHandlers>;
@@ -22,7 +24,7 @@ export interface ReadingWorker {
 
 /** A role's previous worker must have been disconnected. */
 export function startReadingWorker(
-  role: keyof typeof readerIds,
+  role: ReadingRole,
   { ingester, compactor, start, workers }: ReadStorage,
 ): ReadingWorker {
   const readerId = readerIds[role];

@@ -6,7 +6,10 @@ import {
   connectReplicaCompactor,
   connectReplicaIngester,
   connectReplicaReader,
+  connectPieceFiles,
   IngesterGate,
+  type PieceMethods,
+  type ReplicaPieceFiles,
   ReplicaStore,
 } from '../../distributed/index.ts';
 import type { StoreIdentity } from '../../storage/index.ts';
@@ -47,7 +50,7 @@ export async function openReplicaStore(
   const { ingester, compactor, replicaIngester, replicaCompactor, hasClientsWaiting } = actors;
   const storage = { ingester, compactor, start, workers };
   const { worker: reader } = startReadingWorker('replica', storage);
-  const pieces = new PieceWorker(storage, clock, log);
+  const pieces = new PieceWorker<PieceMethods>('pieces', storage, clock, log);
   const close = async (): Promise<void> => void (await Promise.all([reader.terminate(), pieces.close()]));
   const opened = Promise.withResolvers<ReplicaStore>();
   opened.promise.catch(() => undefined); // the caller gets the error, too
@@ -62,7 +65,7 @@ export async function openReplicaStore(
       ingester: gate.ingester,
       compactor: connectReplicaCompactor(replicaCompactor),
       reader: connectReplicaReader(reader.channel),
-      pieceFiles: pieces.files,
+      pieceFiles: pieceFilesOf(pieces),
       isBusy: () => gate.isOverHalf || hasClientsWaiting(),
     });
     opened.resolve(store);
@@ -72,4 +75,14 @@ export async function openReplicaStore(
     await close();
     throw error;
   }
+}
+
+function pieceFilesOf(worker: PieceWorker<PieceMethods>): ReplicaPieceFiles {
+  const files = connectPieceFiles(() => worker.peer());
+  return {
+    ...files,
+    make: (id, extent, catalogVersion) => files.make(worker.hold(id), extent, catalogVersion),
+    receive: (id, fileSizes) => files.receive(worker.hold(id), fileSizes),
+    release: (id) => Promise.resolve(files.release(id)).finally(() => worker.letGo(id)),
+  };
 }

@@ -29,6 +29,9 @@ export async function startCompactorRole(role: RoleContext): Promise<void> {
     compact: () => compactor.compactNow(),
     cleanDeleted: () => compactor.cleanDeleted(),
     snapshot: () => compactor.snapshot(),
+    catalogVersion: () => compactor.pieces.catalogVersion(),
+    tombstoneSeq: (deleteIds) => compactor.pieces.tombstoneSeq(deleteIds),
+    commitRestored: ({ directories, dayStartMs }) => compactor.pieces.commitRestored(directories, dayStartMs),
     close: () => compactor.close(),
   };
   const main = new RpcPeer<CompactorEvents>(role.channel, handlers);

@@ -11,6 +11,7 @@ export async function startRole(name: string, context: RoleContext): Promise<voi
   if (name === 'query') return (await import('./query.ts')).startQueryRole(context);
   if (name === 'replica') return (await import('./replica.ts')).startReplicaRole(context);
   if (name === 'pieces') return (await import('./pieces.ts')).startPiecesRole(context);
+  if (name === 'shares') return (await import('./shares.ts')).startSharesRole(context);
   if (name === 'gossip') return (await import('./gossip.ts')).startGossipRole(context);
   if (name === 'otlp') return (await import('./otlp.ts')).startOtlpRole(context);
   if (name === 'passwords') return (await import('./passwords.ts')).startPasswordRole(context);

@@ -64,6 +64,8 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     metadataDigests: () => ingester.metadata.digests(),
     metadataDifference: ({ digests, firstGroup }) => ingester.metadata.difference(digests, firstGroup),
     mergeMetadata: (entries) => ingester.metadata.merge(entries),
+    allMetadata: () => ingester.metadata.encode(),
+    restoreMetadata: (entries) => metadataFile.restore(entries),
     flush: () => {
       metadataFile.save();
       return ingester.flushNow();

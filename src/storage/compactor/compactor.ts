@@ -172,6 +172,7 @@ export class Compactor {
     this.#deletes = new DeleteWork({ ...shared, commit: (edit) => this.#commit(edit) });
     this.#corrections = options.isReplica ? new CorrectionWork({ ...shared, files: this.#files }) : undefined;
     this.#choice = new MergeChoice({
+      isHeld: (part) => this.pieces.isHeld(part),
       ...shared,
       memory: this.#memory,
       files: this.#files,

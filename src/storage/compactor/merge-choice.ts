@@ -29,6 +29,8 @@ export interface MergeChoiceOptions {
   readonly expiry: Expiry;
   readonly drops: PartitionDrops;
   readonly deletes: DeleteWork;
+  /** True for parts to which a restore will add more. */
+  readonly isHeld: (part: PartEntry) => boolean;
 }
 
 /** Memory that a merge needs for each of its inputs. */
@@ -48,7 +50,7 @@ export class MergeChoice {
   next(eager: boolean): MergePlan | undefined {
     const { disk, clock, memory, files, checks, expiry } = this.#options;
     const resting = new Set(expiry.resting());
-    const parts = checks.sound().filter((part) => !resting.has(part));
+    const parts = checks.sound().filter((part) => !resting.has(part) && (eager || !this.#options.isHeld(part)));
     // The inputs stay on disk until the output is complete.
     const bytesMax = Math.min(memory.mergeBytesMax, disk.freeBytes() * freeShareMax);
     const merge = planMerge({

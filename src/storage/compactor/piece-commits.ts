@@ -3,7 +3,7 @@
 // The numbers of deletes belong to one store. So a piece gets the number that this store had *before* it asked for the piece, like the
 // result of a merge. The sender has applied the deletes up to there, and they must not hide corrected values. Later ones hide
 // samples in the piece.
-import { mib } from '../../base/index.ts';
+import { hourMs, mib } from '../../base/index.ts';
 import { type StoredWindow, valueKindLabel } from '../../model/index.ts';
 import type { Clock, Disk } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
@@ -12,7 +12,7 @@ import type { Manifest } from '../manifest/manifest-file.ts';
 import { openPart, PartCaches } from '../part/index.ts';
 import { withReserve } from '../space/reserve.ts';
 import { isSettled, ruleIdOf } from '../tombstones.ts';
-import { catalogWindow, containsWindow } from '../windows.ts';
+import { catalogWindow, containsWindow, storedWindows, type Window } from '../windows.ts';
 import type { CatalogVersions } from './catalog.ts';
 import type { PartFiles } from './part-files.ts';
 
@@ -28,24 +28,21 @@ export interface PieceCommitsOptions {
   readonly whileOpen: (job: () => void) => Promise<void>;
 }
 
+/** A restore that has brought no day for this long has probably ended. */
+const restorePauseMs = hourMs;
+
 export class PieceCommits {
   readonly #options: PieceCommitsOptions;
+  #restored: { readonly window: Window; readonly untilMs: number } | undefined;
 
   constructor(options: PieceCommitsOptions) {
     this.#options = options;
   }
 
-  /** The windows into which the parts will have been merged soon. If the clock went back, one may lie in another. */
+  /** See `storedWindows`. */
   async windows(): Promise<StoredWindow[]> {
     const { manifest, clock } = this.#options;
-    const windows = new Map<string, StoredWindow>();
-    for (const part of manifest.state.parts.values()) {
-      const current = catalogWindow(part.startMs, clock.nowMs());
-      const { startMs, endMs } = containsWindow(current, part) ? current : part;
-      const key = `${startMs} ${endMs}`;
-      windows.set(key, { startMs, endMs, sizeBytes: (windows.get(key)?.sizeBytes ?? 0) + part.sizeBytes });
-    }
-    return [...windows.values()];
+    return storedWindows(manifest.state.parts.values(), clock.nowMs());
   }
 
   /** This version has all deletes that were applied so far. */
@@ -81,6 +78,26 @@ export class PieceCommits {
         throw error;
       }
     });
+  }
+
+  /** Like `commit`, for one day of a restore. The next ones will follow, so their window is not merged yet. */
+  async commitRestored(directories: readonly string[], dayStartMs: number): Promise<void> {
+    const { clock } = this.#options;
+    const window = catalogWindow(dayStartMs, clock.nowMs());
+    await this.commit(directories);
+    // Days come the newest first.
+    this.#restored =
+      dayStartMs > window.startMs ? { window, untilMs: clock.monotonicMs() + restorePauseMs } : undefined;
+  }
+
+  /** True for the parts of a window in which a restore is going on. */
+  isHeld(part: PartEntry): boolean {
+    const restored = this.#restored;
+    return (
+      restored !== undefined &&
+      this.#options.clock.monotonicMs() < restored.untilMs &&
+      containsWindow(restored.window, part)
+    );
   }
 
   #hasCompanions(directory: string): boolean {

@@ -1,6 +1,6 @@
 // Keeps a MetadataStore in the file `metadata` (docs/formats/metadata.md). No write waits for the file: it follows a change within
 // seconds. A node also runs if it can't read or save the file, because senders and other members bring most of it again.
-import { errorMessage, hasCode, mib, minuteMs, secondMs } from '../../base/index.ts';
+import { errorMessage, hasCode, mib, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { StoragePorts } from '../contracts.ts';
 import { isNewerFormat } from '../newer-format.ts';
@@ -71,6 +71,14 @@ export class MetadataFile {
       log.warn('metadata-not-saved', { file: metadataStateName, reason: errorMessage(error) });
     }
     this.#saveWithin(longDelayMs);
+  }
+
+  /** Adds entries, and saves them at once. Throws METADATA_NOT_SAVED, and the errors of `merge`. */
+  restore(entries: Uint8Array): void {
+    this.#store.merge(entries);
+    this.save();
+    if (this.#due)
+      throw new TimbalaError('METADATA_NOT_SAVED', 'the disk does not take the file metadata; make room on it');
   }
 
   #cancel(): void {

@@ -66,7 +66,8 @@ class PartMerger implements SeriesSource {
     let anyEnded = false;
     for (const cursor of this.#cursors) {
       if (Buffer.compare(cursor.labelBytes, labelBytes) !== 0) continue;
-      if (!isDropped?.(fingerprint, cursor.part.meta.tombstoneSeq)) this.#append(cursor, fingerprint);
+      if (!isDropped?.(fingerprint, cursor.part.meta.tombstoneSeq, () => cursor.part.labels(cursor.position)))
+        this.#append(cursor, fingerprint);
       cursor.position++;
       if (cursor.position < cursor.part.meta.seriesCount) cursor.labelBytes = cursor.part.labelBytes(cursor.position);
       else anyEnded = true;

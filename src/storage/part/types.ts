@@ -101,5 +101,5 @@ export interface MergeOptions {
     input: PartMeta,
   ) => readonly TimeInterval[];
   /** Whether a drop hides a series completely, for an input that has applied tombstones up to `tombstoneSeq`. */
-  readonly isDropped?: (fingerprint: Uint8Array, tombstoneSeq: number) => boolean;
+  readonly isDropped?: (fingerprint: Uint8Array, tombstoneSeq: number, labels: () => Labels) => boolean;
 }

@@ -69,7 +69,7 @@ function refuseOtherMagic(disk: Disk, path: string, magic: string): void {
     throw new TimbalaError('PART_CORRUPT', `${path} does not begin with ${magic}`);
 }
 
-function refuseOtherTime(meta: PartMeta, { startMs, fromMs, endMs }: PieceExtent): void {
+export function refuseOtherTime(meta: PartMeta, { startMs, fromMs, endMs }: PieceExtent): void {
   const isInside = meta.startMs >= startMs && meta.endMs <= endMs && meta.minTimeMs >= fromMs;
   if (!isInside || levelOfWindow(meta) !== meta.level)
     throw invalid(`the time from ${meta.minTimeMs} to ${meta.endMs}`);

@@ -12,6 +12,8 @@ import type { Reader } from '../reader/reader.ts';
 import { hasRoom } from '../space/reserve.ts';
 import { checkPiece } from './piece-check.ts';
 import { filesOfPart, filesPerPart, pieceDirectory, removePiece } from './piece-paths.ts';
+import { type PieceSieve, type SiftedPiece, siftPiece } from './piece-sieve.ts';
+import { type PieceTotals, totalsOfPiece } from './piece-totals.ts';
 import { PieceWriter } from './piece-writer.ts';
 
 export interface PieceFilesOptions extends StoragePorts {
@@ -49,16 +51,16 @@ export class PieceFiles {
 
   /**
    * Makes a piece of this version of the catalog, or a later one. Resolves with the sizes of its files; there are none if it has no
-   * samples. Throws PART_CORRUPT, PIECE_INVALID, PIECE_RELEASED and the disk's errors.
+   * samples. `isMerged`: no sample is in two of its parts. Throws PART_CORRUPT, PIECE_INVALID, PIECE_RELEASED and the disk's errors.
    */
-  make(pieceId: number, extent: PieceExtent, catalogVersionMin: number): Promise<number[]> {
+  make(pieceId: number, extent: PieceExtent, catalogVersionMin: number, isMerged = false): Promise<number[]> {
     const piece: OpenPiece = { directories: [], promisedBytes: 0 };
     this.#open.set(pieceId, piece);
     const made = this.#writing.then(async () => {
       refuseReleased(piece);
       piece.catalog = await this.#options.reader.enterCatalog(catalogVersionMin);
       const writer = new PieceWriter(this.#options, piece.catalog, extent);
-      this.#promiseRoom(piece, await this.#run(writer.choose()));
+      this.#promiseRoom(piece, await this.#run(writer.choose(isMerged)));
       await this.#run(writer.write(pieceId, () => this.#refuseGoingOn(piece)));
       piece.promisedBytes = 0;
       piece.directories = writer.directories;
@@ -68,6 +70,12 @@ export class PieceFiles {
     });
     this.#writing = piece.work = made.catch(() => undefined);
     return made;
+  }
+
+  /** The totals of a piece that was made with `isMerged`. */
+  totalsOf(pieceId: number): Promise<PieceTotals> {
+    const piece = this.#piece(pieceId);
+    return this.#workOn(piece, this.#run(totalsOfPiece(this.#options, piece.directories)));
   }
 
   /** The caller owns the result. It is shorter than the chunk only at the end of the file. */
@@ -108,11 +116,31 @@ export class PieceFiles {
   check(pieceId: number, extent: PieceExtent, tombstoneSeq: number): Promise<CheckedPiece> {
     const piece = this.#piece(pieceId);
     const { directories } = piece;
-    const checked = this.#sync(directories).then(() =>
-      this.#run(checkPiece(this.#options, { directories, extent, tombstoneSeq })),
+    return this.#workOn(
+      piece,
+      this.#sync(directories).then(() => this.#run(checkPiece(this.#options, { directories, extent, tombstoneSeq }))),
     );
-    piece.work = checked.catch(() => undefined);
-    return checked;
+  }
+
+  /** Like `check`, for a piece of a restore: the result has only the chosen samples of the extent. See `siftPiece`. */
+  sift(pieceId: number, extent: PieceExtent, tombstoneSeq: number, sieve: PieceSieve): Promise<SiftedPiece> {
+    const piece = this.#piece(pieceId);
+    const { directories } = piece;
+    const host = {
+      pieceId,
+      reserve: (sizeBytes: number) => this.#promiseRoom(piece, sizeBytes),
+      check: () => this.#refuseGoingOn(piece),
+    };
+    const sifted = this.#writing
+      .then(() => this.#sync(directories))
+      .then(() => this.#run(siftPiece(this.#options, { directories, extent, tombstoneSeq }, sieve, host)));
+    this.#writing = sifted.catch(() => undefined);
+    return this.#workOn(piece, sifted);
+  }
+
+  #workOn<Result>(piece: OpenPiece, work: Promise<Result>): Promise<Result> {
+    piece.work = work.catch(() => undefined);
+    return work;
   }
 
   /** Ends the work on a piece, and removes its files unless they were committed. Also those that an earlier thread has left. */

@@ -4,12 +4,12 @@
 // So a piece has no hidden samples, and the numbers of this store's deletes mean nothing in it. Samples in the head are not included.
 import type { Steps } from '../../base/index.ts';
 import type { Disk, Random } from '../../ports/index.ts';
-import type { PieceExtent } from '../../model/index.ts';
+import type { PieceExtent, PieceWindow } from '../../model/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { partPath } from '../compactor/catalog.ts';
 import { compressionLevelOf } from '../compactor/part-files.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
-import { mergeParts, partitionOf, PartWriter, type SeriesSource } from '../part/index.ts';
+import { mergeParts, partitionOf, type PartSeries, PartWriter, type SeriesSource } from '../part/index.ts';
 import type { Catalog } from '../protocol.ts';
 import type { Reader } from '../reader/reader.ts';
 import { levelOfWindow } from '../windows.ts';
@@ -41,11 +41,15 @@ export class PieceWriter {
     this.#wanted = new Set(extent.partitions);
   }
 
-  /** Decides which parts go as they are. Returns about how many bytes must be written for the others. Throws PART_CORRUPT. */
-  *choose(): Steps<number> {
+  /**
+   * Decides which parts go as they are. Returns about how many bytes must be written for the others. `isMerged`: no sample may be
+   * in two parts. Throws PART_CORRUPT.
+   */
+  *choose(isMerged: boolean): Steps<number> {
     const { reader } = this.#options;
     const { fromMs, endMs } = this.#extent;
     let writtenBytes = 0;
+    const whole: PartEntry[] = [];
     for (const entry of this.#catalog.parts) {
       if (entry.maxTimeMs < fromMs || entry.minTimeMs >= endMs) continue;
       const drops = reader.deletions(this.#catalog).drops(entry.tombstoneSeq);
@@ -53,13 +57,18 @@ export class PieceWriter {
       for (const { partition, count } of reader.part(entry).digests()) {
         if (this.#wanted.has(partition) && !drops.has(partition)) samplesCount += count;
       }
-      if (samplesCount === entry.samplesCount && this.#isWhollyShown(entry)) this.directories.push(partPath(entry.id));
+      if (samplesCount === entry.samplesCount && this.#isWhollyShown(entry)) whole.push(entry);
       else if (samplesCount > 0) {
         this.#inputs.push(entry);
         writtenBytes += (entry.sizeBytes * samplesCount) / entry.samplesCount;
       }
       yield;
     }
+    if (isMerged && whole.length + this.#inputs.length > 1) {
+      this.#inputs.push(...whole);
+      return whole.reduce((sum, { sizeBytes }) => sum + sizeBytes, writtenBytes);
+    }
+    this.directories.push(...whole.map(({ id }) => partPath(id)));
     return writtenBytes;
   }
 
@@ -71,26 +80,15 @@ export class PieceWriter {
 
   /** Writes the merged parts. `check` is called before each series, and may throw. Throws PART_CORRUPT and the disk's errors. */
   *write(pieceId: number, check: () => void): Steps<void> {
-    const { disk, random, kernel, indexMemoryBytesMax } = this.#options;
-    const { startMs, endMs } = this.#extent;
-    const level = levelOfWindow(this.#extent);
-    const source = this.#source(check);
-    for (let isCut = this.#inputs.length > 0; isCut;) {
-      const directory = pieceDirectory(pieceId, this.directories.length);
-      const contentHashKey = new Uint8Array(16);
-      random.fill(contentHashKey);
-      const compressionLevel = compressionLevelOf(level);
-      const options = { startMs, endMs, level, tombstoneSeq: 0, contentHashKey, compressionLevel, indexMemoryBytesMax };
-      const summary = yield* new PartWriter(disk, directory, options, kernel).writeAll(source);
-      if (summary) this.directories.push(directory);
-      isCut = summary?.isCut ?? false;
-    }
+    if (this.#inputs.length === 0) return;
+    const target = { pieceId, directories: this.directories, window: this.#extent, tombstoneSeq: 0, check };
+    yield* writePieceParts(this.#options, target, this.#source());
   }
 
-  #source(check: () => void): SeriesSource {
+  #source(): SeriesSource {
     const { reader } = this.#options;
     const deletions = reader.deletions(this.#catalog);
-    const merged = mergeParts(
+    return mergeParts(
       this.#inputs.map((entry) => reader.part(entry)),
       {
         range: { startMs: this.#extent.fromMs, endMs: this.#extent.endMs - 1 },
@@ -98,11 +96,48 @@ export class PieceWriter {
         isDropped: (fingerprint) => !this.#wanted.has(partitionOf(fingerprint)),
       },
     );
-    return {
-      next: () => {
-        check();
-        return merged.next();
-      },
-    };
   }
+}
+
+export interface PieceTarget {
+  readonly pieceId: number;
+  /** Those that the piece has so far. The new ones are added. */
+  readonly directories: string[];
+  readonly window: PieceWindow;
+  readonly tombstoneSeq: number;
+  /** Called before each series. May throw. */
+  readonly check: () => void;
+}
+
+/** Writes further parts of a piece: one, unless its index would take too much memory. Returns the number of their samples. */
+export function* writePieceParts(
+  { disk, random, kernel, indexMemoryBytesMax }: Omit<PieceWriterOptions, 'reader'>,
+  { pieceId, directories, window, tombstoneSeq, check }: PieceTarget,
+  merged: SeriesSource,
+): Steps<number> {
+  const level = levelOfWindow(window);
+  const fixed = {
+    startMs: window.startMs,
+    endMs: window.endMs,
+    level,
+    tombstoneSeq,
+    replaces: [],
+    indexMemoryBytesMax,
+  };
+  const next = (): PartSeries | undefined => {
+    check();
+    return merged.next();
+  };
+  let samplesCount = 0;
+  for (let isCut = true; isCut;) {
+    const directory = pieceDirectory(pieceId, directories.length);
+    const contentHashKey = new Uint8Array(16);
+    random.fill(contentHashKey);
+    const options = { ...fixed, contentHashKey, compressionLevel: compressionLevelOf(level) };
+    const summary = yield* new PartWriter(disk, directory, options, kernel).writeAll({ next });
+    if (summary) directories.push(directory);
+    samplesCount += summary?.meta.samplesCount ?? 0;
+    isCut = summary?.isCut ?? false;
+  }
+  return samplesCount;
 }

@@ -249,6 +249,14 @@ export class ReadSession {
     return counts.reduce((most, count) => Math.max(most, count), 0);
   }
 
+  /** The times in which heads may have samples. */
+  async headRanges(): Promise<TimeInterval[]> {
+    const { generations } = (await this.#open()).snapshot;
+    return generations
+      .filter(({ minMs, maxMs }) => minMs <= maxMs)
+      .map(({ minMs, maxMs }) => ({ startMs: minMs, endMs: maxMs }));
+  }
+
   /** The catalog, and the time before which samples are past retention. */
   async extent(): Promise<Pick<View, 'catalog' | 'horizonMs'>> {
     return this.#open();

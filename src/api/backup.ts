@@ -1,0 +1,22 @@
+// The two routes of backups and restores. Their bodies are calls and answers (docs/formats/backup.md), which mean nothing here.
+import { mib } from '../base/index.ts';
+import type { HttpHandler } from '../ports/index.ts';
+import { errorAnswer, toApiError } from './errors.ts';
+
+/** `mayChange`: calls that store something are allowed. */
+export type BackupAnswerer = (message: Uint8Array, mayChange: boolean) => Promise<Uint8Array>;
+
+/** A chunk has at most 4 MiB. All metadata is one call. */
+const bodyBytesMax = { reading: 5 * mib, changing: 24 * mib };
+
+export function backupHandler(answer: BackupAnswerer, mayChange: boolean): HttpHandler {
+  return async (request) => {
+    try {
+      const bytesMax = mayChange ? bodyBytesMax.changing : bodyBytesMax.reading;
+      const body = await answer(await request.readBody(bytesMax, (length) => new Uint8Array(length)), mayChange);
+      return { status: 200, headers: { 'content-type': 'application/octet-stream' }, body };
+    } catch (error) {
+      return errorAnswer(toApiError(error));
+    }
+  };
+}

@@ -1,0 +1,113 @@
+// Compares two origins by their digests: which days differ, and in a day which series. The own metrics do not count, nor do days that one
+// side has begun to remove.
+import { dayMs, TimbalaError } from '../base/index.ts';
+import { type Digest, isOwnMetric, Labels, type PieceWindow } from '../model/index.ts';
+import type { SpanOrigin, OriginFacts } from './contracts.ts';
+import { CopiedSpan, type ScratchPorts } from './copied-span.ts';
+import { type DayProgress, type DaySearch, visitDifferingDays } from './differing-days.ts';
+import { areEqualDigests, noSamples, spanName, subtractDigests } from './spans.ts';
+import { withSpan } from './with-span.ts';
+
+type Both<Value> = readonly [Value, Value];
+
+export interface DifferingDay extends PieceWindow {
+  /** Of each side, without the own metrics. */
+  readonly samplesCounts: Both<number>;
+}
+
+export interface DifferingSeries {
+  /** As stored. */
+  readonly labels: Labels;
+  readonly samplesCounts: Both<number>;
+}
+
+export class Comparison {
+  /** Set if earlier days are left out, because one side has samples in them which the other may no longer retain. */
+  readonly unretainedBeforeMs: number | undefined;
+  readonly #ends: Both<SpanOrigin>;
+  readonly #windows: DaySearch['windows'];
+  readonly #range: DaySearch['range'];
+  readonly #scratch: ScratchPorts;
+
+  /** `range`: inclusive. `scratch` gets both sides of a day, for `series`, and for days whose copies may differ. */
+  static async prepare(ends: Both<SpanOrigin>, range: DaySearch['range'], scratch: ScratchPorts): Promise<Comparison> {
+    return new Comparison(ends, await Promise.all([ends[0].facts(), ends[1].facts()]), range, scratch);
+  }
+
+  private constructor(
+    ends: Both<SpanOrigin>,
+    facts: Both<OriginFacts>,
+    range: DaySearch['range'],
+    scratch: ScratchPorts,
+  ) {
+    const retainedFromMs = Math.ceil(Math.max(...facts.map((each) => each.retainedFromMs)) / dayMs) * dayMs;
+    this.#ends = ends;
+    this.#scratch = scratch;
+    this.#windows = [facts[0].windows, facts[1].windows];
+    this.#range = { startMs: Math.max(range.startMs, retainedFromMs), endMs: range.endMs };
+    const isCut = this.#windows
+      .flat()
+      .some(({ startMs, endMs }) => Math.max(startMs, range.startMs) < Math.min(endMs, retainedFromMs));
+    this.unretainedBeforeMs = isCut ? retainedFromMs : undefined;
+  }
+
+  /** The newest first. Throws COMPARE_INCOMPLETE, and the errors of both ends. */
+  async days(onProgress?: (progress: DayProgress) => void): Promise<DifferingDay[]> {
+    const days: DifferingDay[] = [];
+    let known: (Digest | undefined)[] = [];
+    await visitDifferingDays({
+      windows: this.#windows,
+      visited: 'of-both',
+      range: this.#range,
+      ...(onProgress && { onProgress }),
+      mayDiffer: async (span) => {
+        const all = await Promise.all(this.#ends.map((end) => end.totalOf(span, 'all')));
+        if (areKnownEqual(all)) return false;
+        const own = await Promise.all(this.#ends.map(async (end, i) => all[i] && end.totalOf(span, 'own')));
+        known = all.map((total, i) => total && own[i] && subtractDigests(total, own[i]));
+        return !areKnownEqual(known);
+      },
+      onDay: async (day) => {
+        const first = known[0] ?? (await this.#computedTotal(this.#ends[0], day));
+        const second = known[1] ?? (await this.#computedTotal(this.#ends[1], day));
+        if (!areEqualDigests(first, second))
+          days.push({ ...day, samplesCounts: [first.samplesCount, second.samplesCount] });
+      },
+    });
+    return days;
+  }
+
+  async #computedTotal(end: SpanOrigin, day: PieceWindow): Promise<Digest> {
+    using copy = await this.#copy(end, day);
+    const { all, own } = copy.totals();
+    return subtractDigests(all, own);
+  }
+
+  /** In label order. Reads the samples of the day on both sides. */
+  async *series(day: PieceWindow): AsyncGenerator<DifferingSeries, void, undefined> {
+    using first = await this.#copy(this.#ends[0], day);
+    using second = await this.#copy(this.#ends[1], day);
+    const [some, others] = [first.series(), second.series()];
+    for (let a = some.next().value, b = others.next().value; a ?? b;) {
+      const order = a && b ? Labels.compare(a.labels, b.labels) : a ? -1 : 1;
+      const { labels } = (order <= 0 ? a : b) as { readonly labels: Labels };
+      const [one, other] = [(order <= 0 && a?.digest) || noSamples, (order >= 0 && b?.digest) || noSamples];
+      if (!areEqualDigests(one, other) && !isOwnMetric(labels)) {
+        yield { labels, samplesCounts: [one.samplesCount, other.samplesCount] };
+      }
+      if (order <= 0) a = some.next().value;
+      if (order >= 0) b = others.next().value;
+    }
+  }
+
+  #copy(end: SpanOrigin, day: PieceWindow): Promise<CopiedSpan> {
+    return withSpan(end, day, ({ pieces, warnings }) => {
+      if (warnings.length === 0) return CopiedSpan.of(pieces, day, this.#scratch);
+      const what = `${end.place} may have more samples in ${spanName(day)} than it can give: ${warnings.join('; ')}`;
+      throw new TimbalaError('COMPARE_INCOMPLETE', `${what}. Bring the nodes back`);
+    });
+  }
+}
+
+const areKnownEqual = ([first, second]: readonly (Digest | undefined)[]): boolean =>
+  first !== undefined && second !== undefined && areEqualDigests(first, second);

@@ -1,0 +1,105 @@
+// The two ends of every backup, restore, sync and comparison. An *origin* has samples: a running node or cluster, or a backup. A
+// *destination* is running, and takes samples. So a restore is a sync whose origin is a backup.
+//
+// Time is divided into *spans*: aligned, half-open windows of 2 h, 1 d, 8 d or 32 d (storage/windows.ts). Samples travel as pieces
+// (docs/formats/pieces.md). The *own metrics* are the series that nodes store about themselves.
+import type { Digest, Matcher, PieceChunk, PieceWindow, StoredWindow } from '../model/index.ts';
+
+/** A delete that a store remembers. */
+export interface RememberedDelete {
+  /** The same on all members, and in every backup of them. */
+  readonly id: string;
+  readonly selectors: readonly (readonly Matcher[])[];
+  /** Inclusive. */
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+export interface OriginFacts {
+  /** Of the cluster. A single node draws one and keeps it. */
+  readonly id: string;
+  /** Its time. For a backup: when the run began. */
+  readonly nowMs: number;
+  /** Earlier samples are past retention, or will be hidden at any moment. May be −∞. */
+  readonly retainedFromMs: number;
+  /** Spans that do not overlap, and together have all samples, also those in heads. Sizes are estimates for one copy. */
+  readonly windows: readonly StoredWindow[];
+  readonly deletes: readonly RememberedDelete[];
+  /** False while a delete is on its way to the members, or also hides what is written later. */
+  readonly areDeletesSettled: boolean;
+}
+
+export interface ReadablePiece {
+  /** Three files for each of its parts. */
+  readonly fileSizes: readonly number[];
+  /** At most `chunkBytesMax`. Reading the files in order is fastest. The caller owns the result. */
+  read(chunk: PieceChunk): Promise<Uint8Array>;
+}
+
+export const chunkBytesMax = 4 * 2 ** 20;
+
+export interface SpanTotals {
+  readonly all: Digest;
+  /** The share of the own metrics in `all`. */
+  readonly own: Digest;
+}
+
+/** The samples of one span, fixed until `release`. */
+export interface OpenSpan {
+  /** The windows of their parts lie in the span. They have no deleted samples. None if the span is empty. */
+  readonly pieces: readonly ReadablePiece[];
+  /** Of the samples in the pieces. Undefined if a sample may be in several of them. */
+  readonly totals: SpanTotals | undefined;
+  /** Which samples may be missing, and why. */
+  readonly warnings: readonly string[];
+  /** Never rejects. */
+  release(): Promise<void>;
+}
+
+/**
+ * A running origin keeps the promise of a query: what it gives has every sample that was acknowledged before the call, and none that was
+ * deleted before it. Where a query would have a warning, `open` has one, and a total is undefined. It repeats by itself what a change of
+ * the cluster has spoiled. SPAN_LOST: the pieces of an open span are gone, and it may be opened again.
+ */
+export interface SpanOrigin {
+  /** For messages. Has no secret. */
+  readonly place: string;
+  facts(): Promise<OriginFacts>;
+  /**
+   * Each sample counts once. Undefined if only the pieces can tell, because copies may differ. For `all`, a span of the present catalog
+   * usually needs no samples. A backup takes days and longer spans.
+   */
+  totalOf(span: PieceWindow, of: keyof SpanTotals): Promise<Digest | undefined>;
+  /** `span`: a day, or for a running origin also 2 h. */
+  open(span: PieceWindow): Promise<OpenSpan>;
+  /** Type, help and unit of metrics (docs/formats/metadata.md). */
+  metadata(): Promise<Uint8Array>;
+}
+
+/** Which samples of pieces are stored. */
+export interface SampleChoice {
+  /** A series must match one of them; its companions go with it. Empty: all series. */
+  readonly selectors: readonly (readonly Matcher[])[];
+  /** Inclusive; may be infinite. */
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly withOwnMetrics: boolean;
+  /** The ids of all deletes that the caller has seen at the destination. */
+  readonly seenDeletes: readonly string[];
+  /** Their samples stay out. */
+  readonly skippedDeletes: readonly RememberedDelete[];
+}
+
+export interface Destination extends SpanOrigin {
+  /** Throws RESTORE_MEMBER_AWAY unless every member responds. */
+  demandAllMembers(): Promise<void>;
+  /** Whether all owners have this total in the span. A `store` that failed may have reached only some of them. */
+  isOnAllOwners(span: PieceWindow, total: Digest): Promise<boolean>;
+  /**
+   * Resolves when every owner has the chosen samples durably, with their number. Storing a sample again does no harm. Throws
+   * RESTORE_DELETES_CHANGED, and stores nothing, if the destination has a delete that the caller has not seen.
+   */
+  store(day: PieceWindow, pieces: readonly ReadablePiece[], choice: SampleChoice): Promise<number>;
+  /** Adds what `metadata` of an origin gave, durably. */
+  storeMetadata(metadata: Uint8Array): Promise<void>;
+}

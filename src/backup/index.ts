@@ -1,0 +1,12 @@
+export * from './contracts.ts';
+export { type BackupList, chooseBackup, findLists, piecesOf, readList, type SavedSpan } from './list.ts';
+export { type KeepRule, pruneBackups, type Pruned, usualKeepRule } from './prune.ts';
+export { type BackupOptions, type BackupProgress, type BackupResult, runBackup } from './run.ts';
+export { SavedOrigin } from './saved-origin.ts';
+export type { ScratchPorts } from './copied-span.ts';
+export * from './share-calls.ts';
+export { RunningStore } from './running-store.ts';
+export { spanName } from './spans.ts';
+export { verifyBackup } from './verify.ts';
+export { Comparison, type DifferingDay } from './compare.ts';
+export { SampleTransfer, type TransferOptions, type TransferResult } from './transfer.ts';

@@ -1,0 +1,275 @@
+// A running node or cluster as an origin and a destination, by the calls of share-calls.ts.
+import { dayMs, hasCode, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
+import type { Digest, PieceChunk, PieceWindow } from '../model/index.ts';
+import type { Clock, Random } from '../ports/index.ts';
+import {
+  chunkBytesMax,
+  type Destination,
+  type OpenSpan,
+  type OriginFacts,
+  type ReadablePiece,
+  type SampleChoice,
+  type SpanTotals,
+} from './contracts.ts';
+import {
+  type ArgumentsOf,
+  type ClusterFacts,
+  decodeShareMessage,
+  type DoorCalls,
+  encodeShareMessage,
+  isChange,
+  type MemberCalls,
+  type ResultOf,
+  type SpanPlan,
+} from './share-calls.ts';
+import { addDigests, addTotals, areEqualDigests, liesIn, noSamples, noTotals, outermost } from './spans.ts';
+
+/** Together they outlast the restart of a node. */
+const pausesMs = [0.2, 1, 2, 5, 10, 20, 30].map((seconds) => seconds * secondMs);
+const touchIntervalMs = minuteMs;
+
+export interface RunningStoreOptions {
+  readonly place: string;
+  /** Sends a message to the door. Throws its errors with their codes, and SPAN_LOST if the door has gone away. */
+  readonly send: (message: Uint8Array, isChange: boolean) => Promise<Uint8Array>;
+  readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>;
+  readonly random: Pick<Random, 'fill'>;
+}
+
+type Given<Kind extends keyof MemberCalls> = Omit<ArgumentsOf<MemberCalls, Kind>, 'job'>;
+
+/** One job on some members. */
+class Job {
+  readonly #options: RunningStoreOptions;
+  readonly #members: readonly string[];
+  readonly #id: string;
+  #touchedMs: number;
+
+  constructor(options: RunningStoreOptions, members: readonly string[]) {
+    const id = Buffer.alloc(16);
+    options.random.fill(id);
+    this.#options = options;
+    this.#members = members;
+    this.#id = id.toString('hex');
+    this.#touchedMs = options.clock.monotonicMs();
+  }
+
+  async call<Kind extends keyof MemberCalls>(
+    kind: Kind,
+    given: Given<Kind>,
+    bytes?: Uint8Array,
+    members = this.#members,
+  ): Promise<{ readonly results: ResultOf<MemberCalls, Kind>[]; readonly bytes: Uint8Array }> {
+    const message = encodeShareMessage({ value: { kind, job: this.#id, members, ...given }, bytes });
+    const answer = decodeShareMessage(await this.#options.send(message, isChange(kind)));
+    return { results: answer.value as ResultOf<MemberCalls, Kind>[], bytes: answer.bytes };
+  }
+
+  /** The result of each member. A member that is not done answers only after some seconds. */
+  async finish<Kind extends keyof MemberCalls>(
+    kind: Kind,
+    given: Given<Kind>,
+  ): Promise<NonNullable<ResultOf<MemberCalls, Kind>>[]> {
+    for (;;) {
+      const { results } = await this.call(kind, given);
+      if (results.every((result) => result !== null)) return results as NonNullable<ResultOf<MemberCalls, Kind>>[];
+    }
+  }
+
+  /** The other members must keep their pieces meanwhile. */
+  async read(member: string, chunk: PieceChunk): Promise<Uint8Array> {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs - this.#touchedMs > touchIntervalMs) {
+      this.#touchedMs = nowMs;
+      await this.call('touch', {});
+    }
+    return (await this.call('read', { chunk }, undefined, [member])).bytes;
+  }
+
+  /** Members that do not hear it give the job up later. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.call('release', {}).catch(() => undefined);
+  }
+}
+
+export class RunningStore implements Destination {
+  readonly place: string;
+  readonly #options: RunningStoreOptions;
+
+  constructor(options: RunningStoreOptions) {
+    this.place = options.place;
+    this.#options = options;
+  }
+
+  facts(): Promise<OriginFacts> {
+    return this.#patiently(async () => {
+      const { id, nowMs, heard, copiesCount, warnings } = await this.#cluster();
+      await using job = new Job(this.#options, heard);
+      const surveys = await job.finish('survey', {});
+      const all = surveys.flatMap(({ windows }) => windows);
+      const bytesIn = (span: PieceWindow): number =>
+        all.reduce((sum, window) => sum + (liesIn(window, span) ? window.sizeBytes : 0), 0) / copiesCount;
+      const deletes = new Map(surveys.flatMap((survey) => survey.deletes).map((each) => [each.id, each]));
+      // Members that are away may have windows of their own. Reading any span then has a warning, so there must be one.
+      const today = { startMs: Math.floor(nowMs / dayMs) * dayMs, endMs: (Math.floor(nowMs / dayMs) + 1) * dayMs };
+      const spans = outermost(warnings.length > 0 ? [...all, today] : all);
+      return {
+        id,
+        nowMs,
+        retainedFromMs: Math.max(...surveys.map(({ retainedFromMs }) => retainedFromMs)),
+        windows: spans.map((span) => ({ ...span, sizeBytes: bytesIn(span) })),
+        deletes: [...deletes.values()],
+        areDeletesSettled: surveys.every(({ areDeletesSettled }) => areDeletesSettled),
+      };
+    });
+  }
+
+  totalOf(span: PieceWindow, of: keyof SpanTotals): Promise<Digest | undefined> {
+    return this.#patiently(async () => {
+      const plan = await this.#plan(span);
+      if (!plan.isAlone || plan.warnings.length > 0) return undefined;
+      await using job = new Job(this.#options, membersOf(plan));
+      return (await job.finish('total', { span: plan, of })).reduce(addDigests, noSamples);
+    });
+  }
+
+  open(span: PieceWindow): Promise<OpenSpan> {
+    return this.#patiently(async () => {
+      const plan = await this.#plan(span);
+      const members = membersOf(plan);
+      const job = new Job(this.#options, members);
+      const release = (): Promise<void> => job[Symbol.asyncDispose]();
+      const made = await job.finish('make', { span: plan }).catch(async (error: unknown) => {
+        await release();
+        throw error;
+      });
+      const pieces = made
+        .map(({ fileSizes }, i): ReadablePiece => ({
+          fileSizes,
+          read: (chunk) => job.read(members[i] as string, chunk),
+        }))
+        .filter(({ fileSizes }) => fileSizes.length > 0);
+      const totals = made.map((each): SpanTotals | undefined => each.totals).reduce(addTotals, noTotals);
+      return {
+        pieces,
+        totals: plan.isAlone || pieces.length < 2 ? totals : undefined,
+        warnings: plan.warnings,
+        release,
+      };
+    });
+  }
+
+  async metadata(): Promise<Uint8Array> {
+    return (await this.#patiently(() => this.#ask('metadata', {}))).bytes;
+  }
+
+  async storeMetadata(metadata: Uint8Array): Promise<void> {
+    await this.#patiently(() => this.#ask('store-metadata', {}, metadata));
+  }
+
+  async demandAllMembers(): Promise<void> {
+    const { away } = await this.#patiently(() => this.#cluster());
+    if (away.length > 0) throw this.#away('RESTORE_MEMBER_AWAY', away);
+  }
+
+  #away(code: string, members: readonly string[]): TimbalaError {
+    const remedy =
+      'Every member stores its own copy, so start it, or remove it by `timbala cluster remove`. Then run this again';
+    return new TimbalaError(code, `${this.place} does not hear ${members.join(' and ')}. ${remedy}`);
+  }
+
+  isOnAllOwners(span: PieceWindow, total: Digest): Promise<boolean> {
+    return this.#patiently(async () => {
+      const { owners, copiesCount, topology } = await this.#wholeCluster();
+      const { fromMs } = await this.#plan(span);
+      await using job = new Job(this.#options, owners);
+      const totals = await job.finish('total', { span: { ...span, fromMs, topology }, of: 'all' });
+      return areEqualDigests(totals.reduce(addDigests), Array<Digest>(copiesCount).fill(total).reduce(addDigests));
+    });
+  }
+
+  /** All members first prepare their parts, so that few failures can come between their commits. */
+  store(day: PieceWindow, pieces: readonly ReadablePiece[], choice: SampleChoice): Promise<number> {
+    let lost: unknown;
+    const storeOnce = async (): Promise<number> => {
+      const { owners, copiesCount, topology } = await this.#wholeCluster();
+      await using job = new Job(this.#options, owners);
+      await job.finish('receive', { fileSizes: pieces.flatMap(({ fileSizes }) => fileSizes) });
+      for (const { piece, chunk, file } of chunksOf(pieces)) {
+        const bytes = await piece.read(chunk).catch((error: unknown) => {
+          throw (lost = error);
+        });
+        if (bytes.length !== chunk.sizeBytes)
+          throw (lost = new TimbalaError('SPAN_LOST', 'a piece is shorter than it was'));
+        await job.call('write', { chunk: { ...chunk, file } }, bytes);
+      }
+      const counts = await job.finish('sift', { span: { ...day, fromMs: day.startMs, topology }, choice });
+      if (counts.some((count) => count > 0)) await job.finish('commit', {});
+      return Math.round(counts.reduce((sum, count) => sum + count, 0) / copiesCount);
+    };
+    // Only the caller can open the pieces again.
+    return this.#patiently(storeOnce, (error) => error !== lost);
+  }
+
+  async #wholeCluster(): Promise<ClusterFacts> {
+    const facts = await this.#cluster();
+    if (facts.away.length > 0) throw this.#away('SPAN_LOST', facts.away);
+    return facts;
+  }
+
+  async #cluster(): Promise<ClusterFacts> {
+    return (await this.#ask('facts', {})).result;
+  }
+
+  async #plan({ startMs, endMs }: PieceWindow): Promise<SpanPlan> {
+    return (await this.#ask('plan', { span: { startMs, endMs } })).result;
+  }
+
+  async #ask<Kind extends keyof DoorCalls>(
+    kind: Kind,
+    given: ArgumentsOf<DoorCalls, Kind> & object,
+    bytes?: Uint8Array,
+  ): Promise<{ readonly result: ResultOf<DoorCalls, Kind>; readonly bytes: Uint8Array }> {
+    const message = encodeShareMessage({ value: { kind, ...given }, bytes });
+    const answer = decodeShareMessage(await this.#options.send(message, isChange(kind)));
+    return { result: answer.value as ResultOf<DoorCalls, Kind>, bytes: answer.bytes };
+  }
+
+  /** Repeats what a failure of a member or a change of the cluster has spoiled. Throws BACKUP_INTERRUPTED if that goes on. */
+  async #patiently<Result>(
+    attempt: () => Promise<Result>,
+    mayRepeat = (_error: unknown): boolean => true,
+  ): Promise<Result> {
+    for (let count = 0; ; count++) {
+      try {
+        return await attempt();
+      } catch (error) {
+        if (!hasCode(error, 'SPAN_LOST') || !mayRepeat(error)) throw error;
+        const pauseMs = pausesMs[count];
+        if (pauseMs === undefined) {
+          const reason = (error as Error).message.replace(/^SPAN_LOST: /, '');
+          throw new TimbalaError('BACKUP_INTERRUPTED', `${reason}. The next run continues this one`, { cause: error });
+        }
+        await new Promise<void>((resolve) => this.#options.clock.setTimer(pauseMs, resolve));
+      }
+    }
+  }
+}
+
+const membersOf = ({ shares }: SpanPlan): string[] => shares.map(({ member }) => member);
+
+/** `file`: its number among the files of all pieces. */
+function* chunksOf(
+  pieces: readonly ReadablePiece[],
+): Generator<{ piece: ReadablePiece; chunk: PieceChunk; file: number }> {
+  let filesBefore = 0;
+  for (const piece of pieces) {
+    for (const [file, fileBytes] of piece.fileSizes.entries()) {
+      for (let offset = 0; offset < fileBytes; offset += chunkBytesMax) {
+        const chunk = { file, offset, sizeBytes: Math.min(chunkBytesMax, fileBytes - offset) };
+        yield { piece, chunk, file: filesBefore + file };
+      }
+    }
+    filesBefore += piece.fileSizes.length;
+  }
+}

@@ -1,0 +1,57 @@
+// A backup as the origin of a restore or a comparison. Reading it writes nothing to its store.
+import { dayMs, present } from '../base/index.ts';
+import type { Digest, PieceWindow } from '../model/index.ts';
+import type { ObjectStore } from '../ports/index.ts';
+import type { OpenSpan, SpanOrigin, OriginFacts, ReadablePiece, SpanTotals } from './contracts.ts';
+import type { BackupList, SavedSpan } from './list.ts';
+import { PieceOpener } from './saved-piece.ts';
+import { addTotals, liesIn, noTotals } from './spans.ts';
+
+export class SavedOrigin implements SpanOrigin {
+  readonly place: string;
+  readonly list: BackupList;
+  readonly #opener: PieceOpener;
+  /** The spans of each day as one. */
+  readonly #days: readonly SavedSpan[];
+
+  constructor(objects: ObjectStore, list: BackupList) {
+    this.place = `backup ${list.name} of ${objects.place}`;
+    this.list = list;
+    this.#opener = new PieceOpener(objects);
+    const byDay = Map.groupBy(list.spans, ({ startMs }) => Math.floor(startMs / dayMs) * dayMs);
+    this.#days = Array.from(byDay, ([startMs, spans]) => ({
+      startMs,
+      endMs: startMs + dayMs,
+      totals: spans.map(({ totals }) => totals).reduce(addTotals),
+      pieces: spans.flatMap(({ pieces }) => pieces),
+    }));
+  }
+
+  async facts(): Promise<OriginFacts> {
+    const { origin: id, beganMs: nowMs, retainedFromMs, deletes, areDeletesSettled } = this.list;
+    const windows = this.#days.map(({ startMs, endMs, pieces }) => ({
+      startMs,
+      endMs,
+      sizeBytes: pieces.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+    }));
+    return { id, nowMs, retainedFromMs, windows, deletes, areDeletesSettled };
+  }
+
+  async totalOf(span: PieceWindow, of: keyof SpanTotals): Promise<Digest | undefined> {
+    const inside = this.#days.filter((day) => liesIn(day, span)).map(({ totals }) => totals);
+    return inside.reduce(addTotals, noTotals)?.[of];
+  }
+
+  async open({ startMs }: PieceWindow): Promise<OpenSpan> {
+    const day = this.#days.find((each) => each.startMs === startMs);
+    const pieces: ReadablePiece[] = [];
+    for (const piece of day?.pieces ?? []) pieces.push(await this.#opener.open(piece));
+    const totals = day ? day.totals : noTotals;
+    return { pieces, totals, warnings: [], release: () => Promise.resolve() };
+  }
+
+  async metadata(): Promise<Uint8Array> {
+    const piece = await this.#opener.open(present(this.list.metadata, 'the metadata of a finished backup'));
+    return piece.read({ file: 0, offset: 0, sizeBytes: piece.fileSizes[0] ?? 0 });
+  }
+}

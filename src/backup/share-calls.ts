@@ -1,0 +1,124 @@
+// The calls with which a runner reads and fills a running node or cluster (docs/formats/backup.md, "Calls"). One node is the *door*: it
+// plans, and passes calls on to the members, each of which works on its *share* of the partitions. The door keeps no state.
+//
+// Long work belongs to a *job*, whose id the runner draws. The first call begins it, and the same call is repeated until it has ended. So
+// no answer takes long, and every call may be sent twice.
+import { ByteReader, ByteWriter, minuteMs, utf8Text } from '../base/index.ts';
+import type { Digest, PieceChunk, PieceWindow, StoredWindow } from '../model/index.ts';
+import type { RememberedDelete, SampleChoice, SpanTotals } from './contracts.ts';
+import { fromJson, toJson } from './json.ts';
+
+/** A member gives up a job after this time without a call. */
+export const jobIdleMsMax = 10 * minuteMs;
+
+export interface PlannedShare {
+  readonly member: string;
+  /** A bit for each, in base64. */
+  readonly partitions: string;
+  /** The share is valid if the member has dropped none of its partitions since it had this count. */
+  readonly dropsCount: number;
+}
+
+/** A span, and which member reads which partitions of it. */
+export interface SharedSpan extends PieceWindow {
+  /** Earlier samples are past retention. */
+  readonly fromMs: number;
+  readonly topology: string;
+  /** Undefined: each member reads the partitions that it owns. */
+  readonly shares?: readonly PlannedShare[] | undefined;
+}
+
+export interface ClusterFacts {
+  readonly id: string;
+  readonly nowMs: number;
+  readonly topology: string;
+  /** Members that have answered just now, those that own partitions, and of these the ones that have not answered. */
+  readonly heard: readonly string[];
+  readonly owners: readonly string[];
+  readonly away: readonly string[];
+  readonly copiesCount: number;
+  readonly warnings: readonly string[];
+}
+
+export interface MemberSurvey {
+  readonly windows: readonly StoredWindow[];
+  readonly retainedFromMs: number;
+  readonly deletes: readonly RememberedDelete[];
+  readonly areDeletesSettled: boolean;
+}
+
+export interface SpanPlan extends SharedSpan {
+  readonly shares: readonly PlannedShare[];
+  /** Each partition is in one share. */
+  readonly isAlone: boolean;
+  readonly warnings: readonly string[];
+}
+
+/** Each call with its arguments and its result. The door answers these itself. */
+export interface DoorCalls {
+  facts(call: object): ClusterFacts;
+  plan(call: { readonly span: PieceWindow }): SpanPlan;
+  /** The metadata is in the bytes of the answer, or of the call. */
+  metadata(call: object): null;
+  'store-metadata'(call: object): null;
+}
+
+interface OfJob {
+  readonly job: string;
+}
+
+/** A result of null means that the work goes on, where the type has another one. */
+export interface MemberCalls {
+  survey(call: OfJob): MemberSurvey | null;
+  total(call: OfJob & { readonly span: SharedSpan; readonly of: keyof SpanTotals }): Digest | null;
+  make(
+    call: OfJob & { readonly span: SharedSpan },
+  ): { readonly fileSizes: readonly number[]; readonly totals: SpanTotals } | null;
+  read(call: OfJob & { readonly chunk: PieceChunk }): null;
+  receive(call: OfJob & { readonly fileSizes: readonly number[] }): true | null;
+  write(call: OfJob & { readonly chunk: PieceChunk }): null;
+  /** The result is the number of samples that the member will store. */
+  sift(call: OfJob & { readonly span: SharedSpan; readonly choice: SampleChoice }): number | null;
+  commit(call: OfJob): true | null;
+  /** Only keeps the job from being given up. */
+  touch(call: OfJob): null;
+  release(call: OfJob): null;
+}
+
+export type ArgumentsOf<Calls, Kind extends keyof Calls> = Calls[Kind] extends (call: infer Given) => unknown
+  ? Given
+  : never;
+export type ResultOf<Calls, Kind extends keyof Calls> = Calls[Kind] extends (call: never) => infer Result
+  ? Result
+  : never;
+
+export type MemberCall = {
+  [Kind in keyof MemberCalls]: { readonly kind: Kind } & ArgumentsOf<MemberCalls, Kind>;
+}[keyof MemberCalls];
+
+export type DoorCall =
+  | { [Kind in keyof DoorCalls]: { readonly kind: Kind } & ArgumentsOf<DoorCalls, Kind> }[keyof DoorCalls]
+  | (MemberCall & { readonly members: readonly string[] });
+
+/** Only these calls change what a cluster has. */
+export const isChange = (kind: DoorCall['kind']): boolean => kind === 'commit' || kind === 'store-metadata';
+
+export interface ShareMessage {
+  readonly value: unknown;
+  readonly bytes?: Uint8Array | undefined;
+}
+
+export function encodeShareMessage({ value, bytes = new Uint8Array() }: ShareMessage): Uint8Array {
+  const json = Buffer.from(toJson(value));
+  const writer = new ByteWriter(4 + json.length + bytes.length);
+  writer.u32(json.length);
+  writer.bytes(json);
+  writer.bytes(bytes);
+  return writer.view();
+}
+
+/** The bytes are a view of the message. Throws if it is malformed. */
+export function decodeShareMessage(message: Uint8Array): Required<ShareMessage> & { readonly bytes: Uint8Array } {
+  const reader = new ByteReader(message);
+  return { value: fromJson(utf8Text(reader.bytes(reader.u32()))), bytes: reader.bytes(reader.remaining) };
+}

@@ -1,0 +1,60 @@
+// Arithmetic of spans and their totals.
+import { dayMs, windowMs } from '../base/index.ts';
+import type { Digest, PieceWindow } from '../model/index.ts';
+import type { SpanTotals } from './contracts.ts';
+
+export const noSamples: Digest = { samplesCount: 0, sum: 0n };
+export const noTotals: SpanTotals = { all: noSamples, own: noSamples };
+
+export function addDigests(a: Digest, b: Digest): Digest {
+  return { samplesCount: a.samplesCount + b.samplesCount, sum: BigInt.asUintN(128, a.sum + b.sum) };
+}
+
+export function addTotals(a: SpanTotals | undefined, b: SpanTotals | undefined): SpanTotals | undefined {
+  return a && b && { all: addDigests(a.all, b.all), own: addDigests(a.own, b.own) };
+}
+
+export const subtractDigests = (a: Digest, b: Digest): Digest =>
+  addDigests(a, { samplesCount: -b.samplesCount, sum: -b.sum });
+
+export const areEqualDigests = (a: Digest, b: Digest): boolean => a.samplesCount === b.samplesCount && a.sum === b.sum;
+
+export const lengthOf = ({ startMs, endMs }: PieceWindow): number => endMs - startMs;
+
+export const liesIn = (inner: PieceWindow, outer: PieceWindow): boolean =>
+  inner.startMs >= outer.startMs && inner.endMs <= outer.endMs;
+
+export const overlapMs = (a: PieceWindow, b: PieceWindow): number =>
+  Math.max(0, Math.min(a.endMs, b.endMs) - Math.max(a.startMs, b.startMs));
+
+/** The spans of this width that overlap `span`, the newest first. */
+export function spansOver({ startMs, endMs }: PieceWindow, widthMs: number): PieceWindow[] {
+  const spans: PieceWindow[] = [];
+  for (let fromMs = Math.floor(startMs / widthMs) * widthMs; fromMs < endMs; fromMs += widthMs) {
+    spans.push({ startMs: fromMs, endMs: fromMs + widthMs });
+  }
+  return spans.reverse();
+}
+
+/** Those of the windows that lie in no other, each once, the newest first. */
+export function outermost(windows: readonly PieceWindow[]): PieceWindow[] {
+  const spans: PieceWindow[] = [];
+  for (const { startMs, endMs } of windows.toSorted((a, b) => b.endMs - a.endMs || a.startMs - b.startMs)) {
+    const last = spans.at(-1);
+    if (!last || !liesIn({ startMs, endMs }, last)) spans.push({ startMs, endMs });
+  }
+  return spans;
+}
+
+/** 2026-12-24, or 2026-12-24T14 for two hours. UTC. */
+export function spanName(span: PieceWindow): string {
+  const [day = '', time = ''] = new Date(span.startMs).toISOString().split('T');
+  return lengthOf(span) < dayMs ? `${day}T${time.slice(0, 2)}` : day;
+}
+
+/** The spans in which a backup keeps a window, the newest first: days that have ended, and otherwise two hours. */
+export function savedSpansOver(window: PieceWindow, nowMs: number): PieceWindow[] {
+  return spansOver(window, dayMs).flatMap((day) =>
+    day.endMs <= nowMs ? day : spansOver(day, windowMs).filter((span) => liesIn(span, window)),
+  );
+}

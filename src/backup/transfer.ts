@@ -1,0 +1,133 @@
+// A restore or a sync: gives a destination the days of an origin that it does not have already, the newest first. It only adds samples,
+// and keeps no state: after an interruption, the days that were stored have equal totals.
+import { dayMs, TimbalaError } from '../base/index.ts';
+import type { Matcher, PieceWindow } from '../model/index.ts';
+import type { Destination, SpanOrigin, OriginFacts, RememberedDelete, SampleChoice } from './contracts.ts';
+import { type DayProgress, visitDifferingDays } from './differing-days.ts';
+import { areEqualDigests, overlapMs, subtractDigests } from './spans.ts';
+import { withSpan } from './with-span.ts';
+
+export interface TransferOptions {
+  readonly origin: SpanOrigin;
+  readonly destination: Destination;
+  /** Empty: all series. */
+  readonly selectors: readonly (readonly Matcher[])[];
+  /** Inclusive; may be infinite. */
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly withOwnMetrics: boolean;
+  /** What becomes of samples that the destination has deleted and the origin has not. Undefined: such a delete is an error. */
+  readonly deleted: 'skip' | 'restore' | undefined;
+}
+
+export interface TransferResult {
+  readonly daysCount: number;
+  /** Samples that were sent, also if the destination had some of them. */
+  readonly samplesCount: number;
+  /** Which samples the origin may lack. */
+  readonly warnings: readonly string[];
+}
+
+export class SampleTransfer {
+  /** Set if the origin has chosen samples before this time, which the retention of the destination would hide. They are left out. */
+  readonly hiddenBeforeMs: number | undefined;
+  readonly #options: TransferOptions;
+  readonly #windows: OriginFacts['windows'];
+  readonly #own: OriginFacts;
+  readonly #choice: SampleChoice;
+
+  /** Stores nothing yet. Throws RESTORE_MEMBER_AWAY, RESTORE_DELETES, RESTORE_UNSETTLED, and the errors of both ends. */
+  static async prepare(options: TransferOptions): Promise<SampleTransfer> {
+    await options.destination.demandAllMembers();
+    return new SampleTransfer(options, ...(await Promise.all([options.origin.facts(), options.destination.facts()])));
+  }
+
+  private constructor(options: TransferOptions, from: OriginFacts, to: OriginFacts) {
+    const { selectors, endMs, withOwnMetrics, deleted, destination } = options;
+    const askedFromMs = Math.max(options.startMs, from.retainedFromMs);
+    const startMs = Math.max(askedFromMs, to.retainedFromMs);
+    this.#options = options;
+    this.#windows = from.windows.filter((window) => window.endMs > askedFromMs && window.startMs <= endMs);
+    this.#own = to;
+    const isHidden = this.#windows.some((window) => Math.max(window.startMs, askedFromMs + dayMs) < to.retainedFromMs);
+    this.hiddenBeforeMs = isHidden ? to.retainedFromMs : undefined;
+    if (!to.areDeletesSettled) {
+      const remedy = 'Try again when `timbala cluster status` shows all members up, and none of an earlier version';
+      throw new TimbalaError('RESTORE_UNSETTLED', `a delete of ${destination.place} would hide the samples. ${remedy}`);
+    }
+    const known = new Set(from.deletes.map(({ id }) => id));
+    const touches = (each: RememberedDelete): boolean =>
+      this.#windows.some(
+        (window) => Math.max(window.startMs, startMs, each.startMs) <= Math.min(window.endMs - 1, endMs, each.endMs),
+      );
+    const unknown = to.deletes.filter((each) => !known.has(each.id) && touches(each));
+    if (unknown.length > 0 && deleted === undefined) throw undecided(unknown, options);
+    const seenDeletes = to.deletes.map(({ id }) => id);
+    const skippedDeletes = deleted === 'skip' ? unknown : [];
+    this.#choice = { selectors, startMs, endMs, withOwnMetrics, seenDeletes, skippedDeletes };
+  }
+
+  /** Throws the errors of both ends. */
+  async run(onProgress?: (progress: DayProgress & { readonly samplesCount: number }) => void): Promise<TransferResult> {
+    const { origin, destination } = this.#options;
+    const warnings = new Set<string>();
+    let daysCount = 0;
+    let samplesCount = 0;
+    await destination.storeMetadata(await origin.metadata());
+    await visitDifferingDays({
+      windows: [this.#windows, this.#own.windows],
+      visited: 'of-first',
+      range: this.#choice,
+      mayDiffer: (span) => this.#mayLack(span),
+      onProgress: (progress) => onProgress?.({ ...progress, samplesCount }),
+      onDay: async (day) => {
+        const storedCount = await this.#store(day, warnings);
+        samplesCount += storedCount;
+        if (storedCount > 0) daysCount++;
+      },
+    });
+    return { daysCount, samplesCount, warnings: [...warnings] };
+  }
+
+  /** False if the destination has what the origin has in the span, and nothing else but own metrics. */
+  async #mayLack(span: PieceWindow): Promise<boolean> {
+    const { origin, destination, withOwnMetrics, selectors } = this.#options;
+    // Sending an empty day costs no more than finding out that it is empty.
+    if (!this.#own.windows.some((window) => overlapMs(window, span) > 0)) return true;
+    const [sent, held] = await Promise.all([origin.totalOf(span, 'all'), destination.totalOf(span, 'all')]);
+    if (sent?.samplesCount === 0) return false;
+    if (!sent || !held) return true;
+    if (!areEqualDigests(sent, held)) {
+      const [sentOwn, heldOwn] = await Promise.all([origin.totalOf(span, 'own'), destination.totalOf(span, 'own')]);
+      if (!sentOwn || !heldOwn) return true;
+      // The destination has own metrics of its nodes, so only their number can show that those of the origin are missing.
+      if (withOwnMetrics && selectors.length === 0 && heldOwn.samplesCount < sentOwn.samplesCount) return true;
+      if (!areEqualDigests(subtractDigests(sent, sentOwn), subtractDigests(held, heldOwn))) return true;
+    }
+    return !(await destination.isOnAllOwners(span, held));
+  }
+
+  #store(day: PieceWindow, warnings: Set<string>): Promise<number> {
+    return withSpan(this.#options.origin, day, async (open) => {
+      for (const warning of open.warnings) warnings.add(warning);
+      return open.pieces.length === 0 ? 0 : this.#options.destination.store(day, open.pieces, this.#choice);
+    });
+  }
+}
+
+function deleteText({ selectors, startMs, endMs }: RememberedDelete): string {
+  const time = (timeMs: number, otherwise: string): string =>
+    Math.abs(timeMs) < 3_000_000 * dayMs ? new Date(timeMs).toISOString() : otherwise;
+  const series = selectors.map((matchers) => `{${matchers.join()}}`).join(' or ') || 'some series';
+  return `${series} from ${time(startMs, 'the beginning')} to ${time(endMs, 'the end')}`;
+}
+
+function undecided(deletes: readonly RememberedDelete[], { origin, destination }: TransferOptions): TimbalaError {
+  return new TimbalaError(
+    'RESTORE_DELETES',
+    `${destination.place} has deleted samples that ${origin.place} may still have:\n` +
+      deletes.map((each) => `  ${deleteText(each)}\n`).join('') +
+      'Say --deleted=skip to leave them out, or --deleted=restore to bring them back. A restored value replaces a smaller one that was ' +
+      'written as its correction. A selector, --start and --end limit what is brought back',
+  );
+}

@@ -1,0 +1,261 @@
+// Options of `timbala backup`, `restore`, `sync` and `compare`.
+import { type KeepRule, usualKeepRule } from '../backup/index.ts';
+import type { ObjectPlace } from '../ports/index.ts';
+import { parseDurationMs } from '../server/index.ts';
+import {
+  commandHelp,
+  CommandOptions,
+  httpAddressOption,
+  httpAddressVariable,
+  type OptionTable,
+} from './command-options.ts';
+import { objectOptions, objectPlace } from './object-options.ts';
+import { timeOption } from './time-option.ts';
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** A backup in a place. Without a name: the newest complete one. */
+export interface NamedBackup {
+  readonly place: ObjectPlace;
+  readonly name: string | undefined;
+}
+
+/** The address of a running node, or a backup. */
+export type NamedOrigin = string | NamedBackup;
+
+/** Inclusive; may be infinite. */
+export interface ChosenTime {
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+export interface SaveAction {
+  readonly action: 'save';
+  readonly httpAddress: string;
+  readonly place: ObjectPlace;
+  readonly isPartial: boolean;
+  readonly takesOver: boolean;
+}
+
+export interface TransferAction extends ChosenTime {
+  readonly action: 'restore' | 'sync';
+  readonly origin: NamedOrigin;
+  readonly httpAddress: string;
+  readonly selectors: readonly string[];
+  readonly deleted: 'skip' | 'restore' | undefined;
+}
+
+export interface CompareAction extends ChosenTime {
+  readonly action: 'compare';
+  readonly ends: readonly [NamedOrigin, NamedOrigin];
+  /** True: all differing series are named, not only some of the newest day. */
+  readonly namesAll: boolean;
+}
+
+export type BackupAction =
+  | SaveAction
+  | TransferAction
+  | CompareAction
+  | { readonly action: 'list'; readonly place: ObjectPlace }
+  | ({ readonly action: 'verify'; readonly readsAll: boolean } & NamedBackup)
+  | { readonly action: 'prune'; readonly place: ObjectPlace; readonly keep: KeepRule; readonly isTrial: boolean };
+
+export type BackupCommand = { readonly kind: 'backups' } & BackupAction;
+
+interface Syntax {
+  readonly usage: string;
+  readonly about: string;
+  readonly options: OptionTable;
+  parse(options: CommandOptions, environment: Environment): BackupAction;
+}
+
+const from: OptionTable = { from: ['URL', 'where the backups are: s3://BUCKET/PREFIX, or a directory'] };
+const named: OptionTable = { backup: ['NAME', 'one of timbala backup list; by default the newest complete one'] };
+const times: OptionTable = {
+  start: [
+    'TIME',
+    'the first time, such as 2024-01-31T13:00:00Z, 2024-01-31 (UTC) or 1706706000; by default the beginning',
+  ],
+  end: ['TIME', 'the last time, in the same form'],
+};
+const deleted: OptionTable = {
+  deleted: [
+    'skip|restore',
+    'whether samples come back that the receiving cluster has deleted; needed only if there are such deletes',
+  ],
+};
+const ends =
+  'A and B are each HOST:PORT or the URL of a running node, which stands for its cluster, or the place of backups: s3://BUCKET/PREFIX\n' +
+  'or a directory, with #NAME for another than the newest. env:VARIABLE keeps a URL with a password off the command line.';
+
+const syntaxes: Readonly<Record<string, Syntax>> = {
+  backup: {
+    usage: 'timbala backup --to=URL [--http-addr=HOST:PORT], or timbala backup list|verify|prune --from=URL',
+    about:
+      'Saves the cluster of a running node: one copy, and only the days that have changed since the last backup.\n' +
+      'timbala help backup list, verify and prune explain these.',
+    options: {
+      to: ['URL', 'where the backups are: s3://BUCKET/PREFIX, or a directory'],
+      'http-addr': httpAddressOption,
+      partial: [
+        '',
+        'if too many nodes are down or data is damaged, saves the rest; without this option, that is an error',
+      ],
+      'take-over': ['', 'goes on although the place has the backups of another cluster, which this one replaces'],
+    },
+    parse: (options, environment) => ({
+      action: 'save',
+      place: placeOf(options, 'to'),
+      httpAddress: httpAddressOf(options, environment),
+      isPartial: options.has('partial'),
+      takesOver: options.has('take-over'),
+    }),
+  },
+  'backup list': {
+    usage: 'timbala backup list --from=URL',
+    about: 'Shows the backups in a place, the newest first.',
+    options: from,
+    parse: (options) => ({ action: 'list', place: placeOf(options, 'from') }),
+  },
+  'backup verify': {
+    usage: 'timbala backup verify --from=URL [--backup=NAME] [--read]',
+    about: 'Checks that every object of a backup is there, with its size. It needs no node.',
+    options: {
+      ...from,
+      ...named,
+      read: ['', 'also reads every byte and every sample. TMPDIR needs room for the largest day'],
+    },
+    parse: (options) => ({ action: 'verify', ...backupOf(options), readsAll: options.has('read') }),
+  },
+  'backup prune': {
+    usage: 'timbala backup prune --from=URL [--keep-all=TIME] [--keep-daily=TIME] [--keep-monthly=TIME] [--dry-run]',
+    about:
+      'Removes old backups, and the objects that no backup needs. Times count back from the newest complete backup, which stays.',
+    options: {
+      ...from,
+      'keep-all': ['TIME', 'how long every backup is kept; by default 2d'],
+      'keep-daily': ['TIME', 'the same for the last of each day; by default 30d'],
+      'keep-monthly': ['TIME', 'the same for the last of each month; by default 1y'],
+      'dry-run': ['', 'only says what would be removed'],
+    },
+    parse: (options) => ({
+      action: 'prune',
+      place: placeOf(options, 'from'),
+      keep: keepOf(options),
+      isTrial: options.has('dry-run'),
+    }),
+  },
+  restore: {
+    usage: 'timbala restore --from=URL [--backup=NAME] [SELECTOR]… [--start=TIME] [--end=TIME] [--http-addr=HOST:PORT]',
+    about:
+      'Adds the samples of a backup to the cluster of a running node, which may have any size. Selectors such as up{job="a"} choose\n' +
+      'series. The newest day comes first. After an interruption, run it again: it continues.',
+    options: { ...from, ...named, ...times, ...deleted, 'http-addr': httpAddressOption },
+    parse: (options, environment) => ({
+      action: 'restore',
+      origin: backupOf(options),
+      httpAddress: httpAddressOf(options, environment),
+      ...transferOf(options, options.words),
+    }),
+  },
+  sync: {
+    usage: 'timbala sync A B [SELECTOR]… [--start=TIME] [--end=TIME]',
+    about: `Sends B the days in which it differs from A, without the nodes' own metrics. It removes nothing. B must be running.\n${ends}`,
+    options: { ...times, ...deleted },
+    parse: (options, environment) => {
+      const [origin, httpAddress] = endsOf(options, environment);
+      if (typeof httpAddress !== 'string') throw options.refuse('B is not HOST:PORT or the URL of a running node');
+      return { action: 'sync', origin, httpAddress, ...transferOf(options, options.words.slice(2)) };
+    },
+  },
+  compare: {
+    usage: 'timbala compare A B [--start=TIME] [--end=TIME] [--series]',
+    about:
+      "Says in which days A and B have other samples, without the nodes' own metrics. The status is 0 only if there is no such day.\n" +
+      ends,
+    options: {
+      ...times,
+      series: ['', 'names all series that differ; by default only some of the newest day that differs'],
+    },
+    parse: (options, environment) => {
+      if (options.words.length > 2) throw options.refuse(`${options.words.length} places are too many`);
+      return {
+        action: 'compare',
+        ends: endsOf(options, environment),
+        ...timeOf(options),
+        namesAll: options.has('series'),
+      };
+    },
+  },
+};
+
+export const backupCommandNames = Object.keys(syntaxes).filter((name) => !name.includes(' '));
+
+/** `argv` begins with one of `backupCommandNames`. Throws COMMAND_INVALID. */
+export function parseBackupCommand(
+  argv: readonly string[],
+  environment: Environment,
+): BackupCommand | { readonly kind: 'help'; readonly text: string } {
+  const wordsCount = Object.hasOwn(syntaxes, argv.slice(0, 2).join(' ')) ? 2 : 1;
+  const name = argv.slice(0, wordsCount).join(' ');
+  const { usage, about, options: own, parse } = syntaxes[name] as Syntax;
+  const table = { ...own, ...objectOptions };
+  const options = new CommandOptions(argv.slice(wordsCount), table, usage);
+  if (options.isHelpWanted)
+    return { kind: 'help', text: commandHelp(usage, `${about}\nSee docs/operating/backups.md.`, table) };
+  if (name.startsWith('backup') && options.words.length > 0) throw options.refuse('there is a word that is no option');
+  return { kind: 'backups', ...parse(options, environment) };
+}
+
+function placeOf(options: CommandOptions, name: 'to' | 'from'): ObjectPlace {
+  const url = options.one(name);
+  if (url === undefined) throw options.refuse(`--${name} is missing`);
+  return objectPlace(url, options);
+}
+
+const backupOf = (options: CommandOptions): NamedBackup => ({
+  place: placeOf(options, 'from'),
+  name: options.one('backup'),
+});
+
+const httpAddressOf = (options: CommandOptions, environment: Environment): string =>
+  options.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
+
+function timeOf(options: CommandOptions): ChosenTime {
+  const [startMs = -Infinity, endMs = Infinity] = [timeOption(options, 'start'), timeOption(options, 'end')];
+  if (endMs < startMs) throw options.refuse('--end is before --start');
+  return { startMs, endMs };
+}
+
+function transferOf(
+  options: CommandOptions,
+  selectors: readonly string[],
+): Omit<TransferAction, 'action' | 'origin' | 'httpAddress'> {
+  return { selectors, ...timeOf(options), deleted: options.choice('deleted', ['skip', 'restore']) };
+}
+
+function keepOf(options: CommandOptions): KeepRule {
+  const durationOf = (name: string, usualMs: number): number => {
+    const text = options.one(name);
+    const durationMs = text === undefined ? usualMs : text === '0' ? 0 : parseDurationMs(text);
+    if (durationMs === undefined) throw options.refuse(`--${name}=${text} is not a time such as 12h, 30d or 1y`);
+    return durationMs;
+  };
+  return {
+    allMs: durationOf('keep-all', usualKeepRule.allMs),
+    dailyMs: durationOf('keep-daily', usualKeepRule.dailyMs),
+    monthlyMs: durationOf('keep-monthly', usualKeepRule.monthlyMs),
+  };
+}
+
+function endsOf(options: CommandOptions, environment: Environment): [NamedOrigin, NamedOrigin] {
+  const endOf = (word: string | undefined): NamedOrigin => {
+    if (word === undefined) throw options.refuse('A or B is missing');
+    const text = word.startsWith('env:') && !/^env:\d+$/.test(word) ? environment[word.slice(4)] : word;
+    if (!text) throw options.refuse(`the variable ${word.slice(4)} is not set`);
+    if (/^https?:\/\/|^[^/]+:\d+$/i.test(text)) return text;
+    const [, url = text, name] = /^(.*)#(\d{8}T\d{6}Z-[\da-f]+)$/s.exec(text) ?? [];
+    return { place: objectPlace(url, options), name };
+  };
+  return [endOf(options.words[0]), endOf(options.words[1])];
+}

@@ -1,0 +1,27 @@
+// Runs one of the commands of backups.
+import { unreachable } from '../base/index.ts';
+import type { BackupAction } from './backup-arguments.ts';
+import { list, prune, save, verify } from './backup.ts';
+import { compare } from './compare.ts';
+import type { BackupPorts } from './backup-ports.ts';
+import { transfer } from './restore.ts';
+
+export function runBackupCommand(command: BackupAction, ports: BackupPorts): Promise<void> {
+  switch (command.action) {
+    case 'save':
+      return save(command, ports);
+    case 'list':
+      return list(command, ports);
+    case 'verify':
+      return verify(command, ports);
+    case 'prune':
+      return prune(command, ports);
+    case 'restore':
+    case 'sync':
+      return transfer(command, ports);
+    case 'compare':
+      return compare(command, ports);
+    default:
+      return unreachable(command);
+  }
+}

@@ -1,0 +1,30 @@
+// What the commands of backups use of the machine, and how they reach the origins that an operator names.
+import { chooseBackup, type Destination, type SpanOrigin, SavedOrigin, type ScratchPorts } from '../backup/index.ts';
+import type { OpenObjectStore, Random } from '../ports/index.ts';
+import type { ProgressPorts } from './progress.ts';
+import type { NamedOrigin } from './backup-arguments.ts';
+
+export interface BackupPorts extends ProgressPorts {
+  readonly random: Random;
+  /** Writes to stdout. */
+  readonly print: (text: string) => void;
+  readonly openObjects: OpenObjectStore;
+  /** Throws CLUSTER_NOT_REACHED if the address is invalid. */
+  readonly connect: (httpAddress: string) => Destination;
+  /** A new, empty directory, which is removed when the command ends. */
+  readonly openScratch: () => Promise<ScratchPorts>;
+}
+
+export async function openOrigin(named: NamedOrigin, ports: BackupPorts): Promise<SpanOrigin> {
+  if (typeof named === 'string') return ports.connect(named);
+  const objects = await ports.openObjects(named.place, 'read');
+  const list = await chooseBackup(objects, named.name);
+  for (const warning of list.warnings) ports.tell(`Backup ${list.name} is partial: ${warning}.\n`);
+  return new SavedOrigin(objects, list);
+}
+
+export function sizeText(sizeBytes: number): string {
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, sizeBytes)) / 10));
+  const number = sizeBytes / 1024 ** power;
+  return `${power > 0 && number < 100 ? number.toFixed(1) : Math.round(number)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`;
+}

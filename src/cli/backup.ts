@@ -1,0 +1,116 @@
+// `timbala backup` and its actions.
+import {
+  type BackupList,
+  chooseBackup,
+  findLists,
+  piecesOf,
+  pruneBackups,
+  readList,
+  runBackup,
+  spanName,
+  verifyBackup,
+} from '../backup/index.ts';
+import { dayMs, errorMessage, hasCode, TimbalaError } from '../base/index.ts';
+import { count, Progress } from './progress.ts';
+import type { BackupAction, SaveAction } from './backup-arguments.ts';
+import { type BackupPorts, sizeText } from './backup-ports.ts';
+
+type Action<Name> = Extract<BackupAction, { action: Name }>;
+
+const faultsShownMax = 50;
+
+const bytesOf = (list: BackupList): number => piecesOf(list).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+const daysOf = (spans: BackupList['spans']): number =>
+  new Set(spans.map(({ startMs }) => Math.floor(startMs / dayMs))).size;
+
+/** Spans without totals are not counted. */
+function samplesText({ spans }: BackupList): string {
+  const samplesCount = spans.reduce((sum, { totals }) => sum + (totals?.all.samplesCount ?? 0), 0);
+  return `${spans.every(({ totals }) => totals) ? '' : 'over '}${count(samplesCount, 'sample')}`;
+}
+
+const contentsText = (list: BackupList): string =>
+  `${count(daysOf(list.spans), 'day')}, ${samplesText(list)}, ${sizeText(bytesOf(list))}`;
+
+export async function save(
+  { httpAddress, place, isPartial, takesOver }: SaveAction,
+  ports: BackupPorts,
+): Promise<void> {
+  const { clock, random, print, tell } = ports;
+  const origin = ports.connect(httpAddress);
+  const objects = await ports.openObjects(place, 'write');
+  const progress = new Progress(ports);
+  const { list, saved, writtenBytes } = await runBackup({
+    origin,
+    objects,
+    clock,
+    random,
+    isPartial,
+    takesOver,
+    onProgress: ({ share, samplesCount, span }) => progress.show({ share, samplesCount, what: span }),
+    warn: (text) => {
+      progress.end();
+      tell(`${text}.\n`);
+    },
+  }).finally(() => progress.end());
+  print(`Backup ${list.name} of ${objects.place} is ${list.state}: ${contentsText(list)}.\n`);
+  print(`This run has written ${sizeText(writtenBytes)} of ${count(daysOf(saved), 'day')}.\n`);
+  for (const warning of list.warnings) tell(`Samples may be missing: ${warning}.\n`);
+}
+
+/** Throws BACKUP_DAMAGED at the end if a list cannot be read. */
+export async function list({ place }: Action<'list'>, { openObjects, print }: BackupPorts): Promise<void> {
+  const objects = await openObjects(place, 'read');
+  const found = await findLists(objects);
+  const faults: string[] = [];
+  if (found.length === 0) print(`${objects.place} has no backups.\n`);
+  for (const { name } of found) {
+    const each = await readList(objects, name).catch((error: unknown) => {
+      if (!hasCode(error, 'BACKUP_DAMAGED') && !hasCode(error, 'BACKUP_VERSION')) throw error;
+      faults.push(errorMessage(error));
+      print(`${name}  unreadable\n`);
+    });
+    if (!each) continue;
+    const days = [each.spans.at(-1), each.spans[0]].map((span) => span && spanName(span).slice(0, 10));
+    const contents =
+      each.state === 'unfinished' ? '' : `  ${contentsText(each)}${days[0] ? `, ${days.join(' to ')}` : ''}`;
+    print(`${name}  ${each.state.padEnd(10)}  cluster ${each.origin.slice(0, 8)}${contents}\n`);
+  }
+  if (faults.length > 0) throw failed(faults, 'lists cannot be read');
+}
+
+/** Throws BACKUP_DAMAGED. */
+export async function verify({ place, name, readsAll }: Action<'verify'>, ports: BackupPorts): Promise<void> {
+  const objects = await ports.openObjects(place, 'read');
+  const chosen = await chooseBackup(objects, name);
+  const progress = new Progress(ports);
+  const { faults, samplesCount } = await verifyBackup(
+    objects,
+    chosen,
+    readsAll ? await ports.openScratch() : undefined,
+    (state) => progress.show({ ...state, what: state.span }),
+  ).finally(() => progress.end());
+  if (faults.length > 0) throw failed(faults, `backup ${chosen.name} is not whole`);
+  const checked = readsAll
+    ? `${count(samplesCount, 'sample')} in ${sizeText(bytesOf(chosen))} were read, and are those that were saved`
+    : `all objects are there (${sizeText(bytesOf(chosen))}). --read also checks their contents`;
+  ports.print(`Backup ${chosen.name}: ${checked}.\n`);
+  for (const warning of chosen.warnings) ports.tell(`It is partial: ${warning}.\n`);
+}
+
+function failed(faults: readonly string[], what: string): TimbalaError {
+  const lines = faults.slice(0, faultsShownMax).map((fault) => `\n  ${fault.replace(/^BACKUP_DAMAGED: /, '')}`);
+  const more = faults.length > faultsShownMax ? `\n  and ${faults.length - faultsShownMax} more` : '';
+  return new TimbalaError('BACKUP_DAMAGED', `${what}:${lines.join('')}${more}`);
+}
+
+export async function prune(
+  { place, keep, isTrial }: Action<'prune'>,
+  { openObjects, print }: BackupPorts,
+): Promise<void> {
+  // Opened for reading, so that a mistyped directory is not created.
+  const { backups, objectsCount, sizeBytes } = await pruneBackups(await openObjects(place, 'read'), keep, isTrial);
+  for (const name of backups) print(`${name}\n`);
+  const what = `${count(backups.length, 'backup')} and ${count(objectsCount, 'object')} (${sizeText(sizeBytes)})`;
+  print(isTrial ? `Would remove ${what}.\n` : `Removed ${what}.\n`);
+}

@@ -1,0 +1,67 @@
+// `timbala restore` and `timbala sync`.
+import { spanName, SampleTransfer } from '../backup/index.ts';
+import { dayMs, errorMessage, TimbalaError } from '../base/index.ts';
+import { type Matcher, valueKindLabel } from '../model/index.ts';
+import { parseSelector } from '../promql/parse/index.ts';
+import { count, Progress } from './progress.ts';
+import type { TransferAction } from './backup-arguments.ts';
+import { type BackupPorts, openOrigin } from './backup-ports.ts';
+
+export async function transfer(command: TransferAction, ports: BackupPorts): Promise<void> {
+  const { startMs, endMs, deleted } = command;
+  const { print, tell } = ports;
+  const selectors = command.selectors.map(matchersOf);
+  const destination = ports.connect(command.httpAddress);
+  const origin = await openOrigin(command.origin, ports);
+  const withOwnMetrics = command.action === 'restore';
+  const prepared = await SampleTransfer.prepare({
+    origin,
+    destination,
+    selectors,
+    startMs,
+    endMs,
+    withOwnMetrics,
+    deleted,
+  });
+  const { hiddenBeforeMs } = prepared;
+  if (hiddenBeforeMs !== undefined) {
+    const day = spanName({ startMs: hiddenBeforeMs, endMs: hiddenBeforeMs + dayMs });
+    tell(
+      `Samples before ${day} are left out: the retention of ${destination.place} would hide them. Make it longer to get them.\n`,
+    );
+  }
+  const progress = new Progress(ports);
+  const { daysCount, samplesCount, warnings } = await prepared
+    .run((state) => progress.show({ ...state, what: state.span }))
+    .finally(() => progress.end());
+  if (samplesCount > 0) {
+    print(
+      `Stored ${count(samplesCount, 'sample')} of ${count(daysCount, 'day')} from ${origin.place} in ${destination.place}.\n`,
+    );
+  } else {
+    const why = selectors.length > 0 ? ', or no series matches' : '';
+    print(`Nothing was stored: ${destination.place} has the chosen samples of ${origin.place} already${why}.\n`);
+  }
+  for (const warning of warnings) tell(`Samples may be missing: ${warning}.\n`);
+  if (warnings.length > 0) {
+    throw new TimbalaError(
+      'SYNC_INCOMPLETE',
+      `${origin.place} could not give all samples; run it again when its nodes are back`,
+    );
+  }
+}
+
+function matchersOf(text: string): readonly Matcher[] {
+  try {
+    const matchers = parseSelector(text);
+    if (matchers.some(({ name }) => name === valueKindLabel))
+      throw new Error(`the label ${valueKindLabel} is reserved`);
+    return matchers;
+  } catch (error) {
+    const what = `${text} is not a selector such as up{job="a"} (${errorMessage(error)})`;
+    throw new TimbalaError(
+      'COMMAND_INVALID',
+      `${what}; put it in single quotes, and choose the time by --start and --end`,
+    );
+  }
+}

@@ -1,0 +1,145 @@
+// A member's part in backups and restores (docs/formats/backup.md): plans as reads make them, a way to the other members, and the checks
+// that a share must pass. What the members say to each other is opaque here. Every question first brings their cluster states together,
+// so a member knows all deletes that the asking node knows.
+import { partitionsBytes, TimbalaError } from '../base/index.ts';
+import type { ReadSegment } from '../model/index.ts';
+import { pendingProposals } from './cluster-state/index.ts';
+import { bytes, struct } from './codec.ts';
+import type { DeleteRequest, NodeName, StateHash } from './contracts.ts';
+import { replicasCount } from './decisions.ts';
+import type { Exchange, Question } from './exchange.ts';
+import { commonFormats, editionOf, type ToldFormats } from './formats.ts';
+import type { NodeState } from './node-state.ts';
+import type { ClusterReader } from './read/index.ts';
+import type { ClusterTiming } from './timing.ts';
+
+const opaque = struct({ message: bytes });
+type Opaque = { readonly message: Uint8Array };
+const shareQuestion: Question<Opaque, Opaque> = { kind: 'copy', topic: 'share', request: opaque, reply: opaque };
+
+export interface SharesPlan {
+  readonly topology: StateHash;
+  /** The members that have answered. */
+  readonly heard: readonly NodeName[];
+  readonly shares: readonly {
+    readonly member: NodeName;
+    readonly partitions: Uint8Array;
+    readonly dropsCount: number;
+  }[];
+  /** Each partition is in one share. */
+  readonly isAlone: boolean;
+  readonly warnings: readonly string[];
+}
+
+export class MemberForBackups {
+  readonly #state: NodeState;
+  readonly #exchange: Exchange;
+  readonly #reader: ClusterReader;
+  readonly #timing: ClusterTiming;
+  readonly #toldFormats: ToldFormats;
+
+  constructor(
+    state: NodeState,
+    exchange: Exchange,
+    reader: ClusterReader,
+    timing: ClusterTiming,
+    toldFormats: ToldFormats,
+  ) {
+    this.#state = state;
+    this.#exchange = exchange;
+    this.#reader = reader;
+    this.#timing = timing;
+    this.#toldFormats = toldFormats;
+  }
+
+  get name(): NodeName {
+    return this.#state.name;
+  }
+
+  get id(): string {
+    return this.#state.clusterState.clusterId;
+  }
+
+  get owners(): NodeName[] {
+    return this.#state.clusterState.actives.map(({ name }) => name);
+  }
+
+  get copiesCount(): number {
+    return Math.min(replicasCount, this.owners.length);
+  }
+
+  get horizonMs(): number {
+    return this.#state.horizonMs;
+  }
+
+  get deletes(): readonly DeleteRequest[] {
+    return this.#state.clusterState.deletes;
+  }
+
+  get areDeletesSettled(): boolean {
+    const { clusterState } = this.#state;
+    const isProposed = clusterState.members.some((member) => pendingProposals(clusterState, member).length > 0);
+    return !isProposed && (clusterState.deletes.length === 0 || clusterState.settlesDeletes);
+  }
+
+  /** `toMs` is inclusive. Throws BACKUP_OLDER_MEMBER, READ_NOT_MEMBER, READ_UNSETTLED. */
+  async plan(fromMs: number, toMs: number): Promise<SharesPlan> {
+    const { own, shares, dropsCounts, topologyHash, warnings, isAlone } = await this.#reader.planShares(fromMs, toMs);
+    const { clusterState, name } = this.#state;
+    if (!commonFormats(clusterState, name, this.#toldFormats).has('pieces')) {
+      const remedy = 'Upgrade all members; until then, take a snapshot of each';
+      throw new TimbalaError('BACKUP_OLDER_MEMBER', `a member runs a release before 0.3.0. ${remedy}`);
+    }
+    const bySource = Map.groupBy([{ from: name, segments: own }, ...shares], ({ from }) => from);
+    const planned = [...bySource].flatMap(([member, all]) => {
+      const segments = all.flatMap((share) => share.segments);
+      return segments.length === 0
+        ? []
+        : { member, partitions: partitionsOf(segments), dropsCount: dropsCounts.get(member) ?? 0 };
+    });
+    return { topology: topologyHash, heard: [...dropsCounts.keys()], shares: planned, isAlone, warnings };
+  }
+
+  /** Throws the errors of the member and of the connection. */
+  async ask(member: NodeName, message: Uint8Array): Promise<Uint8Array> {
+    return (await this.#exchange.ask(member, shareQuestion, { message }, this.#timing.copyDeadlineMs)).body.message;
+  }
+
+  answerWith(answer: (message: Uint8Array) => Promise<Uint8Array>): void {
+    this.#exchange.answer(shareQuestion, async ({ body }) => ({ body: { message: await answer(body.message) } }));
+  }
+
+  /** The next plans do without this member, if others suffice. */
+  avoid(member: NodeName): void {
+    this.#reader.suspect(member);
+  }
+
+  ownedPartitions(): Uint32Array {
+    return Uint32Array.from(this.#state.ownedPartitions());
+  }
+
+  /** To be called when a share has been read or stored. Throws SPAN_LOST and PEER_DROPPED if its plan no longer holds. */
+  demandUnchanged(topology: string, share?: { readonly partitions: Uint32Array; readonly dropsCount: number }): void {
+    if (this.#state.topology.hash !== topology) throw new TimbalaError('SPAN_LOST', 'the members have changed');
+    if (share) this.#state.refuseDropped(share.partitions, share.dropsCount);
+  }
+
+  /** Keeps nodes that cannot read histograms from joining. */
+  async allowCompanions(): Promise<void> {
+    const edition = editionOf('histograms');
+    if (this.#state.clusterState.editionInUse < edition)
+      await this.#state.change((latest) => latest.withEditionInUse(edition));
+  }
+
+  noteStored(partitions: Uint32Array): void {
+    // A partition is the cell of the first window.
+    this.#state.noteCopied(partitions);
+  }
+}
+
+function partitionsOf(segments: readonly ReadSegment[]): Uint8Array {
+  const all = new Uint8Array(partitionsBytes);
+  for (const { partitions } of segments)
+    for (const [i, bits] of partitions.entries()) all[i] = (all[i] as number) | bits;
+  return all;
+}

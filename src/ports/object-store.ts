@@ -1,0 +1,47 @@
+// Named strings of bytes: in a directory, in a bucket, or simulated. test/object-store/ has the contract of all three.
+//
+// A key consists of names that `/` separates, and is relative to the place that the operator has named. An object is
+// there as a whole or not at all, and a `put` that has resolved is durable and seen by every later `get` and `list`.
+//
+// Implementations repeat what may pass, within deadlines. Their errors name the place, the key and a remedy, and never
+// a secret: OBJECT_NOT_FOUND; OBJECTS_DENIED (wrong keys, no permission); OBJECTS_MISSING (no such bucket);
+// OBJECTS_FULL; OBJECTS_FAILED (anything else). After an error, a `put` or `remove` may still have happened.
+
+export interface StoredObject {
+  readonly key: string;
+  readonly sizeBytes: number;
+  /** When it was written, by the store's clock. */
+  readonly writtenMs: number;
+}
+
+export interface ObjectRange {
+  readonly offset: number;
+  readonly sizeBytes: number;
+}
+
+export interface ObjectStore {
+  /** The directory or URL, for messages. Has no secret. */
+  readonly place: string;
+  /** Replaces an object with this key. The caller may reuse `bytes` when the promise has settled. */
+  put(key: string, bytes: Uint8Array): Promise<void>;
+  /** The result is shorter than the range only at the end of the object. The caller owns it. */
+  get(key: string, range?: ObjectRange): Promise<Uint8Array>;
+  /** All objects whose keys begin with `prefix`, which is empty or ends with `/`. In no certain order. */
+  list(prefix: string): AsyncIterable<StoredObject>;
+  /** A missing object is no error. */
+  remove(key: string): Promise<void>;
+}
+
+/** A place for objects, as an operator names it. Missing settings come from the variables of AWS, or have a default. */
+export interface ObjectPlace {
+  /** `s3://BUCKET/PREFIX`, or a directory. */
+  readonly url: string;
+  readonly endpoint?: string | undefined;
+  readonly region?: string | undefined;
+  readonly credentialsFile?: string | undefined;
+  /** Ask the providers of AWS, also the cloud's metadata address. */
+  readonly credentials?: 'aws' | undefined;
+}
+
+/** With `read`, a missing directory is an error, and nothing is created. Throws OBJECTS_INVALID, OBJECTS_MISSING. */
+export type OpenObjectStore = (place: ObjectPlace, use: 'read' | 'write') => Promise<ObjectStore>;

@@ -1,0 +1,43 @@
+// Where the calls of backups and restores enter a node. Their code is loaded with the first one, because a node starts faster without it.
+import type { MemberForBackups } from '../../cluster/index.ts';
+import type { Clock, Disk, Log, Random } from '../../ports/index.ts';
+import type { ReadStorage } from '../cluster/reading-worker.ts';
+import type { DoorService } from './door-service.ts';
+
+export interface BackupDoorOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly random: Random;
+  readonly disk: Disk;
+  readonly storage: ReadStorage;
+  readonly isReady: () => boolean;
+  /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
+  readonly member: (() => MemberForBackups) | undefined;
+}
+
+export class BackupDoor {
+  readonly #options: BackupDoorOptions;
+  #service: Promise<DoorService> | undefined;
+
+  constructor(options: BackupDoorOptions) {
+    this.#options = options;
+  }
+
+  #open(): Promise<DoorService> {
+    return (this.#service ??= import('./door-service.ts').then((loaded) => new loaded.DoorService(this.#options)));
+  }
+
+  /** A call of a runner. `mayChange`: it may store something. */
+  async answer(message: Uint8Array, mayChange: boolean): Promise<Uint8Array> {
+    return (await this.#open()).answer(message, mayChange);
+  }
+
+  /** A call that another member has passed on. */
+  async answerMember(message: Uint8Array): Promise<Uint8Array> {
+    return (await this.#open()).answerMember(message);
+  }
+
+  async close(): Promise<void> {
+    await (await this.#service)?.close();
+  }
+}

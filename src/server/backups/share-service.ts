@@ -1,0 +1,191 @@
+// This node's share of backups and restores. The share worker reads and writes, and the compactor commits.
+//
+// A share is read after its plan was made, and its plan is checked afterwards, as in a query. A restored part is newer than all deletes
+// that the runner has seen. Later deletes hide its samples, as they would hide samples that were written.
+import type { MemberCall, MemberSurvey, SampleChoice, SharedSpan, ShareMessage } from '../../backup/index.ts';
+import { holdsPartition, partitionsCount, TimbalaError } from '../../base/index.ts';
+import type { PieceExtent } from '../../model/index.ts';
+import { decodeSelectors, encodeSelectors, type SiftedPiece, type StoreSurvey } from '../../storage/index.ts';
+import { PieceWorker } from '../cluster/piece-worker.ts';
+import type { BackupDoorOptions } from './door.ts';
+import { type ShareJob, ShareJobs } from './jobs.ts';
+import type { ShareMethods } from '../share-protocol.ts';
+
+const allPartitions = (): Uint32Array => Uint32Array.from({ length: partitionsCount }, (_, partition) => partition);
+
+interface Sifted {
+  readonly piece: SiftedPiece;
+  readonly span: SharedSpan;
+}
+
+export class ShareService {
+  readonly #options: BackupDoorOptions;
+  readonly #singleName: string;
+  readonly #worker: PieceWorker<ShareMethods>;
+  readonly #jobs: ShareJobs;
+  /** Ids below zero keep the worker running for calls without a job. */
+  #lastHoldId = 0;
+
+  constructor(options: BackupDoorOptions, singleName: string) {
+    const { storage, clock, log } = options;
+    this.#options = options;
+    this.#singleName = singleName;
+    this.#worker = new PieceWorker('shares', storage, clock, log);
+    this.#jobs = new ShareJobs(this.#worker, clock, log);
+  }
+
+  async answer(call: MemberCall, bytes: Uint8Array): Promise<ShareMessage> {
+    if (call.kind === 'release') {
+      void this.#jobs.release(call.job);
+      return { value: null };
+    }
+    const begins = ['survey', 'total', 'make', 'receive'].includes(call.kind);
+    const job = begins ? this.#jobs.open(call.job) : this.#jobs.get(call.job);
+    const id = job.pieceId;
+    // The files of a piece that is sent may be those of live parts, which nothing must write to.
+    const isReceiving = ['receive', 'write', 'sift', 'commit'].includes(call.kind);
+    if (isReceiving ? job.resultOf('make') : call.kind === 'make' && job.resultOf('receive')) {
+      throw new TimbalaError('BACKUP_CALL_INVALID', 'a job either sends a piece or receives one');
+    }
+    if (call.kind === 'read')
+      return { value: null, bytes: await this.#worker.peer().call('read', { id, chunk: call.chunk }) };
+    if (call.kind === 'write') {
+      if (job.resultOf('sift')) throw new TimbalaError('BACKUP_CALL_INVALID', 'the piece has been checked already');
+      const copy = bytes.slice();
+      await this.#worker.peer().call('write', { id, chunk: call.chunk, bytes: copy }, [copy.buffer]);
+    }
+    return { value: await this.#step(call, job) };
+  }
+
+  async #step(call: MemberCall, job: ShareJob): Promise<unknown> {
+    const id = job.pieceId;
+    switch (call.kind) {
+      case 'survey':
+        return job.step(call.kind, () => this.#survey());
+      case 'total':
+        return job.step(call.kind, () =>
+          this.#read(call.span, (extent) => this.#worker.peer().call('total', { extent, of: call.of })),
+        );
+      case 'make':
+        return job.step(call.kind, () => this.#read(call.span, (extent) => this.#make(id, extent)));
+      case 'receive':
+        return job.step(call.kind, () =>
+          this.#worker
+            .peer()
+            .call('receive', { id, fileSizes: call.fileSizes })
+            .then(() => true),
+        );
+      case 'sift':
+        return (await job.step(call.kind, () => this.#sift(id, call.span, call.choice)))?.piece.samplesCount ?? null;
+      case 'commit':
+        return job.step(call.kind, () => this.#commit(job));
+      default:
+        return null;
+    }
+  }
+
+  async horizonMs(): Promise<number> {
+    return this.#options.member?.().horizonMs ?? (await this.#surveyStore()).horizonMs;
+  }
+
+  close(): Promise<void> {
+    this.#jobs.close();
+    return this.#worker.close();
+  }
+
+  #surveyStore(): Promise<StoreSurvey> {
+    const id = this.#worker.hold(--this.#lastHoldId);
+    return this.#worker
+      .peer()
+      .call('survey', undefined)
+      .finally(() => this.#worker.letGo(id));
+  }
+
+  /** In a cluster, retention and deletes are those of the cluster state. */
+  async #survey(): Promise<MemberSurvey> {
+    const { windows, horizonMs, deletes, areDeletesSettled } = await this.#surveyStore();
+    const member = this.#options.member?.();
+    const known = member?.deletes.map(({ id, matchers, fromMs, toMs }) => ({
+      id,
+      selectors: matchers,
+      startMs: fromMs,
+      endMs: toMs,
+    }));
+    return {
+      windows,
+      retainedFromMs: member?.horizonMs ?? horizonMs,
+      deletes: (known ?? deletes).map((each) => ({ ...each, selectors: decodeSelectors(each.selectors) })),
+      areDeletesSettled: areDeletesSettled && (member?.areDeletesSettled ?? true),
+    };
+  }
+
+  async #read<Result>(span: SharedSpan, read: (extent: PieceExtent) => Promise<Result>): Promise<Result> {
+    const member = this.#options.member?.();
+    const share = span.shares?.find((each) => each.member === (member?.name ?? this.#singleName));
+    if (span.shares && !share) throw new TimbalaError('BACKUP_CALL_INVALID', 'the plan has no share for this member');
+    const bitmap = share && Buffer.from(share.partitions, 'base64');
+    const partitions = bitmap
+      ? allPartitions().filter((partition) => holdsPartition(bitmap, partition))
+      : this.#owned();
+    const result = await read(extentOf(span, partitions));
+    member?.demandUnchanged(span.topology, share && { partitions, dropsCount: share.dropsCount });
+    return result;
+  }
+
+  #owned(): Uint32Array {
+    return this.#options.member?.().ownedPartitions() ?? allPartitions();
+  }
+
+  /** A piece is made of parts, so the head must not have samples of it. */
+  async #make(id: number, extent: PieceExtent): Promise<ReturnType<ShareMethods['make']>> {
+    const { ingester, compactor } = this.#options.storage;
+    const { headRanges } = await this.#surveyStore();
+    if (headRanges.some(({ startMs, endMs }) => startMs < extent.endMs && endMs >= extent.fromMs)) {
+      await ingester.call('flush', undefined);
+    }
+    return this.#worker
+      .peer()
+      .call('make', { id, extent, catalogVersion: await compactor.call('catalogVersion', undefined) });
+  }
+
+  async #sift(id: number, span: SharedSpan, choice: SampleChoice): Promise<Sifted> {
+    // Taken before the deletes are looked at, so that it covers none but those that were seen.
+    const tombstoneSeq = await this.#options.storage.compactor.call('tombstoneSeq', choice.seenDeletes);
+    const { deletes, areDeletesSettled } = await this.#survey();
+    if (deletes.some((each) => !choice.seenDeletes.includes(each.id))) {
+      throw new TimbalaError('RESTORE_DELETES_CHANGED', 'samples were deleted meanwhile; run the command again');
+    }
+    if (!areDeletesSettled) throw new TimbalaError('SPAN_LOST', 'a delete is on its way');
+    const { startMs, endMs, withOwnMetrics } = choice;
+    const leftOut = choice.skippedDeletes.map((each) => ({ ...each, selectors: encodeSelectors(each.selectors) }));
+    const sieve = { startMs, endMs, withOwnMetrics, leftOut, selectors: encodeSelectors(choice.selectors) };
+    this.#options.member?.().demandUnchanged(span.topology);
+    const extent = extentOf(span, this.#owned());
+    return { span, piece: await this.#worker.peer().call('sift', { id, extent, tombstoneSeq, sieve }) };
+  }
+
+  async #commit(job: ShareJob): Promise<true> {
+    const sifted = (await job.resultOf('sift')) as Sifted | undefined;
+    if (!sifted) throw new TimbalaError('BACKUP_CALL_INVALID', 'the job has nothing to commit');
+    const { piece, span } = sifted;
+    const { directories, samplesCount } = piece;
+    const member = this.#options.member?.();
+    if (piece.hasCompanions) await member?.allowCompanions();
+    member?.demandUnchanged(span.topology);
+    if (directories.length > 0) {
+      await this.#options.storage.compactor.call('commitRestored', { directories, dayStartMs: span.startMs });
+      member?.noteStored(piece.partitions);
+      this.#options.log.info('day-restored', { fromMs: span.startMs, samplesCount });
+    }
+    // A new owner may have been filled before this commit. The day is then stored again, also on it.
+    member?.demandUnchanged(span.topology);
+    return true;
+  }
+}
+
+const extentOf = ({ startMs, endMs, fromMs }: SharedSpan, partitions: Uint32Array): PieceExtent => ({
+  startMs,
+  endMs,
+  fromMs: Math.max(startMs, fromMs),
+  partitions,
+});

@@ -1,0 +1,96 @@
+// Prepares the pieces of a restore for their commit. Every member gets all of them, and keeps the chosen samples of its own partitions.
+// If that is everything, the parts are only checked. Otherwise they are merged into new ones.
+import { partitionsCount, type Steps } from '../../base/index.ts';
+import { type CheckedPiece, isOwnMetric, type Labels, valueKindLabel } from '../../model/index.ts';
+import { mergeParts, openPart, type Part, PartCaches, partitionOf, type TimeInterval } from '../part/index.ts';
+import { decodeSelectors, isSelected } from '../selectors.ts';
+import { type ArrivedPiece, checkPiece, type PieceCheckOptions, refuseOtherTime } from './piece-check.ts';
+import { ownMetrics } from './piece-totals.ts';
+import { type PieceWriterOptions, writePieceParts } from './piece-writer.ts';
+
+/** Selectors are encoded (selectors.ts). */
+export interface PieceSieve extends TimeInterval {
+  /** None: all series. */
+  readonly selectors: Uint8Array;
+  readonly withOwnMetrics: boolean;
+  readonly leftOut: readonly (TimeInterval & { readonly selectors: Uint8Array })[];
+}
+
+export interface SiftedPiece extends CheckedPiece {
+  readonly hasCompanions: boolean;
+}
+
+export interface SieveHost {
+  readonly pieceId: number;
+  /** Throws if there is no room for this many bytes. */
+  reserve(sizeBytes: number): void;
+  /** Called before each series. May throw. */
+  check(): void;
+}
+
+type Options = PieceCheckOptions & PieceWriterOptions;
+
+/** Throws PART_CORRUPT, PART_VERSION, PIECE_INVALID and the disk's errors. */
+export function* siftPiece(
+  options: Options,
+  arrived: ArrivedPiece,
+  sieve: PieceSieve,
+  host: SieveHost,
+): Steps<SiftedPiece> {
+  const { extent } = arrived;
+  const caches = new PartCaches({ bytesMax: options.cacheBytesMax });
+  const parts: Part[] = [];
+  const open = (directory: string): Part =>
+    parts[parts.push(openPart(options.disk, directory, options.kernel, caches)) - 1] as Part;
+  try {
+    const inputs = arrived.directories.map(open);
+    for (const { meta } of inputs) refuseOtherTime(meta, extent);
+    const isAll = extent.partitions.length === partitionsCount && inputs.every((part) => passesWhole(part, sieve));
+    if (isAll) return { ...(yield* checkPiece(options, arrived)), hasCompanions: inputs.some(hasCompanions) };
+    host.reserve(inputs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
+    const directories = [...arrived.directories];
+    const target = { ...host, directories, window: extent, tombstoneSeq: arrived.tombstoneSeq };
+    const samplesCount = yield* writePieceParts(options, target, chosenOf(inputs, new Set(extent.partitions), sieve));
+    const written = directories.slice(inputs.length);
+    const outputs = written.map(open);
+    const partitions = new Set(outputs.flatMap((part) => part.digests().map(({ partition }) => partition)));
+    return {
+      directories: written,
+      partitions: Uint32Array.from(partitions),
+      samplesCount,
+      hasCompanions: outputs.some(hasCompanions),
+    };
+  } finally {
+    for (const part of parts) part.close();
+  }
+}
+
+const hasCompanions = (part: Part): boolean => part.labelValues(valueKindLabel, [], undefined, 1).length > 0;
+
+function passesWhole(part: Part, { startMs, endMs, selectors, withOwnMetrics, leftOut }: PieceSieve): boolean {
+  const { minTimeMs, maxTimeMs } = part.meta;
+  const isInTime = startMs <= minTimeMs && maxTimeMs <= endMs;
+  const isUntouched = leftOut.every((each) => each.endMs < minTimeMs || each.startMs > maxTimeMs);
+  return (
+    isInTime &&
+    isUntouched &&
+    decodeSelectors(selectors).length === 0 &&
+    (withOwnMetrics || part.select(ownMetrics).length === 0)
+  );
+}
+
+function chosenOf(
+  parts: readonly Part[],
+  partitions: ReadonlySet<number>,
+  sieve: PieceSieve,
+): ReturnType<typeof mergeParts> {
+  const selectors = decodeSelectors(sieve.selectors);
+  const leftOut = sieve.leftOut.map((each) => ({ ...each, selectors: decodeSelectors(each.selectors) }));
+  const isChosen = (labels: () => Labels): boolean =>
+    (selectors.length === 0 || isSelected(selectors, labels())) && (sieve.withOwnMetrics || !isOwnMetric(labels()));
+  return mergeParts(parts, {
+    range: sieve,
+    isDropped: (fingerprint, _seq, labels) => !partitions.has(partitionOf(fingerprint)) || !isChosen(labels),
+    deletedIntervals: (_fingerprint, labels) => leftOut.filter((each) => isSelected(each.selectors, labels())),
+  });
+}

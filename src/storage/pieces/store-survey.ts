@@ -1,0 +1,68 @@
+// What backups ask about one store: where it has samples, what it has deleted, and the totals of its shares.
+import { type Digest, type PieceExtent, SampleBuffer, type StoredWindow } from '../../model/index.ts';
+import type { DeleteRuleRequest } from '../contracts.ts';
+import type { TimeInterval } from '../part/index.ts';
+import { DigestSums } from '../partitions/correction.ts';
+import { digestTotals } from '../partitions/digest-totals.ts';
+import type { Reader } from '../reader/reader.ts';
+import type { ReadControl } from '../reader/session.ts';
+import { encodeSelectors } from '../selectors.ts';
+import { isSettled, ruleIdOf } from '../tombstones.ts';
+import { catalogWindows, storedWindows } from '../windows.ts';
+import { ownMetrics } from './piece-totals.ts';
+
+const unlimited: ReadControl = { check: () => undefined, addBytes: () => undefined };
+
+export interface StoreSurvey {
+  /** Of parts and heads. Heads add nothing to the sizes. */
+  readonly windows: readonly StoredWindow[];
+  readonly headRanges: readonly TimeInterval[];
+  readonly horizonMs: number;
+  readonly deletes: readonly DeleteRuleRequest[];
+  readonly areDeletesSettled: boolean;
+}
+
+export async function surveyStore(reader: Reader, nowMs: number): Promise<StoreSurvey> {
+  const session = reader.openSession();
+  try {
+    const { catalog, horizonMs } = await session.extent();
+    const headRanges = await session.headRanges();
+    const ofHeads = headRanges.flatMap(({ startMs, endMs }) => [...catalogWindows(startMs, endMs, nowMs)]);
+    const windows = storedWindows([...catalog.parts, ...ofHeads.map((window) => ({ ...window, sizeBytes: 0 }))], nowMs);
+    const deletes = catalog.tombstones.map((each) => ({
+      id: ruleIdOf(each) || `number ${each.seq}`,
+      selectors: each.rule?.selectors ?? encodeSelectors([]),
+      startMs: each.startMs,
+      endMs: each.endMs,
+    }));
+    return { windows, headRanges, horizonMs, deletes, areDeletesSettled: catalog.tombstones.every(isSettled) };
+  } finally {
+    session.close();
+  }
+}
+
+/** Of all samples in the extent, or of those of the own metrics. Throws STORAGE_REPLAYING, PART_CORRUPT. */
+export async function totalOfExtent(reader: Reader, extent: PieceExtent, of: 'all' | 'own'): Promise<Digest> {
+  const { partitions, fromMs, endMs } = extent;
+  const total = new DigestSums();
+  if (of === 'all') {
+    for (const digest of await digestTotals(reader, partitions, fromMs, endMs)) total.add(0, digest);
+    return total.of(0);
+  }
+  const session = reader.openSession();
+  try {
+    const wanted = new Set(partitions);
+    const samples = new SampleBuffer();
+    const [selection] = await session.select([{ matchers: ownMetrics, startMs: fromMs, endMs: endMs - 1 }], unlimited);
+    for (const series of selection?.series ?? []) {
+      if (!wanted.has(reader.partitionOf(series.labels))) continue;
+      series.read(samples);
+      const sum = reader.digestOf(reader.fingerprint(series.labels), samples, 0, samples.count);
+      total.add(0, { samplesCount: samples.count, sum });
+      await reader.breathe();
+    }
+    return total.of(0);
+  } finally {
+    session.close();
+  }
+}
