@@ -12,7 +12,7 @@ const anonymousLinesPerMinuteMax = 60;
 /** The lines of one request. */
 export interface AuditEntry {
   /** The handler has read the body, and acts next. */
-  start(body: Uint8Array): void;
+  start(body: Uint8Array | undefined): void;
   /** Undefined: the handler has thrown. */
   end(answer: HttpAnswer | undefined): void;
 }
@@ -44,14 +44,15 @@ export class AuditLog {
   }
 
   /** For a request that was not allowed. Reads its body, which may contain the selectors. */
-  async refused(request: HttpRequest, user: string, answer: HttpAnswer): Promise<void> {
+  async refused(request: HttpRequest, user: string, answer: HttpAnswer, hasBinaryBody = false): Promise<void> {
     if (user === '' && !this.#takeAnonymousLine()) {
       this.#unloggedCount++;
       return;
     }
     const unlogged = this.#unloggedCount > 0 && { unloggedCount: this.#unloggedCount };
     this.#unloggedCount = 0;
-    const body = await request.readBody(textBytesMax, (bytes) => new Uint8Array(bytes)).catch(() => undefined);
+    const allocate = (bytes: number): Uint8Array => new Uint8Array(bytes);
+    const body = hasBinaryBody ? allocate(0) : await request.readBody(textBytesMax, allocate).catch(() => undefined);
     const fields = { ...requestFields(request, user, body), ...(!body && { isTruncated: true }) };
     this.#log.warn('admin-refused', { ...fields, ...answerFields(answer), ...unlogged });
   }

@@ -22,6 +22,8 @@ export interface NodeRoute extends HttpRoute {
   readonly access: Access;
   /** True if clients can ask for a trace of the request. */
   readonly isFollowed?: boolean;
+  /** True if the body is no form, so that the audit log leaves it out. */
+  readonly hasBinaryBody?: boolean;
 }
 
 export interface Rules {
@@ -58,7 +60,7 @@ export function guarded(route: NodeRoute, rules: Rules): HttpRoute {
   const answer = rules.metrics.instrument(path, async (request) => {
     const notLetIn = access === 'public' ? undefined : rules.gate?.refusal(request, access, logInPath(request, up));
     const refused = (notLetIn && (await notLetIn)) ?? refusal(request, access, rules);
-    if (access === 'admin') return audited(request, handler, refused, rules);
+    if (access === 'admin') return audited(request, route, refused, rules);
     if (refused) return refused;
     const followed = route.isFollowed ? rules.traces.follow(request, path, access === 'write') : undefined;
     const room = access === 'write' ? rules.writeRoom : rules.formRoom;
@@ -98,7 +100,7 @@ function isBetterElsewhere(access: Access, { status }: HttpAnswer, rules: Rules)
 /** `refused`: the answer for a request that must not reach the handler. */
 async function audited(
   request: HttpRequest,
-  handler: HttpHandler,
+  { handler, hasBinaryBody }: NodeRoute,
   refused: HttpAnswer | undefined,
   { audit, gate, formRoom }: Rules,
 ): Promise<HttpAnswer> {
@@ -106,10 +108,12 @@ async function audited(
   const isIdentified = gate?.isLogInOn && (!refused || refused.status === 403);
   const user = (isIdentified ? await gate.identify(request) : undefined)?.name ?? '';
   const entry = refused ? undefined : audit.open(request, user);
-  const roomed = new RoomedRequest(request, formRoom, undefined, entry?.start);
+  const roomed = new RoomedRequest(request, formRoom, undefined, (body) =>
+    entry?.start(hasBinaryBody ? undefined : body),
+  );
   let given = refused;
   try {
-    if (given) await audit.refused(roomed, user, given);
+    if (given) await audit.refused(roomed, user, given, hasBinaryBody);
     else given = await handler(roomed);
     return given;
   } finally {

@@ -32,7 +32,7 @@ const roles = z.array(z.string()).optional();
 const operation = z.strictObject({
   operationId: z.string().regex(/^[a-z]\w+$/),
   summary: z.string().min(1),
-  'x-access': z.enum(['public', 'read', 'write', 'admin']),
+  'x-access': z.enum(['public', 'read', 'write', 'backup', 'admin']),
   security: z.array(z.strictObject({ password: roles, token: roles })),
   parameters: z.array(parameter).min(1).optional(),
   requestBody: z.strictObject({ content }).optional(),

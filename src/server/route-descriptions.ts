@@ -83,6 +83,7 @@ const route = (text: string, parameters = '', others: Omit<RouteDescription, 'te
 });
 const nothing = { answerType: '' };
 const text = { answerType: 'text/plain' };
+const binary = 'application/octet-stream';
 const protobuf = 'application/x-protobuf';
 const lines = { answerType: 'application/x-ndjson' };
 const range = 'match[] start end limit partial_response';
@@ -171,7 +172,13 @@ export const routeDescriptions: Readonly<Record<string, RouteDescription>> = {
   '/api/v1/admin/tsdb/clean_tombstones': route('Removes deleted samples from the disk', '', nothing),
   '/api/v1/admin/tsdb/delete_series': route('Deletes samples', 'match[] start end', nothing),
   '/api/v1/admin/tsdb/delete_series/preview': route('What a delete would remove', 'match[] start end partial_response'),
-  '/api/v1/backup': route('Serves timbala backup, compare, restore and sync (docs/formats/backup.md)'),
-  '/api/v1/admin/restore': route('Stores what timbala restore or sync has sent (docs/formats/backup.md)'),
+  '/api/v1/backup': route('Serves timbala backup, compare, restore and sync (docs/formats/backup.md)', '', {
+    bodyType: binary,
+    answerType: binary,
+  }),
+  '/api/v1/admin/restore': route('Stores what timbala restore or sync has sent (docs/formats/backup.md)', '', {
+    bodyType: binary,
+    answerType: binary,
+  }),
   '/api/v1/admin/tsdb/snapshot': route('Copies the data of this node', 'skip_head'),
 };

@@ -74,11 +74,11 @@ const table: Readonly<Record<Access, readonly string[]>> = {
   ],
   backup: ['/api/v1/backup'],
   admin: [
-    '/api/v1/admin/restore',
     '/api/v1/admin/cluster/decommission',
     '/api/v1/admin/cluster/recommission',
     '/api/v1/admin/cluster/remove',
     '/api/v1/admin/queries/end',
+    '/api/v1/admin/restore',
     '/api/v1/admin/tsdb/clean_tombstones',
     '/api/v1/admin/tsdb/delete_series',
     '/api/v1/admin/tsdb/snapshot',
@@ -90,7 +90,7 @@ const table: Readonly<Record<Access, readonly string[]>> = {
 const interfaceFiles = new Map([['pages.json', new TextEncoder().encode('["query"]')]]);
 /** The handlers are created, but not called. */
 const routes: readonly NodeRoute[] = nodeRoutes({ flags: {}, interfaceFiles } as unknown as RouteDependencies);
-const changing = routes.filter(({ access }) => access === 'write' || access === 'admin');
+const changing = routes.filter(({ access }) => access !== 'public' && access !== 'read');
 
 interface Answer {
   readonly status: number;
@@ -137,7 +137,7 @@ test('changing routes refuse foreign pages and host names, and unknown parameter
     [/HOST_REFUSED/, { host: 'evil.example:9080', origin: 'http://evil.example:9080' }],
   ];
   try {
-    assert.equal(changing.length, 14);
+    assert.equal(changing.length, 16);
     for (const { path, methods, access } of changing) {
       for (const method of methods) {
         for (const [expected, headers] of strangers) {

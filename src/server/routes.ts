@@ -203,7 +203,14 @@ export function nodeRoutes(dependencies: RouteDependencies): NodeRoute[] {
   add('admin', ['POST', 'PUT'], '/api/v1/admin/tsdb/clean_tombstones', cleanTombstonesHandler(dependencies));
   add('admin', ['POST', 'PUT'], '/api/v1/admin/tsdb/snapshot', snapshotHandler(dependencies));
   add('backup', ['POST'], '/api/v1/backup', backupHandler(dependencies.answerBackup, false));
-  add('admin', ['POST'], '/api/v1/admin/restore', backupHandler(dependencies.answerBackup, true));
+  const restore = backupHandler(dependencies.answerBackup, true);
+  routes.push({
+    access: 'admin',
+    methods: ['POST'],
+    path: '/api/v1/admin/restore',
+    handler: restore,
+    hasBinaryBody: true,
+  });
   add('admin', ['POST'], '/api/v1/admin/cluster/decommission', decommissionHandler(dependencies.cluster));
   add('admin', ['POST'], '/api/v1/admin/cluster/recommission', recommissionHandler(dependencies.cluster));
   add('admin', ['POST'], '/api/v1/admin/cluster/remove', removeHandler(dependencies.cluster));
