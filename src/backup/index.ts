@@ -10,3 +10,4 @@ export { spanName } from './spans.ts';
 export { verifyBackup } from './verify.ts';
 export { Comparison, type DifferingDay } from './compare.ts';
 export { SampleTransfer, type TransferOptions, type TransferResult } from './transfer.ts';
+export { BackupSchedule, type BackupSettings, type ScheduleStatus } from './schedule.ts';

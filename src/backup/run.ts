@@ -37,6 +37,8 @@ export interface BackupOptions {
   readonly takesOver?: boolean;
   /** Ends the run after the present object. */
   readonly signal?: AbortSignal;
+  /** Gets the name of the backup before anything is written. */
+  readonly onNamed?: (name: string) => void;
   readonly onProgress?: (progress: BackupProgress) => void;
   /** Gets what is wrong with earlier backups. It does not hinder this one. */
   readonly warn: (text: string) => void;
@@ -77,6 +79,7 @@ class BackupRun {
 
   async run(): Promise<BackupResult> {
     const { origin, objects } = this.#options;
+    this.#options.onNamed?.(this.#name);
     await this.#begin();
     const windows = this.#facts.windows.toSorted((a, b) => b.startMs - a.startMs);
     const totalBytes = windows.reduce((sum, window) => sum + weightOf(window), 0);

@@ -167,6 +167,11 @@ export class RunningStore implements Destination {
     await this.#patiently(() => this.#ask('store-metadata', {}, metadata));
   }
 
+  /** For the schedule of the door itself. */
+  standing(): Promise<Pick<ClusterFacts, 'id' | 'rank'>> {
+    return this.#patiently(() => this.#cluster());
+  }
+
   async demandAllMembers(): Promise<void> {
     const { away } = await this.#patiently(() => this.#cluster());
     if (away.length > 0) throw this.#away('RESTORE_MEMBER_AWAY', away);

@@ -37,6 +37,8 @@ export interface ClusterFacts {
   readonly owners: readonly string[];
   readonly away: readonly string[];
   readonly copiesCount: number;
+  /** How many of the owners that have answered come before the door, in an order that all members know. */
+  readonly rank: number;
   readonly warnings: readonly string[];
 }
 

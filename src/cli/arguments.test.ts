@@ -80,7 +80,17 @@ function helpOf(line: string): string {
 
 test('each command and each action has a help of its own, however one asks for it', () => {
   const actions = ['status', 'may-stop', 'decommission', 'recommission', 'remove'].map((action) => `cluster ${action}`);
-  for (const name of ['import', 'export', 'cluster', ...actions]) {
+  for (const name of [
+    'import',
+    'export',
+    'cluster',
+    'backup',
+    'backup verify',
+    'restore',
+    'sync',
+    'compare',
+    ...actions,
+  ]) {
     const text = helpOf(`help ${name}`);
     assert.ok(text.startsWith(`Usage: timbala ${name} `) && !text.includes('--gossip-bind-addr'), text);
     for (const line of [`${name} --help`, `${name} -h`, `--help ${name}`]) assert.equal(helpOf(line), text, line);
@@ -89,7 +99,7 @@ test('each command and each action has a help of its own, however one asks for i
   assert.match(helpOf('help decommission'), /--force/);
   assert.doesNotMatch(helpOf('cluster help status'), /--wait|--force/);
   assert.equal(helpOf('help'), helpOf('--help'));
-  assert.throws(() => helpOf('help backup'), /COMMAND_INVALID: help dump; the commands are cluster, import, export/);
+  assert.throws(() => helpOf('help dump'), /COMMAND_INVALID: help dump; the commands are cluster, import, export/);
 });
 
 test('the help of a node begins with the few options that most people need, and the commands', () => {

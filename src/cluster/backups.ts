@@ -60,8 +60,9 @@ export class MemberForBackups {
     return this.#state.clusterState.clusterId;
   }
 
-  get owners(): NodeName[] {
-    return this.#state.clusterState.actives.map(({ name }) => name);
+  /** The active members, in the same order on all of them. */
+  get owners(): readonly NodeName[] {
+    return this.#state.topology.order(0);
   }
 
   get copiesCount(): number {

@@ -39,6 +39,8 @@ export interface ObjectPlace {
   readonly endpoint?: string | undefined;
   readonly region?: string | undefined;
   readonly credentialsFile?: string | undefined;
+  /** The certificate of a private authority. */
+  readonly caFile?: string | undefined;
   /** Ask the providers of AWS, also the cloud's metadata address. */
   readonly credentials?: 'aws' | undefined;
 }

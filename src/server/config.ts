@@ -34,6 +34,7 @@ export interface NodeConfig {
   readonly externalUrl: URL | undefined;
   /** Undefined: HTTP without TLS and without a log-in. */
   readonly webConfigFile: string | undefined;
+  readonly configFile: string | undefined;
   /** Regular expression of the origins whose web pages may read. */
   readonly httpCorsOrigin: string;
   /** Further host names of this node. Web pages under them may send requests that change something. */
@@ -91,6 +92,7 @@ export function parseConfig(
     httpBind,
     httpAdvertise: parse('http-advertise-addr') ?? { host: httpBind.host || hostName, port: httpBind.port },
     externalUrl: parse('web-external-url'),
+    configFile: parse('config-file'),
     webConfigFile: parse('web-config-file'),
     httpCorsOrigin: parse('http-cors-origin'),
     httpHostNames: parse('http-host-names'),

@@ -5,7 +5,16 @@
 import { type InterfaceFiles, prometheusVersion } from '../api/index.ts';
 import { errorMessage, hasCode, RpcPeer, TimbalaError, yearMs } from '../base/index.ts';
 import type { Matcher } from '../model/index.ts';
-import type { Channel, Disk, DiskLock, HttpServer, Network, ProcessUsage, WorkerHandle } from '../ports/index.ts';
+import type {
+  Channel,
+  Disk,
+  DiskLock,
+  HttpServer,
+  Network,
+  OpenObjectStore,
+  ProcessUsage,
+  WorkerHandle,
+} from '../ports/index.ts';
 import {
   encodeSelectors,
   hasRoom,
@@ -14,6 +23,7 @@ import {
   type ReplayReport,
 } from '../storage/index.ts';
 import { BackupDoor } from './backups/door.ts';
+import type { OwnBackups } from './backups/own-backups.ts';
 import type { BodyQueue } from './body-queue.ts';
 import { mayStopCheck } from './cluster/may-stop.ts';
 import type { ClusterMember } from './cluster/member.ts';
@@ -47,6 +57,9 @@ export interface NodePorts extends HttpFrontPorts {
   /** For the main thread, which touches no samples on it. Each worker opens its own. */
   readonly disk: Disk;
   readonly usage: () => ProcessUsage;
+  /** Its errors have this code; by default WEB_CONFIG. */
+  readonly readText: (path: string, code?: string) => string;
+  readonly openObjects: OpenObjectStore;
 }
 
 /** Facts about the program and the machine. */
@@ -141,6 +154,7 @@ class Node implements StartedNode {
   readonly #backups: BackupDoor;
   readonly ready: Promise<ReplayReport>;
   readonly failed: Promise<never>;
+  #ownBackups: OwnBackups | undefined;
   #front: HttpFront | undefined;
   #member: ClusterMember | undefined;
   #replay: ReplayReport | undefined;
@@ -302,6 +316,13 @@ class Node implements StartedNode {
     this.#member.failed.catch((error: unknown) => this.#memberFailed.reject(error));
   }
 
+  async #openOwnBackups(): Promise<void> {
+    const { configFile } = this.#config;
+    if (configFile === undefined) return;
+    const { OwnBackups: Backups } = await import('./backups/own-backups.ts');
+    this.#ownBackups = new Backups(configFile, this.#ports, this.#backups, () => this.#isReady);
+  }
+
   async reloadKeys(): Promise<void> {
     const keys = this.#ports.gossipKeys();
     await this.#member?.setGossipKeys(keys);
@@ -324,6 +345,7 @@ class Node implements StartedNode {
       nameInCluster: () => this.#member?.name,
     });
     this.#front = front;
+    await this.#openOwnBackups();
     await this.#openMember();
     // Both answer once they have opened their files. If they can't, the node must not open its port.
     await this.#ingester.peer.call('status', undefined);
@@ -414,6 +436,7 @@ class Node implements StartedNode {
       ingester,
       compactor: compactor?.status,
       replay: this.#replay,
+      backups: this.#ownBackups?.status(),
       usage: this.#ports.usage(),
       isReady: this.#isReady,
       queriesActiveCount: this.#queries.activeCount,
@@ -446,6 +469,7 @@ class Node implements StartedNode {
       ingester,
       // A cluster without a time limit reports 0.
       retention: { timeMs: timeMs === 0 ? undefined : timeMs, sizeBytes: retention.sizeBytes },
+      backups: this.#ownBackups?.status(),
       isMember: this.#config.cluster !== undefined,
     });
   }
@@ -509,6 +533,7 @@ class Node implements StartedNode {
   async close(): Promise<void> {
     this.#isClosing = true;
     this.#selfScrape.stop();
+    this.#ownBackups?.stop();
     await this.#front?.close(closeGraceMs);
     await this.#queue.room.idle();
     await Promise.all([this.#otlp.close(), this.#queries.close(), this.#backups.close()]);

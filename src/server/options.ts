@@ -284,6 +284,13 @@ export const options = {
     defaultText: '',
     help: "users and certificates of the HTTP API, in the format of Prometheus's web configuration file; read again when it changes",
   },
+  'config-file': {
+    group: 'usual',
+    schema: optionalPath,
+    placeholder: 'FILE',
+    defaultText: '',
+    help: 'YAML with the schedule of backups, in the section timbala.backup; read again when it changes',
+  },
   'http-cors-origin': {
     group: 'http',
     schema: z.string().transform(parseOriginPattern),

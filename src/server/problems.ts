@@ -42,6 +42,7 @@ export function problemsOf(sources: ProblemSources): Problem[] {
     ...disk(sources),
     ...damage(sources),
     ...memory(sources),
+    ...backups(sources),
     ...sources.clusterEvents.flatMap(({ level, what, remedy }) =>
       level === 'info' ? [] : { level, what, remedy: remedy ?? 'See the page Cluster for the progress.' },
     ),
@@ -61,6 +62,18 @@ function readiness({ isReady, hindrance, storage, replay }: ProblemSources): Pro
         ? 'The node is not ready: it replays the WAL of earlier runs, and answers no queries yet.'
         : `The node is not ready: ${hindrance ?? 'it is not an active member of its cluster'}.`,
       remedy: isReplaying ? 'Wait: it takes seconds to minutes.' : 'See the page Cluster for the reason.',
+    },
+  ];
+}
+
+function backups({ storage }: ProblemSources): Problem[] {
+  const failure = storage?.backups?.failure;
+  if (!failure) return [];
+  return [
+    {
+      level: 'warning',
+      what: `A backup has failed: ${failure}.`,
+      remedy: 'Remove the cause. The node tries again by itself.',
     },
   ];
 }

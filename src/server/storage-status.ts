@@ -1,5 +1,6 @@
 // The answer of GET /api/v1/status/storage (docs/api.md): the store of this node, from figures that its threads hold in
 // memory.
+import type { ScheduleStatus } from '../backup/index.ts';
 import {
   type DeleteInForce,
   type CompactorReport,
@@ -42,6 +43,8 @@ export interface StorageStatusPage {
   readonly forecast: DiskForecast;
   /** The part that is being written. */
   readonly work: CompactorWork | null;
+  /** Null unless the node makes backups by itself. */
+  readonly backups: ScheduleStatus | null;
   readonly deletesCount: number;
   readonly deletes: readonly DeleteInForce[];
 }
@@ -52,6 +55,7 @@ export interface StorageSources {
   readonly compactor: CompactorReport;
   readonly ingester: IngesterStatus;
   readonly retention: { readonly timeMs: number | undefined; readonly sizeBytes: number | undefined };
+  readonly backups?: ScheduleStatus | undefined;
   /** True in a cluster, where the limit by size is only this node's contribution to the common limit. */
   readonly isMember: boolean;
 }
@@ -92,6 +96,7 @@ export function storageStatusPage(sources: StorageSources): StorageStatusPage {
       sizeLeftBytes: sizeBytes === undefined || isMember ? undefined : sizeBytes - status.partsBytes,
     }),
     work: work ?? null,
+    backups: sources.backups ?? null,
     deletesCount: status.tombstonesCount,
     deletes: usage.deletes,
   };

@@ -7,6 +7,7 @@ import {
   NodeAesGcm,
   NodeHashes,
   NodeNetwork,
+  openObjectStore,
   readText,
   SystemClock,
   SystemRandom,
@@ -102,7 +103,8 @@ export async function startTestNode(
       gossipKeys: () => [],
       hashes: new NodeHashes(),
       client: new FetchClient(),
-      readText: (path) => readText(path, 'WEB_CONFIG'),
+      readText: (path, code = 'WEB_CONFIG') => readText(path, code),
+      openObjects: openObjectStore,
       usage: () => ({ cpuSeconds: 1.5, residentBytes: 1000 }),
     },
     {

@@ -6,7 +6,7 @@
 import { z } from 'zod';
 import { hourMs, minuteMs, secondMs } from '../../base/index.ts';
 import type { HttpTls } from '../../ports/index.ts';
-import { ConfigFile } from './config-file.ts';
+import { ConfigFile } from '../config-files/config-file.ts';
 
 /** The permissions of a user or a token. `admin` includes the others. `write` adds samples, but can't read any. */
 export type Role = 'read' | 'write' | 'backup' | 'admin';
@@ -177,7 +177,7 @@ type FileConfig = z.output<typeof fileSchema>;
  * the errors of `readNamed`.
  */
 export function parseWebConfig(yaml: string, path: string, readNamed: (path: string) => string): WebConfig {
-  const file = new ConfigFile(yaml, path);
+  const file = new ConfigFile(yaml, path, 'WEB_CONFIG');
   const parsed = fileSchema.safeParse(withoutEmpty(file.content, '') ?? {});
   if (!parsed.success) {
     const [issue] = parsed.error.issues;

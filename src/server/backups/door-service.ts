@@ -102,21 +102,15 @@ export class DoorService {
     const nowMs = this.#options.clock.nowMs();
     const member = this.#options.member?.();
     if (!member) {
-      const alone = { heard: [singleName], owners: [singleName], away: [], copiesCount: 1 };
+      const alone = { heard: [singleName], owners: [singleName], away: [], copiesCount: 1, rank: 0 };
       return { id: this.#singleId(), nowMs, topology: '', warnings: [], ...alone };
     }
     const { topology, heard, warnings } = await member.plan(nowMs, nowMs);
-    const { id, owners, copiesCount } = member;
-    return {
-      id,
-      nowMs,
-      topology,
-      heard,
-      owners,
-      away: owners.filter((name) => !heard.includes(name)),
-      copiesCount,
-      warnings,
-    };
+    const { id, owners, copiesCount, name } = member;
+    const living = owners.filter((owner) => heard.includes(owner));
+    const away = owners.filter((owner) => !heard.includes(owner));
+    const rank = living.includes(name) ? living.indexOf(name) : living.length;
+    return { id, nowMs, topology, heard, owners, away, copiesCount, rank, warnings };
   }
 
   async #plan({ startMs, endMs }: PieceWindow): Promise<SpanPlan> {

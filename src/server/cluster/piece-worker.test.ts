@@ -6,6 +6,7 @@ import { minuteMs, RpcPeer } from '../../base/index.ts';
 import { createInlineChannel, type Log, type Workers } from '../../ports/index.ts';
 import type { StorageStart } from '../roles/index.ts';
 import { PieceWorker } from './piece-worker.ts';
+import { pieceFilesOf } from './store.ts';
 
 function stage() {
   const events: string[] = [];
@@ -37,7 +38,7 @@ function stage() {
   void new RpcPeer(there, { connectReader: () => readersCount++, disconnectReader: () => readersCount-- });
   const clock = new SimClock(0);
   const storage = { ingester: new RpcPeer(createInlineChannel()[0]), compactor: new RpcPeer(here), workers };
-  const { files } = new PieceWorker({ ...storage, start: {} as StorageStart }, clock, log);
+  const files = pieceFilesOf(new PieceWorker('pieces', { ...storage, start: {} as StorageStart }, clock, log));
   return { files, clock, events, readersCount: () => readersCount, die: () => die(new Error('out of memory')) };
 }
 

@@ -77,7 +77,7 @@ export async function openReplicaStore(
   }
 }
 
-function pieceFilesOf(worker: PieceWorker<PieceMethods>): ReplicaPieceFiles {
+export function pieceFilesOf(worker: PieceWorker<PieceMethods>): ReplicaPieceFiles {
   const files = connectPieceFiles(() => worker.peer());
   return {
     ...files,

@@ -1,5 +1,6 @@
 // The metrics of a node. The main thread counts its HTTP requests. The ingester and the compactor return plain figures
 // at each collection, so that they do not depend on metrics.
+import type { ScheduleStatus } from '../../backup/index.ts';
 import { secondMs } from '../../base/index.ts';
 import type { Clock, HttpHandler, ProcessUsage } from '../../ports/index.ts';
 import {
@@ -9,8 +10,9 @@ import {
   writeRejectionReasons,
 } from '../../storage/index.ts';
 import { otlpRefusalReasons } from '../../wire/index.ts';
+import { backupFamilies } from './backup-metrics.ts';
 import { type ClusterCollected, clusterFamilies } from './cluster-metrics.ts';
-import { type Histogram, type Metric, type MetricFamily, type MetricType, Registry } from './registry.ts';
+import { type Histogram, type Metric, type MetricFamily, Registry, single } from './registry.ts';
 
 // Cover everything from a cached status page to a query at its time limit.
 const requestSecondsBounds = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30, 60, 120];
@@ -22,6 +24,8 @@ export interface CollectedStatus {
   readonly ingester: IngesterStatus | undefined;
   readonly compactor: CompactorStatus | undefined;
   readonly replay: ReplayReport | undefined;
+  /** Undefined unless the node makes backups by itself. */
+  readonly backups?: ScheduleStatus | undefined;
   readonly usage: ProcessUsage;
   readonly isReady: boolean;
   readonly queriesActiveCount: number;
@@ -94,13 +98,14 @@ export class NodeMetrics {
   }
 
   families(collected: CollectedStatus): MetricFamily[] {
-    const { cluster, ingester, compactor, replay } = collected;
+    const { cluster, ingester, compactor, replay, backups } = collected;
     return [
       ...this.#registry.families(),
       ...this.#mainFamilies(collected),
       ...(ingester ? ingesterFamilies(ingester) : []),
       ...(compactor ? compactorFamilies(compactor) : []),
       ...(replay ? replayFamilies(replay) : []),
+      ...(backups ? backupFamilies(backups) : []),
       ...(cluster ? clusterFamilies(cluster) : []),
     ];
   }
@@ -134,10 +139,6 @@ export class NodeMetrics {
       ),
     ];
   }
-}
-
-function single(name: string, type: MetricType, help: string, value: number): MetricFamily {
-  return { name, type, help, samples: [{ suffix: '', labels: [], value }] };
 }
 
 /** A time in ms as Unix seconds. Without a time, the family has no series. */

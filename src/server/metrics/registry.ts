@@ -135,3 +135,8 @@ export class Registry {
     return [...this.#members.values()].map((member) => member.family());
   }
 }
+
+/** A family with one sample, which has no labels. */
+export function single(name: string, type: MetricType, help: string, value: number): MetricFamily {
+  return { name, type, help, samples: [{ suffix: '', labels: [], value }] };
+}

@@ -6,6 +6,7 @@ import { shortNumber } from '../../base/numbers.ts';
 import { roughSpan } from '../../base/spans.ts';
 import { formatTime, zoneName } from '../../base/time.ts';
 import { FailureNotice, Notice } from '../../parts/notice.tsx';
+import { Backups } from './backups.tsx';
 import { DeletesInForce } from './deletes.tsx';
 import type { DiskForecast, StorageStatus, Work } from './storage-status.ts';
 import { WindowTable } from './windows.tsx';
@@ -51,6 +52,10 @@ function Store({ status }: { readonly status: StorageStatus }) {
       <section class="storage-section">
         <h2>Under way</h2>
         <UnderWay work={work} nowMs={nowMs} isReplaying={head.isReplaying} />
+      </section>
+      <section class="storage-section">
+        <h2>Backups</h2>
+        <Backups backups={status.backups} nowMs={nowMs} />
       </section>
       <section class="storage-section">
         <h2>By time</h2>

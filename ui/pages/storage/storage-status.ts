@@ -39,6 +39,15 @@ export interface Delete {
   readonly partsBytes: number;
 }
 
+export interface BackupsStatus {
+  readonly place: string | null;
+  readonly everyMs: number;
+  readonly last: { readonly name: string; readonly beganMs: number; readonly sizeBytes: number } | null;
+  readonly nextMs: number;
+  readonly progress: { readonly share: number; readonly writtenBytes: number; readonly span: string } | null;
+  readonly failure: string | null;
+}
+
 export interface StorageStatus {
   readonly instance: string;
   readonly nowMs: number;
@@ -65,6 +74,7 @@ export interface StorageStatus {
   };
   readonly forecast: DiskForecast;
   readonly work: Work | null;
+  readonly backups: BackupsStatus | null;
   readonly deletesCount: number;
   readonly deletes: readonly Delete[];
 }

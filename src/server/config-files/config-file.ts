@@ -1,4 +1,4 @@
-// The web configuration file as YAML: its values, and errors that name a line. Scalars are read as text, so that a user
+// A configuration file as YAML: its values, and errors that name a line. Scalars are read as text, so that a user
 // can have the name 123 or yes. `null` and `~` say that a value is not set. A value that was left out is an empty text.
 import { type Document, isMap, isScalar, LineCounter, parseDocument, type ScalarTag, visit } from 'yaml';
 import { errorMessage, TimbalaError } from '../../base/index.ts';
@@ -14,11 +14,13 @@ const writtenNull: ScalarTag = {
 export class ConfigFile {
   readonly content: unknown;
   readonly #path: string;
+  readonly #code: string;
   readonly #lines = new LineCounter();
   readonly #document: Document;
 
-  /** Throws WEB_CONFIG. */
-  constructor(yaml: string, path: string) {
+  /** Its errors have this code. */
+  constructor(yaml: string, path: string, code: string) {
+    this.#code = code;
     this.#path = path;
     const options = { schema: 'failsafe', customTags: [writtenNull], merge: true, lineCounter: this.#lines };
     this.#document = parseDocument(yaml, options);
@@ -43,7 +45,7 @@ export class ConfigFile {
     return at.reduce((value, name) => (value as Record<string, unknown> | undefined)?.[name], this.content);
   }
 
-  /** A WEB_CONFIG error, with the line of the innermost of these entries that is in the file. */
+  /** An error with the line of the innermost of these entries that is in the file. */
   mistake(at: readonly string[], what: string): TimbalaError {
     let node: unknown = this.#document.contents;
     let offset: number | undefined;
@@ -58,6 +60,6 @@ export class ConfigFile {
   }
 
   #error(line: number | undefined, what: string): TimbalaError {
-    return new TimbalaError('WEB_CONFIG', `${this.#path}${line === undefined ? '' : `, line ${line}`}: ${what}`);
+    return new TimbalaError(this.#code, `${this.#path}${line === undefined ? '' : `, line ${line}`}: ${what}`);
   }
 }
