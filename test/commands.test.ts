@@ -38,6 +38,20 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
       'timbala --data-directory=/var/lib/timbala --peers=10.1.0.1',
     ].map((beginning) => [beginning, ['test/e2e/copies.long.test.ts', `command('${beginning}')`]]),
   ),
+  ...Object.fromEntries(
+    [
+      'timbala backup --to=/mnt/backups/timbala --http-addr',
+      'timbala backup list ',
+      'timbala backup prune ',
+      'timbala backup verify ',
+      'timbala restore --from=/mnt/backups/timbala --http-addr',
+      'timbala compare /mnt/',
+      "timbala restore --from=/mnt/backups/timbala 'node_load1",
+      'timbala sync ',
+      'timbala compare site-a',
+      'timbala backup --to=/mnt/backups/timbala --take-over',
+    ].map((beginning) => [beginning, ['test/commands-of-backups.test.ts', beginning]]),
+  ),
   'vmagent -promscrape.config=vmagent.yaml': ['test/e2e/senders.test.ts', "page: 'vmagent.md'"],
 };
 
@@ -46,6 +60,7 @@ const unproved: Readonly<Record<string, string>> = {
   'npm install --global': 'changes the machine; test/install/main.ts installs the same package into a folder',
   'cp deploy/timbala.service /etc/systemd/system/':
     'changes the machine; test/deploy.test.ts lets systemd check the unit',
+  'timbala backup --to=s3:': 'needs an S3 server; test/commands-of-backups.test.ts saves to a directory',
   'systemctl ': 'needs a running systemd',
   'docker ': 'needs a container engine; test/install/main.ts builds the image without one, and checks compose.yaml',
   'kubectl ': 'needs a Kubernetes cluster; test/install/main.ts checks kubernetes.yaml',
