@@ -132,6 +132,7 @@ test('an import has a directory or a file, and external labels', () => {
   assert.deepEqual(rest, {
     kind: 'import',
     path: 'data',
+    bucket: undefined,
     httpAddress: 'https://node:9080',
     labels: [
       ['a', 'b=c'],

@@ -7,6 +7,7 @@ import {
   type TextReading,
   timeUnits,
 } from '../import/index.ts';
+import type { ObjectPlace } from '../ports/index.ts';
 import {
   commandHelp,
   CommandOptions,
@@ -14,13 +15,16 @@ import {
   httpAddressVariable,
   type OptionTable,
 } from './command-options.ts';
+import { objectOptions, objectPlace } from './object-options.ts';
 import { timeOption } from './time-option.ts';
 
 /** Brings samples into a running node. */
 export interface ImportCommand {
   readonly kind: 'import';
-  /** The data directory of a Prometheus, or a text file. `-` is standard input. */
+  /** The data directory of a Prometheus, a bucket, or a text file. `-` is standard input. */
   readonly path: string;
+  /** Defined if `path` is a URL. */
+  readonly bucket: ObjectPlace | undefined;
   readonly httpAddress: string;
   readonly labels: readonly (readonly [name: string, value: string])[];
   /** Skips blocks up to this one, because an earlier import has sent them. */
@@ -32,13 +36,14 @@ export interface ImportCommand {
 }
 
 export const importUsage =
-  'timbala import DIRECTORY|FILE|- [--label=NAME=VALUE]… [--http-addr=HOST:PORT] [--dry-run] [OPTION]…';
+  'timbala import DIRECTORY|s3://BUCKET/PREFIX|FILE|- [--label=NAME=VALUE]… [--http-addr=HOST:PORT] [--dry-run] [OPTION]…';
 
 const table: OptionTable = {
   label: ['NAME=VALUE', 'adds the label to each series that does not have it; repeat the option for each'],
   'http-addr': httpAddressOption,
   'dry-run': ['', 'reads and checks everything, and sends nothing'],
-  after: ['BLOCK', 'continues an interrupted import of a directory after this block'],
+  after: ['BLOCK', 'continues an interrupted import of a directory or a bucket after this block'],
+  ...objectOptions,
   format: [textFormatNames.join('|'), 'format of a text file, if its name and its first line do not show it'],
   encoding: ['NAME', 'encoding of text that is not UTF-8, such as windows-1252'],
   time: ['TIME', 'time of samples without one, as on a page of metrics: now, or such as 2024-01-31T13:00:00Z'],
@@ -59,7 +64,7 @@ const table: OptionTable = {
 const importHelp = (): string =>
   commandHelp(
     importUsage,
-    'Sends old samples to a running node: the data directory of a Prometheus, a bucket of Thanos or Mimir in a directory,\n' +
+    'Sends old samples to a running node: the data directory of a Prometheus, a bucket of Thanos or Mimir,\n' +
       'or a text file (OpenMetrics, JSON, CSV).\n' +
       'See docs/operating/importing.md.',
     table,
@@ -83,6 +88,7 @@ export function parseImportCommand(
   return {
     kind: 'import',
     path,
+    bucket: /^\w+:\/\//.test(path) ? objectPlace(path, options) : undefined,
     httpAddress: options.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080'),
     labels,
     after: options.one('after') ?? '',

@@ -3,10 +3,12 @@ import assert from 'node:assert/strict';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { SimObjectStore } from '../../sim/object-store.ts';
 import { removeDirectory, temporaryDirectory } from '../../test/support/processes.ts';
 import { PrometheusApi } from '../../test/support/prometheus-api.ts';
-import { errorMessage, hourMs, secondMs } from '../base/index.ts';
+import { errorMessage, hourMs, secondMs, TimbalaError } from '../base/index.ts';
 import { readWhole } from '../import/file-window.ts';
+import { BucketSource, directorySource } from '../import/index.ts';
 import {
   compressions,
   downsampledChunk,
@@ -14,6 +16,7 @@ import {
   headChunksFile,
   putBlock,
   putFile,
+  upload,
   type TestBlock,
   type TestSample,
   walRecords,
@@ -36,6 +39,8 @@ class Source {
   readonly directory = temporaryDirectory('import');
   readonly disk = new NodeDisk(this.directory);
   readonly api: PrometheusApi;
+  /** If it is set, the import reads this instead, in pages so small that most entries cross a border. */
+  bucket: SimObjectStore | undefined;
   /** Called with each text that the command prints. */
   onText: (text: string) => void = () => {};
 
@@ -60,6 +65,24 @@ class Source {
     return putBlock(this.disk, { startMs, endMs, series: [[load, floatChunk(at(from))]], ...more });
   }
 
+  async moveToBucket(): Promise<SimObjectStore> {
+    this.bucket = new SimObjectStore(new SystemClock());
+    await upload(this.disk, this.bucket);
+    return this.bucket;
+  }
+
+  /** A bucket with the same files must give the same plan, counts and losses. */
+  async assertSameInBucket(): Promise<void> {
+    const dryRun = async (): Promise<string> => {
+      const output = await this.import('--dry-run').catch(errorMessage);
+      // Times, remedies and the words for a missing file differ.
+      return output.replaceAll(/; \d+ ?%.*|\. (?:Copy it again|If it is being).*|DISK_NOT_FOUND.*/g, '');
+    };
+    const expected = await dryRun();
+    await this.moveToBucket();
+    assert.equal(await dryRun(), expected);
+  }
+
   segment(path: string, ...records: Uint8Array[]): void {
     putFile(this.disk, path, walSegment(records));
   }
@@ -79,7 +102,7 @@ class Source {
         isTerminal: false,
         tell,
         print: tell,
-        disk: this.disk,
+        source: this.bucket ? new BucketSource(this.bucket, 64) : directorySource(this.disk),
       });
     } catch (cause) {
       throw new Error(output + errorMessage(cause), { cause });
@@ -279,6 +302,8 @@ test('each incomplete or damaged block is named, and all others are imported', a
     return true;
   });
   assert.deepEqual(await source.stored(), ['20 21']);
+  disk.removeTree(harmed[3] as string);
+  await source.assertSameInBucket();
 });
 
 test('samples that the node skips make the import fail', async (t) => {
@@ -344,6 +369,7 @@ test('the tenants of a Mimir stay apart, without what is deleted, merged or half
     /BLOCK_INCOMPLETE: bank\/\w+ was left out: its file chunks\/000001 is missing or cut/,
   );
   assert.equal((await source.stored())[0], '__tenant_id__=bank 6');
+  await source.assertSameInBucket();
 });
 
 test('a downsampled block gives only the times that no finer block has', async (t) => {
@@ -372,4 +398,43 @@ test('a downsampled block gives only the times that no finer block has', async (
     new RegExp(`downsampled to 60 min\n.*finer blocks cover its time: ${needless}\n.*sum ÷ count`, 's'),
   );
   assert.deepEqual([await source.stored(), await source.stored('orders_total')], [['1 102 200'], ['1001 1102']]);
+  await source.assertSameInBucket();
+});
+
+test('a bucket that stops answering ends the import without a report of damage, and --after continues it', async (t) => {
+  const source = await Source.start(t);
+  const [first, second] = [source.block(0, 10), source.block(10, 20), source.block(20, 30)];
+  const bucket = await source.moveToBucket();
+  bucket.onOperation = ({ key }) => {
+    if (key === `${second}/chunks/000001`) throw new TimbalaError('OBJECTS_FAILED', 'no answer');
+  };
+  await assert.rejects(source.import(), new RegExp(`IMPORT_INTERRUPTED: OBJECTS_FAILED: no answer.*--after=${first}$`));
+  bucket.onOperation = ({ kind }) => assert.ok(kind === 'get' || kind === 'list');
+  assert.match(await source.import(`--after=${first}`), /Imported: 2 samples in 2 blocks/);
+  assert.deepEqual(await source.stored(), ['0 10 20']);
+});
+
+test('a compactor may merge the blocks of a bucket while the import runs', async (t) => {
+  const source = await Source.start(t);
+  const [first, second] = [source.block(0, 10), source.block(10, 20)];
+  const bucket = await source.moveToBucket();
+  source.block(0, 20, { series: [[load, floatChunk(at(0, 10))]], meta: { compaction: { sources: [first, second] } } });
+  bucket.onOperation = async ({ key }) => {
+    if (key !== `${second}/chunks/000001`) return;
+    bucket.onOperation = () => undefined;
+    bucket.objects.clear();
+    for (const block of [first, second]) source.disk.removeTree(block);
+    await upload(source.disk, bucket);
+  };
+  await source.import();
+  assert.deepEqual(await source.stored(), ['0 10']);
+});
+
+test('a WAL in a bucket is named as missing, and an empty object that stands for a folder is none', async (t) => {
+  const source = await Source.start(t);
+  const block = source.block(0, 10);
+  source.segment('wal/00000000', series(1, load), floats(1, at(20)));
+  const bucket = await source.moveToBucket();
+  for (const key of ['', `${block}/`, 'empty/']) await bucket.put(key, new Uint8Array());
+  await assert.rejects(source.import(), /in part: 1 sample.*wal was left out: a WAL is read only from a directory/s);
 });

@@ -1,4 +1,4 @@
-// `timbala import DIRECTORY`: sends the samples of a Prometheus, or of a bucket of Thanos or Mimir, to a running node.
+// `timbala import DIRECTORY|s3://…`: sends the samples of a Prometheus, or of a bucket of Thanos or Mimir, to a running node.
 // The command succeeds only if the node has stored every sample that the source shows. It goes on after damage, and
 // names all that is missing at its end.
 import { errorMessage, TimbalaError } from '../base/index.ts';
@@ -7,6 +7,7 @@ import {
   importBlock,
   importHead,
   type ImportPlan,
+  type ImportSource,
   planImport,
   type PlannedBlock,
   type PlannedHead,
@@ -15,26 +16,31 @@ import {
   type SentCounts,
 } from '../import/index.ts';
 import { requestHttp } from '../node/index.ts';
-import type { Disk } from '../ports/index.ts';
 import { type AskedNode, nodeAt } from './asked-node.ts';
 import type { ImportCommand } from './import-arguments.ts';
 import { inFolder, planText, timeText } from './import-plan.ts';
 import { count, Progress, type ProgressPorts, type ProgressState } from './progress.ts';
 import { demandNode, writeToNode } from './write-to-node.ts';
 
+const walInBucket = 'a WAL is read only from a directory';
+
 export interface ImportPorts extends ProgressPorts {
-  /** The directory to import. */
-  readonly disk: Disk;
+  readonly source: ImportSource;
   /** Prints the result of the command. */
   readonly print: (text: string) => void;
 }
 
-/** Throws IMPORT_NOTHING, IMPORT_REFUSED, IMPORT_INTERRUPTED, IMPORT_INCOMPLETE, and the errors of the disk. */
+/** Throws IMPORT_NOTHING, IMPORT_REFUSED, IMPORT_INTERRUPTED, IMPORT_INCOMPLETE, and the errors of the source. */
 export async function runImportCommand(command: ImportCommand, ports: ImportPorts): Promise<void> {
   const { path, labels, isDryRun } = command;
-  if (!ports.disk.exists('')) throw new TimbalaError('IMPORT_NOTHING', `${path} does not exist`);
+  const { source } = ports;
+  await source.refresh();
+  if (!source.tree.exists('')) throw new TimbalaError('IMPORT_NOTHING', `${path} does not exist`);
   const node = nodeAt(command.httpAddress);
-  const planWith = (replicaLabels: readonly string[]): ImportPlan => planImport(ports.disk, { labels, replicaLabels });
+  const planWith = (replicaLabels: readonly string[]): ImportPlan => {
+    const plan = planImport(source.tree, { labels, replicaLabels });
+    return source.disk ? plan : withoutHeads(plan);
+  };
   let plan = planWith([]);
   demandSamples(plan, path);
   // Finds a wrong address at once, instead of after minutes of attempts.
@@ -42,7 +48,15 @@ export async function runImportCommand(command: ImportCommand, ports: ImportPort
   const replicaLabels = isDryRun || plan.replicaLabels.size === 0 ? [] : await replicaLabelsOf(node);
   if (replicaLabels.length > 0) plan = planWith(replicaLabels);
   const send: SendWrite = isDryRun ? async () => 0 : (body, version) => writeToNode(node, body, ports.clock, version);
-  await new DirectoryImport(command, plan, send, ports).run(() => planWith(replicaLabels));
+  await new SourceImport(command, plan, send, ports).run(() => planWith(replicaLabels));
+}
+
+function withoutHeads(plan: ImportPlan): ImportPlan {
+  const unread = plan.heads.map(({ folder }) => ({
+    directory: folder === '' ? 'wal' : `${folder}/wal`,
+    reason: walInBucket,
+  }));
+  return { ...plan, heads: [], incomplete: [...plan.incomplete, ...unread] };
 }
 
 function demandSamples(plan: ImportPlan, path: string): void {
@@ -50,7 +64,7 @@ function demandSamples(plan: ImportPlan, path: string): void {
   const what =
     plan.hidden.length > 0
       ? `has nothing to import. ${planText(plan, path).trimEnd()}`
-      : 'has neither blocks nor a WAL. Name the directory of --storage.tsdb.path, or a copy of a bucket of Thanos or Mimir';
+      : 'has neither blocks nor a WAL. Name the directory of --storage.tsdb.path, or a bucket of Thanos or Mimir';
   throw new TimbalaError('IMPORT_NOTHING', `${path} ${what}`);
 }
 
@@ -65,7 +79,7 @@ async function replicaLabelsOf({ url, headers }: AskedNode): Promise<string[]> {
   }
 }
 
-class DirectoryImport {
+class SourceImport {
   readonly #command: ImportCommand;
   readonly #plan: ImportPlan;
   readonly #send: SendWrite;
@@ -99,21 +113,27 @@ class DirectoryImport {
     this.#ports = ports;
     this.#progress = new Progress(ports);
     this.#last = after;
+    const remedy = ports.source.disk
+      ? 'Copy it again. If the original is the same, its upload or removal never finished: move it away'
+      : 'If it is being uploaded, import it later. Otherwise its upload or removal never finished: move it away';
     this.#losses = plan.incomplete.map(
       ({ directory, reason }) =>
-        `BLOCK_INCOMPLETE: ${directory || path} was left out: ${reason}. Copy it again. If the original is the same, ` +
-        'its upload or removal never finished: move it away',
+        `BLOCK_INCOMPLETE: ${directory || path} was left out: ${reason}. ` +
+        (reason === walInBucket ? 'Copy the folder above it to a disk, and import that' : remedy),
     );
   }
 
-  /** `planAgain`: makes the plan for the directory as it is then. */
+  /** `planAgain`: makes the plan for the source as it is then. */
   async run(planAgain: () => ImportPlan): Promise<void> {
     this.#ports.tell(planText({ ...this.#plan, blocks: this.#blocks }, this.#command.path));
+    const { source } = this.#ports;
     const opened = new Map<string, HeadFiles>();
     try {
       await this.#sendBlocks();
       // The WALs are opened first: what a Prometheus has removed from them by then is in the blocks of the new plan.
-      for (const { folder } of this.#plan.heads) opened.set(folder, HeadFiles.open(this.#ports.disk, folder));
+      for (const { folder } of this.#plan.heads)
+        if (source.disk) opened.set(folder, HeadFiles.open(source.disk, folder));
+      await source.refresh();
       const later = planAgain();
       this.#blocks.push(...this.#newBlocks(later));
       await this.#sendBlocks();
@@ -149,7 +169,7 @@ class DirectoryImport {
     this.#work.all = this.#blocks.reduce((sum, { meta }) => sum + meta.samplesCount, 0);
     for (const block of this.#blocks.slice(this.#totals.blocksCount)) {
       const { id, directory, minTimeMs, maxTimeMs } = block.meta;
-      const imported = await importBlock(this.#ports.disk, block, this.#sending());
+      const imported = await importBlock(this.#ports.source, block, this.#sending());
       const { samplesCount, damage, failure, replacedNames } = imported;
       this.#add(imported);
       this.#totals.blocksCount++;
@@ -160,7 +180,7 @@ class DirectoryImport {
         damage.first,
         failure,
       ].filter(Boolean);
-      if (lost.length > 0 && !this.#ports.disk.exists(directory)) this.#vanished.push(block);
+      if (lost.length > 0 && (await this.#ports.source.isRemoved(directory))) this.#vanished.push(block);
       else this.#noteRead(block);
       if (lost.length > 0 && this.#vanished.at(-1) !== block) {
         this.#losses.push(`block ${directory || id}: ${lost.join('. ')}. Import another copy of this block`);

@@ -174,13 +174,16 @@ const progressPorts = (): ProgressPorts => ({
 });
 
 async function runImport(importCommand: ImportCommand): Promise<void> {
-  const [{ runTextImport }, { runImportCommand }] = await Promise.all([
+  const [{ runTextImport }, { runImportCommand }, { BucketSource, directorySource }] = await Promise.all([
     import('./import-text.ts'),
     import('./import.ts'),
+    import('../import/index.ts'),
   ]);
-  const file = openInputFile(importCommand.path);
+  const { path, bucket } = importCommand;
+  const file = bucket ? undefined : openInputFile(path);
   if (file) return await runTextImport(importCommand, { ...progressPorts(), print, file });
-  await runImportCommand(importCommand, { ...progressPorts(), print, disk: new NodeDisk(importCommand.path) });
+  const source = bucket ? new BucketSource(await openObjectStore(bucket, 'read')) : directorySource(new NodeDisk(path));
+  await runImportCommand(importCommand, { ...progressPorts(), print, source });
 }
 
 async function runBackups(backupCommand: BackupCommand): Promise<void> {

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { SimDisk } from '../../sim/disk.ts';
 import { hourMs, SeededRandom } from '../base/index.ts';
+import { directorySource } from '../import/index.ts';
 import { sampleLine } from '../import/text/test-import.ts';
 import { isStaleMarker, Labels, SampleBuffer } from '../model/index.ts';
 import { countingHistograms } from '../model/test-histograms.ts';
@@ -154,7 +155,7 @@ async function transfer(from: TestNode, to: TestNode, format: string): Promise<s
   async function* chunks(): AsyncGenerator<Uint8Array> {
     yield Buffer.from(written);
   }
-  if (format === 'tsdb') await runImportCommand(importing, { ...ports, disk });
+  if (format === 'tsdb') await runImportCommand(importing, { ...ports, source: directorySource(disk) });
   else
     await runTextImport(importing, {
       ...ports,

@@ -2,7 +2,7 @@
 // the chunks of each series. Prometheus's repository describes the format in tsdb/docs/format/index.md.
 import { ByteReader, TimbalaError } from '../base/index.ts';
 import { crc32c } from '../wire/index.ts';
-import type { FileWindow } from './file-window.ts';
+import { entryBytesMax, type SourceFile } from './file-window.ts';
 
 const magic = 0xbaaad700;
 const version = 2;
@@ -28,7 +28,7 @@ export interface BlockSeries {
 }
 
 export class BlockIndex {
-  readonly #file: FileWindow;
+  readonly #file: SourceFile;
   readonly #symbols: Uint8Array;
   /** Symbol i is at `symbols[starts[i], ends[i])`. */
   readonly #starts: Uint32Array;
@@ -37,8 +37,8 @@ export class BlockIndex {
   readonly #seriesEnd: number;
 
   /** The caller closes the file. Throws BLOCK_CORRUPT, BLOCK_VERSION. */
-  constructor(file: FileWindow) {
-    this.#file = file;
+  static async open(file: SourceFile): Promise<BlockIndex> {
+    await file.load(0, 5);
     const header = bigEndian(file.at(0, 5));
     if (header.getUint32(0) !== magic) throw file.corrupt(0, 'this is not the index of a Prometheus block');
     if (header.getUint8(4) !== version) {
@@ -49,17 +49,26 @@ export class BlockIndex {
       );
     }
     const tocStart = Math.max(0, file.sizeBytes - tocBytes);
-    const toc = checked(file, tocStart, tocBytes - checksumBytes);
+    const toc = await checked(file, tocStart, tocBytes - checksumBytes);
     const sections = Array.from({ length: 6 }, (_, i) => Number(bigEndian(toc).getBigUint64(8 * i)));
     const [symbolsStart = 0, seriesStart = 0] = sections;
-    this.#seriesStart = seriesStart;
     // The series end where the next section begins.
-    this.#seriesEnd = Math.min(tocStart, ...sections.filter((start) => start > seriesStart));
+    const seriesEnd = Math.min(tocStart, ...sections.filter((start) => start > seriesStart));
+    await file.load(symbolsStart, 4);
     const symbolsBytes = bigEndian(file.at(symbolsStart, 4)).getUint32(0);
     if (symbolsBytes < 4) throw file.corrupt(symbolsStart, 'the symbols are missing');
-    this.#symbols = checked(file, symbolsStart + 4, symbolsBytes).slice();
-    const count = bigEndian(this.#symbols).getUint32(0);
+    const symbols = (await checked(file, symbolsStart + 4, symbolsBytes)).slice();
+    const count = bigEndian(symbols).getUint32(0);
     if (count > symbolsBytes) throw file.corrupt(symbolsStart, `${count} symbols in ${symbolsBytes} bytes`);
+    return new BlockIndex(file, symbols, seriesStart, seriesEnd);
+  }
+
+  private constructor(file: SourceFile, symbols: Uint8Array, seriesStart: number, seriesEnd: number) {
+    this.#file = file;
+    this.#symbols = symbols;
+    this.#seriesStart = seriesStart;
+    this.#seriesEnd = seriesEnd;
+    const count = bigEndian(symbols).getUint32(0);
     this.#starts = new Uint32Array(count);
     this.#ends = new Uint32Array(count);
     const reader = new ByteReader(this.#symbols, 4);
@@ -78,13 +87,15 @@ export class BlockIndex {
     return this.#symbols.subarray(start, this.#ends[index]);
   }
 
-  *series(): Generator<BlockSeries> {
+  async *series(): AsyncGenerator<BlockSeries> {
     let at = this.#seriesStart;
     while (at < this.#seriesEnd) {
+      await this.#file.load(at, uvarintBytesMax);
       const head = new ByteReader(this.#file.upTo(at, uvarintBytesMax));
       const length = head.uvarint();
+      if (length > entryBytesMax) throw this.#file.corrupt(at, `a series claims to have ${length} bytes`);
       // The space between sections is filled with zeros.
-      if (length > 0) yield this.#parse(at, checked(this.#file, at + head.position, length));
+      if (length > 0) yield this.#parse(at, await checked(this.#file, at + head.position, length));
       const end = length > 0 ? at + head.position + length + checksumBytes : at + 1;
       at = Math.ceil(end / seriesAlignment) * seriesAlignment;
     }
@@ -113,7 +124,8 @@ export class BlockIndex {
 }
 
 /** A view of the bytes at `offset`, after a check of the checksum that follows them. */
-function checked(file: FileWindow, offset: number, count: number): Uint8Array {
+async function checked(file: SourceFile, offset: number, count: number): Promise<Uint8Array> {
+  await file.load(offset, count + checksumBytes);
   const bytes = file.at(offset, count + checksumBytes);
   const contents = bytes.subarray(0, count);
   if (bigEndian(bytes).getUint32(count) !== crc32c(contents)) throw file.corrupt(offset, 'the checksum is wrong');

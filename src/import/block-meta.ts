@@ -1,8 +1,7 @@
 // What the directory of a block says about it: `meta.json` with the additions of Thanos and Mimir, and marks.
 import { hasCode } from '../base/index.ts';
-import type { Disk } from '../ports/index.ts';
 import { inputProblem } from './damage.ts';
-import { join, readWhole } from './file-window.ts';
+import { join, readWhole, type SourceTree } from './file-window.ts';
 import type { LabelPairs } from './source-labels.ts';
 
 export interface BlockMeta {
@@ -39,28 +38,28 @@ const blockName = /(?:^|\/)(?:([0-7][0-9A-HJKMNP-TV-Z]{25})(\.tmp)?|[^/]+(\.tmp-
 export const isNamedAsBlock = (directory: string): boolean => blockName.test(directory);
 
 /** Undefined: `directory` is no block. `folder`: the directory above it, if that belongs to the import. */
-export function examineBlock(disk: Disk, directory: string, folder?: string): FoundBlock | undefined {
+export function examineBlock(tree: SourceTree, directory: string, folder?: string): FoundBlock | undefined {
   const [name, id, ...endings] = blockName.exec(directory) ?? [];
   const hidden = (reason: string): FoundBlock => ({ state: 'hidden', directory, reason });
   if (endings.some(Boolean)) return hidden('a temporary directory, whose samples are elsewhere');
   try {
-    const names = new Set(disk.list(directory).map((entry) => entry.name));
+    const names = new Set(tree.list(directory).map((entry) => entry.name));
     const missing = ['meta.json', 'index', 'chunks'].filter((each) => !names.has(each));
     if (name === undefined && missing.length > 1) return undefined;
     // Mimir has a copy of each mark in the folder of the tenant.
     const marks = folder === undefined ? [] : [`${id}-deletion-mark.json`, 'tenant-deletion-mark.json'];
-    if (names.has('deletion-mark.json') || marks.some((mark) => disk.exists(join(folder ?? '', `markers/${mark}`)))) {
+    if (names.has('deletion-mark.json') || marks.some((mark) => tree.exists(join(folder ?? '', `markers/${mark}`)))) {
       return hidden('marked for deletion');
     }
     const incomplete = { state: 'incomplete', directory, reason: `it lacks ${missing.join(', ')}` } as const;
     if (!names.has('meta.json')) return incomplete;
-    const described = parseMeta(directory, readWhole(disk, join(directory, 'meta.json')));
+    const described = parseMeta(directory, readWhole(tree, join(directory, 'meta.json')));
     if (!described) return { ...incomplete, reason: 'its meta.json is cut off or damaged' };
     const { meta, isDeletable, files } = described;
     if (isDeletable) return hidden('all its samples are deleted');
     // A copy from an object store has no empty directories.
     if (missing.some((each) => each === 'index' || meta.samplesCount > 0)) return { ...incomplete, meta };
-    const short = files.find((file) => sizeOf(disk, join(directory, file.rel_path)) < (file.size_bytes ?? 0));
+    const short = files.find((file) => sizeOf(tree, join(directory, file.rel_path)) < (file.size_bytes ?? 0));
     if (short) return { ...incomplete, meta, reason: `its file ${short.rel_path} is missing or cut off` };
     return { state: 'whole', directory, meta };
   } catch (error) {
@@ -68,9 +67,9 @@ export function examineBlock(disk: Disk, directory: string, folder?: string): Fo
   }
 }
 
-function sizeOf(disk: Disk, path: string): number {
+function sizeOf(tree: SourceTree, path: string): number {
   try {
-    const file = disk.open(path, 'read');
+    const file = tree.open(path, 'read');
     const sizeBytes = file.sizeBytes();
     file.close();
     return sizeBytes;

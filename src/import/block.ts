@@ -1,47 +1,54 @@
 // Reads the samples of a block: a directory with an index, chunks, and perhaps tombstones.
 import { ByteReader } from '../base/index.ts';
 import { metricNameLabel, type SampleBuffer } from '../model/index.ts';
-import type { Disk } from '../ports/index.ts';
 import { crc32c } from '../wire/index.ts';
-import { BlockIndex, type BlockSeries, type ChunkPlace } from './block-index.ts';
+import { BlockIndex, type BlockSeries } from './block-index.ts';
 import type { BlockMeta } from './block-meta.ts';
 import { ChunkDecoder, type ImportedHistogram, removeRanges } from './chunk-samples.ts';
 import { Damage, inputProblem } from './damage.ts';
 import { counterSuffixes, DownsampledDecoder, downsampledEncoding } from './downsampled.ts';
-import { FileWindow, join } from './file-window.ts';
+import { entryBytesMax, join, type SourceFile } from './file-window.ts';
 import type { RawLabel } from './source-labels.ts';
+import type { ImportSource } from './source.ts';
 import type { SourceRange } from './time-ranges.ts';
 import { readTombstones } from './tombstones.ts';
 
 /** The length and the encoding before the data of a chunk. */
 const chunkHeadBytesMax = 6;
 const checksumBytes = 4;
+/** Chunks lie in the order of their series, so earlier files are not needed again. Each open one takes memory. */
+const segmentsMax = 2;
 const utf8 = new TextDecoder();
 
 export class Block {
   readonly index: BlockIndex;
   /** Chunks that could not be read. */
   readonly damage = new Damage();
-  readonly #disk: Disk;
+  readonly #source: ImportSource;
   readonly #meta: BlockMeta;
   readonly #deleted: ReadonlyMap<number, readonly SourceRange[]>;
-  readonly #indexFile: FileWindow;
-  readonly #segments = new Map<number, FileWindow>();
+  readonly #indexFile: SourceFile;
+  readonly #segments = new Map<number, SourceFile>();
   readonly #decoder = new ChunkDecoder();
   readonly #downsampled = new DownsampledDecoder();
 
-  /** Throws BLOCK_CORRUPT, BLOCK_VERSION, and the errors of the disk. */
-  constructor(disk: Disk, meta: BlockMeta) {
-    this.#disk = disk;
-    this.#meta = meta;
-    this.#deleted = readTombstones(disk, join(meta.directory, 'tombstones'));
-    this.#indexFile = new FileWindow(disk, join(meta.directory, 'index'));
+  /** Throws BLOCK_CORRUPT, BLOCK_VERSION, and the errors of the source. */
+  static async open(source: ImportSource, meta: BlockMeta): Promise<Block> {
+    const indexFile = source.openFile(join(meta.directory, 'index'));
     try {
-      this.index = new BlockIndex(this.#indexFile);
+      return new Block(source, meta, indexFile, await BlockIndex.open(indexFile));
     } catch (error) {
-      this.close();
+      indexFile.close();
       throw error;
     }
+  }
+
+  private constructor(source: ImportSource, meta: BlockMeta, indexFile: SourceFile, index: BlockIndex) {
+    this.#source = source;
+    this.#meta = meta;
+    this.#deleted = readTombstones(source.tree, join(meta.directory, 'tombstones'));
+    this.#indexFile = indexFile;
+    this.index = index;
   }
 
   labelsOf({ labels: symbols }: BlockSeries): RawLabel[] {
@@ -56,12 +63,19 @@ export class Block {
    * Reads the floats of a series, with all stale markers, into `into`, and returns its native histograms. Deleted
    * samples are left out.
    */
-  read(series: BlockSeries, into: SampleBuffer): readonly ImportedHistogram[] {
+  async read(series: BlockSeries, into: SampleBuffer): Promise<readonly ImportedHistogram[]> {
     into.clear();
     const histograms: ImportedHistogram[] = [];
-    for (const place of series.chunks) {
+    for (const { segment, offset } of series.chunks) {
       try {
-        histograms.push(...this.#readChunk(series, place, into));
+        const file = this.#segment(segment);
+        // Nearly every chunk is loaded already, and an await for each would cost time.
+        const loadingHead = file.load(offset, chunkHeadBytesMax);
+        if (loadingHead) await loadingHead;
+        const { start, length } = chunkExtent(file, offset);
+        const loading = file.load(start, length);
+        if (loading) await loading;
+        histograms.push(...this.#decode(series, file, offset, file.at(start, length), into));
       } catch (error) {
         this.damage.add(inputProblem(error));
       }
@@ -69,14 +83,15 @@ export class Block {
     return removeRanges(into, histograms, this.#deleted.get(series.ref) ?? []);
   }
 
-  #readChunk(series: BlockSeries, { segment, offset }: ChunkPlace, into: SampleBuffer): readonly ImportedHistogram[] {
-    const file = this.#segment(segment);
-    const head = new ByteReader(file.upTo(offset, chunkHeadBytesMax));
-    if (head.remaining < chunkHeadBytesMax) throw file.corrupt(offset, 'the file ends before this chunk');
-    const length = head.uvarint();
-    const bytes = file.at(offset + head.position, 1 + length + checksumBytes);
-    const contents = bytes.subarray(0, 1 + length);
-    const checksum = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1 + length);
+  #decode(
+    series: BlockSeries,
+    file: SourceFile,
+    offset: number,
+    bytes: Uint8Array,
+    into: SampleBuffer,
+  ): readonly ImportedHistogram[] {
+    const contents = bytes.subarray(0, -checksumBytes);
+    const checksum = new DataView(bytes.buffer, bytes.byteOffset).getUint32(contents.length);
     if (checksum !== crc32c(contents)) throw file.corrupt(offset, 'the checksum of a chunk is wrong');
     const [encoding, data] = [contents[0] as number, contents.subarray(1)];
     try {
@@ -92,12 +107,17 @@ export class Block {
     return counterSuffixes.some((suffix) => metric.endsWith(suffix));
   }
 
-  #segment(number: number): FileWindow {
+  #segment(number: number): SourceFile {
     let file = this.#segments.get(number);
     if (!file) {
       const name = String(number + 1).padStart(6, '0');
-      file = new FileWindow(this.#disk, join(this.#meta.directory, `chunks/${name}`));
+      file = this.#source.openFile(join(this.#meta.directory, `chunks/${name}`));
       this.#segments.set(number, file);
+      for (const [oldest, other] of this.#segments) {
+        if (this.#segments.size <= segmentsMax) break;
+        other.close();
+        this.#segments.delete(oldest);
+      }
     }
     return file;
   }
@@ -106,4 +126,13 @@ export class Block {
     this.#indexFile.close();
     for (const file of this.#segments.values()) file.close();
   }
+}
+
+/** Where the encoding, the data and the checksum of the chunk at `offset` are. */
+function chunkExtent(file: SourceFile, offset: number): { readonly start: number; readonly length: number } {
+  const head = new ByteReader(file.upTo(offset, chunkHeadBytesMax));
+  if (head.remaining < chunkHeadBytesMax) throw file.corrupt(offset, 'the file ends before this chunk');
+  const dataBytes = head.uvarint();
+  if (dataBytes > entryBytesMax) throw file.corrupt(offset, `a chunk claims to have ${dataBytes} bytes`);
+  return { start: offset + head.position, length: 1 + dataBytes + checksumBytes };
 }

@@ -11,8 +11,11 @@ export class Damage {
   }
 }
 
-/** The message of an error that bad input has caused. Throws any other error again: it is a fault of the program. */
+/**
+ * The message of an error that bad input has caused. Throws any other error again: it is a fault of the program, or a
+ * bucket that does not answer.
+ */
 export function inputProblem(error: unknown): string {
-  if (error instanceof TimbalaError) return error.message;
+  if (error instanceof TimbalaError && !error.code.startsWith('OBJECTS_')) return error.message;
   throw error;
 }

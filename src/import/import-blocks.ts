@@ -1,15 +1,15 @@
 // Sends the samples of a block to a node.
 import { TimbalaError } from '../base/index.ts';
 import { SampleBuffer } from '../model/index.ts';
-import type { Disk } from '../ports/index.ts';
 import { Block } from './block.ts';
 import { removeRanges } from './chunk-samples.ts';
 import { Damage } from './damage.ts';
 import type { PlannedBlock } from './plan.ts';
 import { type Sending, type SentCounts, SeriesSender } from './series-sender.ts';
 import { SeriesLabeller } from './source-labels.ts';
+import type { ImportSource } from './source.ts';
 
-/** Errors of reading. All others are of sending, and end the import. */
+/** Errors of damaged or missing files. All others are of sending or of a bucket, and end the import. */
 const readingCodes = /^(?:BLOCK|DECODE|DISK)_/;
 
 export interface ImportedBlock extends SentCounts {
@@ -21,8 +21,12 @@ export interface ImportedBlock extends SentCounts {
   readonly replacedNames: ReadonlySet<string>;
 }
 
-/** Sends all that can be read. Throws the errors of `send`. */
-export async function importBlock(disk: Disk, planned: PlannedBlock, sending: Sending): Promise<ImportedBlock> {
+/** Sends all that can be read. Throws the errors of `send` and of a bucket. */
+export async function importBlock(
+  source: ImportSource,
+  planned: PlannedBlock,
+  sending: Sending,
+): Promise<ImportedBlock> {
   const { meta, labels, covered } = planned;
   const sender = new SeriesSender(sending);
   const labeller = new SeriesLabeller(labels);
@@ -30,11 +34,11 @@ export async function importBlock(disk: Disk, planned: PlannedBlock, sending: Se
   let block: Block | undefined;
   let failure: string | undefined;
   try {
-    block = new Block(disk, meta);
+    block = await Block.open(source, meta);
     let seriesCount = 0;
-    for (const series of block.index.series()) {
+    for await (const series of block.index.series()) {
       seriesCount++;
-      const histograms = removeRanges(floats, block.read(series, floats), covered);
+      const histograms = removeRanges(floats, await block.read(series, floats), covered);
       if (floats.count + histograms.length === 0) continue;
       const labelFields = labeller.encode(block.labelsOf(series));
       await sender.addFloats(labelFields, floats, 0, floats.count);

@@ -1,3 +1,4 @@
+export { BucketSource } from './bucket-source.ts';
 export { counterSuffixes } from './downsampled.ts';
 export { HeadFiles } from './head/files.ts';
 export { importHead } from './head/import-head.ts';
@@ -12,6 +13,7 @@ export {
 } from './plan.ts';
 export type { SendWrite } from './requests.ts';
 export type { Sending, SentCounts } from './series-sender.ts';
+export { directorySource, type ImportSource } from './source.ts';
 export { letterCases } from './text/csv-header.ts';
 export { type ImportedText, importText, textFormatNames, type TextReading } from './text/import-text.ts';
 export { decimalSigns } from './text/decimals.ts';

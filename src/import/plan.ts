@@ -1,8 +1,8 @@
 // Decides what an import of a directory sends, and with which labels: what Prometheus, Thanos or Mimir would show of it.
 // It reads only the descriptions of blocks.
 import { secondMs } from '../base/index.ts';
-import type { Disk } from '../ports/index.ts';
 import type { BlockMeta } from './block-meta.ts';
+import type { SourceTree } from './file-window.ts';
 import { findFolders, type SourceFolder } from './folders.ts';
 import type { LabelPairs, SourceLabels } from './source-labels.ts';
 import { subtractRanges, type SourceRange } from './time-ranges.ts';
@@ -54,8 +54,8 @@ export interface ImportPlan {
   readonly replicaLabels: ReadonlyMap<string, boolean>;
 }
 
-export function planImport(disk: Disk, options: ImportChoices): ImportPlan {
-  const folders = findFolders(disk);
+export function planImport(tree: SourceTree, options: ImportChoices): ImportPlan {
+  const folders = findFolders(tree);
   const tenants = tenantsOf(folders);
   const blocks: PlannedBlock[] = [];
   const heads: PlannedHead[] = [];

@@ -3,11 +3,11 @@ import { zstdCompressSync } from 'node:zlib';
 import { ByteWriter } from '../base/index.ts';
 import { BlockWriter } from '../export/tsdb/block-writer.ts';
 import { SampleBuffer } from '../model/index.ts';
-import type { Disk } from '../ports/index.ts';
+import type { Disk, ObjectStore } from '../ports/index.ts';
 import { crc32c, wrapSnappy } from '../wire/index.ts';
 import { FloatChunkEncoder, type PrometheusChunk } from '../wire/prometheus-chunks/index.ts';
-import type { BlockMeta } from './block-meta.ts';
-import { readWhole } from './file-window.ts';
+import { type BlockMeta, isNamedAsBlock } from './block-meta.ts';
+import { join, readWhole } from './file-window.ts';
 import { planImport } from './plan.ts';
 
 export type TestSample = readonly [timeMs: number, value: number];
@@ -23,6 +23,15 @@ export function putFile(disk: Disk, path: string, contents: Uint8Array | string)
   const file = disk.open(path, 'create');
   file.write(Buffer.from(contents), 0);
   file.close();
+}
+
+/** Copies all files of a folder and below it. A link is taken for a folder if it is named like a block. */
+export async function upload(disk: Disk, objects: ObjectStore, folder = ''): Promise<void> {
+  for (const { name, isDirectory } of disk.list(folder)) {
+    const path = join(folder, name);
+    if (isDirectory || isNamedAsBlock(name)) await upload(disk, objects, path);
+    else await objects.put(path, readWhole(disk, path));
+  }
 }
 
 function makeFolders(disk: Disk, path: string): void {

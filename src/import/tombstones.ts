@@ -1,9 +1,8 @@
 // Reads the file `tombstones` of a Prometheus block, which contains the deleted ranges of its series. Prometheus's
 // repository describes the format in tsdb/docs/format/tombstones.md.
 import { TimbalaError } from '../base/index.ts';
-import type { Disk } from '../ports/index.ts';
 import { crc32c } from '../wire/index.ts';
-import { readWhole } from './file-window.ts';
+import { readWhole, type SourceTree } from './file-window.ts';
 import { RecordReader } from './record-reader.ts';
 import type { SourceRange } from './time-ranges.ts';
 
@@ -12,10 +11,10 @@ const headerBytes = 5;
 const checksumBytes = 4;
 
 /** Deleted ranges by the `ref` of the series. Throws BLOCK_CORRUPT. */
-export function readTombstones(disk: Disk, path: string): Map<number, SourceRange[]> {
+export function readTombstones(tree: SourceTree, path: string): Map<number, SourceRange[]> {
   const deleted = new Map<number, SourceRange[]>();
-  if (!disk.exists(path)) return deleted;
-  const bytes = readWhole(disk, path);
+  if (!tree.exists(path)) return deleted;
+  const bytes = readWhole(tree, path);
   try {
     const view = new DataView(bytes.buffer);
     if (view.getUint32(0) !== magic) throw new Error('it does not begin as tombstones do');

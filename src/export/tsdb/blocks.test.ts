@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { SimDisk } from '../../../sim/disk.ts';
 import { hourMs, TimbalaError } from '../../base/index.ts';
 import { Block } from '../../import/block.ts';
+import { directorySource } from '../../import/source.ts';
 import { findBlocks } from '../../import/test-sources.ts';
 import { SampleBuffer } from '../../model/index.ts';
 import type { StreamedSeries } from '../../wire/index.ts';
@@ -63,14 +64,14 @@ test('blocks have the series, labels and samples that were written', async () =>
   assert.deepEqual(others, []);
   assert.ok(meta);
   assert.deepEqual([meta.minTimeMs, meta.maxTimeMs, meta.seriesCount], [2 * hourMs, 4 * hourMs, names.length]);
-  const block = new Block(disk, meta);
+  const block = await Block.open(directorySource(disk), meta);
   const samples = new SampleBuffer();
   const found: string[] = [];
-  for (const series of block.index.series()) {
+  for await (const series of block.index.series()) {
     const labels = series.labels.map((symbol) => Buffer.from(block.index.symbol(symbol)).toString());
     const name = labels[3] as string;
     assert.deepEqual(labels, labelsOf(name));
-    block.read(series, samples);
+    await block.read(series, samples);
     const { count, timestampsMs, values } = expected.get(name) as SampleBuffer;
     assert.deepEqual(samples.timestampsMs.slice(0, samples.count), timestampsMs.slice(0, count));
     assert.deepEqual(samples.values.slice(0, samples.count), values.slice(0, count));
@@ -120,10 +121,10 @@ test('a range that a node can not return at once is read in parts and combined',
   const [meta] = findBlocks(disk);
   assert.ok(meta);
   assert.deepEqual([meta.seriesCount, meta.samplesCount], [2, 2 * 4 * 200]);
-  const block = new Block(disk, meta);
+  const block = await Block.open(directorySource(disk), meta);
   const samples = new SampleBuffer();
-  for (const series of block.index.series()) {
-    block.read(series, samples);
+  for await (const series of block.index.series()) {
+    await block.read(series, samples);
     const { timestampsMs, count } = samples;
     assert.equal(count, 800);
     assert.ok(timestampsMs.subarray(1, count).every((timeMs, i) => timeMs > (timestampsMs[i] as number)));

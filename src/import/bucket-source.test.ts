@@ -1,0 +1,95 @@
+// Counts the requests and the bytes with which blocks are read from a bucket. src/cli/import.test.ts has whole imports.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimDisk } from '../../sim/disk.ts';
+import { SimObjectStore } from '../../sim/object-store.ts';
+import type { ObjectRange } from '../ports/index.ts';
+import { BucketSource } from './bucket-source.ts';
+import { importBlock } from './import-blocks.ts';
+import { planImport } from './plan.ts';
+import { directorySource, type ImportSource } from './source.ts';
+import { floatChunk, putBlock, type TestSample, upload } from './test-sources.ts';
+
+const pageBytes = 4096;
+
+class CountingStore extends SimObjectStore {
+  readonly requests: { readonly key: string; readonly sizeBytes: number }[] = [];
+
+  override async get(key: string, range?: ObjectRange): Promise<Uint8Array> {
+    const request = { key, sizeBytes: 0 };
+    this.requests.push(request);
+    const bytes = await super.get(key, range);
+    request.sizeBytes = bytes.length;
+    return bytes;
+  }
+
+  requestsFor(ending: string): number[] {
+    return this.requests.filter(({ key }) => key.endsWith(ending)).map(({ sizeBytes }) => sizeBytes);
+  }
+}
+
+async function oneBlock() {
+  const disk = new SimDisk();
+  const samples = (seed: number) => Array.from({ length: 20 }, (_, i): TestSample => [1000 * i, Math.sin(seed + i)]);
+  const series = Array.from(
+    { length: 1000 },
+    (_, i) => [{ __name__: 'load', id: String(1000 + i) }, floatChunk(samples(i))] as const,
+  );
+  const block = putBlock(disk, { startMs: 0, endMs: 20_000, series });
+  const store = new CountingStore({ nowMs: () => 0 });
+  await upload(disk, store);
+  const source = new BucketSource(store, pageBytes);
+  await source.refresh();
+  const sizeOf = (name: string): number => store.objects.get(`${block}/${name}`)?.bytes.length ?? 0;
+  return { disk, block, store, source, sizeOf };
+}
+
+async function importOnly(source: ImportSource) {
+  const [planned] = planImport(source.tree, { labels: [], replicaLabels: [] }).blocks;
+  assert.ok(planned);
+  const bodies: Uint8Array[] = [];
+  const send = async (body: Uint8Array): Promise<number> => {
+    bodies.push(body.slice());
+    return 0;
+  };
+  return { ...(await importBlock(source, planned, { send })), bodies };
+}
+
+test('a block gives the requests that it gives on a disk, and each page of its chunks is fetched once', async () => {
+  const { disk, store, source, sizeOf } = await oneBlock();
+  const imported = await importOnly(source);
+  assert.equal(imported.samplesCount, 20_000);
+  assert.deepEqual(imported, await importOnly(directorySource(disk)));
+
+  const chunks = store.requestsFor('chunks/000001');
+  assert.ok(chunks.length > 30);
+  assert.equal(chunks.length, Math.ceil(sizeOf('chunks/000001') / pageBytes));
+  assert.equal(
+    chunks.reduce((sum, each) => sum + each),
+    sizeOf('chunks/000001'),
+  );
+  assert.ok(store.requestsFor('index').length * pageBytes < sizeOf('index'), 'the postings are not read');
+  assert.ok(store.requests.every(({ sizeBytes }) => sizeBytes <= pageBytes));
+});
+
+test('a second listing fetches only the descriptions that have changed', async () => {
+  const { block, store, source } = await oneBlock();
+  await source.refresh();
+  assert.equal(store.requestsFor('meta.json').length, 1);
+  await store.put(`${block}/meta.json`, Buffer.from('{'));
+  await source.refresh();
+  assert.equal(planImport(source.tree, { labels: [], replicaLabels: [] }).incomplete.length, 1);
+});
+
+test('chunks that were removed or cut off after the listing are damage, and cause no request each', async () => {
+  for (const isRemoved of [true, false]) {
+    const { block, store, source, sizeOf } = await oneBlock();
+    const pagesCount = Math.ceil(sizeOf('chunks/000001') / pageBytes);
+    if (isRemoved) await store.remove(`${block}/chunks/000001`);
+    else await store.put(`${block}/chunks/000001`, new Uint8Array(100));
+    const { damage } = await importOnly(source);
+    assert.equal(damage.count, 1000);
+    assert.match(damage.first, isRemoved ? /is not in the bucket/ : /has become shorter/);
+    assert.equal(store.requestsFor('chunks/000001').length, pagesCount);
+  }
+});
