@@ -1,6 +1,13 @@
 // An object store in memory, whose operations a test can delay and fail.
 import { TimbalaError } from '../src/base/index.ts';
-import type { Clock, ObjectRange, ObjectStore, StoredObject } from '../src/ports/index.ts';
+import {
+  checkObjectKey,
+  checkObjectPrefix,
+  type Clock,
+  type ObjectRange,
+  type ObjectStore,
+  type StoredObject,
+} from '../src/ports/index.ts';
 
 export interface ObjectOperation {
   readonly kind: 'put' | 'get' | 'list' | 'remove';
@@ -58,6 +65,7 @@ export class SimObjectStore implements ObjectStore {
   }
 
   async #run<Result>(kind: ObjectOperation['kind'], key: string, operate: () => Result): Promise<Result> {
+    (kind === 'list' ? checkObjectPrefix : checkObjectKey)(this.place, key);
     await this.onOperation({ kind, key, when: 'before' });
     const result = operate();
     await this.onOperation({ kind, key, when: 'after' });

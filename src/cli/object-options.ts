@@ -7,6 +7,10 @@ export const objectOptions: OptionTable = {
   's3-region': ['NAME', 'by default AWS_REGION, or us-east-1'],
   's3-credentials-file': ['FILE', 'has the keys; by default they are AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'],
   's3-credentials': ['aws', 'gets the keys as the tools of AWS do, also from the role of the machine or the pod'],
+  's3-ca-file': [
+    'FILE',
+    'the certificate of the authority that has signed that of the server; by default AWS_CA_BUNDLE',
+  ],
 };
 
 /** Throws COMMAND_INVALID. */
@@ -16,6 +20,7 @@ export function objectPlace(url: string, options: CommandOptions): ObjectPlace {
     endpoint: options.one('s3-endpoint'),
     region: options.one('s3-region'),
     credentialsFile: options.one('s3-credentials-file'),
+    caFile: options.one('s3-ca-file'),
     credentials: options.choice('s3-credentials', ['aws']),
   };
 }

@@ -1,9 +1,32 @@
-// Opens the ObjectStore that an operator has named.
-import { TimbalaError } from '../base/index.ts';
+// Opens the ObjectStore that an operator has named. No error repeats an address that it refuses: it may hold a secret.
+import { fileURLToPath } from 'node:url';
+import { errorMessage, TimbalaError } from '../base/index.ts';
 import type { OpenObjectStore } from '../ports/index.ts';
 import { DirectoryObjects } from './directory-objects.ts';
 
-export const openObjectStore: OpenObjectStore = async ({ url }) => {
-  if (url.includes('://')) throw new TimbalaError('OBJECTS_INVALID', 'only a directory can hold objects');
-  return new DirectoryObjects(url);
+export const openObjectStore: OpenObjectStore = async (place, use) => {
+  if (!/^s3:\/\//i.test(place.url)) return await DirectoryObjects.open(directoryOf(place.url), use);
+  // Most nodes have no bucket, and do not need the memory of this code.
+  const { S3Objects } = await import('./s3/s3-objects.ts');
+  return await S3Objects.open(place, process.env);
 };
+
+function directoryOf(url: string): string {
+  const refuse = (reason: string): TimbalaError =>
+    new TimbalaError(
+      'OBJECTS_INVALID',
+      `${reason}; write a directory or s3://BUCKET/PREFIX, and name the server of a bucket as its endpoint`,
+    );
+  if (url.trim() === '') throw refuse('the address of the objects is empty');
+  if (/^file:\//i.test(url)) {
+    try {
+      return fileURLToPath(url);
+    } catch (error) {
+      throw refuse(`the address is not of the form file:///PATH (${errorMessage(error)})`);
+    }
+  }
+  // A mistyped address of a bucket must not become a directory on the local disk.
+  const beginning = /^\s*(?:s3:\/*|s3\/\/|[a-z][a-z\d+]+:\/+)/i.exec(url)?.[0];
+  if (beginning !== undefined) throw refuse(`an address that begins with "${beginning}" can't hold objects`);
+  return url;
+}

@@ -25,6 +25,7 @@ export type {
   StreamListener,
 } from './network.ts';
 export type { ObjectPlace, ObjectRange, ObjectStore, OpenObjectStore, StoredObject } from './object-store.ts';
+export { checkObjectKey, checkObjectPrefix, isObjectKey } from './object-store.ts';
 export type { ProcessUsage } from './process.ts';
 export type { Random } from './random.ts';
 export type { Channel, WorkerHandle, Workers } from './workers.ts';

@@ -6,6 +6,8 @@
 // Implementations repeat what may pass, within deadlines. Their errors name the place, the key and a remedy, and never
 // a secret: OBJECT_NOT_FOUND; OBJECTS_DENIED (wrong keys, no permission); OBJECTS_MISSING (no such bucket);
 // OBJECTS_FULL; OBJECTS_FAILED (anything else). After an error, a `put` or `remove` may still have happened.
+// OBJECTS_INVALID is a mistake in the settings, or a text that is no key.
+import { assert, TimbalaError } from '../base/index.ts';
 
 export interface StoredObject {
   readonly key: string;
@@ -34,8 +36,9 @@ export interface ObjectStore {
 
 /** A place for objects, as an operator names it. Missing settings come from the variables of AWS, or have a default. */
 export interface ObjectPlace {
-  /** `s3://BUCKET/PREFIX`, or a directory. */
+  /** `s3://BUCKET/PREFIX`, or a directory, also as `file://`. */
   readonly url: string;
+  /** `{bucket}` in it stands for the bucket, which is otherwise the first name of the path. */
   readonly endpoint?: string | undefined;
   readonly region?: string | undefined;
   readonly credentialsFile?: string | undefined;
@@ -47,3 +50,24 @@ export interface ObjectPlace {
 
 /** With `read`, a missing directory is an error, and nothing is created. Throws OBJECTS_INVALID, OBJECTS_MISSING. */
 export type OpenObjectStore = (place: ObjectPlace, use: 'read' | 'write') => Promise<ObjectStore>;
+
+/** Paths and URLs resolve `.`, `..` and empty names, and some a backslash. A key with these could lead out of its place. */
+export function isObjectKey(text: string): boolean {
+  return text.isWellFormed() && text.split('/').every((name) => !/^\.{0,2}$|[\\\0]/.test(name));
+}
+
+/** Throws OBJECTS_INVALID. */
+export function checkObjectKey(place: string, key: string): void {
+  if (isObjectKey(key)) return;
+  throw new TimbalaError(
+    'OBJECTS_INVALID',
+    `${JSON.stringify(key)} is not the name of an object in ${place}; no part of it may be empty, "." or "..", or have a backslash`,
+  );
+}
+
+/** Throws OBJECTS_INVALID. */
+export function checkObjectPrefix(place: string, prefix: string): void {
+  if (prefix === '') return;
+  assert(prefix.endsWith('/'), 'a prefix ends with a slash');
+  checkObjectKey(place, prefix.slice(0, -1));
+}

@@ -1,0 +1,132 @@
+// Signs requests to a bucket, and repeats those whose failure may pass. All of them can be repeated without harm.
+// Its errors have no `cause` and no key, because they go to logs and status pages.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { AwsV4Signer } from 'aws4fetch';
+import { minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
+import type { ObjectPlace } from '../../ports/index.ts';
+import { readText } from '../secrets.ts';
+import { type AccessKeys, type AccessKeySource, accessKeySource } from './access-keys.ts';
+import { type AwsVariables, type BucketAddress, bucketAddress } from './bucket-address.ts';
+import { type BucketAnswer, type BucketRequest, exchange, type ExchangeDeadlines } from './exchange.ts';
+import { type BucketFailure, connectionFailure, refusalOf, wrongAnswer } from './failures.ts';
+
+export interface BucketPatience extends ExchangeDeadlines {
+  /** One before each further attempt. Up to half of each is left out at random, so that clients spread. */
+  readonly pausesMs: readonly number[];
+}
+
+/** The pauses outlast a quick restart of the server. An object of 32 MiB needs 20 kB/s. */
+const usualPatience: BucketPatience = {
+  idleMs: 30 * secondMs,
+  wholeMs: 30 * minuteMs,
+  pausesMs: [100, 500, 2000, 4000, 8000],
+};
+const reasonLengthMax = 300;
+
+export interface BucketCall<Result> extends BucketRequest {
+  /** For messages: a verb, and the object as the operator names it. */
+  readonly action: string;
+  readonly object: string;
+  /** A status outside 200 to 299 that `read` understands. */
+  readonly alsoStatus?: number;
+  /** A string says what is wrong with the answer. */
+  read(answer: BucketAnswer): { readonly result: Result } | string;
+}
+
+export class BucketClient {
+  readonly address: BucketAddress;
+  readonly #keys: AccessKeySource;
+  readonly #caFile: string | undefined;
+  readonly #patience: BucketPatience;
+
+  private constructor(
+    address: BucketAddress,
+    keys: AccessKeySource,
+    caFile: string | undefined,
+    patience: BucketPatience,
+  ) {
+    this.address = address;
+    this.#keys = keys;
+    this.#caFile = caFile;
+    this.#patience = patience;
+  }
+
+  /** Checks the settings, and sends nothing to the bucket. */
+  static async open(place: ObjectPlace, variables: AwsVariables, patience = usualPatience): Promise<BucketClient> {
+    const address = bucketAddress(place, variables);
+    const keys = await accessKeySource(place, address.region, variables);
+    const client = new BucketClient(address, keys, place.caFile ?? variables['AWS_CA_BUNDLE'], patience);
+    await client.#secrets();
+    return client;
+  }
+
+  async call<Result>(call: BucketCall<Result>): Promise<Result> {
+    for (let attempt = 1; ; attempt++) {
+      const pauseMs = this.#patience.pausesMs[attempt - 1];
+      const secrets = await this.#secrets().catch((error: unknown) => {
+        // They were good at the start, so a file is probably being replaced.
+        if (pauseMs === undefined) throw error;
+      });
+      if (secrets) {
+        const outcome = await this.#attempt(call, secrets.keys, secrets.authority);
+        if ('result' in outcome) return outcome.result;
+        if (!outcome.mayPass || pauseMs === undefined) throw this.#error(call, outcome, secrets.keys, attempt);
+      }
+      await sleep((pauseMs ?? 0) * (1 - Math.random() / 2));
+    }
+  }
+
+  async #secrets(): Promise<{ keys: AccessKeys; authority: string | undefined }> {
+    const authority = this.#caFile ? readText(this.#caFile, 'OBJECTS_INVALID') : undefined;
+    if (authority?.includes('CERTIFICATE-----') === false) {
+      throw new TimbalaError('OBJECTS_INVALID', `${this.#caFile} has no certificate; name a CA file in PEM form`);
+    }
+    return { keys: await this.#keys.read(), authority };
+  }
+
+  async #attempt<Result>(
+    call: BucketCall<Result>,
+    keys: AccessKeys,
+    authority: string | undefined,
+  ): Promise<{ readonly result: Result } | BucketFailure> {
+    let answer: BucketAnswer;
+    try {
+      const { method, url, headers = {} } = call;
+      const signed = await new AwsV4Signer({
+        ...keys,
+        method,
+        url,
+        headers,
+        service: 's3',
+        region: this.address.region,
+      }).sign();
+      answer = await exchange({ ...call, headers: Object.fromEntries(signed.headers) }, this.#patience, authority);
+    } catch (error) {
+      return connectionFailure(error);
+    }
+    if (answer.status >= 300 && answer.status !== call.alsoStatus)
+      return refusalOf(answer, this.address, this.#keys.name);
+    const outcome = call.read(answer);
+    return typeof outcome === 'string' ? wrongAnswer(outcome) : outcome;
+  }
+
+  #error(
+    { action, object }: BucketCall<unknown>,
+    failure: BucketFailure,
+    keys: AccessKeys,
+    attemptsCount: number,
+  ): TimbalaError {
+    if (failure.code === 'OBJECT_NOT_FOUND') return new TimbalaError(failure.code, `${object} does not exist`);
+    let { reason } = failure;
+    for (const secret of [keys.sessionToken, keys.secretAccessKey, keys.accessKeyId]) {
+      if (secret) reason = reason.replaceAll(secret, '<secret>');
+    }
+    reason = reason.replaceAll(/[\s\p{Cc}]+/gu, ' ').slice(0, reasonLengthMax);
+    const attempts = attemptsCount > 1 ? `, after ${attemptsCount} attempts` : '';
+    const { origin } = new URL(this.address.url);
+    return new TimbalaError(
+      failure.code,
+      `can't ${action} ${object} at ${origin}: ${reason}${attempts}; ${failure.remedy}`,
+    );
+  }
+}

@@ -1,0 +1,98 @@
+// What a failed request to a bucket means: the code of the port, a remedy, and whether another attempt may succeed.
+import { errorMessage, kib } from '../../base/index.ts';
+import type { BucketAddress } from './bucket-address.ts';
+import type { BucketAnswer } from './exchange.ts';
+import { textOf } from './xml.ts';
+
+export interface BucketFailure {
+  readonly code: 'OBJECT_NOT_FOUND' | `OBJECTS_${'DENIED' | 'MISSING' | 'FULL' | 'FAILED'}`;
+  /** Has words of the server, which may repeat a key. */
+  readonly reason: string;
+  readonly remedy: string;
+  readonly mayPass: boolean;
+}
+
+const errorBytesMax = 16 * kib;
+const notS3 = 'check that the endpoint is the S3 interface of the server, and check any proxy before it';
+/** Of Amazon, MinIO, Ceph and Backblaze. Some come with status 403, like wrong keys. */
+const fullCodes = /Quota|StorageFull|InsufficientCapacity|InsufficientStorage|cap_?exceeded/i;
+const keyCodes = /^(InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken|ExpiredToken|TokenRefreshRequired)$/;
+const passingCodes = /^(RequestTimeout|SlowDown|OperationAborted|BadDigest|IncompleteBody|InternalError)$/;
+
+/** `keysName` says where the keys come from. */
+export function refusalOf(
+  { status, headers, body }: BucketAnswer,
+  address: BucketAddress,
+  keysName: string,
+): BucketFailure {
+  const xml = new TextDecoder().decode(body.subarray(0, errorBytesMax));
+  const name = textOf(xml, 'Code') ?? '';
+  const message = textOf(xml, 'Message')?.replace(/\.$/, '');
+  const reason = `status ${status}${name && ` ${name}`}${message ? ` (${message})` : ''}`;
+  const failure = (code: BucketFailure['code'], remedy: string, mayPass = false): BucketFailure => ({
+    code,
+    reason,
+    remedy,
+    mayPass,
+  });
+
+  if (name === 'NoSuchKey') return failure('OBJECT_NOT_FOUND', '');
+  if (name === 'NoSuchBucket') {
+    return failure('OBJECTS_MISSING', `create the bucket ${address.bucket}, or check its name and the endpoint`);
+  }
+  if (status === 507 || fullCodes.test(name))
+    return failure('OBJECTS_FULL', 'make room in the bucket, or raise its quota');
+  const region = headers['x-amz-bucket-region']?.toString() ?? textOf(xml, 'Region');
+  if (region && region !== address.region && (status === 301 || status === 400)) {
+    return failure('OBJECTS_FAILED', `set the region to ${region}, not ${address.region}`);
+  }
+  if (status >= 300 && status < 400) {
+    return failure(
+      'OBJECTS_FAILED',
+      'redirects are not followed: set the endpoint and the region to those of the bucket',
+    );
+  }
+  if (name === 'RequestTimeTooSkewed')
+    return failure('OBJECTS_DENIED', 'set the clock of this machine, or of the server');
+  if (name === 'InvalidObjectState') {
+    return failure('OBJECTS_FAILED', 'the object is archived: restore it to a storage class that can be read at once');
+  }
+  // The next attempt reads the keys again, and an expired token may have been replaced by then.
+  if (keyCodes.test(name)) return failure('OBJECTS_DENIED', `check the keys from ${keysName}`, name === 'ExpiredToken');
+  if (status === 401 || status === 403) {
+    return failure(
+      'OBJECTS_DENIED',
+      `check the keys from ${keysName}. Reading needs s3:ListBucket and s3:GetObject, writing s3:PutObject, and removing s3:DeleteObject`,
+    );
+  }
+  if ((status >= 500 && status !== 501) || status === 408 || status === 429 || passingCodes.test(name)) {
+    return failure('OBJECTS_FAILED', 'check the state of the server and its free space, and try again', true);
+  }
+  return failure('OBJECTS_FAILED', name ? 'check the name of the bucket, the endpoint and the region' : notS3);
+}
+
+/** For an answer that reports success, but is not what was asked for. */
+export function wrongAnswer(reason: string): BucketFailure {
+  return { code: 'OBJECTS_FAILED', reason, remedy: notS3, mayPass: true };
+}
+
+export function connectionFailure(error: unknown): BucketFailure {
+  // If a host has several addresses, the error has no text of its own.
+  const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
+  const errno = first instanceof Error && 'code' in first ? String(first.code) : '';
+  const failure = { code: 'OBJECTS_FAILED', reason: errorMessage(first), mayPass: false } as const;
+  if (/CERT|UNABLE_TO_VERIFY/.test(errno)) {
+    return {
+      ...failure,
+      remedy: "check the server's certificate. If a private authority has signed it, name its CA file",
+    };
+  }
+  if (/wrong version number|packet length too long/.test(failure.reason)) {
+    return {
+      ...failure,
+      reason: 'the server does not speak TLS',
+      remedy: 'check the port, or begin the endpoint with http://',
+    };
+  }
+  return { ...failure, remedy: 'check the endpoint and the network, and try again', mayPass: true };
+}
