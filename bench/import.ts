@@ -1,11 +1,10 @@
 // How much CPU time `timbala import` takes for the WAL and for the blocks of a real Prometheus. CPU time depends less
 // than the clock on what else the machine does. It is that of the whole command, with its start, without the node.
-import { execFile } from 'node:child_process';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { removeDirectory } from '../test/support/processes.ts';
 import { PrometheusApi } from '../test/support/prometheus-api.ts';
 import { repositoryRoot, startPrometheus, startTimbala } from '../test/support/servers.ts';
+import { runCommand } from './command.ts';
 import { send } from './load/sender.ts';
 import type { Row } from './report.ts';
 import { type BenchOptions, loadOf, Measurements, turns } from './run.ts';
@@ -16,14 +15,6 @@ const shape = { seriesCount: 50_000, scrapesCount: 240 };
 export interface Importer {
   readonly name: string;
   readonly checkout: string;
-}
-
-async function commandCpuSeconds({ checkout }: Importer, source: string, url: string): Promise<number> {
-  const command = [process.execPath, join(checkout, 'scripts', 'timbala.mjs'), 'import', source, `--http-addr=${url}`];
-  const { stdout } = await promisify(execFile)('bash', ['-c', '"$@" >&2 && times', 'bash', ...command]);
-  // The second line of `times` has the user and the system time of the shell's children.
-  const times = [...(stdout.split('\n')[1] ?? '').matchAll(/(\d+)m([\d.]+)s/g)];
-  return times.reduce((sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds), 0);
 }
 
 /** Only this checkout imports the WAL: an older one may not read it. */
@@ -46,8 +37,8 @@ export async function benchImport(
     for (const [name, source] of Object.entries(sources)) {
       const node = await startTimbala({ directory: join(options.workDirectory, 'node') });
       try {
-        const seconds = await commandCpuSeconds(importer, source, node.url);
-        measurements.add(`${name}: samples per CPU-second`, 'M/s', importer.name, samplesCount / seconds / 1e6);
+        const { cpuSeconds } = await runCommand(importer.checkout, ['import', source, `--http-addr=${node.url}`]);
+        measurements.add(`${name}: samples per CPU-second`, 'M/s', importer.name, samplesCount / cpuSeconds / 1e6);
       } finally {
         await node.kill();
         removeDirectory(join(options.workDirectory, 'node'));

@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { removeDirectory, temporaryDirectory } from '../test/support/processes.ts';
 import { repositoryRoot } from '../test/support/servers.ts';
+import { benchBackup } from './backup.ts';
 import { benchCluster } from './cluster.ts';
 import { benchClusterGrowth } from './cluster-growth.ts';
 import { benchBusyServer } from './busy.ts';
@@ -27,7 +28,7 @@ import { targetsTable } from './targets.ts';
 import { benchYears } from './years.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|years|storage|replay|all [options]
-       npm run bench -- cluster|cluster-growth|fill|capacity|import [options]
+       npm run bench -- cluster|cluster-growth|fill|capacity|import|backup [options]
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
        npm run bench -- placement
   --prometheus=PROGRAM       a Prometheus 3 (default: prometheus on PATH)
@@ -108,6 +109,7 @@ const ofClusters: Readonly<
   },
   'cluster-growth': async (options) => ({ servers: ['timbala'], rows: await benchClusterGrowth(options) }),
   capacity: async (options) => ({ servers: ['timbala'], rows: await benchCapacity(options) }),
+  backup: async (options) => ({ servers: ['timbala'], rows: await benchBackup(options) }),
   fill: async (options) => ({ servers: versionNames, rows: await benchFill(options, versions) }),
   import: async (options) => ({ servers: versionNames, rows: await benchImport(options, flags.prometheus, versions) }),
 };

@@ -37,6 +37,8 @@ const targets = [
   target('Y4', /^Y ten years against .*: the last hour$/, ['≤', 1.3]),
   target('Y5', /^Y (?:ten years: pods of one namespace|a year: all pods), CPU time$/, ['≤', 2, vm]),
   target('Y6', /^Y ten years: disk$/, ['≤', 0.25, vm]),
+  target('B1', /^B1 /, ['≤', 0.333]),
+  target('B2', /^B2 /, ['≤', 1.3]),
 ];
 
 function judge(row: Row, [comparison, limit, peer]: Bound) {
