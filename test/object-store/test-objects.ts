@@ -1,4 +1,6 @@
-// Objects as text, for the tests of this folder.
+// Objects as text, and programs that use them, for the tests of this folder.
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import type { ObjectRange, ObjectStore, StoredObject } from '../../src/ports/index.ts';
 
 export const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -15,4 +17,15 @@ export async function listed(objects: ObjectStore, prefix = ''): Promise<StoredO
 
 export async function keysOf(objects: ObjectStore, prefix = ''): Promise<string[]> {
   return (await listed(objects, prefix)).map(({ key }) => key).toSorted();
+}
+
+/** Runs a module that has `openObjectStore`, in a process with only these variables and PATH. Returns what it printed. */
+export async function runProgram(
+  source: string,
+  variables: Record<string, string> = {},
+  wrapper: readonly string[] = [],
+): Promise<string> {
+  const head = `import { openObjectStore } from '${import.meta.resolve('../../src/node/objects.ts')}';`;
+  const [command, ...words] = [...wrapper, process.execPath, '--input-type=module', '--eval', head + source];
+  return (await promisify(execFile)(command, words, { env: { PATH: process.env['PATH'], ...variables } })).stdout;
 }

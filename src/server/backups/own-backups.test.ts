@@ -23,6 +23,7 @@ test('the file has defaults, paths relative to it, and may be that of a Promethe
     [backup?.everyMs, backup?.keep],
     [6 * hourMs, { allMs: 2 * dayMs, dailyMs: 0, monthlyMs: 365 * dayMs }],
   );
+  assert.equal(parseNodeFile(withBackup('url: s3:/mistyped'), '/etc/node.yml').backup?.place.url, 's3:/mistyped');
   for (const empty of ['', '# nothing\n', 'timbala:\n  # backup:\n'])
     assert.equal(parseNodeFile(empty, 'f').backup, undefined);
 });
@@ -40,7 +41,7 @@ test('a mistake names its line, and no value that may be a secret', () => {
   ];
   for (const [yaml, expected] of mistakes) {
     const isRight = (error: Error): boolean =>
-      /^CONFIG_FILE: f/.test(error.message) && expected.test(error.message) && !/SECRET/.test(error.message);
+      error.message.startsWith('CONFIG_FILE: f') && expected.test(error.message) && !/SECRET/.test(error.message);
     assert.throws(() => parseNodeFile(yaml, 'f'), isRight, yaml);
   }
 });

@@ -64,7 +64,8 @@ function settingsOf(given: z.output<typeof backupSection>, path: string): Backup
   const { all = usualKeepRule.allMs, daily = usualKeepRule.dailyMs, monthly = usualKeepRule.monthlyMs } = keep;
   return {
     place: {
-      url: url.includes('://') ? url : beside(path, url),
+      // Also a mistyped address stays as it is, so that it is refused and does not become a directory.
+      url: /^s3(:|\/\/)|:\//i.test(url) ? url : beside(path, url),
       endpoint,
       region,
       credentials,
