@@ -77,7 +77,11 @@ async function measureSize(options: BenchOptions, { name, daysCount }: typeof sm
     progress(`backup: ${name}, round ${round} of ${options.rounds}`);
     backup.push(await measure(source, ({ url }) => timbala('backup', `--to=${saved}`, `--http-addr=${url}`)));
     const step = ({ url }: ServerProcess) => timbala('restore', `--from=${saved}`, `--http-addr=${url}`);
-    restore.push(await measure(restored, step, ({ url }) => timbala('compare', saved, url)));
+    restore.push(
+      await measure(restored, step, ({ url }) =>
+        timbala('compare', saved, url, `--end=${new Date(endMs - 1).toISOString()}`),
+      ),
+    );
     for (const directory of [saved, restored]) removeDirectory(directory);
   }
   removeDirectory(source);
