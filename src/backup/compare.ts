@@ -63,8 +63,7 @@ export class Comparison {
       mayDiffer: async (span) => {
         const all = await Promise.all(this.#ends.map((end) => end.totalOf(span, 'all')));
         if (areKnownEqual(all)) return false;
-        const own = await Promise.all(this.#ends.map(async (end, i) => all[i] && end.totalOf(span, 'own')));
-        known = all.map((total, i) => total && own[i] && subtractDigests(total, own[i]));
+        known = await Promise.all(this.#ends.map(async (end, i) => all[i] && totalWithoutOwn(end, span, all[i])));
         return !areKnownEqual(known);
       },
       onDay: async (day) => {
@@ -107,6 +106,18 @@ export class Comparison {
       throw new TimbalaError('COMPARE_INCOMPLETE', `${what}. Bring the nodes back`);
     });
   }
+}
+
+/**
+ * A running node may store own metrics between two requests. So two totals are subtracted only if one of them is the same before and
+ * after the other. Undefined: the total must be computed from a copy.
+ */
+async function totalWithoutOwn(end: SpanOrigin, span: PieceWindow, allBefore: Digest): Promise<Digest | undefined> {
+  const own = await end.totalOf(span, 'own');
+  const all = own && (await end.totalOf(span, 'all'));
+  if (!own || !all) return undefined;
+  const isSteady = areEqualDigests(all, allBefore) || areKnownEqual([own, await end.totalOf(span, 'own')]);
+  return isSteady ? subtractDigests(all, own) : undefined;
 }
 
 const areKnownEqual = ([first, second]: readonly (Digest | undefined)[]): boolean =>

@@ -207,6 +207,21 @@ test('a prune keeps all recent backups, the last of each day and of each month, 
   assert.ok(pruned.objectsCount > 400 && objects.objects.has('pieces/notes.txt'), `${pruned.objectsCount}`);
 });
 
+test('own metrics that are stored during a comparison are not a difference', async () => {
+  for (const writesCount of [1, Infinity]) {
+    const [still, running] = [new TestOrigin().fill([3]), new TestOrigin().fill([3])];
+    let storedCount = 0;
+    const store = (): void => running.set({ __name__: 'up', job: 'timbala' }, running.time - ++storedCount, 1);
+    store();
+    const totalOf = running.totalOf.bind(running);
+    running.totalOf = (span, of) => {
+      if (of === 'own' && storedCount <= writesCount) store();
+      return totalOf(span, of);
+    };
+    assert.deepEqual(await (await Comparison.prepare([still, running], always, scratch())).days(), []);
+  }
+});
+
 test('a comparison names the days and series that differ, without own metrics and expired days', async () => {
   const { origin, objects } = prepare();
   const { list } = await origin.backUp(objects);
