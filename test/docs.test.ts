@@ -9,7 +9,7 @@ import { repositoryRoot } from './support/servers.ts';
 
 const page = (file: string): string => readFileSync(join(repositoryRoot, 'docs', 'operating', file), 'utf8');
 const signals = page('signals.md');
-const all = signals + page('running.md') + page('cluster.md');
+const all = signals + page('running.md') + page('cluster.md') + page('backups.md');
 
 /** Any of the parameter's shape: only names of families are of interest, which do not depend on values. */
 function collected(): Parameters<typeof clusterFamilies>[0] {
