@@ -2,12 +2,13 @@
 // after SIGTERM or SIGINT, 1 if the node could not start or continue, 2 for invalid options.
 import { flushCompileCache } from 'node:module';
 import { extname } from 'node:path';
-import { errorMessage, gib, hourMs, secondMs } from '../base/index.ts';
+import { errorMessage, gib, secondMs } from '../base/index.ts';
 import { SocketHttp } from '../node/http/index.ts';
 import {
   collectBuffersWithHeap,
   FetchClient,
   hostName,
+  keepProcessAlive,
   loadKernels,
   memoryBytes,
   NodeDisk,
@@ -206,13 +207,13 @@ async function runBackups(backupCommand: BackupCommand): Promise<void> {
 /** Ends the process if the command fails. */
 async function run(running: Promise<void>): Promise<void> {
   // The timers of a clock do not keep a process alive, so it would end while the command pauses before another attempt.
-  const alive = setInterval(() => undefined, hourMs);
+  const alive = keepProcessAlive();
   try {
     await running;
   } catch (error) {
     fail(error, 1);
   } finally {
-    clearInterval(alive);
+    alive.cancel();
   }
 }
 

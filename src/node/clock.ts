@@ -1,5 +1,6 @@
 // The real clock. Timers do not keep the process alive; its sockets do. A timer with a delay of 0 runs after all
 // pending I/O events.
+import { hourMs } from '../base/index.ts';
 import type { Clock, Timer } from '../ports/index.ts';
 
 export class SystemClock implements Clock {
@@ -20,4 +21,9 @@ export class SystemClock implements Clock {
     handle.unref();
     return { cancel: () => clearTimeout(handle) };
   }
+}
+
+export function keepProcessAlive(): Timer {
+  const handle = setInterval(() => undefined, hourMs);
+  return { cancel: () => clearInterval(handle) };
 }

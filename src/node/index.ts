@@ -1,5 +1,5 @@
 export { NodeAesGcm } from './aes-gcm.ts';
-export { SystemClock } from './clock.ts';
+export { keepProcessAlive, SystemClock } from './clock.ts';
 export { NodeDisk } from './disk.ts';
 export { readFolder } from './folder.ts';
 export { NodeHashes } from './hashes.ts';

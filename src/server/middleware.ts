@@ -22,7 +22,7 @@ export interface NodeRoute extends HttpRoute {
   readonly access: Access;
   /** True if clients can ask for a trace of the request. */
   readonly isFollowed?: boolean;
-  /** True if the body is no form, so that the audit log leaves it out. */
+  /** True if the body is not a form, so that the audit log leaves it out. */
   readonly hasBinaryBody?: boolean;
 }
 
