@@ -105,6 +105,14 @@ export class Member implements World {
     await this.clock.advance(1);
   }
 
+  /** As a restore does for one day. */
+  async restore(files: readonly Uint8Array[], dayStartMs: number): Promise<void> {
+    const piece = await this.expect();
+    const { directories } = await this.check(piece, files);
+    await this.run(this.storage.compactor.pieces.commitRestored(directories, dayStartMs));
+    await this.run(piece.release());
+  }
+
   get temporaryNames(): string[] {
     return this.disk.list('parts').flatMap(({ name }) => (name.endsWith('.tmp') ? name : []));
   }

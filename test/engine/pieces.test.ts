@@ -222,3 +222,18 @@ test('a piece stays if MANIFEST has lost its commit', async () => {
   }
   assert.deepEqual(await readAll(await Member.start(disk)), valuesOf(samplesOf([1])));
 });
+
+test('the days of a restore are merged when their window is complete, or when the restore has paused for an hour', async () => {
+  for (const lastDay of [0, 1]) {
+    const receiver = await holding();
+    for (let day = 20; day >= lastDay; day--) {
+      assert.equal(receiver.disk.list('parts').length, 20 - day);
+      const sender = await holding([{ series: 1, timestampMs: timeOf(day), bits: 7n }]);
+      await receiver.restore(await sender.make(), timeOf(day) - hourMs);
+      await receiver.clock.advance(hourMs / 2);
+    }
+    assert.equal(receiver.disk.list('parts').length, lastDay === 0 ? 1 : 20);
+    await receiver.clock.advance(hourMs);
+    assert.equal(receiver.disk.list('parts').length, 1);
+  }
+});
