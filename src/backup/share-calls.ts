@@ -102,8 +102,9 @@ export type DoorCall =
   | { [Kind in keyof DoorCalls]: { readonly kind: Kind } & ArgumentsOf<DoorCalls, Kind> }[keyof DoorCalls]
   | (MemberCall & { readonly members: readonly string[] });
 
-/** Only these calls change what a cluster has. */
-export const isChange = (kind: DoorCall['kind']): boolean => kind === 'commit' || kind === 'store-metadata';
+/** These calls put a client's bytes on the disks of a cluster. */
+export const isChange = (kind: DoorCall['kind']): boolean =>
+  ['receive', 'write', 'sift', 'commit', 'store-metadata'].includes(kind);
 
 export interface ShareMessage {
   readonly value: unknown;

@@ -2,7 +2,14 @@
 //
 // A share is read after its plan was made, and its plan is checked afterwards, as in a query. A restored part is newer than all deletes
 // that the runner has seen. Later deletes hide its samples, as they would hide samples that were written.
-import type { MemberCall, MemberSurvey, SampleChoice, SharedSpan, ShareMessage } from '../../backup/index.ts';
+import {
+  isChange,
+  type MemberCall,
+  type MemberSurvey,
+  type SampleChoice,
+  type SharedSpan,
+  type ShareMessage,
+} from '../../backup/index.ts';
 import { holdsPartition, partitionsCount, TimbalaError } from '../../base/index.ts';
 import type { PieceExtent } from '../../model/index.ts';
 import { decodeSelectors, encodeSelectors, type SiftedPiece, type StoreSurvey } from '../../storage/index.ts';
@@ -43,8 +50,7 @@ export class ShareService {
     const job = begins ? this.#jobs.open(call.job) : this.#jobs.get(call.job);
     const id = job.pieceId;
     // The files of a piece that is sent may be those of live parts, which nothing must write to.
-    const isReceiving = ['receive', 'write', 'sift', 'commit'].includes(call.kind);
-    if (isReceiving ? job.resultOf('make') : call.kind === 'make' && job.resultOf('receive')) {
+    if (isChange(call.kind) ? job.resultOf('make') : call.kind === 'make' && job.resultOf('receive')) {
       throw new TimbalaError('BACKUP_CALL_INVALID', 'a job either sends a piece or receives one');
     }
     if (call.kind === 'read')
