@@ -52,6 +52,7 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
       'timbala backup --to=/mnt/backups/timbala --take-over',
     ].map((beginning) => [beginning, ['test/commands-of-backups.test.ts', beginning]]),
   ),
+  'timbala backup --to=s3:': ['test/e2e/backups.long.test.ts', "command('timbala backup --to=s3:')"],
   'timbala import s3://': ['test/e2e/import-bucket.test.ts', "command('timbala import s3://')"],
   'vmagent -promscrape.config=vmagent.yaml': ['test/e2e/senders.test.ts', "page: 'vmagent.md'"],
 };
@@ -61,7 +62,6 @@ const unproved: Readonly<Record<string, string>> = {
   'npm install --global': 'changes the machine; test/install/main.ts installs the same package into a folder',
   'cp deploy/timbala.service /etc/systemd/system/':
     'changes the machine; test/deploy.test.ts lets systemd check the unit',
-  'timbala backup --to=s3:': 'needs an S3 server; test/commands-of-backups.test.ts saves to a directory',
   'systemctl ': 'needs a running systemd',
   'docker ': 'needs a container engine; test/install/main.ts builds the image without one, and checks compose.yaml',
   'kubectl ': 'needs a Kubernetes cluster; test/install/main.ts checks kubernetes.yaml',
