@@ -145,6 +145,12 @@ test('a wrong delete is undone for one metric, and a corrected value stays', asy
   await assertSamples(meterCount);
 });
 
+test('a node that joins later gets the restored samples, although it learns the delete', async () => {
+  await cluster.add();
+  await repaired(cluster);
+  await assertSamples(meterCount);
+});
+
 test('the restored samples stay after repair, a merge and a restart', async () => {
   // Samples that an owner has missed make repair compare the restored windows.
   const away = cluster.nodes[3] ?? assert.fail();
