@@ -430,11 +430,10 @@ test('a compactor may merge the blocks of a bucket while the import runs', async
   assert.deepEqual(await source.stored(), ['0 10']);
 });
 
-test('a WAL in a bucket is named as missing, and an empty object that stands for a folder is none', async (t) => {
+test('a WAL in a bucket is named as missing', async (t) => {
   const source = await Source.start(t);
-  const block = source.block(0, 10);
+  source.block(0, 10);
   source.segment('wal/00000000', series(1, load), floats(1, at(20)));
-  const bucket = await source.moveToBucket();
-  for (const key of ['', `${block}/`, 'empty/']) await bucket.put(key, new Uint8Array());
+  await source.moveToBucket();
   await assert.rejects(source.import(), /in part: 1 sample.*wal was left out: a WAL is read only from a directory/s);
 });

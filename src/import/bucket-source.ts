@@ -85,8 +85,6 @@ class ListedTree implements SourceTree {
       for (const name of key.split('/')) {
         const names = this.#folders.get(folder) ?? new Set();
         this.#folders.set(folder, names);
-        // Some tools store a folder as an empty object whose key ends with a slash.
-        if (name === '') break;
         names.add(name);
         folder = join(folder, name);
       }
