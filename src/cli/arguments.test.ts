@@ -108,6 +108,7 @@ test('the help of a node begins with the few options that most people need, and 
     'data-directory',
     'http-bind-addr',
     'web-config-file',
+    'config-file',
     'peers',
     'retention',
   ]);

@@ -5,6 +5,7 @@ import { ClusterState } from './cluster-state/index.ts';
 import { testMember } from './cluster-state/test-member.ts';
 
 const lastRelease: Formats = new Map([['samples', 1]]);
+const allFormats = { samples: 1, record: 1, deletes: 1, report: 1, spans: 1, histograms: 1, metadata: 1, pieces: 1 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {
   const told = new Map<string, Formats>();
@@ -14,20 +15,8 @@ test('a format is common when every member reads it, by its last list, else by t
     return Object.fromEntries(commonFormats(clusterState, 'a', (node) => told.get(node)));
   };
   assert.deepEqual(common(1), { samples: 1 });
-  assert.deepEqual(common(ownEdition), {
-    samples: 1,
-    record: 1,
-    deletes: 1,
-    report: 1,
-    spans: 1,
-    histograms: 1,
-    metadata: 1,
-  });
-  assert.deepEqual(
-    common(ownEdition + 7),
-    { samples: 1, record: 1, deletes: 1, report: 1, spans: 1, histograms: 1, metadata: 1 },
-    'a later version reads all that this one does',
-  );
+  assert.deepEqual(common(ownEdition), allFormats);
+  assert.deepEqual(common(ownEdition + 7), allFormats, 'a later version reads all that this one does');
   told.set('b', lastRelease);
   assert.deepEqual(
     common(ownEdition),
@@ -35,28 +24,12 @@ test('a format is common when every member reads it, by its last list, else by t
     'it went back to an older version, whatever the cluster state says',
   );
   told.set('b', new Map([...ownFormats, ['samples', 3]]));
-  assert.deepEqual(common(ownEdition), {
-    samples: 1,
-    record: 1,
-    deletes: 1,
-    report: 1,
-    spans: 1,
-    histograms: 1,
-    metadata: 1,
-  });
+  assert.deepEqual(common(ownEdition), allFormats);
 });
 
 test('who is no member any more holds up no format', () => {
   const clusterState = ClusterState.empty('c1')
     .with(testMember('a'))
     .with(testMember('b', { state: 'removed', format: 1 }));
-  assert.deepEqual(Object.fromEntries(commonFormats(clusterState, 'a', () => undefined)), {
-    samples: 1,
-    record: 1,
-    deletes: 1,
-    report: 1,
-    spans: 1,
-    histograms: 1,
-    metadata: 1,
-  });
+  assert.deepEqual(Object.fromEntries(commonFormats(clusterState, 'a', () => undefined)), allFormats);
 });
