@@ -11,6 +11,7 @@ test('defaults: port 9080 on every interface, ten years, advertised under the ho
     httpBind: { host: '', port: 9080 },
     httpAdvertise: { host: 'box', port: 9080 },
     externalUrl: undefined,
+    configFile: undefined,
     webConfigFile: undefined,
     httpCorsOrigin: '.*',
     httpHostNames: [],
