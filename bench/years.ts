@@ -209,12 +209,16 @@ async function measurePartitionReads(options: BenchOptions, into: Measurements):
   }
 }
 
+interface MetaFile {
+  readonly meta: { readonly rollupBytes?: number };
+}
+
 /** The bytes of rollups in all parts of one of our stores. */
 function rollupBytesOf(directory: string): number {
   const parts = join(directory, 'data', 'parts');
   return readdirSync(parts)
-    .map((id) => JSON.parse(readFileSync(join(parts, id, 'meta.json'), 'utf8')) as { rollupBytes?: number })
-    .reduce((total, { rollupBytes = 0 }) => total + rollupBytes, 0);
+    .map((id) => JSON.parse(readFileSync(join(parts, id, 'meta.json'), 'utf8')) as MetaFile)
+    .reduce((total, { meta }) => total + (meta.rollupBytes ?? 0), 0);
 }
 
 async function measureDense(options: BenchOptions, into: Measurements): Promise<void> {
@@ -239,6 +243,7 @@ async function measureDense(options: BenchOptions, into: Measurements): Promise<
     into.add(`${denseStore}: disk`, 'MiB', name, diskBytes / mib);
     if (!peer.isOurs) continue;
     const rollupBytes = rollupBytesOf(directory);
+    if (rollupBytes === 0) throw new Error(`${denseStore}: ${name} has no rollups`);
     into.add(`${denseStore}: disk that rollups add`, '%', name, (100 * rollupBytes) / (diskBytes - rollupBytes));
   }
   await stopServers(running);
