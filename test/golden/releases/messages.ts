@@ -167,6 +167,7 @@ const ofProtocols: Readonly<Record<string, Example>> = {
     isReplayed: true,
     heldCount: 40_000,
     backlog: { dueCount: 3, doneCount: 4, leftMs: 5000 },
+    fill: undefined,
     vitals: {
       version: '1.2.3',
       webUrl: 'http://a:9080',
