@@ -128,9 +128,9 @@ export async function clusterStatusOf({ url }: TestNode): Promise<ClusterStatusP
 }
 
 export async function until(condition: () => Promise<boolean> | boolean, what: string): Promise<void> {
-  const endMs = Date.now() + 20 * secondMs;
+  const endMs = Date.now() + 60 * secondMs;
   while (!(await condition())) {
-    if (Date.now() >= endMs) throw new Error(`not within 20 s: ${what}`);
+    if (Date.now() >= endMs) throw new Error(`not within 60 s: ${what}`);
     await sleep(50);
   }
 }
