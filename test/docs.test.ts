@@ -12,7 +12,7 @@ const signals = page('signals.md');
 const all = signals + page('running.md') + page('cluster.md') + page('backups.md');
 
 /** Any of the parameter's shape: only names of families are of interest, which do not depend on values. */
-function collected(): Parameters<typeof clusterFamilies>[0] {
+function collected(known: object = {}): Parameters<typeof clusterFamilies>[0] {
   const zeros: object = new Proxy({}, { get: () => 0 });
   const classes = { control: zeros, write: zeros, read: zeros, background: zeros };
   const status = {
@@ -21,6 +21,7 @@ function collected(): Parameters<typeof clusterFamilies>[0] {
     waitingFor: [],
     marks: zeros,
     partitions: zeros,
+    ...known,
   };
   const counters = new Proxy({}, { get: () => zeros });
   return {
@@ -50,6 +51,16 @@ test('every metric of a cluster is explained to operators, and none that there i
   const names = clusterFamilies(collected()).map(({ name }) => name);
   assert(names.length > 40);
   assert.deepEqual([...new Set(explainedNames())].sort(), names.sort());
+});
+
+test('the marks that wait are shown for every other member, also if there are none', () => {
+  const members = ['a', 'b', 'c'].map((name) => ({ name, state: 'active', isSelf: name === 'a' }));
+  const families = clusterFamilies(collected({ members, waitingFor: [{ name: 'c', marksCount: 7 }] }));
+  const { samples } = families.find(({ name }) => name === 'timbala_cluster_marks_waiting') ?? assert.fail();
+  assert.deepEqual(
+    samples.map(({ labels, value }) => `${labels.join('=')} ${value}`),
+    ['owner=b 0', 'owner=c 7'],
+  );
 });
 
 test('every metric of a node is explained to operators', () => {

@@ -196,6 +196,11 @@ function statusFamilies(status: ClusterStatus): MetricFamily[] {
     single(['state', state], members.filter((each) => each.state === state).length),
   );
   const isPresent = ({ state }: { state: string }): boolean => state !== 'left' && state !== 'removed';
+  // An owner for which nothing waits has 0, so that the metric does not vanish when repair is done.
+  const waitingCounts = new Map([
+    ...members.filter((member) => isPresent(member) && !member.isSelf).map(({ name }) => [name, 0] as const),
+    ...waitingFor.map(({ name, marksCount }) => [name, marksCount] as const),
+  ]);
   const deadCount = members.filter((member) => isPresent(member) && member.isAlive === false).length;
   return [
     family('timbala_cluster_info', 'Always 1; cluster, node and store are labels.', [
@@ -235,7 +240,7 @@ function statusFamilies(status: ClusterStatus): MetricFamily[] {
     family(
       'timbala_cluster_marks_waiting',
       'Dirty marks of this node that wait for a confirmation by this owner.',
-      waitingFor.map(({ name, marksCount }) => single(['owner', name], marksCount)),
+      [...waitingCounts].map(([name, marksCount]) => single(['owner', name], marksCount)),
     ),
     family(
       'timbala_cluster_partitions',
