@@ -1,14 +1,20 @@
 // Every complete backup verifies, and has the samples of its time, whatever fails and whatever else uses the store meanwhile.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { createHash } from 'node:crypto';
+import { mock, test } from 'node:test';
 import { setImmediate as tick } from 'node:timers/promises';
-import { SimObjectStore } from '../../sim/object-store.ts';
+import { type ObjectOperation, SimObjectStore } from '../../sim/object-store.ts';
 import { dayMs, SeededRandom, TimbalaError } from '../base/index.ts';
 import { findLists, readList } from './list.ts';
 import { pruneBackups } from './prune.ts';
 import { addDigests, noSamples } from './spans.ts';
 import { borderMs, scratch, TestOrigin } from './test-origin.ts';
 import { verifyBackup } from './verify.ts';
+
+// Hashes from the thread pool would arrive in another turn in every run, and a seed could not be repeated.
+mock.method(crypto.subtle, 'digest', async (_: string, bytes: Uint8Array) =>
+  createHash('sha256').update(bytes).digest(),
+);
 
 const keepsNewest = { allMs: 0, dailyMs: 0, monthlyMs: 0 };
 const upA = { __name__: 'up', job: 'a' };
@@ -61,6 +67,18 @@ async function runAndPrune({ origin }: Scene, client: SimObjectStore): Promise<v
 
 const clientOf = ({ origin, objects }: Scene): SimObjectStore => new SimObjectStore(origin, objects.objects);
 
+/** A client that stops before the first operation that matches, until it is told to resume. */
+function pausing(scene: Scene, matches: (operation: ObjectOperation) => boolean) {
+  const client = clientOf(scene);
+  const [paused, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  client.onOperation = (operation) => {
+    if (!matches(operation)) return undefined;
+    paused.resolve();
+    return resumed.promise;
+  };
+  return { client, paused: paused.promise, resume: resumed.resolve };
+}
+
 for (const fault of ['crash', 'failure'] as const) {
   test(`after a ${fault} before or after each operation of a run and its prune`, async () => {
     for (let point = 0, isReached = true; isReached; point++) {
@@ -105,6 +123,39 @@ test('a run is held up at each of its operations, while a second one replaces a 
     await origin.backUp(client);
     await pruneBackups(client, keepsNewest);
     isReached = count > point;
+    await verifyAll(objects, `point ${point}`);
+  }
+});
+
+test('a run keeps no piece that a prune is about to remove, though it has seen it in an unfinished list', async () => {
+  for (let point = 0, isReached = true; isReached; point++) {
+    const scene = await prepare();
+    const { origin, objects } = scene;
+    // The first runner names the old piece of a day, and then replaces it.
+    const changed = new TestOrigin().fill([-9, -8, 0]);
+    changed.time = origin.time - 5000;
+    changed.set(upA, borderMs - 8 * dayMs, -1);
+    const first = pausing(scene, ({ kind, key }) => kind === 'put' && key.startsWith('pieces/'));
+    const firstRun = changed.backUp(first.client);
+    await first.paused;
+    const pruner = pausing(scene, ({ kind, key }) => kind === 'remove' && key.startsWith('pieces/'));
+    let pruning: Promise<unknown> | undefined;
+    let count = 0;
+    const second = clientOf(scene);
+    second.onOperation = async () => {
+      if (count++ !== point) return;
+      first.resume();
+      await firstRun;
+      // Another prune has removed the old lists.
+      for (const { key } of (await findLists(objects)).slice(-2)) await objects.remove(key);
+      pruning = pruneBackups(pruner.client, keepsNewest);
+      await Promise.race([pruner.paused, pruning]);
+    };
+    await origin.backUp(second);
+    isReached = count > point;
+    first.resume();
+    pruner.resume();
+    await Promise.all([firstRun, pruning]);
     await verifyAll(objects, `point ${point}`);
   }
 });

@@ -17,6 +17,10 @@ export const usualKeepRule: KeepRule = { allMs: 2 * dayMs, dailyMs: 30 * dayMs, 
 /** Younger pieces and unfinished lists may belong to a run that is still going on. */
 const graceMs = 2 * dayMs;
 
+/** Whether an object that no backup needs may go, by the newest complete list. */
+export const isOutlived = (object: StoredObject, newest: StoredObject): boolean =>
+  object.writtenMs < newest.writtenMs - graceMs;
+
 export interface Pruned {
   readonly backups: readonly string[];
   readonly objectsCount: number;
@@ -33,9 +37,8 @@ export async function pruneBackups(objects: ObjectStore, rule: KeepRule, isTrial
   const lists = await readAll(objects);
   const newest = lists.find(({ state }) => state === 'complete');
   if (!newest) return { backups: [], objectsCount: 0, sizeBytes: 0 };
-  const isOld = ({ writtenMs }: StoredObject): boolean => writtenMs < newest.writtenMs - graceMs;
   const kept = keptOf(lists, rule, newest.beganMs);
-  const gone = lists.filter((list) => (list.state === 'unfinished' ? isOld(list) : !kept.has(list)));
+  const gone = lists.filter((list) => (list.state === 'unfinished' ? isOutlived(list, newest) : !kept.has(list)));
   if (!isTrial) for (const { key } of gone) await objects.remove(key);
   // A run may have begun meanwhile, and keep pieces of a list that is now gone.
   const remaining = isTrial ? lists.filter((list) => !gone.includes(list)) : await readAll(objects);
@@ -43,7 +46,7 @@ export async function pruneBackups(objects: ObjectStore, rule: KeepRule, isTrial
   const unnamed: StoredObject[] = [];
   for await (const object of objects.list('pieces/')) {
     const path = /^(pieces\/[^/]+\/[\da-f]{32})\/[^/]+$/.exec(object.key)?.[1];
-    if (path !== undefined && !named.has(path) && isOld(object)) unnamed.push(object);
+    if (path !== undefined && !named.has(path) && isOutlived(object, newest)) unnamed.push(object);
   }
   if (!isTrial) for (const { key } of unnamed) await objects.remove(key);
   const sizeBytes = unnamed.reduce((sum, object) => sum + object.sizeBytes, 0);

@@ -1,13 +1,23 @@
 // One run of a backup: saves the spans whose totals differ from those that the store has, and keeps the others.
 //
 // A run never replaces or removes what another has written, so several may run at once, also beside a prune. It first writes an unfinished
-// list with all pieces that it may keep, and makes sure that the lists from which it has them are still there. Every later prune sees
-// one of the two.
+// list with all pieces that it may keep, and makes sure that no backup was completed meanwhile. Every later prune sees that list, and an
+// earlier one spares the pieces that the newest complete list names or that are not outlived by it. The run keeps no others.
 import { dayMs, errorMessage, hasCode, minuteMs, TimbalaError } from '../base/index.ts';
 import type { PieceWindow, StoredWindow } from '../model/index.ts';
 import type { Clock, ObjectStore, Random } from '../ports/index.ts';
 import type { SpanOrigin, OriginFacts, ReadablePiece } from './contracts.ts';
-import { type BackupList, backupName, findLists, piecesOf, readList, type SavedSpan, writeList } from './list.ts';
+import {
+  type BackupList,
+  backupName,
+  findLists,
+  type FoundList,
+  piecesOf,
+  readList,
+  type SavedSpan,
+  writeList,
+} from './list.ts';
+import { isOutlived } from './prune.ts';
 import { Inventory, type SavedPiece, savePiece } from './saved-piece.ts';
 import { addDigests, areEqualDigests, lengthOf, liesIn, noSamples, savedSpansOver, spanName } from './spans.ts';
 import { withSpan } from './with-span.ts';
@@ -57,6 +67,14 @@ export async function runBackup(options: BackupOptions): Promise<BackupResult> {
   return new BackupRun(options, facts).run();
 }
 
+/** What a run continues. */
+interface Bases {
+  /** The newest complete list. */
+  readonly complete: (FoundList & Pick<BackupList, 'spans'>) | undefined;
+  /** Of the two newest lists after it: one of them may be that of a run which has only just begun. */
+  readonly later: readonly SavedSpan[];
+}
+
 class BackupRun {
   readonly #options: BackupOptions;
   readonly #facts: OriginFacts;
@@ -66,6 +84,8 @@ class BackupRun {
   readonly #spans: SavedSpan[] = [];
   readonly #saved: SavedSpan[] = [];
   readonly #warnings = new Set<string>();
+  /** The names of lists that are damaged or gone. */
+  readonly #unreadable = new Set<string>();
   /** The starts of the spans that need no further look. Several windows may lie in one day. */
   readonly #done = new Set<number>();
   #progress: BackupProgress = { share: 0, samplesCount: 0, writtenBytes: 0, span: '' };
@@ -104,37 +124,45 @@ class BackupRun {
     const { objects, warn } = this.#options;
     let bases = await this.#readBases();
     await this.#own();
-    for (;;) {
+    for (let before: Bases | undefined; !before || before.complete?.name !== bases.complete?.name;) {
       // Lists that continue each other share most of their spans.
-      const byPath = new Map(bases.flatMap(({ spans }) => spans.map((span) => [span.pieces[0]?.path, span])));
-      this.#earlier = [...byPath.values()];
+      const spans = [...bases.later, ...(bases.complete?.spans ?? [])];
+      this.#earlier = [...new Map(spans.map((span) => [pathOf(span), span])).values()];
       await this.#checkpoint();
-      const names = new Set((await findLists(objects)).map(({ name }) => name));
-      if (bases.every(({ name }) => names.has(name))) break;
-      bases = await this.#readBases();
+      [before, bases] = [bases, await this.#readBases()];
     }
+    const { complete } = bases;
+    const named = new Set(complete?.spans.map(pathOf));
     const inventory = await Inventory.take(objects);
+    const isAtRisk = (piece: SavedPiece): boolean =>
+      complete !== undefined && inventory.foundOf(piece).some((object) => isOutlived(object, complete));
     this.#earlier = this.#earlier.filter((span) => {
+      if (!named.has(pathOf(span)) && span.pieces.some(isAtRisk)) return false;
       const [fault] = span.pieces.flatMap((piece) => inventory.faultsOf(piece));
       if (fault) warn(errorMessage(fault));
       return !fault;
     });
   }
 
-  /** The newest complete list, and the two newest before it in the order: one of them may be that of a run which has only just begun. */
-  async #readBases(): Promise<BackupList[]> {
+  /** Begins again without a list that cannot be read. If a prune has removed it, there is a newer one. */
+  async #readBases(): Promise<Bases> {
     const { objects, warn } = this.#options;
-    const bases: BackupList[] = [];
-    for (const { name } of await findLists(objects)) {
-      const list = await readList(objects, name).catch((error: unknown) => {
+    const later: BackupList[] = [];
+    const laterSpans = (): SavedSpan[] => later.flatMap(({ spans }) => spans);
+    for (const found of await findLists(objects)) {
+      if (found.name === this.#name || this.#unreadable.has(found.name)) continue;
+      const list = await readList(objects, found.name).catch((error: unknown) => {
         if (!hasCode(error, 'BACKUP_DAMAGED')) throw error;
         warn(errorMessage(error));
       });
-      if (!list || name === this.#name) continue;
-      if (list.state === 'complete') return [...bases, list];
-      if (bases.length < 2) bases.push(list);
+      if (!list) {
+        this.#unreadable.add(found.name);
+        return this.#readBases();
+      }
+      if (list.state === 'complete') return { complete: { ...found, spans: list.spans }, later: laterSpans() };
+      if (later.length < 2) later.push(list);
     }
-    return bases;
+    return { complete: undefined, later: laterSpans() };
   }
 
   /** An empty cluster at the address of a lost one must not push its backups out. */
@@ -252,6 +280,9 @@ class BackupRun {
     return bytes.toString('hex');
   }
 }
+
+/** Tells spans apart, because no two share a piece. */
+const pathOf = ({ pieces }: SavedSpan): string | undefined => pieces[0]?.path;
 
 /** Windows with samples in heads only may have no size. */
 const weightOf = ({ sizeBytes }: StoredWindow): number => sizeBytes + 1;

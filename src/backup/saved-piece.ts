@@ -2,7 +2,7 @@
 // each object. A list has the hash of `piece.json`, so every byte is checked before it is used. Objects are never replaced.
 import { hasCode, mib, TimbalaError, utf8Text } from '../base/index.ts';
 import type { PieceChunk } from '../model/index.ts';
-import type { ObjectStore } from '../ports/index.ts';
+import type { ObjectStore, StoredObject } from '../ports/index.ts';
 import { chunkBytesMax, type ReadablePiece } from './contracts.ts';
 
 /** Part of the format. A runner has two objects in memory. */
@@ -153,10 +153,10 @@ export function missingObject(objects: ObjectStore, key: string): TimbalaError {
   return new TimbalaError('BACKUP_DAMAGED', `${objects.place}/${key} is missing. ${remedy}`);
 }
 
-/** The sizes of all objects of pieces in a store, at one time. */
+/** All objects of pieces in a store, at one time. */
 export class Inventory {
   readonly #objects: ObjectStore;
-  readonly #sizes = new Map<string, number>();
+  readonly #found = new Map<string, StoredObject>();
 
   private constructor(objects: ObjectStore) {
     this.#objects = objects;
@@ -164,14 +164,18 @@ export class Inventory {
 
   static async take(objects: ObjectStore): Promise<Inventory> {
     const inventory = new Inventory(objects);
-    for await (const { key, sizeBytes } of objects.list('pieces/')) inventory.#sizes.set(key, sizeBytes);
+    for await (const object of objects.list('pieces/')) inventory.#found.set(object.key, object);
     return inventory;
+  }
+
+  foundOf(piece: SavedPiece): StoredObject[] {
+    return [...objectsOf(piece).keys()].flatMap((key) => this.#found.get(key) ?? []);
   }
 
   /** An error for each object of the piece that is missing, or has another size. */
   faultsOf(piece: SavedPiece): TimbalaError[] {
     return [...objectsOf(piece)].flatMap(([key, expectedBytes]) => {
-      const sizeBytes = this.#sizes.get(key);
+      const sizeBytes = this.#found.get(key)?.sizeBytes;
       if (sizeBytes === expectedBytes) return [];
       if (sizeBytes === undefined) return missingObject(this.#objects, key);
       return damagedObject(this.#objects, key, `has ${sizeBytes} bytes instead of ${expectedBytes}`);
