@@ -1,79 +1,192 @@
-// One node's share of a large cluster, in real time: millions of series, each scraped every 100 seconds. The node is the only member
-// of its cluster, so it keeps dirty marks, and it decodes every sample itself. docs/operating/capacity.md rests on these figures.
-import { setTimeout as sleep } from 'node:timers/promises';
-import { hourMs, minuteMs, secondMs } from '../src/base/index.ts';
-import { LocalCluster, type LocalNode } from '../test/support/local-cluster.ts';
-import { directoryBytes } from '../test/support/usage.ts';
+// How many series one node carries, and which of its threads limits it. Scrapes are sent as fast as the node takes them. Then it is killed,
+// restarted and flushed, and every sample is counted. docs/operating/capacity.md rests on these figures.
+import { join } from 'node:path';
+import { gib, hourMs, secondMs } from '../src/base/index.ts';
+import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
+import { timbalaLaunch } from '../test/support/servers.ts';
+import { directoryBytes, threadsOf, type ThreadUsage } from '../test/support/usage.ts';
 import { openClient } from './load/client.ts';
-import { loadDefaults } from './load/generator.ts';
-import type { SteadyFigures } from './load/steady.ts';
-import { withSteadyLoad } from './load/steady-thread.ts';
-import { seriesPerTarget } from './load/target.ts';
-import { extent, pathOf, timedRequest } from './query.ts';
+import { ScrapeBody, selectorOf, seriesPerScrape } from './load/fleet.ts';
+import { sendBody } from './load/sender.ts';
+import { pathOf, timedRequest } from './query.ts';
 import { progress, type Row } from './report.ts';
-import { type BenchOptions, Measurements, scaled } from './run.ts';
+import { type BenchOptions, loadEndMs, Measurements, scaled, scrapeIntervalMs, turns, type Version } from './run.ts';
 
-const seriesCountUsual = 4_000_000;
-const intervalMs = 100 * secondMs;
-const panel = 'sum by (handler)(rate(http_requests_total{instance="10.0.0.0:9100"}[5m]))';
+/** Threads that end take their time with them, so they are looked at this often. */
+const lookMs = 100;
+/** Threads with less of a phase's CPU time are not listed. */
+const listedShareMin = 0.02;
+const targetsPerCount = 25;
+const targetsOfWideQuery = 250;
+const microsecondsPerSecond = 1e6;
 
-type Add = (what: string, unit: string, value: number) => void;
-
-/** Measures the node while each of the phases lasts. */
-async function watch({ url, process }: LocalNode, look: () => Promise<SteadyFigures>, add: Add): Promise<void> {
-  const client = openClient(url);
-  const ask = async (): Promise<void> => {
-    const path = pathOf({ text: panel, rangeMs: hourMs, stepMs: minuteMs }, Date.now());
-    add('first panel of one target', 'ms', (await timedRequest(client, path)).elapsedMs);
-    const { elapsedMs, answer } = await timedRequest(client, path);
-    add('next panel of one target', 'ms', elapsedMs);
-    progress(`capacity: the panel has ${extent(answer)}`);
-  };
-  const flush = async (): Promise<void> => {
-    const { statusCode, body } = await client.request({ path: '/internal/flush', method: 'POST' });
-    const text = await body.text();
-    if (statusCode >= 300) throw new Error(`the flush was answered by ${statusCode}: ${text}`);
-  };
-  const phase = async (name: string, work: () => Promise<void>): Promise<void> => {
-    progress(`capacity: ${name}`);
-    const [cpuBefore, startedMs] = [process.cpuSeconds(), performance.now()];
-    await work();
-    const seconds = (performance.now() - startedMs) / secondMs;
-    const { writesCount, medianMs, p99Ms } = await look();
-    add(`${name}: duration`, 's', seconds);
-    add(`${name}: samples acknowledged`, 'k/s', (writesCount * loadDefaults.samplesPerBody) / seconds / 1e3);
-    add(`${name}: processors in use`, '', (process.cpuSeconds() - cpuBefore) / seconds);
-    add(`${name}: write latency, median`, 'ms', medianMs);
-    add(`${name}: write latency, p99`, 'ms', p99Ms);
-    add(`${name}: highest resident so far`, 'GB', process.memory().peakBytes / 1e9);
-  };
-  await phase('new series', () => sleep(intervalMs));
-  await phase('known series', () => sleep(intervalMs));
-  await ask();
-  await look();
-  await phase('flush', flush);
-  await client.close();
+export interface CapacityLoad {
+  readonly seriesCount: number;
+  readonly scrapesCount: number;
 }
 
-export async function benchCapacity(options: BenchOptions): Promise<Row[]> {
-  const { seed, labelPadding } = options;
-  const targetsCount = scaled(seriesCountUsual / seriesPerTarget, options.scale);
-  const seriesCount = targetsCount * seriesPerTarget;
+/** What each thread has used in a phase, by its id. */
+type Usage = ReadonlyMap<string, ThreadUsage>;
+
+const totalOf = (usage: Iterable<ThreadUsage>): number => [...usage].reduce((sum, each) => sum + each.cpuSeconds, 0);
+const busiestOf = (usage: Usage): number => Math.max(...Array.from(usage.values(), (each) => each.cpuSeconds));
+
+/** Of phases in different processes, threads of one name count as the same in the order of their starts. */
+function united(phases: readonly Usage[]): Usage {
+  const sums = new Map<string, ThreadUsage>();
+  for (const [name, threads] of phases.flatMap((usage) => [...Map.groupBy(usage.values(), (each) => each.name)])) {
+    for (const [index, { cpuSeconds }] of threads.entries()) {
+      const key = `${name} ${index}`;
+      sums.set(key, { name, cpuSeconds: cpuSeconds + (sums.get(key)?.cpuSeconds ?? 0) });
+    }
+  }
+  return sums;
+}
+
+async function usageDuring(pid: number, work: () => Promise<unknown>): Promise<Usage> {
+  const before = threadsOf(pid);
+  const usage = new Map<string, ThreadUsage>();
+  const look = (): void => {
+    for (const [id, { name, cpuSeconds }] of threadsOf(pid)) {
+      usage.set(id, { name, cpuSeconds: cpuSeconds - (before.get(id)?.cpuSeconds ?? 0) });
+    }
+  };
+  const timer = setInterval(look, lookMs);
+  await work().finally(() => clearInterval(timer));
+  look();
+  return usage;
+}
+
+class CapacityRun {
+  readonly #add: (what: string, unit: string, value: number) => void;
+  readonly #targets: readonly number[];
+  readonly #scrapesCount: number;
+  readonly #connections: number;
+  #refusalsCount = 0;
+
+  constructor(load: CapacityLoad, options: BenchOptions, add: (what: string, unit: string, value: number) => void) {
+    this.#add = add;
+    this.#targets = Array.from({ length: scaled(load.seriesCount / seriesPerScrape, options.scale) }, (_, i) => i);
+    this.#scrapesCount = load.scrapesCount;
+    this.#connections = options.connections;
+  }
+
+  /** If this fails, the node ends with the benchmark's process. */
+  async run(directory: string, checkout: string, extraArguments: readonly string[]): Promise<void> {
+    const add = this.#add;
+    const seriesCount = this.#targets.length * seriesPerScrape;
+    const knownCount = seriesCount * (this.#scrapesCount - 1);
+    const launch = await timbalaLaunch({ directory, extraArguments }, checkout);
+    add('N1 series', 'M', seriesCount / 1e6);
+
+    let node = await ServerProcess.start(launch);
+    const first = await this.#phase('new series', node, () => this.#scrape(node, 0));
+    const logBytes = directoryBytes(directory, (path) => path.startsWith('data/log/'));
+    const known = await this.#phase('known series', node, async () => {
+      for (let scrape = 1; scrape < this.#scrapesCount; scrape++) await this.#scrape(node, scrape);
+    });
+    await this.#askWidely(node);
+    const loadedPeakBytes = node.memory().peakBytes;
+    await node.kill();
+
+    node = await ServerProcess.spawn(launch);
+    const restart = await this.#phase('restart', node, () => node.ready(launch.readyPath, hourMs));
+    const flush = await this.#phase('flush', node, () => flushHead(node));
+    const missingCount = seriesCount * this.#scrapesCount - (await this.#countAll(node));
+    const peakBytes = Math.max(loadedPeakBytes, node.memory().peakBytes);
+    await node.kill();
+
+    const all = united([first, known, flush]);
+    add('CPU time for a new series', 'µs', (microsecondsPerSecond * totalOf(first.values())) / seriesCount);
+    add('CPU time for a known sample', 'µs', (microsecondsPerSecond * totalOf(known.values())) / knownCount);
+    add('indexes of parts', 'B/series', directoryBytes(directory, (path) => path.endsWith('/index')) / seriesCount);
+    add('N1 writes refused with 503', '', this.#refusalsCount);
+    add('N1 samples missing after SIGKILL', '', missingCount);
+    add('N1 highest memory', 'GiB', peakBytes / gib);
+    add('N3 busiest thread, for a known sample', 'µs', (microsecondsPerSecond * busiestOf(known)) / knownCount);
+    add('N3 busiest thread, of load and flush', '%', (100 * busiestOf(all)) / totalOf(all.values()));
+    add('N5 busiest thread, of the restart', '%', (100 * busiestOf(restart)) / totalOf(restart.values()));
+    add('N5 WAL after the first scrape', 'B/series', logBytes / seriesCount);
+  }
+
+  async #phase(phase: string, { pid }: ServerProcess, work: () => Promise<unknown>): Promise<Usage> {
+    progress(`capacity: ${phase}`);
+    const startedMs = performance.now();
+    const usage = await usageDuring(pid, work);
+    this.#add(`${phase}: by the clock`, 's', (performance.now() - startedMs) / secondMs);
+    const total = totalOf(usage.values());
+    this.#add(`${phase}: CPU time`, 's', total);
+    for (const [name, threads] of Map.groupBy(usage.values(), (each) => each.name)) {
+      const seconds = totalOf(threads);
+      if (seconds >= listedShareMin * total) this.#add(`${phase}: CPU time of ${name}`, 's', seconds);
+    }
+    return usage;
+  }
+
+  async #scrape({ url }: ServerProcess, scrape: number): Promise<void> {
+    const timeMs = loadEndMs - (this.#scrapesCount - scrape) * scrapeIntervalMs;
+    const waiting = this.#targets.values();
+    const connection = async (): Promise<void> => {
+      const [client, body] = [openClient(url), new ScrapeBody()];
+      for (const target of waiting) {
+        const refusalsCount = await sendBody(client, body.of(target, scrape, timeMs));
+        this.#refusalsCount += refusalsCount;
+      }
+      await client.close();
+    };
+    await Promise.all(Array.from({ length: this.#connections }, connection));
+  }
+
+  async #askWidely(node: ServerProcess): Promise<void> {
+    const targets = this.#targets.slice(0, targetsOfWideQuery);
+    const usage = await this.#phase('wide query', node, () => valueOf(node, `count(${selectorOf(targets)})`));
+    const seconds = totalOf(usage.values()) / (targets.length * seriesPerScrape);
+    this.#add('Q3 query of the head: CPU time for a series', 'µs', microsecondsPerSecond * seconds);
+  }
+
+  async #countAll(node: ServerProcess): Promise<number> {
+    progress('capacity: counting');
+    const range = `${(this.#scrapesCount + 1) * scrapeIntervalMs}ms`;
+    let count = 0;
+    for (let first = 0; first < this.#targets.length; first += targetsPerCount) {
+      const selector = selectorOf(this.#targets.slice(first, first + targetsPerCount));
+      count += await valueOf(node, `sum(count_over_time(${selector}[${range}]))`);
+    }
+    return count;
+  }
+}
+
+async function flushHead({ url }: ServerProcess): Promise<void> {
+  const client = openClient(url);
+  const { statusCode, body } = await client.request({ path: '/internal/flush', method: 'POST' });
+  const text = await body.text();
+  await client.close();
+  if (statusCode >= 300) throw new Error(`the flush was answered by ${statusCode}: ${text}`);
+}
+
+async function valueOf({ url }: ServerProcess, text: string): Promise<number> {
+  const client = openClient(url);
+  const { answer } = await timedRequest(client, pathOf({ text, rangeMs: 0, stepMs: 0 }, loadEndMs));
+  await client.close();
+  const { data } = JSON.parse(Buffer.from(answer).toString()) as { data: { result: { value: [number, string] }[] } };
+  return Number(data.result[0]?.value[1] ?? 0);
+}
+
+export async function benchCapacity(
+  options: BenchOptions,
+  versions: readonly Version[],
+  load: CapacityLoad,
+  nodeOptions: readonly string[],
+): Promise<Row[]> {
+  if (!(load.seriesCount > 0 && load.scrapesCount >= 2)) {
+    throw new Error('--series must be a number such as 4000000 or 4e6, and --scrapes at least 2');
+  }
   const measurements = new Measurements();
-  const add: Add = (what, unit, value) => measurements.add(what, unit, 'timbala', value);
-  add('series', 'M', seriesCount / 1e6);
-  const times = { intervalsMs: [intervalMs], startMs: Date.now() - intervalMs, durationMs: hourMs };
-  const load = { ...loadDefaults, ...times, seed, labelPadding, targetsCount, shardsCount: 1 };
-  const requestsPerSecond = (seriesCount * secondMs) / intervalMs / load.samplesPerBody;
-  const cluster = await LocalCluster.start({ directory: options.workDirectory, nodesCount: 1 });
-  try {
-    const [node] = cluster.nodes as [LocalNode];
-    const start = { url: node.url, load, requestsPerSecond };
-    add('writes sent again', '', await withSteadyLoad(start, (look) => watch(node, look, add)));
-    const indexBytes = directoryBytes(node.directory, (path) => /^data\/parts\/.*\/index$/.test(path));
-    add('indexes of parts', 'B/series', indexBytes / seriesCount);
-  } finally {
-    await cluster.kill();
+  for (const { name, checkout } of turns('capacity', options.rounds, versions)) {
+    const directory = join(options.workDirectory, name);
+    const run = new CapacityRun(load, options, (what, unit, value) => measurements.add(what, unit, name, value));
+    await run.run(directory, checkout, nodeOptions);
+    removeDirectory(directory);
   }
   return measurements.rows();
 }

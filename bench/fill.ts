@@ -13,7 +13,7 @@ import { generateLoad, loadDefaults } from './load/generator.ts';
 import { sendBody } from './load/sender.ts';
 import { seriesPerTarget } from './load/target.ts';
 import { progress, type Row } from './report.ts';
-import { type BenchOptions, loadEndMs, Measurements, scaled, turns } from './run.ts';
+import { type BenchOptions, loadEndMs, Measurements, scaled, turns, type Version } from './run.ts';
 
 const seriesCount = 1000;
 const historyDays = 32;
@@ -21,11 +21,6 @@ const samplesPerBody = 20_000;
 const timeoutMs = 60 * minuteMs;
 const pollMs = 500;
 const [megabyte, terabyte] = [1e6, 1e12];
-
-export interface Version {
-  readonly name: string;
-  readonly checkout: string;
-}
 
 /** `--scale` changes the number of days. */
 export async function benchFill(options: BenchOptions, versions: readonly Version[]): Promise<Row[]> {

@@ -7,21 +7,16 @@ import { repositoryRoot, startPrometheus, startTimbala } from '../test/support/s
 import { runCommand } from './command.ts';
 import { send } from './load/sender.ts';
 import type { Row } from './report.ts';
-import { type BenchOptions, loadOf, Measurements, turns } from './run.ts';
+import { type BenchOptions, loadOf, Measurements, turns, type Version } from './run.ts';
 
 /** An hour of scrapes. A Prometheus has between one and three in its WAL. */
 const shape = { seriesCount: 50_000, scrapesCount: 240 };
-
-export interface Importer {
-  readonly name: string;
-  readonly checkout: string;
-}
 
 /** Only this checkout imports the WAL: an older one may not read it. */
 export async function benchImport(
   options: BenchOptions,
   binary: string,
-  importers: readonly Importer[],
+  importers: readonly Version[],
 ): Promise<Row[]> {
   const directory = join(options.workDirectory, 'prometheus');
   const prometheus = await startPrometheus({ binary, directory });

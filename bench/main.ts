@@ -28,7 +28,8 @@ import { targetsTable } from './targets.ts';
 import { benchYears } from './years.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|years|storage|replay|all [options]
-       npm run bench -- cluster|cluster-growth|fill|capacity|import|backup [options]
+       npm run bench -- cluster|cluster-growth|fill|import|backup [options]
+       npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
        npm run bench -- placement
   --prometheus=PROGRAM       a Prometheus 3 (default: prometheus on PATH)
@@ -41,6 +42,9 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|
   --scale=FACTOR             0.1: a tenth of the load (default 1)
   --rounds=N                 interleaved rounds, of which the median counts (default 3)
   --connections=N            of the sender (default 4)
+  --series=N                 of the benchmark of capacity (default 4000000)
+  --scrapes=N                of each of them, at least 2 (default 6)
+  --node-option=OPTION       of its node, such as --node-option=--memory=16GiB
   --memory=SIZE[,SIZE]       limits of the benchmark of memory (default 512MiB,1GiB,2GiB)
   --label-length=N           of its new series: characters of the label that tells them apart, a multiple of 8 (default 32)
   --seed=N                   of the load (default 1)
@@ -64,6 +68,9 @@ const { values: flags, positionals } = parseArgs({
     scale: { type: 'string', default: '1' },
     rounds: { type: 'string', default: '3' },
     connections: { type: 'string', default: '4' },
+    series: { type: 'string', default: '4000000' },
+    scrapes: { type: 'string', default: '6' },
+    'node-option': { type: 'string', multiple: true, default: [] },
     memory: { type: 'string', default: '512MiB,1GiB,2GiB' },
     'label-length': { type: 'string', default: '32' },
     seed: { type: 'string', default: '1' },
@@ -108,7 +115,10 @@ const ofClusters: Readonly<
     return { servers: stores.map(({ name }) => name), rows };
   },
   'cluster-growth': async (options) => ({ servers: ['timbala'], rows: await benchClusterGrowth(options) }),
-  capacity: async (options) => ({ servers: ['timbala'], rows: await benchCapacity(options) }),
+  async capacity(options) {
+    const load = { seriesCount: Number(flags.series), scrapesCount: Number(flags.scrapes) };
+    return { servers: versionNames, rows: await benchCapacity(options, versions, load, flags['node-option']) };
+  },
   backup: async (options) => ({ servers: ['timbala'], rows: await benchBackup(options) }),
   fill: async (options) => ({ servers: versionNames, rows: await benchFill(options, versions) }),
   import: async (options) => ({ servers: versionNames, rows: await benchImport(options, flags.prometheus, versions) }),

@@ -24,6 +24,12 @@ export interface BenchOptions {
   readonly captureFile: string;
 }
 
+/** A checkout of this repository, and its name in tables. */
+export interface Version {
+  readonly name: string;
+  readonly checkout: string;
+}
+
 /** Longer than nodes wait before they compare a window that has ended. */
 const graceMs = 10 * minuteMs;
 /**

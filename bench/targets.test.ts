@@ -15,10 +15,14 @@ test('a target is reached only if the ratios to all its peers are', () => {
   assert.deepEqual(result(what, { timbala: 8, victoriametrics: 2 }), ['4.00, –', 'not measured']);
 });
 
-test('a single connection has a lower target by the clock than ten', () => {
-  const figures = { timbala: 1, victoriametrics: 1, prometheus: 1 };
-  assert.equal(result('I1 3k, 1 connection, 100 a request: samples per second', figures)?.[1], 'yes');
-  assert.equal(result('I1 3k, 10 connections, 100 a request: samples per second', figures)?.[1], '**no**');
+test('small requests have lower targets, and none by the clock', () => {
+  const figures = { timbala: 4, victoriametrics: 4, prometheus: 1 };
+  const reached = (shape: string, measure = 'CPU-second') => result(`I1 ${shape}: samples per ${measure}`, figures);
+  assert.deepEqual(reached('3k, 1 connection, 100 a request'), ['4.00', 'yes']);
+  assert.deepEqual(reached('3k, 2 connections, 500 a request'), ['1.00, 4.00', 'yes']);
+  assert.deepEqual(reached('3k, 10 connections, 10,000 a request'), ['1.00, 4.00', '**no**']);
+  assert.deepEqual(reached('3k, 10 connections, 10,000 a request', 'second'), ['1.00, 4.00', '**no**']);
+  assert.equal(reached('3k, 2 connections, 500 a request', 'second'), undefined);
 });
 
 test('a target without a peer limits the figure itself', () => {

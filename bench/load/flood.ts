@@ -2,7 +2,7 @@
 // while it is sent, so that millions need little memory and time: of a body, only the ids are written anew.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'undici';
-import { encodeLabelFields } from './write-request.ts';
+import { encodeLabelFields, snappyLiteralTag, uvarint } from './write-request.ts';
 import { sendBody } from './sender.ts';
 
 export const floodMetric = 'http_requests_total';
@@ -37,8 +37,6 @@ export class Flood {
   }
 }
 
-const uvarint = (value: number): number[] => (value < 128 ? [value] : [(value & 127) | 128, ...uvarint(value >>> 7)]);
-
 /** A body of series, uncompressed in snappy's format, whose ids are still to be written. */
 class FloodBody {
   readonly bytes: Uint8Array;
@@ -58,17 +56,12 @@ class FloodBody {
       [idLabel, '0'.repeat(idDigits)],
     ]);
     const value = new Uint8Array(new Float64Array([1]).buffer);
-    const time = new Array<number>();
-    for (let rest = timestampMs; ; rest = Math.floor(rest / 128)) {
-      time.push(rest < 128 ? rest : (rest % 128) | 128);
-      if (rest < 128) break;
-    }
-    const sample = [0x09, ...value, 0x10, ...time];
+    const sample = [0x09, ...value, 0x10, ...uvarint(timestampMs)];
     const fields = [...labels, 0x12, sample.length, ...sample];
     const series = Uint8Array.from([0x0a, ...uvarint(fields.length), ...fields]);
     const idOffset = series.length - sample.length - 2 - idDigits;
-    // A literal of snappy has at most 65,536 bytes here; one for each series keeps the ids whole.
-    const literal = [61 << 2, (series.length - 1) & 255, (series.length - 1) >> 8];
+    // A literal for each series keeps the ids whole.
+    const literal = snappyLiteralTag(series.length);
     const header = uvarint(series.length * seriesPerBody);
     const stride = literal.length + series.length;
     this.bytes = new Uint8Array(header.length + stride * seriesPerBody);

@@ -10,3 +10,10 @@ export class WriteRequestBuilder extends MessageBuilder {
     return snappy.compress(this.take());
   }
 }
+
+export const uvarint = (value: number): number[] =>
+  value < 128 ? [value] : [(value % 128) | 128, ...uvarint(Math.floor(value / 128))];
+
+/** What stands before up to 65,536 bytes that snappy does not compress, for bodies that are changed in place. */
+export const snappyLiteralTag = (length: number): number[] =>
+  length <= 60 ? [(length - 1) << 2] : [61 << 2, (length - 1) & 255, (length - 1) >> 8];

@@ -22,14 +22,18 @@ function readOrEmpty(file: string): string {
   }
 }
 
-/** `pid` and all its descendants. A child belongs to the thread that started it, which need not be the first one. */
-export function processTree(pid: number): number[] {
-  let threads: string[];
+function threadIds(pid: number): string[] {
   try {
-    threads = readdirSync(`/proc/${pid}/task`);
+    return readdirSync(`/proc/${pid}/task`);
   } catch {
     return [];
   }
+}
+
+/** `pid` and all its descendants. A child belongs to the thread that started it, which need not be the first one. */
+export function processTree(pid: number): number[] {
+  const threads = threadIds(pid);
+  if (threads.length === 0) return [];
   const children = threads.flatMap((thread) =>
     readOrEmpty(`/proc/${pid}/task/${thread}/children`).trim().split(' ').filter(Boolean).map(Number),
   );
@@ -42,13 +46,31 @@ export function processTree(pid: number): number[] {
  */
 export function cpuSeconds(pid: number): number {
   let ticks = 0;
-  for (const process of processTree(pid)) {
-    const stat = readOrEmpty(`/proc/${process}/stat`);
-    // The command's name stands in parentheses and may hold anything; fields are counted from behind it.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    for (const field of [14, 15, 16, 17]) ticks += Number(fields[field - 1 - fieldsBeforeState] ?? 0);
-  }
+  for (const process of processTree(pid)) ticks += ticksOf(readOrEmpty(`/proc/${process}/stat`), [14, 15, 16, 17]);
   return ticks / ticksPerSecond;
+}
+
+function ticksOf(stat: string, numbers: readonly number[]): number {
+  // The command's name stands in parentheses and may hold anything; fields are counted from behind it.
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return numbers.reduce((sum, number) => sum + Number(fields[number - 1 - fieldsBeforeState] ?? 0), 0);
+}
+
+export interface ThreadUsage {
+  /** `main` for the first thread. Workers have the names of their roles. */
+  readonly name: string;
+  readonly cpuSeconds: number;
+}
+
+/** The threads that a process has now, by their ids. */
+export function threadsOf(pid: number): Map<string, ThreadUsage> {
+  const threads = new Map<string, ThreadUsage>();
+  for (const id of threadIds(pid)) {
+    const stat = readOrEmpty(`/proc/${pid}/task/${id}/stat`);
+    const name = Number(id) === pid ? 'main' : stat.slice(stat.indexOf('(') + 1, stat.lastIndexOf(')'));
+    if (stat) threads.set(id, { name, cpuSeconds: ticksOf(stat, [14, 15]) / ticksPerSecond });
+  }
+  return threads;
 }
 
 function statusBytes(status: string, name: string): number {
