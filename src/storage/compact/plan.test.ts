@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import fc from 'fast-check';
-import { dayMs, gib, hourMs, mib } from '../../base/index.ts';
+import { dayMs, gib, hourMs, mib, minuteMs } from '../../base/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { alignedWindow, catalogWindow, catalogWindows } from '../windows.ts';
 import { planMerge, type PlanOptions } from './plan.ts';
+import { writesPerDay } from './test-large-node.ts';
 
 const nowMs = Date.UTC(2026, 10, 24, 7, 30);
 let lastId = 0;
@@ -43,7 +44,39 @@ function mergeAll(
   }
 }
 
+/** What a generation that ends at `maxTimeMs` leaves in the window of that time. */
+function flushed(maxTimeMs: number, samplesCount = 1000): PartEntry {
+  return { ...part(maxTimeMs, 0, samplesCount), maxTimeMs, samplesCount };
+}
+
 suite('merge planning', () => {
+  test('a window is merged when it has ended and is flushed', () => {
+    const { endMs } = alignedWindow(nowMs, 0);
+    const parts = [flushed(endMs - hourMs), flushed(endMs - 20 * minuteMs), flushed(endMs - 1, 300)];
+    const ids = parts.map(({ id }) => id);
+    const afterMs = endMs + 10 * minuteMs;
+    assert.equal(plan(parts, { nowMs: afterMs }), undefined, 'the head may have more of it');
+    assert.equal(plan([...parts, flushed(endMs + 1)], { nowMs: afterMs }), undefined, 'senders may have more of it');
+    assert.equal(plan([...parts, flushed(afterMs)], { nowMs: endMs - 1 }), undefined, 'the clock of a sender is ahead');
+    assert.deepEqual(plan([...parts, flushed(afterMs)], { nowMs: afterMs }), ids);
+    assert.deepEqual(plan(parts, { nowMs: endMs + 2 * hourMs }), ids, 'nothing was sent since');
+  });
+
+  test('before that, only four generations of like size are merged', () => {
+    const [merged, tiny] = [flushed(nowMs, 4000), flushed(nowMs, 10)];
+    const alike = [900, 1000, 1000, 1100].map((samplesCount) => flushed(nowMs, samplesCount));
+    assert.equal(plan([merged, tiny, ...alike.slice(1)]), undefined);
+    assert.deepEqual(
+      plan([merged, tiny, ...alike]),
+      alike.map(({ id }) => id),
+    );
+  });
+
+  test('with 30 million series at 15 s, a series is written at most 150 times a day', () => {
+    const count = writesPerDay(30_000_000);
+    assert.ok(count > 100 && count <= 150, `${count} times`);
+  });
+
   test('the parts of a settled day become one part', () => {
     const yesterday = Math.floor(nowMs / dayMs) * dayMs - dayMs;
     const parts = Array.from({ length: 12 }, (_, i) => part(yesterday + i * 2 * hourMs, 0));

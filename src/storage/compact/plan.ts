@@ -1,9 +1,12 @@
 // Decides which parts to merge next, from the catalog and the time only.
 //
-// Each window of the catalog (windows.ts) should hold one part. When small windows become part of a larger one, their parts are merged.
+// Each window of the catalog (windows.ts) should hold one part. A window of two hours is merged once, when it has ended and is flushed.
+// Until then only four generations of like size are merged, so that queries do not have to read too many. When small windows become
+// part of a larger one, their parts are merged.
+//
 // Late parts are those that arrive after their window has got its main part. No part is rewritten for less than a tenth of its size, so
 // small late parts are only merged with each other. The parts that stay in a window therefore shrink quickly in size, and are few.
-import { dayMs, gib } from '../../base/index.ts';
+import { dayMs, gib, minuteMs } from '../../base/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { alignedWindow, catalogWindow, containsWindow, type Window, windowSettleMs } from '../windows.ts';
 
@@ -11,8 +14,12 @@ import { alignedWindow, catalogWindow, containsWindow, type Window, windowSettle
 export const mergeBytesMax = 32 * gib;
 /** A part is rewritten if this share of it is hidden, or if other parts add this much to it. */
 export const changedShareMin = 0.1;
-/** Small parts wait until there are this many. */
-const latePartsMax = 4;
+/** Small parts, and those of a window that is still being written, wait until there are this many. */
+const waitingMax = 4;
+/** Parts are of like size if one has at most this many times the samples of another. Four of them together are not like a fifth. */
+const likeFactor = 3;
+/** Senders usually deliver a sample within this time. */
+const sendersLagMs = 2 * minuteMs;
 
 export interface MergePlan {
   readonly inputs: readonly PartEntry[];
@@ -20,7 +27,7 @@ export interface MergePlan {
 }
 
 export interface PlanOptions {
-  readonly parts: Iterable<PartEntry>;
+  readonly parts: readonly PartEntry[];
   readonly nowMs: number;
   /** Merge everything that can be merged, without waiting for more parts. This includes today's parts, as if the day were over. */
   readonly eager: boolean;
@@ -37,8 +44,9 @@ export interface PlanOptions {
 /** The next merge; undefined if there is none. New windows go first: most queries read them, and their parts would pile up meanwhile. */
 export function planMerge(options: PlanOptions): MergePlan | undefined {
   const catalogMs = options.eager ? options.nowMs + dayMs + windowSettleMs : options.nowMs;
+  const flushedMs = options.eager ? Number.POSITIVE_INFINITY : flushedUntilMs(options.parts, options.nowMs);
   for (const { window, parts } of groupByWindow(options.parts, catalogMs)) {
-    const inputs = chooseInputs(parts, window, options);
+    const inputs = chooseInputs(parts, window, window.level === 0 && window.endMs > flushedMs, options);
     if (inputs.length > 0) return { inputs, window };
   }
   return undefined;
@@ -55,6 +63,12 @@ export function planRewrite(
     if (part) return { inputs: [part], window };
   }
   return undefined;
+}
+
+/** Samples before this time have left the head, unless they are late. Generations are flushed in order, so the newest sample shows it. */
+function flushedUntilMs(parts: readonly PartEntry[], nowMs: number): number {
+  const newestMs = parts.reduce((newest, { maxTimeMs }) => Math.max(newest, maxTimeMs), Number.NEGATIVE_INFINITY);
+  return Math.max(Math.min(newestMs, nowMs) - sendersLagMs, nowMs - windowSettleMs);
 }
 
 interface Group {
@@ -76,13 +90,13 @@ function groupByWindow(parts: Iterable<PartEntry>, nowMs: number): Group[] {
   return [...groups.values()].sort((a, b) => b.window.startMs - a.window.startMs);
 }
 
-function chooseInputs(parts: readonly PartEntry[], window: Window, options: PlanOptions): PartEntry[] {
+function chooseInputs(parts: readonly PartEntry[], window: Window, isOpen: boolean, options: PlanOptions): PartEntry[] {
   const fits = (run: readonly PartEntry[]): boolean => fitsMerge(run, window, options);
   const sorted = parts.toSorted((a, b) => a.startMs - b.startMs || b.sizeBytes - a.sizeBytes || a.id - b.id);
   const isGrown = sorted.some((part) => part.level < window.level);
   const whole = options.eager ? fittingRun(sorted, fits) : isGrown ? worthwhileRun(sorted, fits) : [];
   if (whole.length > 1) return whole;
-  const late = chooseLate(sorted, fits);
+  const late = isOpen ? fittingRun(chooseAlike(sorted), fits) : chooseLate(sorted, fits);
   if (late.length > 1) return late;
   return sorted.filter(options.mustRewrite).slice(0, 1);
 }
@@ -119,13 +133,23 @@ function worthwhileRun(parts: readonly PartEntry[], fits: (run: readonly PartEnt
   }
 }
 
+/** The smallest parts of like size, if there are enough of them. */
+function chooseAlike(parts: readonly PartEntry[]): PartEntry[] {
+  const sorted = parts.toSorted((a, b) => a.samplesCount - b.samplesCount);
+  for (const [index, least] of sorted.entries()) {
+    const alike = sorted.slice(index).filter(({ samplesCount }) => samplesCount <= likeFactor * least.samplesCount);
+    if (alike.length >= waitingMax) return alike;
+  }
+  return [];
+}
+
 /** The largest part to which smaller ones add enough, with those. A window of a large node has several main parts. */
 function chooseLate(parts: readonly PartEntry[], fits: (run: readonly PartEntry[]) => boolean): PartEntry[] {
   const sorted = bySize(parts);
   for (const [index, main] of sorted.entries()) {
     const smaller = sorted.slice(index + 1);
     const isSmall = main.sizeBytes < changedShareMin * (sorted[0]?.sizeBytes ?? 0);
-    if (isSmall && smaller.length + 1 < latePartsMax) break;
+    if (isSmall && smaller.length + 1 < waitingMax) break;
     const late: PartEntry[] = [];
     for (const part of smaller) if (fits([main, ...late, part])) late.push(part);
     if (isWorthwhile(main, late)) return [main, ...late];
