@@ -16,6 +16,7 @@ import {
 import { basename, join, parse, relative, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
+import { licences } from './licences.mjs';
 import { root } from './runtime.mjs';
 
 const sources = join(root, 'ui');
@@ -45,19 +46,6 @@ function styleImports() {
   const order = (file) => `${file.includes(`${sep}frame${sep}`) ? 0 : 1}${file}`;
   const paths = files.sort((a, b) => (order(a) < order(b) ? -1 : 1)).map((file) => relative(sources, file));
   return paths.map((path) => `@import ${JSON.stringify(`./${path.replaceAll(sep, '/')}`)};`).join('\n');
-}
-
-/** The licences of the packages whose code is in the bundle: they ask to go along with it. */
-function licences({ inputs }) {
-  const packages = new Set(
-    Object.keys(inputs).flatMap((file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []),
-  );
-  const texts = [...packages].sort().map((folder) => {
-    const { name, version, license } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'));
-    const file = readdirSync(join(root, folder)).find((each) => /^licen[cs]e/i.test(each));
-    return `${name} ${version} (${license})\n\n${file ? readFileSync(join(root, folder, file), 'utf8') : ''}`;
-  });
-  return texts.join(`\n${'-'.repeat(80)}\n\n`);
 }
 
 function outputOf({ outputs }, source) {

@@ -2,10 +2,13 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { buildKernels } from './build-kernels.mjs';
+import { buildProgram } from './build-program.mjs';
 import { ensureRuntime } from './runtime.mjs';
 
 await ensureRuntime();
 buildKernels();
+// Otherwise the first node of a benchmark would build it while it is measured.
+buildProgram();
 const entry = process.argv[2];
 if (!entry) {
   console.error('usage: node scripts/run.mjs ENTRY.ts [arguments]');

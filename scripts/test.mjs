@@ -1,15 +1,17 @@
-// `npm test`: kernels and web interface, static checks, then the tests; the exit status is non-zero when any of them failed.
+// `npm test`: kernels, web interface and bundle, static checks, then the tests; the exit status is non-zero when any of them failed.
 // `npm run test:long`: the tests that take minutes each, `*.long.test.ts`. Arguments choose test files, long ones too, and skip the static
 // checks: `npm test -- src/model`.
 import { spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { buildInterface } from './build-interface.mjs';
 import { buildKernels } from './build-kernels.mjs';
+import { buildProgram } from './build-program.mjs';
 import { ensureRuntime, root } from './runtime.mjs';
 
 await ensureRuntime();
 buildKernels();
 await buildInterface();
+buildProgram();
 const [first, ...others] = process.argv.slice(2);
 const isLong = first === '--long';
 const chosen = isLong || first === undefined ? others : [first, ...others];

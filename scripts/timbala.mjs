@@ -1,20 +1,26 @@
 #!/usr/bin/env node
-// Starts a node, or another command of the `timbala` program. A checkout runs its sources; the npm package has no sources, but
-// the JavaScript, the kernels and the web interface that were built from them. What Node compiles (and strips of types) is kept in
-// build/compile-cache: a later start takes a third of the time and less memory. Worker threads learn of the cache by the
-// variable.
+// Starts a node, or another command of the `timbala` program. A checkout first builds what is out of date; the npm package has no
+// sources, but the bundle, the kernels and the web interface that were built from them. What Node compiles is kept in a folder
+// compile-cache, so that a later start is faster. Worker threads learn of the cache by the variable.
 import { existsSync } from 'node:fs';
 import module from 'node:module';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { endWithNpm, ensureRuntime, root } from './runtime.mjs';
+
+/** Returns the module to run, and the directory for its compiled code. */
+async function prepare() {
+  const build = join(root, 'build');
+  if (!existsSync(join(root, 'src'))) return [join(root, 'dist', 'cli', 'main.js'), build];
+  (await import('./build-kernels.mjs')).buildKernels();
+  await (await import('./build-interface.mjs')).buildInterface();
+  const program = (await import('./build-program.mjs')).buildProgram();
+  return program ? [join(program, 'main.js'), program] : [join(root, 'src', 'cli', 'main.ts'), build];
+}
 
 endWithNpm();
 await ensureRuntime();
-const isCheckout = existsSync(join(root, 'src'));
-if (isCheckout) {
-  (await import('./build-kernels.mjs')).buildKernels();
-  await (await import('./build-interface.mjs')).buildInterface();
-}
-process.env.NODE_COMPILE_CACHE ??= join(root, 'build', 'compile-cache');
+const [main, cacheParent] = await prepare();
+process.env.NODE_COMPILE_CACHE ??= join(cacheParent, 'compile-cache');
 module.enableCompileCache?.(process.env.NODE_COMPILE_CACHE);
-await import(isCheckout ? '../src/cli/main.ts' : '../dist/cli/main.js');
+await import(pathToFileURL(main).href);

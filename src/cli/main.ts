@@ -43,7 +43,7 @@ import type { ProgressPorts } from './progress.ts';
 const packageFile = new URL('../../package.json', import.meta.url);
 const kernelDirectory = new URL('../../build/kernels/', import.meta.url);
 const interfaceDirectory = new URL('../../build/ui/', import.meta.url);
-// main.ts and worker.ts in a checkout, main.js and worker.js in the npm package.
+// main.ts and worker.ts among the sources, main.js and worker.js in the bundle (scripts/bundle.mjs).
 const workerEntry = new URL(`worker${extname(import.meta.url)}`, import.meta.url);
 
 function print(text: string): void {

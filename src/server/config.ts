@@ -1,5 +1,5 @@
 // The configuration of a node: option texts from the command line and the environment, checked and parsed.
-import type { z } from 'zod';
+import type * as z from 'zod';
 import { TimbalaError, withoutPassword } from '../base/index.ts';
 import type { OtlpSettings } from '../wire/index.ts';
 import { type HostPort, type OptionName, optionNames, options, type RetentionOption } from './options.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { parse } from 'yaml';
-import { z } from 'zod';
+import * as z from 'zod';
 import { Parameters } from '../api/index.ts';
 import { openApiDocument } from './openapi.ts';
 import { parameterDescriptions, routeDescriptions } from './route-descriptions.ts';

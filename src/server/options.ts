@@ -1,7 +1,7 @@
 // The options of a node: names, descriptions, and parsers of their texts. The help page, the names of environment
 // variables and the checks come from this table. A new option needs a decision record that explains why no constant
 // suits everyone.
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   dayMs,
   errorMessage,

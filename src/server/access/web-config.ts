@@ -3,7 +3,7 @@
 //
 // An empty value never widens access. Templates leave one if a variable is not set. It counts as missing only if that
 // lets nobody more in, and is a mistake otherwise.
-import { z } from 'zod';
+import * as z from 'zod';
 import { hourMs, minuteMs, secondMs } from '../../base/index.ts';
 import type { HttpTls } from '../../ports/index.ts';
 import { ConfigFile } from '../config-files/config-file.ts';

@@ -1,5 +1,5 @@
 // Checks the calls of backups (backup/share-calls.ts), which any client with the role may send.
-import { z } from 'zod';
+import * as z from 'zod';
 import { chunkBytesMax, decodeShareMessage, type DoorCall } from '../../backup/index.ts';
 import { errorMessage, partitionsBytes, TimbalaError } from '../../base/index.ts';
 import { Matcher } from '../../model/index.ts';

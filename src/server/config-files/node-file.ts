@@ -1,5 +1,5 @@
 // The file of --config-file. It may be the file of a Prometheus, with a further section `timbala`.
-import { z } from 'zod';
+import * as z from 'zod';
 import { type BackupSettings, usualKeepRule } from '../../backup/index.ts';
 import { hourMs, minuteMs } from '../../base/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';

@@ -1,7 +1,7 @@
 // Sends traces to an OpenTelemetry collector, one batch at a time. If the collector is busy or does not respond, the
 // batch is sent again, as OTLP/HTTP asks. Only a limited number of traces wait meanwhile. Further ones are dropped, so
 // that traces never delay requests.
-import { z } from 'zod';
+import * as z from 'zod';
 import { errorMessage, minuteMs, secondMs, withoutPassword } from '../../base/index.ts';
 import type { Clock, HttpClient, HttpClientAnswer, Log, Random } from '../../ports/index.ts';
 import { randomHex } from '../random-hex.ts';

@@ -1,0 +1,77 @@
+// The launcher and the bundler, in a checkout whose program is three small files.
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { root } from './runtime.mjs';
+
+const sources = {
+  'cli/main.ts': `import { Worker } from 'node:worker_threads';
+    new Worker(new URL('worker' + import.meta.url.slice(-3), import.meta.url), { workerData: { role: 'first' } });`,
+  'cli/worker.ts': `import { workerData } from 'node:worker_threads';
+    import { startRole } from '../server/roles/index.ts';
+    await startRole(workerData.role);`,
+  'server/roles/index.ts': `export const startRole = async (name: string) =>
+    (await (name === 'first' ? import('./first.ts') : import('./second.ts'))).start();`,
+  'server/roles/first.ts': `export function start() { inner(); }
+    function inner() { console.log(new Error().stack?.split('\\n')[1]); }`,
+  'server/roles/second.ts': `export const start = () => console.log('the second role');`,
+};
+
+function checkout(context) {
+  const folder = mkdtempSync(join(tmpdir(), 'timbala-checkout-'));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const write = (path, text) => {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text);
+  };
+  for (const path of ['package.json', 'scripts']) cpSync(join(root, path), join(folder, path), { recursive: true });
+  for (const [path, text] of Object.entries(sources)) write(join('src', path), text);
+  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'), 'junction');
+  // An interface that is newer than its sources.
+  write('ui/index.html', '');
+  write('build/ui/index.html', '');
+  return {
+    folder,
+    write,
+    run: (script = 'timbala.mjs') => promisify(execFile)(process.execPath, [join(folder, 'scripts', script)]),
+    built: () => readdirSync(join(folder, 'build')).filter((name) => !['kernels', 'ui'].includes(name)),
+  };
+}
+
+test('programs that start at once share one bundle, which stays when the sources change', async (context) => {
+  const { folder, write, run, built } = checkout(context);
+  const runs = await Promise.all([run(), run(), run()]);
+  const [first, ...others] = built();
+  assert.deepEqual(others, []);
+  for (const { stdout } of runs) assert.match(stdout, new RegExp(`at inner .*${first}/first/`));
+  const role = join(folder, 'build', first, 'first');
+  for (const file of readdirSync(role)) assert.doesNotMatch(readFileSync(join(role, file), 'utf8'), /the second role/);
+  assert.equal((await run()).stderr, '');
+
+  write('src/server/roles/first.ts', `export const start = () => console.log('changed');`);
+  assert.equal((await run()).stdout, 'changed\n');
+  assert.ok(existsSync(role));
+});
+
+test('without a bundler, a checkout runs its sources and says so', async (context) => {
+  const { folder, run, built } = checkout(context);
+  rmSync(join(folder, 'node_modules'));
+  const { stdout, stderr } = await run();
+  assert.match(stdout, /at inner .*first\.ts/);
+  assert.match(stderr, /PROGRAM_NOT_BUILT: .*esbuild/);
+  assert.deepEqual(built(), ['compile-cache']);
+});

@@ -1,0 +1,84 @@
+// `node scripts/bundle.mjs DIRECTORY` bundles src/ and its packages to the JavaScript that a node runs (docs/decisions/0033-a-small-node.md).
+// Every thread keeps the text of all that it loads, so each role is bundled by itself, with only the code that it can reach.
+// Functions and classes keep their names, for stack traces and profiles.
+//
+//   main.js, and what it loads later    src/cli/main.ts
+//   worker.js                           chooses the folder of its role
+//   ROLE/worker.js                      src/cli/worker.ts, without the other roles
+//
+// The directory must lie two below the root, as src/cli/ does: main.js finds package.json and build/ from there.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { licences } from './licences.mjs';
+import { root } from './runtime.mjs';
+
+const rolesFile = join(root, 'src', 'server', 'roles', 'index.ts');
+
+const common = {
+  absWorkingDir: root,
+  bundle: true,
+  splitting: true,
+  format: 'esm',
+  platform: 'node',
+  target: 'node24',
+  minifySyntax: true,
+  minifyWhitespace: true,
+  // Node prints the line of an error that nothing has caught.
+  lineLimit: 200,
+  legalComments: 'none',
+  metafile: true,
+  logLevel: 'silent',
+  external: [
+    // Large, and loaded only for a bucket without keys of its own.
+    '@aws-sdk/*',
+    // Fastify would load these for schemas and for `inject`, which a node does not use.
+    '@fastify/ajv-compiler',
+    '@fastify/fast-json-stringify-compiler',
+    'light-my-request',
+  ],
+  // Packages in CommonJS require Node's own modules.
+  banner: { js: "const require=process.getBuiltinModule('module').createRequire(import.meta.url);" },
+};
+
+const workerChoice = `import { workerData } from 'node:worker_threads';
+await import(\`./\${workerData.role}/worker.js\`);
+`;
+
+/** A role has the name of its file. */
+const roleNames = () =>
+  [...readFileSync(rolesFile, 'utf8').matchAll(/import\('\.\/([\w-]+)\.ts'\)/g)].map(([, name]) => name);
+
+const withoutOtherRoles = (role) => ({
+  name: 'without-other-roles',
+  setup({ onResolve }) {
+    const isOther = ({ importer, kind, path }) =>
+      importer === rolesFile && kind === 'dynamic-import' && path !== `./${role}.ts`;
+    const filter = new RegExp(`^\\./(?:${roleNames().join('|')})\\.ts$`);
+    onResolve({ filter }, (imported) => (isOther(imported) ? { external: true } : undefined));
+  },
+});
+
+async function bundle(directory) {
+  const { build } = await import('esbuild');
+  const results = await Promise.all([
+    build({ ...common, entryPoints: ['src/cli/main.ts'], outdir: directory }),
+    ...roleNames().map((role) =>
+      build({
+        ...common,
+        entryPoints: ['src/cli/worker.ts'],
+        outdir: join(directory, role),
+        plugins: [withoutOtherRoles(role)],
+      }),
+    ),
+  ]);
+  writeFileSync(join(directory, 'worker.js'), workerChoice);
+  const inputs = Object.assign({}, ...results.map(({ metafile }) => metafile.inputs));
+  writeFileSync(join(directory, 'licences.txt'), licences({ inputs }));
+}
+
+try {
+  await bundle(process.argv[2]);
+} catch (error) {
+  console.error(error.message);
+  process.exitCode = 1;
+}
