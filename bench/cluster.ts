@@ -7,12 +7,12 @@ import { measureQueries, withGeometricMean } from './query.ts';
 import { progress, type Row } from './report.ts';
 import {
   type BenchOptions,
-  dayOfSeries,
   fewSeries,
   loadOf,
   type LoadShape,
   manySeries,
   Measurements,
+  queriedStores,
   turns,
 } from './run.ts';
 import type { Store, StoreKind } from './stores.ts';
@@ -29,10 +29,10 @@ const scenarios: readonly Scenario[] = [
   { name: 'C1 3k series × 2,000', ...fewSeries, connections },
 ];
 
-const queried = [
-  { name: 'C2 three nodes, Q1', nodesCount: 3 },
-  { name: 'C2 five nodes, Q1', nodesCount: 5 },
-] as const;
+const queried = queriedStores.flatMap(({ suffix, shapes }) => [
+  { name: `C2 three nodes, Q1${suffix}`, nodesCount: 3, shapes },
+  { name: `C2 five nodes, Q1${suffix}`, nodesCount: 5, shapes },
+]);
 
 async function measureIngest(
   scenario: Scenario,
@@ -81,16 +81,15 @@ async function benchClusterIngest(
 async function benchClusterQueries(
   options: BenchOptions,
   kinds: readonly StoreKind[],
-  { name, nodesCount }: (typeof queried)[number],
+  { name, nodesCount, shapes }: (typeof queried)[number],
 ): Promise<Row[]> {
-  const { bodies } = loadOf(options, { ...dayOfSeries, connections });
   const started: { readonly name: string; readonly url: string; readonly store: Store }[] = [];
   try {
     for (const kind of kinds) {
       progress(`${name}: loading ${kind.name}`);
       const store = await kind.start(options.workDirectory, nodesCount);
       started.push({ name: kind.name, url: store.queryUrl, store });
-      await send(store.writeUrls, bodies);
+      for (const shape of shapes) await send(store.writeUrls, loadOf(options, { ...shape, connections }).bodies);
       await store.flush();
       await store.quiet();
     }

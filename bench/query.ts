@@ -1,4 +1,5 @@
-// Q1: ten queries over 3,000 series × 24 h at 15 s, the whole HTTP request, medians of interleaved rounds, no result cache.
+// Q1: ten queries over 3,000 series × 24 h at 15 s, alone and beside 100,000 that have ended. The whole HTTP request counts, in medians
+// of interleaved rounds, without a cache of results.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Dispatcher } from 'undici';
@@ -8,7 +9,7 @@ import { openClient } from './load/client.ts';
 import { send } from './load/sender.ts';
 import type { Peer } from './peers.ts';
 import { geometricMean, progress, type Row } from './report.ts';
-import { type BenchOptions, dayOfSeries, loadEndMs, loadOf, Measurements, rotated } from './run.ts';
+import { type BenchOptions, loadEndMs, loadOf, type LoadShape, Measurements, queriedStores, rotated } from './run.ts';
 
 const quietTimeoutMs = 120 * secondMs;
 /** Each server first answers the queries for this long, unmeasured. A server in use has read its files and compiled its code. */
@@ -91,14 +92,14 @@ export function extent(answer: Uint8Array): string {
 }
 
 /** Fills a directory, and returns how to start the server on it. */
-async function load(options: BenchOptions, peer: Peer): Promise<LaunchOptions> {
+async function load(options: BenchOptions, peer: Peer, shapes: readonly LoadShape[]): Promise<LaunchOptions> {
   progress(`Q1: loading ${peer.name}`);
   const directory = join(options.workDirectory, peer.name);
   removeDirectory(directory);
   mkdirSync(directory, { recursive: true });
   const launch = { ...(await peer.launch({ directory })), name: peer.name };
   const server = await ServerProcess.start(launch);
-  await send(server.url, loadOf(options, dayOfSeries).bodies);
+  for (const shape of shapes) await send(server.url, loadOf(options, shape).bodies);
   // A day was sent in seconds: what a server would have written out of memory by now, it writes out now.
   await peer.flush?.(server.url);
   await server.quiet(quietTimeoutMs);
@@ -149,21 +150,30 @@ async function compareAnswers(what: string, path: string, clients: readonly Name
   progress(`ANSWERS DIFFER: ${what}: ${[...extents].map(([name, size]) => `${name}: ${size}`).join('; ')}`);
 }
 
-export async function benchQueryLatency(options: BenchOptions): Promise<Row[]> {
+/** Runs the scenarios whose name matches. */
+export async function benchQueryLatency(options: BenchOptions, names: RegExp): Promise<Row[]> {
+  const rows: Row[] = [];
+  for (const { suffix, shapes } of queriedStores) {
+    if (names.test(`Q1${suffix}`)) rows.push(...(await benchStore(options, `Q1${suffix}`, shapes)));
+  }
+  return rows;
+}
+
+async function benchStore(options: BenchOptions, name: string, shapes: readonly LoadShape[]): Promise<Row[]> {
   const launches: LaunchOptions[] = [];
-  for (const peer of options.peers) launches.push(await load(options, peer));
+  for (const peer of options.peers) launches.push(await load(options, peer, shapes));
   const measurements = new Measurements();
   // Each round has new processes, because two processes of one program differ more than two requests to one process.
   for (let round = 0; round < options.rounds; round++) {
     const servers = await Promise.all(launches.map((launch) => ServerProcess.start(launch)));
     try {
       await Promise.all(servers.map((server) => server.quiet(quietTimeoutMs)));
-      await measureQueries('Q1', round, servers, measurements);
+      await measureQueries(name, round, servers, measurements);
     } finally {
       await Promise.all(servers.map((server) => server.stop()));
     }
   }
-  return withGeometricMean('Q1', measurements.rows());
+  return withGeometricMean(name, measurements.rows());
 }
 
 /** Adds the mean of the ten queries, which are the first rows. */

@@ -51,12 +51,20 @@ export interface LoadShape {
   readonly connections?: number;
   /** Undefined: as many as Prometheus sends. */
   readonly samplesPerRequest?: number;
+  /** The series end this long before `loadEndMs`, and are of other pods than those that do not. */
+  readonly endedMs?: number;
 }
 
 /** The data that queries are measured on: 3,000 series over a day. */
 export const dayOfSeries: LoadShape = { seriesCount: 3000, scrapesCount: 5760 };
 export const fewSeries: LoadShape = { seriesCount: 3000, scrapesCount: 2000 };
 export const manySeries: LoadShape = { seriesCount: 100_000, scrapesCount: 60 };
+
+/** What the store of a benchmark of queries has. In the wide one, most series have lived for a quarter of an hour. */
+export const queriedStores: readonly { readonly suffix: string; readonly shapes: readonly LoadShape[] }[] = [
+  { suffix: '', shapes: [dayOfSeries] },
+  { suffix: ' wide', shapes: [dayOfSeries, { ...manySeries, endedMs: 15 * minuteMs }] },
+];
 
 const preparedLoads = new Map<string, PreparedLoad>();
 
@@ -66,11 +74,11 @@ export function loadOf(options: BenchOptions, shape: LoadShape): PreparedLoad {
   const wanted = {
     ...loadDefaults,
     seed: options.seed,
-    labelPadding: options.labelPadding,
+    labelPadding: options.labelPadding + (shape.endedMs ? 1 : 0),
     shardsCount: shape.connections ?? options.connections,
     samplesPerBody: scaled(shape.samplesPerRequest ?? loadDefaults.samplesPerBody, options.requestScale),
     targetsCount: scaled(shape.seriesCount / seriesPerTarget, options.scale),
-    startMs: loadEndMs - durationMs,
+    startMs: loadEndMs - (shape.endedMs ?? 0) - durationMs,
     durationMs,
   };
   const key = JSON.stringify(wanted);
