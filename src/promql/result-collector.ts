@@ -195,7 +195,7 @@ export function collectRangeMatrix(
     evaluation.loaded.use(
       (into) => source.read(index, into),
       (samples, all) => {
-        const [first = 0, end = 0] = lookup.bounds(samples);
+        const [first = 0, end = 0] = lookup.find(samples).indexes;
         const found = all?.filter(({ timeMs }) => timeMs > endMs - window.rangeMs && timeMs <= endMs) ?? [];
         const histograms = found.length > 0 ? found : undefined;
         if (first === end && !histograms) return;

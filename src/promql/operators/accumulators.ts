@@ -167,7 +167,7 @@ export class AverageAccumulator implements PartialAccumulator {
     const compensations = this.#compensations;
     const counts = this.#counts;
     const base = group * this.#stepsCount;
-    for (let step = 0; step < row.stepsCount; step++) {
+    for (let step = row.firstPresent, end = row.endPresent; step < end; step++) {
       if (row.presence[step] === 0) continue;
       const at = base + step;
       const value = row.values[step] as number;
@@ -285,7 +285,7 @@ export class ExtremeAccumulator implements PartialAccumulator {
 
   #addMax(base: number, row: Row): void {
     const values = this.#values;
-    for (let step = 0; step < row.stepsCount; step++) {
+    for (let step = row.firstPresent, end = row.endPresent; step < end; step++) {
       if (row.presence[step] === 0) continue;
       this.#presence[base + step] = 1;
       const value = row.values[step] as number;
@@ -296,7 +296,7 @@ export class ExtremeAccumulator implements PartialAccumulator {
 
   #addMin(base: number, row: Row): void {
     const values = this.#values;
-    for (let step = 0; step < row.stepsCount; step++) {
+    for (let step = row.firstPresent, end = row.endPresent; step < end; step++) {
       if (row.presence[step] === 0) continue;
       this.#presence[base + step] = 1;
       const value = row.values[step] as number;
@@ -341,7 +341,7 @@ export class VarianceAccumulator implements Accumulator {
 
   add(group: number, row: Row): void {
     const base = group * this.#stepsCount;
-    for (let step = 0; step < row.stepsCount; step++) {
+    for (let step = row.firstPresent, end = row.endPresent; step < end; step++) {
       if (row.presence[step] === 0) continue;
       const at = base + step;
       const value = row.values[step] as number;

@@ -6,7 +6,7 @@ import { durationSeconds } from '../numbers/index.ts';
 import type { Row } from './operator.ts';
 import type { RowFunction, Windows } from './row-function.ts';
 
-/** By step, in seconds; steps with fewer than two samples have a factor of NaN. */
+/** By step from `Windows.firstStep` on, in seconds; steps with fewer than two samples have a factor of NaN. */
 interface Extrapolation {
   readonly sampled: Float64Array;
   readonly toStart: Float64Array;
@@ -21,12 +21,13 @@ export function counterRows(isRate: boolean): RowFunction {
   return (row, samples, windows) => {
     // Without a key, the next series overwrites the array of bounds.
     const kept = samples.timestampsKey && byBounds.get(windows.bounds);
-    const { stepsCount } = row;
-    const extrapolation = kept ?? (samples.timestampsKey ? makeRoom(stepsCount) : (scratch ??= makeRoom(stepsCount)));
+    const extrapolation =
+      kept ??
+      (samples.timestampsKey ? makeRoom(windows.endStep - windows.firstStep) : (scratch ??= makeRoom(row.stepsCount)));
     if (!kept) extrapolate(samples.timestampsMs, windows, isRate, extrapolation);
     if (samples.timestampsKey && !kept) byBounds.set(windows.bounds, extrapolation);
     const rangeSeconds = isRate ? durationSeconds(windows.rangeMs) : 1;
-    fillRow(row, samples.values, findResets(samples), windows.bounds, extrapolation, rangeSeconds);
+    fillRow(row, samples.values, findResets(samples), windows, extrapolation, rangeSeconds);
     return true;
   };
 }
@@ -39,14 +40,13 @@ function makeRoom(stepsCount: number): Extrapolation {
 }
 
 function extrapolate(timestampsMs: Float64Array, windows: Windows, isRate: boolean, into: Extrapolation): void {
-  const { bounds, references, rangeMs, omitted } = windows;
-  const stepsCount = references.length;
+  const { bounds, firstStep, endStep, references, rangeMs, omitted } = windows;
   const rangeSeconds = durationSeconds(rangeMs);
   const { sampled: sampledAt, toStart: toStartAt, toEnd: toEndAt, factor: factorAt } = into;
-  for (let step = 0; step < stepsCount; step++) {
+  for (let step = firstStep, at = 0; step < endStep; step++, at++) {
     const first = bounds[2 * step] as number;
     const intervalsCount = (bounds[2 * step + 1] as number) - first - 1;
-    factorAt[step] = NaN;
+    factorAt[at] = NaN;
     if (intervalsCount < 1) continue;
     const firstMs = timestampsMs[first] as number;
     const lastMs = timestampsMs[first + intervalsCount] as number;
@@ -59,10 +59,10 @@ function extrapolate(timestampsMs: Float64Array, windows: Windows, isRate: boole
     if (toStart >= threshold) toStart = averageInterval / 2;
     if (toEnd >= threshold) toEnd = averageInterval / 2;
     const factor = (sampled + toStart + toEnd) / sampled;
-    sampledAt[step] = sampled;
-    toStartAt[step] = toStart;
-    toEndAt[step] = toEnd;
-    factorAt[step] = isRate ? factor / rangeSeconds : factor;
+    sampledAt[at] = sampled;
+    toStartAt[at] = toStart;
+    toEndAt[at] = toEnd;
+    factorAt[at] = isRate ? factor / rangeSeconds : factor;
   }
 }
 
@@ -92,16 +92,16 @@ function fillRow(
   row: Row,
   values: Float64Array,
   resets: readonly number[],
-  bounds: Int32Array,
+  { bounds, firstStep, endStep }: Windows,
   { sampled, toStart, toEnd, factor }: Extrapolation,
   rangeSeconds: number,
 ): void {
-  const { presence, values: results, stepsCount } = row;
+  const { presence, values: results } = row;
   const resetsCount = resets.length;
   let presentCount = 0;
   let nextReset = 0;
-  for (let step = 0; step < stepsCount; step++) {
-    let stepFactor = factor[step] as number;
+  for (let step = firstStep, at = 0; step < endStep; step++, at++) {
+    let stepFactor = factor[at] as number;
     if (Number.isNaN(stepFactor)) {
       presence[step] = 0;
       continue;
@@ -116,11 +116,11 @@ function fillRow(
     }
     // `toStart` is less than twice the sampled time. So a counter that is higher than twice its increase needs no division.
     if (firstValue <= 2 * increase && increase > 0 && firstValue >= 0) {
-      const stepSampled = sampled[step] as number;
+      const stepSampled = sampled[at] as number;
       const toZero = stepSampled * (firstValue / increase);
       // A counter is not extrapolated below zero.
-      if (toZero < (toStart[step] as number)) {
-        stepFactor = (stepSampled + toZero + (toEnd[step] as number)) / stepSampled / rangeSeconds;
+      if (toZero < (toStart[at] as number)) {
+        stepFactor = (stepSampled + toZero + (toEnd[at] as number)) / stepSampled / rangeSeconds;
       }
     }
     results[step] = increase * stepFactor;

@@ -127,7 +127,7 @@ class SmoothedFiller implements RowFiller {
   #addHistograms(row: Row, samples: SampleBuffer, histograms: readonly HistogramAt[]): void {
     const { site, metricNameNow } = this.#told;
     const tell = (annotation: Annotation): void => site.tell(annotation);
-    const bounds = this.#lookup.bounds(samples);
+    const bounds = this.#lookup.find(samples).indexes;
     const windows = new HistogramWindows(histograms, 2 * this.#lookbackDeltaMs);
     const steps = Array<FloatHistogram | undefined>(row.stepsCount).fill(undefined);
     for (const [step, nowMs] of this.#references.entries()) {

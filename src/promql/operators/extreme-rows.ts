@@ -12,12 +12,12 @@ export function extremeRows(isMax: boolean, control: QueryControl): RowFunction 
   const work = new WorkMeter(control);
   const sign = isMax ? 1 : -1;
   let untilCut = new Float64Array(0);
-  return (row, { values }, { bounds }) => {
+  return (row, { values }, { bounds, firstStep, endStep }) => {
     let presentCount = 0;
     let cut = 0;
     let seenEnd = 0;
     let afterCut = NaN;
-    for (let step = 0; step < row.stepsCount; step++) {
+    for (let step = firstStep; step < endStep; step++) {
       const first = bounds[2 * step] as number;
       const end = bounds[2 * step + 1] as number;
       if (first === end) {

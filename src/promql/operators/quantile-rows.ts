@@ -13,14 +13,14 @@ export function quantileRows(quantiles: Float64Array, control: QueryControl): Ro
   const work = new WorkMeter(control);
   let window = new SortedWindow(64);
   const highest = new HighestValues();
-  return (row, samples, { bounds }) => {
+  return (row, samples, { bounds, firstStep, endStep }) => {
     if (!isPlainlyOrdered(samples)) return false;
-    const sizeMax = largestWindow(bounds);
+    const sizeMax = largestWindow(bounds.subarray(2 * firstStep, 2 * endStep));
     if (sizeMax > window.capacity) window = new SortedWindow(2 * sizeMax);
     window.clear();
     highest.clear();
     let presentCount = 0;
-    for (let step = 0; step < row.stepsCount; step++) {
+    for (let step = firstStep; step < endStep; step++) {
       const first = bounds[2 * step] as number;
       const end = bounds[2 * step + 1] as number;
       if (first === end) {

@@ -15,7 +15,7 @@ import { HistogramWindows } from './histogram-lookup.ts';
 import { orNone } from './histogram-steps.ts';
 import type { SeriesHistograms } from './loaded-series.ts';
 import type { Evaluation, OutputSeries, Row, VectorOperator } from './operator.ts';
-import type { RowFunction } from './row-function.ts';
+import type { RowFunction, Windows } from './row-function.ts';
 import type { RangeSource } from './range-source.ts';
 import { reachOfSteps, WindowLookup } from './sample-lookup.ts';
 import { type RowFiller, SampleSpan } from './spans.ts';
@@ -114,13 +114,14 @@ class WindowFiller implements RowFiller {
     this.#window.timestampsMs = samples.timestampsMs;
     this.#window.values = samples.values;
     this.#window.startsMs = samples.startsMs;
-    const bounds = this.#lookup.bounds(samples);
+    const { indexes: bounds, first: firstStep, end: endStep } = this.#lookup.find(samples);
     const { references } = this.#lookup;
     const { rangeMs } = this.#options;
     this.#omitted = samples.omitted && omittedByStep(samples.omitted, references, rangeMs, this.#omitted);
-    const windows = { bounds, references, rangeMs, omitted: this.#omitted };
+    const windows = { bounds, firstStep, endStep, references, rangeMs, omitted: this.#omitted };
+    row.presence.fill(0, 0, firstStep).fill(0, endStep);
     if (histograms || samples.startsMs) this.#fillMixed(row, bounds, histograms ?? []);
-    else if (!this.#computeRow?.(row, samples, windows)) this.#fillByWindow(row, bounds);
+    else if (!this.#computeRow?.(row, samples, windows)) this.#fillByWindow(row, windows);
   }
 
   /** Sets the window and the parameters to those of a step. */
@@ -137,12 +138,12 @@ class WindowFiller implements RowFiller {
     for (let i = 0; i < parameters.length; i++) this.#parametersAtStep[i] = parameters[i]?.[step] as number;
   }
 
-  #fillByWindow(row: Row, bounds: Int32Array): void {
+  #fillByWindow(row: Row, { bounds, firstStep, endStep }: Windows): void {
     const { compute } = this.#options;
     const window = this.#window;
     const parametersAtStep = this.#parametersAtStep;
     let presentCount = 0;
-    for (let step = 0; step < row.stepsCount; step++) {
+    for (let step = firstStep; step < endStep; step++) {
       row.presence[step] = 0;
       if (bounds[2 * step] === bounds[2 * step + 1]) continue;
       this.#moveTo(step, bounds);

@@ -6,6 +6,9 @@ import type { Row } from './operator.ts';
 export interface Windows {
   /** By step: the first index at 2 × step, the exclusive end at 2 × step + 1. The same object means the same timestamps. */
   readonly bounds: Int32Array;
+  /** All windows with samples are those from `firstStep` to before `endStep`. */
+  readonly firstStep: number;
+  readonly endStep: number;
   /** By step: the end of the window, ms. */
   readonly references: Float64Array;
   readonly rangeMs: number;
@@ -13,5 +16,8 @@ export interface Windows {
   readonly omitted: Float64Array | undefined;
 }
 
-/** Fills `row`. Returns false if it cannot handle the series; the caller must then evaluate each window on its own. */
+/**
+ * Fills the steps of `row` that may have samples; the others must be empty. Returns false if it cannot handle the series. The caller must
+ * then evaluate each window on its own.
+ */
 export type RowFunction = (row: Row, samples: SampleBuffer, windows: Windows) => boolean;

@@ -1,5 +1,6 @@
 // Finds the samples of a series that belong to each step of a grid. Series of one target share their timestamps
-// (SampleBuffer.timestampsKey), so the indexes are cached by that key, and only the first two of these series need a search.
+// (SampleBuffer.timestampsKey), so the indexes are cached by that key, and only the first two of these series need a search. Only
+// the steps that the samples can reach are searched, because a pod often lives for a small part of a panel's range.
 import type { SampleBuffer } from '../../model/index.ts';
 import { type Grid, referenceMs, type Reference } from '../plan/grid.ts';
 import type { TimeRange } from '../queryable.ts';
@@ -13,6 +14,7 @@ interface StepIndexes {
   /** All steps with a sample are from `first` to before `end`. There may be gaps between them. */
   first: number;
   end: number;
+  /** Of instant selectors only. */
   hasGaps: boolean;
 }
 
@@ -87,14 +89,14 @@ export class WindowLookup {
 
   constructor(reference: Reference, grid: Grid, rangeMs: number) {
     this.references = stepReferences(reference, grid);
-    this.#kept = new KeptIndexes(2 * grid.stepsCount, ({ indexes }, samples) =>
-      fillWindowBounds(indexes, samples, this.references, rangeMs),
+    this.#kept = new KeptIndexes(2 * grid.stepsCount, (into, samples) =>
+      fillWindowBounds(into, samples, this.references, rangeMs),
     );
   }
 
   /** By step: the first index at 2 × step, the exclusive end at 2 × step + 1. Valid until the next call, unless `samples` keeps its key. */
-  bounds(samples: SampleBuffer): Int32Array {
-    return this.#kept.of(samples).indexes;
+  find(samples: SampleBuffer): StepIndexes {
+    return this.#kept.of(samples);
   }
 }
 
@@ -115,6 +117,24 @@ function stepReferences(reference: Reference, grid: Grid): Float64Array {
   return grid.map((timeMs) => referenceMs(reference, timeMs));
 }
 
+/** The first step that reads at this time or later, or the number of steps. */
+function stepFrom(references: Float64Array, timeMs: number): number {
+  let low = 0;
+  for (let high = references.length; low < high;) {
+    const middle = (low + high) >>> 1;
+    if ((references[middle] as number) < timeMs) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Sets the steps from the first whose window can have the first sample, to the last whose window can have the last one. */
+function setReach(into: StepIndexes, samples: SampleBuffer, references: Float64Array, windowMs: number): void {
+  const { timestampsMs, count } = samples;
+  into.first = count === 0 ? 0 : stepFrom(references, timestampsMs[0] as number);
+  into.end = count === 0 ? 0 : stepFrom(references, (timestampsMs[count - 1] as number) + windowMs);
+}
+
 function fillInstantIndexes(
   into: StepIndexes,
   samples: SampleBuffer,
@@ -125,9 +145,11 @@ function fillInstantIndexes(
   const { indexes } = into;
   let next = 0;
   let foundCount = 0;
-  into.first = 0;
-  into.end = 0;
-  for (let step = 0; step < references.length; step++) {
+  setReach(into, samples, references, lookbackMs);
+  const { first, end } = into;
+  indexes.fill(-1, 0, first).fill(-1, end);
+  into.end = first;
+  for (let step = first; step < end; step++) {
     const reference = references[step] as number;
     while (next < count && (timestampsMs[next] as number) <= reference) next++;
     if (next === 0 || (timestampsMs[next - 1] as number) <= reference - lookbackMs) {
@@ -142,16 +164,19 @@ function fillInstantIndexes(
   into.hasGaps = foundCount < into.end - into.first;
 }
 
-function fillWindowBounds(into: Int32Array, samples: SampleBuffer, references: Float64Array, rangeMs: number): void {
+function fillWindowBounds(into: StepIndexes, samples: SampleBuffer, references: Float64Array, rangeMs: number): void {
   const { timestampsMs, count } = samples;
+  const { indexes } = into;
+  setReach(into, samples, references, rangeMs);
+  indexes.fill(0, 0, 2 * into.first).fill(count, 2 * into.end);
   let first = 0;
   let end = 0;
-  for (let step = 0; step < references.length; step++) {
+  for (let step = into.first; step < into.end; step++) {
     const endMs = references[step] as number;
     const startMs = endMs - rangeMs;
     while (end < count && (timestampsMs[end] as number) <= endMs) end++;
     while (first < end && (timestampsMs[first] as number) <= startMs) first++;
-    into[2 * step] = first;
-    into[2 * step + 1] = end;
+    indexes[2 * step] = first;
+    indexes[2 * step + 1] = end;
   }
 }

@@ -5,11 +5,11 @@ import type { RowFunction } from './row-function.ts';
 
 export function sumRows(isAverage: boolean): RowFunction {
   let totals = new Float64Array(0);
-  return (row, samples, { bounds, omitted }) => {
+  return (row, samples, { bounds, firstStep, endStep, omitted }) => {
     if (totals.length <= samples.count) totals = new Float64Array(2 * samples.count + 1);
     if (!addUp(samples, totals)) return false;
     let presentCount = 0;
-    for (let step = 0; step < row.stepsCount; step++) {
+    for (let step = firstStep; step < endStep; step++) {
       const first = bounds[2 * step] as number;
       const end = bounds[2 * step + 1] as number;
       if (first === end) {
