@@ -121,6 +121,11 @@ export function overlapsRange(slot: u32, ref: u32, start: i64, end: i64): bool {
   return false;
 }
 
+/** False for a series with late samples, because the writer may be moving them while this looks. */
+export function hasEndedBefore(state: usize, start: i64): bool {
+  return load<u32>(state, STATE_EXTRA) == 0 && load<i64>(state, RUN_LAST) < start;
+}
+
 function runOverlaps(run: usize, start: i64, end: i64): bool {
   let chunk = <usize>load<u32>(run, RUN_FIRST_CHUNK);
   // The usual case: the series is still written, and the range ends now. Then no chunk needs to be read.

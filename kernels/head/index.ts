@@ -23,7 +23,7 @@ import {
 } from './layout';
 import { dropExtents } from './memory';
 import { createTables, TABLES_COUNT } from './table';
-import { bitmapKeepSlots as bitmapKeepSlotsOf } from './postings';
+import { bitmapKeepSlots as bitmapKeepSlotsOf, bitmapKeepUnended as bitmapKeepUnendedOf } from './postings';
 import { writeImage as writeImageOf, decodeImage as decodeImageOf, overlapsRange as overlapsRangeOf } from './image';
 
 export { append, checkTimestamps } from './series';
@@ -97,6 +97,10 @@ export function overlapsRange(slot: u32, ref: u32, start: f64, end: f64): bool {
 /** Infinite bounds include all samples. */
 export function bitmapKeepSlots(bitmap: usize, refsCount: u32, slotsMask: u32, start: f64, end: f64): void {
   bitmapKeepSlotsOf(bitmap, refsCount, slotsMask, <i64>start, <i64>end);
+}
+
+export function bitmapKeepUnended(bitmap: usize, refsCount: u32, slot: u32, start: f64): void {
+  bitmapKeepUnendedOf(bitmap, refsCount, slot, <i64>start);
 }
 
 export function writeImage(slot: u32, outline: usize, start: f64, end: f64, target: usize, capacity: u32): u32 {

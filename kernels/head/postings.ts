@@ -7,7 +7,7 @@
 // Readers turn postings into bitmaps, with one bit for each series, and combine those.
 import { SLOTS_COUNT } from './layout';
 import { stateOf } from './generation';
-import { overlapsRange } from './image';
+import { hasEndedBefore, overlapsRange } from './image';
 import {
   PAIR_COUNT,
   PAIR_FIRST,
@@ -168,6 +168,21 @@ export function bitmapKeepSlots(bitmap: usize, refsCount: u32, slotsMask: u32, s
       }
       if (!live) kept ^= (<u64>1) << bit;
       bits &= bits - 1;
+    }
+    store<u64>(at, kept);
+  }
+}
+
+/** Removes series without samples in a generation, and those that `hasEndedBefore` finds. */
+export function bitmapKeepUnended(bitmap: usize, refsCount: u32, slot: u32, start: i64): void {
+  const words = (refsCount + 63) >> 6;
+  for (let word: u32 = 0; word < words; word++) {
+    const at = bitmap + (<usize>word << 3);
+    let kept = load<u64>(at);
+    for (let bits = kept; bits != 0; bits &= bits - 1) {
+      const bit = ctz(bits);
+      const state = stateOf(slot, (word << 6) | <u32>bit);
+      if (state == 0 || hasEndedBefore(state, start)) kept ^= (<u64>1) << bit;
     }
     store<u64>(at, kept);
   }

@@ -62,6 +62,11 @@ export class RefSet {
     this.#kernel.exports.bitmapKeepSlots(this.#address(), this.#refsCount, mask, startMs, endMs);
   }
 
+  /** Keeps series with samples in this generation, unless they came in order and have all ended before `startMs`. */
+  keepUnended(slot: number, startMs: number): void {
+    this.#kernel.exports.bitmapKeepUnended(this.#address(), this.#refsCount, slot, startMs);
+  }
+
   count(): number {
     return this.#kernel.exports.bitmapCount(this.#address(), this.#refsCount);
   }

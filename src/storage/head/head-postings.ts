@@ -75,12 +75,18 @@ export class HeadIndex {
 
   /** References of the series that all matchers match, ascending. With `extent`, only those with samples there. */
   select(matchers: readonly Matcher[], extent?: HeadExtent): Uint32Array<ArrayBuffer> {
-    const set = this.#selectSet(matchers, extent);
-    try {
+    return this.#withSet(matchers, extent, (set) => set.refs());
+  }
+
+  /**
+   * Like `select` for one generation, without most of the series that have ended before `startMs`. It misses no sample that was stored
+   * before the call, also while the generation is written; a range in `select` may.
+   */
+  selectUnended(matchers: readonly Matcher[], slot: number, startMs: number): Uint32Array<ArrayBuffer> {
+    return this.#withSet(matchers, undefined, (set) => {
+      set.keepUnended(slot, startMs);
       return set.refs();
-    } finally {
-      set.release();
-    }
+    });
   }
 
   labels(ref: number): Labels {
@@ -139,10 +145,10 @@ export class HeadIndex {
     return decoder.decode(this.#reader.pairValue(pair));
   }
 
-  #withSet(matchers: readonly Matcher[], extent: HeadExtent | undefined, use: (set: RefSet) => void): void {
+  #withSet<Result>(matchers: readonly Matcher[], extent: HeadExtent | undefined, use: (set: RefSet) => Result): Result {
     const set = this.#selectSet(matchers, extent);
     try {
-      use(set);
+      return use(set);
     } finally {
       set.release();
     }

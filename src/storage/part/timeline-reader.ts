@@ -34,6 +34,8 @@ export interface ColumnsLeaf extends Leaf {
 
 /** A column with at most this many timestamps is decoded each time. That is faster than to make an array for it, and to cache that. */
 const shortColumnMax = 64;
+/** A short column is kept after all if more series of a query than this have it, as those of a large target do. */
+const shortDecodingsMax = 8;
 const noTimes = new Float64Array();
 
 /** The timestamps of one page. */
@@ -82,6 +84,8 @@ export interface ViewPiece {
   readonly to: number;
   /** Empty until it is needed, and when the cache frees the column. Read it through `timesOf`. */
   timesMs: Float64Array;
+  /** How often `timesOf` has decoded a short column for it. */
+  decodedCount: number;
 }
 
 /** The timestamps of a timeline that lie in a range. */
@@ -151,7 +155,7 @@ export class TimelineReader {
       const from = lowerBound(times, 0, times.length, startMs);
       const to = lowerBound(times, from, times.length, endMs + 1);
       if (from === to) continue;
-      pieces.push({ page, samplesCount: times.length, from, to, timesMs: noTimes });
+      pieces.push({ page, samplesCount: times.length, from, to, timesMs: noTimes, decodedCount: 0 });
       count += to - from;
     }
     return { startMs, endMs, count, pieces, key: new TimestampsKey(), sizeBytes: 256 + 256 * pieces.length };
@@ -161,8 +165,10 @@ export class TimelineReader {
   timesOf(timeline: TimelinePages, piece: ViewPiece): Float64Array {
     if (piece.timesMs.length > 0) return piece.timesMs;
     const { page, samplesCount, from, to } = piece;
-    if (samplesCount <= shortColumnMax) return this.#decode(timeline, page).subarray(from, to);
-    return (piece.timesMs = this.#column(timeline, page).subarray(from, to));
+    if (samplesCount <= shortColumnMax && piece.decodedCount++ < shortDecodingsMax) {
+      return this.#decode(timeline, page).subarray(from, to);
+    }
+    return (piece.timesMs = this.#column(timeline, page, 0).subarray(from, to));
   }
 
   /** Returns a function that tells whether a timeline has timestamps within [startMs, endMs]. It remembers its results. */
@@ -196,12 +202,12 @@ export class TimelineReader {
   }
 
   /** Valid until the cache of samples gets another entry, or the kernel decodes timestamps. */
-  #column(timeline: TimelinePages, page: number): Float64Array {
+  #column(timeline: TimelinePages, page: number, uncachedMax = shortColumnMax): Float64Array {
     const key = this.#columnsSerial * 2 ** 32 + present(timeline.columnIds[page], 'page');
     const cached = this.#caches.samples.get(key) as Column | undefined;
     if (cached) return cached.timesMs;
     const decoded = this.#decode(timeline, page);
-    if (decoded.length <= shortColumnMax) return decoded;
+    if (decoded.length <= uncachedMax) return decoded;
     const timesMs = decoded.slice();
     this.#caches.samples.set(key, new Column(timesMs));
     return timesMs;

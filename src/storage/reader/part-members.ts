@@ -1,22 +1,21 @@
 // Finds the series of a part for a selection. A part of 32 days has all pods that lived in them, and a query often needs only a few of
-// those days. The range is rounded to whole days, so that a panel whose range moves on still finds its list of series in the cache.
-import { dayMs } from '../../base/index.ts';
+// those days, or minutes. The range is rounded, so that a panel whose range moves on still finds its list of series in the cache.
+import { dayMs, hourMs, minuteMs } from '../../base/index.ts';
 import type { Matcher } from '../../model/index.ts';
-import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { isPartDamage, type Part, type TimeInterval } from '../part/index.ts';
 
-/** The whole days that a range touches, as far as the part has samples. */
-export function daysWithin({ minTimeMs, maxTimeMs }: PartEntry, { startMs, endMs }: TimeInterval): TimeInterval {
-  return {
-    startMs: Math.max(minTimeMs, Math.floor(startMs / dayMs) * dayMs),
-    endMs: Math.min(maxTimeMs, (Math.floor(endMs / dayMs) + 1) * dayMs - 1),
-  };
+const shortestGrainMs = 5 * minuteMs;
+
+/** Widens a range to whole days, hours or five minutes: the longest of them that fits into it. */
+export function roundedRange({ startMs, endMs }: TimeInterval): TimeInterval {
+  const grainMs = [dayMs, hourMs].find((each) => each <= endMs - startMs) ?? shortestGrainMs;
+  return { startMs: Math.floor(startMs / grainMs) * grainMs, endMs: (Math.floor(endMs / grainMs) + 1) * grainMs - 1 };
 }
 
-/** The positions of the matching series that may have samples in `days`. */
-export function membersWithin(part: Part, matchers: readonly Matcher[], days: TimeInterval): Uint32Array {
+/** The positions of the matching series that may have samples in the range. */
+export function membersWithin(part: Part, matchers: readonly Matcher[], range: TimeInterval): Uint32Array {
   try {
-    return part.select(matchers, days);
+    return part.select(matchers, range);
   } catch (error) {
     if (!isPartDamage(error)) throw error;
     // Damaged timestamps should cost only their own series, and not the whole part.

@@ -1,6 +1,6 @@
 // Keeps lists of series between queries. Dashboards ask for the same series again and again, and to find and sort them costs more than to
-// read a short range. The key of a list names its sources, so only new series in the head can make it outdated. The least recently used
-// lists are removed when they take too much memory.
+// read a short range. The key of a list names its sources, so only new or resumed series in the head can outdate it. The least recently
+// used lists are removed when they take too much memory.
 import { LRUCache } from 'lru-cache';
 import type { SeriesList } from './series-list.ts';
 
@@ -9,8 +9,6 @@ export interface CachedSelection {
   readonly list: SeriesList;
   /** For each source, the positions in the part or the references in the head. */
   readonly members: readonly Uint32Array<ArrayBufferLike>[];
-  /** The number of all series in its generations when the list was last found to be complete. */
-  headSeriesCount: number;
   /** Memory that the labels in the list take. */
   readonly labelsBytes: number;
 }
@@ -31,8 +29,15 @@ export class SeriesListCache {
     });
   }
 
-  get(key: string): CachedSelection | undefined {
-    return this.#cache.get(key);
+  /**
+   * `inHeads`: the members in the last sources, as they are now. Most servers get new series all the time, but few of them belong to a
+   * given panel. Members only grow, so their counts show whether the list is complete.
+   */
+  get(key: string, inHeads: readonly Uint32Array[]): CachedSelection | undefined {
+    const cached = this.#cache.get(key);
+    return inHeads.every(({ length }, i) => length === cached?.members.at(i - inHeads.length)?.length)
+      ? cached
+      : undefined;
   }
 
   set(key: string, selection: CachedSelection): void {

@@ -18,10 +18,9 @@ import type { DeletedIntervals } from './deletions.ts';
 import { lookUpInHead, lookUpInPart, type MemberLookup } from './member-lookup.ts';
 import { type MergedSeries, type ReplicaSeries, SelectionReader } from './merged-series.ts';
 import { Found, labelSets, texts } from './found-labels.ts';
-import { daysWithin, membersWithin } from './part-members.ts';
+import { membersWithin, roundedRange } from './part-members.ts';
 import { membersOfBoth, partitionsOfBitmap, refsInPartitions } from './partition-index.ts';
 import type { HeadView, Reader } from './reader.ts';
-import type { CachedSelection } from './series-list-cache.ts';
 import { type SeriesList, uniteFingerprints, uniteSeries } from './series-list.ts';
 import { ShownLabels } from './shown-labels.ts';
 import { ActiveSource, FrozenSource, PartSource, seriesPerFrame, type Source } from './sources.ts';
@@ -153,46 +152,30 @@ export class ReadSession {
     { startMs, endMs, matchers }: ReadRequest,
     control: ReadControl,
   ): Promise<{ series: MergedSeries[] }> {
-    const days = overlap.parts.map((entry) => daysWithin(entry, { startMs, endMs }));
-    const key = this.#selectionKey(matchers, overlap, days);
-    const cached = this.#completeList(key, matchers, overlap, control);
+    const rounded = roundedRange({ startMs, endMs });
+    const key = selectionKey(matchers, overlap, rounded);
+    const inHeads = overlap.generations.map(({ headId, slot }) => {
+      control.check();
+      return this.#reader.head(headId).index.selectUnended(matchers, slot, rounded.startMs);
+    });
+    const cached = this.#reader.lists.get(key, inHeads);
     const members = cached?.members ?? [
-      ...overlap.parts.map((entry, i) => {
+      ...overlap.parts.map((entry) => {
         control.check();
-        return membersWithin(this.#reader.part(entry), matchers, days[i] as TimeInterval);
+        return membersWithin(this.#reader.part(entry), matchers, rounded);
       }),
-      ...this.#findMembers(matchers, { ...overlap, parts: [] }, control),
+      ...inHeads,
     ];
     const sources = await this.#sources(view, overlap, members, control);
     control.check();
-    const list = cached?.list ?? this.#listSeries(key, overlap, sources, members, control);
+    const list = cached?.list ?? this.#listSeries(key, sources, members, control);
     const fingerprintOf = (series: number): Uint8Array => this.#reader.fingerprint(list.labels[series] as Labels);
     const parts = { sources, places: list, range: { startMs, endMs }, fingerprintOf, keys: new TimestampKeys() };
     return { series: new SelectionReader(parts).series(list) };
   }
 
-  /**
-   * The cached list, unless the head has new series that match. Most servers get new series all the time, but few of them belong to a given
-   * panel. Generations only grow, so a count shows whether they still hold the same series.
-   */
-  #completeList(
-    key: string,
-    matchers: readonly Matcher[],
-    { parts, generations }: Overlap,
-    control: ReadControl,
-  ): CachedSelection | undefined {
-    const cached = this.#reader.lists.get(key);
-    const headSeriesCount = seriesCountOf(generations);
-    if (!cached || cached.headSeriesCount === headSeriesCount) return cached;
-    const inHead = this.#findMembers(matchers, { parts: [], generations }, control);
-    if (inHead.some(({ length }, i) => length !== cached.members[parts.length + i]?.length)) return undefined;
-    cached.headSeriesCount = headSeriesCount;
-    return cached;
-  }
-
   #listSeries(
     key: string,
-    { generations }: Overlap,
     sources: readonly Source[],
     members: readonly Uint32Array<ArrayBufferLike>[],
     control: ReadControl,
@@ -209,7 +192,7 @@ export class ReadSession {
       control.addBytes(bytes);
       labelsBytes += bytes;
     });
-    this.#reader.lists.set(key, { list, members, labelsBytes, headSeriesCount: seriesCountOf(generations) });
+    this.#reader.lists.set(key, { list, members, labelsBytes });
     return list;
   }
 
@@ -304,18 +287,12 @@ export class ReadSession {
     return [...starts].sort((a, b) => a - b);
   }
 
-  #selectionKey(matchers: readonly Matcher[], { parts, generations }: Overlap, days: readonly TimeInterval[]): string {
-    const ofHeads = generations.map(({ headId, generation }) => `${headId}/${generation}`);
-    const ofParts = parts.map(({ id }, i) => [id, days[i]?.startMs, days[i]?.endMs]);
-    return JSON.stringify([matchers.map(({ name, operator, value }) => [name, operator, value]), ofParts, ofHeads]);
-  }
-
-  /** For each part its positions, then for each generation its references. With `range`, only series with samples there. */
+  /** For each part its positions, then for each generation its references. Only series with samples in the range. */
   #findMembers(
     matchers: readonly Matcher[],
     overlap: Overlap,
     control: ReadControl,
-    range?: TimeInterval,
+    range: TimeInterval,
   ): Uint32Array<ArrayBufferLike>[] {
     const members: Uint32Array<ArrayBufferLike>[] = [];
     for (const entry of overlap.parts) {
@@ -474,9 +451,14 @@ export class ReadSession {
   }
 }
 
-/** Counts as the snapshot does: the ingester may have registered series since that cannot be found yet. */
-function seriesCountOf(generations: readonly GenerationView[]): number {
-  return generations.reduce((sum, { seriesCount }) => sum + seriesCount, 0);
+/** Names the sources of a selection, and the range as far as it cuts them. */
+function selectionKey(matchers: readonly Matcher[], { parts, generations }: Overlap, range: TimeInterval): string {
+  const { startMs, endMs } = range;
+  return JSON.stringify([
+    matchers.map(({ name, operator, value }) => [name, operator, value]),
+    parts.map(({ id, minTimeMs, maxTimeMs }) => [id, Math.max(minTimeMs, startMs), Math.min(maxTimeMs, endMs)]),
+    generations.map(({ headId, generation, minMs }) => [headId, generation, Math.max(minMs, startMs)]),
+  ]);
 }
 
 /** The sources together hold at least this many different series. */
@@ -490,11 +472,10 @@ function ofShown({ horizonMs }: View, request: ReadLabelRequest): ReadLabelReque
 }
 
 /** Selects the series of these generations, which all belong to one head. The range is left out if it covers all their samples. */
-function headExtent(generations: readonly GenerationView[], range?: TimeInterval): HeadExtent {
+function headExtent(generations: readonly GenerationView[], range: TimeInterval): HeadExtent {
   const slots = generations.map(({ slot }) => slot);
-  const isCut = ({ minMs, maxMs }: GenerationView): boolean =>
-    range !== undefined && (minMs < range.startMs || maxMs > range.endMs);
-  return range && generations.some(isCut) ? { slots, startMs: range.startMs, endMs: range.endMs } : { slots };
+  const isCut = ({ minMs, maxMs }: GenerationView): boolean => minMs < range.startMs || maxMs > range.endMs;
+  return generations.some(isCut) ? { slots, startMs: range.startMs, endMs: range.endMs } : { slots };
 }
 
 /** Parts, then generations, each in the order of their first samples. */
