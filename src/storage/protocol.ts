@@ -55,6 +55,7 @@ export interface FlushRequest {
   readonly final: boolean;
   readonly head: HeadHandle;
   readonly slot: number;
+  readonly stats: { readonly samplesCount: number; readonly minMs: number; readonly maxMs: number };
 }
 
 /** What an ingester can call on the compactor. */

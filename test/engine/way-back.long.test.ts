@@ -1,4 +1,5 @@
-// The last release works on a directory with corrections and with deletes that were only noted, and this version is right afterwards.
+// The last release works on a directory with corrections, with deletes that were only noted, or with ranges of labels. This version is
+// right afterwards.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -39,4 +40,30 @@ test('the last release ignores corrections, and those that it has outdated are n
   await clock.advance(2 * minuteMs);
   assert.ok(back.storage.compactor.status().compactionsTotal > 0);
   await check();
+});
+
+test('the last release reads and merges parts with ranges of labels, and this version cuts them again', async () => {
+  const old = (await import(join(lastRelease(), 'test/crash/world.ts'))) as typeof worlds;
+  const [firstMs = 0] = oldWindowsMs;
+  const store = await AgedStore.empty({ memory: { rangeSeriesMax: 12 } });
+  const addScrape = async (timestampMs: number): Promise<void> => {
+    await store.write(Array.from({ length: 40 }, (_, series) => ({ series, timestampMs, bits: 1n })));
+    await store.flush();
+    await store.rest();
+  };
+  for (const timestampMs of [firstMs, firstMs + 1]) await addScrape(timestampMs);
+  assert.equal((await store.parts()).length, 4);
+  const expected = await worlds.readAll(store.world);
+
+  store.world.disk.crash();
+  const clock = new SimClock(store.world.clock.nowMs());
+  const back = await old.openWorld(store.world.disk.afterCrash(undefined), { clock });
+  assert.deepEqual(await old.readAll(back), expected);
+  await clock.runUntil(back.storage.compactor.compactNow());
+  assert.equal(back.storage.compactor.status().partsCount, 1);
+  store.world = back;
+  await store.restart();
+  assert.deepEqual(await worlds.readAll(store.world), expected);
+  await addScrape(firstMs + 2);
+  assert.equal((await store.parts()).length, 4);
 });

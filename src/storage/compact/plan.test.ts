@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import fc from 'fast-check';
 import { dayMs, gib, hourMs, mib, minuteMs } from '../../base/index.ts';
+import { encodeLabels, Labels } from '../../model/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
+import { cutsRange, hullOfRanges, type LabelRange } from '../part/index.ts';
 import { alignedWindow, catalogWindow, catalogWindows } from '../windows.ts';
-import { planMerge, type PlanOptions } from './plan.ts';
-import { writesPerDay } from './test-large-node.ts';
+import { type MergePlan, planMerges, type PlanOptions, sizeOf } from './plan.ts';
+import { LargeNode } from './test-large-node.ts';
 
 const nowMs = Date.UTC(2026, 10, 24, 7, 30);
 let lastId = 0;
@@ -16,31 +18,47 @@ function part(timeMs: number, level: number, sizeBytes = mib): PartEntry {
   return { id: ++lastId, level, startMs, endMs, minTimeMs: startMs, maxTimeMs: endMs - 1, ...counts };
 }
 
-function plan(parts: readonly PartEntry[], options: Partial<PlanOptions> = {}): number[] | undefined {
-  return planMerge({ parts, nowMs, eager: false, mustRewrite: () => false, ...options })?.inputs.map(({ id }) => id);
+const ranges = new WeakMap<PartEntry, LabelRange>();
+const rangeOf = (of: PartEntry): LabelRange => ranges.get(of) ?? {};
+const bound = (name: string): Uint8Array => encodeLabels(Labels.of({ __name__: name }));
+
+/** A part for each range that these bounds make. */
+function cut(whole: PartEntry, bounds: readonly Uint8Array[], hull: LabelRange = {}): PartEntry[] {
+  return [...bounds, hull.through].map((through, index) => {
+    const own = { ...whole, id: ++lastId, sizeBytes: whole.sizeBytes / (bounds.length + 1) };
+    ranges.set(own, { after: bounds[index - 1] ?? hull.after, through });
+    return own;
+  });
 }
 
-/** Merges until the planner has nothing left to do. Returns the remaining parts and the number of merges. */
-function mergeAll(
-  parts: readonly PartEntry[],
-  options: Partial<PlanOptions> = {},
-): { left: PartEntry[]; merges: number } {
+function plans(parts: readonly PartEntry[], options: Partial<PlanOptions> = {}): MergePlan[] {
+  return planMerges({ parts, rangeOf, nowMs, eager: false, mustRewrite: () => false, bytesMax: 32 * gib, ...options });
+}
+
+/** The inputs of the first merge. */
+function plan(parts: readonly PartEntry[], options: Partial<PlanOptions> = {}): number[] | undefined {
+  return plans(parts, options)[0]?.inputs.map(({ id }) => id);
+}
+
+/** Merges until the planner has nothing left to do, with cuts at all bounds that it offers. Returns the remaining parts. */
+function mergeAll(parts: readonly PartEntry[], options: Partial<PlanOptions> = {}): { left: PartEntry[] } {
   const left = [...parts];
   for (let merges = 0; ; merges++) {
     assert.ok(merges < 1000, 'planning comes to an end');
-    const decided = planMerge({
-      parts: left,
-      nowMs,
-
-      eager: false,
-      mustRewrite: () => false,
-      ...options,
-    });
-    if (!decided) return { left, merges };
-    const { inputs, window } = decided;
-    const sizeBytes = inputs.reduce((sum, input) => sum + input.sizeBytes, 0);
-    for (const input of inputs) left.splice(left.indexOf(input), 1);
-    left.push({ ...part(window.startMs, window.level, sizeBytes) });
+    const decided = plans(left, options);
+    if (decided.length === 0) return { left };
+    for (const { inputs, window, bounds } of decided) {
+      assert.ok(sizeOf(inputs) <= (options.bytesMax ?? 32 * gib));
+      assert.ok(
+        inputs.every((input) => left.includes(input)),
+        'merges share no input',
+      );
+      assert.ok(inputs.every(({ startMs, endMs }) => startMs >= window.startMs && endMs <= window.endMs));
+      for (const input of inputs) left.splice(left.indexOf(input), 1);
+      const hull = inputs.map(rangeOf).reduce(hullOfRanges);
+      const cuts = bounds.filter((each) => cutsRange(each, hull));
+      left.push(...cut(part(window.startMs, window.level, sizeOf(inputs)), cuts, hull));
+    }
   }
 }
 
@@ -73,14 +91,14 @@ suite('merge planning', () => {
   });
 
   test('with 30 million series at 15 s, a series is written at most 150 times a day', () => {
-    const count = writesPerDay(30_000_000);
+    const count = new LargeNode(30_000_000).run(4).writesPerDay;
     assert.ok(count > 100 && count <= 150, `${count} times`);
   });
 
   test('the parts of a settled day become one part', () => {
     const yesterday = Math.floor(nowMs / dayMs) * dayMs - dayMs;
     const parts = Array.from({ length: 12 }, (_, i) => part(yesterday + i * 2 * hourMs, 0));
-    const decided = planMerge({ parts, nowMs, eager: false, mustRewrite: () => false });
+    const [decided] = plans(parts);
     assert.deepEqual(decided?.window, alignedWindow(yesterday, 1));
     assert.equal(decided?.inputs.length, 12);
     assert.equal(plan(parts, { nowMs: yesterday + dayMs + hourMs }), undefined, 'not before it has settled');
@@ -138,7 +156,7 @@ suite('merge planning', () => {
   test('an eager plan also merges the parts of the present day, and later parts join them when the day is over', () => {
     const today = [part(nowMs - 5 * hourMs, 0), part(nowMs - 3 * hourMs, 0)];
     assert.equal(plan(today), undefined);
-    const decided = planMerge({ parts: today, nowMs, eager: true, mustRewrite: () => false });
+    const [decided] = plans(today, { eager: true });
     assert.deepEqual(decided?.window, alignedWindow(nowMs, 1));
     const merged = part(nowMs, 1, 2 * mib);
     const later = part(nowMs, 0);
@@ -153,23 +171,63 @@ suite('merge planning', () => {
     assert.deepEqual(plan([lone], { mustRewrite: () => true }), [lone.id]);
   });
 
-  test('no merge exceeds its size limit, and planning comes to an end', () => {
+  test('no merge exceeds its size limit, and planning comes to an end, whatever ranges the parts have', () => {
+    const bounds = fc.subarray(['b', 'c', 'd', 'e'].map(bound));
     fc.assert(
       fc.property(
-        fc.array(fc.tuple(fc.nat(80), fc.nat(3), fc.integer({ min: 1, max: 40 })), { maxLength: 60 }),
+        fc.array(fc.tuple(fc.nat(80), fc.nat(3), fc.integer({ min: 1, max: 40 }), bounds), { maxLength: 60 }),
         fc.boolean(),
-        (made, eager) => {
-          const parts = made.map(([day, level, size]) => part(nowMs - day * dayMs, level, size * gib));
-          const decided = planMerge({ parts, nowMs, eager, mustRewrite: () => false });
-          if (decided) {
-            const size = decided.inputs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-            assert.ok(size <= 32 * gib);
-            assert.ok(decided.inputs.every((input) => input.startMs >= decided.window.startMs));
-            assert.ok(decided.inputs.every((input) => input.endMs <= decided.window.endMs));
-          }
-          mergeAll(parts, { eager });
+        fc.integer({ min: 2, max: 20 }),
+        (made, eager, layersMax) => {
+          const parts = made.flatMap(([day, level, size, at]) => cut(part(nowMs - day * dayMs, level, size * gib), at));
+          mergeAll(parts, { eager, layersMax });
         },
       ),
     );
+  });
+});
+
+suite('planning of ranges', () => {
+  const bounds = ['b', 'c', 'd'].map(bound);
+  const yesterday = Math.floor(nowMs / dayMs) * dayMs - dayMs;
+  const windows = (sizeBytes: number): PartEntry[] =>
+    Array.from({ length: 12 }, (_, i) => cut(part(yesterday + i * 2 * hourMs, 0, sizeBytes), bounds)).flat();
+
+  test('ranges are not merged into one part again, and do not count as generations', () => {
+    assert.equal(plan(cut(part(yesterday, 1), bounds), { eager: true }), undefined);
+    assert.equal(plan([...cut(flushed(nowMs), bounds), flushed(nowMs)]), undefined);
+  });
+
+  test('a small late part rewrites no range', () => {
+    assert.equal(plan([...cut(part(yesterday, 1, 100 * mib), bounds), part(yesterday, 1, 9 * mib)]), undefined);
+  });
+
+  test('a window is offered the bounds of the one before, unless that is longer than a day', () => {
+    const today = [part(nowMs - 5 * hourMs, 0), part(nowMs - 5 * hourMs, 0)];
+    assert.deepEqual(plans([...today, ...cut(part(yesterday, 1), bounds)])[0]?.bounds, bounds);
+    assert.deepEqual(plans([...today, ...cut(part(nowMs - 100 * dayMs, 3), bounds)])[0]?.bounds, []);
+  });
+
+  test('each range of a day is a merge of its own', () => {
+    const counts = plans(windows(gib)).map(({ inputs }) => inputs.length);
+    assert.deepEqual(counts, [12, 12, 12, 12]);
+  });
+
+  test('a late part that ties the ranges into too large a merge is first cut like them', () => {
+    const late = part(yesterday, 0);
+    assert.equal(plan([...windows(gib), late])?.length, 49);
+    const parts = [...windows(8 * gib), late];
+    assert.deepEqual(plans(parts), [
+      { inputs: [late], window: alignedWindow(yesterday, 1), bounds, keepsBounds: true },
+    ]);
+    assert.equal(mergeAll(parts).left.length, 4);
+  });
+
+  test('30 million series keep their eight ranges, and longer windows are cut further by their size', () => {
+    const node = new LargeNode(30_000_000).run(9.2);
+    const countOf = (level: number): number => node.parts.filter((each) => each.level === level).length;
+    assert.deepEqual([countOf(1), countOf(2)], [8, 16]);
+    assert.ok(node.parts.every(({ sizeBytes }) => sizeBytes <= 32 * gib));
+    assert.ok(node.mergeBytesMost <= 64 * gib, 'no merge has had all ranges of eight days');
   });
 });

@@ -1,22 +1,22 @@
 // Decides which parts to merge next, from the catalog and the time only.
 //
-// Each window of the catalog (windows.ts) should hold one part. A window of two hours is merged once, when it has ended and is flushed.
-// Until then only four generations of like size are merged, so that queries do not have to read too many. When small windows become
-// part of a larger one, their parts are merged.
+// Each window of the catalog (windows.ts) should hold one *layer*: one part, or on a large node one for each range of labels (layers.ts). A
+// window of two hours is merged once, when it has ended and is flushed. Until then only four generations of like size are merged, so that
+// queries do not have to read too many. When small windows become part of a larger one, their parts are merged, each range alone.
 //
-// Late parts are those that arrive after their window has got its main part. No part is rewritten for less than a tenth of its size, so
-// small late parts are only merged with each other. The parts that stay in a window therefore shrink quickly in size, and are few.
-import { dayMs, gib, minuteMs } from '../../base/index.ts';
+// Late parts are those that arrive after their window has got its main layer. No layer is rewritten for less than a tenth of its size, so
+// small late parts are only merged with each other. The layers that stay in a window therefore shrink quickly in size, and are few.
+import { dayMs, minuteMs } from '../../base/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
+import { boundsOfRanges } from '../part/index.ts';
 import { alignedWindow, catalogWindow, containsWindow, type Window, windowSettleMs } from '../windows.ts';
+import { type Layer, layersOf, overlappingSets, type RangeOf } from './layers.ts';
 
-/** Size limit of a merge. A larger one would delay deletes and retention for too long, and need twice its size on disk meanwhile. */
-export const mergeBytesMax = 32 * gib;
 /** A part is rewritten if this share of it is hidden, or if other parts add this much to it. */
 export const changedShareMin = 0.1;
-/** Small parts, and those of a window that is still being written, wait until there are this many. */
+/** Small layers, and those of a window that is still being written, wait until there are this many. */
 const waitingMax = 4;
-/** Parts are of like size if one has at most this many times the samples of another. Four of them together are not like a fifth. */
+/** Layers are of like size if one has at most this many times the samples of another. Four of them together are not like a fifth. */
 const likeFactor = 3;
 /** Senders usually deliver a sample within this time. */
 const sendersLagMs = 2 * minuteMs;
@@ -24,45 +24,58 @@ const sendersLagMs = 2 * minuteMs;
 export interface MergePlan {
   readonly inputs: readonly PartEntry[];
   readonly window: Window;
+  /** Where the result should be cut if it is large, so that its ranges are those of its neighbours in time. Ascending. */
+  readonly bounds: readonly Uint8Array[];
+  /** The result must be cut at all bounds, however small it is. */
+  readonly keepsBounds: boolean;
 }
 
 export interface PlanOptions {
   readonly parts: readonly PartEntry[];
+  readonly rangeOf: RangeOf;
   readonly nowMs: number;
   /** Merge everything that can be merged, without waiting for more parts. This includes today's parts, as if the day were over. */
   readonly eager: boolean;
   /** Parts that must be rewritten because of what is hidden in them, even if there is nothing to merge them with. */
   readonly mustRewrite: (part: PartEntry) => boolean;
-  readonly bytesMax?: number;
-  /** Number of inputs of one merge; unlimited by default. */
-  readonly partsMax?: number;
-  /** Memory that a part's index takes while it is written, and the limit for it. A merge that needs more writes several parts. */
-  readonly indexBytesOf?: (part: PartEntry) => number;
-  readonly indexBytesMax?: number;
+  /** Limit for the inputs of one merge together. */
+  readonly bytesMax: number;
+  /** Number of layers of one merge; unlimited by default. */
+  readonly layersMax?: number;
 }
 
-/** The next merge; undefined if there is none. New windows go first: most queries read them, and their parts would pile up meanwhile. */
-export function planMerge(options: PlanOptions): MergePlan | undefined {
-  const catalogMs = options.eager ? options.nowMs + dayMs + windowSettleMs : options.nowMs;
-  const flushedMs = options.eager ? Number.POSITIVE_INFINITY : flushedUntilMs(options.parts, options.nowMs);
-  for (const { window, parts } of groupByWindow(options.parts, catalogMs)) {
-    const inputs = chooseInputs(parts, window, window.level === 0 && window.endMs > flushedMs, options);
-    if (inputs.length > 0) return { inputs, window };
+/**
+ * The next merges. They have one window and share no input, so they can run at the same time. New windows go first: most queries read
+ * them, and their parts would pile up meanwhile.
+ */
+export function planMerges(options: PlanOptions): MergePlan[] {
+  const { parts, rangeOf, nowMs, eager } = options;
+  const flushedMs = eager ? Number.POSITIVE_INFINITY : flushedUntilMs(parts, nowMs);
+  const groups = groupByWindow(parts, eager ? nowMs + dayMs + windowSettleMs : nowMs);
+  for (const [index, { window, parts: own }] of groups.entries()) {
+    const isOpen = window.level === 0 && window.endMs > flushedMs;
+    const merges = overlappingSets(own, rangeOf).flatMap((set) => chooseMerges(set, { ...options, window, isOpen }));
+    if (merges.length === 0) continue;
+    // Long windows are also cut by their size. Short ones would get ever more ranges if they took those bounds over.
+    const before = groups[index + 1];
+    const inherited = before && before.window.level <= Math.max(1, window.level) ? before.parts : [];
+    const bounds = boundsOfRanges([...own, ...inherited].map(rangeOf));
+    return merges.map((merge) => ({ window, bounds, keepsBounds: false, ...merge }));
   }
-  return undefined;
+  return [];
 }
 
-/** The next part that must be rewritten on its own, newest window first. */
+/** The next part that must be rewritten on its own, newest window first; or none. */
 export function planRewrite(
   parts: Iterable<PartEntry>,
   nowMs: number,
   mustRewrite: (part: PartEntry) => boolean,
-): MergePlan | undefined {
+): MergePlan[] {
   for (const { window, parts: inWindow } of groupByWindow(parts, nowMs)) {
     const part = inWindow.find(mustRewrite);
-    if (part) return { inputs: [part], window };
+    if (part) return [{ inputs: [part], window, bounds: [], keepsBounds: false }];
   }
-  return undefined;
+  return [];
 }
 
 /** Samples before this time have left the head, unless they are late. Generations are flushed in order, so the newest sample shows it. */
@@ -90,52 +103,74 @@ function groupByWindow(parts: Iterable<PartEntry>, nowMs: number): Group[] {
   return [...groups.values()].sort((a, b) => b.window.startMs - a.window.startMs);
 }
 
-function chooseInputs(parts: readonly PartEntry[], window: Window, isOpen: boolean, options: PlanOptions): PartEntry[] {
-  const fits = (run: readonly PartEntry[]): boolean => fitsMerge(run, window, options);
-  const sorted = parts.toSorted((a, b) => a.startMs - b.startMs || b.sizeBytes - a.sizeBytes || a.id - b.id);
-  const isGrown = sorted.some((part) => part.level < window.level);
-  const whole = options.eager ? fittingRun(sorted, fits) : isGrown ? worthwhileRun(sorted, fits) : [];
-  if (whole.length > 1) return whole;
-  const late = isOpen ? fittingRun(chooseAlike(sorted), fits) : chooseLate(sorted, fits);
-  if (late.length > 1) return late;
-  return sorted.filter(options.mustRewrite).slice(0, 1);
+interface WindowOptions extends PlanOptions {
+  readonly window: Window;
+  /** More generations will add to the window. */
+  readonly isOpen: boolean;
 }
 
-/** Whether these parts may be merged into the window. The merge must leave fewer parts, or fewer parts of lower levels. */
-function fitsMerge(run: readonly PartEntry[], window: Window, options: PlanOptions): boolean {
-  const { bytesMax = mergeBytesMax, partsMax = Infinity, indexBytesOf, indexBytesMax = Infinity } = options;
-  if (sizeOf(run) > bytesMax || run.length > partsMax) return false;
-  const hasLower = run.some(({ level }) => level < window.level);
-  return run.length === 1 || hasLower || !indexBytesOf || sum(run, indexBytesOf) <= indexBytesMax;
+type Merge = Pick<MergePlan, 'inputs'> & Partial<MergePlan>;
+type Fits = (run: readonly Layer[]) => boolean;
+
+/** For parts whose ranges overlap. */
+function chooseMerges(parts: readonly PartEntry[], options: WindowOptions): Merge[] {
+  const { rangeOf, bytesMax, layersMax = Number.POSITIVE_INFINITY } = options;
+  const layers = layersOf(parts, rangeOf).sort((a, b) => a.startMs - b.startMs);
+  const isFew: Fits = (run) => run.length <= layersMax;
+  let chosen = chooseInputs(layers, isFew, options);
+  const tooLarge = chosen.find((inputs) => sizeOf(inputs) > bytesMax);
+  if (tooLarge) {
+    // A late part has all labels, and so ties all ranges into one merge. Once it is cut like them, each can be merged alone.
+    const bounds = boundsOfRanges(tooLarge.map(rangeOf));
+    const whole = tooLarge.find((part) => boundsOfRanges([rangeOf(part)]).length === 0 && part.sizeBytes <= bytesMax);
+    if (whole && bounds.length > 0) return [{ inputs: [whole], bounds, keepsBounds: true }];
+    chosen = chooseInputs(layers, (run) => isFew(run) && sizeOf(run) <= bytesMax, options);
+  }
+  if (chosen.length === 0) chosen = parts.filter(options.mustRewrite).map((part) => [part]);
+  return chosen.map((inputs) => ({ inputs }));
 }
 
-/** The first run of at least two adjacent parts that fit together. */
-function fittingRun(parts: readonly PartEntry[], fits: (run: readonly PartEntry[]) => boolean): PartEntry[] {
-  let run: PartEntry[] = [];
-  for (const part of parts) {
-    if (fits([...run, part])) {
-      run.push(part);
+/** Each of these merges leaves fewer parts for some labels, and more for none. So planning comes to an end. */
+function chooseInputs(layers: readonly Layer[], fits: Fits, options: WindowOptions): PartEntry[][] {
+  const { window, isOpen, eager, rangeOf } = options;
+  const inputsOf = (run: readonly Layer[]): PartEntry[][] =>
+    overlappingSets(
+      run.flatMap(({ parts }) => parts),
+      rangeOf,
+    ).filter(({ length }) => length > 1);
+  const isGrown = layers.some(({ level }) => level < window.level);
+  const whole = inputsOf(eager ? fittingRun(layers, fits) : isGrown ? worthwhileRun(layers, fits) : []);
+  if (whole.length > 0) return whole;
+  return inputsOf(isOpen ? fittingRun(chooseAlike(layers), fits) : chooseLate(layers, fits));
+}
+
+/** The first run of at least two adjacent layers that fit together. */
+function fittingRun(layers: readonly Layer[], fits: Fits): Layer[] {
+  let run: Layer[] = [];
+  for (const layer of layers) {
+    if (fits([...run, layer])) {
+      run.push(layer);
       continue;
     }
     if (run.length > 1) return run;
-    run = fits([part]) ? [part] : [];
+    run = fits([layer]) ? [layer] : [];
   }
   return run.length > 1 ? run : [];
 }
 
-/** The same, without parts that would be rewritten for too little. */
-function worthwhileRun(parts: readonly PartEntry[], fits: (run: readonly PartEntry[]) => boolean): PartEntry[] {
-  for (let left = parts; ;) {
+/** The same, without layers that would be rewritten for too little. */
+function worthwhileRun(layers: readonly Layer[], fits: Fits): Layer[] {
+  for (let left = layers; ;) {
     const run = fittingRun(left, fits);
     const [largest, ...others] = bySize(run);
     if (!largest || isWorthwhile(largest, others)) return run;
-    left = left.filter((part) => part !== largest);
+    left = left.filter((layer) => layer !== largest);
   }
 }
 
-/** The smallest parts of like size, if there are enough of them. */
-function chooseAlike(parts: readonly PartEntry[]): PartEntry[] {
-  const sorted = parts.toSorted((a, b) => a.samplesCount - b.samplesCount);
+/** The smallest layers of like size, if there are enough of them. */
+function chooseAlike(layers: readonly Layer[]): Layer[] {
+  const sorted = layers.toSorted((a, b) => a.samplesCount - b.samplesCount);
   for (const [index, least] of sorted.entries()) {
     const alike = sorted.slice(index).filter(({ samplesCount }) => samplesCount <= likeFactor * least.samplesCount);
     if (alike.length >= waitingMax) return alike;
@@ -143,33 +178,29 @@ function chooseAlike(parts: readonly PartEntry[]): PartEntry[] {
   return [];
 }
 
-/** The largest part to which smaller ones add enough, with those. A window of a large node has several main parts. */
-function chooseLate(parts: readonly PartEntry[], fits: (run: readonly PartEntry[]) => boolean): PartEntry[] {
-  const sorted = bySize(parts);
+/** The largest layer to which smaller ones add enough, with those. If the disk is short of room, a window has several main layers. */
+function chooseLate(layers: readonly Layer[], fits: Fits): Layer[] {
+  const sorted = bySize(layers);
   for (const [index, main] of sorted.entries()) {
     const smaller = sorted.slice(index + 1);
     const isSmall = main.sizeBytes < changedShareMin * (sorted[0]?.sizeBytes ?? 0);
     if (isSmall && smaller.length + 1 < waitingMax) break;
-    const late: PartEntry[] = [];
-    for (const part of smaller) if (fits([main, ...late, part])) late.push(part);
+    const late: Layer[] = [];
+    for (const layer of smaller) if (fits([main, ...late, layer])) late.push(layer);
     if (isWorthwhile(main, late)) return [main, ...late];
   }
   return [];
 }
 
-function isWorthwhile(main: PartEntry, others: readonly PartEntry[]): boolean {
+function isWorthwhile(main: Layer, others: readonly Layer[]): boolean {
   return sizeOf(others) >= changedShareMin * main.sizeBytes;
 }
 
 /** Largest first. */
-function bySize(parts: readonly PartEntry[]): PartEntry[] {
-  return parts.toSorted((a, b) => b.sizeBytes - a.sizeBytes || a.id - b.id);
+function bySize(layers: readonly Layer[]): Layer[] {
+  return layers.toSorted((a, b) => b.sizeBytes - a.sizeBytes);
 }
 
-function sizeOf(parts: readonly PartEntry[]): number {
-  return sum(parts, ({ sizeBytes }) => sizeBytes);
-}
-
-function sum(parts: readonly PartEntry[], of: (part: PartEntry) => number): number {
-  return parts.reduce((total, part) => total + of(part), 0);
+export function sizeOf(all: readonly { readonly sizeBytes: number }[]): number {
+  return all.reduce((total, { sizeBytes }) => total + sizeBytes, 0);
 }

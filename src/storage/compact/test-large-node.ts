@@ -1,55 +1,111 @@
-// Runs the planner over the catalog of a large node, without samples, for tests and benchmarks. Merges take no time here.
+// Runs the planner over the catalog of a large node, without samples, for tests and benchmarks. All series are scraped every 15 s, and
+// merges take no time.
 import { dayMs, secondMs } from '../../base/index.ts';
+import { encodeLabels, Labels } from '../../model/index.ts';
+import { compactorMemoryUsual } from '../compactor/merge-choice.ts';
+import { compareLabelBytes } from '../index/label-rows.ts';
 import { defaultIngesterLimits, limitReached } from '../ingester/limits.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
+import { cutsRange, hullOfRanges, type LabelRange } from '../part/index.ts';
 import { catalogWindows, type Window } from '../windows.ts';
-import { planMerge } from './plan.ts';
+import { chooseCuts } from './cuts.ts';
+import { type MergePlan, planMerges, sizeOf } from './plan.ts';
 
 const scrapeMs = 15 * secondMs;
-const daysCount = 8;
 /** Sizes on disk, as measured (docs/benchmarks.md). */
 const [seriesBytes, sampleBytes] = [33, 0.3];
+/** All metrics have the same number of series. */
+const metrics = Array.from({ length: 256 }, (_, index) => encodeLabels(Labels.of({ __name__: `m${1000 + index}` })));
 
-/** How often a day each series is written to a part, by flushes and merges, if all are scraped every 15 s. */
-export function writesPerDay(seriesCount: number): number {
-  let [parts, lastId, writtenCount] = [[] as PartEntry[], 0, 0];
-  const write = (window: Window, minTimeMs: number, maxTimeMs: number, samplesCount: number): void => {
-    const sizeBytes = seriesCount * seriesBytes + samplesCount * sampleBytes;
-    const counts = { seriesCount, samplesCount, sizeBytes, tombstoneSeq: 0 };
-    parts.push({ id: ++lastId, ...window, minTimeMs, maxTimeMs, ...counts });
-    writtenCount++;
-  };
-  const generationMs = scrapesOfGeneration(seriesCount) * scrapeMs;
-  for (let nowMs = generationMs; nowMs <= daysCount * dayMs; nowMs += generationMs) {
-    for (const window of catalogWindows(nowMs - generationMs, nowMs - 1, nowMs)) {
-      const [fromMs, endMs] = [Math.max(window.startMs, nowMs - generationMs), Math.min(window.endMs, nowMs)];
-      write(window, fromMs, endMs - 1, (seriesCount * (endMs - fromMs)) / scrapeMs);
-    }
-    for (;;) {
-      const plan = planMerge({ parts, nowMs, eager: false, mustRewrite: () => false });
-      if (!plan) break;
-      const { inputs, window } = plan;
-      parts = parts.filter((part) => !inputs.includes(part));
-      const minTimeMs = Math.min(...inputs.map((input) => input.minTimeMs));
-      const maxTimeMs = Math.max(...inputs.map((input) => input.maxTimeMs));
-      const samplesCount = inputs.reduce((sum, input) => sum + input.samplesCount, 0);
-      write(window, minTimeMs, maxTimeMs, samplesCount);
-    }
-  }
-  return writtenCount / daysCount;
+interface RangedPart extends PartEntry {
+  readonly range: LabelRange;
 }
 
-/** The ingester's limit of samples ends a generation, or its age. */
-function scrapesOfGeneration(seriesCount: number): number {
-  const isOver = (count: number): boolean =>
-    count * scrapeMs >= defaultIngesterLimits.generationAgeMsMax ||
-    limitReached(defaultIngesterLimits, {
-      seriesCount,
-      samplesCount: count * seriesCount,
-      logBytes: 0,
-      seriesBytes: 0,
-    }) !== undefined;
-  let count = 1;
-  while (!isOver(count)) count++;
-  return count;
+type Span = Pick<PartEntry, 'minTimeMs' | 'maxTimeMs'>;
+
+export class LargeNode {
+  parts: RangedPart[] = [];
+  /** Size of the inputs of the largest merge so far. */
+  mergeBytesMost = 0;
+  readonly #seriesCount: number;
+  #nowMs = 0;
+  #lastId = 0;
+  #writtenSeriesCount = 0;
+
+  constructor(seriesCount: number) {
+    this.#seriesCount = seriesCount;
+  }
+
+  /** How often a day each series has been written to a part, by flushes and merges. */
+  get writesPerDay(): number {
+    return this.#writtenSeriesCount / this.#seriesCount / (this.#nowMs / dayMs);
+  }
+
+  run(daysCount: number): this {
+    const generationMs = this.#scrapesOfGeneration() * scrapeMs;
+    for (const untilMs = this.#nowMs + daysCount * dayMs; this.#nowMs < untilMs;) {
+      const fromMs = this.#nowMs;
+      const nowMs = (this.#nowMs += generationMs);
+      for (const window of catalogWindows(fromMs, nowMs - 1, nowMs)) {
+        const span = { minTimeMs: Math.max(window.startMs, fromMs), maxTimeMs: Math.min(window.endMs, nowMs) - 1 };
+        this.#write(window, {}, span, (span.maxTimeMs + 1 - span.minTimeMs) / scrapeMs);
+      }
+      for (let plans = this.#plan(); plans.length > 0; plans = this.#plan())
+        for (const plan of plans) this.#merge(plan);
+    }
+    return this;
+  }
+
+  /** The ingester's limit of samples ends a generation, or its age. */
+  #scrapesOfGeneration(): number {
+    const limits = defaultIngesterLimits;
+    const size = { seriesCount: this.#seriesCount, logBytes: 0, seriesBytes: 0 };
+    let count = 1;
+    while (count * scrapeMs < limits.generationAgeMsMax) {
+      if (limitReached(limits, { ...size, samplesCount: count * size.seriesCount })) break;
+      count++;
+    }
+    return count;
+  }
+
+  #plan(): MergePlan[] {
+    const rest = { nowMs: this.#nowMs, eager: false, bytesMax: compactorMemoryUsual.mergeBytesMax };
+    return planMerges({ parts: this.parts, rangeOf, mustRewrite: () => false, ...rest });
+  }
+
+  #merge({ inputs, window, bounds }: MergePlan): void {
+    this.mergeBytesMost = Math.max(this.mergeBytesMost, sizeOf(inputs));
+    this.parts = this.parts.filter((part) => !inputs.includes(part));
+    const hull = inputs.map(rangeOf).reduce(hullOfRanges);
+    const own = metricsIn(hull);
+    const seriesCount = (this.#seriesCount * own.length) / metrics.length;
+    const series = seriesCount / compactorMemoryUsual.rangeSeriesMax / own.length;
+    const bytes = sizeOf(inputs) / compactorMemoryUsual.rangeBytesMax / own.length;
+    const probes = own.map((labelBytes) => ({ labelBytes, series, bytes }));
+    const offered = bounds.filter((bound) => cutsRange(bound, hull));
+    const ends = [hull.after, ...chooseCuts(probes, offered), hull.through];
+    const minTimeMs = Math.min(...inputs.map((input) => input.minTimeMs));
+    const maxTimeMs = Math.max(...inputs.map((input) => input.maxTimeMs));
+    const scrapesCount = inputs.reduce((sum, input) => sum + input.samplesCount, 0) / seriesCount;
+    for (const [index, through] of ends.slice(1).entries())
+      this.#write(window, { after: ends[index], through }, { minTimeMs, maxTimeMs }, scrapesCount);
+  }
+
+  #write(window: Window, range: LabelRange, span: Span, scrapesCount: number): void {
+    const seriesCount = (this.#seriesCount * metricsIn(range).length) / metrics.length;
+    const samplesCount = seriesCount * scrapesCount;
+    const sizeBytes = seriesCount * seriesBytes + samplesCount * sampleBytes;
+    const counts = { seriesCount, samplesCount, sizeBytes, tombstoneSeq: 0 };
+    this.parts.push({ id: ++this.#lastId, ...window, ...span, ...counts, range });
+    this.#writtenSeriesCount += seriesCount;
+  }
+}
+
+function rangeOf(part: PartEntry): LabelRange {
+  return (part as RangedPart).range;
+}
+
+function metricsIn({ after, through }: LabelRange): Uint8Array[] {
+  const isUpTo = (metric: Uint8Array, bound: Uint8Array): boolean => compareLabelBytes(metric, bound) <= 0;
+  return metrics.filter((metric) => !(after && isUpTo(metric, after)) && (!through || isUpTo(metric, through)));
 }

@@ -2,17 +2,15 @@
 // It applies retention and deletes, and sends each version of the catalog to the readers. At a start, it removes what MANIFEST does not
 // name.
 //
-// Every change takes these steps: write parts/<id>.tmp and sync it, rename it, sync parts/, commit the edit of MANIFEST, publish the new
-// catalog, and delete the inputs when no reader uses them. The disk work is synchronous, in the compactor's own thread.
+// Every change takes these steps: write the parts and sync them (part-jobs.ts), rename them, sync parts/, commit the edit of MANIFEST,
+// publish the new catalog, and delete the inputs when no reader uses them. The disk work is synchronous, in the compactor's own thread.
 //
 // Merges run one after another, and pause for all other work. A merge can take hours, while writes wait for flushes, and the cluster state
-// waits for deletes and retention. Nothing removes the inputs of a running merge. Its result has the tombstone number of its beginning, so
-// later deletes and drops apply to it.
+// waits for deletes and retention.
 import type { PastRetention } from '../../model/index.ts';
-import { gib, mib, RpcPeer, runWithoutPause, secondMs, TimbalaError, type Served } from '../../base/index.ts';
+import { RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
-import { HeadReader, PagesKernel } from '../../wasm/index.ts';
-import { mergeBytesMax, type MergePlan } from '../compact/plan.ts';
+import { PagesKernel } from '../../wasm/index.ts';
 import type {
   AppliedDeletes,
   DamageReport,
@@ -27,29 +25,28 @@ import type {
 } from '../contracts.ts';
 import type { ManifestEdit, PartEntry } from '../manifest/manifest-edit.ts';
 import { Manifest } from '../manifest/manifest-file.ts';
-import { isPartDamage, mergeParts, openPart, type Part, PartCaches } from '../part/index.ts';
 import type { Catalog, FlushRequest, CompactorForIngester, IngesterForCompactor, Policy } from '../protocol.ts';
-import { Deletions } from '../reader/deletions.ts';
-import { hasRoom, renewReserve, withReserve } from '../space/reserve.ts';
+import { awaitWithReserve, hasRoom, renewReserve, withReserve } from '../space/reserve.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { renewStore } from '../state/store-identity.ts';
-import { unsettledIndex } from '../tombstones.ts';
 import { CatalogVersions, partPath } from './catalog.ts';
 import { CorrectionWork } from './correction-work.ts';
 import { DeleteWork } from './delete-work.ts';
 import { Expiry } from './expiry.ts';
-import { FlushSource, windowsToFlush } from './flush-source.ts';
 import { refuseNewerFormats } from './format-check.ts';
-import { type CompactorMemory, MergeChoice } from './merge-choice.ts';
+import { type CompactorMemory, compactorMemoryUsual, MergeChoice } from './merge-choice.ts';
 import { answerCalls, runWithPauses } from './merge-pauses.ts';
+import { MergeWork } from './merge-work.ts';
 import { PartChecks } from './part-checks.ts';
 import { PartFiles } from './part-files.ts';
+import { PartJobs } from './part-jobs.ts';
 import { recoverParts } from './part-recovery.ts';
 import { PartitionDrops } from './partition-drops.ts';
 import { PieceCommits } from './piece-commits.ts';
 import { removeUnfinished, takeSnapshot } from './snapshot.ts';
 import { storeUsage } from './store-usage.ts';
 import { WorkUnderWay } from './work-under-way.ts';
+import { Writers } from './writers.ts';
 
 export type { CompactorMemory };
 
@@ -71,7 +68,6 @@ export interface CompactorOptions extends StoragePorts {
 }
 
 const maintenanceIntervalMs = 15 * secondMs;
-const memoryUsual: CompactorMemory = { partIndexBytesMax: 2 * gib, mergeCacheBytesMax: 32 * mib, mergeBytesMax };
 
 export class Compactor {
   /** Damage that the recovery found in MANIFEST and repaired. */
@@ -80,10 +76,9 @@ export class Compactor {
   readonly #options: CompactorOptions;
   readonly #manifest: Manifest;
   readonly #catalog: CatalogVersions;
-  readonly #kernel: PagesKernel;
   readonly #files: PartFiles;
-  readonly #memory: CompactorMemory;
-  readonly #heads = new Map<number, HeadReader>();
+  readonly #writers: Writers;
+  readonly #merges: MergeWork;
   readonly #ingesters: readonly RpcPeer<IngesterForCompactor>[];
   readonly #drops: PartitionDrops;
   readonly #expiry: Expiry;
@@ -98,11 +93,11 @@ export class Compactor {
   #listener: CompactorListener | undefined;
   #reach: StoreReach | undefined;
   #jobs: Promise<unknown> = Promise.resolve();
-  #mergeInputs: readonly PartEntry[] = [];
+  /** Never rejects. The ingester asks for one flush at a time. */
+  #flushing: Promise<unknown> | undefined;
   #timer: Timer | undefined;
   #closing = false;
   #flushesTotal = 0;
-  #compactionsTotal = 0;
 
   /**
    * Recovers the data directory, which the caller must have locked. Throws PART_MISSING. If a later release wrote the directory, throws
@@ -130,29 +125,16 @@ export class Compactor {
     this.#manifest = manifest;
     this.damage = manifest.damage;
     this.#work = new WorkUnderWay(options.clock);
-    this.#kernel = new PagesKernel(options.modules.pages);
-    this.#memory = { ...memoryUsual, ...options.memory };
-    const indexMemoryBytesMax = this.#memory.partIndexBytesMax;
-    this.#files = new PartFiles({ ...options, indexMemoryBytesMax }, manifest, this.#kernel);
-    this.#drops = new PartitionDrops(options.disk, this.#kernel, manifest.state);
+    const kernel = new PagesKernel(options.modules.pages);
+    const memory = { ...compactorMemoryUsual, ...options.memory };
+    const files = new PartFiles(options, manifest);
+    this.#files = files;
+    this.#writers = new Writers({ ...options, files, own: new PartJobs({ ...options, memory }, kernel) });
+    this.#drops = new PartitionDrops(options.disk, kernel, manifest.state);
     const installedMs = (id: number): number | undefined => this.#files.installedMs(id);
-    this.#expiry = new Expiry({ ...options, installedMs }, manifest.state, this.#kernel);
+    this.#expiry = new Expiry({ ...options, installedMs }, manifest.state, kernel);
     this.#catalog = new CatalogVersions(options.disk, options.log, this.#catalogContent());
-    this.#ingesters = options.ingesters.map((channel) => {
-      const handlers: Served<CompactorForIngester> = {
-        hello: ({ ingester }) => {
-          const flushedGeneration = manifest.state.flushedGenerations.get(ingester) ?? 0;
-          const { mayHoldCompanions } = manifest;
-          return { flushedGeneration, policy: this.#catalog.current, mayHoldCompanions };
-        },
-        allowCompanions: () => this.#whileOpen(() => withReserve(options.disk, () => manifest.allowCompanions())),
-        flush: (request) => this.#whileOpen(() => this.#flush(request)),
-        drop: ({ partitions }) => this.#whileOpen(() => this.#drop(partitions)),
-        applyRules: (rules) => this.applyRules(rules),
-        settle: ({ throughSeq }) => this.#whileOpen(() => this.#settle(throughSeq)),
-      };
-      return new RpcPeer<IngesterForCompactor>(channel, handlers);
-    });
+    this.#ingesters = options.ingesters.map((channel) => this.#serveIngester(channel));
     this.#checks = new PartChecks({
       disk: options.disk,
       clock: options.clock,
@@ -162,35 +144,48 @@ export class Compactor {
       parts: () => manifest.state.parts,
       onDamaged: (part, reason) => this.#onDamaged(part, reason),
     });
+    const commit = (edit: ManifestEdit): void => this.#commit(edit);
     const shared = {
       ...options,
-      kernel: this.#kernel,
+      kernel,
+      memory,
+      files,
+      commit,
       state: manifest.state,
       expiry: this.#expiry,
       checks: this.#checks,
     };
-    this.#deletes = new DeleteWork({ ...shared, commit: (edit) => this.#commit(edit) });
-    this.#corrections = options.isReplica ? new CorrectionWork({ ...shared, files: this.#files }) : undefined;
-    this.#choice = new MergeChoice({
-      isHeld: (part) => this.pieces.isHeld(part),
-      ...shared,
-      memory: this.#memory,
-      files: this.#files,
-      drops: this.#drops,
-      deletes: this.#deletes,
-    });
+    this.#deletes = new DeleteWork(shared);
+    this.#corrections = options.isReplica ? new CorrectionWork(shared) : undefined;
+    this.#merges = new MergeWork({ ...shared, writers: this.#writers, work: this.#work });
+    const isHeld = (part: PartEntry): boolean => this.pieces.isHeld(part);
+    this.#choice = new MergeChoice({ ...shared, isHeld, drops: this.#drops, deletes: this.#deletes });
     this.pieces = new PieceCommits({
-      ...options,
-      kernel: this.#kernel,
+      ...shared,
       manifest,
       catalog: this.#catalog,
-      files: this.#files,
-      commit: (edit) => this.#commit(edit),
       whileOpen: (job) => this.#whileOpen(job),
     });
     // An ingester may ask soon whether the disk has room.
     this.#renewReserve();
     this.#schedule(maintenanceIntervalMs);
+  }
+
+  #serveIngester(channel: Channel): RpcPeer<IngesterForCompactor> {
+    const manifest = this.#manifest;
+    const handlers: Served<CompactorForIngester> = {
+      hello: ({ ingester }) => {
+        const flushedGeneration = manifest.state.flushedGenerations.get(ingester) ?? 0;
+        const { mayHoldCompanions } = manifest;
+        return { flushedGeneration, policy: this.#catalog.current, mayHoldCompanions };
+      },
+      allowCompanions: () => this.#whileOpen(() => withReserve(this.#options.disk, () => manifest.allowCompanions())),
+      flush: (request) => this.#whileOpen(() => this.#noteFlush(this.#flush(request))),
+      drop: ({ partitions }) => this.#whileOpen(() => this.#drop(partitions)),
+      applyRules: (rules) => this.applyRules(rules),
+      settle: ({ throughSeq }) => this.#whileOpen(() => this.#settle(throughSeq)),
+    };
+    return new RpcPeer<IngesterForCompactor>(channel, handlers);
   }
 
   serve(reader: Channel): () => void {
@@ -234,50 +229,26 @@ export class Compactor {
 
   // ---- flush ----
 
-  #flush(request: FlushRequest): { catalogVersion: number } {
+  #noteFlush<Result>(flush: Promise<Result>): Promise<Result> {
+    this.#flushing = Promise.allSettled([flush]).then(() => (this.#flushing = undefined));
+    return flush;
+  }
+
+  /** Deletes that come meanwhile apply to the result. They are not settled before, and no drop comes: the ingester sees to that. */
+  async #flush({ ingester, generation, final, head, slot, stats }: FlushRequest): Promise<{ catalogVersion: number }> {
     const { clock, log, disk } = this.#options;
     const startMs = clock.monotonicMs();
-    const { samplesCount, minMs, maxMs } = this.#headReader(request).generationStats(request.slot);
-    using _report = this.#work.begin({ kind: 'flush', fromMs: minMs, toMs: maxMs, samplesCount });
-    const parts = withReserve(disk, () => this.#flushParts(request));
+    const { samplesCount, minMs, maxMs } = stats;
+    using report = this.#work.begin({ kind: 'flush', fromMs: minMs, toMs: maxMs, samplesCount });
+    const { tombstones, tombstoneSeq } = this.#manifest.state;
+    const job = { kind: 'flush' as const, head, slot, generation, tombstones: [...tombstones.values()], tombstoneSeq };
+    const commit = (add: readonly PartEntry[]): void =>
+      this.#commit(final ? { add, flushed: { ingester, generation } } : { add });
+    const parts = await awaitWithReserve(disk, () => this.#writers.write([job], report.advance, commit));
     this.#flushesTotal++;
-    const { generation } = request;
     const durationMs = Math.round(clock.monotonicMs() - startMs);
     log.info('generation-flushed', { generation, parts: parts.length, samplesCount, durationMs });
     return { catalogVersion: this.#catalog.current.version };
-  }
-
-  #flushParts(request: FlushRequest): readonly PartEntry[] {
-    const { ingester, generation } = request;
-    const reader = this.#headReader(request);
-    const add: PartEntry[] = [];
-    try {
-      const tombstones = unsettledIndex(this.#manifest.state.tombstones.values());
-      const { tombstoneSeq } = this.#manifest.state;
-      // Expired samples are flushed too. Acknowledged samples are only removed as whole parts, after a period of rest.
-      for (const flushed of windowsToFlush(reader, request.slot, this.#options.clock.nowMs())) {
-        const source = this.#work.following(new FlushSource(reader, request.slot, flushed, tombstones));
-        add.push(...runWithoutPause(this.#files.write({ window: flushed.window, source, tombstoneSeq, generation })));
-      }
-      this.#files.install(add);
-      this.#commit(request.final ? { add, flushed: { ingester, generation } } : { add });
-      return add;
-    } catch (error) {
-      this.#files.removeFailed(add);
-      throw error;
-    }
-  }
-
-  /** The reader of the head that is being flushed. Readers of other heads are closed, because a newer head may use their memory by now. */
-  #headReader({ head }: FlushRequest): HeadReader {
-    let reader = this.#heads.get(head.headId);
-    if (!reader) {
-      for (const old of this.#heads.values()) old.close();
-      this.#heads.clear();
-      reader = HeadReader.attach(this.#options.modules.head, head.memory);
-      this.#heads.set(head.headId, reader);
-    }
-    return reader;
   }
 
   // ---- maintenance ----
@@ -300,27 +271,16 @@ export class Compactor {
   /** Applies retention, then merges at most once. Returns true after a merge, because there may be more to do. */
   async #maintain(eager: boolean): Promise<boolean> {
     this.#applyRetention();
-    this.#renewReserve();
+    if (!this.#flushing) this.#renewReserve();
     this.#tellReach();
     this.#tidyDrops();
     await runWithPauses(this.#options.clock, this.#deletes.survey());
-    const plan = this.#choice.next(eager);
-    if (plan) await this.#mergeAsWork(plan);
+    const plans = this.#choice.next(eager, 1);
+    await this.#merges.run(plans);
     // An eager run merges first, which leaves less to correct.
-    if (this.#corrections && !(eager && plan))
+    if (this.#corrections && !(eager && plans.length > 0))
       await runWithPauses(this.#options.clock, this.#corrections.update(eager));
-    return plan !== undefined;
-  }
-
-  async #mergeAsWork(plan: MergePlan): Promise<void> {
-    const { inputs } = plan;
-    using _report = this.#work.begin({
-      kind: 'merge',
-      fromMs: Math.min(...inputs.map(({ minTimeMs }) => minTimeMs)),
-      toMs: Math.max(...inputs.map(({ maxTimeMs }) => maxTimeMs)),
-      samplesCount: inputs.reduce((sum, { samplesCount }) => sum + samplesCount, 0),
-    });
-    await this.#merge(plan);
+    return plans.length > 0;
   }
 
   /** Reserves space for the next flush, in case the disk becomes full. The estimate comes from earlier flushes. */
@@ -343,9 +303,9 @@ export class Compactor {
   async cleanDeleted(): Promise<void> {
     await this.#repeat(async () => {
       await runWithPauses(this.#options.clock, this.#deletes.survey());
-      const plan = this.#choice.nextWithDeleted();
-      if (plan) await this.#mergeAsWork(plan);
-      return plan !== undefined;
+      const plans = this.#choice.nextWithDeleted();
+      await this.#merges.run(plans);
+      return plans.length > 0;
     });
   }
 
@@ -359,47 +319,6 @@ export class Compactor {
   /** Makes a snapshot of all parts: a data directory in snapshots/. Returns its name. */
   snapshot(): Promise<string> {
     return this.#whileOpen(() => takeSnapshot(this.#options, this.#manifest));
-  }
-
-  async #merge({ inputs, window }: MergePlan): Promise<void> {
-    const { disk, clock, log } = this.#options;
-    const startMs = clock.monotonicMs();
-    const caches = new PartCaches({ bytesMax: this.#memory.mergeCacheBytesMax });
-    const { tombstones, drops } = this.#manifest.state;
-    const deletions = new Deletions({ tombstones: [...tombstones.values()], drops: [] });
-    const opened: Part[] = [];
-    const add: PartEntry[] = [];
-    this.#mergeInputs = inputs;
-    try {
-      for (const { id } of inputs) opened.push(openPart(disk, partPath(id), this.#kernel, caches));
-      const source = mergeParts(opened, {
-        ...(tombstones.size === 0
-          ? {}
-          : { deletedIntervals: (own, labels, meta) => deletions.ofPart(meta)?.(own, labels) ?? [] }),
-        ...(drops.size === 0 ? {} : { isDropped: this.#drops.lookup() }),
-      });
-      const replaces = inputs.map(({ id }) => id);
-      const { tombstoneSeq } = this.#manifest.state;
-      const steps = this.#files.write({ window, source: this.#work.following(source), tombstoneSeq, replaces });
-      add.push(...(await runWithPauses(clock, steps)));
-      this.#files.install(add);
-      this.#commit({ add, remove: replaces });
-    } catch (error) {
-      this.#files.removeFailed(add);
-      if (!isPartDamage(error)) throw error;
-      // The checks will find the damaged part and exclude it, and other merges can go on.
-      for (const { id } of inputs) this.#checks.suspect(id);
-      return;
-    } finally {
-      this.#mergeInputs = [];
-      for (const part of opened) part.close();
-    }
-    this.#compactionsTotal++;
-    const durationMs = Math.round(clock.monotonicMs() - startMs);
-    const fields = { inputs: inputs.map(({ id }) => id), output: add[0]?.id, windowLevel: window.level, durationMs };
-    const sizeBytes = add.reduce((sum, part) => sum + part.sizeBytes, 0);
-    const samplesCount = add.reduce((sum, part) => sum + part.samplesCount, 0);
-    log.info('parts-merged', { ...fields, outputsCount: add.length, sizeBytes, samplesCount });
   }
 
   #drop(partitions: Uint16Array): { catalogVersion: number } {
@@ -424,7 +343,7 @@ export class Compactor {
   }
 
   #applyRetention(): void {
-    const edit = this.#expiry.decide(this.#mergeInputs);
+    const edit = this.#expiry.decide(this.#merges.inputs);
     if (!edit) return;
     this.#commit(edit);
     const { remove = [], sizeHorizonMs } = edit;
@@ -515,7 +434,7 @@ export class Compactor {
       maxMs: parts.length > 0 ? Math.max(...parts.map(({ maxTimeMs }) => maxTimeMs)) : undefined,
       horizonMs: this.#expiry.horizonMs,
       flushesTotal: this.#flushesTotal,
-      compactionsTotal: this.#compactionsTotal,
+      compactionsTotal: this.#merges.mergesTotal,
       partsDeletedTotal: this.#catalog.deletedTotal,
       tombstonesCount: this.#manifest.state.tombstones.size,
       dropsCount: this.#manifest.state.drops.size,
@@ -547,7 +466,7 @@ export class Compactor {
     this.#closing = true;
     this.#timer?.cancel();
     this.#checks.close();
-    await this.#jobs;
+    await Promise.all([this.#jobs, this.#flushing]);
     this.#expiry.close();
     this.#manifest.close();
     for (const ingester of this.#ingesters) ingester.close('the compactor has been closed');

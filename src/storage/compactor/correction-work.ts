@@ -27,7 +27,7 @@ export interface CorrectionWorkOptions {
   readonly isInterrupted?: () => boolean;
 }
 
-/** A group with a younger part is left alone: it is probably merged soon, or gets more parts. */
+/** A group with a younger part, or in a window that has not ended, is left alone: it is probably merged soon, or gets more parts. */
 const restMs = minuteMs;
 /** After this time no further group is begun, so that merges get their turn. */
 const turnMs = minuteMs;
@@ -55,8 +55,9 @@ export class CorrectionWork {
     for (const name of this.#done.keys()) if (!names.has(name)) this.#done.delete(name);
     const startMs = clock.monotonicMs();
     const sound = new Set(checks.sound());
-    const isReady = (part: PartEntry): boolean =>
-      sound.has(part) && (eager || startMs - (files.installedMs(part.id) ?? Number.NEGATIVE_INFINITY) >= restMs);
+    const isAtRest = ({ id, endMs }: PartEntry): boolean =>
+      endMs <= clock.nowMs() && startMs - (files.installedMs(id) ?? Number.NEGATIVE_INFINITY) >= restMs;
+    const isReady = (part: PartEntry): boolean => sound.has(part) && (eager || isAtRest(part));
     try {
       this.#stored.keepOnly(groups);
       for (const group of groups.toReversed()) {

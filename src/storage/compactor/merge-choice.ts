@@ -1,30 +1,35 @@
-// Chooses the compactor's next merge. It gathers what the planner (compact/plan.ts) needs to know about the disk, the memory and the parts.
-import { mib } from '../../base/index.ts';
+// Chooses the compactor's next merges. It gathers what the planner (compact/plan.ts) must know about the disk, the memory and the parts.
+import { gib, mib } from '../../base/index.ts';
 import type { Clock, Disk } from '../../ports/index.ts';
-import { changedShareMin, type MergePlan, planMerge, planRewrite } from '../compact/plan.ts';
+import type { RangeLimits } from '../compact/cuts.ts';
+import { changedShareMin, type MergePlan, planMerges, planRewrite, sizeOf } from '../compact/plan.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
-import { getsRollups, isPartDamage, readMeta } from '../part/index.ts';
+import { getsRollups, isPartDamage, type LabelRange, labelRangeOf, readMeta } from '../part/index.ts';
 import { partPath } from './catalog.ts';
 import type { DeleteWork } from './delete-work.ts';
 import type { Expiry } from './expiry.ts';
 import type { PartChecks } from './part-checks.ts';
-import type { PartFiles } from './part-files.ts';
+import type { JobMemory } from './part-jobs.ts';
 import type { PartitionDrops } from './partition-drops.ts';
 
-export interface CompactorMemory {
-  /** Limit for the index of one part while it is written. Further series go into another part. */
-  readonly partIndexBytesMax: number;
-  /** Limit for decoded blocks of the parts that are being merged. */
-  readonly mergeCacheBytesMax: number;
-  /** Limit for the inputs of one merge together. */
+export interface CompactorMemory extends JobMemory, RangeLimits {
+  /** Limit for the inputs of one merge together, in all its ranges. */
   readonly mergeBytesMax: number;
 }
+
+/** A larger range would keep one writer busy for hours. A larger merge would make new windows wait too long for theirs. */
+export const compactorMemoryUsual: CompactorMemory = {
+  partIndexBytesMax: 2 * gib,
+  mergeCacheBytesMax: 32 * mib,
+  rangeSeriesMax: 4_000_000,
+  rangeBytesMax: 32 * gib,
+  mergeBytesMax: 256 * gib,
+};
 
 export interface MergeChoiceOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly memory: CompactorMemory;
-  readonly files: PartFiles;
   readonly checks: PartChecks;
   readonly expiry: Expiry;
   readonly drops: PartitionDrops;
@@ -33,56 +38,69 @@ export interface MergeChoiceOptions {
   readonly isHeld: (part: PartEntry) => boolean;
 }
 
-/** Memory that a merge needs for each of its inputs. */
+/** What the planner needs of a part's meta.json. */
+interface Described {
+  readonly range: LabelRange;
+  /** An earlier release has written the part, and it would get rollups now. */
+  readonly lacksRollups: boolean;
+}
+
+/** Memory that a job needs for each part that it reads at a time. */
 const mergeInputBytes = mib;
 /** A merge may use this share of the free space, because the WAL needs room too. */
 const freeShareMax = 0.8;
 
 export class MergeChoice {
   readonly #options: MergeChoiceOptions;
-  readonly #withRollups = new WeakSet<PartEntry>();
+  readonly #described = new WeakMap<PartEntry, Described>();
 
   constructor(options: MergeChoiceOptions) {
     this.#options = options;
   }
 
-  /** The next merge; undefined if there is none. `eager`: everything that can be merged, without waiting for more parts. */
-  next(eager: boolean): MergePlan | undefined {
-    const { disk, clock, memory, files, checks, expiry } = this.#options;
+  /**
+   * Up to `countMax` merges that can run at the same time; none if there is nothing to do. `eager`: everything that can be merged, without
+   * waiting for more parts.
+   */
+  next(eager: boolean, countMax: number): MergePlan[] {
+    const { disk, clock, memory, checks, expiry } = this.#options;
     const resting = new Set(expiry.resting());
     const parts = checks.sound().filter((part) => !resting.has(part) && (eager || !this.#options.isHeld(part)));
     // The inputs stay on disk until the output is complete.
-    const bytesMax = Math.min(memory.mergeBytesMax, disk.freeBytes() * freeShareMax);
-    const merge = planMerge({
+    const roomBytes = disk.freeBytes() * freeShareMax;
+    const plans = planMerges({
       parts,
+      rangeOf: (part) => this.#describe(part).range,
       nowMs: clock.nowMs(),
       eager,
-      bytesMax,
-      partsMax: Math.max(2, Math.floor(memory.mergeCacheBytesMax / mergeInputBytes)),
-      indexBytesOf: (part) => files.indexMemoryBytes(part),
-      indexBytesMax: memory.partIndexBytesMax,
+      bytesMax: Math.min(memory.mergeBytesMax, roomBytes),
+      layersMax: Math.max(2, Math.floor(memory.mergeCacheBytesMax / mergeInputBytes)),
       mustRewrite: (part) => this.#hidesEnough(part, eager),
-    });
+    }).slice(0, countMax);
+    while (plans.length > 1 && sizeOf(plans.flatMap(({ inputs }) => inputs)) > roomBytes) plans.pop();
     // Rollups only make queries faster. So they wait for all other merges, and leave half of the free space.
-    const getsThem = (part: PartEntry): boolean => this.#lacksRollups(part) && part.sizeBytes <= disk.freeBytes() / 2;
-    return merge ?? planRewrite(parts, clock.nowMs(), getsThem);
+    const getsThem = (part: PartEntry): boolean =>
+      this.#describe(part).lacksRollups && part.sizeBytes <= disk.freeBytes() / 2;
+    return plans.length > 0 ? plans : planRewrite(parts, clock.nowMs(), getsThem);
   }
 
-  /** True for a part that an earlier release has written, and that would get rollups now. */
-  #lacksRollups(part: PartEntry): boolean {
-    if (!getsRollups(part) || this.#withRollups.has(part)) return false;
+  #describe(part: PartEntry): Described {
+    let described = this.#described.get(part);
+    if (described) return described;
     try {
-      if (readMeta(this.#options.disk, partPath(part.id)).meta.rollupBytes === undefined) return true;
+      const { meta } = readMeta(this.#options.disk, partPath(part.id));
+      described = { range: labelRangeOf(meta), lacksRollups: getsRollups(part) && meta.rollupBytes === undefined };
     } catch (error) {
       // The checks of parts find the damage, and report it.
       if (!isPartDamage(error)) throw error;
+      described = { range: {}, lacksRollups: false };
     }
-    this.#withRollups.add(part);
-    return false;
+    this.#described.set(part, described);
+    return described;
   }
 
   /** The next part that holds deleted samples, including expired parts that have not been removed yet. */
-  nextWithDeleted(): MergePlan | undefined {
+  nextWithDeleted(): MergePlan[] {
     const { clock, checks, deletes } = this.#options;
     return planRewrite(checks.sound(), clock.nowMs(), (part) => deletes.hiddenShare(part) > 0);
   }

@@ -1,9 +1,9 @@
-// Finds out what drops of partitions hide in parts: which series a merge leaves out, and how much of each part is hidden.
+// Finds out what drops of partitions hide in parts: how much of each part is hidden, and which drops are no longer needed.
 import { mib } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import type { ManifestEdit, ManifestState, PartEntry, PartitionDrop } from '../manifest/manifest-edit.ts';
-import { openPart, PartCaches, partitionOf } from '../part/index.ts';
+import { openPart, PartCaches } from '../part/index.ts';
 import { DropIndex } from '../tombstones.ts';
 import { partPath } from './catalog.ts';
 
@@ -43,19 +43,6 @@ export class PartitionDrops {
       }
     }
     return (known?.samplesCount ?? 0) / entry.samplesCount;
-  }
-
-  /** Returns a function that tells whether a series is hidden in a part that has applied tombstones up to a number. */
-  lookup(): (fingerprint: Uint8Array, tombstoneSeq: number) => boolean {
-    const indexes = new Map<number, DropIndex>();
-    return (fingerprint, tombstoneSeq) => {
-      let index = indexes.get(tombstoneSeq);
-      if (!index) {
-        index = new DropIndex(this.#state.drops.values(), tombstoneSeq);
-        indexes.set(tombstoneSeq, index);
-      }
-      return index.has(partitionOf(fingerprint));
-    };
   }
 
   /**

@@ -68,15 +68,7 @@ export class PieceCommits {
       if (!manifest.mayHoldCompanions && directories.some((directory) => this.#hasCompanions(directory))) {
         withReserve(disk, () => manifest.allowCompanions());
       }
-      const add: PartEntry[] = [];
-      try {
-        for (const directory of directories) add.push(files.take(directory));
-        files.install(add);
-        commit({ add });
-      } catch (error) {
-        files.removeFailed(add);
-        throw error;
-      }
+      files.commit(directories, (add) => commit({ add }));
     });
   }
 

@@ -1,31 +1,34 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SampleBuffer } from '../../model/index.ts';
-import type { SeriesSource } from '../part/index.ts';
+import { SimClock } from '../../../sim/clock.ts';
 import { WorkUnderWay } from './work-under-way.ts';
 
-test('work is reported before it begins, about once a second, and when it ends, also with an error', () => {
-  let elapsedMs = 0;
-  const clock = { nowMs: () => elapsedMs, monotonicMs: () => elapsedMs, setTimer: () => ({ cancel: () => {} }) };
+const sizes = { fromMs: 0, toMs: 1, samplesCount: 50 };
+
+test('work is reported before it begins, about once a second, and when it ends, also with an error', async () => {
+  const clock = new SimClock(0);
   const work = new WorkUnderWay(clock);
   const told: (number | undefined)[] = [];
   work.onChange = () => told.push(work.current?.samplesDoneCount);
-  const samples = new SampleBuffer();
-  samples.count = 10;
-  let left = 5;
-  // Each series takes 400 ms.
-  const source: SeriesSource = {
-    next: () => {
-      elapsedMs += 400;
-      return left-- > 0 ? { labelBytes: new Uint8Array(), fingerprint: new Uint8Array(), samples } : undefined;
-    },
-  };
-  const write = (): void => {
-    using _report = work.begin({ kind: 'merge', fromMs: 0, toMs: 1, samplesCount: 50 });
-    const followed = work.following(source);
-    while (followed.next());
+  const write = async (): Promise<void> => {
+    using report = work.begin({ kind: 'merge', ...sizes });
+    for (let step = 0; step < 7; step++) {
+      await clock.advance(400);
+      report.advance(5);
+    }
     throw new Error('the disk is full');
   };
-  assert.throws(write, /the disk is full/);
-  assert.deepEqual(told, [0, 30, 50, undefined]);
+  await assert.rejects(write, /the disk is full/);
+  assert.deepEqual(told, [0, 15, 30, undefined]);
+});
+
+test('a flush is shown before merges, in whatever order they begin and end', () => {
+  const work = new WorkUnderWay(new SimClock(0));
+  const first = work.begin({ kind: 'merge', ...sizes });
+  const flush = work.begin({ kind: 'flush', ...sizes });
+  work.begin({ kind: 'merge', ...sizes }).advance(7);
+  first[Symbol.dispose]();
+  assert.equal(work.current?.kind, 'flush');
+  flush[Symbol.dispose]();
+  assert.deepEqual([work.current.kind, work.current.samplesDoneCount], ['merge', 7]);
 });

@@ -1,16 +1,20 @@
-// Reports which part the compactor is writing, and how far it is. The compactor's thread may answer no calls for minutes in that time, so
-// it reports before it begins and about once a second until it has finished.
+// Reports which flush or merge is being written, and how far it is. The compactor's thread may answer no calls for minutes in that time, so
+// it reports before the work begins and about once a second until it has finished.
 import { secondMs } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { CompactorWork } from '../contracts.ts';
-import type { SeriesSource } from '../part/index.ts';
 
 const tellIntervalMs = secondMs;
 
+export interface WorkReport extends Disposable {
+  /** Counts further samples as done. */
+  readonly advance: (samplesCount: number) => void;
+}
+
 export class WorkUnderWay {
   readonly #clock: Clock;
-  #work: Omit<CompactorWork, 'samplesDoneCount'> | undefined;
-  #samplesDoneCount = 0;
+  /** In the order in which they began. */
+  readonly #running = new Set<{ work: CompactorWork }>();
   #toldMs = 0;
   /** Called after each change. Must not throw, because a failed report must not end the writing of a part. */
   onChange: () => void = () => undefined;
@@ -19,33 +23,25 @@ export class WorkUnderWay {
     this.#clock = clock;
   }
 
+  /** The flush if there is one, and otherwise the merge that began first. */
   get current(): CompactorWork | undefined {
-    return this.#work && { ...this.#work, samplesDoneCount: this.#samplesDoneCount };
+    const running = Array.from(this.#running, ({ work }) => work);
+    return running.find(({ kind }) => kind === 'flush') ?? running[0];
   }
 
-  /** Reports `work` until the result is disposed of. After that, the work that it has interrupted is reported again. */
-  begin(work: Omit<CompactorWork, 'startedMs' | 'samplesDoneCount'>): Disposable {
-    const interrupted = this.current;
-    this.#work = { ...work, startedMs: this.#clock.nowMs() };
-    this.#samplesDoneCount = 0;
+  /** Reports `work` until the result is disposed of. */
+  begin(work: Omit<CompactorWork, 'startedMs' | 'samplesDoneCount'>): WorkReport {
+    const own = { work: { ...work, startedMs: this.#clock.nowMs(), samplesDoneCount: 0 } };
+    this.#running.add(own);
     this.#tell();
     return {
-      [Symbol.dispose]: () => {
-        this.#work = interrupted;
-        this.#samplesDoneCount = interrupted?.samplesDoneCount ?? 0;
-        this.#tell();
-      },
-    };
-  }
-
-  /** Returns the same source, but counts the samples that are read from it as done. */
-  following(source: SeriesSource): SeriesSource {
-    return {
-      next: () => {
-        const series = source.next();
-        this.#samplesDoneCount += series?.samples.count ?? 0;
+      advance: (samplesCount) => {
+        own.work = { ...own.work, samplesDoneCount: own.work.samplesDoneCount + samplesCount };
         if (this.#clock.monotonicMs() - this.#toldMs >= tellIntervalMs) this.#tell();
-        return series;
+      },
+      [Symbol.dispose]: () => {
+        this.#running.delete(own);
+        this.#tell();
       },
     };
   }

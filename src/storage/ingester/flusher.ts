@@ -93,7 +93,8 @@ export class Flusher {
   async flush(generation: Generation, final: boolean): Promise<void> {
     const { ingester, compactor, generations, log, isClosing, saveMarks } = this.#options;
     const { number, slot, live } = generation;
-    const request = { ingester, generation: number, final, head: generations.handle(live), slot };
+    const stats = live.head.generationStats(slot);
+    const request = { ingester, generation: number, final, head: generations.handle(live), slot, stats };
     for (;;) {
       if (isClosing()) return;
       try {

@@ -2,6 +2,15 @@ export { PartCaches, type PartCachesOptions } from '../index/block-cache.ts';
 export { mergeParts } from './merge.ts';
 export { damagedPartId, isPartDamage } from './damage.ts';
 export { DigestTable, partitionOf } from './digests.ts';
+export {
+  boundsOfRanges,
+  compareRanges,
+  cutsRange,
+  hullOfRanges,
+  type LabelRange,
+  labelRangeOf,
+  rangesOverlap,
+} from './label-range.ts';
 export { indexMagic, pagesMagic, partFile, readMeta, readWholeMeta, writeMeta } from './meta.ts';
 export { openPart, Part } from './part.ts';
 export { PartWriter } from './part-writer.ts';
@@ -16,3 +25,4 @@ export type {
   SeriesSource,
   TimeInterval,
 } from './types.ts';
+export { removeUnfinishedParts, unfinishedDirectory } from './unfinished.ts';

@@ -20,6 +20,8 @@ const allTime: TimeInterval = { startMs: Number.NEGATIVE_INFINITY, endMs: Number
 /** The present position in one input. */
 interface Cursor {
   readonly part: Part;
+  /** The position after the last series to read. */
+  readonly end: number;
   position: number;
   labelBytes: Uint8Array;
 }
@@ -34,8 +36,11 @@ class PartMerger implements SeriesSource {
 
   constructor(inputs: readonly Part[], options: MergeOptions) {
     this.#options = options;
+    const { after, through } = options.labelRange ?? {};
     for (const part of [...inputs].sort((a, b) => a.meta.minTimeMs - b.meta.minTimeMs)) {
-      if (part.meta.seriesCount > 0) this.#cursors.push({ part, position: 0, labelBytes: part.labelBytes(0) });
+      const position = after ? part.seriesThrough(after) : 0;
+      const end = through ? part.seriesThrough(through) : part.meta.seriesCount;
+      if (position < end) this.#cursors.push({ part, end, position, labelBytes: part.labelBytes(position) });
     }
   }
 
@@ -69,11 +74,11 @@ class PartMerger implements SeriesSource {
       if (!isDropped?.(fingerprint, cursor.part.meta.tombstoneSeq, () => cursor.part.labels(cursor.position)))
         this.#append(cursor, fingerprint);
       cursor.position++;
-      if (cursor.position < cursor.part.meta.seriesCount) cursor.labelBytes = cursor.part.labelBytes(cursor.position);
+      if (cursor.position < cursor.end) cursor.labelBytes = cursor.part.labelBytes(cursor.position);
       else anyEnded = true;
     }
     if (anyEnded) {
-      this.#cursors = this.#cursors.filter((cursor) => cursor.position < cursor.part.meta.seriesCount);
+      this.#cursors = this.#cursors.filter((cursor) => cursor.position < cursor.end);
     }
   }
 

@@ -8,6 +8,7 @@ import { writeIndex } from '../index/index-writer.ts';
 import { LabelRows } from '../index/label-rows.ts';
 import { DigestTable, partitionOf, writeDigests } from './digests.ts';
 import { HistogramWriter } from './histograms.ts';
+import { storedRange } from './label-range.ts';
 import { indexMagic, pagesMagic, partFile, partFormat, writeFooter, writeMeta } from './meta.ts';
 import { PartitionColumn, writePartitions } from './partitions.ts';
 import { getsRollups, RollupWriter } from './rollup-writer.ts';
@@ -102,7 +103,7 @@ export class PartWriter {
         yield;
         series = source.next();
       }
-      if (this.#samplesCount > 0) return this.finish(series !== undefined);
+      if (this.#samplesCount > 0) return this.finish(series?.labelBytes);
       this.abort();
       return undefined;
     } catch (error) {
@@ -143,12 +144,12 @@ export class PartWriter {
   }
 
   /**
-   * Completes the part. There must be at least one sample (see `samplesCount`), because empty parts are not written. `isCut`: another part
-   * continues with the next series.
+   * Completes the part. There must be at least one sample (see `samplesCount`), because empty parts are not written. `cutAt`: the labels of
+   * the last series, if another part continues with the next one.
    */
-  finish(isCut = false): PartSummary {
+  finish(cutAt?: Uint8Array): PartSummary {
     assert(this.#samplesCount > 0, 'a part has samples');
-    const { startMs, endMs, level, tombstoneSeq, generation, replaces } = this.#options;
+    const { startMs, endMs, level, tombstoneSeq, generation, replaces, labelRange } = this.#options;
     // Tiles come first, so that all frames lie before the index that refers to them.
     const tiles = this.#tiles.finish(this.#index);
     const { columns, timelines } = this.#timelines.finish();
@@ -182,6 +183,7 @@ export class PartWriter {
       tombstoneSeq,
       ...(generation === undefined ? {} : { generation }),
       ...(replaces === undefined ? {} : { replaces }),
+      ...(labelRange && storedRange({ after: labelRange.after, through: cutAt ?? labelRange.through })),
       seriesCount,
       samplesCount: this.#samplesCount,
       minTimeMs: this.#minTimeMs,
@@ -196,7 +198,7 @@ export class PartWriter {
     const metaBytes = writeMeta(this.#disk, this.#directory, meta);
     this.#disk.syncDirectory(this.#directory);
     const sizeBytes = meta.pagesBytes + meta.indexBytes + metaBytes;
-    return { meta, sizeBytes, indexMemoryBytes: this.#rows.sizeBytes, isCut };
+    return { meta, sizeBytes, isCut: cutAt !== undefined };
   }
 
   /** Closes the files and removes the directory. */

@@ -15,6 +15,7 @@ import type { PagesKernel } from '../../wasm/index.ts';
 import type { Holder, PartCaches } from '../index/block-cache.ts';
 import { BlockFile, blockKind } from '../index/block-file.ts';
 import { BlockTree, type Leaf, type LeafDecoder } from '../index/block-tree.ts';
+import { compareLabelBytes } from '../index/label-rows.ts';
 import {
   decodeNamesLeaf,
   decodePairsLeaf,
@@ -202,6 +203,17 @@ export class Part implements Holder {
   labelBytes(position: number): Uint8Array {
     this.#checkPosition(position);
     return this.#series.labelBytes(position).slice();
+  }
+
+  /** The number of series that do not sort after these labels. */
+  seriesThrough(labelBytes: Uint8Array): number {
+    let [low, high] = [0, this.meta.seriesCount];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (compareLabelBytes(this.#series.labelBytes(middle), labelBytes) <= 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   /** A copy of the series' fingerprint (16 bytes). */

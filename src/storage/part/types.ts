@@ -1,6 +1,7 @@
 // The types of the part module: the series that a writer accepts, the description of a part, and its digests. The files are described in
 // docs/formats/part.md.
 import type { Labels, SampleBuffer } from '../../model/index.ts';
+import type { LabelRange, StoredRange } from './label-range.ts';
 
 /** One series on its way into a part. The source owns all its buffers, and they are valid until the next call of `next`. */
 export interface PartSeries {
@@ -30,6 +31,8 @@ export interface PartOptions {
   readonly generation?: number;
   /** The numbers of the parts that were merged into it; absent for flushed parts. Only stored. */
   readonly replaces?: readonly number[];
+  /** Only stored. If it is given and the index fills up, the stored range ends with the last series. */
+  readonly labelRange?: LabelRange;
   /**
    * Key of the hash that finds pages with equal values: 16 random bytes, which are never stored. Pages with equal hashes are taken to be
    * equal, so nobody who sends samples may know this key.
@@ -42,7 +45,7 @@ export interface PartOptions {
 }
 
 /** The description of a part (meta.json). */
-export interface PartMeta {
+export interface PartMeta extends StoredRange {
   /** Version of the directory's format. */
   readonly format: number;
   readonly startMs: number;
@@ -71,8 +74,6 @@ export interface PartSummary {
   readonly meta: PartMeta;
   /** Size of all files together. */
   readonly sizeBytes: number;
-  /** Memory that the index took while it was written. */
-  readonly indexMemoryBytes: number;
   /** True if the index was full before the source ended. */
   readonly isCut: boolean;
 }
@@ -94,6 +95,8 @@ export interface TimeInterval {
 export interface MergeOptions {
   /** Samples outside this range are left out. */
   readonly range?: TimeInterval;
+  /** So are series outside this one. */
+  readonly labelRange?: LabelRange;
   /** Deleted intervals of a series, in any order, in one input. */
   readonly deletedIntervals?: (
     fingerprint: Uint8Array,

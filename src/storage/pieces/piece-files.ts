@@ -11,7 +11,8 @@ import type { Catalog } from '../protocol.ts';
 import type { Reader } from '../reader/reader.ts';
 import { hasRoom } from '../space/reserve.ts';
 import { checkPiece } from './piece-check.ts';
-import { filesOfPart, filesPerPart, pieceDirectory, removePiece } from './piece-paths.ts';
+import { removeUnfinishedParts, unfinishedDirectory } from '../part/index.ts';
+import { filesOfPart, filesPerPart } from './piece-paths.ts';
 import { type PieceSieve, type SiftedPiece, siftPiece } from './piece-sieve.ts';
 import { type PieceTotals, totalsOfPiece } from './piece-totals.ts';
 import { PieceWriter } from './piece-writer.ts';
@@ -91,7 +92,7 @@ export class PieceFiles {
     const length = fileSizes.length / filesPerPart;
     if (!Number.isInteger(length)) throw new TimbalaError('PIECE_INVALID', `${fileSizes.length} files are no parts`);
     const piece = {
-      directories: Array.from({ length }, (_, index) => pieceDirectory(pieceId, index)),
+      directories: Array.from({ length }, (_, index) => unfinishedDirectory(pieceId, index)),
       promisedBytes: 0,
     };
     this.#open.set(pieceId, piece);
@@ -149,7 +150,7 @@ export class PieceFiles {
     if (piece) piece.isReleased = true;
     await piece?.work;
     if (this.#open.delete(pieceId) && piece?.catalog) this.#options.reader.leaveCatalog(piece.catalog);
-    removePiece(this.#options.disk, pieceId);
+    removeUnfinishedParts(this.#options.disk, pieceId);
   }
 
   async #sync(directories: readonly string[]): Promise<void> {

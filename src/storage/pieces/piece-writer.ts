@@ -7,13 +7,19 @@ import type { Disk, Random } from '../../ports/index.ts';
 import type { PieceExtent, PieceWindow } from '../../model/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { partPath } from '../compactor/catalog.ts';
-import { compressionLevelOf } from '../compactor/part-files.ts';
+import { compressionLevelOf } from '../compactor/part-jobs.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
-import { mergeParts, partitionOf, type PartSeries, PartWriter, type SeriesSource } from '../part/index.ts';
+import {
+  mergeParts,
+  partitionOf,
+  type PartSeries,
+  PartWriter,
+  type SeriesSource,
+  unfinishedDirectory,
+} from '../part/index.ts';
 import type { Catalog } from '../protocol.ts';
 import type { Reader } from '../reader/reader.ts';
 import { levelOfWindow } from '../windows.ts';
-import { pieceDirectory } from './piece-paths.ts';
 
 export interface PieceWriterOptions {
   readonly disk: Disk;
@@ -130,7 +136,7 @@ export function* writePieceParts(
   };
   let samplesCount = 0;
   for (let isCut = true; isCut;) {
-    const directory = pieceDirectory(pieceId, directories.length);
+    const directory = unfinishedDirectory(pieceId, directories.length);
     const contentHashKey = new Uint8Array(16);
     random.fill(contentHashKey);
     const options = { ...fixed, contentHashKey, compressionLevel: compressionLevelOf(level) };

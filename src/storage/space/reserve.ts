@@ -42,20 +42,50 @@ export function diskFull(): TimbalaError {
 
 /** Runs `work`. While it finds the disk full, frees more and more of the reserve and runs it again. */
 export function withReserve<Result>(disk: Disk, work: () => Result): Result {
-  let heldBytes = 0;
-  try {
-    for (let freedBytes = firstFreedBytes; ; freedBytes *= freedGrowth) {
-      try {
-        return work();
-      } catch (error) {
-        if (!hasCode(error, 'DISK_FULL') || !disk.exists(path)) throw error;
-      }
-      const sizeBytes = sizeOf(disk);
-      heldBytes ||= sizeBytes;
-      shrink(disk, sizeBytes - freedBytes);
+  using loan = new Loan(disk);
+  for (;;) {
+    try {
+      return work();
+    } catch (error) {
+      loan.growFor(error);
     }
-  } finally {
-    if (heldBytes > 0) takeBack(disk, heldBytes);
+  }
+}
+
+/** The same for work that is awaited. `renewReserve` should not be called meanwhile: it would take back what the work needs. */
+export async function awaitWithReserve<Result>(disk: Disk, work: () => Promise<Result>): Promise<Result> {
+  using loan = new Loan(disk);
+  for (;;) {
+    try {
+      return await work();
+    } catch (error) {
+      loan.growFor(error);
+    }
+  }
+}
+
+/** What one piece of work has got of the reserve. */
+class Loan implements Disposable {
+  readonly #disk: Disk;
+  /** Size of the reserve before the first piece was freed. */
+  #heldBytes = 0;
+  #freedBytes = firstFreedBytes;
+
+  constructor(disk: Disk) {
+    this.#disk = disk;
+  }
+
+  /** Frees the next piece. Throws `error` if that cannot help. */
+  growFor(error: unknown): void {
+    if (!hasCode(error, 'DISK_FULL') || !this.#disk.exists(path)) throw error;
+    const sizeBytes = sizeOf(this.#disk);
+    this.#heldBytes ||= sizeBytes;
+    shrink(this.#disk, sizeBytes - this.#freedBytes);
+    this.#freedBytes *= freedGrowth;
+  }
+
+  [Symbol.dispose](): void {
+    if (this.#heldBytes > 0) takeBack(this.#disk, this.#heldBytes);
   }
 }
 

@@ -1,0 +1,114 @@
+// Carries out a merge that the planner has chosen: cuts it into ranges of labels, has each range written, and commits them together.
+//
+// Nothing removes the inputs of a running merge. Its result has the tombstone number of its beginning, so later deletes and drops apply to
+// it. All its parts name all inputs in meta.json, and a start deletes whatever a committed part names there. So a range cannot be committed
+// before the others unless it has inputs of its own: the planner then makes it a merge of its own.
+import type { Steps } from '../../base/index.ts';
+import type { Clock, Disk, Log } from '../../ports/index.ts';
+import type { PagesKernel } from '../../wasm/index.ts';
+import { chooseCuts, probeParts, type RangeLimits } from '../compact/cuts.ts';
+import { type MergePlan, sizeOf } from '../compact/plan.ts';
+import type { ManifestEdit, ManifestState, PartEntry } from '../manifest/manifest-edit.ts';
+import {
+  cutsRange,
+  hullOfRanges,
+  isPartDamage,
+  type LabelRange,
+  labelRangeOf,
+  openPart,
+  type Part,
+  PartCaches,
+} from '../part/index.ts';
+import { partPath } from './catalog.ts';
+import { runWithPauses } from './merge-pauses.ts';
+import type { PartChecks } from './part-checks.ts';
+import type { JobMemory, MergeJob } from './part-jobs.ts';
+import type { WorkUnderWay } from './work-under-way.ts';
+import type { Writers } from './writers.ts';
+
+export interface MergeWorkOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly kernel: PagesKernel;
+  readonly memory: JobMemory & RangeLimits;
+  readonly state: ManifestState;
+  readonly checks: PartChecks;
+  readonly writers: Writers;
+  readonly work: WorkUnderWay;
+  readonly commit: (edit: ManifestEdit) => void;
+}
+
+/** Memory of a series in the index of a part that is being written. 52 bytes were measured with eleven labels. */
+const indexBytesPerSeries = 64;
+
+export class MergeWork {
+  readonly #options: MergeWorkOptions;
+  /** Of the merges that are running. */
+  inputs: readonly PartEntry[] = [];
+  mergesTotal = 0;
+
+  constructor(options: MergeWorkOptions) {
+    this.#options = options;
+  }
+
+  /** Runs merges that share no input, and waits for all of them. Throws the first error, unless it is damage of an input. */
+  async run(plans: readonly MergePlan[]): Promise<void> {
+    this.inputs = plans.flatMap(({ inputs }) => inputs);
+    const results = await Promise.allSettled(plans.map((plan) => this.#merge(plan)));
+    this.inputs = [];
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
+  }
+
+  async #merge(plan: MergePlan): Promise<void> {
+    const { clock, log, checks, writers, work, commit } = this.#options;
+    const { inputs, window } = plan;
+    const startMs = clock.monotonicMs();
+    const remove = inputs.map(({ id }) => id);
+    using report = work.begin({
+      kind: 'merge',
+      fromMs: Math.min(...inputs.map(({ minTimeMs }) => minTimeMs)),
+      toMs: Math.max(...inputs.map(({ maxTimeMs }) => maxTimeMs)),
+      samplesCount: samplesOf(inputs),
+    });
+    try {
+      const jobs = await runWithPauses(clock, this.#jobsOf(plan));
+      const parts = await writers.write(jobs, report.advance, (add) => commit({ add, remove }));
+      this.mergesTotal++;
+      const durationMs = Math.round(clock.monotonicMs() - startMs);
+      const fields = { inputs: remove, output: parts[0]?.id, windowLevel: window.level, durationMs };
+      const sizes = { outputsCount: parts.length, sizeBytes: sizeOf(parts), samplesCount: samplesOf(parts) };
+      log.info('parts-merged', { ...fields, ...sizes });
+    } catch (error) {
+      if (!isPartDamage(error)) throw error;
+      // The checks will find the damaged part and exclude it, and other merges can go on.
+      for (const id of remove) checks.suspect(id);
+    }
+  }
+
+  *#jobsOf({ inputs, window, bounds, keepsBounds }: MergePlan): Steps<MergeJob[]> {
+    const { disk, kernel, memory, state } = this.#options;
+    const caches = new PartCaches({ bytesMax: memory.mergeCacheBytesMax });
+    const opened: Part[] = [];
+    try {
+      for (const { id } of inputs) opened.push(openPart(disk, partPath(id), kernel, caches));
+      const hull = opened.map(({ meta }): LabelRange => labelRangeOf(meta)).reduce(hullOfRanges);
+      const offered = bounds.filter((bound) => cutsRange(bound, hull));
+      // An index that runs out of memory ends its part too, but at another series in each window.
+      const rangeSeriesMax = Math.min(memory.rangeSeriesMax, Math.ceil(memory.partIndexBytesMax / indexBytesPerSeries));
+      const cuts = keepsBounds
+        ? offered
+        : chooseCuts(yield* probeParts(opened, { ...memory, rangeSeriesMax }), offered);
+      const { tombstoneSeq } = state;
+      const deleted = { tombstones: [...state.tombstones.values()], drops: [...state.drops.values()], tombstoneSeq };
+      const shared = { kind: 'merge' as const, window, inputIds: inputs.map(({ id }) => id), hull, ...deleted };
+      return [...cuts, undefined].map((through, index) => ({ ...shared, range: { after: cuts[index - 1], through } }));
+    } finally {
+      for (const part of opened) part.close();
+    }
+  }
+}
+
+function samplesOf(parts: readonly PartEntry[]): number {
+  return parts.reduce((sum, { samplesCount }) => sum + samplesCount, 0);
+}
