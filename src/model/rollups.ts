@@ -67,23 +67,32 @@ export class Rollups {
     return { startMs: this.get(0, rollupAt.fromMs), endMs: this.get(this.count - 1, rollupAt.lastMs) };
   }
 
-  /** True if there is no hole between a rollup and the one before it. */
-  continues(index: number): boolean {
-    return index > 0 && this.get(index, rollupAt.fromMs) === this.get(index - 1, rollupAt.lastMs) + 1;
+  /** The index after the rollups that follow this one without a hole. */
+  rowEnd(first: number): number {
+    const { numbers, count } = this;
+    const { fromMs, lastMs } = rollupAt;
+    let end = first + 1;
+    for (let at = end * rollupWidth; end < count; end++, at += rollupWidth) {
+      if (numbers[at + fromMs] !== (numbers[at - rollupWidth + lastMs] as number) + 1) break;
+    }
+    return end;
   }
 
-  /** Drops the other rollups. `isKept` is called in time order; it may change this rollup and read later ones. */
+  /** Drops the other rollups. `isKept` is called in time order. Loops that every long query runs call `drop` themselves. */
   keep(isKept: (index: number) => boolean): void {
-    const { numbers, count } = this;
-    let kept = 0;
-    for (let index = 0; index < count; index++) {
-      if (!isKept(index)) continue;
-      if (kept < index) {
-        for (let i = 0; i < rollupWidth; i++) numbers[kept * rollupWidth + i] = this.get(index, i);
-      }
-      kept++;
+    const dropped: number[] = [];
+    for (let index = 0; index < this.count; index++) if (!isKept(index)) dropped.push(index);
+    this.drop(dropped);
+  }
+
+  /** `indexes` must be ascending. */
+  drop(indexes: readonly number[]): void {
+    for (const [before, index] of indexes.entries()) {
+      const end = indexes[before + 1] ?? this.count;
+      if (end > index + 1)
+        this.numbers.copyWithin((index - before) * rollupWidth, (index + 1) * rollupWidth, end * rollupWidth);
     }
-    this.count = kept;
+    this.count -= indexes.length;
   }
 
   /** Keeps the rollups that lie wholly in one of these intervals, which are ascending. */
@@ -121,12 +130,12 @@ export class Rollups {
     let nextMs = range.startMs;
     let index = 0;
     while (index < this.count && this.get(index, rollupAt.lastMs) < range.startMs) index++;
-    const isInRange = (): boolean => index < this.count && this.get(index, rollupAt.fromMs) <= range.endMs;
-    while (isInRange()) {
+    while (index < this.count && this.get(index, rollupAt.fromMs) <= range.endMs) {
       const first = index;
       const fromMs = this.get(first, rollupAt.fromMs);
       if (fromMs > nextMs) onHole({ startMs: nextMs, endMs: fromMs - 1 });
-      for (index++; isInRange() && this.continues(index);) index++;
+      index = this.rowEnd(first);
+      while (this.get(index - 1, rollupAt.fromMs) > range.endMs) index--;
       onRollups?.(first, index);
       nextMs = this.get(index - 1, rollupAt.lastMs) + 1;
     }
@@ -162,18 +171,22 @@ export const rollupsInRowMin = 8;
 export function keepUsable(rollups: Rollups, { firstEndMs, lastEndMs, stepMs, rangeMs }: RollupWindows): void {
   let endMs = firstEndMs;
   let startMs = firstEndMs - rangeMs;
-  rollups.keep((index) => {
-    const firstMs = rollups.get(index, rollupAt.firstMs);
+  const { numbers, count } = rollups;
+  const { firstMs: first, beforeLastMs: beforeLast, lastMs: last } = rollupAt;
+  const cut: number[] = [];
+  for (let index = 0, at = 0; index < count; index++, at += rollupWidth) {
+    const firstMs = numbers[at + first] as number;
     if (endMs < firstMs) endMs += Math.ceil((firstMs - endMs) / stepMs) * stepMs;
     if (startMs < firstMs) startMs += Math.ceil((firstMs - startMs) / stepMs) * stepMs;
-    if (endMs <= lastEndMs && endMs < rollups.get(index, rollupAt.lastMs)) return false;
-    return startMs > lastEndMs - rangeMs || startMs >= rollups.get(index, rollupAt.beforeLastMs);
-  });
-  let rowEnd = 0;
-  let isLong = false;
-  rollups.keep((index) => {
-    if (index < rowEnd) return isLong;
-    for (rowEnd = index + 1; rowEnd < rollups.count && rollups.continues(rowEnd);) rowEnd++;
-    return (isLong = rowEnd - index >= rollupsInRowMin);
-  });
+    const isCutByEnd = endMs <= lastEndMs && endMs < (numbers[at + last] as number);
+    if (isCutByEnd || (startMs <= lastEndMs - rangeMs && startMs < (numbers[at + beforeLast] as number)))
+      cut.push(index);
+  }
+  rollups.drop(cut);
+  const lonely: number[] = [];
+  for (let index = 0, end = 0; index < rollups.count; index = end) {
+    end = rollups.rowEnd(index);
+    if (end - index < rollupsInRowMin) while (index < end) lonely.push(index++);
+  }
+  rollups.drop(lonely);
 }

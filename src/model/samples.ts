@@ -24,9 +24,9 @@ export interface HistogramSamples {
 /** The samples that were not read, because rollups stand for them (rollups.ts). */
 export interface OmittedSamples {
   /** Ascending timestamps of the samples after which some are omitted. */
-  readonly afterMs: readonly number[];
+  readonly afterMs: Float64Array;
   /** Entry i is the number of all samples that are omitted before `afterMs[i]`. One further entry has the total. */
-  readonly totals: readonly number[];
+  readonly totals: Float64Array;
 }
 
 /**

@@ -44,8 +44,9 @@ class RolledUpSeries implements SelectedSeries {
 }
 
 /** What is collected beside the floats of one series. */
-interface Collected {
-  readonly omitted: { -readonly [Key in keyof OmittedSamples]: number[] };
+interface Collected extends OmittedSamples {
+  /** The entries of `afterMs` that are filled. */
+  gapsCount: number;
   readonly timestampsMs: number[];
   readonly encoded: Uint8Array[];
 }
@@ -70,14 +71,16 @@ class RolledUpReader {
     keepUsable(rollups, this.#windows);
     if (rollups.count === 0) return series.read(into, range);
     into.clear();
-    const collected: Collected = { omitted: { afterMs: [], totals: [0] }, timestampsMs: [], encoded: [] };
+    const room = new Float64Array(2 * rollups.count + 1);
+    const [afterMs, totals] = [room.subarray(0, rollups.count), room.subarray(rollups.count)];
+    const collected: Collected = { afterMs, totals, gapsCount: 0, timestampsMs: [], encoded: [] };
     rollups.visit(
       range,
       (hole) => this.#addSamples(series, hole, into, collected),
       (first, end) => this.#addRollups(first, end, into, collected),
     );
-    const { omitted, timestampsMs, encoded } = collected;
-    into.omitted = omitted;
+    const { gapsCount, timestampsMs, encoded } = collected;
+    into.omitted = { afterMs: afterMs.subarray(0, gapsCount), totals: totals.subarray(0, gapsCount + 1) };
     if (encoded.length > 0) into.histograms = { timestampsMs, encoded };
   }
 
@@ -92,18 +95,22 @@ class RolledUpReader {
 
   #addRollups(first: number, end: number, into: SampleBuffer, collected: Collected): void {
     const rollups = this.#rollups;
-    const { afterMs, totals } = collected.omitted;
+    const { afterMs, totals } = collected;
     into.reserve(2 * (end - first));
     const { timestampsMs, values } = into;
     const { numbers } = rollups;
-    for (let at = first * rollupWidth; at < end * rollupWidth; at += rollupWidth) {
-      const count = numbers[at + rollupAt.count] as number;
-      const firstMs = numbers[at + rollupAt.firstMs] as number;
-      const lastMs = numbers[at + rollupAt.lastMs] as number;
-      const field = numbers[at + rollupAt.field] as number;
+    const { count: countAt, firstMs: firstAt, lastMs: lastMsAt, field: fieldAt, last: lastAt } = rollupAt;
+    let { count: next } = into;
+    let { gapsCount } = collected;
+    for (let at = first * rollupWidth, atEnd = end * rollupWidth; at < atEnd; at += rollupWidth) {
+      const count = numbers[at + countAt] as number;
+      const firstMs = numbers[at + firstAt] as number;
+      const lastMs = numbers[at + lastMsAt] as number;
+      const field = numbers[at + fieldAt] as number;
       if (count > 2) {
-        afterMs.push(firstMs);
-        totals.push((totals[totals.length - 1] as number) + count - 2);
+        afterMs[gapsCount] = firstMs;
+        totals[gapsCount + 1] = (totals[gapsCount] as number) + count - 2;
+        gapsCount++;
       }
       if (Number.isNaN(field)) {
         for (const timeMs of count > 1 ? [firstMs, lastMs] : [lastMs]) {
@@ -113,11 +120,13 @@ class RolledUpReader {
         continue;
       }
       if (count > 1) {
-        timestampsMs[into.count] = firstMs;
-        values[into.count++] = field;
+        timestampsMs[next] = firstMs;
+        values[next++] = field;
       }
-      timestampsMs[into.count] = lastMs;
-      values[into.count++] = numbers[at + rollupAt.last] as number;
+      timestampsMs[next] = lastMs;
+      values[next++] = numbers[at + lastAt] as number;
     }
+    into.count = next;
+    collected.gapsCount = gapsCount;
   }
 }

@@ -4,7 +4,7 @@
 // Samples have a small cache of their own, because a long query would otherwise push out the blocks of the indexes. Unpacking samples again
 // takes only a fraction of the time that the query needs to evaluate them.
 import { LRUCache } from 'lru-cache';
-import { assert, mib } from '../../base/index.ts';
+import { assert, discard, mib } from '../../base/index.ts';
 import type { Disk, DiskFile } from '../../ports/index.ts';
 
 export interface PartCachesOptions {
@@ -24,6 +24,21 @@ export interface Cached {
    * reads gigabytes, and the garbage collector would let hundreds of megabytes pile up.
    */
   free?(): void;
+}
+
+/** Decoded numbers, whose memory is given back as soon as they leave the cache. */
+export class CachedNumbers implements Cached {
+  readonly numbers: Float64Array;
+  readonly sizeBytes: number;
+
+  constructor(numbers: Float64Array) {
+    this.numbers = numbers;
+    this.sizeBytes = numbers.byteLength + 128;
+  }
+
+  free(): void {
+    discard(this.numbers);
+  }
 }
 
 /** Keeps what it has read last outside the cache, because a scan needs it many times in a row. */

@@ -411,7 +411,8 @@ export class Part implements Holder {
   /** Removes the part's blocks from the cache and closes its files. */
   close(): void {
     const { caches } = this.#pages;
-    caches.forget(new Set([this.#pages.serial, this.#index.serial, ...this.#timelines.serials]));
+    const serials = new Set([this.#pages.serial, this.#index.serial, ...this.#timelines.serials]);
+    caches.forget(this.#rollups ? serials.add(this.#rollups.serial) : serials);
     this.#pages.close();
     this.#index.close();
   }

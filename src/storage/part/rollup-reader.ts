@@ -2,6 +2,7 @@
 import { ByteReader, TimbalaError } from '../../base/index.ts';
 import { rollupAt, type RollupField, type Rollups, rollupWidth } from '../../model/index.ts';
 import { type PagesKernel, pageSamplesMax } from '../../wasm/index.ts';
+import { CachedNumbers } from '../index/block-cache.ts';
 import type { BlockTree, Leaf } from '../index/block-tree.ts';
 import { boundedCount } from '../index/series-index.ts';
 import { findHistograms, type HistogramsLeaf } from './histograms.ts';
@@ -52,16 +53,36 @@ const unfitFlags: Readonly<Record<RollupField, number>> = {
   sum: hourFlag.irregular | hourFlag.noSum,
 };
 
+/** A column has the hours whose flags under `mask` are `expected`, and `valuesCount` values for each. */
+interface Column {
+  readonly mask: number;
+  readonly expected: number;
+  readonly valuesCount: number;
+}
+
+const endsColumn: Column = { mask: hourFlag.irregular, expected: 0, valuesCount: 2 };
+const extremesColumn: Column = { mask: hourFlag.extremes, expected: hourFlag.extremes, valuesCount: 2 };
+const sumsColumn: Column = { mask: unfitFlags.sum, expected: 0, valuesCount: 1 };
+
+/** Indexes into the hours of a series in a part: [first, end). */
+interface Hours {
+  readonly first: number;
+  readonly end: number;
+}
+
 /** The flags of the hours of one series. All readers of a thread share them, because a read never waits. */
 const flags = new Uint8Array(pageSamplesMax);
 
 export class RollupReader {
+  /** Of its entries in the cache. */
+  readonly serial: number;
   readonly #trees: RollupTrees;
   readonly #kernel: PagesKernel;
 
   constructor(trees: RollupTrees, kernel: PagesKernel) {
     this.#trees = trees;
     this.#kernel = kernel;
+    this.serial = trees.outlines.tree.caches.takeSerial();
   }
 
   /** Replaces the contents of `into` by the rollups that lie wholly in the range. Throws PART_CORRUPT. */
@@ -74,24 +95,22 @@ export class RollupReader {
       if (!isOfFloats && field === 'sum') return;
       const hoursCount = this.#nextColumn(entry);
       flags.set(this.#kernel.values.subarray(0, hoursCount));
-      into.reserve(hoursCount);
-      this.#readOutline(series.timelineId(), hoursCount, into.numbers);
-      if (isOfFloats) this.#readFloats(entry, hoursCount, field, into.numbers);
-      else this.#readHistograms(series.position, range, hoursCount, into);
-      into.count = hoursCount;
+      const outline = this.#outlineOf(series.timelineId(), hoursCount);
+      const hours = hoursWithin(outline, range);
+      const count = hours.end - hours.first;
+      if (count <= 0) return;
+      into.reserve(count);
+      into.numbers.set(outline.subarray(hours.first * rollupWidth, hours.end * rollupWidth));
+      // The time before the first sample may reach out of the range.
+      if (into.get(0, rollupAt.fromMs) < range.startMs) into.numbers[rollupAt.fromMs] = into.get(0, rollupAt.firstMs);
+      if (isOfFloats) this.#readFloats(entry, hours, field, into.numbers);
+      else this.#readHistograms(series.position, range, count, into);
+      into.count = count;
+      into.drop(flaggedOf(hours, unfitFlags[field]));
     } catch (cause) {
       if (!(cause instanceof TimbalaError) || !/^(?:DECODE|PAGE)_/.test(cause.code)) throw cause;
       throw this.#trees.rollups.tree.corrupt(series.position, `rollups, ${cause.message}`, cause);
     }
-    const unfit = unfitFlags[field];
-    into.keep((hour) => {
-      if (into.get(hour, rollupAt.fromMs) < range.startMs) {
-        into.numbers[hour * rollupWidth + rollupAt.fromMs] = into.get(hour, rollupAt.firstMs);
-      }
-      const isInRange =
-        into.get(hour, rollupAt.fromMs) >= range.startMs && into.get(hour, rollupAt.lastMs) <= range.endMs;
-      return isInRange && ((flags[hour] as number) & unfit) === 0;
-    });
   }
 
   /** Decodes a column into the kernel's values, and returns their number. */
@@ -99,6 +118,18 @@ export class RollupReader {
     const count = entry.uvarint();
     if (count > 0) this.#kernel.decodeValues(entry.bytes(entry.uvarint()), count, -1, -1);
     return count;
+  }
+
+  /** Rollups without values. All series of a target have the same, so they are cached. Valid until the cache gets another entry. */
+  #outlineOf(timelineId: number, hoursCount: number): Float64Array {
+    const { samples } = this.#trees.outlines.tree.caches;
+    const key = this.serial * 2 ** 32 + timelineId;
+    const cached = samples.get(key) as CachedNumbers | undefined;
+    if (cached?.numbers.length === hoursCount * rollupWidth) return cached.numbers;
+    const numbers = new Float64Array(hoursCount * rollupWidth);
+    this.#readOutline(timelineId, hoursCount, numbers);
+    samples.set(key, new CachedNumbers(numbers));
+    return numbers;
   }
 
   #readOutline(timelineId: number, hoursCount: number, numbers: Float64Array): void {
@@ -122,31 +153,22 @@ export class RollupReader {
     }
   }
 
-  #readFloats(entry: ByteReader, hoursCount: number, field: RollupField, numbers: Float64Array): void {
+  #readFloats(entry: ByteReader, hours: Hours, field: RollupField, numbers: Float64Array): void {
     const { values } = this.#kernel;
+    const copy = (column: Column, which: number, offset: number): void =>
+      copyColumn(values.subarray(which), column, hours, numbers.subarray(offset));
     this.#nextColumn(entry);
     // Without stored extremes, the minimum is the first value and the maximum the last.
     const side = field === 'max' ? 1 : 0;
-    for (let hour = 0, next = 0; hour < hoursCount; hour++) {
-      if (((flags[hour] as number) & hourFlag.irregular) !== 0) continue;
-      numbers[hour * rollupWidth + rollupAt.field] = values[next + side] as number;
-      numbers[hour * rollupWidth + rollupAt.last] = values[next + 1] as number;
-      next += 2;
-    }
+    copy(endsColumn, side, rollupAt.field);
+    copy(endsColumn, 1, rollupAt.last);
     if (field === 'min' || field === 'max') {
       this.#nextColumn(entry);
-      for (let hour = 0, next = side; hour < hoursCount; hour++) {
-        if (((flags[hour] as number) & hourFlag.extremes) === 0) continue;
-        numbers[hour * rollupWidth + rollupAt.field] = values[next] as number;
-        next += 2;
-      }
+      copy(extremesColumn, side, rollupAt.field);
     } else if (field === 'sum') {
       if (entry.uvarint() > 0) entry.bytes(entry.uvarint());
       this.#nextColumn(entry);
-      for (let hour = 0, next = 0; hour < hoursCount; hour++) {
-        if (((flags[hour] as number) & unfitFlags.sum) !== 0) continue;
-        numbers[hour * rollupWidth + rollupAt.field] = values[next++] as number;
-      }
+      copy(sumsColumn, 0, rollupAt.field);
     }
   }
 
@@ -158,6 +180,41 @@ export class RollupReader {
       into.histograms.set(timestampMs, encoded);
     }
   }
+}
+
+/** The hours whose samples all lie in the range. */
+function hoursWithin(outline: Float64Array, { startMs, endMs }: TimeInterval): Hours {
+  const countBefore = (offset: number, timeMs: number): number => {
+    let low = 0;
+    for (let high = outline.length / rollupWidth; low < high;) {
+      const middle = (low + high) >>> 1;
+      if ((outline[middle * rollupWidth + offset] as number) < timeMs) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  };
+  return { first: countBefore(rollupAt.firstMs, startMs), end: countBefore(rollupAt.lastMs, endMs + 1) };
+}
+
+/** Copies the first value of each hour that the column has to the first number of its rollup. */
+function copyColumn(
+  values: Float64Array,
+  { mask, expected, valuesCount }: Column,
+  { first, end }: Hours,
+  numbers: Float64Array,
+): void {
+  for (let hour = 0, next = 0, at = -first * rollupWidth; hour < end; hour++, at += rollupWidth) {
+    if (((flags[hour] as number) & mask) !== expected) continue;
+    if (at >= 0) numbers[at] = values[next] as number;
+    next += valuesCount;
+  }
+}
+
+/** The hours that have one of the flags, counted from the first. */
+function flaggedOf({ first, end }: Hours, mask: number): number[] {
+  const flagged: number[] = [];
+  for (let hour = first; hour < end; hour++) if (((flags[hour] as number) & mask) !== 0) flagged.push(hour - first);
+  return flagged;
 }
 
 /** Undefined if the entry is empty. */

@@ -1,8 +1,8 @@
 // Reads the timestamps of a part: timelines and their columns (docs/formats/part.md, "Timestamps"). All series of a timeline share one view
 // of the queried range.
-import { ByteReader, discard, errorMessage, hasCode, present, TimbalaError } from '../../base/index.ts';
+import { ByteReader, errorMessage, hasCode, present, TimbalaError } from '../../base/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
-import type { Cached, PartCaches } from '../index/block-cache.ts';
+import { type Cached, CachedNumbers, type PartCaches } from '../index/block-cache.ts';
 import type { BlockTree, Leaf } from '../index/block-tree.ts';
 import { boundedCount } from '../index/series-index.ts';
 import { lowerBound, slotWidthsMs, stripeOf } from './slots.ts';
@@ -37,21 +37,6 @@ const shortColumnMax = 64;
 /** A short column is kept after all if more series of a query than this have it, as those of a large target do. */
 const shortDecodingsMax = 8;
 const noTimes = new Float64Array();
-
-/** The timestamps of one page. */
-class Column implements Cached {
-  readonly timesMs: Float64Array;
-  readonly sizeBytes: number;
-
-  constructor(timesMs: Float64Array) {
-    this.timesMs = timesMs;
-    this.sizeBytes = timesMs.byteLength + 128;
-  }
-
-  free(): void {
-    discard(this.timesMs);
-  }
-}
 
 /**
  * Two series with the same key object have equal timestamps. There is one key for each view of a timeline, and one for each combination
@@ -204,12 +189,12 @@ export class TimelineReader {
   /** Valid until the cache of samples gets another entry, or the kernel decodes timestamps. */
   #column(timeline: TimelinePages, page: number, uncachedMax = shortColumnMax): Float64Array {
     const key = this.#columnsSerial * 2 ** 32 + present(timeline.columnIds[page], 'page');
-    const cached = this.#caches.samples.get(key) as Column | undefined;
-    if (cached) return cached.timesMs;
+    const cached = this.#caches.samples.get(key) as CachedNumbers | undefined;
+    if (cached) return cached.numbers;
     const decoded = this.#decode(timeline, page);
     if (decoded.length <= uncachedMax) return decoded;
     const timesMs = decoded.slice();
-    this.#caches.samples.set(key, new Column(timesMs));
+    this.#caches.samples.set(key, new CachedNumbers(timesMs));
     return timesMs;
   }
 
