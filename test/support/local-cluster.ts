@@ -1,5 +1,6 @@
 // A cluster of real node processes on loopback, each with a directory and ports of its own: for the demo, benchmarks and
 // tests that need no network faults. What a node says of its cluster is read from its status API.
+import { createSocket } from 'node:dgram';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -22,10 +23,20 @@ function listen(port: number): Promise<Server | undefined> {
   });
 }
 
+/** Keeps a number from being chosen again while this process runs, by any test. It holds the UDP port, where nodes use only TCP. */
+function reserve(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = createSocket('udp4').unref();
+    socket.once('error', () => socket.close(() => resolve(false)));
+    socket.bind(port, host, () => resolve(true));
+  });
+}
+
 /** A port for gossip that was free a moment ago, as was the next one, which the peer protocol takes. */
 export async function freeGossipPort(): Promise<number> {
   for (;;) {
     const port = gossipPortMin + 2 * Math.floor(Math.random() * ((gossipPortMax - gossipPortMin) / 2));
+    if (!(await reserve(port + 1))) continue;
     const servers = await Promise.all([listen(port), listen(port + 1)]);
     await Promise.all(servers.map((server) => server && new Promise((resolve) => server.close(resolve))));
     if (servers.every(Boolean)) return port;
