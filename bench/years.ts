@@ -1,6 +1,6 @@
 // Stores of a day, a year and ten years with pods that are replaced daily, and a year of dense counters: what age costs. Each store is
 // loaded once, and then asked by servers that were started for it. docs/benchmarks.md has the method.
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { dayMs, hourMs, mib, minuteMs, secondMs } from '../src/base/index.ts';
@@ -65,8 +65,11 @@ async function stopServers(running: readonly Running[]): Promise<void> {
   }
 }
 
-/** Sends each body to all peers, and makes the next one meanwhile. */
+/** Sends each body to all peers, and makes the next one meanwhile. An equal store that an earlier run has left is used again. */
 async function load(options: BenchOptions, store: string, bodies: Iterable<Uint8Array>): Promise<void> {
+  const stampFile = join(directoryOf(options, store), 'loaded');
+  const stamp = JSON.stringify([options.seed, options.scale, loadEndMs, options.peers.map(({ name }) => name)]);
+  if (existsSync(stampFile) && readFileSync(stampFile, 'utf8') === stamp) return;
   progress(`${store}: loading`);
   removeDirectory(directoryOf(options, store));
   const running = await startServers(options, store);
@@ -81,6 +84,7 @@ async function load(options: BenchOptions, store: string, bodies: Iterable<Uint8
   await Promise.all(running.map(({ peer, server }) => peer.compact(server.url)));
   await Promise.all(running.map(({ server }) => server.quiet(patienceMs)));
   await stopServers(running);
+  writeFileSync(stampFile, stamp);
 }
 
 const dataOf = (answer: Uint8Array): QueryData =>
