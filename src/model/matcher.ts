@@ -80,11 +80,13 @@ export function compileRegex(pattern: string): RE2JS {
 }
 
 const specialCharacters = /[\\.+*?()|[\]{}^$]/;
+const escapedCharacters = new RegExp(`\\\\(${specialCharacters.source})`, 'g');
 
 function finiteAlternatives(pattern: string): string[] | undefined {
   const inner = /^\((?:\?:)?([^()]*)\)$/.exec(pattern)?.[1] ?? pattern;
   const branches = inner.split('|');
-  return branches.some((branch) => specialCharacters.test(branch)) ? undefined : branches;
+  if (branches.some((branch) => specialCharacters.test(branch.replace(escapedCharacters, '')))) return undefined;
+  return branches.map((branch) => branch.replace(escapedCharacters, '$1'));
 }
 
 function literalPrefix(pattern: string): string {

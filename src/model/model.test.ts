@@ -35,11 +35,18 @@ test('matchers: anchored, dot matches newline, shortcuts agree with the regex', 
     ['', '', true],
     ['', 'x', false],
     ['a{2}', 'aa', true],
+    ['a\\.b|c', 'a.b', true],
+    ['a\\.b|c', 'axb', false],
+    ['a\\|b', 'a|b', true],
+    ['a\\\\|b', 'a\\', true],
+    ['a\\\\.', 'a\\x', true],
+    ['a\\d', 'a1', true],
   ];
   for (const [pattern, value, expected] of cases) {
     assert.equal(new Matcher('l', '=~', pattern).matches(value), expected, `${pattern} on ${JSON.stringify(value)}`);
     assert.equal(new Matcher('l', '!~', pattern).matches(value), !expected);
   }
+  assert.deepEqual(new Matcher('l', '=~', '(10\\.0\\.0\\.1:80|a\\+)').alternatives, ['10.0.0.1:80', 'a+']);
   assert.throws(() => new Matcher('l', '=~', 'a('), /REGEX_INVALID/);
 });
 
