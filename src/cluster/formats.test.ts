@@ -5,7 +5,17 @@ import { ClusterState } from './cluster-state/index.ts';
 import { testMember } from './cluster-state/test-member.ts';
 
 const lastRelease: Formats = new Map([['samples', 1]]);
-const allFormats = { samples: 1, record: 1, deletes: 1, report: 1, spans: 1, histograms: 1, metadata: 1, pieces: 1 };
+const allFormats = {
+  samples: 1,
+  record: 1,
+  deletes: 1,
+  report: 1,
+  spans: 1,
+  histograms: 1,
+  metadata: 1,
+  pieces: 1,
+  census: 1,
+};
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {
   const told = new Map<string, Formats>();

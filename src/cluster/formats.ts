@@ -20,7 +20,8 @@ export type Formats = ReadonlyMap<string, number>;
  *
  * `samples`: samples between nodes; `record`: the cluster state; `deletes`: its field that allows deleted ranges to be written
  * again; `report`: what members report for operators; `spans`: how a question was processed; `histograms`: samples that
- * represent histograms; `metadata`: type, help and unit of metrics; `pieces`: finished parts that fill a node.
+ * represent histograms; `metadata`: type, help and unit of metrics; `pieces`: finished parts that fill a node;
+ * `census`: aggregations of pairs and histograms at their owners.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -31,6 +32,7 @@ const additions: readonly (readonly string[])[] = [
   ['histograms'],
   ['metadata'],
   ['pieces'],
+  ['census'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

@@ -98,8 +98,13 @@ export class ClusterNode {
     this.#deleter = new Deleter(this.state, this.#greeter, this.#toldFormats);
     this.#departures = new Departures(this.state, this.#greeter);
     this.writer = new Writer(this.state, this.#exchange, timing);
-    this.reader = new ClusterReader(this.state, this.#exchange, timing, options.partitionsCount, (scope) =>
-      this.repairer.hurry(scope),
+    this.reader = new ClusterReader(
+      this.state,
+      this.#exchange,
+      timing,
+      options.partitionsCount,
+      this.#toldFormats,
+      (scope) => this.repairer.hurry(scope),
     );
     this.backups = new MemberForBackups(this.state, this.#exchange, this.reader, timing, this.#toldFormats);
     const context = {

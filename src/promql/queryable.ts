@@ -97,6 +97,8 @@ export interface FragmentRequest {
   readonly encoded: Uint8Array;
   /** The steps that are wanted now: all that `encoded` names, or those of one stretch. */
   readonly reach: StepReach;
+  /** Given if only nodes that tell this format read the request. */
+  readonly format?: string | undefined;
 }
 
 /** Each matching series is in exactly one of the frames, with all its samples from fromMs to toMs. */

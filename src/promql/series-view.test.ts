@@ -5,6 +5,7 @@ import { hourMs, minuteMs } from '../base/index.ts';
 import { companionOf, Labels, nameMatcher, SampleBuffer } from '../model/index.ts';
 import { PromqlEngine } from './engine.ts';
 import { evaluateFragment } from './fragments/evaluate-fragment.ts';
+import { shareOf } from './fragments/test-share.ts';
 import { MemoryQueryable } from './memory-queryable.ts';
 import { ReplicaLabels } from './pairs/replica-labels.ts';
 import { LimitedQueryControl } from './query-control.ts';
@@ -49,11 +50,16 @@ test('a node aggregates for another by the replica labels of that one', async ()
       fragments: async (each: FragmentRequest) => void asked.push(each),
     });
     await new PromqlEngine().instantQuery({ text: 'sum(m)', timeMs: 1000 }, viewOf(cluster, ...names), control);
-    return evaluateFragment(asked[0]?.encoded as Uint8Array, { fromMs: -hourMs, toMs: hourMs }, stored, control);
+    return evaluateFragment(
+      asked[0]?.encoded as Uint8Array,
+      { fromMs: -hourMs, toMs: hourMs },
+      shareOf(stored),
+      control,
+    );
   };
   await evaluateFor();
   await evaluateFor('prometheus_replica');
-  await assert.rejects(evaluateFor('replica'), { code: 'PARTIAL_INEXACT' });
+  await assert.rejects(evaluateFor('replica'), { code: 'READ_SCATTERED' });
 });
 
 test('only series without near neighbours are selected for a wider range', async () => {

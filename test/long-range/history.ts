@@ -87,7 +87,7 @@ function happens(random: SeededRandom, intervalMs: number, everyMs: number): boo
 }
 
 /** A third of the series have tenths, whose sums are not exact. */
-function floats(random: SeededRandom, kind: 'counter' | 'gauge', intervalMs: number): () => number {
+export function floats(random: SeededRandom, kind: 'counter' | 'gauge', intervalMs: number): () => number {
   const divisor = pick(random, [1, 4, 10]);
   const resetEveryMs = pick(random, [2 * hourMs, dayMs, 20 * dayMs]);
   const hasOddValues = random.below(3) === 0;
@@ -100,7 +100,7 @@ function floats(random: SeededRandom, kind: 'counter' | 'gauge', intervalMs: num
   };
 }
 
-function histograms(random: SeededRandom, intervalMs: number): () => NativeHistogram {
+export function histograms(random: SeededRandom, intervalMs: number): () => NativeHistogram {
   let schema = 2;
   let counts = new Map<number, number>();
   let sum = 0;

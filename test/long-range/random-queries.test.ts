@@ -2,19 +2,11 @@
 // `TIMBALA_TEST_QUERIES=20000 npm test -- test/long-range/random-queries.test.ts`; TIMBALA_TEST_SEED chooses other data and queries.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isDeepStrictEqual } from 'node:util';
-import { dayMs, hasCode, hourMs, SeededRandom } from '../../src/base/index.ts';
-import {
-  type EngineOptions,
-  type InstantQuery,
-  LimitedQueryControl,
-  PromqlEngine,
-  type Queryable,
-  type QueryResult,
-  type RangeQuery,
-} from '../../src/promql/index.ts';
+import { dayMs, hourMs, SeededRandom } from '../../src/base/index.ts';
+import type { EngineOptions } from '../../src/promql/index.ts';
 import type { World } from '../crash/world.ts';
 import { randomHistory } from './history.ts';
+import { difference, outcome, reference, type WithView } from './outcomes.ts';
 import { randomQuery } from './queries.ts';
 import { SpreadStore } from './spread.ts';
 import { fillStore, withView } from './store.ts';
@@ -32,9 +24,6 @@ interface Variant {
   readonly isSpread?: boolean;
 }
 
-/** Selects once, and reads every sample. */
-const reference: EngineOptions = { stretchMs: Infinity, usesRollups: false };
-
 const variants: readonly Variant[] = [
   { name: 'stretches of 7 hours', options: { ...reference, stretchMs: 7 * hourMs }, tolerance: 0 },
   { name: 'stretches of 8 days', options: { ...reference, stretchMs: 8 * dayMs }, tolerance: 0 },
@@ -42,44 +31,6 @@ const variants: readonly Variant[] = [
   { name: 'rollups in stretches', options: { stretchMs: 3 * dayMs }, tolerance: 1e-12 },
   { name: 'rollups of other nodes', options: {}, tolerance: 1e-12, isSpread: true },
 ];
-
-type WithView = (ask: (view: Queryable) => Promise<QueryResult>) => Promise<QueryResult>;
-
-/** The result without its statistics, or that the query is wrong. Of several errors, stretches may find another one first. */
-async function outcome(viewed: WithView, options: EngineOptions, query: InstantQuery | RangeQuery) {
-  const engine = new PromqlEngine(options);
-  const control = new LimitedQueryControl();
-  try {
-    const { value, warnings, infos } = await viewed((view) =>
-      'timeMs' in query ? engine.instantQuery(query, view, control) : engine.rangeQuery(query, view, control),
-    );
-    return { value, warnings: warnings.toSorted(), infos: infos.toSorted() };
-  } catch (error) {
-    if (hasCode(error, 'PROMQL_EXECUTION')) return { isWrong: true };
-    throw error;
-  }
-}
-
-/** The first difference, with the way to it. Only values, counts and sums are compared with the tolerance. */
-function difference(found: unknown, expected: unknown, tolerance: number, path = ''): string | undefined {
-  if (isDeepStrictEqual(found, expected)) return undefined;
-  // No answer shows whether a histogram follows a reset. That is known only if the histogram before it was read too.
-  if (path.endsWith('.hint') && found !== 'gauge' && expected !== 'gauge') return undefined;
-  if (typeof found === 'number' && typeof expected === 'number' && tolerance > 0 && !/Ms\b/.test(path)) {
-    if (Number.isFinite(expected) && Math.abs(found - expected) <= tolerance * Math.max(1, Math.abs(expected)))
-      return undefined;
-  }
-  if (typeof found !== 'object' || typeof expected !== 'object' || !found || !expected) {
-    return `${path} is ${String(found)} instead of ${String(expected)}`;
-  }
-  const place = 'labels' in expected && !Array.isArray(expected.labels) ? `${path} ${String(expected.labels)}` : path;
-  for (const key of new Set([...Object.keys(expected), ...Object.keys(found)])) {
-    const [one, other] = [Reflect.get(found, key), Reflect.get(expected, key)];
-    const inner = Object.is(one, other) ? undefined : difference(one, other, tolerance, `${place}.${key}`);
-    if (inner) return inner;
-  }
-  return undefined;
-}
 
 async function assertAllPlacesAreUsed({ storage, clock }: World): Promise<void> {
   const session = storage.reader.openSession();

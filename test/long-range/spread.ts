@@ -1,14 +1,15 @@
 // One storage, read as if its partitions were spread over three nodes: the real questions, answers and their union, with a plan that is
 // made here. For some days, each partition is read from two nodes, as it is while copies may differ.
-import assert from 'node:assert/strict';
-import { dayMs, type Handlers, partitionsBytes, present, RpcPeer } from '../../src/base/index.ts';
+import { dayMs, type Handlers, partitionsBytes, present, RpcPeer, TimbalaError } from '../../src/base/index.ts';
 import type { ReadEvent, ReadSelection } from '../../src/cluster/index.ts';
 import type { ClusterReadHandlers } from '../../src/distributed/index.ts';
 import { AnswerReader } from '../../src/distributed/read/answer-reader.ts';
+import { fragmentEvaluator } from '../../src/distributed/read/fragment-evaluator.ts';
 import { ClusterSession, ReadIds } from '../../src/distributed/read/index.ts';
 import type { ReadSegment } from '../../src/model/index.ts';
 import { createInlineChannel } from '../../src/ports/index.ts';
-import { type Queryable, ReplicaLabels, seriesView } from '../../src/promql/index.ts';
+import { decodeFragmentRequest, fragmentRequestKind } from '../../src/promql/fragments/fragment-request.ts';
+import { KnownSelectors, type Queryable, ReplicaLabels, seriesView } from '../../src/promql/index.ts';
 import type { World } from '../crash/world.ts';
 import { bordersMs } from './history.ts';
 
@@ -19,9 +20,18 @@ const doubtful = {
 /** In each byte of the bitmap. */
 const bitsOfNodes = [0b0000_0011, 0b0001_1100, 0b1110_0000];
 
+function askedBy({ wanted }: ReadSelection): string {
+  if (wanted[0] !== fragmentRequestKind) return 'samples';
+  const { task = 'fragment' } = decodeFragmentRequest(wanted);
+  return typeof task === 'string' ? task : 'leads';
+}
+
 export class SpreadStore {
   /** Of all answers of other nodes. */
   sentBytes = 0;
+  /** What each read has asked for. */
+  readonly asked: string[] = [];
+  readonly #known = new KnownSelectors();
   readonly #world: World;
   readonly #answers: AnswerReader;
   readonly #readIds = new ReadIds();
@@ -29,12 +39,13 @@ export class SpreadStore {
 
   constructor(world: World) {
     this.#world = world;
-    this.#answers = new AnswerReader(world.storage.reader, () => assert.fail('no fragment is asked for'));
+    this.#answers = new AnswerReader(world.storage.reader, fragmentEvaluator(world.clock));
     const [workerEnd, mainEnd] = createInlineChannel();
     let events: AsyncGenerator<ReadEvent, void> | undefined;
     const next = async (): Promise<ReadEvent> => (await events?.next())?.value ?? { kind: 'end', warnings: [] };
     void new RpcPeer(mainEnd, {
       open: ({ selection }: { selection: ReadSelection }) => {
+        this.asked.push(askedBy(selection));
         events = this.#read(selection);
         return next();
       },
@@ -46,6 +57,13 @@ export class SpreadStore {
   }
 
   async *#read(selection: ReadSelection): AsyncGenerator<ReadEvent, void> {
+    if (
+      selection.wanted[0] === fragmentRequestKind &&
+      selection.fromMs <= doubtful.toMs &&
+      selection.toMs >= doubtful.fromMs
+    ) {
+      throw new TimbalaError('READ_NOT_SHARED', 'single owners do not serve these days');
+    }
     const segmentsOf = (node: number): ReadSegment[] => {
       const partitions = (of: number) => new Uint8Array(partitionsBytes).fill(present(bitsOfNodes[of % 3], 'node'));
       const second = {
@@ -74,10 +92,15 @@ export class SpreadStore {
   }
 
   /** Calls `ask` with the view that a query has of the cluster. Other nodes do not aggregate. */
-  async withView<Result>(ask: (view: Queryable) => Promise<Result>): Promise<Result> {
+  withView<Result>(ask: (view: Queryable) => Promise<Result>): Promise<Result> {
+    return this.withAggregations((view) => ask({ ...view, fragments: () => Promise.resolve(undefined) }));
+  }
+
+  /** Like `withView`, but other nodes aggregate. */
+  async withAggregations<Result>(ask: (view: Queryable) => Promise<Result>): Promise<Result> {
     const { storage, clock } = this.#world;
     const session = new ClusterSession({ reader: storage.reader, main: this.#main, readIds: this.#readIds, callId: 1 });
-    const { fragments: _, ...view } = seriesView(session, { replicaLabels: new ReplicaLabels([]) });
+    const view = seriesView(session, { replicaLabels: new ReplicaLabels([]) }, this.#known);
     try {
       return await clock.runUntil(ask(view));
     } finally {

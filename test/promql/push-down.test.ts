@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorMessage, SeededRandom, TimbalaError } from '../../src/base/index.ts';
 import { Labels } from '../../src/model/index.ts';
+import { shareOf } from '../../src/promql/fragments/test-share.ts';
 import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import {
   evaluateFragment,
@@ -36,24 +37,6 @@ function loaded(series: Iterable<DataSeries>): MemoryQueryable {
   return queryable;
 }
 
-/** What a node shows of its samples where it serves a range alone: nothing else. */
-function clipped(inner: Queryable, fromMs: number, toMs: number): Queryable {
-  return {
-    series: (request, control) => inner.series(request, control),
-    labelNames: (request, control) => inner.labelNames(request, control),
-    labelValues: (name, request, control) => inner.labelValues(name, request, control),
-    select: (requests, control) =>
-      inner.select(
-        requests.map((request) => ({
-          ...request,
-          startMs: Math.max(request.startMs, fromMs),
-          endMs: Math.min(request.endMs, toMs),
-        })),
-        control,
-      ),
-  };
-}
-
 /** All samples in one place, and again in shares that answer fragments over a range that `rangeOf` chooses. */
 class SharedQueryable implements Queryable {
   readonly #all: MemoryQueryable;
@@ -83,7 +66,7 @@ class SharedQueryable implements Queryable {
   async fragments(request: FragmentRequest): Promise<FragmentAnswer> {
     const range = this.#rangeOf(request);
     const evaluate = (share: Queryable): Promise<Uint8Array> =>
-      evaluateFragment(request.encoded, range, clipped(share, range.fromMs, range.toMs), unlimited(), { stretchMs });
+      evaluateFragment(request.encoded, range, shareOf(share, range), unlimited(), { stretchMs });
     const frames = await Promise.all(this.#shares.map(evaluate));
     this.answeredCount++;
     return { ...range, frames };

@@ -1,14 +1,13 @@
 // Real processes: members of the last release know no replica labels but `__replica__`. They must not aggregate a pair's copies for a node
-// that has --replica-labels.
+// that has --replica-labels. And they take no census, so all nodes must read the copies of pairs as samples.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { dayMs } from '../../src/base/index.ts';
-import { until } from '../../src/server/test-node.ts';
 import { lastRelease } from '../support/last-release.ts';
 import { freeGossipPort, LocalNode } from '../support/local-cluster.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
-import { ask } from './readers.ts';
+import { ask, untilOwnersAggregate } from './readers.ts';
 import { write } from './targets.ts';
 
 test('each member sums by its own replica labels, whatever release and options the others have', async (t) => {
@@ -42,19 +41,19 @@ test('each member sums by its own replica labels, whatever release and options t
   const timeMs = Date.now() - dayMs;
   const metrics = Array.from({ length: 60 }, (_, i) => `m${i}`);
   const series = metrics.flatMap((metric) =>
-    ['0', '1'].map((pod) => ({
-      labels: ['__name__', metric, 'prometheus_replica', pod],
-      timestampsMs: [timeMs],
-      values: Float64Array.of(7),
-    })),
+    ['0', '1'].flatMap((pod) =>
+      ['prometheus_replica', '__replica__'].map((label) => ({
+        labels: ['__name__', label === '__replica__' ? `usual_${metric}` : metric, label, pod],
+        timestampsMs: [timeMs - 1000, timeMs],
+        values: Float64Array.of(7, 7),
+      })),
+    ),
   );
   await write(nodes[2]?.url as string, series);
-  const isCalm = async (): Promise<boolean> =>
-    (await nodes[0]?.status())?.members.every(({ mayHoldAlone }) => !mayHoldAlone) ?? false;
-  await until(isCalm, 'owners can aggregate on their own');
-  for (const [i, expected] of ['7', '14', '14'].entries()) {
+  await untilOwnersAggregate(nodes[0]?.url as string, timeMs);
+  for (const [i, expected] of ['14', '21', '21'].entries()) {
     for (const metric of metrics) {
-      const asked = { query: `sum(${metric})`, time: timeMs / 1000 };
+      const asked = { query: `sum(${metric}) + sum(usual_${metric})`, time: timeMs / 1000 };
       const { result } = await ask<{ result: { value: [number, string] }[] }>(nodes[i]?.url as string, 'query', asked);
       assert.equal(result[0]?.value[1], expected, `${metric} at node ${i}`);
     }

@@ -1,7 +1,7 @@
 // Asks a node about targets in every way in which series can be read, and compares its answers with the model.
 import assert from 'node:assert/strict';
 import { minuteMs, type SeededRandom } from '../../src/base/index.ts';
-import { streamedSeries } from '../../src/server/test-node.ts';
+import { streamedSeries, until } from '../../src/server/test-node.ts';
 import { isSample, type Scrape, united, valueAt } from './model.ts';
 import { pick, scrapesCount, selectorOf, sendUntilAccepted, type Target } from './targets.ts';
 
@@ -31,6 +31,22 @@ export async function ask<Data>(
   );
   assert.doesNotMatch(text, /__value_kind__/, `${path} ${form}`);
   return (JSON.parse(text) as { data: Data }).data;
+}
+
+/** The sum of a node's own metrics whose lines match. */
+export async function ownTotal(url: string, pattern: RegExp): Promise<number> {
+  const lines = (await (await fetch(`${url}/metrics`)).text()).split('\n').filter((line) => pattern.test(line));
+  return lines.map((line) => Number(line.split(' ').at(-1))).reduce((a, b) => a + b);
+}
+
+/** Waits until the dirty marks allow single owners to serve this time. */
+export async function untilOwnersAggregate(url: string, timeMs: number): Promise<void> {
+  const refusedCount = (): Promise<number> => ownTotal(url, /^timbala_cluster_read_not_shared_total/);
+  await until(async () => {
+    const before = await refusedCount();
+    await ask(url, 'query', { query: 'sum(none)', time: timeMs / 1000 });
+    return (await refusedCount()) === before;
+  }, 'owners can aggregate on their own');
 }
 
 const labelsText = (labels: Readonly<Record<string, string>>): string =>

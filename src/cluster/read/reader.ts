@@ -6,6 +6,7 @@ import { hasCode, type Span, TimbalaError } from '../../base/index.ts';
 import type { StepReach } from '../../promql/index.ts';
 import type { NodeName, StateHash, Scope, ReadSelection } from '../contracts.ts';
 import type { Exchange } from '../exchange.ts';
+import { commonFormats, type ToldFormats } from '../formats.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
 import { AloneMemory, mayBeServedAlone, planAlone, planWholeAlone } from './plan-alone.ts';
@@ -47,6 +48,8 @@ export interface ReadOptions {
    * single owners serve, each partition from one node. `open` or `next` throws READ_NOT_SHARED if that is not worthwhile.
    */
   readonly alone?: StepReach | undefined;
+  /** The format of what is wanted, if not all versions read it. `open` throws READ_NOT_SHARED unless all members do. */
+  readonly format?: string | undefined;
   /** Only these partitions are read, a bit each; undefined: all. */
   readonly partitions?: Uint8Array | undefined;
   /** Reads with the same object here share a survey of the marks (shared-survey.ts). Undefined: the read makes its own. */
@@ -77,6 +80,7 @@ export class ClusterReader {
   readonly #timing: ClusterTiming;
   readonly #partitionsCount: number;
   readonly #hurry: (scope: Scope) => void;
+  readonly #toldFormats: ToldFormats;
   readonly #surveyor: Surveyor;
   readonly #suspectUntilMs = new Map<NodeName, number>();
   readonly #sharedSurveys = new WeakMap<object, SharedSurvey>();
@@ -87,8 +91,10 @@ export class ClusterReader {
     exchange: Exchange,
     timing: ClusterTiming,
     partitionsCount: number,
+    toldFormats: ToldFormats,
     hurry: (scope: Scope) => void,
   ) {
+    this.#toldFormats = toldFormats;
     this.#hurry = hurry;
     this.#state = state;
     this.#exchange = exchange;
@@ -105,6 +111,7 @@ export class ClusterReader {
 
   /** A read for a caller that reads this node's share from its storage itself. */
   open(selection: ReadSelection, options: ReadOptions): ReadStream {
+    if (options.format !== undefined) this.#demandFormat(options.format);
     const { deadlineMs, alone, partitions, span, plan = this.#planner(selection, alone) } = options;
     const planHere = (input: PlanInput): ReadPlan => (partitions ? planWithin(plan(input), partitions) : plan(input));
     const survey = this.#surveyFor(selection, options);
@@ -271,6 +278,15 @@ export class ClusterReader {
     const { hash } = this.#state.topology;
     if (this.#remembered.topologyHash !== hash) this.#remembered = new TopologyMemory(hash);
     return this.#remembered;
+  }
+
+  #demandFormat(format: string): void {
+    const { clusterState, name } = this.#state;
+    if (commonFormats(clusterState, name, this.#toldFormats).has(format)) return;
+    throw new TimbalaError(
+      'READ_NOT_SHARED',
+      `a member runs an earlier version, which does not read the format ${format}`,
+    );
   }
 
   #demandTopology(topologyHash: string): void {

@@ -4,7 +4,7 @@
 import { mib, TimbalaError } from '../../base/index.ts';
 import type { ReadSelection } from '../../cluster/index.ts';
 import { encodeLabels, type Labels, type ReadSegment, type SampleBuffer } from '../../model/index.ts';
-import type { Queryable } from '../../promql/index.ts';
+import type { StoredShare } from '../../promql/index.ts';
 import type { ReadControl, Reader, ReadSession } from '../../storage/index.ts';
 import { readCancelled } from '../store/replica-store.ts';
 import { KnownSeries } from './known-series.ts';
@@ -20,11 +20,11 @@ const answerBytesMax = 512 * mib;
 const answersBytesMax = 1024 * mib;
 const seriesPerBreath = 64;
 
-/** Evaluates a fragment over a session (evaluateFragment of promql). Yields one frame. */
+/** Evaluates a fragment over a share (evaluateFragment of promql). Yields one frame. */
 export type FragmentEvaluator = (
   encoded: Uint8Array,
   range: { readonly fromMs: number; readonly toMs: number },
-  session: Queryable,
+  share: StoredShare,
   control: ReadControl,
 ) => Promise<Uint8Array<ArrayBuffer>>;
 
@@ -52,7 +52,7 @@ export class AnswerReader {
     const session = this.#reader.openSession();
     const control = new AnswerControl((count) => this.#take(count), signal);
     try {
-      const shown = new SegmentSession(session, segments, (labels) => this.#reader.partitionOf(labels));
+      const shown = new SegmentSession(session, segments, this.#reader);
       if (wanted.kind === 'samples') yield* this.#samples(session, wanted, new SegmentRanges(segments), control);
       else if (wanted.kind === 'labels') yield* writeTextFrames(await textsOf(shown, wanted.request, control));
       else yield await sharing(this.#evaluate(wanted.encoded, selection, shown, control));

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import { secondMs, TimbalaError } from '../../base/index.ts';
 import { type FragmentRequest, LimitedQueryControl, PromqlEngine, type Queryable } from '../../promql/index.ts';
+import { shareOf } from '../../promql/fragments/test-share.ts';
 import { MemoryQueryable } from '../../promql/memory-queryable.ts';
 import { fragmentEvaluator } from './fragment-evaluator.ts';
 
@@ -25,7 +26,7 @@ test('a fragment ends when it is cancelled, and after ten seconds', async () => 
   const { encoded } = await requestOf('sum(m)');
   const range = { fromMs: -secondMs * 3600, toMs: 1000 };
   const evaluate = (check: () => void): Promise<unknown> =>
-    fragmentEvaluator(clock)(encoded, range, new MemoryQueryable(), { check, addBytes: () => undefined });
+    fragmentEvaluator(clock)(encoded, range, shareOf(new MemoryQueryable()), { check, addBytes: () => undefined });
   await evaluate(() => undefined);
   const left = (): void => {
     throw new TimbalaError('READ_CANCELLED', 'nobody waits');

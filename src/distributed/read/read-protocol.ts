@@ -12,6 +12,7 @@ export interface ReadCall {
   readonly deadlineMs: number;
   /** As in ReadOptions. */
   readonly alone?: StepReach | undefined;
+  readonly format?: string | undefined;
   readonly partitions?: Uint8Array | undefined;
   /** Reads with the same id share a survey of the marks, until `forgetSurvey`. Unique on the channel. */
   readonly surveyId?: number | undefined;

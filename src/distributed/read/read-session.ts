@@ -139,7 +139,7 @@ export class ClusterSession implements Queryable {
   }
 
   #shown(session: ReadSession, own: readonly ReadSegment[]): SegmentSession {
-    return new SegmentSession(session, own, (labels) => this.#options.reader.partitionOf(labels));
+    return new SegmentSession(session, own, this.#options.reader);
   }
 
   #warn(warnings: readonly string[]): void {
@@ -151,7 +151,10 @@ export class ClusterSession implements Queryable {
    * be missing: the caller then reads samples, and gets warnings. Throws the errors of the read, above all
    * READ_NOT_SHARED.
    */
-  async fragments({ encoded, reach }: FragmentRequest, control: QueryControl): Promise<FragmentAnswer | undefined> {
+  async fragments(
+    { encoded, reach, format }: FragmentRequest,
+    control: QueryControl,
+  ): Promise<FragmentAnswer | undefined> {
     const { startMs, stepMs, stepsCount, beforeMs, afterMs } = reach;
     const lastMs = startMs + (stepsCount - 1) * stepMs;
     // Leaves half of the time for reading samples, in case this fails.
@@ -176,7 +179,7 @@ export class ClusterSession implements Queryable {
           finish: () => ({ frames, planned: present(planned, 'a plan') }),
         };
       },
-      { deadlineMs, alone: reach },
+      { deadlineMs, alone: reach, format },
     );
     const { frames, planned } = gathered.finish();
     if (warnings.length > 0 || !planned.others.every((source) => frames.has(source))) return undefined;
@@ -273,11 +276,11 @@ export class ClusterSession implements Queryable {
     selection: { readonly fromMs: number; readonly toMs: number; readonly wanted: Uint8Array },
     control: QueryControl,
     gathering: () => G,
-    options: Partial<Pick<ReadOptions, 'deadlineMs' | 'alone' | 'partitions'>> = {},
+    options: Partial<Pick<ReadOptions, 'deadlineMs' | 'alone' | 'format' | 'partitions'>> = {},
   ): Promise<{ readonly gathered: G; readonly warnings: readonly string[] }> {
     const { main, readIds, callId } = this.#options;
     const readId = readIds.take();
-    const { alone, partitions, deadlineMs = control.remainingMs?.() ?? readTimeoutMs } = options;
+    const { alone, format, partitions, deadlineMs = control.remainingMs?.() ?? readTimeoutMs } = options;
     let gathered: G | undefined;
     let session: ReadSession | undefined;
     // Counts the memory of one attempt, so that it can be freed before the next.
@@ -286,7 +289,16 @@ export class ClusterSession implements Queryable {
     let wantedOfShared: WantedOfShared | undefined;
     try {
       const surveyId = this.#surveyId;
-      let event = await main.call('open', { readId, callId, selection, deadlineMs, alone, partitions, surveyId });
+      let event = await main.call('open', {
+        readId,
+        callId,
+        selection,
+        deadlineMs,
+        alone,
+        format,
+        partitions,
+        surveyId,
+      });
       for (;;) {
         control.check();
         if (event.kind === 'end') {

@@ -1,19 +1,34 @@
 // A session that contains only some partitions and times of this node's storage. A share of a query is evaluated over
 // it.
 import type { Labels, ReadSegment, RollupField, Rollups, SampleBuffer } from '../../model/index.ts';
-import type { LabelRequest, Queryable, SelectedSeries, SelectRequest, TimeRange } from '../../promql/index.ts';
-import type { ReadControl, ReadSession } from '../../storage/index.ts';
+import type {
+  LabelRequest,
+  Queryable,
+  SelectedSeries,
+  SelectRequest,
+  StoredShare,
+  TimeRange,
+} from '../../promql/index.ts';
+import type { ReadControl, Reader, ReadSession } from '../../storage/index.ts';
 import { keepRanges, SegmentRanges } from './segment-ranges.ts';
 
-export class SegmentSession implements Queryable {
+export class SegmentSession implements Queryable, StoredShare {
   readonly #session: ReadSession;
   readonly #ranges: SegmentRanges;
-  readonly #partitionOf: (labels: Labels) => number;
+  readonly #reader: Pick<Reader, 'partitionOf' | 'fingerprint'>;
 
-  constructor(session: ReadSession, segments: readonly ReadSegment[], partitionOf: (labels: Labels) => number) {
+  constructor(
+    session: ReadSession,
+    segments: readonly ReadSegment[],
+    reader: Pick<Reader, 'partitionOf' | 'fingerprint'>,
+  ) {
     this.#session = session;
     this.#ranges = new SegmentRanges(segments);
-    this.#partitionOf = partitionOf;
+    this.#reader = reader;
+  }
+
+  fingerprint(labels: Labels): Uint8Array {
+    return this.#reader.fingerprint(labels);
   }
 
   async select(requests: readonly SelectRequest[], control: ReadControl): Promise<{ series: SelectedSeries[] }[]> {
@@ -31,7 +46,7 @@ export class SegmentSession implements Queryable {
   async series(request: LabelRequest, control: ReadControl): Promise<Labels[]> {
     const asked = { ...this.#within(request), limit: undefined, partitions: this.#ranges.partitions };
     const all = await this.#session.series(asked, control);
-    return all.filter((labels) => this.#ranges.of(this.#partitionOf(labels)).length > 0);
+    return all.filter((labels) => this.#ranges.of(this.#reader.partitionOf(labels)).length > 0);
   }
 
   /** Names and values come from all partitions. This does not change the union of all shares, and avoids a look at each series. */
@@ -49,7 +64,7 @@ export class SegmentSession implements Queryable {
   }
 
   #shown(series: SelectedSeries): SelectedSeries[] {
-    const ranges = this.#ranges.of(this.#partitionOf(series.labels));
+    const ranges = this.#ranges.of(this.#reader.partitionOf(series.labels));
     return ranges.length === 0 ? [] : [new SeriesInRanges(series, ranges)];
   }
 }

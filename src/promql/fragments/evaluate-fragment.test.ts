@@ -8,6 +8,7 @@ import { MemoryQueryable } from '../memory-queryable.ts';
 import { LimitedQueryControl } from '../query-control.ts';
 import type { FragmentRequest, Queryable } from '../queryable.ts';
 import { evaluateFragment } from './evaluate-fragment.ts';
+import { shareOf } from './test-share.ts';
 
 const seriesCount = 20;
 const timeMs = 1_000_000;
@@ -43,7 +44,7 @@ for (const text of ['sum(m)', 'topk(2, m)', 'bottomk by (i) (1, m)', 'topk(0, m)
       pausesCount++;
       await new Promise((resolve) => setImmediate(resolve));
     };
-    await evaluateFragment(encoded, everything, storage(), new LimitedQueryControl(), { pause });
+    await evaluateFragment(encoded, everything, shareOf(storage()), new LimitedQueryControl(), { pause });
     assert.equal(pausesCount, seriesCount);
 
     const limits = new LimitedQueryControl();
@@ -55,18 +56,18 @@ for (const text of ['sum(m)', 'topk(2, m)', 'bottomk by (i) (1, m)', 'topk(0, m)
       addBytes: (count: number) => limits.addBytes(count),
     };
     pausesCount = 0;
-    const ended = evaluateFragment(encoded, everything, storage(), control, { pause });
+    const ended = evaluateFragment(encoded, everything, shareOf(storage()), control, { pause });
     await assert.rejects(ended, { code: 'READ_CANCELLED' });
     assert.equal(pausesCount, 3);
   });
 }
 
-test('a node refuses to aggregate histograms for others, which then read the samples', async () => {
+test('a node refuses to aggregate histograms without a census', async () => {
   const queryable = storage();
   queryable.append(companionOf(Labels.of({ __name__: 'm', i: '0' })), Float64Array.of(timeMs), Float64Array.of(1));
   const request = await requestOf('sum(abs(m))');
-  const answer = evaluateFragment(request.encoded, everything, queryable, new LimitedQueryControl());
-  await assert.rejects(answer, { code: 'PARTIAL_INEXACT' });
+  const answer = evaluateFragment(request.encoded, everything, shareOf(queryable), new LimitedQueryControl());
+  await assert.rejects(answer, { code: 'READ_SCATTERED' });
 });
 
 test('start timestamps do not change aggregations for other nodes', async () => {
@@ -75,6 +76,6 @@ test('start timestamps do not change aggregations for other nodes', async () => 
   queryable.append(labels, Float64Array.of(timeMs), Float64Array.of(1));
   const { encoded } = await requestOf('sum(abs(m))');
   const answerOf = (from: MemoryQueryable): Promise<Uint8Array> =>
-    evaluateFragment(encoded, everything, from, new LimitedQueryControl());
+    evaluateFragment(encoded, everything, shareOf(from), new LimitedQueryControl());
   assert.deepEqual(await answerOf(queryable), await answerOf(storage()));
 });

@@ -14,39 +14,80 @@ import { ReplicaLabels } from '../pairs/replica-labels.ts';
 import { collectSelectors } from '../plan/selectors.ts';
 import { stretchesOf, stretchMsUsual } from '../plan/stretches.ts';
 import { CountedControl } from '../query-control.ts';
-import type { Queryable, QueryControl, SelectedSeries } from '../queryable.ts';
-import { seriesView } from '../series-view.ts';
-import { encodeFragment } from './fragment-frame.ts';
+import type { QueryControl, SelectedSeries, SelectRequest } from '../queryable.ts';
+import { encodeCensus, summaryOf } from './census.ts';
+import { encodeFragment, encodeLedFragment } from './fragment-frame.ts';
 import { decodeFragmentRequest, type EvaluationRequest } from './fragment-request.ts';
 import { JoinedPartials, type PartialSeries } from './partials.ts';
 import { findPushable, type Pushable, stepsWithin } from './pushable.ts';
+import { type Pause, type StoredShare, ShareSeries } from './share-series.ts';
 import { isFolding, sourcedInput } from './sourced-input.ts';
 
 export interface FragmentOptions {
-  /** Called after every series. If it returns a promise, the evaluation waits for it, so that other work can use the thread. */
-  readonly pause?: () => Promise<void> | undefined;
+  readonly pause?: Pause;
   /** As in EngineOptions. */
   readonly stretchMs?: number;
 }
 
+interface ReadRange {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** Gives the series of a fragment, as the engine reads them. */
+export type SeriesSelector = (request: SelectRequest, control: QueryControl) => Promise<readonly SelectedSeries[]>;
+
+const noPause: Pause = () => undefined;
+
 /**
- * Answers a request of `encodeFragmentRequest`; `decodeFragment` reads the answer. Throws FRAGMENT_UNKNOWN if this version cannot evaluate
- * it, PARTIAL_INEXACT if the answers of several nodes could not be joined exactly, FRAGMENT_TOO_LARGE, and the errors of queries.
+ * Answers a request of `encodeFragmentRequest` with a fragment or a census. Throws FRAGMENT_UNKNOWN if this version cannot evaluate it,
+ * READ_SCATTERED if it needs a census, PARTIAL_INEXACT if the answers of several nodes could not be joined exactly, FRAGMENT_TOO_LARGE, and
+ * the errors of queries.
  */
 export async function evaluateFragment(
   encoded: Uint8Array,
-  range: { readonly fromMs: number; readonly toMs: number },
-  share: Queryable,
+  range: ReadRange,
+  share: StoredShare,
   control: QueryControl,
-  { pause = () => undefined, stretchMs = stretchMsUsual }: FragmentOptions = {},
+  options: FragmentOptions = {},
 ): Promise<Uint8Array<ArrayBuffer>> {
   const request = decodeFragmentRequest(encoded);
+  const { task } = request;
+  const { pause = noPause } = options;
   const pushable = locate(request);
+  const { matchers } = pushable.selector;
+  const series = new ShareSeries(share, new ReplicaLabels(request.replicaLabels), matchers);
+  if (typeof task === 'string') {
+    const cohorts = await series.census({ matchers, startMs: range.fromMs, endMs: range.toMs }, control, pause);
+    return encodeCensus(task === 'summary' ? summaryOf(cohorts) : cohorts);
+  }
+  const select: SeriesSelector = (asked, counted) =>
+    task ? series.led(task, asked, counted, pause) : series.whole(asked, counted);
+  const frame = await aggregate(request, pushable, range, select, control, options);
+  return task ? encodeLedFragment({ leadless: series.leadless, frame }) : frame;
+}
+
+/** A fragment of the series that `select` gives. */
+export function aggregateFragment(
+  request: EvaluationRequest,
+  range: ReadRange,
+  select: SeriesSelector,
+  control: QueryControl,
+): Promise<Uint8Array> {
+  return aggregate(request, locate(request), range, select, control, {});
+}
+
+async function aggregate(
+  { query, lookbackDeltaMs }: EvaluationRequest,
+  pushable: Pushable,
+  range: ReadRange,
+  select: SeriesSelector,
+  control: QueryControl,
+  { pause = noPause, stretchMs = stretchMsUsual }: FragmentOptions,
+): Promise<Uint8Array<ArrayBuffer>> {
   const { first, end } = stepsWithin(pushable.reach, range.fromMs, range.toMs);
   if (first === end) throw new TimbalaError('FRAGMENT_UNKNOWN', 'no step reads in the range alone that was asked for');
-  const { query, lookbackDeltaMs } = request;
   const grid = pushable.grid.slice(first, end);
-  const view = seriesView(share, { replicaLabels: new ReplicaLabels(request.replicaLabels) });
   const evaluation = newEvaluation({ lookbackDeltaMs, delayedNameRemoval: false, control });
   const { annotations, stats } = evaluation;
   const partials = new JoinedPartials(end - first, control);
@@ -57,7 +98,10 @@ export async function evaluateFragment(
     annotations.restart();
     const counted = new CountedControl(control);
     const { requests } = collectSelectors(pushable.aggregation, stretch, lookbackDeltaMs);
-    const series = await view.selectShare(present(requests[0], 'the selector of the aggregation'), counted);
+    const series = await select(present(requests[0], 'the selector of the aggregation'), counted);
+    if (series.some(({ mayHaveHistograms }) => mayHaveHistograms)) {
+      throw new TimbalaError('PARTIAL_INEXACT', 'a fragment has no room for histograms');
+    }
     const context: BuildContext = {
       text: query.text,
       evaluation: { ...evaluation, control: counted },
@@ -122,7 +166,7 @@ async function partialsOf(
   input: VectorOperator<SourcedSeries>,
   grid: Grid,
   context: BuildContext,
-  pause: () => Promise<void> | undefined,
+  pause: Pause,
 ): Promise<PartialSeries[]> {
   const { stepsCount } = grid;
   const { evaluation } = context;

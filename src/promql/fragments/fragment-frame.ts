@@ -1,9 +1,10 @@
 // Encodes and decodes the answer to a fragment request (docs/formats/fragments.md): the states of the groups, annotations and counts. The
 // decoder checks every length. Before it allocates memory, it counts it against the limit of the query.
 import { ByteReader, ByteWriter, mib, TimbalaError } from '../../base/index.ts';
-import { decodeLabels, encodeLabels, type Labels } from '../../model/index.ts';
+import type { Labels } from '../../model/index.ts';
 import type { PlacedAnnotation } from '../annotations.ts';
 import type { QueryControl } from '../queryable.ts';
+import { corrupt, readLabels, readList, writeLabels, writeList } from './fields.ts';
 import type { PartialSeries } from './partials.ts';
 
 export interface Fragment {
@@ -47,9 +48,7 @@ export function encodeFragment(fragment: Fragment): Uint8Array<ArrayBuffer> {
   writer.uvarint(series.length);
   for (const each of series) {
     writeSeries(writer, each);
-    if (writer.length > fragmentBytesMax) {
-      throw new TimbalaError('FRAGMENT_TOO_LARGE', `over ${fragmentBytesMax} bytes of groups; ask for samples instead`);
-    }
+    demandSmall(writer);
   }
   return writer.view();
 }
@@ -85,12 +84,6 @@ function areAllEqual(values: Float64Array): boolean {
   return true;
 }
 
-function writeLabels(writer: ByteWriter, labels: Labels): void {
-  const encoded = encodeLabels(labels);
-  writer.uvarint(encoded.length);
-  writer.bytes(encoded);
-}
-
 export interface ExpectedFragment {
   readonly firstStep: number;
   readonly stepsCount: number;
@@ -115,13 +108,6 @@ export function decodeFragment(bytes: Uint8Array, expected: ExpectedFragment, co
   return { firstStep, stepsCount, samplesLoadedCount, seriesLoadedCount, namesTaken, annotations, series };
 }
 
-/** Reads the length of a list. It cannot be above the number of remaining bytes. */
-function readList<T>(reader: ByteReader, read: () => T): T[] {
-  const count = reader.uvarint();
-  if (count > reader.remaining) throw corrupt(`${count} items in ${reader.remaining} bytes`);
-  return Array.from({ length: count }, read);
-}
-
 function readAnnotation(reader: ByteReader): PlacedAnnotation {
   const kind = reader.u8() === 0 ? 'warning' : 'info';
   return { kind, site: reader.uvarint(), offset: reader.uvarint(), text: reader.string() };
@@ -131,8 +117,8 @@ function readSeries(reader: ByteReader, expected: ExpectedFragment, control: Que
   const { stepsCount, columnsCount } = expected;
   control.check();
   control.addBytes(stepsCount * (1 + 8 * columnsCount));
-  const labels = decodeLabels(reader.bytes(reader.uvarint()));
-  const first = decodeLabels(reader.bytes(reader.uvarint()));
+  const labels = readLabels(reader);
+  const first = readLabels(reader);
   const steps = readPresence(reader, stepsCount);
   const columns = Array.from({ length: columnsCount }, () => readColumn(reader, steps));
   return { labels, first, presence: steps.presence, columns };
@@ -190,6 +176,28 @@ function bitmapOf(presence: Uint8Array): Uint8Array {
   return bitmap;
 }
 
-function corrupt(what: string): TimbalaError {
-  return new TimbalaError('FRAGMENT_CORRUPT', `${what}; the samples are asked for instead`);
+/** The answer to a request with leads. */
+export interface LedFragment {
+  /** The series without a lead of which the node has a variant. */
+  readonly leadless: readonly Labels[];
+  /** Of `encodeFragment`. */
+  readonly frame: Uint8Array;
+}
+
+export function encodeLedFragment({ leadless, frame }: LedFragment): Uint8Array<ArrayBuffer> {
+  const writer = new ByteWriter(frame.length + 256);
+  writeList(writer, leadless, (labels) => writeLabels(writer, labels));
+  writer.bytes(frame);
+  demandSmall(writer);
+  return writer.view();
+}
+
+export function decodeLedFragment(bytes: Uint8Array): LedFragment {
+  const reader = new ByteReader(bytes);
+  return { leadless: readList(reader, () => readLabels(reader)), frame: reader.bytes(reader.remaining) };
+}
+
+function demandSmall({ length }: ByteWriter): void {
+  if (length <= fragmentBytesMax) return;
+  throw new TimbalaError('FRAGMENT_TOO_LARGE', `over ${fragmentBytesMax} bytes of groups; ask for samples instead`);
 }

@@ -4,6 +4,8 @@
 import { ByteReader, ByteWriter, TimbalaError } from '../../base/index.ts';
 import type { TimedQuery } from '../plan/planner.ts';
 import type { StepReach } from '../queryable.ts';
+import { readIds, readLabels, readList, writeIds, writeLabels, writeList } from './fields.ts';
+import type { Leads } from './leads.ts';
 
 export interface EvaluationRequest {
   readonly query: TimedQuery;
@@ -15,18 +17,26 @@ export interface EvaluationRequest {
   readonly reach: StepReach;
   /** The sender's replica labels beside `__replica__`. Those of the receiver do not matter. */
   readonly replicaLabels: readonly string[];
+  /** For scattered series (census.ts): take a census, or aggregate these leads. Left out: aggregate all series. */
+  readonly task?: CensusTask | Leads;
 }
+
+/** In the order of their numbers in the format. */
+const censusTasks = ['summary', 'list'] as const;
+export type CensusTask = (typeof censusTasks)[number];
+const leadsTask = censusTasks.length;
 
 /** The first byte. Other requests between nodes begin with another one. */
 export const fragmentRequestKind = 2;
-/** Version 2 adds replica labels. It is only used if there are any, because older nodes refuse it. */
-const versions = { plain: 1, scoped: 2 };
+/** Version 2 adds replica labels, and version 3 a task. The lowest one that serves is used, because older nodes refuse the others. */
+const versions = { plain: 1, scoped: 2, withTask: 3 };
 
 export function encodeFragmentRequest(request: EvaluationRequest): Uint8Array<ArrayBuffer> {
-  const { query, lookbackDeltaMs, positionStart, positionEnd, reach, replicaLabels } = request;
+  const { query, lookbackDeltaMs, positionStart, positionEnd, reach, replicaLabels, task } = request;
+  const version = task ? versions.withTask : replicaLabels.length > 0 ? versions.scoped : versions.plain;
   const writer = new ByteWriter();
   writer.u8(fragmentRequestKind);
-  writer.u8(replicaLabels.length > 0 ? versions.scoped : versions.plain);
+  writer.u8(version);
   writer.string(query.text);
   const times = [query.startMs, query.endMs, query.stepMs, query.subqueryStepMs, lookbackDeltaMs];
   for (const timeMs of times) writer.i64(timeMs);
@@ -34,17 +44,28 @@ export function encodeFragmentRequest(request: EvaluationRequest): Uint8Array<Ar
   writer.uvarint(positionEnd);
   for (const timeMs of [reach.startMs, reach.stepMs, reach.beforeMs, reach.afterMs]) writer.i64(timeMs);
   writer.uvarint(reach.stepsCount);
-  if (replicaLabels.length > 0) writer.uvarint(replicaLabels.length);
-  for (const name of replicaLabels) writer.string(name);
+  if (version >= versions.scoped) writeList(writer, replicaLabels, (name) => writer.string(name));
+  if (task) writeTask(writer, task);
   return writer.copy();
 }
 
-/** Throws FRAGMENT_UNKNOWN for another version, DECODE_… for damaged bytes. */
+function writeTask(writer: ByteWriter, task: CensusTask | Leads): void {
+  if (typeof task === 'string') return writer.u8(censusTasks.indexOf(task));
+  writer.u8(leadsTask);
+  writeLabels(writer, task.usual);
+  writeList(writer, task.others, ({ variant, ids }) => {
+    writeLabels(writer, variant);
+    writeIds(writer, ids);
+  });
+  writeIds(writer, task.leadless);
+}
+
+/** Throws FRAGMENT_UNKNOWN for another version, DECODE_…, FRAGMENT_CORRUPT and LABELS_CORRUPT for damaged bytes. */
 export function decodeFragmentRequest(bytes: Uint8Array): EvaluationRequest {
   const reader = new ByteReader(bytes);
-  const found = [reader.u8(), reader.u8()];
-  if (found[0] !== fragmentRequestKind || (found[1] !== versions.plain && found[1] !== versions.scoped)) {
-    throw new TimbalaError('FRAGMENT_UNKNOWN', `request of kind and version ${found.join()}; ask for samples instead`);
+  const [kind, version] = [reader.u8(), reader.u8()];
+  if (kind !== fragmentRequestKind || version < versions.plain || version > versions.withTask) {
+    throw unknown(`request of kind and version ${kind},${version}`);
   }
   const query = {
     text: reader.string(),
@@ -63,9 +84,24 @@ export function decodeFragmentRequest(bytes: Uint8Array): EvaluationRequest {
     afterMs: reader.i64(),
     stepsCount: reader.uvarint(),
   };
-  const replicaLabels: string[] = [];
-  for (let left = found[1] === versions.scoped ? reader.uvarint() : 0; left > 0; left--)
-    replicaLabels.push(reader.string());
+  const replicaLabels = version >= versions.scoped ? readList(reader, () => reader.string()) : [];
+  const task = version === versions.withTask ? readTask(reader) : undefined;
   if (reader.remaining > 0) throw new TimbalaError('DECODE_OVERLONG', `${reader.remaining} bytes after the request`);
-  return { query, lookbackDeltaMs, positionStart, positionEnd, reach, replicaLabels };
+  return { query, lookbackDeltaMs, positionStart, positionEnd, reach, replicaLabels, ...(task && { task }) };
+}
+
+function readTask(reader: ByteReader): CensusTask | Leads {
+  const number = reader.u8();
+  if (number > leadsTask) throw unknown(`request with task ${number}`);
+  return (
+    censusTasks[number] ?? {
+      usual: readLabels(reader),
+      others: readList(reader, () => ({ variant: readLabels(reader), ids: readIds(reader) })),
+      leadless: readIds(reader),
+    }
+  );
+}
+
+function unknown(what: string): TimbalaError {
+  return new TimbalaError('FRAGMENT_UNKNOWN', `${what}; ask for samples instead`);
 }

@@ -61,14 +61,8 @@ export class KindsQueryable implements Queryable {
   }
 
   async select(requests: readonly SelectRequest[], control: QueryControl): Promise<Selection[]> {
-    const asked = requests.map((request) => ({
-      ...request,
-      matchers: ofKinds(request.matchers, request.withStarts ? noExemplars : samplesOnly),
-    }));
-    const selections = await this.#stored.select(asked, control);
-    return selections.map((selection) =>
-      selection.series.some(({ labels }) => isCompanion(labels)) ? united(selection) : selection,
-    );
+    const selections = await this.#stored.select(requests.map(samplesOf), control);
+    return selections.map(({ series }) => ({ series: uniteKinds(series) }));
   }
 
   async series(request: LabelRequest, control: QueryControl): Promise<Labels[]> {
@@ -127,6 +121,11 @@ export function ofKinds(matchers: readonly Matcher[], kinds: Matcher): Matcher[]
   return [...matchers.filter(({ name }) => name !== valueKindLabel), isPossible ? kinds : noKind];
 }
 
+/** A reader's request, for the stored series that it needs. */
+export function samplesOf(request: SelectRequest): SelectRequest {
+  return { ...request, matchers: ofKinds(request.matchers, request.withStarts ? noExemplars : samplesOnly) };
+}
+
 function withSamples(request: LabelRequest): LabelRequest {
   const selectors = request.selectors.length > 0 ? request.selectors : [[]];
   return { ...request, selectors: selectors.map((matchers) => ofKinds(matchers, samplesOnly)) };
@@ -182,7 +181,9 @@ interface Kinds {
   starts?: SelectedSeries;
 }
 
-function united({ series }: Selection): Selection {
+/** Sorted, if the stored series are. */
+export function uniteKinds(series: readonly SelectedSeries[]): readonly SelectedSeries[] {
+  if (!series.some(({ labels }) => isCompanion(labels))) return series;
   const byKey = new Map<string, Kinds>();
   for (const each of series) {
     const labels = withoutKind(each.labels);
@@ -201,7 +202,7 @@ function united({ series }: Selection): Selection {
     readRollups: (into: Rollups, field: RollupField) =>
       uniter.unite([kinds.floats ?? [], kinds.histograms ?? []].flat(), field, into),
   }));
-  return { series: all.sort((a, b) => Labels.compare(a.labels, b.labels)) };
+  return all.sort((a, b) => Labels.compare(a.labels, b.labels));
 }
 
 function read({ floats, histograms }: Kinds, standIns: SampleBuffer, into: SampleBuffer, range?: TimeRange): void {

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels, Matcher } from '../../model/index.ts';
 import { PromqlEngine } from '../engine.ts';
+import { Hints } from '../known-selectors.ts';
 import { MemoryQueryable } from '../memory-queryable.ts';
 import { LimitedQueryControl } from '../query-control.ts';
 import type { Queryable } from '../queryable.ts';
-import { KnownPairs, PairedQueryable } from './paired-queryable.ts';
+import { PairedQueryable } from './paired-queryable.ts';
 import { ReplicaLabels } from './replica-labels.ts';
 
 const intervalMs = 15_000;
@@ -33,7 +34,7 @@ function storage(): MemoryQueryable {
   return queryable;
 }
 
-const paired = (inner: Queryable = storage(), known = new KnownPairs()): PairedQueryable =>
+const paired = (inner: Queryable = storage(), known = new Hints<true>()): PairedQueryable =>
   new PairedQueryable(inner, new ReplicaLabels(), known);
 
 async function valuesOf(text: string, queryable: Queryable, timeMs = 120 * intervalMs): Promise<string[]> {
@@ -84,7 +85,7 @@ test('a selector that has found pairs needs only one request in the next query',
       return inner.select(...asked);
     },
   });
-  const known = new KnownPairs();
+  const known = new Hints<true>();
   for (const expected of [2, 3, 4]) {
     await valuesOf('hits_total', paired(counted, known));
     assert.equal(selectsCount, expected);

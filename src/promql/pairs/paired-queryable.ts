@@ -5,6 +5,7 @@
 // enough for most. Series that are scraped less often are selected again, for a range that holds their neighbours.
 import { hourMs, kib } from '../../base/index.ts';
 import { type Labels, Matcher, RollupUniter } from '../../model/index.ts';
+import type { Hints } from '../known-selectors.ts';
 import type {
   LabelRequest,
   Queryable,
@@ -21,24 +22,9 @@ import { clipped, CopiesReader, widened } from './unite-copies.ts';
 
 /** The memory of a sample in a SampleBuffer. */
 const sampleBytes = 16;
-const selectorsMax = 1000;
 /** The further ranges that are tried. The first spares a day of samples if a frequent scrape has only paused. */
 const furtherReachesMs = [hourMs, intervalMaxMs];
-const patternLengthMax = 4 * kib;
-
-/** Remembers which selectors have found such series, so that the next query reads the wider range at once. */
-export class KnownPairs {
-  readonly #selectors = new Set<string>();
-
-  has({ matchers }: SelectRequest): boolean {
-    return this.#selectors.has(matchers.join());
-  }
-
-  add({ matchers }: SelectRequest): void {
-    if (this.#selectors.size >= selectorsMax) this.#selectors.clear();
-    this.#selectors.add(matchers.join());
-  }
-}
+const patternLengthMax = 64 * kib;
 
 /** One series and its copies, which a wider selection may replace. */
 interface Pair {
@@ -55,10 +41,10 @@ interface RequestedPairs {
 export class PairedQueryable implements Queryable {
   readonly #inner: Queryable;
   readonly #replica: ReplicaLabels;
-  readonly #known: KnownPairs;
+  readonly #known: Hints<true>;
 
   /** `inner` must have one series for each server, with all its kinds: a stale marker ends histograms too. */
-  constructor(inner: Queryable, replica: ReplicaLabels, known: KnownPairs) {
+  constructor(inner: Queryable, replica: ReplicaLabels, known: Hints<true>) {
     this.#inner = inner;
     this.#replica = replica;
     this.#known = known;
@@ -66,7 +52,9 @@ export class PairedQueryable implements Queryable {
 
   async select(requests: readonly SelectRequest[], control: QueryControl): Promise<Selection[]> {
     const mayUnite = requests.map(({ matchers }) => !this.#replica.areNamedBy(matchers));
-    let isWide = requests.map((request, index) => mayUnite[index] === true && this.#known.has(request));
+    let isWide = requests.map(
+      ({ matchers }, index) => mayUnite[index] === true && this.#known.get(matchers.join()) === true,
+    );
     const isCopy = ({ labels }: SelectedSeries): boolean => this.#replica.areOn(labels);
     for (;;) {
       const asked = requests.map((request, index) => (isWide[index] ? widened(request, neighbourMs) : request));
@@ -75,7 +63,8 @@ export class PairedQueryable implements Queryable {
       if (hasPairs.every((has, index) => !has || isWide[index])) {
         return isWide.includes(true) ? this.#unite(requests, selections, isWide, control) : selections;
       }
-      for (const [index, request] of requests.entries()) if (hasPairs[index]) this.#known.add(request);
+      for (const [index, { matchers }] of requests.entries())
+        if (hasPairs[index]) this.#known.set(matchers.join(), true);
       isWide = isWide.map((is, index) => is || hasPairs[index] === true);
     }
   }
@@ -118,7 +107,7 @@ export class PairedQueryable implements Queryable {
       reachMs = furtherMs;
       const asked = lacking.map(({ request, pairs }) => ({
         ...widened(request, furtherMs),
-        matchers: [...request.matchers, ...matchersFor(pairs)],
+        matchers: [...request.matchers, ...matchersFor(pairs.map(({ labels }) => labels))],
       }));
       for (const [index, { series }] of (await this.#inner.select(asked, control)).entries()) {
         const found = new Map(this.#replica.group(series).map(({ labels, copies }) => [labels.key(), copies]));
@@ -157,9 +146,9 @@ export class PairedQueryable implements Queryable {
 }
 
 /** Matchers that hold for all these series, and for few others. */
-function matchersFor(series: readonly Pair[]): Matcher[] {
-  return (series[0]?.labels.entries() ?? []).flatMap(([name, value]) => {
-    const values = new Set(series.map(({ labels }) => labels.get(name)));
+export function matchersFor(series: readonly Labels[]): Matcher[] {
+  return (series[0]?.entries() ?? []).flatMap(([name, value]) => {
+    const values = new Set(series.map((labels) => labels.get(name)));
     if (values.size === 1) return new Matcher(name, '=', value);
     const pattern = Array.from(values, (each) => each.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')).join('|');
     return pattern.length > patternLengthMax ? [] : new Matcher(name, '=~', pattern);

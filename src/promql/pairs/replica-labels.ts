@@ -59,12 +59,12 @@ export class ReplicaLabels {
       if (known) known.copies.push(each);
       else byKey.set(labels.key(), { labels, copies: [each] });
     }
-    for (const { copies } of byKey.values()) copies.sort((a, b) => this.#compareServers(a.labels, b.labels));
+    for (const { copies } of byKey.values()) copies.sort((a, b) => this.compareServers(a.labels, b.labels));
     return [...byKey.values()].sort((a, b) => Labels.compare(a.labels, b.labels));
   }
 
-  /** Other labels must not matter: all series of a target need the same first server. */
-  #compareServers(a: Labels, b: Labels): number {
+  /** Negative if `a` is of the earlier server. Other labels must not matter: all series of a target need the same first server. */
+  compareServers(a: Labels, b: Labels): number {
     for (const name of this.names) {
       const order = compareUtf8(a.get(name), b.get(name));
       if (order !== 0) return order;

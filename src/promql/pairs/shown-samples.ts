@@ -104,6 +104,11 @@ export function isUnfilled(gapMs: number, intervalMs: number): boolean {
   return gapMs < neighbourMs && gapMs / 2 <= gapShare * intervalMs;
 }
 
+/** Before and after the samples of earlier servers, a sample is hidden up to this distance, if its scrape interval is in these limits. */
+export function hiddenOutsideMs(leastMs: number, greatestMs: number): number {
+  return Math.min(gapShare * leastMs, (neighbourMs - Math.min(greatestMs, unbrokenIntervalMaxMs)) / 2);
+}
+
 /** The scrape interval of a sample: the distance to its nearest neighbour. */
 function intervalAt({ samplesMs, markersMs }: CopyTimeline, index: number): number {
   const timeMs = samplesMs[index] as number;

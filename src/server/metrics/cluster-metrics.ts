@@ -34,8 +34,8 @@ const writeHelps: Helps<ClusterCounters['write']> = {
 };
 
 const readHelps: Helps<ClusterCounters['read']> = {
-  shared: 'Queries for which this node tried to let other nodes aggregate their own series.',
-  notShared: 'Queries for which that was not possible, because of too many dirty marks.',
+  shared: 'Reads in which this node tried to let other nodes aggregate their own series, or take a census of them.',
+  notShared: 'Reads for which that was not possible, because of too many dirty marks.',
   plans: 'Plans of cluster reads. A read may need several.',
   sources: 'Nodes that these plans read from.',
   warned: 'Plans with too few stores for a complete answer. The answer has a warning.',

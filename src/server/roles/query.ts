@@ -7,7 +7,7 @@ import type { ClusterReadHandlers } from '../../distributed/index.ts';
 import { ClusterSession, type ClusterSessionOptions, ReadIds } from '../../distributed/read/index.ts';
 import type { Channel, Clock } from '../../ports/index.ts';
 import {
-  KnownPairs,
+  KnownSelectors,
   type Others,
   PromqlEngine,
   ReplicaLabels,
@@ -95,7 +95,7 @@ class QueryRole {
   readonly #engine: PromqlEngine;
   readonly #memory: QueryMemory;
   readonly #scope: ViewScope;
-  readonly #pairs = new KnownPairs();
+  readonly #known = new KnownSelectors();
   readonly #sampleText: TextKernel;
   readonly #cluster: Pick<ClusterSessionOptions, 'main' | 'readIds'> | undefined;
   readonly #running = new Map<number, RunningAnswer>();
@@ -259,7 +259,7 @@ class QueryRole {
       histogramJson,
       monotonicMs: () => this.#clock.monotonicMs(),
       view: {
-        ...seriesView(session, this.#scope, this.#pairs),
+        ...seriesView(session, this.#scope, this.#known),
         metadataOf: (metrics) => this.#main.call('metadataOf', metrics),
         tsdbStatus: (rowsMax) => this.#reader.tsdbStatus(rowsMax),
         parts: () => this.#reader.countedParts(),

@@ -1,0 +1,86 @@
+// A census tells the coordinator which stored series a node has of an aggregation, and how they cover the time
+// (docs/formats/fragments.md).
+//
+// One series of a query may be *scattered* over several stored ones, which have different owners: one for each server of a pair, and for
+// the floats and the histograms of each. The labels in which they differ are their *variant*. A hash of the other labels is their *id*.
+import { ByteReader, ByteWriter } from '../../base/index.ts';
+import type { Labels } from '../../model/index.ts';
+import { type Coverage, worseOf } from '../pairs/coverage.ts';
+import { corrupt, readIds, readLabels, readList, writeIds, writeLabels, writeList } from './fields.ts';
+
+/** Stored series of one variant with the same coverage. In a summary: many series, as if they were one. */
+export interface Cohort {
+  readonly variant: Labels;
+  readonly coverage: Coverage;
+  readonly ids: readonly bigint[];
+}
+
+const version = 1;
+/** In the order of the format. */
+const coverageFields = [
+  'coveredFromMs',
+  'coveredToMs',
+  'gapMaxMs',
+  'neededFromMs',
+  'neededToMs',
+  'intervalMinMs',
+] as const satisfies readonly (keyof Coverage)[];
+
+/** Sorts stored series into cohorts. All series of a target have the same timestamps, so there are few. */
+export class Census {
+  readonly #byKey = new Map<string, Cohort & { readonly ids: bigint[] }>();
+
+  add(variant: Labels, coverage: Coverage, id: bigint): void {
+    const key = `${coverageFields.map((field) => coverage[field]).join()} ${variant.key()}`;
+    const cohort = this.#byKey.get(key);
+    if (cohort) cohort.ids.push(id);
+    else this.#byKey.set(key, { variant, coverage, ids: [id] });
+  }
+
+  get cohorts(): Cohort[] {
+    return [...this.#byKey.values()];
+  }
+}
+
+/** Similar scrape intervals have the same class. Between classes, the gaps of one job would be judged by the interval of another. */
+export function intervalClassOf({ coverage }: Cohort): number {
+  return Math.round(Math.log2(coverage.intervalMinMs));
+}
+
+/** One cohort for each variant and class of intervals, with the worst coverage and the sum of the ids. Equal sums mean the same series. */
+export function summaryOf(cohorts: readonly Cohort[]): Cohort[] {
+  const groups = Map.groupBy(cohorts, (cohort) => `${intervalClassOf(cohort)} ${cohort.variant.key()}`);
+  return Array.from(groups.values(), (alike) => ({
+    variant: (alike[0] as Cohort).variant,
+    coverage: alike.map(({ coverage }) => coverage).reduce(worseOf),
+    ids: [alike.flatMap(({ ids }) => ids).reduce((sum, id) => BigInt.asUintN(64, sum + id), 0n)],
+  }));
+}
+
+export function encodeCensus(cohorts: readonly Cohort[]): Uint8Array<ArrayBuffer> {
+  const writer = new ByteWriter();
+  writer.u8(version);
+  writeList(writer, cohorts, ({ variant, coverage, ids }) => {
+    writeLabels(writer, variant);
+    for (const field of coverageFields) writer.f64(coverage[field]);
+    writeIds(writer, ids);
+  });
+  return writer.view();
+}
+
+/** Throws FRAGMENT_CORRUPT, DECODE_… and LABELS_CORRUPT. */
+export function decodeCensus(bytes: Uint8Array): Cohort[] {
+  const reader = new ByteReader(bytes);
+  const found = reader.u8();
+  if (found !== version) throw corrupt(`a census of version ${found}`);
+  const cohorts = readList(reader, () => ({
+    variant: readLabels(reader),
+    coverage: Object.fromEntries(coverageFields.map((field) => [field, reader.f64()])) as Record<
+      keyof Coverage,
+      number
+    >,
+    ids: readIds(reader),
+  }));
+  if (reader.remaining > 0) throw corrupt(`${reader.remaining} bytes behind the census`);
+  return cohorts;
+}

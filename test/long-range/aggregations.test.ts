@@ -1,0 +1,142 @@
+// Aggregations of pairs and histograms over the real storage, read as if it were spread over three nodes, against the same storage read
+// at once. Most series are without trouble, so that their owners aggregate them. TIMBALA_TEST_SEED and TIMBALA_TEST_QUERIES as in
+// random-queries.test.ts.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { dayMs, hourMs, minuteMs, secondMs, SeededRandom } from '../../src/base/index.ts';
+import { Labels, Matcher } from '../../src/model/index.ts';
+import type { InstantQuery, RangeQuery } from '../../src/promql/index.ts';
+import { encodeSelectors } from '../../src/storage/index.ts';
+import type { World } from '../crash/world.ts';
+import { pick } from '../view/targets.ts';
+import { floats, histograms, type Point, type SeriesHistory, todayMs } from './history.ts';
+import { difference, outcome, reference } from './outcomes.ts';
+import { SpreadStore } from './spread.ts';
+import { openStore, withView, writeHistory } from './store.ts';
+
+const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 300);
+const seed = Number(process.env['TIMBALA_TEST_SEED'] ?? 1);
+/** A day that is merged into a part with rollups, and some hours in the head. */
+const [fromMs, toMs] = [todayMs - dayMs, todayMs + 3 * hourMs];
+const podsCount = 12;
+
+const metrics = [
+  { name: 'paired_total', hasHistograms: false, servers: [['a', 'b']] },
+  {
+    name: 'odd_total',
+    hasHistograms: false,
+    servers: [['a', 'b'], ['a', 'b'], ['a', 'b', 'c'], ['b'], ['', 'a'], ['']],
+  },
+  { name: 'latency', hasHistograms: true, servers: [['']] },
+  { name: 'paired_latency', hasHistograms: true, servers: [['a', 'b'], ['a', 'b'], ['a', 'b'], ['b']] },
+];
+
+/** A scrape that fails, an outage, a late start, an early end, or floats in the place of histograms. Often none of them. */
+function troubled(random: SeededRandom, points: readonly Point[], timeMs: number): readonly Point[] {
+  const at = points.findIndex((point) => point.timeMs >= timeMs);
+  const marker: Point = { timeMs: points[at]?.timeMs ?? toMs, value: 'stale' };
+  const troubles = [
+    () => points.with(at, marker),
+    () => points.toSpliced(at, pick(random, [1, 3, 40])),
+    () => points.slice(at),
+    () => [...points.slice(0, at), marker],
+    () => points.map((point, i) => (i < at ? { ...point, value: i } : point)),
+  ];
+  return troubles[random.below(2 * troubles.length)]?.() ?? points;
+}
+
+function randomSeries(random: SeededRandom, eventsMs: readonly number[]): SeriesHistory[] {
+  return metrics.flatMap(({ name, hasHistograms, servers }) =>
+    Array.from({ length: podsCount }, (_, pod) => {
+      const intervalMs = pick(random, hasHistograms ? [2, 4] : [0.5, 1, 1, 2, 4]) * minuteMs;
+      const everyMs = pod === 0 ? 10 * minuteMs : intervalMs;
+      // Half of the pods have no trouble at all. With the others, it may hit both servers at once.
+      const eventMs = pod % 2 === 0 ? pick(random, eventsMs) : undefined;
+      return pick(random, servers).map((server) => {
+        const next = hasHistograms ? histograms(random, everyMs) : floats(random, 'counter', secondMs);
+        const firstMs = fromMs + random.below(everyMs);
+        const points = Array.from({ length: (toMs - fromMs) / everyMs }, (_point, i) => ({
+          timeMs: firstMs + i * everyMs + random.below(50),
+          value: next(),
+        }));
+        const own = { __name__: name, job: `job${pod % 3}`, pod: `pod.${pod}`, calm: `${eventMs === undefined}` };
+        const labels = Labels.of({ ...own, ...(server && { __replica__: server }) });
+        return { labels, points: eventMs === undefined ? points : troubled(random, points, eventMs) };
+      });
+    }).flat(),
+  );
+}
+
+async function fill(random: SeededRandom, eventsMs: readonly number[]): Promise<World> {
+  const world = await openStore();
+  const { clock, storage } = world;
+  const series = randomSeries(random, eventsMs);
+  const within = (isWithin: (timeMs: number) => boolean): SeriesHistory[] =>
+    series.map(({ labels, points }) => ({ labels, points: points.filter(({ timeMs }) => isWithin(timeMs)) }));
+  await writeHistory(
+    world,
+    within((timeMs) => timeMs < todayMs),
+  );
+  await clock.runUntil(storage.ingester.flushNow());
+  await clock.runUntil(storage.compactor.compactNow());
+  await writeHistory(
+    world,
+    within((timeMs) => timeMs >= todayMs),
+  );
+  const selectors = encodeSelectors([[new Matcher('pod', '=', 'pod.2'), new Matcher('__replica__', '!=', 'b')]]);
+  const startMs = pick(random, eventsMs);
+  const deleted = { id: '1'.repeat(32), selectors, startMs, endMs: startMs + 20 * minuteMs };
+  await clock.runUntil(storage.ingester.delete([deleted]));
+  return world;
+}
+
+function randomQuery(random: SeededRandom, eventsMs: readonly number[]): InstantQuery | RangeQuery {
+  const { name } = pick(random, metrics);
+  const selector = `${name}{${pick(random, ['', '', '', 'calm="true"', 'job="job1"', '__replica__=~"a|b"'])}}`;
+  const ofRange = pick(random, ['rate', 'rate', 'increase', 'count_over_time', 'last_over_time', 'irate', 'resets']);
+  const inner = pick(random, [
+    selector,
+    `timestamp(${selector})`,
+    `${ofRange}(${selector}[${pick(random, ['5m', '10m', '1h'])}])`,
+    `${ofRange}(${selector}[${pick(random, ['10m', '12h'])}] offset 7m) * 2`,
+  ]);
+  const operator = pick(random, ['sum', 'sum', 'sum', 'sum', 'avg', 'avg', 'count', 'max', 'topk']);
+  const grouping = pick(random, ['', 'by (job)', 'without (job)']);
+  const text = `${operator} ${grouping} (${operator === 'topk' ? '2, ' : ''}${inner})`;
+  const timeMs =
+    pick(random, [fromMs, toMs, ...eventsMs]) + random.below(pick(random, [20 * minuteMs, 3 * hourMs])) - 8 * minuteMs;
+  if (random.below(4) === 0) return { text, timeMs };
+  const stepMs = pick(random, [20 * secondMs, 5 * minuteMs, hourMs, 12 * hourMs]);
+  const stepsCount = 1 + random.below(stepMs > hourMs ? 3 : 20);
+  const startMs = Math.floor(timeMs / stepMs - random.below(stepsCount + 1)) * stepMs;
+  return { text, startMs, endMs: startMs + stepsCount * stepMs, stepMs };
+}
+
+test(`${queriesCount} random aggregations have the same answer if owners evaluate them (seed ${seed})`, async (t) => {
+  const random = new SeededRandom(seed);
+  const eventsMs = [...Array.from({ length: 4 }, () => fromMs + random.below(dayMs)), todayMs + hourMs];
+  const world = await fill(random, eventsMs);
+  const spread = new SpreadStore(world);
+  const ways = new Map<string, number>();
+  for (let i = 0; i < queriesCount; i++) {
+    const query = randomQuery(random, eventsMs);
+    const expected = await outcome((ask) => withView(world, ask), reference, query);
+    const options = { stretchMs: pick(random, [Infinity, Infinity, 5 * hourMs]) };
+    spread.asked.length = 0;
+    const found = await outcome((ask) => spread.withAggregations(ask), options, query);
+    assert.equal(difference(found, expected, 1e-12), undefined, `query ${i}: ${JSON.stringify(query)}`);
+    const way = `${query.text.includes('latency') ? 'histograms' : 'floats'}: ${spread.asked.slice(-3).join(', ')}`;
+    ways.set(way, (ways.get(way) ?? 0) + 1);
+  }
+  t.diagnostic(JSON.stringify([...ways]));
+  for (const kind of ['floats']) {
+    for (const way of ['summary, leads', 'list, leads', 'list, leads, samples']) {
+      const count = [...ways].reduce(
+        (sum, [each, n]) => sum + (each.startsWith(kind) && each.endsWith(way) ? n : 0),
+        0,
+      );
+      assert.ok(count > queriesCount / 100, `only ${count} queries of ${kind} went by ${way}`);
+    }
+  }
+  await world.clock.runUntil(world.storage.close());
+});
