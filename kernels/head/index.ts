@@ -47,6 +47,7 @@ export { groupRows, keepGroups, markRows, sumFingerprints, writeCells, writePart
 export { holdsStale, writeFrame, writeOutline } from './image';
 export { releaseScratch, scratchAddress, scratchExtents, takeScratch } from './memory';
 export { sortRefs } from './order';
+export { sortSelection } from './selection-order';
 export {
   bitmapAddPairs,
   bitmapCount,

@@ -50,6 +50,7 @@ export interface HeadExports {
     merges: 0 | 1,
   ): number;
   holdsStale(values: number, count: number): number;
+  sortSelection(refs: number, spare: number, count: number): number;
   sortRefs(slot: number, pairsCount: number, ranks: number, entries: number, target: number): number;
   findSymbol(text: number, bytes: number): number;
   findPair(name: number, value: number): number;

@@ -207,6 +207,19 @@ export class HeadReader {
     }
   }
 
+  /** A copy of some registered references, in the order of Labels.compare. Throws HEAD_MEMORY_FULL. */
+  inLabelOrder(refs: Uint32Array): Uint32Array<ArrayBuffer> {
+    const region = this.#kernel.takeScratch(2 * refs.byteLength);
+    try {
+      const { address } = region;
+      this.#kernel.words.set(refs, address / 4);
+      const sorted = this.#kernel.exports.sortSelection(address, address + refs.byteLength, refs.length) >>> 0;
+      return this.#kernel.words.slice(sorted / 4, sorted / 4 + refs.length);
+    } finally {
+      this.#kernel.releaseScratch(region);
+    }
+  }
+
   /**
    * Appends the samples of a series in a *frozen* generation within [startMs, endMs] to `into`: in time order, one per
    * timestamp. Returns their number. Sets `into.mayHoldStale` if one is a stale marker, and clears

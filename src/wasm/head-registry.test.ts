@@ -94,7 +94,7 @@ test('the hash tables grow with many series, and lose none', () => {
   assert.ok(head.stats().registryBytes < count * 160, `${head.stats().registryBytes} bytes`);
 });
 
-test('sortedRefs has the same order as Labels.compare', () => {
+test('sortedRefs and inLabelOrder have the same order as Labels.compare', () => {
   fc.assert(
     fc.property(
       fc.uniqueArray(labelsArbitrary, { selector: (labels) => labels.key(), maxLength: 80, size: 'max' }),
@@ -114,6 +114,7 @@ test('sortedRefs has the same order as Labels.compare', () => {
         head.freezeGeneration(slot);
         const expected = used.toSorted((a, b) => Labels.compare(series[a] as Labels, series[b] as Labels));
         assert.deepEqual(Array.from(reader.sortedRefs(slot)), expected);
+        assert.deepEqual(Array.from(reader.inLabelOrder(Uint32Array.from(expected).sort())), expected);
       },
     ),
     { numRuns: 80, interruptAfterTimeLimit: 20_000, markInterruptAsFailure: true },
@@ -137,6 +138,7 @@ test('long values with long common prefixes are sorted correctly and quickly', (
   head.freezeGeneration(slot);
   const expected = series.map((_, i) => i).sort((a, b) => Labels.compare(series[a] as Labels, series[b] as Labels));
   assert.deepEqual(Array.from(reader.sortedRefs(slot)), expected);
+  assert.deepEqual(Array.from(reader.inLabelOrder(Uint32Array.from(expected).sort())), expected);
 });
 
 test('bytes that are not a canonical label set are refused, and nothing is registered', () => {

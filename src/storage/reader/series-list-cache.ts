@@ -7,7 +7,7 @@ import type { SeriesList } from './series-list.ts';
 /** A list, and what is needed to read its series again. */
 export interface CachedSelection {
   readonly list: SeriesList;
-  /** For each source, the positions in the part or the references in the head. */
+  /** For each source, the positions in the part or the references in the head, in the order of their labels. */
   readonly members: readonly Uint32Array<ArrayBufferLike>[];
   /** Memory that the labels in the list take. */
   readonly labelsBytes: number;

@@ -7,14 +7,13 @@ import { uniteFingerprints, uniteSeries } from './series-list.ts';
 const labelsOf = (number: number): Labels =>
   Labels.of({ __name__: 'm', a: `${number % 4}`, b: `${Math.floor(number / 4)}` });
 
-test('a merged list has each label set once, in order, with all its places, for sorted and unsorted sources', () => {
-  const source = fc.record({ numbers: fc.uniqueArray(fc.nat(30), { maxLength: 20 }), inLabelOrder: fc.boolean() });
+test('a merged list has each label set once, in order, with all its places', () => {
+  const source = fc.record({ numbers: fc.uniqueArray(fc.nat(30), { maxLength: 20 }) });
   fc.assert(
     fc.property(fc.array(source, { maxLength: 5 }), (made) => {
-      const sources = made.map(({ numbers, inLabelOrder }) => {
-        const all = numbers.map(labelsOf);
-        if (inLabelOrder) all.sort(Labels.compare);
-        return { seriesCount: all.length, inLabelOrder, labels: (index: number) => all[index] as Labels };
+      const sources = made.map(({ numbers }) => {
+        const all = numbers.map(labelsOf).sort(Labels.compare);
+        return { seriesCount: all.length, labels: (index: number) => all[index] as Labels };
       });
       const { labels, firstPlace, placeSource, placeIndex } = uniteSeries(sources);
       const expected = [...new Set(made.flatMap(({ numbers }) => numbers))].map(labelsOf).sort(Labels.compare);

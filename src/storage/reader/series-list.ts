@@ -24,9 +24,7 @@ export interface FingerprintList extends SeriesPlaces {
 
 interface LabelledSource {
   readonly seriesCount: number;
-  /** True if labels(i) are in ascending order. */
-  readonly inLabelOrder: boolean;
-  /** No two label sets of a source are equal. */
+  /** In strictly ascending order. */
   labels(index: number): Labels;
 }
 
@@ -102,7 +100,8 @@ interface Found {
 function mergeIn(source: LabelledSource, { distinct, order, take }: Found, ofSource: Uint32Array): number[] {
   const merged: number[] = [];
   let next = 0;
-  const add = (index: number, labels: Labels): void => {
+  for (let index = 0; index < source.seriesCount; index++) {
+    const labels = source.labels(index);
     let comparison = 1;
     while (next < order.length) {
       comparison = Labels.compare(distinct[order[next] as number] as Labels, labels);
@@ -113,12 +112,6 @@ function mergeIn(source: LabelledSource, { distinct, order, take }: Found, ofSou
     const number = isKnown ? (order[next++] as number) : take(labels);
     merged.push(number);
     ofSource[index] = number;
-  };
-  if (source.inLabelOrder) {
-    for (let i = 0; i < source.seriesCount; i++) add(i, source.labels(i));
-  } else {
-    const own = Array.from({ length: source.seriesCount }, (_, index) => ({ index, labels: source.labels(index) }));
-    for (const { index, labels } of own.sort((a, b) => Labels.compare(a.labels, b.labels))) add(index, labels);
   }
   while (next < order.length) merged.push(order[next++] as number);
   return merged;

@@ -164,7 +164,9 @@ export class ReadSession {
         control.check();
         return membersWithin(this.#reader.part(entry), matchers, rounded);
       }),
-      ...inHeads,
+      ...overlap.generations.map(({ headId }, i) =>
+        this.#reader.head(headId).reader.inLabelOrder(inHeads[i] as Uint32Array),
+      ),
     ];
     const sources = await this.#sources(view, overlap, members, control);
     control.check();

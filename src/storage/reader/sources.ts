@@ -13,8 +13,6 @@ export interface Source {
   readonly minMs: number;
   readonly maxMs: number;
   readonly seriesCount: number;
-  /** True if labels(i) are in ascending order. */
-  readonly inLabelOrder: boolean;
   labels(index: number): Labels;
   /** A copy of the 16 bytes. */
   fingerprint(index: number): Uint8Array;
@@ -38,7 +36,6 @@ const noIntervals: readonly TimeInterval[] = [];
 export class PartSource implements Source {
   readonly minMs: number;
   readonly maxMs: number;
-  readonly inLabelOrder = true;
   readonly appendsAnywhere = false;
   readonly keepsTimestampsKey = true;
   readonly readRollups: ReadRollups | undefined;
@@ -110,7 +107,6 @@ export class PartSource implements Source {
 abstract class HeadSource implements Source {
   readonly minMs: number;
   readonly maxMs: number;
-  readonly inLabelOrder = false;
   readonly appendsAnywhere = true;
   readonly keepsTimestampsKey = false;
   readonly refs: Uint32Array<ArrayBuffer>;
