@@ -29,7 +29,9 @@ if (files.length === 0) {
   process.stderr.write(`no tests in ${folders.join(' ')}\n`);
   process.exit(1);
 }
-const tests = spawnSync(process.execPath, ['--test', '--test-concurrency=2', ...files.sort()], {
+// Quick tests wait for timers and processes a third of their time. Long ones measure memory and patience, and have a core each.
+const concurrency = `--test-concurrency=${isLong ? 2 : 3}`;
+const tests = spawnSync(process.execPath, ['--test', concurrency, ...files.sort()], {
   cwd: root,
   stdio: 'inherit',
 });
