@@ -7,7 +7,9 @@ import { memoryBytesMin, planMemory } from './memory-plan.ts';
 function sumOf(plan: ReturnType<typeof planMemory>): number {
   const ofWorker = 1.5 * plan.queryCacheBytesMax + plan.queryMemoryBytesMax;
   const ofWrites = 2 * plan.headBytesMax + plan.seriesCacheBytesMax + plan.pendingBytesMax;
-  return ofWrites + plan.partIndexBytesMax + plan.mergeCacheBytesMax + plan.queryWorkersMax * ofWorker;
+  const writingCount = plan.writersCount === 0 ? 1 : Math.max(2, plan.writersCount);
+  const ofParts = writingCount * (plan.partIndexBytesMax + plan.mergeCacheBytesMax) + plan.writersCount * 32 * mib;
+  return ofWrites + ofParts + plan.queryWorkersMax * ofWorker;
 }
 
 test('the parts of a plan leave memory for the node itself, whatever the limit and the processors', () => {
@@ -30,4 +32,10 @@ test('a large machine gets the same fixed sizes, and not more', () => {
   assert.equal(plan.queryMemoryBytesMax, 2 * gib);
   assert.equal(plan.queriesActiveMax, 20);
   assert.equal(plan.queryWorkersMax, 2);
+});
+
+test('writers get a third of the processors, as far as there is memory for them', () => {
+  const counts = [1, 2, 3, 8, 32].map((processorsCount) => planMemory(64 * gib, processorsCount).writersCount);
+  assert.deepEqual(counts, [0, 0, 1, 2, 10]);
+  assert.deepEqual([planMemory(gib, 32).writersCount, planMemory(4 * gib, 32).writersCount], [0, 4]);
 });

@@ -12,6 +12,7 @@ export interface HeapLimits {
 export type HeapRole =
   | 'ingester'
   | 'compactor'
+  | 'writer'
   | 'replica'
   | 'pieces'
   | 'shares'
@@ -31,9 +32,11 @@ export interface MemoryPlan {
   readonly requestBytesMax: number;
   /** WAL bytes that wait for the disk. Above this, the node refuses writes for the moment. */
   readonly pendingBytesMax: number;
-  /** Index of one part while it is written. If the index is full, the compactor begins another part. */
+  /** Threads that write parts for the compactor, at most. With none, it writes them itself. */
+  readonly writersCount: number;
+  /** Index of one part while it is written, in each thread that writes. If the index is full, another part begins. */
   readonly partIndexBytesMax: number;
-  /** Decoded blocks of the parts that are being merged. */
+  /** Decoded blocks of the parts that one thread is merging. */
   readonly mergeCacheBytesMax: number;
   /** The same two for pieces of filling, and again for backups. Those that fill this one have a cache of this size, too. */
   readonly pieceIndexBytesMax: number;
@@ -79,6 +82,27 @@ const queryWorkersMax = 16;
 /** If there is less than this for each worker, one worker is enough: each uses 25 MiB when idle. */
 const queryWorkerBytesMin = 96 * mib;
 
+/** The other processors are for writes and queries. */
+const processorsPerWriter = 3;
+/** Memory of a writer's thread without a job, and the least that makes it worth starting: enough for the index of a million series. */
+const writerIdleBytes = 32 * mib;
+const writerBytesMin = 96 * mib;
+
+function planWriters(
+  spareBytes: number,
+  processorsCount: number,
+): Pick<MemoryPlan, 'writersCount' | 'partIndexBytesMax' | 'mergeCacheBytesMax'> {
+  const indexesBytes = shares.partIndex * spareBytes;
+  const writersCount = Math.floor(Math.min(processorsCount / processorsPerWriter, indexesBytes / writerBytesMin));
+  // A single writer only flushes, while the compactor merges.
+  const threadsCount = writersCount <= 1 ? writersCount + 1 : writersCount;
+  return {
+    writersCount,
+    partIndexBytesMax: Math.floor(Math.min(2 * gib, (indexesBytes - writersCount * writerIdleBytes) / threadsCount)),
+    mergeCacheBytesMax: Math.floor(Math.min(32 * mib, (shares.mergeCache * spareBytes) / threadsCount)),
+  };
+}
+
 /** `processorsCount`: number of threads that can run at the same time. */
 export function planMemory(memoryBytes: number, processorsCount: number, isClustered = false): MemoryPlan {
   const spareBytes = Math.max(spareBytesMin, memoryBytes - fixedBytes - (isClustered ? clusterBytes : 0));
@@ -102,8 +126,7 @@ export function planMemory(memoryBytes: number, processorsCount: number, isClust
     seriesCacheBytesMax: part(shares.seriesCache, 256 * mib),
     requestBytesMax: part(shares.request, 32 * mib),
     pendingBytesMax: part(shares.pending, 64 * mib),
-    partIndexBytesMax: part(shares.partIndex, 2 * gib),
-    mergeCacheBytesMax: part(shares.mergeCache, 32 * mib),
+    ...planWriters(spareBytes, processorsCount),
     pieceIndexBytesMax: part(shares.pieceIndex, 2 * gib),
     pieceCacheBytesMax: part(shares.pieceCache, 32 * mib),
     queryWorkersMax: workersMax,
@@ -116,6 +139,7 @@ export function planMemory(memoryBytes: number, processorsCount: number, isClust
     heaps: {
       ingester: heap(512, 6),
       compactor: heap(1024, 6),
+      writer: heap(1024, 6),
       replica: heap(1024, 16),
       pieces: heap(1024, 6),
       shares: heap(1024, 6),

@@ -21,6 +21,7 @@ import {
   type CompactorReport,
   type IngesterStatus,
   type ReplayReport,
+  WriterPool,
 } from '../storage/index.ts';
 import { BackupDoor } from './backups/door.ts';
 import type { OwnBackups } from './backups/own-backups.ts';
@@ -143,6 +144,7 @@ class Node implements StartedNode {
   readonly #startMs: number;
   readonly #ingester: Actor<IngesterHandlers>;
   readonly #compactor: Actor<CompactorHandlers>;
+  readonly #writers: WriterPool;
   readonly #compactorReports = new CompactorReports(() => this.#compactor.peer.call('report', undefined));
   readonly #storageStart: StorageStart;
   readonly #queue: BodyQueue;
@@ -187,7 +189,10 @@ class Node implements StartedNode {
     const [ingesterEnd, compactorEnd] = workers.createChannel();
     this.#ingester = this.#spawn<IngesterHandlers>('ingester', { compactor: ingesterEnd });
     const listener: CompactorEvents = { working: (report) => this.#compactorReports.take(report) };
-    this.#compactor = this.#spawn<CompactorHandlers>('compactor', { ingester: compactorEnd }, listener);
+    const [pool, poolEnd] = workers.createChannel();
+    this.#compactor = this.#spawn<CompactorHandlers>('compactor', { ingester: compactorEnd, pool }, listener);
+    const spawn = (kind: string): WorkerHandle => workers.spawn('writer', { ...start, kind });
+    this.#writers = new WriterPool(poolEnd, { clock, count: memory.writersCount, spawn });
     this.#queue = config.cluster
       ? new ClusterWriteQueue(clock, () => this.#joinedMember())
       : new IngesterClient(this.#ingester.peer, clock);
@@ -546,6 +551,7 @@ class Node implements StartedNode {
     // Interrupts a merge or a flush. Nothing is lost: the next start removes uncommitted files, and the WAL still has
     // the samples.
     this.#compactor.handle.interrupt();
+    await this.#writers.close();
     // The ingester may wait for the compactor, and would wait forever if the compactor has failed.
     await Promise.race([ingesterClosed, this.#compactor.handle.ended]);
     const compactorClosed = this.#compactor.peer.call('close', undefined).catch(report);

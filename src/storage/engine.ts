@@ -3,6 +3,7 @@
 import { type Channel, createInlineChannel } from '../ports/index.ts';
 import type { Retention, StoragePorts } from './contracts.ts';
 import { Compactor, type CompactorMemory } from './compactor/compactor.ts';
+import { WriterPool, type WriterPoolOptions } from './compactor/writer-pool.ts';
 import { Ingester, type ReplicationOptions } from './ingester/ingester.ts';
 import type { IngesterLimits } from './ingester/limits.ts';
 import { Reader } from './reader/reader.ts';
@@ -11,6 +12,8 @@ export interface StorageOptions extends StoragePorts {
   readonly retention: Retention;
   readonly limits?: Partial<IngesterLimits>;
   readonly memory?: Partial<CompactorMemory>;
+  /** Without a pool, the compactor writes all parts itself. */
+  readonly pool?: Omit<WriterPoolOptions, 'clock'>;
   readonly replication?: ReplicationOptions;
   readonly onFatal?: (error: unknown) => void;
   /** Returns true if the compactor should give up the part that it is writing. */
@@ -29,18 +32,21 @@ export interface InlineStorage {
 /** Opens the data directory and locks it. The storage accepts writes at once, but can only be queried after `ingester.replayed`. */
 export async function openStorage(options: StorageOptions): Promise<InlineStorage> {
   const { retention, limits = {}, memory = {}, replication, onFatal = () => undefined, ...rest } = options;
-  const { createChannel = createInlineChannel, ...ports } = rest;
+  const { createChannel = createInlineChannel, pool, ...ports } = rest;
   const lock = ports.disk.lock('lock');
   try {
     const [ingesterToCompactor, compactorToIngester] = createChannel();
     const [readerToIngester, ingesterToReader] = createChannel();
     const [readerToCompactor, compactorToReader] = createChannel();
+    const [compactorToPool, poolToCompactor] = createChannel();
+    const writers = pool && new WriterPool(poolToCompactor, { ...pool, clock: ports.clock });
     const isReplica = replication !== undefined;
     const compactor = await Compactor.open({
       ...ports,
       retention,
       memory,
       ingesters: [compactorToIngester],
+      pool: pool && { channel: compactorToPool, count: pool.count },
       onFatal,
       isReplica,
     });
@@ -57,6 +63,7 @@ export async function openStorage(options: StorageOptions): Promise<InlineStorag
         reader.close();
         await ingester.close();
         await compactor.close();
+        await writers?.close();
         lock.release();
       },
     };

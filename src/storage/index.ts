@@ -29,6 +29,8 @@ export type {
 export { writeRejectionReasons } from './contracts.ts';
 export { type InlineStorage, openStorage, type StorageOptions } from './engine.ts';
 export { Compactor, type CompactorMemory, type CompactorOptions } from './compactor/compactor.ts';
+export { serveWriter } from './compactor/writer.ts';
+export { WriterPool } from './compactor/writer-pool.ts';
 export { labelsBytesUsual } from './label-memory.ts';
 export { Ingester, type IngesterOptions, type ReplicationOptions } from './ingester/ingester.ts';
 export { defaultIngesterLimits, type IngesterLimits } from './ingester/limits.ts';

@@ -79,7 +79,9 @@ async function runHistory(disk: SimDisk, witness: Witness): Promise<void> {
   stopIfDead(world);
   const reopen = async (): Promise<void> => {
     await attempt(world, () => world.storage.close());
-    world = await openWorld(disk, { clock, limits, seed: disk.operationsCount + 1 });
+    // The first life is that of a small node, the second that of a large one.
+    const large = { writersCount: 3, memory: { rangeSeriesMax: 3 } };
+    world = await openWorld(disk, { clock, limits, seed: disk.operationsCount + 1, ...large });
     stopIfDead(world);
   };
   await write(world, witness, scrape(1, startMs - 3 * hourMs));

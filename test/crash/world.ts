@@ -12,7 +12,7 @@ import {
   SampleBuffer,
   standInOf,
 } from '../../src/model/index.ts';
-import { type Channel, type Log, createInlineChannel } from '../../src/ports/index.ts';
+import { type Channel, type Log, createInlineChannel, type WorkerHandle } from '../../src/ports/index.ts';
 import {
   encodeSelectors,
   type InlineStorage,
@@ -21,6 +21,7 @@ import {
   openStorage,
   type ReadSession,
   type ReplicationOptions,
+  serveWriter,
 } from '../../src/storage/index.ts';
 import { loadTestModule } from '../../src/wasm/test-modules.ts';
 import { bytesField } from '../../src/wasm/test-wire-requests.ts';
@@ -101,6 +102,11 @@ export interface World {
   readonly fatal: unknown[];
 }
 
+export interface OpenedWorld extends World {
+  /** The writers that have been started and have not ended, with their kinds. */
+  readonly writers: ReadonlyMap<WorkerHandle, string>;
+}
+
 export interface WorldOptions {
   readonly clock?: SimClock;
   readonly seed?: number;
@@ -110,6 +116,8 @@ export interface WorldOptions {
   /** Messages between the actors take up to so many microtasks, at random, in order within a channel. */
   readonly delaysMax?: number;
   readonly memory?: Partial<CompactorMemory>;
+  /** Size of the pool of writers, which run in this thread too. By default there is none. */
+  readonly writersCount?: number;
   readonly replication?: ReplicationOptions;
   readonly log?: Log;
   readonly isInterrupted?: () => boolean;
@@ -138,26 +146,39 @@ function delayedChannels(seed: number, delaysMax: number): () => [Channel, Chann
   };
 }
 
-export async function openWorld(disk: SimDisk, options: WorldOptions = {}): Promise<World> {
+export async function openWorld(disk: SimDisk, options: WorldOptions = {}): Promise<OpenedWorld> {
   const clock = options.clock ?? new SimClock(startMs);
   const fatal: unknown[] = [];
+  const ports = { disk, clock, random: new SimRandom(options.seed ?? 1), log: options.log ?? quietLog, modules };
+  const createChannel = options.delaysMax ? delayedChannels(options.seed ?? 1, options.delaysMax) : createInlineChannel;
+  const writers = new Map<WorkerHandle, string>();
+  const spawn = (kind: string): WorkerHandle => {
+    const [channel, writerEnd] = createChannel();
+    const memory = { partIndexBytesMax: 64 * mib, mergeCacheBytesMax: 8 * mib, ...options.memory };
+    serveWriter(writerEnd, { ...ports, memory, isInterrupted: options.isInterrupted ?? (() => false) });
+    const { promise: ended, resolve: end } = Promise.withResolvers<unknown>();
+    const terminate = async (): Promise<void> => {
+      writers.delete(handle);
+      end(undefined);
+    };
+    const handle: WorkerHandle = { channel, ended, interrupt: () => undefined, terminate };
+    writers.set(handle, kind);
+    return handle;
+  };
   const storage = await clock.runUntil(
     openStorage({
-      disk,
-      clock,
-      random: new SimRandom(options.seed ?? 1),
-      log: options.log ?? quietLog,
-      modules,
+      ...ports,
+      ...(options.writersCount ? { pool: { count: options.writersCount, spawn } } : {}),
       retention: { timeMs: options.retentionMs ?? 365 * 86_400_000, sizeBytes: options.retentionBytes },
       limits: { headBytesMax: 64 * mib, wire: smallWire, ...options.limits },
       onFatal: (error) => fatal.push(error),
       ...(options.memory ? { memory: options.memory } : {}),
       ...(options.replication ? { replication: options.replication } : {}),
       ...(options.isInterrupted ? { isInterrupted: options.isInterrupted } : {}),
-      createChannel: options.delaysMax ? delayedChannels(options.seed ?? 1, options.delaysMax) : createInlineChannel,
+      createChannel,
     }),
   );
-  return { disk, clock, storage, fatal };
+  return { disk, clock, storage, fatal, writers };
 }
 
 let deletesCount = 0;
@@ -171,7 +192,11 @@ export function deleteSeries({ storage }: World, series: number | string, fromMs
 }
 
 /** Everything the storage answers for, as `series timestamp` → bits. */
-export async function readAll({ storage, clock }: World, fromMs = 0, toMs = 4e12): Promise<Map<string, bigint>> {
+export async function readAll(
+  { storage, clock }: Pick<World, 'storage' | 'clock'>,
+  fromMs = 0,
+  toMs = 4e12,
+): Promise<Map<string, bigint>> {
   if (storage.ingester.status().replaying) await clock.runUntil(storage.ingester.replayed);
   const session: ReadSession = storage.reader.openSession();
   try {

@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hourMs, present, secondMs, SeededRandom } from '../../src/base/index.ts';
+import { Matcher } from '../../src/model/index.ts';
 import { countingHistograms } from '../../src/model/test-histograms.ts';
 import type { Timer } from '../../src/ports/index.ts';
+import { encodeSelectors } from '../../src/storage/index.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import {
@@ -149,6 +151,20 @@ test('flushes, a drop, a delete and the first histogram are done while a merge i
   assert.deepEqual([status.partsCount, status.partSamplesCount, work], [1, history.sent.size, undefined]);
 });
 
+test('a delete that comes while a writer flushes applies to the result', async () => {
+  const history = await History.begin({ writersCount: 1 });
+  const { storage, clock } = history.world;
+  const stored = history.store(scrapes(seriesCount, startMs - hourMs));
+  const isUnderWay = (): boolean => (storage.compactor.report().work?.samplesDoneCount ?? 0) > 2 * scrapesCount;
+  await new Promise<void>((resolve) => storage.compactor.watchWork(() => isUnderWay() && resolve()));
+  const selectors = encodeSelectors([[new Matcher('series', '=', '0')]]);
+  await storage.compactor.applyRules([{ id: 'during the flush', selectors, startMs: 0, endMs: startMs }]);
+  assert.equal(storage.compactor.status().flushesTotal, 2);
+  await stored;
+  const found = await readAll({ storage, clock });
+  assert.equal(found.size, 3 * (seriesCount - 1) * scrapesCount);
+});
+
 test('a snapshot is complete while a merge is still running', async () => {
   const history = await History.begin();
   const { disk, storage } = history.world;
@@ -178,13 +194,22 @@ test("the cluster's retention applies during a merge, but leaves the inputs of t
   assert.equal((await readAll(history.world, bySizeMs)).size, (seriesCount + 3) * scrapesCount);
 });
 
-for (const kind of ['crash', 'full'] as const) {
-  test(`a fault (${kind}) at any disk operation meanwhile loses nothing, and brings back nothing that was removed`, async () => {
-    const faultless = await History.begin();
+// With writers, the jobs of a flush and of two ranges take turns at the disk. That makes many operations, so only some are tried.
+const withWriters = { writersCount: 3, memory: { rangeSeriesMax: 40 } };
+
+for (const [kind, options] of [
+  ['crash', {}],
+  ['full', {}],
+  ['crash', withWriters],
+  ['full', withWriters],
+] as const) {
+  const [what, step] = options === withWriters ? [`${kind}, with writers`, 11] : [kind, 1];
+  test(`a fault (${what}) at any disk operation meanwhile loses nothing, and brings back nothing that was removed`, async () => {
+    const faultless = await History.begin(options);
     const first = faultless.world.disk.operationsCount + 1;
     await faultless.mergeWhileWriting();
-    for (let atOperation = first; atOperation <= faultless.world.disk.operationsCount; atOperation++) {
-      const history = await History.begin();
+    for (let atOperation = first; atOperation <= faultless.world.disk.operationsCount; atOperation += step) {
+      const history = await History.begin(options);
       const { disk } = history.world;
       disk.fault = { atOperation, kind };
       await history.mergeWhileWriting().catch((error: unknown) => {

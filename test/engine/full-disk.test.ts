@@ -84,14 +84,16 @@ suite('a full disk', () => {
     state.save('record', new Uint8Array(500_000));
   });
 
-  test('the head is flushed with the space of the reserve', async () => {
-    const disk = await storedWorld();
-    const world = await openWorld(disk);
-    await write(world, 5, startMs);
-    fill(disk);
-    await world.clock.runUntil(world.storage.ingester.flushNow());
-    assert.ok(world.storage.compactor.status().partsCount >= 3);
-    assert.equal((await readAll(world)).size, 4);
+  test('the head is flushed with the space of the reserve, also by a writer', async () => {
+    for (const writersCount of [0, 1]) {
+      const disk = await storedWorld();
+      const world = await openWorld(disk, { writersCount });
+      await write(world, 5, startMs);
+      fill(disk);
+      await world.clock.runUntil(world.storage.ingester.flushNow());
+      assert.ok(world.storage.compactor.status().partsCount >= 3);
+      assert.equal((await readAll(world)).size, 4);
+    }
   });
 });
 

@@ -13,7 +13,9 @@ class RangedStore {
   readonly written = new Map<string, bigint>();
 
   static async open(options: WorldOptions = {}): Promise<RangedStore> {
-    return new RangedStore(await AgedStore.empty({ ...asMember, memory: { rangeSeriesMax: 12 }, ...options }));
+    return new RangedStore(
+      await AgedStore.empty({ ...asMember, memory: { rangeSeriesMax: 12 }, writersCount: 4, ...options }),
+    );
   }
 
   private constructor(store: AgedStore) {
@@ -107,7 +109,7 @@ test('a delete rewrites only the range that it concerns, and the bounds stay', a
 
 /** Two generations of an ended window. */
 async function beforeMerge(): Promise<RangedStore> {
-  const ranged = await RangedStore.open({ memory: { rangeSeriesMax: 5 } });
+  const ranged = await RangedStore.open({ memory: { rangeSeriesMax: 5 }, writersCount: 3 });
   for (const timestampMs of [startMs - 2, startMs - 1])
     await ranged.write(Array.from({ length: 12 }, (_, series) => ({ series, timestampMs, bits: 1n })));
   return ranged;

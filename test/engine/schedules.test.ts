@@ -7,7 +7,17 @@ import { dayMs, hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { compareValueBits, Matcher, SampleBuffer } from '../../src/model/index.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
-import { body, control, labelsOf, openWorld, readAll, type Sample, startMs, type World } from '../crash/world.ts';
+import {
+  body,
+  control,
+  labelsOf,
+  openWorld,
+  readAll,
+  type Sample,
+  startMs,
+  type World,
+  type WorldOptions,
+} from '../crash/world.ts';
 
 const interestingBits: readonly bigint[] = [
   0n, // 0
@@ -84,8 +94,14 @@ const sorted = (map: Map<string, bigint>): [string, string][] =>
 async function run(steps: readonly Step[]): Promise<void> {
   const clock = new SimClock(startMs);
   let disk = new SimDisk();
-  const options = { clock, limits: { segmentBytesMax: 4096 } };
-  let world: World = await openWorld(disk, options);
+  // Writers and ranges change with every start.
+  const optionsAt = (index: number): WorldOptions => ({
+    clock,
+    limits: { segmentBytesMax: 4096 },
+    writersCount: index % 4,
+    memory: index % 3 === 0 ? {} : { rangeSeriesMax: 1 + (index % 3) },
+  });
+  let world: World = await openWorld(disk, optionsAt(steps.length));
   const model = new Map<string, bigint>();
   const check = async (what: string): Promise<void> => {
     assert.deepEqual(sorted(await readAll(world)), sorted(model), what);
@@ -106,7 +122,7 @@ async function run(steps: readonly Step[]): Promise<void> {
       if (one.kind === 'restart') await clock.runUntil(storage.close());
       else disk.crash();
       disk = disk.afterCrash(new SeededRandom(index));
-      world = await openWorld(disk, options);
+      world = await openWorld(disk, optionsAt(index));
     }
   }
   await check('at the end');

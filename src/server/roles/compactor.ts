@@ -1,5 +1,5 @@
-// The compactor worker, which alone writes parts and MANIFEST. It flushes, merges and deletes at a low priority. With a
-// channel `replica`, it also serves the cluster's protocols.
+// The compactor worker, which alone writes MANIFEST, at a low priority. With a channel `pool`, writers write parts for
+// it. With a channel `replica`, it also serves the cluster's protocols.
 import { present, RpcPeer } from '../../base/index.ts';
 import { serveReplicaCompactor } from '../../distributed/index.ts';
 import { Compactor } from '../../storage/index.ts';
@@ -10,6 +10,7 @@ import { type RoleContext, type StorageStart, storagePorts } from './role.ts';
 export async function startCompactorRole(role: RoleContext): Promise<void> {
   role.ports.lowerThreadPriority(10);
   const start = role.start as StorageStart;
+  const { pool, replica } = role.channels;
   const compactor = await Compactor.open({
     ...storagePorts(role.ports, start),
     retention: start.retention,
@@ -17,10 +18,10 @@ export async function startCompactorRole(role: RoleContext): Promise<void> {
     ingesters: [present(role.channels['ingester'], 'channel to the ingester')],
     onFatal: role.fail,
     isInterrupted: role.isInterrupted,
-    isReplica: role.channels['replica'] !== undefined,
+    isReplica: replica !== undefined,
+    pool: pool && { channel: pool, count: start.memory.writersCount },
   });
   const readers = new ReaderConnections((channel) => compactor.serve(channel));
-  const { replica } = role.channels;
   if (replica) serveReplicaCompactor(replica, compactor);
   const handlers: CompactorHandlers = {
     connectReader: (connection) => readers.connect(connection),

@@ -8,6 +8,7 @@ export type { RoleContext, NodeModules, StorageStart, ThreadPorts } from './role
 export async function startRole(name: string, context: RoleContext): Promise<void> {
   if (name === 'ingester') return (await import('./ingester.ts')).startIngesterRole(context);
   if (name === 'compactor') return (await import('./compactor.ts')).startCompactorRole(context);
+  if (name === 'writer') return (await import('./writer.ts')).startWriterRole(context);
   if (name === 'query') return (await import('./query.ts')).startQueryRole(context);
   if (name === 'replica') return (await import('./replica.ts')).startReplicaRole(context);
   if (name === 'pieces') return (await import('./pieces.ts')).startPiecesRole(context);

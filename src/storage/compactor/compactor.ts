@@ -1,12 +1,12 @@
-// The compactor is the only writer of MANIFEST and of parts. It writes frozen generations to parts, one for each window, and merges parts.
-// It applies retention and deletes, and sends each version of the catalog to the readers. At a start, it removes what MANIFEST does not
-// name.
+// The compactor is the only writer of MANIFEST. It has frozen generations written to parts, one for each window, and has parts merged
+// (writers.ts). It applies retention and deletes, and sends each version of the catalog to the readers. At a start, it removes what
+// MANIFEST does not name.
 //
-// Every change takes these steps: write the parts and sync them (part-jobs.ts), rename them, sync parts/, commit the edit of MANIFEST,
-// publish the new catalog, and delete the inputs when no reader uses them. The disk work is synchronous, in the compactor's own thread.
+// Every change takes these steps: write the parts and sync them, rename them, sync parts/, commit the edit of MANIFEST, publish the new
+// catalog, and delete the inputs when no reader uses them. Everything from the renames on is synchronous, in the compactor's own thread.
 //
-// Merges run one after another, and pause for all other work. A merge can take hours, while writes wait for flushes, and the cluster state
-// waits for deletes and retention.
+// All other work goes on during a merge. It can take hours, while writes wait for flushes, and the cluster state waits for deletes and
+// retention.
 import type { PastRetention } from '../../model/index.ts';
 import { RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
@@ -46,7 +46,7 @@ import { PieceCommits } from './piece-commits.ts';
 import { removeUnfinished, takeSnapshot } from './snapshot.ts';
 import { storeUsage } from './store-usage.ts';
 import { WorkUnderWay } from './work-under-way.ts';
-import { Writers } from './writers.ts';
+import { type PoolConnection, Writers } from './writers.ts';
 
 export type { CompactorMemory };
 
@@ -61,6 +61,8 @@ export interface CompactorOptions extends StoragePorts {
    */
   readonly isReplica?: boolean;
   readonly memory?: Partial<CompactorMemory>;
+  /** Leads to a `WriterPool`. Without one, the compactor writes all parts itself. */
+  readonly pool?: PoolConnection | undefined;
   /** Called when the process must end, because it is unknown what was committed. */
   readonly onFatal: (error: unknown) => void;
   /** True if the node is stopping; a part that is being written is then given up. */
@@ -268,14 +270,14 @@ export class Compactor {
     });
   }
 
-  /** Applies retention, then merges at most once. Returns true after a merge, because there may be more to do. */
+  /** Applies retention, then runs one round of merges. Returns true after a merge, because there may be more to do. */
   async #maintain(eager: boolean): Promise<boolean> {
     this.#applyRetention();
     if (!this.#flushing) this.#renewReserve();
     this.#tellReach();
     this.#tidyDrops();
     await runWithPauses(this.#options.clock, this.#deletes.survey());
-    const plans = this.#choice.next(eager, 1);
+    const plans = this.#choice.next(eager, this.#writers.mergesMax);
     await this.#merges.run(plans);
     // An eager run merges first, which leaves less to correct.
     if (this.#corrections && !(eager && plans.length > 0))

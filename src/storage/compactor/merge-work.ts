@@ -22,8 +22,9 @@ import {
 import { partPath } from './catalog.ts';
 import { runWithPauses } from './merge-pauses.ts';
 import type { PartChecks } from './part-checks.ts';
-import type { JobMemory, MergeJob } from './part-jobs.ts';
+import type { JobMemory } from './part-jobs.ts';
 import type { WorkUnderWay } from './work-under-way.ts';
+import type { MergeJob } from './writer-protocol.ts';
 import type { Writers } from './writers.ts';
 
 export interface MergeWorkOptions {

@@ -1,12 +1,9 @@
-// Runs the jobs that write parts: the flush of a frozen generation, and one range of a merge. A job is plain data with all that it needs
-// to know of MANIFEST, so any thread can run it. It leaves complete parts without numbers (part/unfinished.ts), which the compactor commits
-// or removes.
-import { secondMs, type Steps, TimbalaError } from '../../base/index.ts';
+// Runs the jobs that write parts (writer-protocol.ts), in a writer or in the compactor's thread. A job leaves complete parts without
+// numbers (part/unfinished.ts), which the compactor commits or removes.
+import { secondMs, type Steps } from '../../base/index.ts';
 import { HeadReader, type PagesKernel } from '../../wasm/index.ts';
 import type { StoragePorts } from '../contracts.ts';
-import type { PartitionDrop, Tombstone } from '../manifest/manifest-edit.ts';
 import {
-  type LabelRange,
   labelRangeOf,
   mergeParts,
   openPart,
@@ -18,39 +15,12 @@ import {
   type SeriesSource,
   unfinishedDirectory,
 } from '../part/index.ts';
-import type { HeadHandle } from '../protocol.ts';
 import { Deletions } from '../reader/deletions.ts';
 import { unsettledIndex } from '../tombstones.ts';
 import type { Window } from '../windows.ts';
 import { partPath } from './catalog.ts';
 import { FlushSource, windowsToFlush } from './flush-source.ts';
-
-interface Deleted {
-  readonly tombstones: readonly Tombstone[];
-  /** Number of the last delete or drop when the job was made. Later ones apply to its result. */
-  readonly tombstoneSeq: number;
-}
-
-export interface FlushJob extends Deleted {
-  readonly kind: 'flush';
-  readonly head: HeadHandle;
-  readonly slot: number;
-  readonly generation: number;
-}
-
-export interface MergeJob extends Deleted {
-  readonly kind: 'merge';
-  readonly window: Window;
-  /** All inputs of the merge, also those that have nothing in this range. */
-  readonly inputIds: readonly number[];
-  readonly drops: readonly PartitionDrop[];
-  /** The series to write. The ranges of a merge's jobs cover all labels, so no series is lost if an input is wrong about its own. */
-  readonly range: LabelRange;
-  /** The range of all inputs together, which bounds the result where `range` is open. */
-  readonly hull: LabelRange;
-}
-
-export type PartJob = FlushJob | MergeJob;
+import { type FlushJob, type MergeJob, type PartJob, stopping } from './writer-protocol.ts';
 
 /** Is told about once a second how many more samples a job has written. */
 export type OnProgress = (samplesCount: number) => void;
@@ -188,8 +158,4 @@ export class PartJobs {
       },
     };
   }
-}
-
-export function stopping(): TimbalaError {
-  return new TimbalaError('STORAGE_CLOSED', 'the node is stopping; the part is written later');
 }

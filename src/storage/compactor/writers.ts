@@ -1,11 +1,20 @@
-// Has the jobs of a flush or a merge written, and commits their parts with one edit of MANIFEST: all or none.
-import { runWithoutPause } from '../../base/index.ts';
-import type { Clock, Disk, Log } from '../../ports/index.ts';
+// Has the jobs of a flush or a merge written, and commits their parts with one edit of MANIFEST: all or none. Jobs go to the pool of
+// writers (writer-pool.ts). On a small machine they run in the compactor's own thread, where a merge pauses for all other work.
+import { RpcPeer, runWithoutPause } from '../../base/index.ts';
+import type { Channel, Clock, Disk, Log } from '../../ports/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { removeUnfinishedParts } from '../part/index.ts';
+import { JobTurns } from './job-turns.ts';
 import { runWithPauses } from './merge-pauses.ts';
 import type { PartFiles } from './part-files.ts';
-import type { OnProgress, PartJob, PartJobs } from './part-jobs.ts';
+import type { OnProgress, PartJobs } from './part-jobs.ts';
+import type { PartJob, WriterEvents, WriterHandlers } from './writer-protocol.ts';
+
+export interface PoolConnection {
+  readonly channel: Channel;
+  /** Number of its writers. */
+  readonly count: number;
+}
 
 export interface WritersOptions {
   readonly disk: Disk;
@@ -14,6 +23,7 @@ export interface WritersOptions {
   readonly files: PartFiles;
   /** Runs jobs in the compactor's own thread. */
   readonly own: PartJobs;
+  readonly pool?: PoolConnection | undefined;
 }
 
 /** Far from the numbers of pieces, whose directories have the same form. */
@@ -21,30 +31,62 @@ const firstJobId = 900_000_000_000;
 
 export class Writers {
   readonly #options: WritersOptions;
+  readonly #turns: JobTurns;
+  readonly #pool: RpcPeer<WriterHandlers> | undefined;
+  /** Of the jobs that the pool is running. */
+  readonly #onProgress = new Map<number, OnProgress>();
   #nextJobId = firstJobId;
 
   constructor(options: WritersOptions) {
+    const { pool } = options;
+    const events: WriterEvents = { progress: ({ jobId, samplesCount }) => this.#onProgress.get(jobId)?.(samplesCount) };
     this.#options = options;
+    this.#turns = new JobTurns(pool?.count ?? 0);
+    this.#pool = pool && new RpcPeer<WriterHandlers>(pool.channel, events);
   }
 
-  /** `commit` makes the edit that adds the parts. Throws the first error of a job, and then leaves nothing on disk. */
+  /** Number of merges that can be written at the same time. */
+  get mergesMax(): number {
+    return this.#turns.countsMax.merge;
+  }
+
+  /** `commit` makes the edit that adds the parts. Throws the first error of a job when all have ended, and leaves nothing on disk. */
   async write(
     jobs: readonly PartJob[],
     onProgress: OnProgress,
     commit: (add: readonly PartEntry[]) => void,
   ): Promise<PartEntry[]> {
-    const { clock, own, files } = this.#options;
     const numbered = jobs.map((job) => ({ jobId: this.#nextJobId++, job }));
-    try {
-      const directories: string[] = [];
-      for (const { jobId, job } of numbered) {
-        const steps = own.run(jobId, job, onProgress);
-        directories.push(...(job.kind === 'flush' ? runWithoutPause(steps) : await runWithPauses(clock, steps)));
+    const errors: unknown[] = [];
+    const runInTurn = async ({ jobId, job }: (typeof numbered)[number]): Promise<string[]> => {
+      using _turn = await this.#turns.take(job.kind);
+      try {
+        if (errors.length === 0) return await this.#run(jobId, job, onProgress);
+      } catch (error) {
+        errors.push(error);
       }
-      return files.commit(directories, commit);
+      return [];
+    };
+    try {
+      const directories = await Promise.all(numbered.map(runInTurn));
+      if (errors.length > 0) throw errors[0];
+      return this.#options.files.commit(directories.flat(), commit);
     } catch (error) {
       for (const { jobId } of numbered) this.#remove(jobId);
       throw error;
+    }
+  }
+
+  async #run(jobId: number, job: PartJob, onProgress: OnProgress): Promise<string[]> {
+    if (!this.#pool || !this.#turns.hasWriter(job.kind)) {
+      const steps = this.#options.own.run(jobId, job, onProgress);
+      return job.kind === 'flush' ? runWithoutPause(steps) : runWithPauses(this.#options.clock, steps);
+    }
+    this.#onProgress.set(jobId, onProgress);
+    try {
+      return await this.#pool.call('write', { jobId, job });
+    } finally {
+      this.#onProgress.delete(jobId);
     }
   }
 

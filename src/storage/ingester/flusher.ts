@@ -104,6 +104,7 @@ export class Flusher {
         break;
       } catch (error) {
         if (['RPC_CLOSED', 'STORAGE_CLOSED'].some((code) => hasCode(error, code)) || isClosing()) return;
+        if (hasCode(error, 'WRITER_DIED')) generations.readerDied();
         log.error('flush-failed', { generation: number, reason: String(error), retryMs });
         await this.#rest();
       }
