@@ -20,6 +20,7 @@ import { benchPlacement } from './placement.ts';
 import { benchQueryLatency } from './query.ts';
 import { benchReplay } from './replay.ts';
 import { benchMemory } from './memory.ts';
+import { benchMerges } from './merges.ts';
 import { machine, ratioTable, type Row } from './report.ts';
 import type { BenchOptions } from './run.ts';
 import { benchStorage } from './storage.ts';
@@ -28,7 +29,7 @@ import { targetsTable } from './targets.ts';
 import { benchYears } from './years.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|years|storage|replay|all [options]
-       npm run bench -- cluster|cluster-growth|fill|import|backup [options]
+       npm run bench -- cluster|cluster-growth|fill|import|backup|merges [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
        npm run bench -- placement
@@ -90,7 +91,7 @@ const versions = [
 const versionNames = versions.map(({ name }) => name);
 
 /** What `all` runs: the benchmarks of a single node that have targets. */
-const withTargets = ['ingest', 'query', 'busy', 'growth', 'storage', 'replay'];
+const withTargets = ['ingest', 'query', 'busy', 'growth', 'storage', 'replay', 'merges'];
 
 const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Row[]>>> = {
   ingest: async (options) => (await benchIngest(options, new RegExp(flags.scenario, 'i'))).rows(),
@@ -119,6 +120,7 @@ const ofClusters: Readonly<
     const load = { seriesCount: Number(flags.series), scrapesCount: Number(flags.scrapes) };
     return { servers: versionNames, rows: await benchCapacity(options, versions, load, flags['node-option']) };
   },
+  merges: async (options) => ({ servers: ['timbala'], rows: await benchMerges(options) }),
   backup: async (options) => ({ servers: ['timbala'], rows: await benchBackup(options) }),
   fill: async (options) => ({ servers: versionNames, rows: await benchFill(options, versions) }),
   import: async (options) => ({ servers: versionNames, rows: await benchImport(options, flags.prometheus, versions) }),

@@ -32,7 +32,11 @@ function readCapture(file: string): LoadBody[] {
   return bodies;
 }
 
-function loadForStorage(options: BenchOptions): { name: string; bodies: readonly LoadBody[]; samplesCount: number } {
+export function loadForStorage(options: BenchOptions): {
+  name: string;
+  bodies: readonly LoadBody[];
+  samplesCount: number;
+} {
   if (existsSync(options.captureFile)) {
     return { name: 'capture at 15 s', bodies: readCapture(options.captureFile), samplesCount: captureSamplesCount };
   }

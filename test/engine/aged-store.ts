@@ -18,7 +18,7 @@ export const seriesCount = 40;
 export const oldWindowsMs = [200, 150, 100].map((days) => alignedWindow(startMs - days * dayMs, 3).startMs);
 
 /** Counts the samples that are decoded from parts from now on, in all threads of an inline storage. */
-export function watchReads(context: TestContext): { samplesCount: number } {
+export function watchReads(context: Pick<TestContext, 'mock'>): { samplesCount: number } {
   const seen = { samplesCount: 0 };
   // The monthly search for damage reads everything, and is not what these tests count.
   context.mock.method(Part.prototype, 'verifying', () => [].values());
