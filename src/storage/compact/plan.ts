@@ -178,7 +178,7 @@ function chooseAlike(layers: readonly Layer[]): Layer[] {
   return [];
 }
 
-/** The largest layer to which smaller ones add enough, with those. If the disk is short of room, a window has several main layers. */
+/** The largest layer to which smaller ones add enough, with those. A window that is too large for one merge has several main layers. */
 function chooseLate(layers: readonly Layer[], fits: Fits): Layer[] {
   const sorted = bySize(layers);
   for (const [index, main] of sorted.entries()) {

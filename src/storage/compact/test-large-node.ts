@@ -12,6 +12,8 @@ import { chooseCuts } from './cuts.ts';
 import { type MergePlan, planMerges, sizeOf } from './plan.ts';
 
 const scrapeMs = 15 * secondMs;
+/** For merges, on 32 processors. */
+const writersCount = 9;
 /** Sizes on disk, as measured (docs/benchmarks.md). */
 const [seriesBytes, sampleBytes] = [33, 0.3];
 /** All metrics have the same number of series. */
@@ -69,7 +71,7 @@ export class LargeNode {
   }
 
   #plan(): MergePlan[] {
-    const rest = { nowMs: this.#nowMs, eager: false, bytesMax: compactorMemoryUsual.mergeBytesMax };
+    const rest = { nowMs: this.#nowMs, eager: false, bytesMax: writersCount * compactorMemoryUsual.mergeBytesMax };
     return planMerges({ parts: this.parts, rangeOf, mustRewrite: () => false, ...rest });
   }
 

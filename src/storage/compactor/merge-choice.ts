@@ -13,17 +13,17 @@ import type { JobMemory } from './part-jobs.ts';
 import type { PartitionDrops } from './partition-drops.ts';
 
 export interface CompactorMemory extends JobMemory, RangeLimits {
-  /** Limit for the inputs of one merge together, in all its ranges. */
+  /** Limit for the inputs of the merges that run at the same time, for each thread that writes them. */
   readonly mergeBytesMax: number;
 }
 
-/** A larger range would keep one writer busy for hours. A larger merge would make new windows wait too long for theirs. */
+/** A larger range would keep one writer busy for hours. Larger merges would delay retention and the merges of new windows for too long. */
 export const compactorMemoryUsual: CompactorMemory = {
   partIndexBytesMax: 2 * gib,
   mergeCacheBytesMax: 32 * mib,
   rangeSeriesMax: 4_000_000,
   rangeBytesMax: 32 * gib,
-  mergeBytesMax: 256 * gib,
+  mergeBytesMax: 64 * gib,
 };
 
 export interface MergeChoiceOptions {
@@ -59,25 +59,25 @@ export class MergeChoice {
   }
 
   /**
-   * Up to `countMax` merges that can run at the same time; none if there is nothing to do. `eager`: everything that can be merged, without
-   * waiting for more parts.
+   * The merges for `writersCount` threads to write at the same time; none if there is nothing to do. `eager`: everything that can be
+   * merged, without waiting for more parts.
    */
-  next(eager: boolean, countMax: number): MergePlan[] {
+  next(eager: boolean, writersCount: number): MergePlan[] {
     const { disk, clock, memory, checks, expiry } = this.#options;
     const resting = new Set(expiry.resting());
     const parts = checks.sound().filter((part) => !resting.has(part) && (eager || !this.#options.isHeld(part)));
     // The inputs stay on disk until the output is complete.
-    const roomBytes = disk.freeBytes() * freeShareMax;
+    const bytesMax = Math.min(writersCount * memory.mergeBytesMax, disk.freeBytes() * freeShareMax);
     const plans = planMerges({
       parts,
       rangeOf: (part) => this.#describe(part).range,
       nowMs: clock.nowMs(),
       eager,
-      bytesMax: Math.min(memory.mergeBytesMax, roomBytes),
+      bytesMax,
       layersMax: Math.max(2, Math.floor(memory.mergeCacheBytesMax / mergeInputBytes)),
       mustRewrite: (part) => this.#hidesEnough(part, eager),
-    }).slice(0, countMax);
-    while (plans.length > 1 && sizeOf(plans.flatMap(({ inputs }) => inputs)) > roomBytes) plans.pop();
+    }).slice(0, writersCount);
+    while (plans.length > 1 && sizeOf(plans.flatMap(({ inputs }) => inputs)) > bytesMax) plans.pop();
     // Rollups only make queries faster. So they wait for all other merges, and leave half of the free space.
     const getsThem = (part: PartEntry): boolean =>
       this.#describe(part).lacksRollups && part.sizeBytes <= disk.freeBytes() / 2;
