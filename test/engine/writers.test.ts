@@ -2,11 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { gib, hourMs, minuteMs, secondMs } from '../../src/base/index.ts';
+import { gib, hourMs, minuteMs, RpcPeer, secondMs } from '../../src/base/index.ts';
 import { NodeDisk, SystemRandom, ThreadWorkers } from '../../src/node/index.ts';
-import type { WorkerHandle } from '../../src/ports/index.ts';
+import { createInlineChannel, type WorkerHandle } from '../../src/ports/index.ts';
 import { planMemory } from '../../src/server/memory-plan.ts';
-import { openStorage } from '../../src/storage/index.ts';
+import type { WriterHandlers } from '../../src/storage/compactor/writer-protocol.ts';
+import { openStorage, WriterPool } from '../../src/storage/index.ts';
+import { alignedWindow } from '../../src/storage/windows.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { body, modules, openWorld, quietLog, readAll, type Sample, startMs, type World } from '../crash/world.ts';
@@ -80,6 +82,26 @@ test(
     await finish(clock, storage.close());
   },
 );
+
+test('a pool that is closed gives up its job without reporting a death, and starts no other', async (context) => {
+  const dataDirectory = temporaryDirectory('writers');
+  context.after(() => removeDirectory(dataDirectory));
+  const workers = new ThreadWorkers(new URL('../../src/cli/worker.ts', import.meta.url));
+  const start = { dataDirectory, modules, memory: planMemory(gib, 9), logLevel: 'error' };
+  const spawn = context.mock.fn((kind: string) => workers.spawn('writer', { ...start, kind }));
+  const [compactorEnd, poolEnd] = createInlineChannel();
+  const pool = new WriterPool(poolEnd, { clock: new SimClock(startMs), count: 2, spawn });
+  const compactor = new RpcPeer<WriterHandlers>(compactorEnd, { progress: () => undefined });
+  new NodeDisk(dataDirectory).makeDirectory('parts');
+  const nothing = { inputIds: [], tombstones: [], drops: [], tombstoneSeq: 0, range: {}, hull: {} };
+  const order = { jobId: 1, job: { kind: 'merge' as const, window: alignedWindow(startMs, 0), ...nothing } };
+  const refused = assert.rejects(compactor.call('write', order), { code: 'STORAGE_CLOSED' });
+  await sleep(0);
+  await pool.close();
+  await refused;
+  await assert.rejects(compactor.call('write', order), { code: 'STORAGE_CLOSED' });
+  assert.equal(spawn.mock.callCount(), 1);
+});
 
 async function store({ clock, storage }: World, timestampMs: number): Promise<void> {
   await clock.runUntil(storage.ingester.write(body(scrape(timestampMs))));
