@@ -32,8 +32,8 @@ export interface NativeHistogram {
 }
 
 export const customBoundsSchema = -53;
-const schemaMin = -4;
-const schemaMax = 8;
+export const schemaMin = -4;
+export const schemaMax = 8;
 /** Senders may use finer buckets than the stored ones, which are then combined. */
 const schemaSentMax = 52;
 const indexMax = 2 ** 31 - 1;

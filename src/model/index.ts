@@ -17,6 +17,8 @@ export {
   type Buckets,
   checkHistogram,
   customBoundsSchema,
+  schemaMax,
+  schemaMin,
   type NativeHistogram,
   reduceBuckets,
   type BucketSpan,

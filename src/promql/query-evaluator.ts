@@ -72,7 +72,9 @@ export class QueryEvaluator {
     for (const { seriesLoadedCount } of pushed.values()) seriesCount += seriesLoadedCount;
     for (const index of indexOf.values()) seriesCount += selections[index]?.series.length ?? 0;
     stats.seriesLoadedCount = Math.max(stats.seriesLoadedCount, seriesCount);
-    const mayHaveHistograms = selections.some(({ series }) => series.some((each) => each.mayHaveHistograms));
+    const mayHaveHistograms =
+      [...pushed.values()].some(({ hasHistograms }) => hasHistograms) ||
+      selections.some(({ series }) => series.some((each) => each.mayHaveHistograms));
     const context: BuildContext = {
       text: this.#query.text,
       evaluation: { ...evaluation, mayHaveHistograms },

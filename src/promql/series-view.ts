@@ -36,12 +36,14 @@ export function seriesView(
 ): SeriesView {
   const ofEachServer = new KindsQueryable(stored);
   const united = new PairedQueryable(ofEachServer, replicaLabels, known.withPairs);
-  const select: Queryable['select'] = (requests, control) => selectRolledUp(united, requests, control);
+  // The coordinator selects only scattered series, so it needs no first selection to find out if they are pairs.
+  const ofPairs = new PairedQueryable(ofEachServer, replicaLabels, { get: () => true, set: () => {} });
+  const select: Queryable['select'] = (requests, control) => selectRolledUp(ofPairs, requests, control);
   const ask = stored.fragments?.bind(stored);
   const coordinator = ask && new FragmentCoordinator({ ask, select, replicaLabels, censuses: known.censuses });
   return {
     ofEachServer,
-    select,
+    select: (requests, control) => selectRolledUp(united, requests, control),
     expectStretches: () => stored.expectStretches?.(),
     series: (request, control) => united.series(request, control),
     labelNames: (request, control) => united.labelNames(request, control),

@@ -36,6 +36,11 @@ export class HistogramQueries {
     return this.#random.below(15) === 0 ? `histogram_quantiles(${vector}, "q", 0.5, 0, 0.9)` : vector;
   }
 
+  /** An instant vector. 0: a selector. */
+  ofDepth(depth: number): string {
+    return this.#vector(depth);
+  }
+
   #pick(choices: readonly string[]): string {
     return choices[this.#random.below(choices.length)] as string;
   }

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, hourMs, minuteMs, secondMs, SeededRandom } from '../../src/base/index.ts';
 import { Labels, Matcher } from '../../src/model/index.ts';
-import type { InstantQuery, RangeQuery } from '../../src/promql/index.ts';
+import { type InstantQuery, LimitedQueryControl, PromqlEngine, type RangeQuery } from '../../src/promql/index.ts';
 import { encodeSelectors } from '../../src/storage/index.ts';
 import type { World } from '../crash/world.ts';
 import { pick } from '../view/targets.ts';
@@ -28,7 +28,7 @@ const metrics = [
     servers: [['a', 'b'], ['a', 'b'], ['a', 'b', 'c'], ['b'], ['', 'a'], ['']],
   },
   { name: 'latency', hasHistograms: true, servers: [['']] },
-  { name: 'paired_latency', hasHistograms: true, servers: [['a', 'b'], ['a', 'b'], ['a', 'b'], ['b']] },
+  { name: 'paired_latency', hasHistograms: true, servers: [['a', 'b']] },
 ];
 
 /** A scrape that fails, an outage, a late start, an early end, or floats in the place of histograms. Often none of them. */
@@ -67,18 +67,22 @@ function randomSeries(random: SeededRandom, eventsMs: readonly number[]): Series
   );
 }
 
+async function writeMerged(world: World, series: readonly SeriesHistory[]): Promise<void> {
+  await writeHistory(world, series);
+  await world.clock.runUntil(world.storage.ingester.flushNow());
+  await world.clock.runUntil(world.storage.compactor.compactNow());
+}
+
 async function fill(random: SeededRandom, eventsMs: readonly number[]): Promise<World> {
   const world = await openStore();
   const { clock, storage } = world;
   const series = randomSeries(random, eventsMs);
   const within = (isWithin: (timeMs: number) => boolean): SeriesHistory[] =>
     series.map(({ labels, points }) => ({ labels, points: points.filter(({ timeMs }) => isWithin(timeMs)) }));
-  await writeHistory(
+  await writeMerged(
     world,
     within((timeMs) => timeMs < todayMs),
   );
-  await clock.runUntil(storage.ingester.flushNow());
-  await clock.runUntil(storage.compactor.compactNow());
   await writeHistory(
     world,
     within((timeMs) => timeMs >= todayMs),
@@ -96,13 +100,14 @@ function randomQuery(random: SeededRandom, eventsMs: readonly number[]): Instant
   const ofRange = pick(random, ['rate', 'rate', 'increase', 'count_over_time', 'last_over_time', 'irate', 'resets']);
   const inner = pick(random, [
     selector,
-    `timestamp(${selector})`,
+    `${pick(random, ['timestamp', 'histogram_count', 'histogram_sum'])}(${selector})`,
     `${ofRange}(${selector}[${pick(random, ['5m', '10m', '1h'])}])`,
     `${ofRange}(${selector}[${pick(random, ['10m', '12h'])}] offset 7m) * 2`,
   ]);
   const operator = pick(random, ['sum', 'sum', 'sum', 'sum', 'avg', 'avg', 'count', 'max', 'topk']);
   const grouping = pick(random, ['', 'by (job)', 'without (job)']);
-  const text = `${operator} ${grouping} (${operator === 'topk' ? '2, ' : ''}${inner})`;
+  const aggregation = `${operator} ${grouping} (${operator === 'topk' ? '2, ' : ''}${inner})`;
+  const text = name.includes('latency') && random.below(4) === 0 ? `histogram_count(${aggregation})` : aggregation;
   const timeMs =
     pick(random, [fromMs, toMs, ...eventsMs]) + random.below(pick(random, [20 * minuteMs, 3 * hourMs])) - 8 * minuteMs;
   if (random.below(4) === 0) return { text, timeMs };
@@ -112,12 +117,19 @@ function randomQuery(random: SeededRandom, eventsMs: readonly number[]): Instant
   return { text, startMs, endMs: startMs + stepsCount * stepMs, stepMs };
 }
 
-test(`${queriesCount} random aggregations have the same answer if owners evaluate them (seed ${seed})`, async (t) => {
+test(`${queriesCount} random aggregations have the same answer if owners evaluate them (seed ${seed})`, async () => {
   const random = new SeededRandom(seed);
   const eventsMs = [...Array.from({ length: 4 }, () => fromMs + random.below(dayMs)), todayMs + hourMs];
   const world = await fill(random, eventsMs);
   const spread = new SpreadStore(world);
-  const ways = new Map<string, number>();
+  // Marks may change between the reads of a query.
+  spread.servedAlone = (range) => {
+    const lessMs = (): number =>
+      random.below(10) === 0 ? random.below(Math.ceil((range.toMs - range.fromMs) / 3)) : 0;
+    return { ...range, fromMs: range.fromMs + lessMs(), toMs: range.toMs - lessMs() };
+  };
+  /** Of each query: its kind, and what it has asked other nodes for. */
+  const ways: string[] = [];
   for (let i = 0; i < queriesCount; i++) {
     const query = randomQuery(random, eventsMs);
     const expected = await outcome((ask) => withView(world, ask), reference, query);
@@ -125,18 +137,35 @@ test(`${queriesCount} random aggregations have the same answer if owners evaluat
     spread.asked.length = 0;
     const found = await outcome((ask) => spread.withAggregations(ask), options, query);
     assert.equal(difference(found, expected, 1e-12), undefined, `query ${i}: ${JSON.stringify(query)}`);
-    const way = `${query.text.includes('latency') ? 'histograms' : 'floats'}: ${spread.asked.slice(-3).join(', ')}`;
-    ways.set(way, (ways.get(way) ?? 0) + 1);
+    ways.push(`${query.text.includes('latency') ? 'histograms' : 'floats'}: ${spread.asked.join(', ')}`);
   }
-  t.diagnostic(JSON.stringify([...ways]));
-  for (const kind of ['floats']) {
-    for (const way of ['summary, leads', 'list, leads', 'list, leads, samples']) {
-      const count = [...ways].reduce(
-        (sum, [each, n]) => sum + (each.startsWith(kind) && each.endsWith(way) ? n : 0),
-        0,
-      );
+  for (const kind of ['floats', 'histograms']) {
+    for (const way of ['alike', 'summary, leads', 'list, leads', 'list, leads, samples']) {
+      const count = ways.filter((each) => each.startsWith(kind) && each.endsWith(way)).length;
       assert.ok(count > queriesCount / 100, `only ${count} queries of ${kind} went by ${way}`);
     }
   }
+  await world.clock.runUntil(world.storage.close());
+});
+
+test('a census finds the gaps that lie inside rollups', async () => {
+  const world = await openStore();
+  const series = ['a', 'b'].flatMap((server) =>
+    [0, 1, 2].map((pod) => ({
+      labels: Labels.of({ __name__: 'm', __replica__: server, pod: `${pod}` }),
+      points: Array.from({ length: 1440 }, (_, i) => ({ timeMs: fromMs + i * minuteMs, value: 1 })).filter(
+        (_, i) => server === 'b' || pod > 0 || i !== 630,
+      ),
+    })),
+  );
+  await writeMerged(world, series);
+  const spread = new SpreadStore(world);
+  const query = { text: 'sum(count_over_time(m[1d]))', timeMs: todayMs - 1 };
+  const { value, stats } = await spread.withAggregations((view) =>
+    new PromqlEngine().instantQuery(query, view, new LimitedQueryControl()),
+  );
+  assert.deepEqual(value.kind === 'vector' && [...value.values], [3 * 1440]);
+  assert.deepEqual(spread.asked.slice(0, 5), ['alike', 'summary', 'list', 'leads', 'samples']);
+  assert.ok(stats.samplesLoadedCount < 1440, 'the day has rollups');
   await world.clock.runUntil(world.storage.close());
 });

@@ -22,7 +22,7 @@ const bitsOfNodes = [0b0000_0011, 0b0001_1100, 0b1110_0000];
 
 function askedBy({ wanted }: ReadSelection): string {
   if (wanted[0] !== fragmentRequestKind) return 'samples';
-  const { task = 'fragment' } = decodeFragmentRequest(wanted);
+  const { task = 'plain' } = decodeFragmentRequest(wanted);
   return typeof task === 'string' ? task : 'leads';
 }
 
@@ -31,6 +31,8 @@ export class SpreadStore {
   sentBytes = 0;
   /** What each read has asked for. */
   readonly asked: string[] = [];
+  /** The part of a range that single owners serve, as dirty marks would limit it. */
+  servedAlone = (range: ReadSelection): ReadSelection => range;
   readonly #known = new KnownSelectors();
   readonly #world: World;
   readonly #answers: AnswerReader;
@@ -46,7 +48,7 @@ export class SpreadStore {
     void new RpcPeer(mainEnd, {
       open: ({ selection }: { selection: ReadSelection }) => {
         this.asked.push(askedBy(selection));
-        events = this.#read(selection);
+        events = this.#read(selection.wanted[0] === fragmentRequestKind ? this.servedAlone(selection) : selection);
         return next();
       },
       next,

@@ -1,19 +1,21 @@
-// What five nodes send each other for sums over pairs, and that the answers are those of a single node.
+// What five nodes send each other for sums over pairs and over native histograms, and that the answers are those of a single node.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { dayMs, hourMs, minuteMs, secondMs, SeededRandom } from '../../src/base/index.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { clusterStatusOf, startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
 import type { SymbolizedSeries } from '../../src/wasm/test-wire-symbols.ts';
+import { encodeHistogramMessage } from '../../src/wire/index.ts';
 import { difference } from '../long-range/outcomes.ts';
 import type { Scrape } from './model.ts';
 import { ask, ownTotal, untilOwnersAggregate } from './readers.ts';
-import { sentSeries, write } from './targets.ts';
+import { histogramOf, sentSeries, write } from './targets.ts';
 
 const fromMs = Math.floor(Date.now() / dayMs) * dayMs - 2 * dayMs;
 const intervalMs = 15 * secondMs;
 const scrapesCount = (2 * hourMs) / intervalMs - 1;
 const podsCount = 120;
+const bucketsCount = 12;
 const cluster = new TestCluster([27_451, 27_453, 27_455, 27_457, 27_459]);
 const random = new SeededRandom(1);
 let single: TestNode;
@@ -43,6 +45,42 @@ function withGaps(scrapes: Scrape[], pod: number): Scrape[] {
   return pod === 3 ? [] : scrapes;
 }
 
+/** The same observations as native histograms, of one server and of a pair, and as the buckets of classic ones. */
+function latencies(): SymbolizedSeries[][] {
+  const timestampsMs = Array.from({ length: 60 }, (_, i) => fromMs + i * 2 * minuteMs);
+  const indexes = Array.from({ length: bucketsCount }, (_, i) => i);
+  const pods = Array.from({ length: podsCount }, (_, pod) => {
+    let counts = indexes.map(() => 1);
+    return {
+      pod: `${pod}`,
+      scrapes: timestampsMs.map(() => (counts = counts.map((count) => count + random.below(50)))),
+    };
+  });
+  const native = (...labels: string[]): SymbolizedSeries[] =>
+    pods.map(({ pod, scrapes }) => ({
+      labels: [...labels, 'pod', pod],
+      timestampsMs: [],
+      values: new Float64Array(),
+      histograms: scrapes.map((counts, i) =>
+        encodeHistogramMessage(
+          { ...histogramOf(total(counts)), positive: { indexes, counts } },
+          timestampsMs[i] as number,
+        ),
+      ),
+    }));
+  const classic = pods.flatMap(({ pod, scrapes }) =>
+    indexes.map((index) => ({
+      labels: ['__name__', 'latency_bucket', 'le', `${2 ** index}`, 'pod', pod],
+      timestampsMs,
+      values: Float64Array.from(scrapes, (counts) => total(counts.slice(0, index + 1))),
+    })),
+  );
+  const paired = ['a', 'b'].flatMap((server) => native('__name__', 'paired_latency', '__replica__', server));
+  return [native('__name__', 'latency'), paired, classic];
+}
+
+const total = (counts: readonly number[]): number => counts.reduce((a, b) => a + b);
+
 before(async () => {
   single = await startTestNode();
   await Promise.all([single.node.ready, cluster.start()]);
@@ -57,6 +95,7 @@ before(async () => {
     counters('paired_total', 'b'),
     counters('gaps_total', 'a', withGaps),
     counters('gaps_total', 'b'),
+    ...latencies(),
   ];
   for (const series of all) await Promise.all([single, cluster.at(0)].map(({ url }) => write(url, series)));
   await untilOwnersAggregate(cluster.at(0).url, fromMs + hourMs);
@@ -68,17 +107,21 @@ after(() => Promise.all([single.node.close(), cluster.close()]));
 const readBytes = (): Promise<number> =>
   ownTotal(cluster.at(0).url, /^timbala_peer_bytes_(?:sent|received)_total.*"read"/);
 
+const troublesCount = (): Promise<number> =>
+  ownTotal(cluster.at(0).url, /^timbala_cluster_read_(?:warned|stale|not_shared)_total/);
+
 /** Compares the answer with that of the single node, and returns the bytes between the nodes. */
-async function bytesFor(query: string): Promise<number> {
+async function bytesFor(query: string, triesLeft = 5): Promise<number> {
   const range = { query, start: fromMs / 1000, end: (fromMs + 2 * hourMs) / 1000, step: `${minuteMs / 2}ms` };
   const numbers = async (url: string): Promise<unknown> =>
     JSON.parse(JSON.stringify(await ask(url, 'query_range', range)), (_, text) => Number(text) || text);
-  const beforeBytes = await readBytes();
+  const [beforeBytes, troublesBefore] = [await readBytes(), await troublesCount()];
   const found = await numbers(cluster.at(0).url);
   const bytes = (await readBytes()) - beforeBytes;
   assert.match(JSON.stringify(found), /"(?:values|histograms)"/);
   assert.equal(difference(found, await numbers(single.url), 1e-12), undefined, query);
-  return bytes;
+  // Five nodes share one thread. On a busy machine they miss each other's deadlines, and then read again.
+  return (await troublesCount()) === troublesBefore || triesLeft === 0 ? bytes : bytesFor(query, triesLeft - 1);
 }
 
 /** Adding a vector keeps the owners from aggregating. */
@@ -100,8 +143,22 @@ test('only the series with gaps are read as samples', async (t) => {
   assert.ok(some < all / 3);
 });
 
+test('sums over native histograms send no more than those over the same buckets as classic series', async (t) => {
+  for (const inner of [(name: string) => `rate(${name}[10m])`, (name: string) => name]) {
+    const classic = await bytesFor(`sum by (le) (${inner('latency_bucket')})`);
+    const native = await bytesFor(`sum(${inner('latency')})`);
+    const paired = await bytesFor(`sum(${inner('paired_latency')})`);
+    const all = await bytesFor(asSamples(inner('latency')));
+    t.diagnostic(
+      `${inner('x')}: classic ${classic} bytes, native ${native}, of a pair ${paired}, native as samples ${all}`,
+    );
+    assert.ok(native <= classic && native < all && paired <= 3 * native);
+  }
+});
+
 test('with a node away, the answers are the same', async () => {
   await cluster.at(4).node.close();
+  await bytesFor('histogram_quantile(0.9, sum(rate(paired_latency[5m])))');
   for (const metric of ['paired_total', 'gaps_total']) {
     const all = await bytesFor(asSamples(`rate(${metric}[5m])`));
     assert.ok((await bytesFor(`sum(rate(${metric}[5m]))`)) < all / 3);

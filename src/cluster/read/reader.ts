@@ -48,7 +48,7 @@ export interface ReadOptions {
    * single owners serve, each partition from one node. `open` or `next` throws READ_NOT_SHARED if that is not worthwhile.
    */
   readonly alone?: StepReach | undefined;
-  /** The format of what is wanted, if not all versions read it. `open` throws READ_NOT_SHARED unless all members do. */
+  /** The format of what is wanted, if not all versions read it. `open` throws READ_FORMAT_UNKNOWN unless all members do. */
   readonly format?: string | undefined;
   /** Only these partitions are read, a bit each; undefined: all. */
   readonly partitions?: Uint8Array | undefined;
@@ -284,7 +284,7 @@ export class ClusterReader {
     const { clusterState, name } = this.#state;
     if (commonFormats(clusterState, name, this.#toldFormats).has(format)) return;
     throw new TimbalaError(
-      'READ_NOT_SHARED',
+      'READ_FORMAT_UNKNOWN',
       `a member runs an earlier version, which does not read the format ${format}`,
     );
   }

@@ -1,4 +1,4 @@
-// Gets the fragments of one aggregation, so that each series is in exactly one of them. For plain series, that is one request. If series
+// Gets the fragments of one aggregation, so that each series is in exactly one of them. Usually that is one request. If series
 // are scattered (census.ts), the coordinator first takes a census: a summary, and the list of all series only if that is not enough. The
 // owners then aggregate the leads, and the coordinator makes one more fragment from the samples of the series that have none.
 import { hasCode } from '../../base/index.ts';
@@ -11,7 +11,7 @@ import { CountedControl } from '../query-control.ts';
 import type { FragmentAnswer, FragmentRequest, Queryable, QueryControl, StepReach } from '../queryable.ts';
 import { decodeCensus } from './census.ts';
 import { aggregateFragment, type SeriesSelector } from './evaluate-fragment.ts';
-import { decodeLedFragment } from './fragment-frame.ts';
+import { decodeNamingFragment } from './fragment-frame.ts';
 import {
   type CensusTask,
   decodeFragmentRequest,
@@ -51,17 +51,33 @@ export class FragmentCoordinator {
     const { replicaLabels, censuses } = this.#options;
     const request = { ...decodeFragmentRequest(encoded), replicaLabels: replicaLabels.furtherNames };
     const known = censuses.get(keyOf(request));
-    if (!known) {
-      try {
-        return await this.#ask(request, reach, control);
-      } catch (error) {
-        if (!hasCode(error, 'READ_SCATTERED')) throw error;
-      }
-    }
+    const whole = known ? 'scattered' : await this.#aggregateAll(request, reach, control);
+    if (whole !== 'scattered') return whole;
     const choice =
       (known === 'list' ? undefined : await this.#choose(request, 'summary', reach, control)) ??
       (await this.#choose(request, 'list', reach, control));
-    return choice && this.#aggregate(request, choice, control);
+    return choice && this.#aggregateLeads(request, choice, control);
+  }
+
+  /** Enough if all series are plain floats, or all are histograms. */
+  async #aggregateAll(
+    request: EvaluationRequest,
+    reach: StepReach,
+    control: QueryControl,
+  ): Promise<FragmentAnswer | 'scattered' | undefined> {
+    const counted = new CountedControl(control);
+    try {
+      const answer = await this.#ask({ ...request, task: 'alike' }, reach, counted);
+      if (!answer) return undefined;
+      const { frames, named: variants } = opened(answer);
+      if (new Set(variants.map((variant) => variant.key())).size <= 1) return { ...answer, frames };
+    } catch (error) {
+      // Members of release 0.2.0 aggregate plain floats only.
+      if (hasCode(error, 'READ_FORMAT_UNKNOWN')) return this.#ask(request, reach, control);
+      if (!hasCode(error, 'READ_SCATTERED')) throw error;
+    }
+    counted.giveBack();
+    return 'scattered';
   }
 
   #ask(request: EvaluationRequest, reach: StepReach, control: QueryControl): Promise<FragmentAnswer | undefined> {
@@ -96,18 +112,17 @@ export class FragmentCoordinator {
     }
   }
 
-  async #aggregate(
+  async #aggregateLeads(
     request: EvaluationRequest,
     { leads, reach }: Choice,
     control: QueryControl,
   ): Promise<FragmentAnswer | undefined> {
     const answer = await this.#ask({ ...request, task: leads }, reach, control);
     if (!answer) return undefined;
-    const answers = answer.frames.map(decodeLedFragment);
-    const frames = answers.map(({ frame }) => frame);
-    const leadless = answers.flatMap((each) => each.leadless);
-    if (leadless.length > 0)
+    const { frames, named: leadless } = opened(answer);
+    if (leadless.length > 0) {
       frames.push(await aggregateFragment(request, answer, this.#only(leadless), unreported(control)));
+    }
     return { ...answer, frames };
   }
 
@@ -121,6 +136,11 @@ export class FragmentCoordinator {
       return selection?.series.filter(({ labels }) => keys.has(labels.key())) ?? [];
     };
   }
+}
+
+function opened({ frames }: FragmentAnswer): { readonly frames: Uint8Array[]; readonly named: readonly Labels[] } {
+  const answers = frames.map(decodeNamingFragment);
+  return { frames: answers.map(({ frame }) => frame), named: answers.flatMap(({ named }) => named) };
 }
 
 function keyOf({ query, positionStart, positionEnd }: EvaluationRequest): string {

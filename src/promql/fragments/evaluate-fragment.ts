@@ -16,8 +16,10 @@ import { stretchesOf, stretchMsUsual } from '../plan/stretches.ts';
 import { CountedControl } from '../query-control.ts';
 import type { QueryControl, SelectedSeries, SelectRequest } from '../queryable.ts';
 import { encodeCensus, summaryOf } from './census.ts';
-import { encodeFragment, encodeLedFragment } from './fragment-frame.ts';
+import { encodeFragment, encodeNamingFragment } from './fragment-frame.ts';
 import { decodeFragmentRequest, type EvaluationRequest } from './fragment-request.ts';
+import { toColumns } from './histogram-columns.ts';
+import { HistogramSums } from './histogram-sums.ts';
 import { JoinedPartials, type PartialSeries } from './partials.ts';
 import { findPushable, type Pushable, stepsWithin } from './pushable.ts';
 import { type Pause, type StoredShare, ShareSeries } from './share-series.ts';
@@ -57,14 +59,14 @@ export async function evaluateFragment(
   const pushable = locate(request);
   const { matchers } = pushable.selector;
   const series = new ShareSeries(share, new ReplicaLabels(request.replicaLabels), matchers);
-  if (typeof task === 'string') {
+  if (task === 'summary' || task === 'list') {
     const cohorts = await series.census({ matchers, startMs: range.fromMs, endMs: range.toMs }, control, pause);
     return encodeCensus(task === 'summary' ? summaryOf(cohorts) : cohorts);
   }
   const select: SeriesSelector = (asked, counted) =>
-    task ? series.led(task, asked, counted, pause) : series.whole(asked, counted);
+    typeof task === 'object' ? series.led(task, asked, counted, pause) : series[task ?? 'plain'](asked, counted);
   const frame = await aggregate(request, pushable, range, select, control, options);
-  return task ? encodeLedFragment({ leadless: series.leadless, frame }) : frame;
+  return task ? encodeNamingFragment({ named: series.named, frame }) : frame;
 }
 
 /** A fragment of the series that `select` gives. */
@@ -91,6 +93,7 @@ async function aggregate(
   const evaluation = newEvaluation({ lookbackDeltaMs, delayedNameRemoval: false, control });
   const { annotations, stats } = evaluation;
   const partials = new JoinedPartials(end - first, control);
+  const sums = new HistogramSums(end - first, control);
   const namesTaken = new Set<string>();
   let firstStep = 0;
   // A node of release 0.2.0 asks for all stretches at once.
@@ -99,12 +102,10 @@ async function aggregate(
     const counted = new CountedControl(control);
     const { requests } = collectSelectors(pushable.aggregation, stretch, lookbackDeltaMs);
     const series = await select(present(requests[0], 'the selector of the aggregation'), counted);
-    if (series.some(({ mayHaveHistograms }) => mayHaveHistograms)) {
-      throw new TimbalaError('PARTIAL_INEXACT', 'a fragment has no room for histograms');
-    }
+    const mayHaveHistograms = series.some((each) => each.mayHaveHistograms);
     const context: BuildContext = {
       text: query.text,
-      evaluation: { ...evaluation, control: counted },
+      evaluation: { ...evaluation, control: counted, mayHaveHistograms },
       selectionOf: () => ({ series }),
       pushed: new Map(),
       buildVector,
@@ -113,10 +114,12 @@ async function aggregate(
     if (series.length > 0) namesTaken.add(namesTakenFrom(series, input));
     if (namesTaken.size > 1) throw severalMetrics();
     stats.seriesLoadedCount = Math.max(stats.seriesLoadedCount, series.length);
-    partials.add(firstStep, await partialsOf(pushable, input, stretch, context, pause));
+    const floats = mayHaveHistograms ? sums.takeFrom(input, pushable.aggregation, firstStep) : input;
+    partials.add(firstStep, await partialsOf(pushable, floats, stretch, context, pause));
     counted.giveBack();
     firstStep += stretch.stepsCount;
   }
+  const histograms = sums.groups().flatMap((group) => toColumns(group, control));
   return encodeFragment({
     firstStep: first,
     stepsCount: end - first,
@@ -125,6 +128,7 @@ async function aggregate(
     namesTaken: [...namesTaken].join(),
     annotations: annotations.placed(),
     series: partials.series(),
+    ...(histograms.length > 0 && { histograms }),
   });
 }
 

@@ -112,7 +112,7 @@ test('a fragment with other steps or of another version is refused', () => {
   for (const change of [{ firstStep: 3 }, { stepsCount: 6 }]) {
     assert.throws(() => decodeFragment(bytes, { ...expected, ...change }, control), { code: 'FRAGMENT_UNEXPECTED' });
   }
-  bytes[0] = 2;
+  bytes[0] = 3;
   assert.throws(() => decodeFragment(bytes, expected, control), { code: 'FRAGMENT_UNEXPECTED' });
 });
 

@@ -5,6 +5,7 @@ import type { Labels } from '../../model/index.ts';
 import type { PlacedAnnotation } from '../annotations.ts';
 import type { QueryControl } from '../queryable.ts';
 import { corrupt, readLabels, readList, writeLabels, writeList } from './fields.ts';
+import { type HistogramColumns, layoutColumnsCount, readLayout, writeLayout } from './histogram-columns.ts';
 import type { PartialSeries } from './partials.ts';
 
 export interface Fragment {
@@ -20,21 +21,26 @@ export interface Fragment {
   readonly namesTaken: string;
   readonly annotations: readonly PlacedAnnotation[];
   readonly series: readonly PartialSeries[];
+  /** Of `sum` and `avg`, beside the floats in `series`. Left out: there are none. */
+  readonly histograms?: readonly HistogramColumns[];
 }
 
 /** A fragment of this size fits into one frame between nodes. */
 const fragmentBytesMax = 60 * mib;
-const version = 1;
+/** Version 2 adds histograms. It is only used if there are any. */
+const versions = { floats: 1, withHistograms: 2 };
 
 const constantColumn = 0;
 const plainColumn = 1;
+const integerColumn = 2;
 
 /** Throws FRAGMENT_TOO_LARGE. */
 export function encodeFragment(fragment: Fragment): Uint8Array<ArrayBuffer> {
   const valuesCount = fragment.series.reduce((sum, { columns }) => sum + columns.length * fragment.stepsCount, 0);
   // Eight bytes a value, and one more as a guess for labels and gaps: growing would copy everything.
   const writer = new ByteWriter(Math.min(fragmentBytesMax, 4096 + 9 * valuesCount));
-  writer.u8(version);
+  const { histograms } = fragment;
+  writer.u8(histograms ? versions.withHistograms : versions.floats);
   const { firstStep, stepsCount, samplesLoadedCount, seriesLoadedCount, annotations, series } = fragment;
   for (const count of [firstStep, stepsCount, samplesLoadedCount, seriesLoadedCount]) writer.uvarint(count);
   writer.string(fragment.namesTaken);
@@ -45,15 +51,18 @@ export function encodeFragment(fragment: Fragment): Uint8Array<ArrayBuffer> {
     writer.uvarint(offset);
     writer.string(text);
   }
-  writer.uvarint(series.length);
-  for (const each of series) {
-    writeSeries(writer, each);
-    demandSmall(writer);
+  writeList(writer, series, (each) => writeSeries(writer, each, false));
+  if (histograms) {
+    writeList(writer, histograms, (each) => {
+      writeLayout(writer, each.layout);
+      writeSeries(writer, each.series, true);
+    });
   }
   return writer.view();
 }
 
-function writeSeries(writer: ByteWriter, { labels, first, presence, columns }: PartialSeries): void {
+/** `mayPack`: the reader knows columns of integers. */
+function writeSeries(writer: ByteWriter, { labels, first, presence, columns }: PartialSeries, mayPack: boolean): void {
   writeLabels(writer, labels);
   writeLabels(writer, first);
   const spanStart = presence.indexOf(1);
@@ -67,10 +76,18 @@ function writeSeries(writer: ByteWriter, { labels, first, presence, columns }: P
     const span = column.subarray(spanStart, spanEnd);
     const values = gapsCount === 0 ? span : span.filter((_, i) => presence[spanStart + i] === 1);
     const isConstant = areAllEqual(values);
+    if (!isConstant && mayPack && values.every(isNatural)) {
+      writer.u8(integerColumn);
+      for (const value of values) writer.uvarint(value);
+      continue;
+    }
     writer.u8(isConstant ? constantColumn : plainColumn);
     writer.bytes(new Uint8Array(values.buffer, values.byteOffset, (isConstant ? 1 : values.length) * 8));
   }
+  demandSmall(writer);
 }
+
+const isNatural = (value: number): boolean => Number.isSafeInteger(value) && (value > 0 || Object.is(value, 0));
 
 function presentCountOf(presence: Uint8Array): number {
   let count = 0;
@@ -95,8 +112,9 @@ export function decodeFragment(bytes: Uint8Array, expected: ExpectedFragment, co
   const reader = new ByteReader(bytes);
   const found = [reader.u8(), reader.uvarint(), reader.uvarint()];
   const { firstStep, stepsCount } = expected;
-  if (found[0] !== version || found[1] !== firstStep || found[2] !== stepsCount) {
-    const wanted = [version, firstStep, stepsCount].join();
+  const hasHistograms = found[0] === versions.withHistograms;
+  if ((found[0] !== versions.floats && !hasHistograms) || found[1] !== firstStep || found[2] !== stepsCount) {
+    const wanted = ['1 or 2', firstStep, stepsCount].join();
     throw new TimbalaError('FRAGMENT_UNEXPECTED', `version, first step and steps ${found.join()}, not ${wanted}`);
   }
   const samplesLoadedCount = reader.uvarint();
@@ -104,8 +122,15 @@ export function decodeFragment(bytes: Uint8Array, expected: ExpectedFragment, co
   const namesTaken = reader.string();
   const annotations = readList(reader, () => readAnnotation(reader));
   const series = readList(reader, () => readSeries(reader, expected, control));
+  const histograms = hasHistograms && readList(reader, () => readHistograms(reader, expected, control));
   if (reader.remaining > 0) throw corrupt(`${reader.remaining} bytes behind the last series`);
-  return { firstStep, stepsCount, samplesLoadedCount, seriesLoadedCount, namesTaken, annotations, series };
+  const counts = { firstStep, stepsCount, samplesLoadedCount, seriesLoadedCount };
+  return { ...counts, namesTaken, annotations, series, ...(histograms && { histograms }) };
+}
+
+function readHistograms(reader: ByteReader, expected: ExpectedFragment, control: QueryControl): HistogramColumns {
+  const layout = readLayout(reader);
+  return { layout, series: readSeries(reader, { ...expected, columnsCount: layoutColumnsCount(layout) }, control) };
 }
 
 function readAnnotation(reader: ByteReader): PlacedAnnotation {
@@ -155,6 +180,7 @@ function readPresence(reader: ByteReader, stepsCount: number): PresentSteps {
 function readColumn(reader: ByteReader, { start, length, gapsCount, presence }: PresentSteps): Float64Array {
   const column = new Float64Array(presence.length);
   const encoding = reader.u8();
+  if (encoding === integerColumn) return column.map((_, step) => (presence[step] === 1 ? reader.uvarint() : 0));
   if (encoding !== constantColumn && encoding !== plainColumn) throw corrupt(`column of encoding ${encoding}`);
   const bytes = reader.bytes(encoding === constantColumn ? 8 : 8 * (length - gapsCount));
   if (gapsCount === 0 && encoding === plainColumn) {
@@ -176,25 +202,25 @@ function bitmapOf(presence: Uint8Array): Uint8Array {
   return bitmap;
 }
 
-/** The answer to a request with leads. */
-export interface LedFragment {
-  /** The series without a lead of which the node has a variant. */
-  readonly leadless: readonly Labels[];
+/** The answer to a request that aggregates with a task. */
+export interface NamingFragment {
+  /** Of the task `alike`: the variants that the node has. With leads: the series without one of which it has a variant. */
+  readonly named: readonly Labels[];
   /** Of `encodeFragment`. */
   readonly frame: Uint8Array;
 }
 
-export function encodeLedFragment({ leadless, frame }: LedFragment): Uint8Array<ArrayBuffer> {
+export function encodeNamingFragment({ named, frame }: NamingFragment): Uint8Array<ArrayBuffer> {
   const writer = new ByteWriter(frame.length + 256);
-  writeList(writer, leadless, (labels) => writeLabels(writer, labels));
+  writeList(writer, named, (labels) => writeLabels(writer, labels));
   writer.bytes(frame);
   demandSmall(writer);
   return writer.view();
 }
 
-export function decodeLedFragment(bytes: Uint8Array): LedFragment {
+export function decodeNamingFragment(bytes: Uint8Array): NamingFragment {
   const reader = new ByteReader(bytes);
-  return { leadless: readList(reader, () => readLabels(reader)), frame: reader.bytes(reader.remaining) };
+  return { named: readList(reader, () => readLabels(reader)), frame: reader.bytes(reader.remaining) };
 }
 
 function demandSmall({ length }: ByteWriter): void {

@@ -17,14 +17,15 @@ export interface EvaluationRequest {
   readonly reach: StepReach;
   /** The sender's replica labels beside `__replica__`. Those of the receiver do not matter. */
   readonly replicaLabels: readonly string[];
-  /** For scattered series (census.ts): take a census, or aggregate these leads. Left out: aggregate all series. */
-  readonly task?: CensusTask | Leads;
+  /** Left out: aggregate all series, which must be floats without replica labels. */
+  readonly task?: Task;
 }
 
-/** In the order of their numbers in the format. */
-const censusTasks = ['summary', 'list'] as const;
-export type CensusTask = (typeof censusTasks)[number];
-const leadsTask = censusTasks.length;
+export type CensusTask = 'summary' | 'list';
+/** Take a census (census.ts); aggregate these leads; or `alike`: aggregate all series, if they are of one kind and no copies. */
+export type Task = CensusTask | Leads | 'alike';
+/** By their numbers in the format. */
+const taskNames = ['summary', 'list', 'leads', 'alike'] as const;
 
 /** The first byte. Other requests between nodes begin with another one. */
 export const fragmentRequestKind = 2;
@@ -49,9 +50,9 @@ export function encodeFragmentRequest(request: EvaluationRequest): Uint8Array<Ar
   return writer.copy();
 }
 
-function writeTask(writer: ByteWriter, task: CensusTask | Leads): void {
-  if (typeof task === 'string') return writer.u8(censusTasks.indexOf(task));
-  writer.u8(leadsTask);
+function writeTask(writer: ByteWriter, task: Task): void {
+  writer.u8(taskNames.indexOf(typeof task === 'string' ? task : 'leads'));
+  if (typeof task === 'string') return;
   writeLabels(writer, task.usual);
   writeList(writer, task.others, ({ variant, ids }) => {
     writeLabels(writer, variant);
@@ -90,16 +91,16 @@ export function decodeFragmentRequest(bytes: Uint8Array): EvaluationRequest {
   return { query, lookbackDeltaMs, positionStart, positionEnd, reach, replicaLabels, ...(task && { task }) };
 }
 
-function readTask(reader: ByteReader): CensusTask | Leads {
+function readTask(reader: ByteReader): Task {
   const number = reader.u8();
-  if (number > leadsTask) throw unknown(`request with task ${number}`);
-  return (
-    censusTasks[number] ?? {
-      usual: readLabels(reader),
-      others: readList(reader, () => ({ variant: readLabels(reader), ids: readIds(reader) })),
-      leadless: readIds(reader),
-    }
-  );
+  const name = taskNames[number];
+  if (!name) throw unknown(`request with task ${number}`);
+  if (name !== 'leads') return name;
+  return {
+    usual: readLabels(reader),
+    others: readList(reader, () => ({ variant: readLabels(reader), ids: readIds(reader) })),
+    leadless: readIds(reader),
+  };
 }
 
 function unknown(what: string): TimbalaError {

@@ -90,7 +90,7 @@ export class JoinedPartials {
   }
 }
 
-function firstOf(a: PartialSeries, b: PartialSeries): Labels {
+export function firstOf(a: { readonly first: Labels }, b: { readonly first: Labels }): Labels {
   return Labels.compare(a.first, b.first) <= 0 ? a.first : b.first;
 }
 

@@ -15,6 +15,8 @@ import type { FragmentAnswer, SampleSource, StepReach } from '../queryable.ts';
 import { candidatesOf, demandUntied } from './candidates.ts';
 import { decodeFragment, type Fragment } from './fragment-frame.ts';
 import { encodeFragmentRequest } from './fragment-request.ts';
+import { fromColumns } from './histogram-columns.ts';
+import { HistogramSums, withHistograms } from './histogram-sums.ts';
 import { columnsCount, mergePartials, PartialsOperator } from './partials.ts';
 import { findPushable, type Pushable, stepsWithin } from './pushable.ts';
 import { selectorBelow } from '../plan/selector-below.ts';
@@ -33,6 +35,7 @@ export interface PushedAggregation {
   readonly annotations: readonly PlacedAnnotation[];
   readonly remaining: readonly RemainingPart[];
   readonly seriesLoadedCount: number;
+  readonly hasHistograms: boolean;
 }
 
 export type PushedAggregations = ReadonlyMap<AggregationNode, PushedAggregation>;
@@ -147,6 +150,7 @@ function unite(
     annotations: fragments.flatMap(({ annotations }) => annotations),
     remaining: [remainingPart(pushable, 0, first), remainingPart(pushable, end, grid.stepsCount)].flat(),
     seriesLoadedCount: fragments.reduce((count, { seriesLoadedCount }) => count + seriesLoadedCount, 0),
+    hasHistograms: fragments.some(({ histograms }) => histograms),
   };
 }
 
@@ -167,6 +171,15 @@ function uniteSeries(
 ): VectorOperator<SourcedSeries> {
   const { operator } = aggregation;
   const partials = fragments.map(({ series }) => series);
+  const histograms = fragments.flatMap((fragment) => fragment.histograms ?? []);
+  if (histograms.length > 0 && (operator === 'sum' || operator === 'avg')) {
+    const sums = new HistogramSums(grid.stepsCount, evaluation.control);
+    for (const each of histograms) {
+      evaluation.control.check();
+      sums.add(fromColumns(each));
+    }
+    return withHistograms(operator, partials, sums.groups());
+  }
   if (isFolding(operator)) return new PartialsOperator(operator, mergePartials(operator, partials));
   const candidates = candidatesOf(partials);
   const limits = evaluateScalar(present(aggregation.parameter, 'parameter'), grid, withoutSeries(evaluation));

@@ -30,6 +30,7 @@ test('aggregations of one selector, of functions of it, and of arithmetic with s
     'sum(max_over_time(rate(x[1m])[10m:1m]))',
     'sum(x offset -5m)',
     'sum(timestamp(x)) ',
+    'sum(histogram_count(rate(x[5m])))',
     'sum(clamp(x, 1, pi()))',
     'sum(rate(x[5m] anchored))',
     'max(x smoothed)',

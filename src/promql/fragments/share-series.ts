@@ -27,7 +27,7 @@ export class ShareSeries {
   /** The names of the labels that make a variant. */
   readonly #hidden: readonly string[];
   readonly #replica: ReplicaLabels | undefined;
-  readonly #leadless = new Map<string, Labels>();
+  readonly #named = new Map<string, Labels>();
 
   constructor(share: StoredShare, replica: ReplicaLabels, matchers: readonly Matcher[]) {
     this.#share = share;
@@ -35,13 +35,23 @@ export class ShareSeries {
     this.#hidden = [valueKindLabel, ...(this.#replica?.names ?? [])];
   }
 
-  /** All series. Throws READ_SCATTERED if one of them may have other variants. */
-  async whole(request: SelectRequest, control: QueryControl): Promise<readonly SelectedSeries[]> {
+  /** All series. Throws READ_SCATTERED unless they are floats without replica labels. */
+  async plain(request: SelectRequest, control: QueryControl): Promise<readonly SelectedSeries[]> {
+    const series = await this.alike(request, control);
+    if (this.named.some(isCompanion)) throw scattered();
+    return series;
+  }
+
+  /** All series. Throws READ_SCATTERED unless they are of one variant, without replica labels. Other nodes may still have another. */
+  async alike(request: SelectRequest, control: QueryControl): Promise<readonly SelectedSeries[]> {
     const stored = await this.#select(request, control);
-    if (stored.some(({ labels }) => isCompanion(labels) || this.#replica?.areOn(labels))) {
-      throw new TimbalaError('READ_SCATTERED', 'parts of pairs or histograms may be on other nodes; take a census');
-    }
-    return withRollups(stored, request, control);
+    const [first] = stored;
+    if (!first) return stored;
+    const hasHistograms = isCompanion(first.labels);
+    if (stored.some(({ labels }) => isCompanion(labels) !== hasHistograms || this.#replica?.areOn(labels)))
+      throw scattered();
+    this.#name(this.#variantOf(first));
+    return withRollups(uniteKinds(stored), request, control);
   }
 
   /** The series whose lead is here, with the labels that queries see. */
@@ -56,7 +66,7 @@ export class ShareSeries {
     const led: SelectedSeries[] = [];
     for (const series of await this.#select(request, control)) {
       const lead = (listed.size > 0 ? listed.get(this.#idOf(series)) : undefined) ?? leads.usual;
-      if (lead === 'none') this.#leadless.set(this.#shown(series).key(), this.#shown(series));
+      if (lead === 'none') this.#name(this.#shown(series));
       else if (this.#hidden.every((name) => series.labels.get(name) === lead.get(name))) led.push(series);
       const paused = pause();
       if (paused) await paused;
@@ -69,9 +79,13 @@ export class ShareSeries {
     );
   }
 
-  /** The series without a lead that `led` has met. */
-  get leadless(): Labels[] {
-    return [...this.#leadless.values()];
+  /** As in NamingFragment, of all selections so far. */
+  get named(): Labels[] {
+    return [...this.#named.values()];
+  }
+
+  #name(labels: Labels): void {
+    this.#named.set(labels.key(), labels);
   }
 
   /** Holds for the range of the request, less `neighbourMs` on both sides. */
@@ -82,8 +96,7 @@ export class ShareSeries {
     for (const series of await this.#select(request, control)) {
       control.check();
       const coverage = reader.read(series);
-      const variant = series.labels.filter((name) => this.#hidden.includes(name));
-      if (coverage) census.add(variant, coverage, this.#idOf(series));
+      if (coverage) census.add(this.#variantOf(series), coverage, this.#idOf(series));
       const paused = pause();
       if (paused) await paused;
     }
@@ -94,6 +107,10 @@ export class ShareSeries {
     return (await this.#share.select([samplesOf(request)], control))[0]?.series ?? [];
   }
 
+  #variantOf({ labels }: SelectedSeries): Labels {
+    return labels.filter((name) => this.#hidden.includes(name));
+  }
+
   #shown({ labels }: SelectedSeries): Labels {
     return labels.without(...this.#hidden);
   }
@@ -102,6 +119,10 @@ export class ShareSeries {
     const { buffer, byteOffset } = this.#share.fingerprint(this.#shown(series));
     return new DataView(buffer, byteOffset).getBigUint64(0, true);
   }
+}
+
+function scattered(): TimbalaError {
+  return new TimbalaError('READ_SCATTERED', 'parts of pairs or histograms may be on other nodes; take a census');
 }
 
 function relabelled(series: SelectedSeries, labels: Labels): SelectedSeries {

@@ -41,10 +41,10 @@ interface RequestedPairs {
 export class PairedQueryable implements Queryable {
   readonly #inner: Queryable;
   readonly #replica: ReplicaLabels;
-  readonly #known: Hints<true>;
+  readonly #known: Pick<Hints<true>, 'get' | 'set'>;
 
   /** `inner` must have one series for each server, with all its kinds: a stale marker ends histograms too. */
-  constructor(inner: Queryable, replica: ReplicaLabels, known: Hints<true>) {
+  constructor(inner: Queryable, replica: ReplicaLabels, known: Pick<Hints<true>, 'get' | 'set'>) {
     this.#inner = inner;
     this.#replica = replica;
     this.#known = known;

@@ -5,6 +5,16 @@ import { childrenOf, type InstantSelectorNode, type PlanNode, planType, type Ran
 
 export type SelectorNode = InstantSelectorNode | RangeSelectorNode;
 
+/** Further functions of one sample. Quantiles and fractions are not: they join the series of a classic histogram. */
+const ofSamples: ReadonlySet<string> = new Set([
+  'timestamp',
+  'histogram_avg',
+  'histogram_count',
+  'histogram_stddev',
+  'histogram_stdvar',
+  'histogram_sum',
+]);
+
 /** The selector, if each output series is made of one of its series. Otherwise undefined. */
 export function selectorBelow(node: PlanNode): SelectorNode | undefined {
   switch (node.kind) {
@@ -22,7 +32,7 @@ export function selectorBelow(node: PlanNode): SelectorNode | undefined {
     }
     case 'call': {
       const isPlain =
-        rangeFunctions.has(node.function) || floatFunctions.has(node.function) || node.function === 'timestamp';
+        rangeFunctions.has(node.function) || floatFunctions.has(node.function) || ofSamples.has(node.function);
       const [series, ...others] = node.arguments.filter((argument) => planType(argument) !== 'scalar');
       if (!isPlain || !series || others.length > 0) return undefined;
       const scalars = node.arguments.filter((argument) => argument !== series);

@@ -4,8 +4,15 @@ import { test } from 'node:test';
 import { TimbalaError } from '../../../src/base/index.ts';
 import { Labels } from '../../../src/model/index.ts';
 import { decodeCensus, encodeCensus } from '../../../src/promql/fragments/census.ts';
-import { decodeLedFragment, encodeLedFragment } from '../../../src/promql/fragments/fragment-frame.ts';
+import {
+  decodeFragment,
+  decodeNamingFragment,
+  encodeFragment,
+  type Fragment,
+  encodeNamingFragment,
+} from '../../../src/promql/fragments/fragment-frame.ts';
 import { decodeFragmentRequest, encodeFragmentRequest } from '../../../src/promql/fragments/fragment-request.ts';
+import { LimitedQueryControl } from '../../../src/promql/index.ts';
 
 const serverA = { labels: Labels.of({ r: 'a' }), hex: '04 0172 0161' };
 const request = {
@@ -47,9 +54,10 @@ function holds<T>(
 for (const [task, hex] of [
   ['summary', '00'],
   ['list', '01'],
+  ['alike', '03'],
 ] as const) {
   holds(
-    `a request for a ${task}`,
+    `a request with the task ${task}`,
     `${requestHex} ${hex}`,
     { ...request, task },
     encodeFragmentRequest,
@@ -93,7 +101,46 @@ holds(
 holds(
   'an answer to leads',
   '01 04 0169 0131 01 00 01 00 00 00 00 00',
-  { leadless: [Labels.of({ i: '1' })], frame: Uint8Array.of(1, 0, 1, 0, 0, 0, 0, 0) },
-  encodeLedFragment,
-  decodeLedFragment,
+  { named: [Labels.of({ i: '1' })], frame: Uint8Array.of(1, 0, 1, 0, 0, 0, 0, 0) },
+  encodeNamingFragment,
+  decodeNamingFragment,
+);
+
+const [zero, two, half] = ['0000000000000000', '0000000000000040', '000000000000e03f'];
+holds<Fragment>(
+  'a fragment with histograms',
+  `02 00 03 09 02 00 00 00
+   01 05 06 ${half} 00 02 01 04 01 00
+   00 04 0169 0131 00 03 01 05
+   00 ${two} 02 03 ac02 01 ${half} ${two} 00 ${zero} 02 01 00 02 00 a902 00 ${two}`,
+  {
+    firstStep: 0,
+    stepsCount: 3,
+    samplesLoadedCount: 9,
+    seriesLoadedCount: 2,
+    namesTaken: '',
+    annotations: [],
+    series: [],
+    histograms: [
+      {
+        layout: { hints: 5, schema: 3, zeroThreshold: 0.5, customBounds: [], positive: [-1, 2], negative: [0] },
+        series: {
+          labels: Labels.of({}),
+          first: Labels.of({ i: '1' }),
+          presence: Uint8Array.of(1, 0, 1),
+          columns: [
+            [2, 2],
+            [3, 300],
+            [0.5, 2],
+            [0, 0],
+            [1, 0],
+            [0, 297],
+            [2, 2],
+          ].map(([first = 0, last = 0]) => Float64Array.of(first, 0, last)),
+        },
+      },
+    ],
+  },
+  encodeFragment,
+  (bytes) => decodeFragment(bytes, { firstStep: 0, stepsCount: 3, columnsCount: 2 }, new LimitedQueryControl()),
 );

@@ -1,0 +1,75 @@
+// Which requests the coordinator sends. test/long-range/aggregations.test.ts tests the results.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { hourMs, minuteMs, TimbalaError } from '../../base/index.ts';
+import { companionOf, Labels } from '../../model/index.ts';
+import { PromqlEngine } from '../engine.ts';
+import { KnownSelectors } from '../known-selectors.ts';
+import { MemoryQueryable } from '../memory-queryable.ts';
+import { ReplicaLabels } from '../pairs/replica-labels.ts';
+import { LimitedQueryControl } from '../query-control.ts';
+import type { Queryable } from '../queryable.ts';
+import { seriesView } from '../series-view.ts';
+import { evaluateFragment } from './evaluate-fragment.ts';
+import { decodeFragmentRequest } from './fragment-request.ts';
+import { shareOf } from './test-share.ts';
+
+const control = new LimitedQueryControl();
+const timesMs = Float64Array.from({ length: 120 }, (_, i) => i * minuteMs);
+const m = (labels: Readonly<Record<string, string>>): Labels => Labels.of({ __name__: 'm', ...labels });
+
+function stored(series: readonly Labels[]): MemoryQueryable {
+  const queryable = new MemoryQueryable();
+  for (const labels of series) queryable.append(labels, timesMs, timesMs);
+  return queryable;
+}
+
+/** What two equal queries ask of nodes that have one of these series each. */
+async function requestsFor(series: readonly Labels[], isUpgraded = true): Promise<string[]> {
+  const asked: string[] = [];
+  const cluster = Object.assign(new MemoryQueryable(), {
+    select: (requests) => {
+      asked.push('samples');
+      return stored(series).select(requests, control);
+    },
+    fragments: async ({ encoded, reach: { startMs, beforeMs, afterMs }, format }) => {
+      if (format !== undefined && !isUpgraded) throw new TimbalaError('READ_FORMAT_UNKNOWN', format);
+      const { task = 'plain' } = decodeFragmentRequest(encoded);
+      asked.push(typeof task === 'string' ? task : 'leads');
+      const range = { fromMs: startMs - beforeMs, toMs: startMs + afterMs };
+      const frames = series.map((labels) => evaluateFragment(encoded, range, shareOf(stored([labels])), control));
+      return { ...range, frames: await Promise.all(frames) };
+    },
+  } satisfies Partial<Queryable>);
+  const view = seriesView(cluster, { replicaLabels: new ReplicaLabels() }, new KnownSelectors());
+  const ask = async (): Promise<string> => {
+    await new PromqlEngine().instantQuery({ text: 'count(m)', timeMs: hourMs }, view, control);
+    return asked.splice(0).join(', ');
+  };
+  return [await ask(), await ask()];
+}
+
+const pair = [m({ __replica__: 'a' }), m({ __replica__: 'b' })];
+
+test('plain series need one request, and so do histograms', async () => {
+  const series = [m({ i: '1' }), m({ i: '2' })];
+  assert.deepEqual(await requestsFor(series), ['alike', 'alike']);
+  assert.deepEqual(await requestsFor(series.map((labels) => companionOf(labels))), ['alike', 'alike']);
+});
+
+test('the next query begins with the census that was needed', async () => {
+  assert.deepEqual(await requestsFor(pair), ['alike, summary, leads', 'summary, leads']);
+  const uneven = [...pair, m({ __replica__: 'b', i: '1' })];
+  assert.deepEqual(await requestsFor(uneven), ['alike, summary, list, leads', 'list, leads']);
+});
+
+test('floats on one node and histograms on another need a census, and the series that has both is selected once', async () => {
+  const series = [m({ i: '1' }), companionOf(m({ i: '1' })), m({ i: '2' })];
+  assert.deepEqual(await requestsFor(series), ['alike, summary, list, leads, samples', 'list, leads, samples']);
+});
+
+test('beside a member of an earlier version, only plain floats are aggregated', async () => {
+  assert.deepEqual(await requestsFor([m({})], false), ['plain', 'plain']);
+  assert.deepEqual(await requestsFor([companionOf(m({}))], false), ['plain, samples', 'plain, samples']);
+  assert.deepEqual(await requestsFor(pair, false), ['plain, samples, samples', 'plain, samples']);
+});

@@ -1,0 +1,207 @@
+// `sum` and `avg` of native histograms over several nodes. Each node adds up its own, and the coordinator adds up these sums in the same
+// way. The result equals that of one node, except for the last digits. Wherever Prometheus's result or its annotations depend on the order
+// of the series, PARTIAL_INEXACT is thrown, and the engine reads the samples instead.
+import { TimbalaError } from '../../base/index.ts';
+import type { Buckets, Labels } from '../../model/index.ts';
+import { beyond } from '../histograms/add.ts';
+import { areSameBounds, hasCustomBounds, type ResetHint } from '../histograms/float-histogram.ts';
+import {
+  divide,
+  type FloatHistogram,
+  histogramBytes,
+  HistogramTotal,
+  withoutEmptyBuckets,
+} from '../histograms/index.ts';
+import { type Grouping, groupSeries } from '../operators/grouping.ts';
+import type { SourcedSeries, VectorOperator } from '../operators/operator.ts';
+import type { QueryControl } from '../queryable.ts';
+import { columnsCount, firstOf, mergePartials, type PartialSeries, PartialsOperator } from './partials.ts';
+import type { PushableAggregation } from './pushable.ts';
+
+/** The sum of some histograms of one group at one step. */
+export interface HistogramPartial {
+  readonly histogram: FloatHistogram;
+  readonly termsCount: number;
+  /** The hints of the terms: bit i stands for `resetHints[i]`. The hint of a sum no longer shows if they were in conflict. */
+  readonly hints: number;
+}
+
+export const resetHints: readonly ResetHint[] = ['unknown', 'reset', 'not-reset', 'gauge'];
+const bitOf = (hint: ResetHint): number => 1 << resetHints.indexOf(hint);
+const conflictingHints = bitOf('reset') | bitOf('not-reset');
+
+interface Named {
+  readonly labels: Labels;
+  /** As in PartialSeries. */
+  readonly first: Labels;
+}
+
+export interface HistogramGroup extends Named {
+  /** By step of the fragment. */
+  readonly partials: readonly (HistogramPartial | undefined)[];
+}
+
+class StepSum {
+  readonly #first: FloatHistogram;
+  readonly #total: HistogramTotal;
+  #termsCount: number;
+  #hints: number;
+
+  constructor({ histogram, termsCount, hints }: HistogramPartial) {
+    demandOrdinary(histogram);
+    this.#first = histogram;
+    this.#total = new HistogramTotal(histogram, false);
+    this.#termsCount = termsCount;
+    this.#hints = hints;
+  }
+
+  add({ histogram, termsCount, hints }: HistogramPartial): void {
+    demandOrdinary(histogram);
+    if (!haveSameLimits(this.#first, histogram))
+      throw inexact('histograms differ in their zero buckets or custom bounds');
+    this.#termsCount += termsCount;
+    this.#hints |= hints;
+    if ((this.#hints & conflictingHints) === conflictingHints) throw inexact('only some histograms follow a reset');
+    this.#total.add(histogram);
+  }
+
+  read(): HistogramPartial {
+    const histogram = this.#total.read();
+    demandOrdinary(histogram);
+    return { histogram, termsCount: this.#termsCount, hints: this.#hints };
+  }
+}
+
+/** Resolutions may differ: the sum has the lowest one in any order. */
+function haveSameLimits(a: FloatHistogram, b: FloatHistogram): boolean {
+  return (
+    hasCustomBounds(a) === hasCustomBounds(b) &&
+    a.zeroThreshold === b.zeroThreshold &&
+    areSameBounds(a.customBounds, b.customBounds)
+  );
+}
+
+/** Rounding decides if counts of both signs leave an empty bucket. And only the first term keeps buckets that lie in the zero bucket. */
+function demandOrdinary(histogram: FloatHistogram): void {
+  const { schema, zeroThreshold, count, sum, zeroCount, positive, negative } = histogram;
+  const isOrdinary = (side: Buckets): boolean =>
+    side.counts.every(isCount) && (hasCustomBounds(histogram) || beyond(side, schema, zeroThreshold) === side);
+  if (
+    isCount(count) &&
+    isCount(zeroCount) &&
+    Math.abs(sum) !== Infinity &&
+    isOrdinary(positive) &&
+    isOrdinary(negative)
+  )
+    return;
+  throw inexact('a histogram has negative or infinite counts, or buckets in its zero bucket');
+}
+
+const isCount = (count: number): boolean => count >= 0 && count < Infinity;
+
+const inexact = (reason: string): TimbalaError => new TimbalaError('PARTIAL_INEXACT', reason);
+
+/** The sums of all groups at all steps of a fragment. */
+export class HistogramSums {
+  readonly #stepsCount: number;
+  readonly #control: QueryControl;
+  readonly #byKey = new Map<string, Named & { readonly sums: (StepSum | undefined)[] }>();
+
+  constructor(stepsCount: number, control: QueryControl) {
+    this.#stepsCount = stepsCount;
+    this.#control = control;
+  }
+
+  /** `group` has the steps from `firstStep` on. */
+  add(group: HistogramGroup, firstStep = 0): void {
+    const { labels, partials } = group;
+    const held = this.#byKey.get(labels.key());
+    if (!held) this.#control.addBytes(8 * this.#stepsCount);
+    const sums = held?.sums ?? Array<StepSum | undefined>(this.#stepsCount).fill(undefined);
+    this.#byKey.set(labels.key(), { labels, first: firstOf(held ?? group, group), sums });
+    for (const [step, partial] of partials.entries()) {
+      if (!partial) continue;
+      const sum = sums[firstStep + step];
+      if (sum) {
+        sum.add(partial);
+        continue;
+      }
+      // The first term, the total, and its rounding errors.
+      this.#control.addBytes(3 * histogramBytes(partial.histogram));
+      sums[firstStep + step] = new StepSum(partial);
+    }
+  }
+
+  groups(): HistogramGroup[] {
+    return Array.from(this.#byKey.values(), ({ labels, first, sums }) => ({
+      labels,
+      first,
+      partials: sums.map((sum) => sum?.read()),
+    }));
+  }
+
+  /**
+   * The input of an aggregation over the steps from `firstStep` on. Reading a series moves its histograms into these sums, so each must be
+   * read once.
+   */
+  takeFrom(
+    input: VectorOperator<SourcedSeries>,
+    { operator, grouping, without }: PushableAggregation,
+    firstStep: number,
+  ): VectorOperator<SourcedSeries> {
+    // These count or ignore histograms, so their states are floats.
+    if (['count', 'group', 'min', 'max'].includes(operator)) return input;
+    let grouped: Grouping | undefined;
+    return {
+      series: input.series,
+      hasEffects: input.hasEffects,
+      read: (index, row) => {
+        input.read(index, row);
+        if (!row.histograms) return;
+        if (operator !== 'sum' && operator !== 'avg') throw inexact(`k decides if ${operator} tells of histograms`);
+        grouped ??= groupSeries(input.series, grouping, without);
+        const labels = grouped.groups[grouped.groupOf[index] as number] as Labels;
+        const partials = row.histograms.map(
+          (histogram) => histogram && { histogram, termsCount: 1, hints: bitOf(histogram.hint) },
+        );
+        this.add({ labels, first: (input.series[index] as SourcedSeries).first, partials }, firstStep);
+        row.histograms = undefined;
+      },
+    };
+  }
+}
+
+/** The result of `sum` or `avg`. `floats`: the states of each fragment, which this changes. */
+export function withHistograms(
+  operator: 'sum' | 'avg',
+  floats: readonly (readonly PartialSeries[])[],
+  groups: readonly HistogramGroup[],
+): VectorOperator<SourcedSeries> {
+  // A state without values gives each group its place among those of floats.
+  const empty = groups.map(({ labels, first, partials: { length } }) => ({
+    labels,
+    first,
+    presence: new Uint8Array(length),
+    columns: Array.from({ length: columnsCount(operator) }, () => new Float64Array(length)),
+  }));
+  const states = mergePartials(operator, [...floats, empty]);
+  const partialsOf = new Map(groups.map(({ labels, partials }) => [labels.key(), partials]));
+  const results = states.map(({ labels, presence }) =>
+    partialsOf.get(labels.key())?.map((partial, step) => {
+      if (!partial) return undefined;
+      if (presence[step] === 1) throw inexact('a group has floats and histograms at one step');
+      return operator === 'avg'
+        ? withoutEmptyBuckets(divide(partial.histogram, partial.termsCount))
+        : partial.histogram;
+    }),
+  );
+  const ofFloats = new PartialsOperator(operator, states);
+  return {
+    series: ofFloats.series,
+    hasEffects: false,
+    read: (index, row) => {
+      ofFloats.read(index, row);
+      row.histograms = results[index];
+    },
+  };
+}
