@@ -70,6 +70,7 @@ function readCommand(): { command: Command; config: NodeConfig | undefined } {
 
 /** Memory limit of the node. */
 const memoryOf = (config: NodeConfig): number => config.memoryBytes ?? memoryBytes();
+const processorsOf = (config: NodeConfig): number => config.processorsCount ?? processorsCount();
 
 async function start(config: NodeConfig, log: PinoLog, workers: ThreadWorkers): Promise<StartedNode> {
   const { gossipKeyFile, peerTls } = config.cluster ?? {};
@@ -83,7 +84,7 @@ async function start(config: NodeConfig, log: PinoLog, workers: ThreadWorkers): 
     runtimeVersion: process.version,
     hostName: hostName(),
     workingDirectory: process.cwd(),
-    processorsCount: processorsCount(),
+    processorsCount: processorsOf(config),
     memoryBytes: memoryOf(config),
     interfaceFiles: readFolder(interfaceDirectory),
   };
@@ -118,7 +119,7 @@ async function serve(config: NodeConfig, doubtfulVariables: readonly string[]): 
   for (const variable of doubtfulVariables) log.warn('variable-unknown', { variable });
   const workers = new ThreadWorkers(
     workerEntry,
-    planMemory(memoryOf(config), processorsCount(), config.cluster !== undefined).heaps,
+    planMemory(memoryOf(config), processorsOf(config), config.cluster !== undefined).heaps,
   );
   // Node would stop threads in the middle of their work, which can abort the process (node/workers.ts).
   const exit = async (status: number): Promise<void> => {

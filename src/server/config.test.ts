@@ -28,6 +28,7 @@ test('defaults: port 9080 on every interface, ten years, advertised under the ho
     evaluationIntervalMs: 60_000,
     replicaLabels: [],
     memoryBytes: undefined,
+    processorsCount: undefined,
     cluster: undefined,
     given: {},
   });
@@ -141,6 +142,14 @@ test('addresses keep IPv6 hosts apart from their port', () => {
 
 test('environment variables are named like the options', () => {
   assert.equal(environmentName('http-bind-addr'), 'TIMBALA_HTTP_BIND_ADDR');
+});
+
+test('the number of processors is a whole number', () => {
+  const countOf = (processors: string) => parseConfig({ processors }, 'box').processorsCount;
+  assert.deepEqual(['', '1', ' 32'].map(countOf), [undefined, 1, 32]);
+  for (const wrong of ['0', '1.5', '500m', '-1', '1025']) {
+    assert.throws(() => countOf(wrong), /OPTION_INVALID: --processors ".*": expected a whole number from 1 to 1024/);
+  }
 });
 
 test('the memory limit is a size, and must be enough for a node', () => {

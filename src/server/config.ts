@@ -52,6 +52,8 @@ export interface NodeConfig {
   readonly replicaLabels: readonly string[];
   /** Undefined: the memory limit of the container, or the memory of the machine. */
   readonly memoryBytes: number | undefined;
+  /** Undefined: as many as the process may use. */
+  readonly processorsCount: number | undefined;
   /** Undefined: a single node, which opens no ports for other nodes. */
   readonly cluster: ClusterConfig | undefined;
   /** The options that were set, with their original texts, for /api/v1/status/flags. */
@@ -109,6 +111,7 @@ export function parseConfig(
     evaluationIntervalMs: parse('evaluation-interval'),
     replicaLabels: parse('replica-labels'),
     memoryBytes: parse('memory'),
+    processorsCount: parse('processors'),
     cluster: isClustered
       ? {
           gossipBind,

@@ -94,6 +94,15 @@ function parseMemory(text: string, context: z.RefinementCtx): number | undefined
   return z.NEVER;
 }
 
+const processorsCountMax = 1024;
+
+function parseProcessors(text: string, context: z.RefinementCtx): number | undefined {
+  if (text === '') return undefined;
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= processorsCountMax) return Number(text);
+  context.addIssue(`expected a whole number from 1 to ${processorsCountMax}`);
+  return z.NEVER;
+}
+
 const retentionExpected = 'expected a time such as 10y, a size such as 500GB, or both as 10y,500GB';
 const monthsExpected =
   'M can mean months, minutes or megabytes; write days such as 180d, minutes such as 180m, or 2048MB';
@@ -430,6 +439,13 @@ export const options = {
     placeholder: 'SIZE',
     defaultText: '',
     help: 'memory that the node may use, such as 4GiB; by default the limit of its container, or the memory of the machine',
+  },
+  processors: {
+    group: 'process',
+    schema: word.transform(parseProcessors),
+    placeholder: 'NUMBER',
+    defaultText: '',
+    help: 'processors for which the node plans its threads; by default the limit of its container, or those of the machine',
   },
   retention: {
     group: 'usual',
