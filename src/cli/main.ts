@@ -6,6 +6,7 @@ import { errorMessage, gib, secondMs } from '../base/index.ts';
 import { SocketHttp } from '../node/http/index.ts';
 import {
   collectBuffersWithHeap,
+  collectStartGarbage,
   FetchClient,
   hostName,
   keepProcessAlive,
@@ -146,6 +147,7 @@ async function serve(config: NodeConfig, doubtfulVariables: readonly string[]): 
     log.error('node-failed', { error });
     void exit(1);
   };
+  collectStartGarbage();
   onUncaughtError(endFailed);
   node.failed.catch(endFailed);
   if (config.cluster?.gossipKeyFile !== undefined) {

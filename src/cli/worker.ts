@@ -2,6 +2,7 @@
 // with the error, and the thread that started it reacts to that.
 import { flushCompileCache } from 'node:module';
 import {
+  collectStartGarbage,
   lowerThreadPriority,
   NodeAesGcm,
   NodeDisk,
@@ -32,3 +33,4 @@ const fail = (error: unknown): void => {
 await startRole(role, { start, channel, channels, ports, fail, isInterrupted });
 // Written now, because the thread may have no time for it when it ends.
 flushCompileCache();
+collectStartGarbage();

@@ -27,4 +27,5 @@ export { readGossipKeys, readStreamSecurity, readText } from './secrets.ts';
 export { ThreadWorkers, type WorkerStart, workerStart } from './workers.ts';
 export { memoryBytes } from './memory-limit.ts';
 export { openObjectStore } from './objects.ts';
+export { collectStartGarbage } from './start-garbage.ts';
 export { scratchDisk } from './scratch.ts';
