@@ -1,5 +1,5 @@
 // Fixed limits of a node. They suit every installation, so they are not options.
-import { gib, kib, mib, minuteMs, secondMs } from '../base/index.ts';
+import { gib, hourMs, kib, mib, minuteMs, secondMs } from '../base/index.ts';
 
 /** Longest duration of a query, with the time in the queue. Same as Prometheus's default of query.timeout. */
 export const queryTimeoutMs = 2 * minuteMs;
@@ -33,6 +33,9 @@ export const clusterQuietMs = 5 * secondMs;
 export const clusterRetryLogMs = 30 * secondMs;
 /** How long a decommissioned node may take to announce its leave by gossip when it stops. */
 export const gossipLeaveMs = 2 * secondMs;
+
+/** A thread without work ends after this time. Not earlier, because its compiled code ends with it. */
+export const threadIdleMsMax = hourMs;
 
 export const selfScrapeIntervalMs = 15 * secondMs;
 /** How long connections may take to finish after SIGTERM: half of Kubernetes's default grace period. */

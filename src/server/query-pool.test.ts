@@ -1,7 +1,7 @@
 // The pool with scripted workers: queries that are many, slow or cancelled, and workers that die.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gib, type Handlers, RpcPeer } from '../base/index.ts';
+import { dayMs, gib, type Handlers, minuteMs, RpcPeer } from '../base/index.ts';
 import { SimClock } from '../../sim/clock.ts';
 import {
   type Channel,
@@ -235,6 +235,28 @@ test('if the first worker is busy, a second one starts and gets the next query',
   );
   for (const worker of workers.all) for (const { answer } of worker.calls) answer({});
   await Promise.all(answers);
+});
+
+test('a further worker ends after an hour without a query, and the first one stays', async () => {
+  const { pool, workers, log, clock } = newPool();
+  const endedIndexes: number[] = [];
+  const askTwo = async (): Promise<void> => {
+    for (const _ of [1, 2]) void pool.answer(request(), 'query');
+    await settle();
+    for (const worker of workers.all) for (const { answer } of worker.calls) answer({});
+    await settle();
+  };
+  await askTwo();
+  for (const [index, { handle }] of workers.all.entries()) void handle.ended.then(() => endedIndexes.push(index));
+  await clock.advance(40 * minuteMs);
+  await askTwo();
+  await clock.advance(59 * minuteMs);
+  assert.equal(endedIndexes.length, 0);
+  await clock.advance(dayMs);
+  assert.deepEqual(endedIndexes, [1]);
+  assert.deepEqual([pool.respawnsCount, log.lines], [0, []]);
+  await askTwo();
+  assert.equal(workers.all.length, 3);
 });
 
 test('a worker that still waits for the compactor gets no calls while another one is open', async () => {

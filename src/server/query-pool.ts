@@ -1,12 +1,13 @@
 // The main thread's client of the query workers. It limits the number of active queries and queues the others. A client
 // that disconnects cancels its query. If a worker dies, only its own queries fail, and a new worker replaces it.
+// Further workers start when queries need them, and end after an hour without one. The oldest stays.
 import { type ApiCall, ApiError, errorAnswer, readParameterTexts, toApiError } from '../api/index.ts';
 import { errorMessage, RpcPeer, secondMs, type Span, type Transferred } from '../base/index.ts';
 import { type ClusterReads, ReadService } from '../distributed/index.ts';
 import type { Clock, HttpAnswer, HttpRequest, Log, Timer, WorkerHandle, Workers } from '../ports/index.ts';
 import { chooseEncoding } from './answer-encoder.ts';
 import type { CompactorHandlers, IngesterHandlers } from './ingester-protocol.ts';
-import { queryStuckMs, queryTimeoutMs } from './limits.ts';
+import { queryStuckMs, queryTimeoutMs, threadIdleMsMax } from './limits.ts';
 import { QueryGate } from './query-gate.ts';
 import { QueryProgress } from './query-progress.ts';
 import type {
@@ -33,6 +34,8 @@ interface QueryWorker {
   activeCount: number;
   /** Answers that clients are still reading. */
   answersCount: number;
+  /** When it last finished a call, by the monotonic clock. */
+  usedMs: number;
   /** The reason why the worker ended. */
   death: unknown;
 }
@@ -114,6 +117,7 @@ export class QueryPool {
       isOpen: false,
       activeCount: 0,
       answersCount: 0,
+      usedMs: this.#options.clock.monotonicMs(),
       death: undefined,
     };
     this.#workers.add(worker);
@@ -122,12 +126,23 @@ export class QueryPool {
     };
     peer.call('opened', undefined).then(open, () => undefined); // if the worker dies first, its end is handled below
     void handle.ended.then((reason) => this.#bury(worker, reason));
+    if (this.#workers.size > 1) this.#endWhenIdle(worker);
+  }
+
+  #endWhenIdle(worker: QueryWorker): void {
+    const { clock } = this.#options;
+    const [oldest] = this.#workers;
+    if (worker === oldest || !this.#workers.has(worker)) return;
+    const idleMs = worker.activeCount + worker.answersCount > 0 ? 0 : clock.monotonicMs() - worker.usedMs;
+    if (idleMs < threadIdleMsMax) return void clock.setTimer(threadIdleMsMax - idleMs, () => this.#endWhenIdle(worker));
+    this.#workers.delete(worker);
+    void worker.handle.terminate();
   }
 
   #bury(worker: QueryWorker, reason: unknown): void {
     const { log, clock, ingester, compactor } = this.#options;
     worker.death ??= reason;
-    this.#workers.delete(worker);
+    const wasIdle = !this.#workers.delete(worker);
     worker.endReads();
     worker.peer.close(
       worker.death === undefined
@@ -135,10 +150,11 @@ export class QueryPool {
         : `the query worker has ended: ${errorMessage(worker.death)}`,
     );
     if (this.#isClosed) return;
-    const queriesLostCount = worker.activeCount + worker.answersCount;
-    log.error('query-worker-died', { workerId: worker.id, queriesLostCount, error: reason });
     ingester.notify('disconnectReader', { readerId: worker.id });
     compactor.notify('disconnectReader', { readerId: worker.id });
+    if (wasIdle) return;
+    const queriesLostCount = worker.activeCount + worker.answersCount;
+    log.error('query-worker-died', { workerId: worker.id, queriesLostCount, error: reason });
     this.respawnsCount++;
     clock.setTimer(respawnDelayMs, () => {
       if (!this.#isClosed && this.#workers.size === 0) this.#spawn();
@@ -218,6 +234,7 @@ export class QueryPool {
       throw worker.death === undefined ? error : deathError(worker.death);
     } finally {
       worker.activeCount--;
+      worker.usedMs = this.#options.clock.monotonicMs();
       stuck.cancel();
       this.#reads?.trace(call.id, undefined);
       evaluation?.end();
@@ -246,6 +263,7 @@ export class QueryPool {
       return undefined;
     } finally {
       helper.activeCount--;
+      helper.usedMs = this.#options.clock.monotonicMs();
       stuck.cancel();
     }
   }
