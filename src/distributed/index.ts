@@ -5,6 +5,7 @@ export {
   connectReplicaCompactor,
   connectReplicaIngester,
   connectReplicaReader,
+  type ReaderMethods,
   serveReplicaCompactor,
   serveReplicaIngester,
   serveReplicaReader,
@@ -13,4 +14,4 @@ export { IngesterGate } from './store/ingester-gate.ts';
 export { connectPieceFiles, type PieceMethods, servePieceFiles } from './store/piece-channels.ts';
 export type { ReplicaPieceFiles } from './store/replica-pieces.ts';
 export { ingesterForReplica, watchLosses } from './store/replica-ingester.ts';
-export { ReplicaStore } from './store/replica-store.ts';
+export { type ReplicaReader, ReplicaStore } from './store/replica-store.ts';

@@ -63,3 +63,26 @@ test('only the receiver can use a transferred buffer', async () => {
   assert.deepEqual([...message], [1, 2, 3]);
   await worker.terminate();
 });
+
+test('a channel that gathers sends the messages of a tick as one, in order and with their buffers', async (context) => {
+  const [sender, receiver] = new ThreadWorkers(new URL(import.meta.url)).createChannel();
+  context.after(() => receiver.close());
+  const posts = context.mock.method(MessagePort.prototype, 'postMessage');
+  const received: unknown[] = [];
+  const receive = (count: number): Promise<void> =>
+    new Promise((resolve) => receiver.onMessage((message) => received.push(message) === count && resolve()));
+
+  const bytes = Uint8Array.of(1, 2);
+  sender.gather?.();
+  sender.post('first');
+  await Promise.resolve();
+  sender.post(bytes, [bytes.buffer]);
+  await receive(2);
+  assert.equal(posts.mock.callCount(), 1);
+  assert.equal(bytes.length, 0);
+
+  sender.post('last');
+  sender.close();
+  await receive(3);
+  assert.deepEqual(received, ['first', Uint8Array.of(1, 2), 'last']);
+});

@@ -11,12 +11,31 @@ import type { Channel, WorkerHandle, Workers } from '../ports/index.ts';
 class PortChannel implements Channel {
   readonly port: MessagePort;
   #handler: ((message: unknown) => void) | undefined;
+  /** What this tick has posted. Undefined if messages are sent at once. */
+  #gathered: { readonly messages: unknown[]; readonly transfer: (ArrayBuffer | Channel)[] } | undefined;
 
   constructor(port: MessagePort) {
     this.port = port;
   }
 
   post(message: unknown, transfer: readonly (ArrayBuffer | Channel)[] = []): void {
+    if (!this.#gathered) return this.#send(message, transfer);
+    this.#gathered.transfer.push(...transfer);
+    // Runs after all sockets and channels that are readable now.
+    if (this.#gathered.messages.push(message) === 1) setImmediate(() => this.#sendGathered());
+  }
+
+  gather(): void {
+    this.#gathered ??= { messages: [], transfer: [] };
+  }
+
+  #sendGathered(): void {
+    if (!this.#gathered?.messages.length) return;
+    const { messages, transfer } = this.#gathered;
+    this.#send({ gathered: messages.splice(0) }, transfer.splice(0));
+  }
+
+  #send(message: unknown, transfer: readonly (ArrayBuffer | Channel)[]): void {
     if (transfer.length === 0) {
       this.port.postMessage(message);
       return;
@@ -30,10 +49,16 @@ class PortChannel implements Channel {
     const isFirst = this.#handler === undefined;
     this.#handler = handler;
     // The first listener starts the port, which has kept all earlier messages.
-    if (isFirst) this.port.on('message', (message: unknown) => this.#handler?.(receive(message)));
+    if (isFirst) this.port.on('message', (message: unknown) => this.#deliver(receive(message)));
+  }
+
+  #deliver(message: unknown): void {
+    if (!isPlain(message) || !('gathered' in message)) return this.#handler?.(message);
+    for (const each of message['gathered'] as unknown[]) this.#handler?.(each);
   }
 
   close(): void {
+    this.#sendGathered();
     this.port.close();
   }
 }

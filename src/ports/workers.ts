@@ -8,6 +8,11 @@ export interface Channel {
   post(message: unknown, transfer?: readonly (ArrayBuffer | Channel)[]): void;
   /** Replaces the handler. Messages that arrived before the first handler are delivered to it. */
   onMessage(handler: (message: unknown) => void): void;
+  /**
+   * From now on, this end sends all messages of one tick as one, in their order: between threads, a message costs tens of
+   * microseconds, however little it holds. The sender must then not change a message after `post`.
+   */
+  gather?(): void;
   close(): void;
 }
 

@@ -196,7 +196,7 @@ class Node implements StartedNode {
     this.#queue = config.cluster
       ? new ClusterWriteQueue(clock, () => this.#joinedMember())
       : new IngesterClient(this.#ingester.peer, clock);
-    this.#otlp = new OtlpWorker(workers, {
+    this.#otlp = new OtlpWorker(workers, clock, {
       logLevel,
       requestBytesMax: memory.requestBytesMax,
       settings: config.otlp,

@@ -1,9 +1,10 @@
-// The main thread's client of the OTLP worker: the limit for the memory of translations, and the death of the worker.
+// The main thread's client of the OTLP worker: the limit for the memory of translations, and the end of the worker.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as tick } from 'node:timers/promises';
+import { SimClock } from '../../sim/clock.ts';
 import type { OtlpBody, TranslatedWrites } from '../api/index.ts';
-import { kib } from '../base/index.ts';
+import { hourMs, kib, minuteMs } from '../base/index.ts';
 import type { WorkerHandle, Workers } from '../ports/index.ts';
 import { usualOtlpSettings } from '../wire/index.ts';
 import { atMs, attributesOf, otlpJson } from '../wire/otlp/test-requests.ts';
@@ -13,6 +14,7 @@ import type { ThreadPorts } from './roles/index.ts';
 
 /** The role uses none of the ports. */
 const inline = new InlineWorkers({} as ThreadPorts);
+const clock = new SimClock(0);
 const started: WorkerHandle[] = [];
 const workers: Workers = {
   spawn(role, start) {
@@ -33,7 +35,11 @@ function bodyOf(sizeBytes: number): OtlpBody {
 }
 
 test('requests wait while earlier translations use too much memory', async () => {
-  const otlp = new OtlpWorker(workers, { logLevel: 'warn', requestBytesMax: 64 * kib, settings: usualOtlpSettings });
+  const otlp = new OtlpWorker(workers, clock, {
+    logLevel: 'warn',
+    requestBytesMax: 64 * kib,
+    settings: usualOtlpSettings,
+  });
   const writing: (() => void)[] = [];
   const write = ({ pointsCount }: TranslatedWrites): Promise<number> =>
     new Promise((resolve) => writing.push(() => resolve(pointsCount)));
@@ -53,7 +59,11 @@ test('requests wait while earlier translations use too much memory', async () =>
 });
 
 test('a request over the limit is refused, whether compressed or not', async () => {
-  const otlp = new OtlpWorker(workers, { logLevel: 'warn', requestBytesMax: 64 * kib, settings: usualOtlpSettings });
+  const otlp = new OtlpWorker(workers, clock, {
+    logLevel: 'warn',
+    requestBytesMax: 64 * kib,
+    settings: usualOtlpSettings,
+  });
   await assert.rejects(
     otlp.translate(bodyOf(65 * kib), async () => undefined),
     { code: 'WIRE_TOO_LARGE' },
@@ -62,7 +72,11 @@ test('a request over the limit is refused, whether compressed or not', async () 
 });
 
 test('if the worker dies, its request fails and the next request starts another worker', async () => {
-  const otlp = new OtlpWorker(workers, { logLevel: 'warn', requestBytesMax: 64 * kib, settings: usualOtlpSettings });
+  const otlp = new OtlpWorker(workers, clock, {
+    logLevel: 'warn',
+    requestBytesMax: 64 * kib,
+    settings: usualOtlpSettings,
+  });
   const countPoints = async ({ pointsCount }: TranslatedWrites): Promise<number> => pointsCount;
   started.length = 0;
   const lost = otlp.translate(bodyOf(1), countPoints);
@@ -71,5 +85,23 @@ test('if the worker dies, its request fails and the next request starts another 
   await assert.rejects(lost, { code: 'RPC_CLOSED' });
   assert.equal(await otlp.translate(bodyOf(1), countPoints), 1);
   assert.equal(started.length, 2);
+  await otlp.close();
+});
+
+test('the worker ends after an hour without a request', async () => {
+  const otlp = new OtlpWorker(workers, clock, {
+    logLevel: 'warn',
+    requestBytesMax: 64 * kib,
+    settings: usualOtlpSettings,
+  });
+  started.length = 0;
+  const startedCounts: number[] = [];
+  for (const pauseMs of [0, 59 * minuteMs, 59 * minuteMs, hourMs]) {
+    await clock.advance(pauseMs);
+    await otlp.translate(bodyOf(1), async () => undefined);
+    startedCounts.push(started.length);
+  }
+  assert.deepEqual(startedCounts, [1, 1, 1, 2]);
+  assert.equal(await started[0]?.ended, undefined);
   await otlp.close();
 });

@@ -2,7 +2,7 @@
 // their samples survive, and the answers of several nodes are merged.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { hourMs, kib, mib, SeededRandom } from '../../src/base/index.ts';
+import { hourMs, kib, mib, RpcPeer, SeededRandom } from '../../src/base/index.ts';
 import { allOf, type LocalStore } from '../../src/cluster/contracts.ts';
 import { Matcher, SampleBuffer, type SamplesPayload } from '../../src/model/index.ts';
 import {
@@ -88,7 +88,7 @@ async function openAcross(disk: SimDisk, seed = 1): Promise<Node> {
     clock,
     ingester: connectReplicaIngester(ingesterHere, () => store.marksForLogCut()),
     compactor: connectReplicaCompactor(compactorHere),
-    reader: connectReplicaReader(readerHere),
+    reader: connectReplicaReader(new RpcPeer(readerHere)),
     pieceFiles: connectPieceFiles(() => assert.fail('no pieces are sent')),
     isBusy: () => false,
   });

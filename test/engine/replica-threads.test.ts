@@ -58,7 +58,7 @@ async function open(dataDirectory: string): Promise<Node> {
   const actors = { ingester, compactor, replicaIngester, replicaCompactor, hasClientsWaiting };
   const opened = await openReplicaStore(actors, start, { workers, clock, log });
   const kill = async (): Promise<void> => {
-    await Promise.all([ingesterWorker, compactorWorker, opened.reader].map((worker) => worker.terminate()));
+    await Promise.all([ingesterWorker.terminate(), compactorWorker.terminate(), opened.close()]);
   };
   return { store: opened.store, ingester, kill };
 }
@@ -144,9 +144,9 @@ test('buffers from a peer go to the ingester and come back for another append, b
       bytes: message.subarray(5, 5 + bytes.length),
     };
     for (let times = 0; times < 3; times++) {
-      const appending = store.append(samples, 'written');
-      assert.equal(message.length, 0, 'it is not copied');
-      assert.equal((await appending).length, 1);
+      const sent = samples.bytes;
+      assert.equal((await store.append(samples, 'written')).length, 1);
+      assert.equal(sent.length, 0, 'it is not copied');
       assert.deepEqual(samples.bytes, bytes);
     }
     const damaged = { ...samples, samplesCount: samplesCount + 1 };

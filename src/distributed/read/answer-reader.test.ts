@@ -3,6 +3,7 @@ import { createInlineChannel } from '../../ports/index.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { RpcPeer } from '../../base/index.ts';
 import type { Reader } from '../../storage/index.ts';
 import { connectReplicaReader, serveReplicaReader } from '../store/channels.ts';
 import type { ReplicaReader } from '../store/replica-store.ts';
@@ -23,7 +24,7 @@ function readerOver(evaluate: FragmentEvaluator) {
   const answers = new AnswerReader(sessions as unknown as Reader, evaluate);
   const read: ReplicaReader['read'] = (...asked) => answers.read(...asked);
   serveReplicaReader(there, { read } as ReplicaReader);
-  return { reader: connectReplicaReader(here), opened };
+  return { reader: connectReplicaReader(new RpcPeer(here)), opened };
 }
 
 test('a cancelled fragment soon stops its evaluation', async () => {

@@ -79,7 +79,7 @@ interface OfPartitions {
   readonly endMs: number;
 }
 
-type ReaderMethods = {
+export type ReaderMethods = {
   readonly digests: (extent: Extent) => WindowDigest[][];
   readonly digestsOf: (argument: OfPartitions) => Digest[];
   readonly openScan: (extent: Extent) => { readonly scanId: number };
@@ -236,8 +236,7 @@ export function serveReplicaReader(channel: Channel, reader: ReplicaReader): voi
   void new RpcPeer(channel, handlers);
 }
 
-export function connectReplicaReader(channel: Channel): ReplicaReader {
-  const peer = new RpcPeer<ReaderMethods>(channel);
+export function connectReplicaReader(peer: RpcPeer<ReaderMethods>): ReplicaReader {
   return {
     digests: (extent) => peer.call('digests', extent),
     digestsOf: (partitions, startMs, endMs) => peer.call('digestsOf', { partitions, startMs, endMs }),

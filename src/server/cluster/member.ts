@@ -160,7 +160,7 @@ export class ClusterMember {
     this.active = this.joined.then(() => this.#activated.promise);
     this.active.catch(() => {});
     this.failed = Promise.race([
-      this.#watch('replica reader', opened.reader.ended),
+      this.#watch('replica reader', opened.replica.died),
       this.#watch('gossip', gossip.ended),
       this.joined.then(() => new Promise<never>(() => {})),
     ]);
@@ -271,6 +271,7 @@ export class ClusterMember {
     const peerAddress = peerAddressText(this.#options.config.gossipAdvertise);
     this.#gossip.setMetadata({ clusterId: clusterState.clusterId, stateHash: clusterState.hash, peerAddress, formats });
     const others = clusterState.members.filter(({ name }) => name !== this.#name);
+    if (!this.#isClosed) this.#opened.replica.setAlone(others.length === 0);
     this.#gossip.remember(others.flatMap(({ address }) => gossipAddressOf(address) ?? []));
   }
 

@@ -1,7 +1,8 @@
 // Starts a worker that reads this node's storage for the cluster, or for backups.
 import type { RpcPeer } from '../../base/index.ts';
-import type { WorkerHandle, Workers } from '../../ports/index.ts';
+import type { Workers } from '../../ports/index.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../ingester-protocol.ts';
+import type { StartedWorker } from '../on-demand-worker.ts';
 import type { StorageStart } from '../roles/index.ts';
 
 /** The numbers of query workers begin with 1. */
@@ -16,17 +17,11 @@ export interface ReadStorage {
   readonly workers: Workers;
 }
 
-export interface ReadingWorker {
-  readonly worker: WorkerHandle;
-  /** Lets storage remove what the worker has kept on disk. */
-  disconnect(): void;
-}
-
-/** A role's previous worker must have been disconnected. */
+/** A role's previous worker must have been disconnected, which lets storage remove what that one has kept on disk. */
 export function startReadingWorker(
   role: ReadingRole,
   { ingester, compactor, start, workers }: ReadStorage,
-): ReadingWorker {
+): StartedWorker {
   const readerId = readerIds[role];
   const [ingesterEnd, readerOfIngester] = workers.createChannel();
   const [compactorEnd, readerOfCompactor] = workers.createChannel();

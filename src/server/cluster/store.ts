@@ -1,11 +1,10 @@
 // Connects the threads of this node's storage for the cluster's protocols. The ingester and the compactor serve their
 // parts on channels of their own, and separate workers read. The main thread holds the object that calls them.
 import { RpcPeer } from '../../base/index.ts';
-import type { Channel, Clock, Log, WorkerHandle, Workers } from '../../ports/index.ts';
+import type { Channel, Clock, Log, Workers } from '../../ports/index.ts';
 import {
   connectReplicaCompactor,
   connectReplicaIngester,
-  connectReplicaReader,
   connectPieceFiles,
   IngesterGate,
   type PieceMethods,
@@ -16,7 +15,7 @@ import type { StoreIdentity } from '../../storage/index.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../ingester-protocol.ts';
 import type { StorageStart } from '../roles/index.ts';
 import { PieceWorker } from './piece-worker.ts';
-import { startReadingWorker } from './reading-worker.ts';
+import { ReplicaWorker } from './replica-worker.ts';
 
 /** The threads of storage, and the main thread's ends of their channels for the protocols. */
 export interface StorageActors {
@@ -33,7 +32,7 @@ export interface OpenedStore {
   readonly identity: StoreIdentity;
   readonly gate: IngesterGate;
   /** The worker that reads for the protocols. */
-  readonly reader: WorkerHandle;
+  readonly replica: ReplicaWorker;
   /** Ends the workers. */
   close(): Promise<void>;
 }
@@ -49,11 +48,13 @@ export async function openReplicaStore(
 ): Promise<OpenedStore> {
   const { ingester, compactor, replicaIngester, replicaCompactor, hasClientsWaiting } = actors;
   const storage = { ingester, compactor, start, workers };
-  const { worker: reader } = startReadingWorker('replica', storage);
+  const replica = new ReplicaWorker(storage, clock);
   const pieces = new PieceWorker<PieceMethods>('pieces', storage, clock, log);
-  const close = async (): Promise<void> => void (await Promise.all([reader.terminate(), pieces.close()]));
+  const close = async (): Promise<void> => void (await Promise.all([replica.close(), pieces.close()]));
   const opened = Promise.withResolvers<ReplicaStore>();
   opened.promise.catch(() => undefined); // the caller gets the error, too
+  // A write needs five messages on this channel.
+  replicaIngester.gather?.();
   try {
     const gate = new IngesterGate(
       connectReplicaIngester(replicaIngester, async () => (await opened.promise).marksForLogCut()),
@@ -64,12 +65,12 @@ export async function openReplicaStore(
       clock,
       ingester: gate.ingester,
       compactor: connectReplicaCompactor(replicaCompactor),
-      reader: connectReplicaReader(reader.channel),
+      reader: replica.reader,
       pieceFiles: pieceFilesOf(pieces),
       isBusy: () => gate.isOverHalf || hasClientsWaiting(),
     });
     opened.resolve(store);
-    return { store, identity, gate, reader, close };
+    return { store, identity, gate, replica, close };
   } catch (error) {
     opened.reject(error);
     await close();

@@ -39,6 +39,7 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
   let identity: StoreIdentity | undefined;
   if (replica) {
     identity = identifyStore(ingester.state, storage.random, storage.disk.identity(), []);
+    replica.gather?.();
     marks.resolve(serveReplicaIngester(replica, ingesterForReplica(ingester)));
     void watchLosses(ingester, storage, role.fail);
   }
