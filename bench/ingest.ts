@@ -1,6 +1,8 @@
 // I1, I2 and I3: what a sample costs a server on its way in, for steady series and for new ones, and the memory they take. Senders
 // differ in how many connections they have and how many samples they put into a request, so steady series are sent in several ways.
 // CPU time counts until the server is quiet again, so that work put off (flushes, merges) is paid for.
+// M2: the same for the smallest machine on which a node runs.
+import { readFileSync } from 'node:fs';
 import { secondMs } from '../src/base/index.ts';
 import type { ServerProcess } from '../test/support/processes.ts';
 import type { LoadBody, PreparedLoad } from './load/generator.ts';
@@ -27,6 +29,8 @@ interface Scenario extends LoadShape {
   readonly name: string;
   /** Read resident memory after the first scrape of all series, and the peak with a flush at the end (I3). */
   readonly memory?: boolean;
+  /** Only our versions, each on one core and with the least memory. */
+  readonly isSmall?: boolean;
 }
 
 /** A steady load: how many series, scrapes, connections, and samples a request. */
@@ -53,6 +57,15 @@ function ingestScenarios(scale: number): Scenario[] {
       samplesPerRequest,
     })),
     { name: 'I2 1M new series × 6', seriesCount: 1_000_000, scrapesCount: 6, memory: true },
+    {
+      name: 'M2 one core, 384 MiB: 10 connections, 100 a request',
+      seriesCount: 3000,
+      scrapesCount: 800,
+      connections: 10,
+      samplesPerRequest: 100,
+      isSmall: true,
+    },
+    { name: 'M2 one core, 384 MiB: 100k series × 60', ...manySeries, isSmall: true },
   ];
 }
 
@@ -140,6 +153,21 @@ function groupsOf(peers: readonly Peer[]): { readonly name: string; readonly pee
   return Array.from(groups, ([name, members]) => ({ name, peers: members }));
 }
 
+function onSmallMachine(peer: Peer): Peer {
+  const [, core = '0'] = /^Cpus_allowed_list:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8')) ?? [];
+  return {
+    ...peer,
+    async launch(options) {
+      const launch = await peer.launch({ ...options, extraArguments: ['--memory=384MiB'] });
+      return {
+        ...launch,
+        command: 'taskset',
+        commandArguments: ['-c', core, launch.command, ...launch.commandArguments],
+      };
+    },
+  };
+}
+
 export async function benchIngest(options: BenchOptions, names: RegExp): Promise<Measurements> {
   const measurements = new Measurements();
   for (const scenario of ingestScenarios(options.scale).filter(({ name }) => names.test(name))) {
@@ -153,7 +181,8 @@ export async function benchIngest(options: BenchOptions, names: RegExp): Promise
       const trials = started.map((each) => ({ ...each, cpuBefore: each.server.cpuSeconds(), reports: [] }));
       return measure(scenario, trials, load, measurements);
     };
-    for (const { peers } of turns(scenario.name, options.rounds, groupsOf(options.peers))) await run(peers, []);
+    const chosen = scenario.isSmall ? options.peers.filter(({ isOurs }) => isOurs).map(onSmallMachine) : options.peers;
+    for (const { peers } of turns(scenario.name, options.rounds, groupsOf(chosen))) await run(peers, []);
   }
   return measurements;
 }

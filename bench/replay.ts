@@ -1,5 +1,6 @@
 // R1: how fast a server is back after SIGKILL: replayed samples per second until it is ready, less what it takes to be ready
 // on an empty directory, and how soon it takes a write. A server that keeps nothing in a log has nothing to measure.
+// M1: what the first start costs.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -39,6 +40,7 @@ async function measure(options: BenchOptions, peer: Peer, bodies: readonly LoadB
   const first = await ServerProcess.start(launch);
   let current = first;
   try {
+    into.add('M1 CPU time until ready, without data', 's', peer.name, first.cpuSeconds());
     const { samplesCount } = await send(first.url, bodies);
     await first.kill();
     current = await ServerProcess.spawn(launch);

@@ -6,6 +6,8 @@ type Bound = readonly [comparison: '≥' | '≤', limit: number, peer?: string];
 
 const vm = 'victoriametrics';
 const prometheus = 'prometheus';
+/** The checkout of `--before`. These targets compare with the last version that ran no bundle. */
+const before = 'before';
 
 const target = (id: string, rows: RegExp, ...bounds: readonly Bound[]) => ({ id, rows, bounds });
 
@@ -33,6 +35,10 @@ const targets = [
   target('C2', /^C2 .*geometric mean$/, ['≤', 0.5, vm]),
   target('L1', /^L1 write latency, p99, beside [\w ]+$/, ['≤', 1, vm], ['≤', 1, prometheus]),
   target('G1', /^G1 /, ['≤', 1.1]),
+  target('M1', /^I2 .*at rest before$/, ['≤', 130]),
+  target('M1', /^M1 CPU time/, ['≤', 0.45, before]),
+  target('M2', /^M2 .* 100 a request.*per CPU-second$/, ['≥', 1.18, before]),
+  target('M2', /^M2 .*per CPU-second$/, ['≥', 1, before]),
   target('N1', /^N1 series$/, ['≥', 30]),
   target('N1', /^N1 (?:writes refused|samples missing)/, ['≤', 0]),
   target('N1', /^N1 highest memory/, ['≤', 16]),
