@@ -2,9 +2,10 @@
 // The samples are in columns, and histograms and exemplars are noted with their positions. version-1.ts and version-2.ts read the series.
 //
 // Nearly every sample has one of two shapes: 18 bytes, or 9 if the value is 0 and left out. They are recognized without reading each field.
+import { clearConverted, convertedEnd, convertHistogram, standIn } from './histograms.ts';
 import {
-  exemplarBytes, exemplarsAddress, exemplarsCountMax, headerErrorOffset, headerExemplarsCount, headerHistogramsCount,
-  headerMetadataCount, headerRowsCount, headerSamplesCount, headerStartsCount, histogramBytes,
+  convertedAddress, exemplarBytes, exemplarsAddress, exemplarsCountMax, headerConvertedBytes, headerErrorOffset, headerExemplarsCount,
+  headerHistogramsCount, headerMetadataCount, headerRowsCount, headerSamplesCount, headerStartsCount, histogramBytes,
   histogramsAddress, histogramsCountMax, metadataAddress, metadataCountMax, rawAddress, rowBytes, rowsAddress, rowsCountMax,
   samplesCountMax, samplesEndAddress, startBytes, startsAddress, startsCountMax, timestampsAddress, valuesAddress,
 } from './layout.ts';
@@ -45,6 +46,7 @@ export function clearColumns(): void {
   startsCount = 0;
   metadataCount = 0;
   exemplarsCount = 0;
+  clearConverted();
 }
 
 export function publishColumns(): void {
@@ -54,6 +56,7 @@ export function publishColumns(): void {
   store<u32>(headerStartsCount, startsCount);
   store<u32>(headerMetadataCount, metadataCount);
   store<u32>(headerExemplarsCount, exemplarsCount);
+  store<u32>(headerConvertedBytes, convertedEnd - convertedAddress);
   store<u32>(headerErrorOffset, corruptAt - rawAddress);
 }
 
@@ -244,8 +247,8 @@ const histogramStart: u32 = 17;
 const staleMarker: u64 = 0x7ff0000000000002;
 
 /**
- * Reads a Histogram message, which is the same in both versions. Only notes its position, because TypeScript reads the buckets. If the sum
- * is the stale marker, the series has ended, and the marker is stored as an ordinary sample.
+ * Reads a Histogram message, which is the same in both versions. Notes its position, and converts it if histograms.ts can. If the sum is
+ * the stale marker, the series has ended, and the marker is stored as an ordinary sample.
  */
 export function walkHistogram(message: usize, end: usize): i32 {
   let sum: u64 = 0;
@@ -273,6 +276,9 @@ export function walkHistogram(message: usize, end: usize): i32 {
   store<u32>(record, isStale ? 0 : <u32>message, 4);
   store<u32>(record, isStale ? 0 : <u32>end, 8);
   store<i64>(record, timestampMs, 16);
+  const converted = convertedEnd;
+  if (!isStale && convertHistogram(message, end)) store<u64>(record, standIn, 24);
+  store<u32>(record, <u32>(convertedEnd - converted), 12);
   histogramsCount++;
   return isStale ? addSample(timestampMs, staleMarker) : addStart(timestampMs, startMs);
 }

@@ -1,6 +1,7 @@
 // The wire kernel: decodes untrusted remote-write requests (snappy, protobuf) into validated columns. It has its own memory, so an invalid
 // request can at worst end this instance. Only src/wasm/wire.ts uses it; layout.ts has the memory map.
 import { clearCache, initializeCache } from './cache.ts';
+import { initializeCrc } from './crc32.ts';
 import { bodyAddress, headerDecompressedBytes, headerErrorOffset, initializeLayout, rawAddress, rawBytesMax } from './layout.ts';
 import { readRequest, setNewSeriesReference } from './request.ts';
 import { decompress, readSnappyLength, snappyPosition } from './snappy.ts';
@@ -8,6 +9,7 @@ import { statusDecompressedTooLarge, statusSnappyCorrupt } from './status.ts';
 
 /** Prepares memory for requests up to these sizes. Returns false if there is not enough. */
 export function initialize(bodyBytesMax: u32, decompressedBytesMax: u32, cacheBytesMax: u32): bool {
+  initializeCrc();
   return initializeLayout(bodyBytesMax, decompressedBytesMax) && initializeCache(cacheBytesMax);
 }
 

@@ -30,6 +30,8 @@ const headerSymbolsAddress: usize = 1116;
 export const headerStartsCount: usize = 1120;
 const headerStartsAddress: usize = 1124;
 const headerExemplarsAddress: usize = 1128;
+const headerConvertedAddress: usize = 1132;
+export const headerConvertedBytes: usize = 1136;
 
 /** One record of 32 bytes for each reason in rejections.ts. */
 export const rejectionsAddress: usize = 2048;
@@ -45,6 +47,8 @@ const hashKeyBytes: u32 = 2 * rawHashKeyBytes + 16;
 /** The labels of the present series, 16 bytes each, and as much memory again to sort them (series-labels.ts). */
 export const labelTableAddress: usize = 16384;
 export const labelSortAddress: usize = 24576;
+/** Four tables of 1 KiB (crc32.ts). */
+export const crcTablesAddress: usize = 40960;
 /** Page addresses of the raw-hash cache (cache.ts). */
 export const directoryAddress: usize = 65536;
 export const directoryDepthMax: u32 = 16;
@@ -85,10 +89,10 @@ export const newSeriesCacheable: u32 = 1;
 export const rowBytes: usize = 32;
 
 /**
- * A histogram: row, address and end of its message, all u32, 4 bytes, and timestamp i64. Address and end are 0 for a stale marker, which is
- * among the samples.
+ * A histogram: row, address and end of its message, and the length of its canonical bytes, all u32; timestamp i64; stand-in u64. Address
+ * and end are 0 for a stale marker, which is among the samples. The length is 0 if it was not converted.
  */
-export const histogramBytes: usize = 24;
+export const histogramBytes: usize = 32;
 
 /** A start timestamp of a sample or histogram: row u32, 4 bytes, timestamp i64, start timestamp f64. */
 export const startBytes: usize = 24;
@@ -125,6 +129,8 @@ export let symbolsAddress: usize = 0;
 export let symbolHashesAddress: usize = 0;
 /** The canonical labels of all new series, one after another. */
 export let canonicalAddress: usize = 0;
+/** The canonical bytes of converted histograms, one after another (histograms.ts). */
+export let convertedAddress: usize = 0;
 export let cacheAddress: usize = 0;
 
 let nextAddress: u64 = 0;
@@ -165,6 +171,7 @@ export function initializeLayout(bodyBytesMax: u32, decompressedBytesMax: u32): 
   // Canonical labels are never longer than the fields from which they were read. In remote write 2.0, series share their texts, so
   // request.ts limits the total.
   canonicalAddress = take(decompressedBytesMax);
+  convertedAddress = take(decompressedBytesMax);
   cacheAddress = <usize>nextAddress;
   if (!reserveUpTo(nextAddress)) return false;
   memory.fill(maskTableAddress, 0xff, 32);
@@ -196,4 +203,5 @@ function writeHeader(): void {
   store<u32>(headerSymbolsAddress, symbolsAddress);
   store<u32>(headerStartsAddress, startsAddress);
   store<u32>(headerExemplarsAddress, exemplarsAddress);
+  store<u32>(headerConvertedAddress, convertedAddress);
 }

@@ -26,7 +26,7 @@ export {
 } from './histogram.ts';
 export { decodeHistogram, encodedTotals, encodeHistogram, writeHistogram } from './histogram-bytes.ts';
 export { GrowthDetector } from './growing-histograms.ts';
-export { addBodies, SampleBodies, standInOf, uniteBodies } from './stand-ins.ts';
+export { addBodies, SampleBodies, standInBitsOf, standInOf, uniteBodies } from './stand-ins.ts';
 export { decodeLabels, encodeLabels } from './label-bytes.ts';
 export { compareUtf8, isOwnMetric, Labels, metricNameLabel, ownJob } from './labels.ts';
 export { appendSamples, mergeSamples } from './merge-samples.ts';

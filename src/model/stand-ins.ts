@@ -24,6 +24,12 @@ export function standInOf(encoded: Uint8Array): { readonly high: number; readonl
   return { high: Math.min(scratch.getUint32(0), countHighMax), low: crc32(encoded) };
 }
 
+/** The same as the bits of one value. */
+export function standInBitsOf(encoded: Uint8Array): bigint {
+  const { high, low } = standInOf(encoded);
+  return (BigInt(high) << 32n) | BigInt(low);
+}
+
 interface SampleColumns {
   readonly timestampsMs: Float64Array;
   readonly valueHalves: Uint32Array;

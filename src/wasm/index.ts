@@ -14,13 +14,14 @@ export { Head, type HeadOptions, bodyBytesMax } from './head.ts';
 export * from './head-contract.ts';
 export type { HeadFrame } from './head-chunks.ts';
 export { HeadReader } from './head-reader.ts';
-export type { GroupedBatch, HistogramBatch, SampleBatch } from './sample-batch.ts';
+export type { GroupedBatch, SampleBatch } from './sample-batch.ts';
 export { TextKernel } from './text.ts';
 export { type RefSet } from './head-ref-set.ts';
 export {
   defaultWireLimits,
   type SentExemplar,
   type SentHistogram,
+  type ConvertedHistogram,
   type SentStarts,
   type WireBatch,
   WireKernel,

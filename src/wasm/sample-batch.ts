@@ -20,16 +20,3 @@ export interface GroupedBatch extends SampleBatch {
   /** Per row: its group. */
   readonly groups: Uint16Array;
 }
-
-/**
- * Native histograms beside the samples. Histogram i has the bytes from bytesEnd[i - 1] (or 0) until before bytesEnd[i]
- * (docs/formats/histograms.md). Those of one series are consecutive.
- */
-export interface HistogramBatch {
-  /** Per histogram: reference of the series, as in `SampleBatch`. */
-  readonly refs: Uint32Array;
-  /** Per histogram: ms since the epoch. */
-  readonly timestampsMs: BigInt64Array;
-  readonly bytesEnd: Uint32Array;
-  readonly bytes: Uint8Array;
-}

@@ -38,6 +38,13 @@ export interface RandomBytes {
   fill(target: Uint8Array): void;
 }
 
+/** A native histogram as it is stored (docs/formats/histograms.md). */
+export interface ConvertedHistogram {
+  /** The canonical bytes, as a copy. */
+  readonly encoded: Uint8Array;
+  readonly standInBits: bigint;
+}
+
 /** A native histogram as the sender encoded it. */
 export interface SentHistogram {
   /** Row of the series in the batch. */
@@ -45,6 +52,8 @@ export interface SentHistogram {
   readonly timestampMs: bigint;
   /** The Histogram message as a view. Both versions of remote write have the same fields. */
   readonly message: Uint8Array;
+  /** Undefined unless it is valid, has integer counts, and is in the form that senders usually write. */
+  readonly converted: ConvertedHistogram | undefined;
 }
 
 export interface SentExemplar extends ParsedExemplar {
@@ -109,7 +118,7 @@ export interface WireBatch extends SampleBatch {
 
 // The kernel's header at headerAddress, as indexes of words (kernels/wire/layout.ts).
 const headerAddress = 1024;
-const headerWordsCount = 27;
+const headerWordsCount = 29;
 const word = {
   rowsCount: 0,
   samplesCount: 1,
@@ -138,6 +147,8 @@ const word = {
   startsCount: 24,
   startsAddress: 25,
   exemplarsAddress: 26,
+  convertedAddress: 27,
+  convertedBytes: 28,
 } as const;
 type HeaderWord = keyof typeof word;
 
@@ -147,10 +158,12 @@ const newSeriesLabelsOffset = 4;
 const newSeriesLabelsBytesOffset = 8;
 const newSeriesFingerprintOffset = 16;
 const fingerprintBytes = 16;
-// Record of a histogram: row, address of its message (0 for a stale marker), end of the message, 4 unused bytes,
-// timestamp.
-const histogramBytes = 24;
+// Record of a histogram: row, address of its message (0 for a stale marker), end of the message, length of
+// its canonical bytes (0 if it was not converted), timestamp, stand-in.
+const histogramBytes = 32;
+const histogramLengthOffset = 12;
 const histogramTimestampOffset = 16;
+const histogramStandInOffset = 24;
 // Record of a start timestamp: row, 4 unused bytes, timestamp, start timestamp.
 const startBytes = 24;
 // Record of an exemplar: row, address and end of its message.
@@ -443,17 +456,28 @@ class Batch implements WireBatch {
 
   histograms(): { readonly sent: readonly SentHistogram[]; readonly staleCount: number } {
     const { refs } = this;
-    const first = this.word('histogramsAddress');
-    const view = new DataView(this.#memory.buffer, first, this.histogramsCount * histogramBytes);
+    const { buffer } = this.#memory;
+    const view = new DataView(buffer, this.word('histogramsAddress'), this.histogramsCount * histogramBytes);
+    const convertedAddress = this.word('convertedAddress');
+    const copied = buffer.slice(convertedAddress, convertedAddress + this.word('convertedBytes'));
     const sent: SentHistogram[] = [];
     let staleCount = 0;
-    for (let at = 0; at < view.byteLength; at += histogramBytes) {
+    for (let at = 0, copiedEnd = 0; at < view.byteLength; at += histogramBytes) {
       const row = view.getUint32(at, true);
+      const length = view.getUint32(at + histogramLengthOffset, true);
+      copiedEnd += length;
       if ((refs[row] as number) >= rejectedRef) continue;
-      const [start, end] = [view.getUint32(at + 4, true), view.getUint32(at + 8, true)];
+      const start = view.getUint32(at + 4, true);
+      if (start === 0) {
+        staleCount++;
+        continue;
+      }
       const timestampMs = view.getBigInt64(at + histogramTimestampOffset, true);
-      if (start === 0) staleCount++;
-      else sent.push({ row, timestampMs, message: new Uint8Array(this.#memory.buffer, start, end - start) });
+      const message = new Uint8Array(buffer, start, view.getUint32(at + 8, true) - start);
+      const standInBits = view.getBigUint64(at + histogramStandInOffset, true);
+      const converted =
+        length === 0 ? undefined : { encoded: new Uint8Array(copied, copiedEnd - length, length), standInBits };
+      sent.push({ row, timestampMs, message, converted });
     }
     return { sent, staleCount };
   }

@@ -1,9 +1,8 @@
 // Turns the histograms, start timestamps and exemplars of a write request into samples of companion series (src/model/companions.ts).
 // Requests without them are left as they are.
 import { hasCode, TimbalaError } from '../../base/index.ts';
-import { companionOf, decodeLabels, encodeLabels, standInOf, type ValueKind } from '../../model/index.ts';
+import { companionOf, decodeLabels, encodeLabels, standInBitsOf, type ValueKind } from '../../model/index.ts';
 import {
-  type HistogramBatch,
   bodyBytesMax,
   PagesKernel,
   rejectedRef,
@@ -13,6 +12,7 @@ import {
 } from '../../wasm/index.ts';
 import type { WriteRejection } from '../contracts.ts';
 import type { LiveHead } from '../head/generations.ts';
+import type { BodyWithStandIn } from './histograms.ts';
 
 export class Companions {
   readonly #pages: WebAssembly.Module;
@@ -36,17 +36,15 @@ export class Companions {
    */
   addHistograms(
     columns: SampleBatch,
-    { refs, timestampsMs, bytesEnd, bytes }: HistogramBatch,
+    valid: readonly BodyWithStandIn[],
     live: LiveHead,
     rejections: WriteRejection[],
   ): { readonly columns: SampleBatch; readonly histograms: readonly SeriesBody[] } {
-    const histograms: SeriesBody[] = [];
-    for (const [i, ref] of refs.entries()) {
-      const encoded = bytes.subarray(bytesEnd[i - 1] ?? 0, bytesEnd[i]);
+    const histograms: BodyWithStandIn[] = [];
+    for (const { ref, timestampMs, encoded, standInBits } of valid) {
       try {
         if (encoded.length > bodyBytesMax) throw tooLarge(encoded.length);
-        const timestampMs = Number(timestampsMs[i]);
-        histograms.push({ ref: this.#companionOf(ref, 'histogram', live), timestampMs, encoded });
+        histograms.push({ ref: this.#companionOf(ref, 'histogram', live), timestampMs, encoded, standInBits });
       } catch (error) {
         // Also thrown for a series that has as many labels as allowed: its companion needs one more.
         const reason = hasCode(error, 'HEAD_BAD_LABELS') ? 'LABELS_INVALID' : 'HISTOGRAM_INVALID';
@@ -87,7 +85,11 @@ export class Companions {
     live: LiveHead,
   ): { readonly columns: SampleBatch; readonly exemplars: readonly SeriesBody[] } {
     const exemplars = sets
-      .map((set) => ({ ...set, ref: this.#besideSamples(set.ref, 'exemplar', live) }))
+      .map((set) => ({
+        ...set,
+        ref: this.#besideSamples(set.ref, 'exemplar', live),
+        standInBits: standInBitsOf(set.encoded),
+      }))
       .filter(({ ref }) => ref < rejectedRef);
     return { columns: withStandIns(columns, exemplars), exemplars };
   }
@@ -132,14 +134,19 @@ function hasSamples({ samplesEnd }: SampleBatch, row: number): boolean {
 }
 
 /** Adds a row with one sample for each body, after the others. */
-function withStandIns(columns: SampleBatch, bodies: readonly SeriesBody[]): SampleBatch {
-  const standIns = bodies.map(({ encoded }) => standInOf(encoded));
-  return joined(columns, {
-    refs: Uint32Array.from(bodies, ({ ref }) => ref),
-    samplesEnd: Uint32Array.from(bodies, (_, i) => i + 1),
-    timestampsMs: BigInt64Array.from(bodies, ({ timestampMs }) => BigInt(timestampMs)),
-    valueBits: BigUint64Array.from(standIns, ({ high, low }) => (BigInt(high) << 32n) | BigInt(low)),
-  });
+function withStandIns(columns: SampleBatch, bodies: readonly BodyWithStandIn[]): SampleBatch {
+  const { length } = bodies;
+  const [refs, samplesEnd] = [new Uint32Array(length), new Uint32Array(length)];
+  const [timestampsMs, valueBits] = [new BigInt64Array(length), new BigUint64Array(length)];
+  // A plain loop is several times as fast as `from` with a function.
+  for (let i = 0; i < length; i++) {
+    const { ref, timestampMs, standInBits } = bodies[i] as BodyWithStandIn;
+    refs[i] = ref;
+    samplesEnd[i] = i + 1;
+    timestampsMs[i] = BigInt(timestampMs);
+    valueBits[i] = standInBits;
+  }
+  return joined(columns, { refs, samplesEnd, timestampsMs, valueBits });
 }
 
 function joined(columns: SampleBatch, added: SampleBatch): SampleBatch {
