@@ -65,7 +65,7 @@ function ingestScenarios(scale: number): Scenario[] {
       samplesPerRequest: 100,
       isSmall: true,
     },
-    { name: 'M2 one core, 384 MiB: 100k series × 60', ...manySeries, isSmall: true },
+    { name: 'M2 one core, 384 MiB: 3k series × 2,000', ...fewSeries, isSmall: true },
   ];
 }
 

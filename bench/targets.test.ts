@@ -35,7 +35,7 @@ test('the small node is compared with the version before', () => {
   const small = (load: string) =>
     result(`M2 one core, 384 MiB: ${load}: samples per CPU-second`, { timbala: 1.1, before: 1 });
   assert.deepEqual(small('10 connections, 100 a request'), ['1.10', '**no**']);
-  assert.deepEqual(small('100k series × 60'), ['1.10', 'yes']);
+  assert.deepEqual(small('3k series × 2,000'), ['1.10', 'yes']);
   assert.deepEqual(result('I2 1M new series × 6: resident, at rest before', { timbala: 128 }), ['128', 'yes']);
 });
 
