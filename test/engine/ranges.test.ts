@@ -65,6 +65,16 @@ test('comparing a window that was merged into ranges reads no sample', async (co
   assert.equal(reads.samplesCount, 0);
 });
 
+test('the generations of a window that has not ended are compared without a correction on disk', async () => {
+  const ranged = await RangedStore.open();
+  const { store } = ranged;
+  await ranged.scrapeUntil(startMs + generationMs);
+  const { disk } = store.world;
+  assert.ok((await ranged.boundsAt(startMs)).length > 1);
+  assert.deepEqual(disk.exists('corrections') ? disk.list('corrections') : [], []);
+  assert.deepEqual(await store.totals(), await store.totalsOfSamples());
+});
+
 test('windows take over the bounds, also after a restart, and each range of a day is merged alone', async () => {
   const ranged = await RangedStore.open();
   const { store } = ranged;
