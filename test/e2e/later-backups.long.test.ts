@@ -135,7 +135,10 @@ test('a restore names the deletes that the backup does not know, and can leave t
   await remove({ 'match[]': 'other{id="1"}', start: `${wrongMs / 1000}`, end: `${wrongMs / 1000}` });
   await write(urlOf(cluster), oneSample({ __name__: 'other', id: '1' }, wrongMs, 5));
   await remove({ 'match[]': 'meter' });
-  assert.match(await restore([], 1), /RESTORE_DELETES: [^]*\{__name__="meter"\}/);
+  // The members settle a delete after it is answered, and a second one a little later.
+  let refusal = await restore([], 1);
+  for (let tries = 0; tries < 100 && refusal.includes('RESTORE_UNSETTLED'); tries++) refusal = await restore([], 1);
+  assert.match(refusal, /RESTORE_DELETES: [^]*\{__name__="meter"\}/);
   await restore(['--deleted=skip']);
   await assertSamples(0);
 });
