@@ -130,7 +130,7 @@ test('unreadable requests are refused in their own encoding, with a remedy', asy
 });
 
 test('a node that can not write now answers 503, so that senders repeat the request', async () => {
-  const alone = await startTestNode(undefined, { 'gossip-bind-addr': '127.0.0.1:28781', peers: '127.0.0.1:28783' });
+  const alone = await startTestNode(undefined, { 'gossip-bind-addr': '127.0.0.1:28701', peers: '127.0.0.1:28703' });
   try {
     const answer = await post(json, otlpJson(shop, [gauge('a', Date.now())]), alone);
     assert.equal(answer.status, 503);

@@ -8,7 +8,7 @@ import { postWrite, writeBody } from '../../src/server/test-node.ts';
 const daysCount = 192;
 const podsCount = 2;
 const endMs = Math.floor(Date.now() / dayMs) * dayMs;
-const cluster = new TestCluster([28_931, 28_933, 28_935, 28_937]);
+const cluster = new TestCluster([28_941, 28_943, 28_945, 28_947]);
 
 before(async () => {
   await cluster.start();

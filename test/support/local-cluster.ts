@@ -13,7 +13,8 @@ const statusTimeoutMs = 2000;
 const pollMs = 50;
 /** Below the ports that systems hand out by themselves, so that nobody gets one of ours while its node is down. */
 const gossipPortMin = 20_000;
-const gossipPortMax = 32_000;
+/** Tests with fixed ports have theirs above. */
+const gossipPortMax = 27_000;
 
 function listen(port: number): Promise<Server | undefined> {
   return new Promise((resolve) => {
