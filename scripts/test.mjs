@@ -31,7 +31,8 @@ if (files.length === 0) {
 }
 // Quick tests wait for timers and processes a third of their time. Long ones measure memory and patience, and have a core each.
 const concurrency = `--test-concurrency=${isLong ? 2 : 3}`;
-const tests = spawnSync(process.execPath, ['--test', concurrency, ...files.sort()], {
+const seeded = `--import=${import.meta.resolve('./seed-properties.mjs')}`;
+const tests = spawnSync(process.execPath, [seeded, '--test', concurrency, ...files.sort()], {
   cwd: root,
   stdio: 'inherit',
 });

@@ -25,7 +25,7 @@ const bound = (name: string): Uint8Array => encodeLabels(Labels.of({ __name__: n
 /** A part for each range that these bounds make. */
 function cut(whole: PartEntry, bounds: readonly Uint8Array[], hull: LabelRange = {}): PartEntry[] {
   return [...bounds, hull.through].map((through, index) => {
-    const own = { ...whole, id: ++lastId, sizeBytes: whole.sizeBytes / (bounds.length + 1) };
+    const own = { ...whole, id: ++lastId, sizeBytes: Math.floor(whole.sizeBytes / (bounds.length + 1)) };
     ranges.set(own, { after: bounds[index - 1] ?? hull.after, through });
     return own;
   });
