@@ -91,8 +91,11 @@ export interface SampleChoice {
 }
 
 export interface Destination extends SpanOrigin {
-  /** Throws RESTORE_MEMBER_AWAY unless every member responds. */
-  demandAllMembers(): Promise<void>;
+  /**
+   * The facts, as soon as no delete is on its way that would hide new samples. Throws RESTORE_UNSETTLED if that takes a minute, and
+   * RESTORE_MEMBER_AWAY unless every member responds.
+   */
+  settledFacts(): Promise<OriginFacts>;
   /** Whether all owners have this total in the span. A `store` that failed may have reached only some of them. */
   isOnAllOwners(span: PieceWindow, total: Digest): Promise<boolean>;
   /**

@@ -172,7 +172,18 @@ export class RunningStore implements Destination {
     return this.#patiently(() => this.#cluster());
   }
 
-  async demandAllMembers(): Promise<void> {
+  async settledFacts(): Promise<OriginFacts> {
+    for (const pauseMs of [0, ...pausesMs]) {
+      if (pauseMs > 0) await this.#pause(pauseMs);
+      await this.#demandAllMembers();
+      const facts = await this.facts();
+      if (facts.areDeletesSettled) return facts;
+    }
+    const remedy = 'Try again when `timbala cluster status` shows all members up, and none of an earlier version';
+    throw new TimbalaError('RESTORE_UNSETTLED', `a delete of ${this.place} would hide the samples. ${remedy}`);
+  }
+
+  async #demandAllMembers(): Promise<void> {
     const { away } = await this.#patiently(() => this.#cluster());
     if (away.length > 0) throw this.#away('RESTORE_MEMBER_AWAY', away);
   }
@@ -255,9 +266,13 @@ export class RunningStore implements Destination {
           const reason = (error as Error).message.replace(/^SPAN_LOST: /, '');
           throw new TimbalaError('BACKUP_INTERRUPTED', `${reason}. The next run continues this one`, { cause: error });
         }
-        await new Promise<void>((resolve) => this.#options.clock.setTimer(pauseMs, resolve));
+        await this.#pause(pauseMs);
       }
     }
+  }
+
+  #pause(durationMs: number): Promise<void> {
+    return new Promise((resolve) => this.#options.clock.setTimer(durationMs, resolve));
   }
 }
 

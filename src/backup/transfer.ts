@@ -38,12 +38,12 @@ export class SampleTransfer {
 
   /** Stores nothing yet. Throws RESTORE_MEMBER_AWAY, RESTORE_DELETES, RESTORE_UNSETTLED, and the errors of both ends. */
   static async prepare(options: TransferOptions): Promise<SampleTransfer> {
-    await options.destination.demandAllMembers();
-    return new SampleTransfer(options, ...(await Promise.all([options.origin.facts(), options.destination.facts()])));
+    const to = await options.destination.settledFacts();
+    return new SampleTransfer(options, await options.origin.facts(), to);
   }
 
   private constructor(options: TransferOptions, from: OriginFacts, to: OriginFacts) {
-    const { selectors, endMs, withOwnMetrics, deleted, destination } = options;
+    const { selectors, endMs, withOwnMetrics, deleted } = options;
     const askedFromMs = Math.max(options.startMs, from.retainedFromMs);
     const startMs = Math.max(askedFromMs, to.retainedFromMs);
     this.#options = options;
@@ -51,10 +51,6 @@ export class SampleTransfer {
     this.#own = to;
     const isHidden = this.#windows.some((window) => Math.max(window.startMs, askedFromMs + dayMs) < to.retainedFromMs);
     this.hiddenBeforeMs = isHidden ? to.retainedFromMs : undefined;
-    if (!to.areDeletesSettled) {
-      const remedy = 'Try again when `timbala cluster status` shows all members up, and none of an earlier version';
-      throw new TimbalaError('RESTORE_UNSETTLED', `a delete of ${destination.place} would hide the samples. ${remedy}`);
-    }
     const known = new Set(from.deletes.map(({ id }) => id));
     const touches = (each: RememberedDelete): boolean =>
       this.#windows.some(

@@ -85,6 +85,8 @@ test('after a merge, a run writes no finished day', async () => {
     wrongMs,
   );
   await write(urlOf(cluster), oneSample(metric, wrongMs, Number(values[0]?.[1])));
+  // Until then the day would be saved from several copies, and once more by the next run.
+  await repaired(cluster);
   assert.deepEqual(await save(), daysMs.map(dayName));
   assert.ok((await storedParts()).partsCount > 1);
   await merge();
@@ -135,10 +137,7 @@ test('a restore names the deletes that the backup does not know, and can leave t
   await remove({ 'match[]': 'other{id="1"}', start: `${wrongMs / 1000}`, end: `${wrongMs / 1000}` });
   await write(urlOf(cluster), oneSample({ __name__: 'other', id: '1' }, wrongMs, 5));
   await remove({ 'match[]': 'meter' });
-  // The members settle a delete after it is answered, and a second one a little later.
-  let refusal = await restore([], 1);
-  for (let tries = 0; tries < 100 && refusal.includes('RESTORE_UNSETTLED'); tries++) refusal = await restore([], 1);
-  assert.match(refusal, /RESTORE_DELETES: [^]*\{__name__="meter"\}/);
+  assert.match(await restore([], 1), /RESTORE_DELETES: [^]*\{__name__="meter"\}/);
   await restore(['--deleted=skip']);
   await assertSamples(0);
 });
