@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, before, test, type TestContext } from 'node:test';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
 import { openBrowser, WatchedPage } from './watched-page.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { type ServerProcess } from '../support/processes.ts';
@@ -151,6 +151,12 @@ test('times are those of the chosen zone', async (t) => {
 });
 
 test('an error says what is wrong, and the page goes on', async (t) => {
+  // A graph of an hour ends at a multiple of 15 s, which may be before the first sample of a young node.
+  const isUpAtLastStep = async (): Promise<boolean> => {
+    const answer = await fetch(`${node.url}/api/v1/query?query=up&time=${Math.floor(Date.now() / 15_000) * 15}`);
+    return (await answer.text()).includes('"up"');
+  };
+  if (browser) await until(isUpAtLastStep, 'a graph shows the metrics of the node');
   const site = await open(t, '/query?g0.expr=rate(up)&g1.expr=up');
   if (!site) return;
   const { page } = site;
