@@ -51,9 +51,10 @@ export const labelSortAddress: usize = 24576;
 export const crcTablesAddress: usize = 40960;
 /** Page addresses of the raw-hash cache (cache.ts). */
 export const directoryAddress: usize = 65536;
-export const directoryDepthMax: u32 = 16;
+/** A cache of 2 GiB has fewer than 2^19 pages, and some of them are split earlier than others. */
+export const directoryDepthMax: u32 = 20;
 /** One word for each metadata that was handed out recently (metadata.ts). */
-export const knownMetadataAddress: usize = directoryAddress + 4 * 65536;
+export const knownMetadataAddress: usize = directoryAddress + (4 << directoryDepthMax);
 export const knownMetadataCount: u32 = 8192;
 /** Labels of the request, as references, and their terms in a series' hash (references.ts). */
 export const labelTermsAddress: usize = knownMetadataAddress + 8 * knownMetadataCount;

@@ -123,7 +123,7 @@ export function planMemory(memoryBytes: number, processorsCount: number, isClust
   return {
     memoryBytes,
     headBytesMax: part(shares.head, 2 * gib),
-    seriesCacheBytesMax: part(shares.seriesCache, 256 * mib),
+    seriesCacheBytesMax: part(shares.seriesCache, 2 * gib),
     requestBytesMax: part(shares.request, 32 * mib),
     pendingBytesMax: part(shares.pending, 64 * mib),
     ...planWriters(spareBytes, processorsCount),

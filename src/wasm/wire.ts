@@ -22,7 +22,7 @@ export interface WireLimits {
    * bytes.
    */
   readonly decompressedBytesMax: number;
-  /** Memory for the raw-hash cache, about 30 bytes for each series. When it is full, random entries are replaced. */
+  /** Memory for the raw-hash cache, up to 2 GiB: about 30 bytes a series. When it is full, random entries are replaced. */
   readonly cacheBytesMax: number;
 }
 

@@ -8,7 +8,7 @@ import { TimbalaError } from '../../base/index.ts';
 import type { LocalStore } from '../contracts.ts';
 
 /** Limit of references. They are dense numbers of a head, and a node with more series would run out of memory before. */
-const refsMax = 1 << 26;
+const refsMax = 1 << 28;
 const refsMin = 1 << 10;
 export const undefinedRef = 0xffff_ffff;
 
