@@ -3,6 +3,7 @@
 import { flushCompileCache } from 'node:module';
 import {
   collectStartGarbage,
+  createChannel,
   lowerThreadPriority,
   NodeAesGcm,
   NodeDisk,
@@ -30,7 +31,7 @@ const fail = (error: unknown): void => {
     throw error;
   });
 };
-await startRole(role, { start, channel, channels, ports, fail, isInterrupted });
+await startRole(role, { start, channel, channels, ports, createChannel, fail, isInterrupted });
 // Written now, because the thread may have no time for it when it ends.
 flushCompileCache();
 collectStartGarbage();

@@ -63,6 +63,11 @@ class PortChannel implements Channel {
   }
 }
 
+export function createChannel(): [Channel, Channel] {
+  const { port1, port2 } = new MessageChannel();
+  return [new PortChannel(port1), new PortChannel(port2)];
+}
+
 function isPlain(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
@@ -154,8 +159,7 @@ export class ThreadWorkers implements Workers {
   }
 
   createChannel(): [Channel, Channel] {
-    const { port1, port2 } = new MessageChannel();
-    return [new PortChannel(port1), new PortChannel(port2)];
+    return createChannel();
   }
 }
 

@@ -15,7 +15,7 @@ export class InlineWorkers implements Workers {
     const { promise: ended, resolve: end } = Promise.withResolvers<unknown>();
     let isInterrupted = false;
     const context = { start, channel: workerEnd, channels, ports: this.#ports, isInterrupted: () => isInterrupted };
-    startRole(role, { ...context, fail: end }).catch(end);
+    startRole(role, { ...context, createChannel: createInlineChannel, fail: end }).catch(end);
     return {
       channel: ownEnd,
       ended,

@@ -35,6 +35,7 @@ import { HttpFront, type HttpFrontPorts } from './http-front.ts';
 import { CompactorReports } from './compactor-reports.ts';
 import { IngesterClient } from './ingester-client.ts';
 import type { CompactorHandlers, CompactorEvents, IngesterHandlers } from './ingester-protocol.ts';
+import { IngesterThreads } from './ingester-threads.ts';
 import { closeGraceMs, compactorCloseMs } from './limits.ts';
 import { planMemory } from './memory-plan.ts';
 import { NodeMetrics } from './metrics/node-metrics.ts';
@@ -145,6 +146,7 @@ class Node implements StartedNode {
   readonly #ingester: Actor<IngesterHandlers>;
   readonly #compactor: Actor<CompactorHandlers>;
   readonly #writers: WriterPool;
+  readonly #ingesterThreads: IngesterThreads;
   readonly #compactorReports = new CompactorReports(() => this.#compactor.peer.call('report', undefined));
   readonly #storageStart: StorageStart;
   readonly #queue: BodyQueue;
@@ -187,7 +189,9 @@ class Node implements StartedNode {
     };
     this.#storageStart = start;
     const [ingesterEnd, compactorEnd] = workers.createChannel();
-    this.#ingester = this.#spawn<IngesterHandlers>('ingester', { compactor: ingesterEnd });
+    const [threads, threadsEnd] = workers.createChannel();
+    this.#ingester = this.#spawn<IngesterHandlers>('ingester', { compactor: ingesterEnd, threads });
+    this.#ingesterThreads = new IngesterThreads(threadsEnd, workers, start);
     const listener: CompactorEvents = { working: (report) => this.#compactorReports.take(report) };
     const [pool, poolEnd] = workers.createChannel();
     this.#compactor = this.#spawn<CompactorHandlers>('compactor', { ingester: compactorEnd, pool }, listener);
@@ -557,6 +561,7 @@ class Node implements StartedNode {
     const compactorClosed = this.#compactor.peer.call('close', undefined).catch(report);
     await Promise.race([compactorClosed, this.#delay(compactorCloseMs)]);
     await Promise.all([this.#ingester.handle.terminate(), this.#compactor.handle.terminate()]);
+    await this.#ingesterThreads.close();
     this.#lock.release();
   }
 }

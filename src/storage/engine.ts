@@ -4,7 +4,8 @@ import { type Channel, createInlineChannel } from '../ports/index.ts';
 import type { Retention, StoragePorts } from './contracts.ts';
 import { Compactor, type CompactorMemory } from './compactor/compactor.ts';
 import { WriterPool, type WriterPoolOptions } from './compactor/writer-pool.ts';
-import { Ingester, type ReplicationOptions } from './ingester/ingester.ts';
+import { Ingester } from './ingester/ingester.ts';
+import type { ReplicationOptions } from './ingester/ingester-options.ts';
 import type { IngesterLimits } from './ingester/limits.ts';
 import { Reader } from './reader/reader.ts';
 

@@ -11,6 +11,7 @@ import {
   type StoreIdentity,
 } from '../../storage/index.ts';
 import type { IngesterHandlers } from '../ingester-protocol.ts';
+import { threadStarter } from '../ingester-threads.ts';
 import { type BodyMessage, packResult, type ResultMessage } from '../write-messages.ts';
 import { ReaderConnections } from './readers.ts';
 import { type RoleContext, type StorageStart, storagePorts } from './role.ts';
@@ -27,6 +28,7 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     ...storage,
     compactor: present(role.channels['compactor'], 'channel to the compactor'),
     onFatal: role.fail,
+    spawn: threadStarter(present(role.channels['threads'], 'channel for threads'), role.createChannel),
     limits: {
       headBytesMax: memory.headBytesMax,
       pendingBytesMax: memory.pendingBytesMax,

@@ -22,6 +22,8 @@ export interface RoleContext {
   readonly channel: Channel;
   readonly channels: Readonly<Record<string, Channel>>;
   readonly ports: ThreadPorts;
+  /** Two connected ends, of which one can be sent to another thread. */
+  readonly createChannel: () => [Channel, Channel];
   /** True if the role should abandon long work, such as a merge. */
   readonly isInterrupted: () => boolean;
   /** Ends the worker with this error, because its state can no longer be trusted. */

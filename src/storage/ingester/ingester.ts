@@ -7,14 +7,7 @@ import type { WriteTerms } from '../../model/index.ts';
 import { hasCode, RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
 import { type WireBatch, WireKernel, type WriteVersion } from '../../wasm/index.ts';
-import type {
-  AppendedCells,
-  DeleteRuleRequest,
-  IngesterStatus,
-  ReplayReport,
-  StoragePorts,
-  WriteOutcome,
-} from '../contracts.ts';
+import type { AppendedCells, DeleteRuleRequest, IngesterStatus, ReplayReport, WriteOutcome } from '../contracts.ts';
 import { type Generation, Generations, type LiveHead } from '../head/generations.ts';
 import { firstSequence } from '../log/frame.ts';
 import { listSegments, type LogSegment } from '../log/log-reader.ts';
@@ -26,35 +19,17 @@ import { DiskRoom } from '../space/disk-room.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { renewStore } from '../state/store-identity.ts';
 import { type TombstoneIndex, unsettledIndex } from '../tombstones.ts';
+import { BusyShare } from './busy-share.ts';
 import { Flusher } from './flusher.ts';
 import { CompanionAllowance } from './companion-allowance.ts';
 import { Ingest } from './ingest.ts';
+import type { IngesterOptions } from './ingester-options.ts';
 import { defaultIngesterLimits, type IngesterLimits, isHeadFull, isWorthFlush, limitReached } from './limits.ts';
 import { MetadataStore } from './metadata-store.ts';
 import { Replay } from './replay.ts';
 import { IngesterReplication } from './replication.ts';
 import { ReaderService } from './snapshots.ts';
 import { StandaloneDeletes } from './standalone-deletes.ts';
-
-export interface IngesterOptions extends StoragePorts {
-  readonly ingester?: number;
-  /** The channel to the compactor. */
-  readonly compactor: Channel;
-  /** Called when the process must end, because the head is broken or nobody can tell what is on disk. The next start replays the WAL. */
-  readonly onFatal: (error: unknown) => void;
-  readonly limits?: Partial<IngesterLimits>;
-  /** Set if the node is a member of a cluster. */
-  readonly replication?: ReplicationOptions;
-}
-
-export interface ReplicationOptions {
-  /**
-   * Called before WAL files are removed. After a crash, those files would show which cells need marks. The ingester therefore first saves
-   * the marks that this resolves with, as the durable state `marks`. All appends in the removed files have resolved at least one macrotask
-   * before the call.
-   */
-  readonly onLogCut: () => Promise<Uint8Array>;
-}
 
 const tickMs = 30 * secondMs;
 /** A request that takes this share of an empty head will not fit into the next head either. */
@@ -95,6 +70,8 @@ export class Ingester {
   #timer: Timer | undefined;
   #activeSamplesCount = 0;
   readonly #allowance: CompanionAllowance;
+  /** How much of its time this thread spends on decoding, registering and appending. */
+  readonly #load: BusyShare;
   readonly #totals = { samples: 0, duplicates: 0, requests: 0, busy: 0 };
 
   /** Opens the WAL. The ingester accepts writes as soon as this resolves, while it still reads the WAL of earlier runs. */
@@ -141,6 +118,7 @@ export class Ingester {
     this.metadata = new MetadataStore(this.#limits);
     const { disk, clock, random } = options;
     const { segmentBytesMax, lingerMs } = this.#limits;
+    this.#load = new BusyShare(clock);
     this.#room = new DiskRoom(options);
     this.#log = new LogWriter({
       disk,
@@ -241,7 +219,7 @@ export class Ingester {
     this.#room.assert();
     const active = this.#active ?? this.#openActiveOrBusy();
     try {
-      const result = work(active);
+      const result = this.#load.measure(() => work(active));
       this.#freezeIfFull(active);
       return result;
     } catch (error) {
@@ -273,7 +251,7 @@ export class Ingester {
   #withHead<Result>(work: (live: LiveHead) => Result): Result {
     if (this.#closing) throw this.#busy('the node is stopping');
     try {
-      const result = work(this.#generations.current);
+      const result = this.#load.measure(() => work(this.#generations.current));
       if (this.#active) this.#freezeIfFull(this.#active);
       return result;
     } catch (error) {
