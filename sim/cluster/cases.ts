@@ -1,6 +1,7 @@
 // Sequences of events that random simulations hit too rarely, written step by step for one series. The checker knows the right
 // answer to the queries at the end. With the planted bug for which a case was made (mutants.ts), an answer is wrong.
 import { hourMs, minuteMs, secondMs, windowMs } from '../../src/base/index.ts';
+import type { PeerLinks } from '../../src/cluster/index.ts';
 import { partitionsCount } from './data.ts';
 import { type Case, lastWindow, series, Stage } from './stage.ts';
 
@@ -345,6 +346,36 @@ export const correctedWhileAway: Case = async (seed, plant) => {
   return stage.end();
 };
 
+/**
+ * An owner misses a write, and is read by a plan from before it. What the read asks of the other owners is on its way until they
+ * have repaired the first and cleared their marks, which then look as the plan assumes.
+ */
+export const repairedDuringRead: Case = async (seed, plant) => {
+  const delay = { to: new Set<string>(), end: Promise.withResolvers<void>() };
+  const links = (inner: PeerLinks): PeerLinks =>
+    Object.assign(Object.create(inner) as PeerLinks, {
+      request: async (...[to, frame, ...rest]: Parameters<PeerLinks['request']>) => {
+        if (delay.to.has(to) && (frame.kind === 'marks' || frame.kind === 'read')) await delay.end.promise;
+        return inner.request(to, frame, ...rest);
+      },
+    });
+  const stage = await Stage.set(seed, { ...plant, links }, 4);
+  const { cluster } = stage;
+  const [a, b, c, asking] = [stage.owner(0), stage.owner(1), stage.owner(2), stage.other()];
+  await stage.readAtRest();
+  for (const other of [b, c]) stage.cut(a, other);
+  stage.write(b, lastWindow(stage).samples[0] ?? cluster.newSample(series));
+  await stage.pass(100);
+  delay.to = new Set([b, c]);
+  const read = cluster.readAt(stage.node(asking), false, true);
+  await stage.pass(100);
+  cluster.network.heal();
+  await cluster.world.runSettledUntil(() => cluster.unhealed() === undefined, 6 * secondMs);
+  delay.end.resolve();
+  await stage.finish(read);
+  return stage.end();
+};
+
 export const cases: Readonly<Record<string, Case>> = {
   retriedThenPowerLost,
   copiedThenWritten,
@@ -361,4 +392,5 @@ export const cases: Readonly<Record<string, Case>> = {
   raisedThenFlushed,
   deletedWhileSent,
   correctedWhileAway,
+  repairedDuringRead,
 };

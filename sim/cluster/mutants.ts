@@ -11,6 +11,7 @@ import {
   leftWithOneOwner,
   raisedThenFlushed,
   removedThenWrites,
+  repairedDuringRead,
   restartedTwice,
   retriedThenPowerLost,
   retriedWhileAway,
@@ -45,7 +46,7 @@ function readsDataBeforeMarks(links: PeerLinks): PeerLinks {
         if (known) return known;
       }
       const last = reads.get(to);
-      if (topic === 'marks' && last) {
+      if (topic.startsWith('marks') && last) {
         early.set(to, await links.request(to, last, deadlineMs));
         // The marks are requested twice, so that the samples are older than the marks.
         await links.request(to, frame, deadlineMs);
@@ -96,6 +97,10 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   },
   'no re-mark on a change of owners': { firstSeed: 3, decisions: { remarks: () => false } },
   'data read before marks': { links: readsDataBeforeMarks },
+  'marks set and cleared again, taken for unchanged': {
+    case: repairedDuringRead,
+    decisions: { haveMarksStayed: () => true },
+  },
   'a repair copy acked without a mark': { case: copiedThenWritten, store: { hidesDuplicates: true } },
   "a removed store's ack counted": { case: removedThenWrites, decisions: { countsAck: () => true } },
   'an uncounted loss': { firstSeed: 11, decisions: { countedLostStores: () => [] } },

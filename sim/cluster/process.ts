@@ -42,6 +42,7 @@ export const simTiming: Partial<ClusterTiming> = {
   writeDeadlineMs: 3000,
   hintAfterMs: 400,
   askDeadlineMs: 500,
+  steadyMarksMs: 0,
   readDeadlineMs: 1000,
   readProbeAfterMs: 200,
   copyDeadlineMs: 1000,

@@ -53,6 +53,11 @@ export const decisions = {
     return storesCount <= leftOutMax;
   },
 
+  /** Whether marks that look as before have been so all the time: none were set and cleared again in between. */
+  haveMarksStayed(emptiedCountBefore: number, emptiedCount: number): boolean {
+    return emptiedCountBefore === emptiedCount;
+  },
+
   /** Whether a node marks everything that it has of a partition when the owners change. */
   remarks(before: readonly OwnerToken[], after: readonly OwnerToken[]): boolean {
     return before.length !== after.length || !before.every((owner) => after.includes(owner));

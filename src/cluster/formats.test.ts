@@ -15,6 +15,7 @@ const allFormats = {
   metadata: 1,
   pieces: 1,
   census: 1,
+  early: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

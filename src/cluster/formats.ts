@@ -21,7 +21,7 @@ export type Formats = ReadonlyMap<string, number>;
  * `samples`: samples between nodes; `record`: the cluster state; `deletes`: its field that allows deleted ranges to be written
  * again; `report`: what members report for operators; `spans`: how a question was processed; `histograms`: samples that
  * represent histograms; `metadata`: type, help and unit of metrics; `pieces`: finished parts that fill a node;
- * `census`: aggregations of pairs and histograms at their owners.
+ * `census`: aggregations of pairs and histograms at their owners; `early`: reads that are sent before the marks are confirmed.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -33,6 +33,7 @@ const additions: readonly (readonly string[])[] = [
   ['metadata'],
   ['pieces'],
   ['census'],
+  ['early'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */
@@ -54,7 +55,7 @@ export function neededEdition({ editionInUse, settlesDeletes }: ClusterState): n
   return Math.max(editionInUse, settlesDeletes ? editionOf('deletes') : 0);
 }
 
-function formatsOf({ name, format }: Member, self: NodeName, told: ToldFormats): Formats {
+export function formatsOf({ name, format }: Member, self: NodeName, told: ToldFormats): Formats {
   if (name === self) return ownFormats;
   // Later versions read what this one writes.
   return told(name) ?? editions[Math.min(format, ownEdition)] ?? new Map<string, number>();

@@ -83,6 +83,14 @@ export const marksReply = struct({
 
 export type MarksReply = Encoded<typeof marksReply>;
 
+/** The reply of members that read the format `early`. */
+export const countedMarksReply = struct({ emptiedCount: uvarint, marks: marksReply });
+
+/** All that a plan assumes of a member's marks in its range. */
+export const assumedMarks = struct({ emptiedCount: uvarint, marks: marksRequest });
+
+export type AssumedMarks = Encoded<typeof assumedMarks>;
+
 export const readRequest = struct({
   dropsCount: uvarint,
   fromMs: integer,
@@ -90,6 +98,9 @@ export const readRequest = struct({
   wanted: bytes,
   segments: list(struct({ fromMs: integer, toMs: integer, partitions: bytes })),
 });
+
+/** Refused with PEER_MARKS_CHANGED unless the marks are as assumed. */
+export const earlyReadRequest = struct({ assumed: assumedMarks, read: readRequest });
 
 /** A read in progress at the process with this epoch. Every process numbers its reads from the beginning. */
 export const openRead = struct({ epoch: uvarint, readId: uvarint });

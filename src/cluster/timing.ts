@@ -12,6 +12,8 @@ export const defaultClusterTiming = {
   briefAskDeadlineMs: 250,
   /** How long a member counts as one that did not respond recently. */
   doubtMs: 10 * secondMs,
+  /** Reads assume the remembered marks only if these have not changed for this long. A wrong assumption wastes a read. */
+  steadyMarksMs: secondMs,
   /**
    * Deadline of one frame of a node's share of a query; then the node is left out. A node that answers others forgets a read as
    * soon.

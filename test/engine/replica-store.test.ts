@@ -83,12 +83,13 @@ async function openAcross(disk: SimDisk, seed = 1): Promise<Node> {
   served.resolve(serveReplicaIngester(ingesterThere, ingesterForReplica(storage.ingester)));
   serveReplicaCompactor(compactorThere, storage.compactor);
   serveReplicaReader(readerThere, readerForReplica(storage.reader, clock));
+  let lastId = 0;
   const store: ReplicaStore = new ReplicaStore({
     id: `${seed}`,
     clock,
     ingester: connectReplicaIngester(ingesterHere, () => store.marksForLogCut()),
     compactor: connectReplicaCompactor(compactorHere),
-    reader: connectReplicaReader(new RpcPeer(readerHere)),
+    reader: connectReplicaReader(new RpcPeer(readerHere), () => ++lastId),
     pieceFiles: connectPieceFiles(() => assert.fail('no pieces are sent')),
     isBusy: () => false,
   });

@@ -50,6 +50,7 @@ export class MarksTable {
   readonly #oldestMs = new Map<number, number>();
   #history = 0;
   #shape = 0;
+  #emptiedCount = 0;
 
   get count(): number {
     let count = this.#whole.count;
@@ -66,6 +67,11 @@ export class MarksTable {
   /** Grows with every new mark and every cleared list. */
   get history(): number {
     return this.#history;
+  }
+
+  /** How often a layer has lost its last mark. Its shape goes with it, so nothing else shows readers that it had marks. */
+  get emptiedCount(): number {
+    return this.#emptiedCount;
   }
 
   *#layers(): Generator<MarkLayer> {
@@ -194,7 +200,9 @@ export class MarksTable {
     layer.clear(partition);
     if (layer === this.#whole) this.#oldestMs.delete(partition);
     this.#changed(layer);
-    if (layer.count === 0 && layer.windowStartMs !== undefined) this.#windows.delete(layer.windowStartMs);
+    if (layer.count > 0) return;
+    this.#emptiedCount++;
+    if (layer.windowStartMs !== undefined) this.#windows.delete(layer.windowStartMs);
   }
 
   isMarked(partition: number): boolean {

@@ -2,6 +2,8 @@
 
 export interface ReadCounters {
   plans: number;
+  /** Those of them that rested on recalled marks. */
+  early: number;
   /** Nodes read, over all plans. */
   sources: number;
   warned: number;
@@ -22,6 +24,7 @@ export interface ReadCounters {
 export function noReads(): ReadCounters {
   return {
     plans: 0,
+    early: 0,
     sources: 0,
     warned: 0,
     frames: 0,

@@ -8,7 +8,17 @@ import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
 import { type PlannedRead, PlanStale, type RemoteRead } from './read-stream.ts';
 import type { Share } from './shares.ts';
-import { type OpenReadId, readEndQuestion, readMoreQuestion, type ReadPiece, readQuestion } from './serve.ts';
+import {
+  earlyReadQuestion,
+  type OpenReadId,
+  readEndQuestion,
+  readMoreQuestion,
+  type ReadPiece,
+  readQuestion,
+} from './serve.ts';
+
+/** The peer has dropped a partition, changed its marks or ended the read meanwhile. The next plan takes that into account. */
+const replannedCodes = ['PEER_DROPPED', 'PEER_MARKS_CHANGED', 'READ_CANCELLED'];
 
 export interface AskedOfPeer {
   readonly planned: PlannedRead;
@@ -61,29 +71,31 @@ export class ReadOfPeer implements RemoteRead {
     }
     const { planned, share, wanted } = this.#asked;
     const dropsCount = planned.dropsCounts.get(this.#from) ?? 0;
-    const { segments } = share;
-    return this.#checked(await this.#put(readQuestion, { ...planned.selection, wanted, segments, dropsCount }));
+    const read = { ...planned.selection, wanted, segments: share.segments, dropsCount };
+    const assumed = planned.assumed?.get(this.#from);
+    return this.#checked(
+      await (assumed ? this.#put(earlyReadQuestion, { assumed, read }) : this.#put(readQuestion, read)),
+    );
   }
 
   async #put<Request>(question: Question<Request, ReadPiece>, request: Request): Promise<Answer<ReadPiece>> {
-    const silent = new AbortController();
-    const stopWatching = this.#watch(silent);
-    const signal = AbortSignal.any([this.#signal, silent.signal]);
     const { span } = this.#asked;
+    const signal = this.#signal;
+    const answer = this.#exchange.ask(this.#from, question, request, this.#timing.readDeadlineMs, { signal, span });
+    let stopWatching: (() => void) | undefined;
     try {
-      return await this.#exchange.ask(this.#from, question, request, this.#timing.readDeadlineMs, { signal, span });
-    } catch (error) {
-      if (!silent.signal.aborted) throw error;
-      throw new TimbalaError('PEER_SILENT', `${this.#from} has stopped sending`, {
-        cause: error,
+      // If the peer is silent, the attempt fails, and its signal cancels the question.
+      return await new Promise((resolve, reject) => {
+        answer.then(resolve, reject);
+        stopWatching = this.#watch(() => reject(new TimbalaError('PEER_SILENT', `${this.#from} has stopped sending`)));
       });
     } finally {
-      stopWatching();
+      stopWatching?.();
     }
   }
 
   /** Asks from time to time whether the peer responds at all, because a slow peer is not a dead one. */
-  #watch(silent: AbortController): () => void {
+  #watch(onSilent: () => void): () => void {
     const { readProbeAfterMs, askDeadlineMs } = this.#timing;
     let isOver = false;
     let timer: Timer | undefined;
@@ -92,7 +104,7 @@ export class ReadOfPeer implements RemoteRead {
         await this.#exchange.ask(this.#from, helloQuestion, {}, askDeadlineMs);
         if (!isOver) probeLater();
       } catch {
-        silent.abort();
+        onSilent();
       }
     };
     const probeLater = (): void => {
@@ -117,8 +129,7 @@ export class ReadOfPeer implements RemoteRead {
   /** Throws errors that the query itself caused: any node would answer with them. */
   #stale(error: unknown): PlanStale {
     if (error instanceof PlanStale) return error;
-    // The peer has dropped a partition or ended the read meanwhile. The next plan takes that into account.
-    if (hasCode(error, 'PEER_DROPPED') || hasCode(error, 'READ_CANCELLED')) return new PlanStale();
+    if (replannedCodes.some((code) => hasCode(error, code))) return new PlanStale();
     if (error instanceof TimbalaError && /^(?:READ|QUERY)_/.test(error.code)) throw error;
     return new PlanStale(this.#from, errorMessage(error));
   }

@@ -66,6 +66,8 @@ class Host implements ReadHost {
     };
   }
 
+  async confirm(): Promise<void> {}
+
   noteStale(): void {
     this.staleCount++;
   }

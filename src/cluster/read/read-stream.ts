@@ -4,6 +4,7 @@ import type { ReadSegment } from '../../model/index.ts';
 import { TimbalaError } from '../../base/index.ts';
 import type { Clock, Timer } from '../../ports/index.ts';
 import type { NodeName, StateHash, ReadSelection } from '../contracts.ts';
+import type { AssumedMarks } from '../messages.ts';
 import type { ReadCounters } from './counters.ts';
 import type { Share } from './shares.ts';
 import type { Excluded } from './survey.ts';
@@ -65,6 +66,8 @@ export interface PlannedRead {
   readonly shares: readonly Share[];
   /** Each node's count of drops when it sent its marks. */
   readonly dropsCounts: ReadonlyMap<NodeName, number>;
+  /** If the plan rests on recalled marks: what each other member has to confirm before the read may end. */
+  readonly assumed?: ReadonlyMap<NodeName, AssumedMarks> | undefined;
   /** As in the event `plan`. */
   readonly surveyNumber?: number | undefined;
   readonly topologyHash: StateHash;
@@ -84,6 +87,8 @@ export interface ReadHost {
   readonly clock: Clock;
   /** Throws PlanStale. */
   plan(excluded: Excluded): Promise<PlannedRead>;
+  /** Resolves when the members without a share have confirmed what the plan assumes. Throws PlanStale. */
+  confirm(planned: PlannedRead): Promise<void>;
   open(planned: PlannedRead, share: Share, wanted: Uint8Array, signal: AbortSignal): RemoteRead;
   noteStale(stale: PlanStale): void;
 }
@@ -97,7 +102,8 @@ interface Offered {
 
 export class ClusterReadStream implements ReadStream {
   readonly #host: ReadHost;
-  readonly #abort = new AbortController();
+  /** Stops the sources of the attempt that is reading. */
+  #abort: AbortController | undefined;
   readonly #timer: Timer;
   #offered: Offered[] = [];
   /** The caller that waits for an event. */
@@ -144,7 +150,7 @@ export class ClusterReadStream implements ReadStream {
     if (this.#failure) return;
     this.#failure = { error };
     this.#timer.cancel();
-    this.#abort.abort();
+    this.#abort?.abort();
     this.#forget();
     this.#waiting?.reject(error);
     this.#waiting = undefined;
@@ -207,8 +213,8 @@ export class ClusterReadStream implements ReadStream {
 
   async #attempt(planned: PlannedRead): Promise<void> {
     if (this.#failure) return;
-    const abort = new AbortController();
-    const signal = AbortSignal.any([this.#abort.signal, abort.signal]);
+    const abort = (this.#abort = new AbortController());
+    const { signal } = abort;
     const { selection, own, shares, surveyNumber } = planned;
     const others = [...new Set(shares.map(({ from }) => from))];
     const shared = shares.filter(({ isShared }) => isShared);
@@ -230,11 +236,13 @@ export class ClusterReadStream implements ReadStream {
       if (!signal.aborted) await this.#forward(planned, share, wantedHere ?? selection.wanted, signal);
     });
     try {
-      await Promise.all([told, ...reads]);
-    } finally {
-      // Stops the sources that are still reading, if one has failed.
+      await Promise.all([told, this.#host.confirm(planned), ...reads]);
+    } catch (error) {
+      // Stops the sources that are still reading.
       abort.abort();
+      throw error;
     }
+    this.#abort = undefined;
     await this.#drained();
     if (this.#failure) return;
     planned.demandUnchanged();

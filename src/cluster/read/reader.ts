@@ -1,8 +1,9 @@
 // Reads: first the dirty marks of every member, then a plan, and only then data. The order matters: data from before the marks
 // may lack samples that a missing mark guarantees. All replies must belong to one topology. If the topology changes, a
-// partition is dropped or a node fails in between, there is a new plan (read-stream.ts).
+// partition is dropped or a node fails in between, there is a new plan (read-stream.ts). The first plan may rest on
+// recalled marks (survey.ts): members confirm them with their share of the read, or beside it if they have none.
 import type { ReadSegment } from '../../model/index.ts';
-import { hasCode, type Span, TimbalaError } from '../../base/index.ts';
+import { errorMessage, hasCode, type Span, TimbalaError } from '../../base/index.ts';
 import type { StepReach } from '../../promql/index.ts';
 import type { NodeName, StateHash, Scope, ReadSelection } from '../contracts.ts';
 import type { Exchange } from '../exchange.ts';
@@ -100,12 +101,15 @@ export class ClusterReader {
     this.#exchange = exchange;
     this.#timing = timing;
     this.#partitionsCount = partitionsCount;
-    this.#surveyor = new Surveyor(state, exchange, timing);
+    this.#surveyor = new Surveyor(state, exchange, timing, toldFormats);
     // Its constructor registers it for the questions of other nodes.
-    void new ReadServer(state, exchange, timing, this.counters, (selection, segments, signal) => {
-      const served = this.#unexpired(segments);
-      this.#hurryRepair(served);
-      return state.store.read(selection, served, signal);
+    void new ReadServer(state, exchange, timing, this.counters, {
+      hasMarks: (assumed) => this.#surveyor.areOwnAs(assumed),
+      read: (selection, segments, signal) => {
+        const served = this.#unexpired(segments);
+        this.#hurryRepair(served);
+        return state.store.read(selection, served, signal);
+      },
     });
   }
 
@@ -120,10 +124,12 @@ export class ClusterReader {
       plan: (excluded) => this.#plan(selection, () => survey(excluded), planHere),
       noteStale: ({ source }) => {
         this.counters.stale++;
+        this.#surveyor.unsettle();
         if (source === undefined) return;
         this.counters.failedSources++;
         this.suspect(source);
       },
+      confirm: (planned) => this.#confirm(planned, span),
       open: (planned, share, wanted, signal) =>
         new ReadOfPeer(this.#state, this.#exchange, this.#timing, { planned, share, wanted, span }, signal),
     };
@@ -154,14 +160,31 @@ export class ClusterReader {
     { fromMs, toMs }: ReadSelection,
     { surveyOf, span }: ReadOptions,
   ): (excluded: Excluded) => Promise<Surveyed> {
-    if (!surveyOf) return (excluded) => this.#surveyor.survey(fromMs, toMs, excluded, span);
+    let attemptsCount = 0;
+    if (!surveyOf) {
+      return async (excluded) =>
+        (attemptsCount++ === 0 && this.#surveyor.recall(fromMs, toMs)) ||
+        this.#surveyor.survey(fromMs, toMs, excluded, span);
+    }
     const shared = this.#sharedSurveys.get(surveyOf) ?? new SharedSurvey();
     this.#sharedSurveys.set(surveyOf, shared);
-    let attemptsCount = 0;
     return (excluded) =>
       shared.get({ isFirst: attemptsCount++ === 0, excluded, topologyHash: this.#state.topology.hash }, () =>
         this.#surveyor.survey(-surveyedMsMax, surveyedMsMax, excluded, span),
       );
+  }
+
+  /** Lets the members that are not read confirm recalled marks. Throws PlanStale. */
+  async #confirm({ assumed, shares }: PlannedRead, span: Span | undefined): Promise<void> {
+    const unread = [...(assumed ?? [])].filter(([name]) => !shares.some(({ from }) => from === name));
+    await Promise.all(
+      unread.map(async ([name, marks]) => {
+        const isConfirmed = await this.#surveyor.confirm(name, marks, span).catch((error: unknown) => {
+          throw hasCode(error, 'PEER_CHANGED') ? new PlanStale() : new PlanStale(name, errorMessage(error));
+        });
+        if (!isConfirmed) throw new PlanStale();
+      }),
+    );
   }
 
   /** For a while reads avoid a node that failed or can't read all that it has, if others suffice. */
@@ -204,7 +227,8 @@ export class ClusterReader {
       throw new TimbalaError('READ_NOT_MEMBER', `${name} is not a member of the cluster now; ask another node`);
     }
     this.counters.plans++;
-    const { heard, warnings: missing, maySpare, surveyNumber } = await survey();
+    const { heard, warnings: missing, maySpare, surveyNumber, assumed } = await survey();
+    if (assumed) this.counters.early++;
     this.#demandTopology(topology.hash);
     const planned = plan({
       fromMs: selection.fromMs,
@@ -229,8 +253,9 @@ export class ClusterReader {
     return {
       selection: planned.selection ?? selection,
       own,
-      shares: sharesOf(sources, name, own),
+      shares: sharesOf(sources, name, own, selection.toMs - selection.fromMs),
       dropsCounts,
+      assumed,
       surveyNumber,
       topologyHash: topology.hash,
       warnings,

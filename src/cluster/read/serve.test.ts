@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import { mib, TimbalaError } from '../../base/index.ts';
 import { defaultClusterTiming } from '../timing.ts';
-import type { ReadOwn, ReadPiece } from './serve.ts';
+import type { OwnShare, ReadPiece } from './serve.ts';
 import { detachedReadServer } from './test-read-server.ts';
 
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-function serverOf(frames: ReadOwn) {
+function serverOf(frames: OwnShare['read']) {
   const clock = new SimClock(0);
   const dropped: number[] = [];
   const { answers, counters } = detachedReadServer(clock, frames, () => {

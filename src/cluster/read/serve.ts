@@ -6,7 +6,15 @@ import { discard, isLarge, type Span, TimbalaError } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { NodeName, PeerWork, ReadSelection } from '../contracts.ts';
 import type { Exchange, Question } from '../exchange.ts';
-import { nothing, openRead, readMore, readReply, readRequest } from '../messages.ts';
+import {
+  type AssumedMarks,
+  earlyReadRequest,
+  nothing,
+  openRead,
+  readMore,
+  readReply,
+  readRequest,
+} from '../messages.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
 import type { ReadCounters } from './counters.ts';
@@ -37,6 +45,12 @@ export const readQuestion: Question<ReadBody, ReadPiece> = {
   reply: readReply,
 };
 
+export const earlyReadQuestion: Question<{ readonly assumed: AssumedMarks; readonly read: ReadBody }, ReadPiece> = {
+  ...readQuestion,
+  topic: 'read-early',
+  request: earlyReadRequest,
+};
+
 export const readMoreQuestion: Question<ReadMore, ReadPiece> = {
   kind: 'read',
   topic: 'read-more',
@@ -56,11 +70,12 @@ const readsMax = 64;
 const waitingMax = 1000;
 const noFrame = new Uint8Array(0);
 
-export type ReadOwn = (
-  selection: ReadSelection,
-  segments: readonly ReadSegment[],
-  signal: AbortSignal,
-) => AsyncIterable<Uint8Array>;
+/** What is served. */
+export interface OwnShare {
+  /** Whether the node's marks are as a plan assumes. */
+  hasMarks(assumed: AssumedMarks): boolean;
+  read(selection: ReadSelection, segments: readonly ReadSegment[], signal: AbortSignal): AsyncIterable<Uint8Array>;
+}
 
 interface OpenRead {
   readonly from: NodeName;
@@ -79,20 +94,24 @@ export class ReadServer {
   readonly #state: NodeState;
   readonly #timing: ClusterTiming;
   readonly #counters: ReadCounters;
-  readonly #readOwn: ReadOwn;
+  readonly #own: OwnShare;
   readonly #reads = new Map<number, OpenRead>();
   readonly #waiting = new Set<() => void>();
   #placesTaken = 0;
   #nextId = 1;
 
-  constructor(state: NodeState, exchange: Exchange, timing: ClusterTiming, counters: ReadCounters, readOwn: ReadOwn) {
+  constructor(state: NodeState, exchange: Exchange, timing: ClusterTiming, counters: ReadCounters, own: OwnShare) {
     this.#state = state;
     this.#timing = timing;
     this.#counters = counters;
-    this.#readOwn = readOwn;
+    this.#own = own;
     exchange.answer(readQuestion, async ({ from, body, work, span }) => ({
       body: await this.#open(from, body, work, span),
     }));
+    exchange.answer(earlyReadQuestion, async ({ from, body: { assumed, read }, work, span }) => {
+      if (own.hasMarks(assumed)) return { body: await this.#open(from, read, work, span) };
+      throw new TimbalaError('PEER_MARKS_CHANGED', 'the dirty marks have changed since the plan; ask for them again');
+    });
     exchange.answer(readMoreQuestion, async ({ from, body }) => ({ body: await this.#more(from, body) }));
     exchange.answer(readEndQuestion, async ({ from, body }) => {
       if (this.#find(from, body)) this.#close(body.readId);
@@ -108,7 +127,7 @@ export class ReadServer {
   ): Promise<ReadPiece> {
     const stop = new AbortController();
     // Reads nothing yet: the state is taken when the first frame is requested.
-    const frames = this.#readOwn({ fromMs, toMs, wanted }, segments, stop.signal)[Symbol.asyncIterator]();
+    const frames = this.#own.read({ fromMs, toMs, wanted }, segments, stop.signal)[Symbol.asyncIterator]();
     const waiting = span?.begin('wait');
     await this.#enter(signal);
     waiting?.end();
@@ -202,7 +221,7 @@ export class ReadServer {
     const current = await ahead.shift();
     ahead.push(nextOf(frames));
     const isLast = (await ahead[0])?.done === true;
-    if (isLast) this.#close(readId);
+    if (isLast) this.#forget(readId);
     else read.idle = this.#state.clock.setTimer(this.#timing.readDeadlineMs, () => this.#close(readId));
     const frame = current?.done === false ? current.value : noFrame;
     return { read: { epoch: this.#state.epoch, readId }, frame, isLast };
@@ -214,16 +233,22 @@ export class ReadServer {
     if (piece && isLarge(piece.frame)) this.#state.clock.setTimer(0, () => discard(piece.frame));
   }
 
-  #close(readId: number): void {
+  /** Enough for a read whose frames have ended. */
+  #forget(readId: number): OpenRead | undefined {
     const read = this.#reads.get(readId);
-    if (!read) return;
+    if (!read) return undefined;
     this.#reads.delete(readId);
     this.#leave();
     read.idle?.cancel();
-    read.stop.abort();
     void this.#free(read.given);
+    return read;
+  }
+
+  #close(readId: number): void {
+    const read = this.#forget(readId);
+    read?.stop.abort();
     // No caller waits for it, so its error is ignored.
-    read.frames.return?.().then(undefined, () => undefined);
+    read?.frames.return?.().then(undefined, () => undefined);
   }
 }
 

@@ -2,6 +2,7 @@ import type { ReadSegment } from '../../model/index.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { dayMs, hourMs } from '../../base/index.ts';
 import { sharesOf } from './shares.ts';
 
 const timesCount = 8;
@@ -36,6 +37,7 @@ test('all of a plan is in some share, what is shared is read by the asking node 
         ]),
         'self',
         own,
+        dayMs,
       );
       assert(shares.every(({ from, segments }) => from === 'other' && segments.length > 0));
       const of = (isShared: boolean): string[] =>
@@ -60,6 +62,7 @@ test('where segments begin and end alike nothing is asked for twice', () => {
     ]),
     'self',
     own,
+    dayMs,
   );
   assert.deepEqual(shares, [
     { from: 'other', segments: [{ fromMs: 0, toMs: 3, partitions: Uint8Array.of(0b1000) }], isShared: false },
@@ -72,4 +75,18 @@ test('where segments begin and end alike nothing is asked for twice', () => {
       isShared: true,
     },
   ]);
+});
+
+test('a short read asks each node once, and waits for the own share only if they have a cell in common', () => {
+  fc.assert(
+    fc.property(
+      fc.array(segment, { maxLength: 3 }),
+      fc.array(segment, { minLength: 1, maxLength: 3 }),
+      (own, segments) => {
+        const isShared = cellsOf(segments).some((cell) => cellsOf(own).includes(cell));
+        const shares = sharesOf(new Map([['other', segments]]), 'self', own, hourMs);
+        assert.deepEqual(shares, [{ from: 'other', segments, isShared }]);
+      },
+    ),
+  );
 });

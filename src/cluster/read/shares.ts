@@ -1,21 +1,34 @@
 // Divides what other nodes serve of a plan into two parts: what the asking node also reads itself, and the rest. Of the first
-// part, a peer sends only the series that differ.
+// part, a peer sends only the series that differ. A short read is not divided: a second request would cost more than the rest
+// gains by beginning before the asking node has read its own.
+import { windowMs } from '../../base/index.ts';
 import type { ReadSegment } from '../../model/index.ts';
 import type { NodeName } from '../contracts.ts';
 import type { ReadPlan } from './plan.ts';
+
+/** Shared reads get samples where others get rollups, which spare little within this time. */
+const undividedMsMax = windowMs;
 
 /** One read of one node. */
 export interface Share {
   readonly from: NodeName;
   readonly segments: readonly ReadSegment[];
-  /** The asking node reads all of it itself, too. */
+  /** The asking node reads it itself, too: all of it, or some of it if the read is short. */
   readonly isShared: boolean;
 }
 
 /** The shares of all nodes but `self`. None is empty, and a node has at most two. */
-export function sharesOf(sources: ReadPlan['sources'], self: NodeName, own: readonly ReadSegment[]): Share[] {
+export function sharesOf(
+  sources: ReadPlan['sources'],
+  self: NodeName,
+  own: readonly ReadSegment[],
+  rangeMs: number,
+): Share[] {
   return [...sources].flatMap(([from, segments]) => {
     if (from === self) return [];
+    if (rangeMs <= undividedMsMax) {
+      return [{ from, segments, isShared: segments.some((segment) => own.some((other) => overlap(segment, other))) }];
+    }
     const shared: ReadSegment[] = [];
     const rest: ReadSegment[] = [];
     for (const segment of segments) split(segment, own, shared, rest);
@@ -43,6 +56,13 @@ function split(segment: ReadSegment, own: readonly ReadSegment[], shared: ReadSe
 }
 
 // These run for every query. Plain loops are several times as fast as the methods of typed arrays that take a function.
+
+function overlap({ fromMs, toMs, partitions }: ReadSegment, other: ReadSegment): boolean {
+  if (fromMs > other.toMs || toMs < other.fromMs) return false;
+  for (let i = 0; i < partitions.length; i++)
+    if (((partitions[i] as number) & (other.partitions[i] ?? 0)) !== 0) return true;
+  return false;
+}
 
 function intersection(bitmap: Uint8Array, other: Uint8Array): Uint8Array {
   const result = new Uint8Array(bitmap.length);

@@ -24,7 +24,7 @@ function surveyorOf(silent: ReadonlySet<string>, afterwards: (asked: readonly st
     dropsCount: 0,
     epoch: 1,
     topology: { hash: 'topology' },
-    clusterState: { members, lostStores: [] },
+    clusterState: { members, lostStores: [], member: (name: string) => ({ store: name }) },
     marks: { told: () => [] },
   };
   const exchange = {
@@ -41,7 +41,12 @@ function surveyorOf(silent: ReadonlySet<string>, afterwards: (asked: readonly st
       };
     },
   };
-  const surveyor = new Surveyor(state as unknown as NodeState, exchange as unknown as Exchange, timing);
+  const surveyor = new Surveyor(
+    state as unknown as NodeState,
+    exchange as unknown as Exchange,
+    timing,
+    () => new Map(),
+  );
   return {
     clock,
     /** The members that it asked, and whether something may be missing. */

@@ -5,7 +5,7 @@ import type { Exchange, Question } from '../exchange.ts';
 import type { NodeState } from '../node-state.ts';
 import { defaultClusterTiming } from '../timing.ts';
 import { noReads, type ReadCounters } from './counters.ts';
-import { type ReadOwn, ReadServer } from './serve.ts';
+import { type OwnShare, ReadServer } from './serve.ts';
 
 type Handler = (asked: { from: string; body: unknown; work: Pick<PeerWork, 'signal'> }) => Promise<{ body: unknown }>;
 
@@ -17,7 +17,7 @@ export interface DetachedReadServer {
 /** `refuseDropped`: throws where a partition that is asked for was dropped. */
 export function detachedReadServer(
   clock: Clock,
-  frames: ReadOwn,
+  read: OwnShare['read'],
   refuseDropped: () => void = () => undefined,
 ): DetachedReadServer {
   const answers = new Map<string, { question: Question<unknown, unknown>; handler: Handler }>();
@@ -27,12 +27,9 @@ export function detachedReadServer(
   };
   const state = { name: 'n', epoch: 7, clock, refuseDropped };
   const counters = noReads();
-  void new ReadServer(
-    state as unknown as NodeState,
-    exchange as unknown as Exchange,
-    defaultClusterTiming,
-    counters,
-    frames,
-  );
+  void new ReadServer(state as unknown as NodeState, exchange as unknown as Exchange, defaultClusterTiming, counters, {
+    read,
+    hasMarks: () => true,
+  });
   return { answers, counters };
 }

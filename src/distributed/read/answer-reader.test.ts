@@ -24,7 +24,8 @@ function readerOver(evaluate: FragmentEvaluator) {
   const answers = new AnswerReader(sessions as unknown as Reader, evaluate);
   const read: ReplicaReader['read'] = (...asked) => answers.read(...asked);
   serveReplicaReader(there, { read } as ReplicaReader);
-  return { reader: connectReplicaReader(new RpcPeer(here)), opened };
+  let lastId = 0;
+  return { reader: connectReplicaReader(new RpcPeer(here), () => ++lastId), opened };
 }
 
 test('a cancelled fragment soon stops its evaluation', async () => {

@@ -82,16 +82,16 @@ interface OfPartitions {
 export type ReaderMethods = {
   readonly digests: (extent: Extent) => WindowDigest[][];
   readonly digestsOf: (argument: OfPartitions) => Digest[];
-  readonly openScan: (extent: Extent) => { readonly scanId: number };
+  readonly openScan: (argument: { readonly scanId: number; readonly extent: Extent }) => void;
   /** Undefined at the end, which closes the scan. */
   readonly nextOfScan: (argument: { readonly scanId: number }) => SamplesPayload | undefined;
   readonly closeScan: (argument: { readonly scanId: number }) => void;
   readonly heldPartitions: (argument: Record<string, never>) => Uint32Array;
-  readonly openRead: (argument: { readonly selection: ReadSelection; readonly segments: readonly ReadSegment[] }) => {
+  /** The first call for a read says what is read. Undefined at the end, which closes the read. */
+  readonly nextOfRead: (argument: {
     readonly readId: number;
-  };
-  /** Undefined at the end, which closes the read. */
-  readonly nextOfRead: (argument: { readonly readId: number }) => Uint8Array | undefined;
+    readonly first: { readonly selection: ReadSelection; readonly segments: readonly ReadSegment[] } | undefined;
+  }) => Uint8Array | undefined;
   readonly closeRead: (argument: { readonly readId: number }) => void;
 };
 
@@ -216,18 +216,18 @@ export function serveReplicaReader(channel: Channel, reader: ReplicaReader): voi
   const handlers: Served<ReaderMethods> = {
     digests: (extent) => reader.digests(extent),
     digestsOf: ({ partitions, startMs, endMs }) => reader.digestsOf(partitions, startMs, endMs),
-    openScan: (extent) => ({ scanId: scans.open(reader.scan(extent)) }),
+    openScan: ({ scanId, extent }) => scans.open(scanId, reader.scan(extent)),
     nextOfScan: async ({ scanId }) => {
       const samples = await scans.next(scanId);
       return new Transferred(samples, samples ? [samples.bytes.buffer] : []);
     },
     closeScan: ({ scanId }) => scans.close(scanId),
     heldPartitions: () => reader.heldPartitions(),
-    openRead: ({ selection, segments }) => {
-      const stop = new AbortController();
-      return { readId: reads.open(reader.read(selection, segments, stop.signal), stop) };
-    },
-    nextOfRead: async ({ readId }) => {
+    nextOfRead: async ({ readId, first }) => {
+      if (first) {
+        const stop = new AbortController();
+        reads.open(readId, reader.read(first.selection, first.segments, stop.signal), stop);
+      }
       const frame = await reads.next(readId);
       return new Transferred(frame, frame ? [frame.buffer] : []);
     },
@@ -236,12 +236,14 @@ export function serveReplicaReader(channel: Channel, reader: ReplicaReader): voi
   void new RpcPeer(channel, handlers);
 }
 
-export function connectReplicaReader(peer: RpcPeer<ReaderMethods>): ReplicaReader {
+/** `newId` names scans and reads. It must not repeat a number on this channel. */
+export function connectReplicaReader(peer: RpcPeer<ReaderMethods>, newId: () => number): ReplicaReader {
   return {
     digests: (extent) => peer.call('digests', extent),
     digestsOf: (partitions, startMs, endMs) => peer.call('digestsOf', { partitions, startMs, endMs }),
     async *scan(extent: Extent) {
-      const { scanId } = await peer.call('openScan', extent);
+      const scanId = newId();
+      await peer.call('openScan', { scanId, extent });
       try {
         for (;;) {
           const samples = await peer.call('nextOfScan', { scanId });
@@ -254,22 +256,26 @@ export function connectReplicaReader(peer: RpcPeer<ReaderMethods>): ReplicaReade
     },
     heldPartitions: () => peer.call('heldPartitions', {}),
     async *read(selection: ReadSelection, segments: readonly ReadSegment[], signal?: AbortSignal) {
-      const { readId } = await peer.call('openRead', { selection, segments });
+      const readId = newId();
       const close = (): void => peer.notify('closeRead', { readId });
       // Closes at once. `finally` would wait for the current frame.
       signal?.addEventListener('abort', close);
+      let isOver = false;
       try {
-        for (;;) {
+        for (let number = 0; !isOver; number++) {
           if (signal?.aborted) throw readCancelled();
-          const frame = await peer.call('nextOfRead', { readId });
+          const frame = await peer.call('nextOfRead', {
+            readId,
+            first: number === 0 ? { selection, segments } : undefined,
+          });
           // A closed read ends like a complete one, so this must throw.
           if (signal?.aborted) throw readCancelled();
-          if (!frame) return;
-          yield frame;
+          if (frame) yield frame;
+          else isOver = true;
         }
       } finally {
         signal?.removeEventListener('abort', close);
-        close();
+        if (!isOver) close();
       }
     },
   };
@@ -281,13 +287,10 @@ class OpenIterators<Item> {
     number,
     { readonly items: AsyncIterator<Item>; readonly stop: AbortController | undefined }
   >();
-  #nextId = 1;
 
   /** `stop` aborts the work on the current item when the iterator is closed. */
-  open(items: AsyncIterable<Item>, stop?: AbortController): number {
-    const id = this.#nextId++;
+  open(id: number, items: AsyncIterable<Item>, stop?: AbortController): void {
     this.#open.set(id, { items: items[Symbol.asyncIterator](), stop });
-    return id;
   }
 
   /** Undefined at the end. */

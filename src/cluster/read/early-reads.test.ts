@@ -1,0 +1,63 @@
+// What a read asks of other members, in a simulated cluster. The simulator's cases check the answers while marks change.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { series, Stage } from '../../../sim/cluster/stage.ts';
+import { ByteReader, minuteMs, secondMs } from '../../base/index.ts';
+import type { PeerLinks } from '../contracts.ts';
+
+async function clusterOf(nodesCount: number, hasOldMember = false) {
+  const topics: string[] = [];
+  const links = (inner: PeerLinks): PeerLinks =>
+    Object.assign(Object.create(inner) as PeerLinks, {
+      request: (...[to, frame, ...rest]: Parameters<PeerLinks['request']>) => {
+        if (frame.kind === 'marks' || frame.kind === 'read') topics.push(new ByteReader(frame.body).string());
+        return inner.request(to, frame, ...rest);
+      },
+    });
+  const stage = await Stage.set(1, { links, hasOldMember }, nodesCount);
+  /** The number of requests of a read of the last minute, by topic. */
+  const read = async (at = 'n0'): Promise<Record<string, number>> => {
+    const { nowMs } = stage.cluster;
+    topics.length = 0;
+    const selection = { fromMs: nowMs - minuteMs, toMs: nowMs, wanted: new Uint8Array() };
+    assert.deepEqual((await stage.finish(stage.node(at).read(selection))).warnings, []);
+    return Object.fromEntries([...Map.groupBy(topics, (topic) => topic)].map(([topic, all]) => [topic, all.length]));
+  };
+  return { stage, read };
+}
+
+test('while marks are steady, a read is one request for each member; after a change it asks first', async () => {
+  const { stage, read } = await clusterOf(5);
+  const asking = stage.other();
+  const first = await read(asking);
+  const sourcesCount = first['read'] ?? 0;
+  assert.equal(first['marks-counted'], 4);
+  const { 'marks-counted': besideCount = 0, ...shares } = await read(asking);
+  assert.deepEqual([shares, besideCount], [{ 'read-early': sourcesCount }, 4 - sourcesCount]);
+
+  stage.write(asking, { ...stage.cluster.newSample(series), timestampMs: stage.cluster.nowMs - 5 * secondMs });
+  await stage.pass(100);
+  const refused = await read(asking);
+  assert.ok(refused['read-early'] && refused['read'], 'the read begins again');
+  assert.equal((await read(asking))['read-early'], undefined);
+  assert.equal((await read(asking))['read'], undefined);
+  stage.end();
+});
+
+test('members without a share confirm too, and one that is down is asked first from then on', async () => {
+  const { stage, read } = await clusterOf(3);
+  const { counters } = stage.node('n0').reader;
+  await read();
+  assert.deepEqual(await read(), { 'marks-counted': 2 });
+  assert.deepEqual([counters.early, counters.stale], [1, 0]);
+  stage.cluster.crash('n1');
+  for (let count = 0; count < 3; count++) await read();
+  assert.deepEqual([counters.early, counters.stale], [2, 1]);
+  stage.end();
+});
+
+test('members of an earlier version get only the requests that they know', async () => {
+  const { stage, read } = await clusterOf(5, true);
+  for (let count = 0; count < 3; count++) assert.deepEqual(Object.keys(await read()), ['marks', 'read']);
+  stage.end();
+});
