@@ -1,6 +1,7 @@
 // C1 and C2: what three copies cost, beside VictoriaMetrics' cluster. C1 counts samples per CPU-second of all processes. C2 asks the
 // queries of Q1: of three nodes, which each have all samples, and of five, which must ask each other.
 import { secondMs } from '../src/base/index.ts';
+import { benchRequests, requestsScenario } from './cluster-requests.ts';
 import type { PreparedLoad } from './load/generator.ts';
 import { quantile, send } from './load/sender.ts';
 import { measureQueries, withGeometricMean } from './query.ts';
@@ -105,6 +106,9 @@ async function benchClusterQueries(
 export async function benchCluster(options: BenchOptions, kinds: readonly StoreKind[], names: RegExp): Promise<Row[]> {
   const measurements = new Measurements();
   await benchClusterIngest(options, kinds, names, measurements);
+  // The peer has no main thread.
+  const ours = kinds.filter(({ name }) => name !== 'victoriametrics');
+  if (names.test(requestsScenario)) await benchRequests(options, ours, measurements);
   const rows = measurements.rows();
   for (const scenario of queried.filter(({ name }) => names.test(name))) {
     rows.push(...(await benchClusterQueries(options, kinds, scenario)));

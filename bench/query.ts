@@ -48,7 +48,7 @@ export const benchQueries: readonly BenchQuery[] = [
 ];
 
 /** What every query costs at least. It is not one of the ten. */
-const emptyQuery: BenchQuery = { text: 'no_such_metric', rangeMs: 0, stepMs: 0 };
+export const emptyQuery: BenchQuery = { text: 'no_such_metric', rangeMs: 0, stepMs: 0 };
 const emptyQueryName = 'instant query that finds nothing';
 
 /** As it stands in a table. */

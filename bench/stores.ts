@@ -7,6 +7,7 @@ import { secondMs } from '../src/base/index.ts';
 import { LocalCluster } from '../test/support/local-cluster.ts';
 import { freePort, removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import { findProgram } from '../test/support/servers.ts';
+import { threadsOf } from '../test/support/usage.ts';
 
 const copiesCount = 3;
 const quietTimeoutMs = 60 * secondMs;
@@ -39,6 +40,11 @@ export class Store {
 
   cpuSeconds(): number {
     return sum(this.#started.processes.map((process) => process.cpuSeconds()));
+  }
+
+  /** Of the first thread of each process. */
+  mainCpuSeconds(): number {
+    return sum(this.#started.processes.map(({ pid }) => threadsOf(pid).get(String(pid))?.cpuSeconds ?? 0));
   }
 
   residentBytes(): number {

@@ -11,6 +11,8 @@ import { timbalaLaunch } from './servers.ts';
 const host = '127.0.0.1';
 const statusTimeoutMs = 2000;
 const pollMs = 50;
+/** Nodes that start together share the processors. */
+const startMsPerNode = 20_000;
 /** Below the ports that systems hand out by themselves, so that nobody gets one of ours while its node is down. */
 const gossipPortMin = 20_000;
 /** Tests with fixed ports have theirs above. */
@@ -104,8 +106,8 @@ export class LocalNode {
   }
 
   /** Until its log is replayed and it is an active member. */
-  async ready(): Promise<void> {
-    await this.process.ready(this.#launch.readyPath);
+  async ready(timeoutMs?: number): Promise<void> {
+    await this.process.ready(this.#launch.readyPath, timeoutMs);
   }
 
   async kill(): Promise<void> {
@@ -153,7 +155,8 @@ export class LocalCluster {
   static async start(options: LocalClusterOptions): Promise<LocalCluster> {
     const cluster = await LocalCluster.spawn(options);
     try {
-      await Promise.all(cluster.nodes.map((node) => node.ready()));
+      const timeoutMs = startMsPerNode * Math.max(3, options.nodesCount);
+      await Promise.all(cluster.nodes.map((node) => node.ready(timeoutMs)));
     } catch (error) {
       await cluster.kill();
       throw error;
