@@ -1,9 +1,9 @@
-// H1: native histograms: CPU time to take them in, bytes that one takes on disk, and panels over them. VictoriaMetrics is no peer here:
+// H1 and H2: native histograms: CPU time to take them in, bytes that one takes on disk, and panels over them. VictoriaMetrics is no peer here:
 // it turns them into counters of its own.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hourMs, minuteMs, secondMs, SeededRandom } from '../src/base/index.ts';
 import type { NativeHistogram } from '../src/model/index.ts';
-import { countingHistograms } from '../src/model/test-histograms.ts';
+import { histogramScraper } from '../src/model/test-histograms.ts';
 import { encodeHistogramMessage } from '../src/wire/index.ts';
 import { directoryBytes } from '../test/support/usage.ts';
 import { openClient } from './load/client.ts';
@@ -16,12 +16,17 @@ import { type BenchOptions, loadEndMs, Measurements, scaled, withServer } from '
 const metric = 'request_duration_seconds';
 const durationMs = 4 * hourMs;
 const intervalMs = 15 * secondMs;
-const seriesCount = 200;
 /** Observations between two scrapes, at most. */
 const observationsMax = 60;
 const quietTimeoutMs = 120 * secondMs;
 const queriesCount = 5;
 const settledMs = 5 * secondMs;
+
+/** In the small load, much of a node's time goes into compiling its code. */
+const loads = [
+  { id: 'H1', seriesCount: 200 },
+  { id: 'H2', seriesCount: 2000 },
+] as const;
 
 const none = new Float64Array(0);
 
@@ -33,10 +38,10 @@ const panels = [
 
 interface Target {
   readonly labelFields: Uint8Array;
-  readonly histograms: readonly NativeHistogram[];
+  readonly scrape: () => NativeHistogram;
 }
 
-function targetsOf({ seed, scale }: BenchOptions): Target[] {
+function targetsOf({ seed, scale }: BenchOptions, seriesCount: number): Target[] {
   return Array.from({ length: scaled(seriesCount, scale) }, (_, index) => ({
     labelFields: encodeLabelFields([
       ['__name__', metric],
@@ -44,37 +49,35 @@ function targetsOf({ seed, scale }: BenchOptions): Target[] {
       ['job', 'shop'],
       ['service', `service-${index % 10}`],
     ]),
-    histograms: countingHistograms(new SeededRandom(seed + index), durationMs / intervalMs, observationsMax),
+    scrape: histogramScraper(new SeededRandom(seed + index), observationsMax),
   }));
 }
 
 /** One request a scrape. */
 function* bodiesOf(targets: readonly Target[], startMs: number): Generator<Uint8Array> {
   const builder = new WriteRequestBuilder();
-  for (let scrape = 0; scrape < durationMs / intervalMs; scrape++) {
-    for (const { labelFields, histograms } of targets) {
-      const message = encodeHistogramMessage(histograms[scrape] as NativeHistogram, startMs + scrape * intervalMs);
-      builder.addSeries(labelFields, [], none, 0, 0, [message]);
+  for (let timeMs = startMs; timeMs < startMs + durationMs; timeMs += intervalMs) {
+    for (const { labelFields, scrape } of targets) {
+      builder.addSeries(labelFields, [], none, 0, 0, [encodeHistogramMessage(scrape(), timeMs)]);
     }
     yield builder.finish();
   }
 }
 
-export async function benchHistograms(options: BenchOptions): Promise<Measurements> {
-  const measurements = new Measurements();
-  const targets = targetsOf(options);
+async function measureLoad(options: BenchOptions, { id, seriesCount }: (typeof loads)[number], measurements: Measurements): Promise<void> {
+  const targets = targetsOf(options, seriesCount);
   const endMs = loadEndMs;
   const bodies = [...bodiesOf(targets, endMs - durationMs)];
   const histogramsCount = targets.length * bodies.length;
   for (let round = 0; round < options.rounds; round++) {
     for (const peer of options.peers.filter(({ name }) => name !== 'victoriametrics')) {
-      progress(`H1: ${peer.name}, round ${round + 1}`);
+      progress(`${id}: ${peer.name}, round ${round + 1}`);
       await withServer(options, peer, async (server, directory) => {
         const client = openClient(server.url);
         const idleSeconds = server.cpuSeconds();
         for (const body of bodies) await sendBody(client, body);
         const seconds = server.cpuSeconds() - idleSeconds;
-        measurements.add('H1 histograms taken in, a CPU-second', 'k', peer.name, histogramsCount / seconds / 1000);
+        measurements.add(`${id} histograms taken in, a CPU-second`, 'k', peer.name, histogramsCount / seconds / 1000);
         await server.quiet(quietTimeoutMs);
         for (const text of panels) {
           const path = pathOf({ text, rangeMs: durationMs, stepMs: minuteMs }, endMs);
@@ -84,15 +87,20 @@ export async function benchHistograms(options: BenchOptions): Promise<Measuremen
             times.push(elapsedMs);
             if (i === 0) progress(`${peer.name}: ${extent(answer)}`);
           }
-          measurements.add(`H1 \`${text}\``, 'ms', peer.name, Math.min(...times));
+          measurements.add(`${id} \`${text}\``, 'ms', peer.name, Math.min(...times));
         }
         await client.destroy();
         await peer.compact(server.url);
         await sleep(settledMs);
         const bytes = directoryBytes(directory, peer.disk.withIndex) / histogramsCount;
-        measurements.add('H1 disk, with index', 'B/histogram', peer.name, bytes);
+        measurements.add(`${id} disk, with index`, 'B/histogram', peer.name, bytes);
       });
     }
   }
+}
+
+export async function benchHistograms(options: BenchOptions, names: RegExp): Promise<Measurements> {
+  const measurements = new Measurements();
+  for (const load of loads.filter(({ id }) => names.test(id))) await measureLoad(options, load, measurements);
   return measurements;
 }

@@ -3,7 +3,6 @@
 // whether it grows with the range, and not what was asked before.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Dispatcher } from 'undici';
 import { dayMs, hourMs, mib, minuteMs, secondMs } from '../src/base/index.ts';
 import { type LaunchOptions, removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import { longRangeBodies, longRangeMetric } from './load/long-range.ts';
@@ -23,12 +22,18 @@ interface Scenario {
   /** Of Prometheus: blocks as long as it has them after such a time, or it would write thousands, and merge them for half an hour. */
   readonly prometheusArguments?: readonly string[];
   readonly seriesCount: number;
+  /** True: the first panel of each range has the target Q3. */
+  readonly measuresWarmUp?: boolean;
   readonly ranges: readonly {
     readonly name: string;
     readonly rangeMs: number;
     readonly step: string;
     readonly stepMs: number;
   }[];
+}
+
+interface Started extends NamedClient {
+  readonly server: ServerProcess;
 }
 
 const scenarios: readonly Scenario[] = [
@@ -45,6 +50,7 @@ const scenarios: readonly Scenario[] = [
   {
     name: '9,000 series',
     seriesCount: 9000,
+    measuresWarmUp: true,
     ranges: [
       { name: 'six hours', rangeMs: 6 * hourMs, step: '1m', stepMs: minuteMs },
       { name: 'a day', rangeMs: dayMs, step: '4m', stepMs: 4 * minuteMs },
@@ -85,21 +91,24 @@ async function load(options: BenchOptions, peer: Peer, scenario: Scenario, endMs
   return launch;
 }
 
-/** Asks each server in turn; one that refuses a panel gets no figure for it. */
+/** Asks each server in turn; one that refuses a panel gets no figure for it. `warmUpRow`: for the CPU time of the second request. */
 async function measurePanel(
   what: string,
   path: string,
-  clients: readonly NamedClient[],
+  clients: readonly Started[],
   rounds: number,
   into: Measurements,
+  warmUpRow: string | undefined,
 ): Promise<void> {
   const extents = new Map<string, string>();
   // The first round is not counted: files are read, and code is compiled.
   for (let round = 0; round <= rounds; round++) {
-    for (const { name, client } of clients) {
+    for (const { name, server, client } of clients) {
       if (extents.get(name)?.startsWith('refused')) continue;
       try {
+        const secondsBefore = server.cpuSeconds();
         const { elapsedMs, answer } = await timedRequest(client, path);
+        if (round === 1 && warmUpRow) into.add(warmUpRow, 'ms', name, secondMs * (server.cpuSeconds() - secondsBefore));
         extents.set(name, extent(answer));
         if (round > 0) into.add(what, 'ms', name, elapsedMs);
       } catch (error) {
@@ -120,7 +129,7 @@ async function measureRange(
   endMs: number,
   into: Measurements,
 ): Promise<void> {
-  const servers: { readonly name: string; readonly server: ServerProcess; readonly client: Dispatcher }[] = [];
+  const servers: Started[] = [];
   const what = `${scenario.name}, ${rangeName}`;
   try {
     for (const [name, launch] of launches) {
@@ -128,9 +137,11 @@ async function measureRange(
       servers.push({ name, server, client: openClient(server.url) });
     }
     const ask = async (): Promise<void> => {
-      for (const text of panels(step)) {
+      for (const [index, text] of panels(step).entries()) {
         const path = pathOf({ text, rangeMs, stepMs }, endMs);
-        await measurePanel(`${what}: \`${text}\``, path, servers, options.rounds, into);
+        const panel = `${what}: \`${text}\``;
+        const warmUpRow = scenario.measuresWarmUp && index === 0 ? `Q3 ${panel}, CPU time of the second request` : undefined;
+        await measurePanel(panel, path, servers, options.rounds, into, warmUpRow);
       }
     };
     const asking = ask();

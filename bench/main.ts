@@ -39,7 +39,7 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|
   --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too
   --twice                    measures this version twice, to show how much it differs from itself
   --only=NAME[,NAME]         timbala, prometheus, victoriametrics
-  --scenario=PATTERN         of ingest, query, long, years and cluster: only scenarios whose name matches this regular expression
+  --scenario=PATTERN         of ingest, query, histograms, long, years and cluster: only scenarios whose name matches this regular expression
   --scale=FACTOR             0.1: a tenth of the load (default 1)
   --rounds=N                 interleaved rounds, of which the median counts (default 3)
   --connections=N            of the sender (default 4)
@@ -97,7 +97,7 @@ const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Ro
   ingest: async (options) => (await benchIngest(options, new RegExp(flags.scenario, 'i'))).rows(),
   query: (options) => benchQueryLatency(options, new RegExp(flags.scenario, 'i')),
   busy: async (options) => (await benchBusyServer(options)).rows(),
-  histograms: async (options) => (await benchHistograms(options)).rows(),
+  histograms: async (options) => (await benchHistograms(options, new RegExp(flags.scenario, 'i'))).rows(),
   growth: async (options) => (await benchGrowth(options)).rows(),
   long: (options) => benchLongRanges(options, new RegExp(flags.scenario, 'i')),
   years: (options) => benchYears(options, new RegExp(flags.scenario, 'i')),

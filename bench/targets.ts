@@ -51,7 +51,9 @@ const targets = [
   target('N6', /^N6 .*disk in/, ['≤', 1.06]),
   target('N7', /^N7 samples read/, ['≤', 0]),
   target('Q3', /^Q3 query of the head/, ['≤', 5]),
-  target('H2', /^H1 histograms taken in/, ['≥', 1, prometheus]),
+  target('Q3', /^Q3 .*CPU time of the second request$/, ['≤', 1.5, vm]),
+  target('H2', /^H2 histograms taken in/, ['≥', 1, prometheus]),
+  target('H2', /^H2 `/, ['≤', 1, prometheus]),
   target('Y1', /^Y ten years against a year: pods of one namespace$/, ['≤', 12]),
   // The timeout of queries, and the node's option --memory.
   target('Y2', /^Y ten years: all pods, by the clock$/, ['≤', 120_000]),

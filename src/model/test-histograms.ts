@@ -7,10 +7,15 @@ const emptySide = { indexes: [], counts: [] };
 
 /** Each histogram contains the observations of the one before, and up to `perScrape` more, with values around 1. */
 export function countingHistograms(random: SeededRandom, count: number, perScrape: number): NativeHistogram[] {
+  return Array.from({ length: count }, histogramScraper(random, perScrape));
+}
+
+/** Each call of the result gives the next of `countingHistograms`. */
+export function histogramScraper(random: SeededRandom, perScrape: number): () => NativeHistogram {
   const counts = new Map<number, number>();
   let observations = 0;
   let sum = 0;
-  return Array.from({ length: count }, () => {
+  return () => {
     for (let left = random.below(perScrape + 1); left > 0; left--) {
       const index = random.below(12) + random.below(12) - 12;
       counts.set(index, (counts.get(index) ?? 0) + 1);
@@ -31,7 +36,7 @@ export function countingHistograms(random: SeededRandom, count: number, perScrap
       positive: { indexes: buckets.map(([index]) => index), counts: buckets.map(([, each]) => each) },
       negative: emptySide,
     };
-  });
+  };
 }
 
 export function countingBytes(random: SeededRandom, count: number, perScrape: number): Uint8Array<ArrayBuffer>[] {
