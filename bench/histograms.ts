@@ -1,5 +1,5 @@
-// H1 and H2: native histograms: CPU time to take them in, bytes that one takes on disk, and panels over them. VictoriaMetrics is no peer here:
-// it turns them into counters of its own.
+// H1 and H2: native histograms: CPU time to take them in, bytes that one takes on disk, and panels over them. VictoriaMetrics is no
+// peer here: it turns them into counters of its own.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hourMs, minuteMs, secondMs, SeededRandom } from '../src/base/index.ts';
 import type { NativeHistogram } from '../src/model/index.ts';
@@ -64,7 +64,11 @@ function* bodiesOf(targets: readonly Target[], startMs: number): Generator<Uint8
   }
 }
 
-async function measureLoad(options: BenchOptions, { id, seriesCount }: (typeof loads)[number], measurements: Measurements): Promise<void> {
+async function measureLoad(
+  options: BenchOptions,
+  { id, seriesCount }: (typeof loads)[number],
+  measurements: Measurements,
+): Promise<void> {
   const targets = targetsOf(options, seriesCount);
   const endMs = loadEndMs;
   const bodies = [...bodiesOf(targets, endMs - durationMs)];

@@ -140,7 +140,8 @@ async function measureRange(
       for (const [index, text] of panels(step).entries()) {
         const path = pathOf({ text, rangeMs, stepMs }, endMs);
         const panel = `${what}: \`${text}\``;
-        const warmUpRow = scenario.measuresWarmUp && index === 0 ? `Q3 ${panel}, CPU time of the second request` : undefined;
+        const warmUpRow =
+          scenario.measuresWarmUp && index === 0 ? `Q3 ${panel}, CPU time of the second request` : undefined;
         await measurePanel(panel, path, servers, options.rounds, into, warmUpRow);
       }
     };

@@ -28,11 +28,13 @@ import { writeImage as writeImageOf, decodeImage as decodeImageOf, overlapsRange
 
 export { append, checkTimestamps } from './series';
 export { keepBodies, listBodies } from './bodies';
+export { fetchAhead } from './fetch-ahead';
 export { dropGeneration, freezeGeneration, openGeneration } from './generation';
 export { decodeHeader, decodeSamples, encodeSamples } from './log-samples';
 export {
   copyFingerprint,
   copyPairs,
+  copyPairsOfAll,
   copyPairText,
   findPair,
   findSymbol,

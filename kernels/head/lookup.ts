@@ -79,6 +79,19 @@ export function copyPairs(ref: u32, target: usize): u32 {
   return count;
 }
 
+/** Like `copyPairs` for `count` series, each after its number of pairs. Returns the end of what it wrote. */
+export function copyPairsOfAll(refs: usize, count: u32, target: usize): usize {
+  const end = refs + (<usize>count << 2);
+  // In a loop this short, the processor fetches several series from memory at once.
+  for (let at = refs; at < end; at += 4) store<u32>(target, load<u32>(seriesAt(load<u32>(at)), SERIES_LABELS_COUNT));
+  for (let at = refs; at < end; at += 4) {
+    const pairsCount = copyPairs(load<u32>(at), target + 4);
+    store<u32>(target, pairsCount);
+    target += <usize>(pairsCount + 1) << 2;
+  }
+  return target;
+}
+
 /** Writes the canonical label bytes of a series to `target`. Returns their number, at most LABEL_BYTES_MAX. */
 export function writeLabels(ref: u32, target: usize): u32 {
   const series = seriesAt(ref);

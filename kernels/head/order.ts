@@ -21,15 +21,15 @@ import {
 } from './registry';
 
 export const ENTRY_BYTES: u32 = 16;
-const ENTRY_ID: usize = 8;
+export const ENTRY_ID: usize = 8;
 const INSERTION_SORT_MAX: u32 = 16;
 
 // What the ids of entries refer to, and what is compared.
-const BY_NAME: u32 = 0;
-const BY_VALUE: u32 = 1;
+export const BY_NAME: u32 = 0;
+export const BY_VALUE: u32 = 1;
 const BY_SERIES: u32 = 2;
 
-function entryAt(entries: usize, index: u32): usize {
+export function entryAt(entries: usize, index: u32): usize {
   return entries + <usize>index * ENTRY_BYTES;
 }
 
@@ -94,7 +94,7 @@ function keyOf(kind: u32, id: u32, depth: u32, ranks: usize): u64 {
 }
 
 /** Sorts the entries [low, high). Their keys above `depth` are equal. */
-function sortGroup(kind: u32, entries: usize, low: u32, high: u32, depth: u32, ranks: usize): void {
+export function sortGroup(kind: u32, entries: usize, low: u32, high: u32, depth: u32, ranks: usize): void {
   while (high - low > 1) {
     let more = false;
     for (let i = low; i < high; i++) {
@@ -143,10 +143,13 @@ function sortByLength(kind: u32, entries: usize, low: u32, high: u32): void {
 // --- Sorting by key: quicksort, with heap sort after too many bad pivots, so that no input takes quadratic time.
 
 function sortByKey(entries: usize, low: u32, high: u32): void {
-  quickSort(entries, low, high, 2 * (32 - <u32>clz(high - low)));
+  // Often all keys are equal, because texts begin alike.
+  let next = low + 1;
+  while (next < high && keyAt(entries, next - 1) <= keyAt(entries, next)) next++;
+  if (next < high) quickSort(entries, low, high, 2 * (32 - <u32>clz(high - low)));
 }
 
-function swap(entries: usize, i: u32, j: u32): void {
+export function swap(entries: usize, i: u32, j: u32): void {
   const a = entryAt(entries, i);
   const b = entryAt(entries, j);
   const entry = v128.load(a);

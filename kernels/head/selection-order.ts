@@ -1,51 +1,63 @@
-// Sorts some series in the order of Labels.compare, for a query. It compares their texts, because to rank all pairs of the head first, as
-// order.ts does for a flush, would cost more than most selections.
-import { PAIR_NAME, PAIR_VALUE, pairAt, SERIES_LABELS_COUNT, SERIES_PAIRS, seriesAt, symbolLength, symbolText } from './registry';
+// Sorts some series in the order of Labels.compare, for a query. To rank all pairs of the head first, as order.ts does for a flush, would
+// cost more than most selections. So it sorts them by the texts of their first pairs, then each group with the same pair by the second, and
+// so on. A series is thus read once for each pair and not for each comparison; reading it usually misses the processor's cache.
+//
+// entry  as in order.ts: the id is that of a pair, and the last four bytes are the reference
+import { BY_NAME, BY_VALUE, ENTRY_ID, entryAt, sortGroup, swap } from './order';
+import { PAIR_NAME, pairAt, SERIES_LABELS_COUNT, SERIES_PAIRS, seriesAt } from './registry';
 
-/** A merge sort. `spare` has room for as many references as `refs`. Returns the one of the two that has the result. */
-export function sortSelection(refs: usize, spare: usize, count: u32): usize {
-  const bytes = <usize>count << 2;
-  for (let width: usize = 4; width < bytes; width <<= 1) {
-    for (let at: usize = 0; at < bytes; at += width << 1) {
-      merge(refs + at, refs + min(at + width, bytes), refs + min(at + (width << 1), bytes), spare + at);
-    }
-    const merged = spare;
-    spare = refs;
-    refs = merged;
-  }
-  return refs;
+const ENTRY_REF: usize = 12;
+
+/** Sorts the references at `refs`. `entries` needs one entry for each. */
+export function sortSelection(refs: usize, count: u32, entries: usize): void {
+  for (let i: u32 = 0; i < count; i++) store<u32>(entryAt(entries, i), load<u32>(refs + (<usize>i << 2)), ENTRY_REF);
+  sortFrom(0, entries, 0, count);
+  for (let i: u32 = 0; i < count; i++) store<u32>(refs + (<usize>i << 2), load<u32>(entryAt(entries, i), ENTRY_REF));
 }
 
-function merge(left: usize, middle: usize, end: usize, target: usize): void {
-  let right = middle;
-  for (; left < middle || right < end; target += 4) {
-    if (right == end || (left < middle && compareSeries(load<u32>(left), load<u32>(right)) < 0)) {
-      store<u32>(target, load<u32>(left));
-      left += 4;
-    } else {
-      store<u32>(target, load<u32>(right));
-      right += 4;
-    }
+function pairOf(entries: usize, index: u32): u32 {
+  return load<u32>(entryAt(entries, index), ENTRY_ID);
+}
+
+function nameOf(entries: usize, index: u32): u32 {
+  return load<u32>(pairAt(pairOf(entries, index)), PAIR_NAME);
+}
+
+/** Sorts the entries [low, high), whose series have the same pairs before `place`. */
+function sortFrom(place: u32, entries: usize, low: u32, high: u32): void {
+  if (high - low < 2) return;
+  for (let i = low; i < high; i++) {
+    const series = seriesAt(load<u32>(entryAt(entries, i), ENTRY_REF));
+    // A series that ends here comes first.
+    if (place == load<u32>(series, SERIES_LABELS_COUNT)) swap(entries, low++, i);
+    else store<u32>(entryAt(entries, i), load<u32>(series + (<usize>place << 2), SERIES_PAIRS), ENTRY_ID);
+  }
+  if (endOfPair(entries, low, high) < high) sortByPair(entries, low, high);
+  while (low < high) {
+    const end = endOfPair(entries, low, high);
+    sortFrom(place + 1, entries, low, end);
+    low = end;
   }
 }
 
-function compareSeries(leftRef: u32, rightRef: u32): i32 {
-  const left = seriesAt(leftRef);
-  const right = seriesAt(rightRef);
-  const leftCount = load<u32>(left, SERIES_LABELS_COUNT);
-  const rightCount = load<u32>(right, SERIES_LABELS_COUNT);
-  for (let at: usize = 0, end = <usize>min(leftCount, rightCount) << 2; at < end; at += 4) {
-    const leftPair = load<u32>(left + at, SERIES_PAIRS);
-    const rightPair = load<u32>(right + at, SERIES_PAIRS);
-    if (leftPair == rightPair) continue;
-    // Each text has one symbol, so pairs with the same name differ in their values.
-    const field = load<u32>(pairAt(leftPair), PAIR_NAME) == load<u32>(pairAt(rightPair), PAIR_NAME) ? PAIR_VALUE : PAIR_NAME;
-    return compareSymbols(load<u32>(pairAt(leftPair) + field), load<u32>(pairAt(rightPair) + field));
+function sortByPair(entries: usize, low: u32, high: u32): void {
+  if (endOfName(entries, low, high) < high) sortGroup(BY_NAME, entries, low, high, 0, 0);
+  while (low < high) {
+    const end = endOfName(entries, low, high);
+    sortGroup(BY_VALUE, entries, low, end, 0, 0);
+    low = end;
   }
-  return <i32>leftCount - <i32>rightCount;
 }
 
-function compareSymbols(left: usize, right: usize): i32 {
-  const order = memory.compare(symbolText(left), symbolText(right), min(symbolLength(left), symbolLength(right)));
-  return order != 0 ? order : <i32>symbolLength(left) - <i32>symbolLength(right);
+/** The first entry after `low` that has another pair, or `high`. */
+function endOfPair(entries: usize, low: u32, high: u32): u32 {
+  let end = low;
+  while (end < high && pairOf(entries, end) == pairOf(entries, low)) end++;
+  return end;
+}
+
+function endOfName(entries: usize, low: u32, high: u32): u32 {
+  let end = low;
+  while (end < high && nameOf(entries, end) == nameOf(entries, low)) end++;
+  return end;
 }

@@ -15,6 +15,7 @@ const pieceBytesMax = 512 * kib;
 const pieceSamplesMax = 65_536;
 /** With so few chunks, each run has about one, and any division would still read all of them. */
 const pieceChunksMin = 8;
+const loopedCountMax = 32;
 
 interface Image {
   readonly bytes: number;
@@ -29,6 +30,10 @@ interface Image {
 export class ChunkReader {
   readonly #kernel: HeadKernel;
   #region: ScratchRegion | undefined;
+  /** Views of the memory that include the region. To ask the kernel for them costs as much as to decode a few samples. */
+  #bytes: Uint8Array = new Uint8Array();
+  #words: Uint32Array = new Uint32Array();
+  #floats: Float64Array = new Float64Array();
 
   constructor(kernel: HeadKernel) {
     this.#kernel = kernel;
@@ -49,10 +54,20 @@ export class ChunkReader {
     if (image.bytes > 0 && isShort) this.#decode(slot, image, startMs, endMs, into, 0);
   }
 
-  /** Reads any generation up to the limits in an outline from its writer. */
-  readOutlined(slot: number, outline: Uint8Array, startMs: number, endMs: number, into: SampleSink): number {
+  /** Reads any generation up to the limits in an outline from its writer: the bytes [from, to) of a frame. */
+  readOutlined(
+    slot: number,
+    frame: Uint8Array,
+    from: number,
+    to: number,
+    startMs: number,
+    endMs: number,
+    into: SampleSink,
+  ): number {
     const { address } = this.#room(0, outlineBytesMax);
-    this.#kernel.bytes.set(outline, address);
+    const bytes = this.#bytes;
+    // Most outlines have 24 bytes. A view of them would cost more than this loop.
+    for (let i = from; i < to; i++) bytes[address + i - from] = frame[i] as number;
     return this.#readOutlined(slot, startMs, endMs, into);
   }
 
@@ -95,7 +110,7 @@ export class ChunkReader {
     const { address } = this.#room(outlineBytesMax, outlineBytesMax + bytesMax);
     const target = address + outlineBytesMax;
     const bytes = this.#kernel.exports.writeImage(slot, address, startMs, endMs, target, bytesMax) >>> 0;
-    const { words } = this.#kernel;
+    const words = this.#words;
     return { bytes, chunksCount: words[target / 4] as number, samplesCount: words[target / 4 + 1] as number };
   }
 
@@ -130,11 +145,21 @@ export class ChunkReader {
     into.timestampsKey = undefined;
     if (count === 0) return;
     into.reserve(count);
-    const { floats } = this.#kernel;
-    into.timestampsMs.set(floats.subarray(timestamps / 8, timestamps / 8 + count), into.count);
-    into.values.set(floats.subarray(values / 8, values / 8 + count), into.count);
+    this.#copyColumn(timestamps, count, into.timestampsMs, into.count);
+    this.#copyColumn(values, count, into.values, into.count);
     into.count += count;
     if (!into.mayHoldStale && this.#kernel.exports.holdsStale(values, count)) into.mayHoldStale = true;
+  }
+
+  #copyColumn(address: number, count: number, into: Float64Array, at: number): void {
+    const floats = this.#floats;
+    const first = address / 8;
+    let i = 0;
+    // For few samples, a view costs more than a loop. But the loop stops at a NaN, whose bits a number may not keep.
+    if (count <= loopedCountMax) {
+      for (; i < count && !Number.isNaN(floats[first + i]); i++) into[at + i] = floats[first + i] as number;
+    }
+    if (i < count) into.set(floats.subarray(first, first + count), at);
   }
 
   /** Grows the region to at least `bytes`. The first `keptBytes` keep their content. */
@@ -147,6 +172,7 @@ export class ChunkReader {
       this.#kernel.releaseScratch(region);
     }
     this.#region = grown;
+    ({ bytes: this.#bytes, words: this.#words, floats: this.#floats } = this.#kernel);
     return grown;
   }
 
@@ -189,6 +215,6 @@ export class HeadFrame {
     if (start > end || end > this.#bytes.length || end - start > outlineBytesMax) {
       throw frameCorrupt(`outline of series ${index}`);
     }
-    return this.#reader.readOutlined(this.slot, this.#bytes.subarray(start, end), startMs, endMs, into);
+    return this.#reader.readOutlined(this.slot, this.#bytes, start, end, startMs, endMs, into);
   }
 }

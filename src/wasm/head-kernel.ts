@@ -49,8 +49,9 @@ export interface HeadExports {
     spareValues: number,
     merges: 0 | 1,
   ): number;
+  fetchAhead(slot: number, refs: number, count: number): number;
   holdsStale(values: number, count: number): number;
-  sortSelection(refs: number, spare: number, count: number): number;
+  sortSelection(refs: number, count: number, entries: number): void;
   sortRefs(slot: number, pairsCount: number, ranks: number, entries: number, target: number): number;
   findSymbol(text: number, bytes: number): number;
   findPair(name: number, value: number): number;
@@ -58,6 +59,7 @@ export interface HeadExports {
   pairTextBytes(pairId: number, value: number): number;
   copyPairText(pairId: number, value: number, target: number): void;
   copyPairs(ref: number, target: number): number;
+  copyPairsOfAll(refs: number, count: number, target: number): number;
   copyFingerprint(ref: number, target: number): void;
   writeLabels(ref: number, target: number): number;
   writeNames(target: number, capacity: number): number;

@@ -62,6 +62,16 @@ export class HeadReader {
     return this.#kernel.words.slice(address / 4, address / 4 + count);
   }
 
+  /** For each series, the number of its pairs and then `pairsOfSeries`. A copy. It needs 2 KiB of scratch memory for each. */
+  pairsOfAll(refs: Uint32Array): Uint32Array<ArrayBuffer> {
+    this.#checkRef(Math.max(...refs));
+    const { address } = this.#scratch(refs.length * (labelsMax + 2) * 4);
+    const target = address + refs.byteLength;
+    this.#kernel.words.set(refs, address / 4);
+    const end = this.#kernel.exports.copyPairsOfAll(address, refs.length, target) >>> 0;
+    return this.#kernel.words.slice(target / 4, end / 4);
+  }
+
   /** The 16 bytes of the fingerprint, as a copy. */
   fingerprint(ref: number): Uint8Array<ArrayBuffer> {
     this.#checkRef(ref);
@@ -209,15 +219,22 @@ export class HeadReader {
 
   /** A copy of some registered references, in the order of Labels.compare. Throws HEAD_MEMORY_FULL. */
   inLabelOrder(refs: Uint32Array): Uint32Array<ArrayBuffer> {
-    const region = this.#kernel.takeScratch(2 * refs.byteLength);
+    const region = this.#kernel.takeScratch(refs.length * sortEntryBytes + refs.byteLength);
     try {
-      const { address } = region;
+      const address = region.address + refs.length * sortEntryBytes;
       this.#kernel.words.set(refs, address / 4);
-      const sorted = this.#kernel.exports.sortSelection(address, address + refs.byteLength, refs.length) >>> 0;
-      return this.#kernel.words.slice(sorted / 4, sorted / 4 + refs.length);
+      this.#kernel.exports.sortSelection(address, refs.length, region.address);
+      return this.#kernel.words.slice(address / 4, address / 4 + refs.length);
     } finally {
       this.#kernel.releaseScratch(region);
     }
+  }
+
+  /** Makes it faster to read the samples of these few series next. */
+  fetchAhead(slot: number, refs: Uint32Array): void {
+    const { address } = this.#scratch(refs.byteLength);
+    this.#kernel.words.set(refs, address / 4);
+    this.#kernel.exports.fetchAhead(slot, address, refs.length);
   }
 
   /**

@@ -8,10 +8,13 @@ export const metadataLabels: readonly string[] = [metricNameLabel, '__type__', '
 export class LabelSubset {
   readonly #names: ReadonlySet<string>;
   readonly #isExclusion: boolean;
+  /** Given if the subset is this one label. */
+  readonly #onlyName: string | undefined;
 
   constructor(names: Iterable<string>, isExclusion: boolean) {
     this.#names = new Set(names);
     this.#isExclusion = isExclusion;
+    this.#onlyName = isExclusion || this.#names.size > 1 ? undefined : [...this.#names][0];
   }
 
   #keeps(name: string): boolean {
@@ -25,6 +28,8 @@ export class LabelSubset {
   /** Equal if and only if the subsets are equal. It includes lengths, which make it unambiguous. */
   keyOf(labels: Labels): string {
     if (this.#names.size === 0 && !this.#isExclusion) return '';
+    // Series share their strings, so a map has hashed this one before.
+    if (this.#onlyName !== undefined) return labels.get(this.#onlyName);
     const { pairs } = labels;
     let key = '';
     for (let i = 0; i < pairs.length; i += 2) {

@@ -76,12 +76,12 @@ export class Row {
 
   /** The first step with a float; -1 if there is none. */
   get firstPresent(): number {
-    return this.presence.indexOf(1);
+    return this.presence[0] === 1 ? 0 : this.presence.indexOf(1);
   }
 
   /** The step after the last one with a float. */
   get endPresent(): number {
-    return this.presence.lastIndexOf(1) + 1;
+    return this.presence[this.stepsCount - 1] === 1 ? this.stepsCount : this.presence.lastIndexOf(1) + 1;
   }
 
   clear(): void {
@@ -104,8 +104,17 @@ export class Row {
 
   /** Marks the steps from `first` to before `end` as having a float, and all others as empty. */
   markSpan(first: number, end: number): void {
-    this.presence.fill(0, 0, first).fill(1, first, end).fill(0, end);
+    if (this.isFull && end - first === this.stepsCount) return;
+    this.presence.fill(1, first, end);
+    this.clearAround(first, end);
     this.presentCount = end - first;
+  }
+
+  /** Removes the floats before `first` and from `end` on. The caller must set `presentCount`. */
+  clearAround(first: number, end: number): void {
+    // Even an empty `fill` calls into the runtime, and takes longer than a step does.
+    if (first > 0) this.presence.fill(0, 0, first);
+    if (end < this.stepsCount) this.presence.fill(0, end);
   }
 
   /** Copies the values of `other` to the steps from `offset` on, which must be empty. */

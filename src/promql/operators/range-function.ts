@@ -119,7 +119,7 @@ class WindowFiller implements RowFiller {
     const { rangeMs } = this.#options;
     this.#omitted = samples.omitted && omittedByStep(samples.omitted, references, rangeMs, this.#omitted);
     const windows = { bounds, firstStep, endStep, references, rangeMs, omitted: this.#omitted };
-    row.presence.fill(0, 0, firstStep).fill(0, endStep);
+    row.clearAround(firstStep, endStep);
     if (histograms || samples.startsMs) this.#fillMixed(row, bounds, histograms ?? []);
     else if (!this.#computeRow?.(row, samples, windows)) this.#fillByWindow(row, windows);
   }

@@ -21,6 +21,8 @@ const labelsBytesMaxUsual = 20 * mib;
 const labelSetBytes = 160;
 const labelBytes = 16;
 const pairBytes = 100;
+const cachedSetBytesUsual = labelSetBytes + 10 * labelBytes;
+const seriesPerBatch = 64;
 /** Up to this number of pairs, their series are counted, so that the smallest set can come first. */
 const countedPairsMax = 256;
 
@@ -90,16 +92,44 @@ export class HeadIndex {
   }
 
   labels(ref: number): Labels {
-    const cached = this.#labels.get(ref);
-    if (cached) return cached;
-    const texts: string[] = [];
-    for (const pair of this.#reader.pairsOfSeries(ref)) {
-      const { name, value } = this.#pairText(pair);
-      texts.push(name, value);
-    }
-    const labels = new Labels(texts);
-    this.#labels.set(ref, labels);
+    let labels = this.#labels.get(ref);
+    if (!labels) this.#labels.set(ref, (labels = this.#newLabels(Uint32Array.of(ref))[0] as Labels));
     return labels;
+  }
+
+  /** Gives the labels of `refs` by index. It is fastest for references in label order, and ascending indexes. */
+  labelsOf(refs: Uint32Array): (index: number) => Labels {
+    // If they do not fit into the cache, they would only displace those that dashboards use.
+    if (refs.length * cachedSetBytesUsual <= this.#labels.maxSize) return (index) => this.labels(refs[index] as number);
+    let first = 0;
+    let batch: readonly Labels[] = [];
+    return (index) => {
+      if (index < first || index >= first + batch.length) {
+        first = index;
+        batch = this.#newLabels(refs.subarray(first, first + seriesPerBatch));
+      }
+      return batch[index - first] as Labels;
+    };
+  }
+
+  /** Looks up only the pairs in which a series differs from the one before. */
+  #newLabels(refs: Uint32Array): Labels[] {
+    const rows = this.#reader.pairsOfAll(refs);
+    const all: Labels[] = [];
+    let texts: string[] = [];
+    for (let at = 0; at < rows.length;) {
+      const count = rows[at++] as number;
+      const isAlike = texts.length === 2 * count;
+      texts = isAlike ? texts.slice() : Array<string>(2 * count).fill('');
+      for (let i = 0; i < count; i++, at++) {
+        if (isAlike && rows[at] === rows[at - count - 1]) continue;
+        const { name, value } = this.#pairText(rows[at] as number);
+        texts[2 * i] = name;
+        texts[2 * i + 1] = value;
+      }
+      all.push(new Labels(texts));
+    }
+    return all;
   }
 
   /** Label sets share their strings through this cache. Without it, they would take several times as much memory. */

@@ -28,27 +28,66 @@ interface LabelledSource {
   labels(index: number): Labels;
 }
 
-/** `onDistinct` is called for each label set of the list when it is first found. It may throw to end the search. */
+/** The sources whose next series has these labels, ascending. */
+interface Waiting {
+  readonly labels: Labels;
+  readonly sources: number[];
+}
+
+/** `onDistinct` is called for each label set of the list, in order. It may throw to end the search. */
 export function uniteSeries(
   sources: readonly LabelledSource[],
   onDistinct: (labels: Labels) => void = () => undefined,
 ): SeriesList {
-  /** The label sets in order of first appearance; `order` has their indexes in label order. */
-  const distinct: Labels[] = [];
-  const take = (labels: Labels): number => {
-    onDistinct(labels);
-    return distinct.push(labels) - 1;
+  const placesCount = sources.reduce((sum, { seriesCount }) => sum + seriesCount, 0);
+  const firstPlace = new Uint32Array(placesCount + 1);
+  const placeSource = new Uint32Array(placesCount);
+  const placeIndex = new Uint32Array(placesCount);
+  const labels: Labels[] = [];
+  const nextIndex = new Uint32Array(sources.length);
+  const waiting: Waiting[] = [];
+  const readNext = (number: number): void => {
+    const source = sources[number] as LabelledSource;
+    const index = nextIndex[number] as number;
+    if (index < source.seriesCount) addWaiting(waiting, source.labels(index), number);
   };
-  let order: number[] = [];
-  const numbers: Uint32Array[] = [];
-  for (const source of sources) {
-    const ofSource = new Uint32Array(source.seriesCount);
-    order = mergeIn(source, { distinct, order, take }, ofSource);
-    numbers.push(ofSource);
+  for (const number of sources.keys()) readNext(number);
+  let place = 0;
+  for (let lowest = waiting.pop(); lowest; lowest = waiting.pop()) {
+    onDistinct(lowest.labels);
+    for (const number of lowest.sources) {
+      const index = nextIndex[number] as number;
+      placeSource[place] = number;
+      placeIndex[place++] = index;
+      nextIndex[number] = index + 1;
+      readNext(number);
+    }
+    firstPlace[labels.push(lowest.labels)] = place;
   }
-  const rank = new Uint32Array(distinct.length);
-  for (const [place, number] of order.entries()) rank[number] = place;
-  return { labels: order.map((number) => distinct[number] as Labels), ...arrange(rank, numbers) };
+  return { labels, firstPlace: firstPlace.slice(0, labels.length + 1), placeSource, placeIndex };
+}
+
+/**
+ * `waiting` is in descending order. Sources with equal labels share an entry. So a series costs one comparison if all sources have the same
+ * series, as parts in a row do, and few if none has those of another.
+ */
+function addWaiting(waiting: Waiting[], labels: Labels, source: number): void {
+  let low = 0;
+  for (let high = waiting.length; low < high;) {
+    const middle = (low + high) >>> 1;
+    const other = waiting[middle] as Waiting;
+    const order = Labels.compare(other.labels, labels);
+    if (order === 0) return insertAt(other.sources, other.sources.findLastIndex((each) => each < source) + 1, source);
+    if (order > 0) low = middle + 1;
+    else high = middle;
+  }
+  insertAt(waiting, low, { labels, sources: [source] });
+}
+
+/** Several times as fast as `splice` for short lists. */
+function insertAt<Item>(list: Item[], index: number, item: Item): void {
+  for (let i = list.push(item) - 1; i > index; i--) list[i] = list[i - 1] as Item;
+  list[index] = item;
 }
 
 interface FingerprintedSource {
@@ -78,8 +117,7 @@ export function uniteFingerprints(sources: readonly FingerprintedSource[]): Fing
     }
     return ofSource;
   });
-  const rank = Uint32Array.from({ length: fingerprints.length }, (_, number) => number);
-  return { fingerprints, ...arrange(rank, numbers) };
+  return { fingerprints, ...arrange(fingerprints.length, numbers) };
 }
 
 /** 30 bits of a fingerprint, apart from those of its partition. A map finds such numbers much faster than strings. */
@@ -89,51 +127,20 @@ function shortKey(fingerprint: Uint8Array): number {
   return key >>> 2;
 }
 
-interface Found {
-  readonly distinct: readonly Labels[];
-  readonly order: readonly number[];
-  /** Adds a label set to `distinct` and returns its index. */
-  take(labels: Labels): number;
-}
-
-/** Merges the source into the present order. Returns the new order. */
-function mergeIn(source: LabelledSource, { distinct, order, take }: Found, ofSource: Uint32Array): number[] {
-  const merged: number[] = [];
-  let next = 0;
-  for (let index = 0; index < source.seriesCount; index++) {
-    const labels = source.labels(index);
-    let comparison = 1;
-    while (next < order.length) {
-      comparison = Labels.compare(distinct[order[next] as number] as Labels, labels);
-      if (comparison >= 0) break;
-      merged.push(order[next++] as number);
-    }
-    const isKnown = next < order.length && comparison === 0;
-    const number = isKnown ? (order[next++] as number) : take(labels);
-    merged.push(number);
-    ofSource[index] = number;
-  }
-  while (next < order.length) merged.push(order[next++] as number);
-  return merged;
-}
-
-/** Turns the number of each source's series into a list of places for each series. `rank` is the position in the list for each number. */
-function arrange(rank: Uint32Array, numbers: readonly Uint32Array[]): SeriesPlaces {
-  const firstPlace = new Uint32Array(rank.length + 1);
+/** Turns the number of each source's series into a list of places for each series. */
+function arrange(seriesCount: number, numbers: readonly Uint32Array[]): SeriesPlaces {
+  const firstPlace = new Uint32Array(seriesCount + 1);
   for (const ofSource of numbers) {
-    for (const number of ofSource) {
-      const after = (rank[number] as number) + 1;
-      firstPlace[after] = (firstPlace[after] as number) + 1;
-    }
+    for (const series of ofSource) firstPlace[series + 1] = (firstPlace[series + 1] as number) + 1;
   }
   for (let i = 1; i < firstPlace.length; i++) firstPlace[i] = (firstPlace[i] as number) + (firstPlace[i - 1] as number);
-  const placesCount = firstPlace[rank.length] as number;
+  const placesCount = firstPlace[seriesCount] as number;
   const placeSource = new Uint32Array(placesCount);
   const placeIndex = new Uint32Array(placesCount);
   const next = firstPlace.slice();
   for (const [s, ofSource] of numbers.entries()) {
     for (let i = 0; i < ofSource.length; i++) {
-      const series = rank[ofSource[i] as number] as number;
+      const series = ofSource[i] as number;
       const place = next[series] as number;
       next[series] = place + 1;
       placeSource[place] = s;

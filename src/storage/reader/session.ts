@@ -159,15 +159,7 @@ export class ReadSession {
       return this.#reader.head(headId).index.selectUnended(matchers, slot, rounded.startMs);
     });
     const cached = this.#reader.lists.get(key, inHeads);
-    const members = cached?.members ?? [
-      ...overlap.parts.map((entry) => {
-        control.check();
-        return membersWithin(this.#reader.part(entry), matchers, rounded);
-      }),
-      ...overlap.generations.map(({ headId }, i) =>
-        this.#reader.head(headId).reader.inLabelOrder(inHeads[i] as Uint32Array),
-      ),
-    ];
+    const members = cached?.members ?? this.#orderedMembers({ ...rounded, matchers }, overlap, inHeads, control);
     const sources = await this.#sources(view, overlap, members, control);
     control.check();
     const list = cached?.list ?? this.#listSeries(key, sources, members, control);
@@ -176,16 +168,31 @@ export class ReadSession {
     return { series: new SelectionReader(parts).series(list) };
   }
 
+  /** For each part and each generation, the series in label order. Counts the usual memory of the longest list. */
+  #orderedMembers(
+    { matchers, ...range }: ReadRequest,
+    { parts, generations }: Overlap,
+    inHeads: readonly Uint32Array[],
+    control: ReadControl,
+  ): Uint32Array[] {
+    const inParts = parts.map((entry) => {
+      control.check();
+      return membersWithin(this.#reader.part(entry), matchers, range);
+    });
+    // The result has at least this many series. A query that is too large can therefore fail before anything is sorted or read.
+    control.addBytes(labelsBytesUsual * longest([...inParts, ...inHeads]));
+    const readers = generations.map(({ headId }) => this.#reader.head(headId).reader);
+    return [...inParts, ...readers.map((reader, i) => reader.inLabelOrder(inHeads[i] as Uint32Array))];
+  }
+
   #listSeries(
     key: string,
     sources: readonly Source[],
     members: readonly Uint32Array<ArrayBufferLike>[],
     control: ReadControl,
   ): SeriesList {
-    // The result has at least this many series. A query that is too large can therefore fail before labels are read.
     let countedSeries = longest(members);
     let labelsBytes = labelsBytesUsual * countedSeries;
-    control.addBytes(labelsBytes);
     let previous: Labels | undefined;
     const list = uniteSeries(sources, (labels) => {
       const bytes = longTextBytes(labels, previous) + (countedSeries-- > 0 ? 0 : labelsBytesUsual);

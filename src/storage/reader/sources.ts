@@ -103,6 +103,9 @@ export class PartSource implements Source {
   }
 }
 
+/** Series whose chunks are fetched from memory together. */
+const fetchedCount = 64;
+
 /** Common code for frozen and active generations. */
 abstract class HeadSource implements Source {
   readonly minMs: number;
@@ -112,11 +115,13 @@ abstract class HeadSource implements Source {
   readonly refs: Uint32Array<ArrayBuffer>;
   protected readonly reader: HeadReader;
   readonly #index: HeadIndex;
+  readonly #labels: (index: number) => Labels;
   readonly #deleted: DeletedIntervals;
 
   constructor({ reader, index, refs, range, deleted }: HeadSourceOptions) {
     this.reader = reader;
     this.#index = index;
+    this.#labels = index.labelsOf(refs);
     this.refs = refs;
     this.#deleted = deleted;
     this.minMs = range.minMs;
@@ -128,7 +133,7 @@ abstract class HeadSource implements Source {
   }
 
   labels(index: number): Labels {
-    return this.#index.labels(this.refs[index] as number);
+    return this.#labels(index);
   }
 
   fingerprint(index: number): Uint8Array {
@@ -140,7 +145,12 @@ abstract class HeadSource implements Source {
   }
 
   deletedIntervals(index: number, fingerprint: () => Uint8Array): readonly TimeInterval[] {
-    return this.#deleted ? this.#deleted(fingerprint(), () => this.labels(index)) : noIntervals;
+    return this.#deleted?.(fingerprint(), () => this.#index.labels(this.refs[index] as number)) ?? noIntervals;
+  }
+
+  /** Most queries read their series in order. */
+  protected fetchAhead(slot: number, index: number): void {
+    if (index % fetchedCount === 0) this.reader.fetchAhead(slot, this.refs.subarray(index, index + fetchedCount));
   }
 
   abstract read(index: number, startMs: number, endMs: number, into: SampleBuffer): void;
@@ -163,6 +173,7 @@ export class FrozenSource extends HeadSource {
   }
 
   read(index: number, startMs: number, endMs: number, into: SampleBuffer): void {
+    this.fetchAhead(this.#slot, index);
     this.reader.readSeries(this.#slot, this.refs[index] as number, startMs, endMs, into);
     addBodies(into, this.reader.bodies(this.#slot, this.refs[index] as number, startMs, endMs));
   }
@@ -182,6 +193,7 @@ export class ActiveSource extends HeadSource {
 
   read(index: number, startMs: number, endMs: number, into: SampleBuffer): void {
     const frame = this.#frames[Math.floor(index / seriesPerFrame)] as HeadFrame;
+    this.fetchAhead(frame.slot, index);
     frame.read(index % seriesPerFrame, startMs, endMs, into);
     addBodies(into, this.reader.bodies(frame.slot, this.refs[index] as number, startMs, endMs));
   }
