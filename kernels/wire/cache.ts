@@ -44,12 +44,12 @@ export function initializeCache(bytesMax: u32): bool {
 }
 
 export function clearCache(): void {
-  const pagesCount: u32 = 1 << initialDepth;
+  const count: u32 = 1 << initialDepth;
   directoryDepth = initialDepth;
-  directoryMask = pagesCount - 1;
-  pagesEnd = cacheAddress + pageBytes * pagesCount;
+  directoryMask = count - 1;
+  pagesEnd = cacheAddress + pageBytes * count;
   memory.fill(cacheAddress, 0, pagesEnd - cacheAddress);
-  for (let i: u32 = 0; i < pagesCount; i++) {
+  for (let i: u32 = 0; i < count; i++) {
     const page = cacheAddress + pageBytes * i;
     store<u32>(page, initialDepth);
     store<u32>(directoryAddress + (<usize>i << 2), page);
@@ -88,11 +88,54 @@ export function lookUp(low: u64, high: u64): u32 {
 
 /** Stores reference and partition for a hash, and replaces earlier ones. The reference must be below 0xFFFFFFFE. */
 export function insert(low: u64, high: u64, reference: u32, partition: u32): void {
-  const bucket = firstBucket(<u32>(high >> 32));
-  if (replace(pageOf(<u32>high), bucket, low, <u32>high, reference, partition)) return;
+  insertAt(firstBucket(<u32>(high >> 32)), low, <u32>high, reference, partition);
+}
+
+/** An entry outside the cache: the 96 stored bits of its hash, reference u32, partition u16, one of its two buckets u16. */
+export const entryBytes: usize = 20;
+export const pageEntriesMax: usize = bucketsCount * slotsCount;
+
+export function writeEntry(at: usize, low: u64, high: u64, reference: u32, partition: u32): void {
+  storeEntry(at, firstBucket(<u32>(high >> 32)), low, <u32>high, reference, partition);
+}
+
+function storeEntry(at: usize, bucket: u32, low: u64, high: u32, reference: u32, partition: u32): void {
+  store<u64>(at, low);
+  store<u32>(at, high, 8);
+  store<u32>(at, reference, 12);
+  store<u16>(at, partition, 16);
+  store<u16>(at, bucket, 18);
+}
+
+export function insertEntry(at: usize): void {
+  insertAt(load<u16>(at, 18), load<u64>(at), load<u32>(at, 8), load<u32>(at, 12), load<u16>(at, 16));
+}
+
+export function pagesCount(): u32 {
+  return <u32>((pagesEnd - cacheAddress) / pageBytes);
+}
+
+/** Writes all entries of a page, and returns their end. */
+export function writePageEntries(index: u32, start: usize): usize {
+  const page = cacheAddress + <usize>index * pageBytes;
+  let at = start;
+  for (let bucket: u32 = 0; bucket < bucketsCount; bucket++) {
+    for (let slot: u32 = 0; slot < slotsCount; slot++) {
+      const stored = load<u32>(referenceAt(page, bucket, slot));
+      if (stored == 0) continue;
+      const partition = load<u16>(partitionAt(page, bucket, slot));
+      storeEntry(at, bucket, load<u64>(lowAt(page, bucket, slot)), load<u32>(highAt(page, bucket, slot)), stored - 1, partition);
+      at += entryBytes;
+    }
+  }
+  return at;
+}
+
+function insertAt(bucket: u32, low: u64, high: u32, reference: u32, partition: u32): void {
+  if (replace(pageOf(high), bucket, low, high, reference, partition)) return;
   carriedBucket = bucket;
   carriedLow = low;
-  carriedHigh = <u32>high;
+  carriedHigh = high;
   carriedReference = reference;
   carriedPartition = partition;
   entriesCount++;

@@ -2,10 +2,13 @@
 // request can at worst end this instance. Only src/wasm/wire.ts uses it; layout.ts has the memory map.
 import { clearCache, initializeCache } from './cache.ts';
 import { initializeCrc } from './crc32.ts';
+import { takeNotedEntries } from './handover.ts';
 import { bodyAddress, headerDecompressedBytes, headerErrorOffset, initializeLayout, rawAddress, rawBytesMax } from './layout.ts';
 import { readRequest, setNewSeriesReference } from './request.ts';
 import { decompress, readSnappyLength, snappyPosition } from './snappy.ts';
 import { statusDecompressedTooLarge, statusSnappyCorrupt } from './status.ts';
+
+export { insertListed, listAddress, listPages, listPlaces, pageAfterList, takeNotedEntries } from './handover';
 
 /** Prepares memory for requests up to these sizes. Returns false if there is not enough. */
 export function initialize(bodyBytesMax: u32, decompressedBytesMax: u32, cacheBytesMax: u32): bool {
@@ -18,6 +21,7 @@ export function initialize(bodyBytesMax: u32, decompressedBytesMax: u32, cacheBy
  * write 2.0, otherwise 1.0 is used.
  */
 export function decode(bodyBytes: u32, minMs: f64, maxMs: f64, version: u32): i32 {
+  takeNotedEntries();
   const bodyEnd = bodyAddress + bodyBytes;
   const length = readSnappyLength(bodyAddress, bodyEnd);
   if (length < 0) {
@@ -40,5 +44,6 @@ export function setReference(index: u32, reference: u32): void {
 
 /** Empties the raw-hash cache. */
 export function clearReferences(): void {
+  takeNotedEntries();
   clearCache();
 }

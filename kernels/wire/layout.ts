@@ -32,6 +32,7 @@ const headerStartsAddress: usize = 1124;
 const headerExemplarsAddress: usize = 1128;
 const headerConvertedAddress: usize = 1132;
 export const headerConvertedBytes: usize = 1136;
+export const headerEnd: usize = 1140;
 
 /** One record of 32 bytes for each reason in rejections.ts. */
 export const rejectionsAddress: usize = 2048;

@@ -18,9 +18,13 @@ export const labelsTooLong: u32 = 11;
 export const labelReserved: u32 = 12;
 const reasonsCount: usize = 13;
 const recordBytes: usize = 32;
+export const rejectionsBytes: usize = reasonsCount * recordBytes;
+
+export let hasRejections: bool = false;
 
 export function clearRejections(): void {
-  memory.fill(rejectionsAddress, 0, reasonsCount * recordBytes);
+  memory.fill(rejectionsAddress, 0, rejectionsBytes);
+  hasRejections = false;
 }
 
 /** Counts one series and `samplesCount` of its samples under `reason`. Keeps the first one for the error message. */
@@ -38,6 +42,7 @@ export function reject(
   store<u32>(record, seriesCount + 1);
   store<u32>(record, load<u32>(record, 4) + samplesCount, 4);
   if (seriesCount > 0) return;
+  hasRejections = true;
   store<u32>(record, message, 8);
   store<u32>(record, messageEnd, 12);
   store<u32>(record, nameAt, 16);

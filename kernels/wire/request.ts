@@ -8,6 +8,7 @@ import {
   beginHistograms, clearColumns, corrupt, histogramsOf, publishColumns, rowHash, rowLabels, rowLabelsEnd, rowMessage, rowMessageEnd,
   rowsCount, samplesEndOf, setBounds,
 } from './columns.ts';
+import { noteEntry } from './handover.ts';
 import {
   headerNewSeriesCount, newSeriesAddress, newSeriesBytes, newSeriesCacheable, partitionsAddress, rawAddress, rawBytesMax,
   referencesAddress, rowBytes, rowsAddress,
@@ -51,7 +52,9 @@ export function setNewSeriesReference(index: u32, reference: u32): void {
   const row: usize = load<u32>(record);
   store<u32>(referencesAddress + (row << 2), reference);
   if ((load<u32>(record, 12) & newSeriesCacheable) == 0) return;
-  insert(load<u64>(record, 32), load<u64>(record, 40), reference, load<u16>(partitionsAddress + (row << 1)));
+  const partition = load<u16>(partitionsAddress + (row << 1));
+  insert(load<u64>(record, 32), load<u64>(record, 40), reference, partition);
+  noteEntry(load<u64>(record, 32), load<u64>(record, 40), reference, partition);
 }
 
 function readOnce(rawEnd: usize, isGuessing: bool): i32 {

@@ -6,7 +6,7 @@ import { memoryBytesMin, planMemory } from './memory-plan.ts';
 /** Sum of all parts of a plan, without the memory of an idle node. */
 function sumOf(plan: ReturnType<typeof planMemory>): number {
   const ofWorker = 1.5 * plan.queryCacheBytesMax + plan.queryMemoryBytesMax;
-  const ofWrites = 2 * plan.headBytesMax + plan.seriesCacheBytesMax + plan.pendingBytesMax;
+  const ofWrites = 2 * plan.headBytesMax + (1 + plan.frontsCount) * plan.seriesCacheBytesMax + plan.pendingBytesMax;
   const writingCount = plan.writersCount === 0 ? 1 : Math.max(2, plan.writersCount);
   const ofParts = writingCount * (plan.partIndexBytesMax + plan.mergeCacheBytesMax) + plan.writersCount * 32 * mib;
   return ofWrites + ofParts + plan.queryWorkersMax * ofWorker;
@@ -32,6 +32,13 @@ test('a large machine gets the same fixed sizes, and not more', () => {
   assert.equal(plan.queryMemoryBytesMax, 2 * gib);
   assert.equal(plan.queriesActiveMax, 20);
   assert.equal(plan.queryWorkersMax, 2);
+});
+
+test('fronts need eight processors and some memory, and their caches hold 30 million series on a large machine', () => {
+  const counts = [1, 7, 8, 12, 64].map((processorsCount) => planMemory(64 * gib, processorsCount).frontsCount);
+  assert.deepEqual(counts, [0, 0, 2, 3, 3]);
+  assert.deepEqual([planMemory(2 * gib, 32).frontsCount, planMemory(4 * gib, 32).frontsCount], [0, 2]);
+  assert.ok(planMemory(64 * gib, 32).seriesCacheBytesMax > 30e6 * 30);
 });
 
 test('writers get a third of the processors, as far as there is memory for them', () => {

@@ -11,6 +11,7 @@ export interface HeapLimits {
 
 export type HeapRole =
   | 'ingester'
+  | 'front'
   | 'compactor'
   | 'writer'
   | 'replica'
@@ -26,7 +27,9 @@ export interface MemoryPlan {
   readonly memoryBytes: number;
   /** Limit of one head. There are two: one accepts writes while the other is written to parts. */
   readonly headBytesMax: number;
-  /** Cache of series by the hash of their labels, which speeds up the decoding of writes. */
+  /** Threads that decode writes while the ingester is busy. */
+  readonly frontsCount: number;
+  /** Cache of series by the hash of their labels, which speeds up the decoding of writes. The ingester has one, and so has each front. */
   readonly seriesCacheBytesMax: number;
   /** Largest request after decompression. The decoder keeps about four times the size of its largest request. */
   readonly requestBytesMax: number;
@@ -103,6 +106,25 @@ function planWriters(
   };
 }
 
+/** Decoding takes about twice as long as the rest of the ingester's work. More fronts would only cost memory. */
+const frontsCountMax = 3;
+const processorsPerFront = 4;
+/** A front keeps about four times its largest request. That must be a small part of the memory. */
+const spareBytesPerFront = 1.5 * gib;
+
+function planFronts(
+  spareBytes: number,
+  processorsCount: number,
+): Pick<MemoryPlan, 'frontsCount' | 'seriesCacheBytesMax'> {
+  const count = Math.floor(
+    Math.min(frontsCountMax, processorsCount / processorsPerFront, spareBytes / spareBytesPerFront),
+  );
+  // A single front would only take the ingester's place as the busiest thread.
+  const frontsCount = count < 2 ? 0 : count;
+  const share = frontsCount === 0 ? shares.seriesCache : (2 * shares.seriesCache) / (frontsCount + 1);
+  return { frontsCount, seriesCacheBytesMax: Math.floor(Math.min(2 * gib, share * spareBytes)) };
+}
+
 /** `processorsCount`: number of threads that can run at the same time. */
 export function planMemory(memoryBytes: number, processorsCount: number, isClustered = false): MemoryPlan {
   const spareBytes = Math.max(spareBytesMin, memoryBytes - fixedBytes - (isClustered ? clusterBytes : 0));
@@ -123,7 +145,7 @@ export function planMemory(memoryBytes: number, processorsCount: number, isClust
   return {
     memoryBytes,
     headBytesMax: part(shares.head, 2 * gib),
-    seriesCacheBytesMax: part(shares.seriesCache, 2 * gib),
+    ...planFronts(spareBytes, processorsCount),
     requestBytesMax: part(shares.request, 32 * mib),
     pendingBytesMax: part(shares.pending, 64 * mib),
     ...planWriters(spareBytes, processorsCount),
@@ -138,6 +160,7 @@ export function planMemory(memoryBytes: number, processorsCount: number, isClust
     queryMemoryBytesMax,
     heaps: {
       ingester: heap(512, 6),
+      front: heap(128, 6),
       compactor: heap(1024, 6),
       writer: heap(1024, 6),
       replica: heap(1024, 16),

@@ -4,6 +4,7 @@ import { type Channel, createInlineChannel } from '../ports/index.ts';
 import type { Retention, StoragePorts } from './contracts.ts';
 import { Compactor, type CompactorMemory } from './compactor/compactor.ts';
 import { WriterPool, type WriterPoolOptions } from './compactor/writer-pool.ts';
+import type { FrontOptions } from './ingester/front-pool.ts';
 import { Ingester } from './ingester/ingester.ts';
 import type { ReplicationOptions } from './ingester/ingester-options.ts';
 import type { IngesterLimits } from './ingester/limits.ts';
@@ -15,6 +16,7 @@ export interface StorageOptions extends StoragePorts {
   readonly memory?: Partial<CompactorMemory>;
   /** Without a pool, the compactor writes all parts itself. */
   readonly pool?: Omit<WriterPoolOptions, 'clock'>;
+  readonly fronts?: FrontOptions | undefined;
   readonly replication?: ReplicationOptions;
   readonly onFatal?: (error: unknown) => void;
   /** Returns true if the compactor should give up the part that it is writing. */

@@ -32,6 +32,8 @@ export { Compactor, type CompactorMemory, type CompactorOptions } from './compac
 export { serveWriter } from './compactor/writer.ts';
 export { WriterPool } from './compactor/writer-pool.ts';
 export { labelsBytesUsual } from './label-memory.ts';
+export { serveFront } from './ingester/front.ts';
+export type { FrontOptions } from './ingester/front-pool.ts';
 export { Ingester } from './ingester/ingester.ts';
 export type { IngesterOptions, ReplicationOptions } from './ingester/ingester-options.ts';
 export { defaultIngesterLimits, type IngesterLimits } from './ingester/limits.ts';

@@ -8,6 +8,7 @@ import { rejectedRef } from './head-contract.ts';
 import type { SampleBatch } from './sample-batch.ts';
 import { type ParsedExemplar, parseExemplar } from './wire-exemplars.ts';
 import { type MetricMetadata, parseMetadata, parseSeriesMetadata } from './wire-metadata.ts';
+import { copyPlaces, restorePlaces } from './wire-places.ts';
 import { readRejections, type WireRejection } from './wire-rejections.ts';
 import type { SymbolTexts } from './wire-symbols.ts';
 
@@ -191,6 +192,13 @@ interface WireExports {
   decode(bodyBytes: number, minMs: number, maxMs: number, version: number): number;
   setReference(index: number, reference: number): void;
   clearReferences(): void;
+  // These are in kernels/wire/handover.ts.
+  listAddress(): number;
+  listPlaces(): number;
+  takeNotedEntries(): number;
+  listPages(first: number, count: number): number;
+  pageAfterList(): number;
+  insertListed(bytesCount: number): void;
 }
 
 export class WireKernel {
@@ -200,6 +208,7 @@ export class WireKernel {
   readonly #batch: Batch;
   #memory: WebAssembly.Memory;
   #exports: WireExports;
+  #key: Uint8Array | undefined;
 
   /** Throws WIRE_MEMORY_EXHAUSTED if the memory for `limits` is not available. */
   constructor(module: WebAssembly.Module, random: RandomBytes, limits: Partial<WireLimits> = {}) {
@@ -254,6 +263,45 @@ export class WireKernel {
     this.#exports.clearReferences();
   }
 
+  /** The key of the raw hash. Kernels with the same key and the same limits can exchange batches and entries of their caches. */
+  get key(): Uint8Array {
+    return present(this.#key, 'key');
+  }
+
+  /** A copy of the batch that was decoded last, for `adoptBatch`. */
+  copyBatch(): Uint8Array<ArrayBuffer> {
+    return copyPlaces(this.#memory.buffer, this.#list(this.#exports.listPlaces()));
+  }
+
+  /** Like `decode`, for a request that another kernel has decoded. */
+  adoptBatch(copy: Uint8Array, version: WriteVersion): WireBatch {
+    restorePlaces(this.#memory.buffer, copy);
+    this.#batch.version = version;
+    return this.#batch;
+  }
+
+  /** Copies what `setReference` has added to the cache since the last call. Call it before any other method. Undefined: nothing. */
+  takeNewEntries(): Uint8Array | undefined {
+    const bytesCount = this.#exports.takeNotedEntries();
+    return bytesCount === 0 ? undefined : this.#list(bytesCount).slice();
+  }
+
+  /** Copies the entries of up to `count` pages of the cache. `nextPage` is undefined after the last. */
+  entriesOfPages(first: number, count: number): { entries: Uint8Array; nextPage: number | undefined } {
+    const entries = this.#list(this.#exports.listPages(first, count)).slice();
+    return { entries, nextPage: this.#exports.pageAfterList() || undefined };
+  }
+
+  /** Adds entries of another kernel to the cache. */
+  addEntries(entries: Uint8Array): void {
+    this.#list(entries.length).set(entries);
+    this.#exports.insertListed(entries.length);
+  }
+
+  #list(bytesCount: number): Uint8Array {
+    return new Uint8Array(this.#memory.buffer, this.#exports.listAddress(), bytesCount);
+  }
+
   /** Number of entries in the raw-hash cache. */
   get cacheEntriesCount(): number {
     return this.#batch.word('cacheEntriesCount');
@@ -283,11 +331,12 @@ export class WireKernel {
     }
     const header = new Uint32Array(memory.buffer, headerAddress, headerWordsCount);
     const keyAddress = present(header[word.hashKeyAddress], 'key address');
-    // Fills an ordinary array, because some versions of Web Crypto refuse views of WebAssembly memory.
-    const key = new Uint8Array(present(header[word.hashKeyBytes], 'key length'));
-    // oxlint-disable-next-line unicorn/no-array-fill-with-reference-type -- the port's fill, not Array's
-    this.#random.fill(key);
-    new Uint8Array(memory.buffer).set(key, keyAddress);
+    if (!this.#key) {
+      this.#key = new Uint8Array(present(header[word.hashKeyBytes], 'key length'));
+      // oxlint-disable-next-line unicorn/no-array-fill-with-reference-type -- the port's fill, not Array's
+      this.#random.fill(this.#key);
+    }
+    new Uint8Array(memory.buffer).set(this.#key, keyAddress);
     return { memory, exports };
   }
 

@@ -17,6 +17,7 @@ import {
   encodeSelectors,
   type InlineStorage,
   type CompactorMemory,
+  type FrontOptions,
   type IngesterLimits,
   openStorage,
   type ReadSession,
@@ -118,6 +119,7 @@ export interface WorldOptions {
   readonly memory?: Partial<CompactorMemory>;
   /** Size of the pool of writers, which run in this thread too. By default there is none. */
   readonly writersCount?: number;
+  readonly fronts?: FrontOptions;
   readonly replication?: ReplicationOptions;
   readonly log?: Log;
   readonly isInterrupted?: () => boolean;
@@ -175,6 +177,7 @@ export async function openWorld(disk: SimDisk, options: WorldOptions = {}): Prom
       ...(options.memory ? { memory: options.memory } : {}),
       ...(options.replication ? { replication: options.replication } : {}),
       ...(options.isInterrupted ? { isInterrupted: options.isInterrupted } : {}),
+      fronts: options.fronts,
       createChannel,
     }),
   );

@@ -7,6 +7,7 @@ export type { RoleContext, NodeModules, StorageStart, ThreadPorts } from './role
 /** Resolves when the role serves its channel. Throws the errors of storage when it opens. */
 export async function startRole(name: string, context: RoleContext): Promise<void> {
   if (name === 'ingester') return (await import('./ingester.ts')).startIngesterRole(context);
+  if (name === 'front') return (await import('./front.ts')).startFrontRole(context);
   if (name === 'compactor') return (await import('./compactor.ts')).startCompactorRole(context);
   if (name === 'writer') return (await import('./writer.ts')).startWriterRole(context);
   if (name === 'query') return (await import('./query.ts')).startQueryRole(context);

@@ -24,11 +24,13 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
   // The protocols ask for dirty marks through an object that exists only after the ingester has opened.
   const marks = Promise.withResolvers<() => Promise<Uint8Array>>();
   const replication: ReplicationOptions = { onLogCut: async () => (await marks.promise)() };
+  const spawn = threadStarter(present(role.channels['threads'], 'channel for threads'), role.createChannel);
   const ingester = await Ingester.open({
     ...storage,
     compactor: present(role.channels['compactor'], 'channel to the compactor'),
     onFatal: role.fail,
-    spawn: threadStarter(present(role.channels['threads'], 'channel for threads'), role.createChannel),
+    spawn,
+    fronts: memory.frontsCount > 0 ? { count: memory.frontsCount, spawn: () => spawn('front') } : undefined,
     limits: {
       headBytesMax: memory.headBytesMax,
       pendingBytesMax: memory.pendingBytesMax,

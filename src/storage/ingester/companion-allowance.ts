@@ -15,17 +15,13 @@ export class CompanionAllowance {
     this.#busy = busy;
   }
 
-  /**
-   * Runs `store`. If it fails because companions are not allowed yet, this waits for the permission and runs it once more. `body` is read
-   * before the call returns.
-   */
-  store<Result>(body: Uint8Array, store: (body: Uint8Array) => Result): Result | Promise<Result> {
+  /** Runs `store`. If it fails because companions are not allowed yet, this waits for the permission and runs it once more. */
+  store<Result>(store: () => Result): Result | Promise<Result> {
     try {
-      return store(body);
+      return store();
     } catch (error) {
       if (!this.#asked || !hasCode(error, 'LANE_BUSY')) throw error;
-      const copy = body.slice();
-      return this.#asked.then(() => store(copy));
+      return this.#asked.then(store);
     }
   }
 

@@ -4,14 +4,7 @@
 // Buffers: columns are copied from the wire kernel's memory to the head kernel's, and none is kept.
 import { hasCode } from '../../base/index.ts';
 import { decodeLabels, type Labels, type SampleOrigin } from '../../model/index.ts';
-import {
-  rejectedRef,
-  type SampleBatch,
-  type SeriesBody,
-  type WireBatch,
-  type WireKernel,
-  type WriteVersion,
-} from '../../wasm/index.ts';
+import { rejectedRef, type SampleBatch, type SeriesBody, type WireBatch } from '../../wasm/index.ts';
 import type { StoragePorts, WriteOutcome, WriteRejection, WrittenCounts } from '../contracts.ts';
 import type { Generation, LiveHead } from '../head/generations.ts';
 import { frameTypes } from '../log/frame.ts';
@@ -21,13 +14,10 @@ import { SeriesRecordWriter } from '../log/series-record.ts';
 import { isDeleted, type TombstoneIndex } from '../tombstones.ts';
 import { Companions, bodiesOf } from './companions.ts';
 import { Conflicts } from './conflicts.ts';
+import type { Decoder } from './decoder.ts';
 import { takeExemplars } from './exemplars.ts';
+import type { SentRequest } from './front.ts';
 import { encodeHistograms } from './histograms.ts';
-
-export interface Bounds {
-  readonly minMs: number;
-  readonly maxMs: number;
-}
 
 /** The part of a request that can be stored. */
 export interface TakenRequest {
@@ -54,25 +44,24 @@ export interface StagedExtras {
 
 export class Ingest {
   readonly conflicts: Conflicts;
-  readonly #wire: WireKernel;
+  readonly #decoder: Decoder;
   readonly #log: LogWriter;
   readonly #companions: Companions;
   readonly #series = new SeriesRecordWriter();
   /** The time bounds of the batch that was decoded last. */
-  #bounds: Bounds = { minMs: 0, maxMs: 0 };
+  #bounds = { minMs: 0, maxMs: 0 };
 
-  constructor(wire: WireKernel, log: LogWriter, ports: Pick<StoragePorts, 'clock' | 'log' | 'modules'>) {
-    this.#wire = wire;
+  constructor(decoder: Decoder, log: LogWriter, ports: Pick<StoragePorts, 'clock' | 'log' | 'modules'>) {
+    this.#decoder = decoder;
     this.#log = log;
     this.#companions = new Companions(ports.modules.pages);
     this.conflicts = new Conflicts(ports.clock, ports.log);
   }
 
   /** Decodes a request. The batch is valid until the next call. Throws WIRE_CORRUPT, WIRE_TOO_LARGE. */
-  decode(body: Uint8Array, bounds: Bounds, version?: WriteVersion): WireBatch {
-    this.#bounds = bounds;
-    this.#wire.bodyBuffer(body.length).set(body);
-    return this.#wire.decode(body.length, bounds.minMs, bounds.maxMs, version);
+  decode(request: SentRequest): WireBatch {
+    this.#bounds = { minMs: request.minMs, maxMs: request.maxMs };
+    return this.#decoder.decode(request);
   }
 
   /**

@@ -1,6 +1,7 @@
 // What an ingester is opened with.
 import type { Channel, WorkerHandle } from '../../ports/index.ts';
 import type { StoragePorts } from '../contracts.ts';
+import type { FrontOptions } from './front-pool.ts';
 import type { IngesterLimits } from './limits.ts';
 
 export interface IngesterOptions extends StoragePorts {
@@ -12,6 +13,8 @@ export interface IngesterOptions extends StoragePorts {
   readonly limits?: Partial<IngesterLimits>;
   /** Starts a thread of a role, with a channel to this ingester. Without it, the ingester does all work itself. */
   readonly spawn?: (role: string) => WorkerHandle;
+  /** Threads that decode writes while the ingester is busy. Default: none. */
+  readonly fronts?: FrontOptions | undefined;
   /** Set if the node is a member of a cluster. */
   readonly replication?: ReplicationOptions;
 }

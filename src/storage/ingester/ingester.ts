@@ -6,7 +6,7 @@
 import type { WriteTerms } from '../../model/index.ts';
 import { hasCode, RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
-import { type WireBatch, WireKernel, type WriteVersion } from '../../wasm/index.ts';
+import type { WireBatch, WriteVersion } from '../../wasm/index.ts';
 import type { AppendedCells, DeleteRuleRequest, IngesterStatus, ReplayReport, WriteOutcome } from '../contracts.ts';
 import { type Generation, Generations, type LiveHead } from '../head/generations.ts';
 import { firstSequence } from '../log/frame.ts';
@@ -20,7 +20,9 @@ import { StateFiles } from '../state/state-files.ts';
 import { renewStore } from '../state/store-identity.ts';
 import { type TombstoneIndex, unsettledIndex } from '../tombstones.ts';
 import { BusyShare } from './busy-share.ts';
+import { Decoder } from './decoder.ts';
 import { Flusher } from './flusher.ts';
+import type { SentRequest } from './front.ts';
 import { CompanionAllowance } from './companion-allowance.ts';
 import { Ingest } from './ingest.ts';
 import type { IngesterOptions } from './ingester-options.ts';
@@ -42,7 +44,7 @@ export class Ingester {
   readonly #limits: IngesterLimits;
   readonly #ingester: number;
   readonly #compactor: RpcPeer<CompactorForIngester>;
-  readonly #wire: WireKernel;
+  readonly #decoder: Decoder;
   readonly #log: LogWriter;
   readonly #ingest: Ingest;
   /** The part of this ingester that replication uses. */
@@ -113,12 +115,12 @@ export class Ingester {
     this.#allowance = new CompanionAllowance(mayHoldCompanions, allow, (reason) => this.#busy(reason));
     this.#policy = policy;
     this.#tombstones = unsettledIndex(policy.tombstones);
-    this.#wire = new WireKernel(options.modules.wire, options.random, this.#limits.wire);
+    this.#load = new BusyShare(options.clock);
+    this.#decoder = new Decoder(options, this.#load, (entries) => this.metadata.add(entries, options.clock.nowMs()));
     this.#generations = new Generations(options.modules.head, options.random, this.#limits.headBytesMax);
     this.metadata = new MetadataStore(this.#limits);
     const { disk, clock, random } = options;
     const { segmentBytesMax, lingerMs } = this.#limits;
-    this.#load = new BusyShare(clock);
     this.#room = new DiskRoom(options);
     this.#log = new LogWriter({
       disk,
@@ -130,7 +132,7 @@ export class Ingester {
       onFatal: options.onFatal,
       onGenerationFailed: (generation, error) => this.#recoverFromFailedWrite(generation, error),
     });
-    this.#ingest = new Ingest(this.#wire, this.#log, options);
+    this.#ingest = new Ingest(this.#decoder, this.#log, options);
     this.replication = this.#openReplication();
     this.state = new StateFiles(disk, options.onFatal);
     this.#flusher = this.#createFlusher();
@@ -167,24 +169,29 @@ export class Ingester {
   }
 
   /**
-   * Stores a compressed remote-write request and resolves when its samples are on disk. The body is read before the call returns. Throws
+   * Stores a compressed remote-write request and resolves when its samples are on disk. Until then, the body must not change. Throws
    * LANE_BUSY, LOG_FAILED and DISK_FULL (nothing was acknowledged; the client should send it again later), WIRE_CORRUPT, WIRE_TOO_LARGE.
    */
   async write(body: Uint8Array, version: WriteVersion = 1): Promise<WriteOutcome> {
     this.#totals.requests++;
-    const outcome = await this.#allowance.store(body, (bytes) => this.#store(bytes, version));
+    const terms = { fromMs: horizonOf(this.#policy, this.#options.clock.nowMs()), version };
+    const outcome = await this.#inTurn(body, terms, () => this.#store(body, terms));
     await this.#log.commit();
     this.#totals.samples += outcome.samplesCount;
     this.#totals.duplicates += outcome.duplicatesCount;
     return outcome;
   }
 
+  #inTurn<Result>(body: Uint8Array, terms: WriteTerms, store: () => Result): Result | Promise<Result> {
+    return this.#decoder.inTurn(this.#requestOf(body, terms), () => this.#allowance.store(store));
+  }
+
   // Synchronous, so that no other request comes between decoding, appending and logging a body.
-  #store(body: Uint8Array, version: WriteVersion): WriteOutcome {
+  #store(body: Uint8Array, terms: WriteTerms): WriteOutcome {
     return this.#withActive((active) => {
       const { head } = active.live;
       const before = head.stats();
-      const batch = this.#decode(body, { fromMs: horizonOf(this.#policy, this.#options.clock.nowMs()), version });
+      const batch = this.#decode(body, terms);
       try {
         const outcome = this.#ingest.store(batch, active, this.#tombstones, (reason) => this.#busy(reason));
         this.#activeSamplesCount += outcome.samplesCount;
@@ -199,16 +206,14 @@ export class Ingester {
     });
   }
 
-  #decode(
-    body: Uint8Array,
-    { fromMs = Number.MIN_SAFE_INTEGER, clockBehindMs = 0, version, takesCompanions = true }: WriteTerms,
-  ): WireBatch {
+  #requestOf(body: Uint8Array, { fromMs = -Infinity, clockBehindMs = 0, version = 1 }: WriteTerms): SentRequest {
     const maxMs = this.#options.clock.nowMs() + this.#limits.futureMs + clockBehindMs;
-    const batch = this.#ingest.decode(body, { minMs: Math.max(fromMs, Number.MIN_SAFE_INTEGER), maxMs }, version);
-    // Before anything can fail: if the client has to send the request again, the kernel leaves out metadata that it has handed out within a
-    // minute.
-    this.metadata.add(batch.metadata, this.#options.clock.nowMs());
-    if (takesCompanions && batch.hasMoreThanFloats) this.#allowance.assert();
+    return { body, minMs: Math.max(fromMs, Number.MIN_SAFE_INTEGER), maxMs, version };
+  }
+
+  #decode(body: Uint8Array, terms: WriteTerms): WireBatch {
+    const batch = this.#ingest.decode(this.#requestOf(body, terms));
+    if (terms.takesCompanions !== false && batch.hasMoreThanFloats) this.#allowance.assert();
     return batch;
   }
 
@@ -243,7 +248,7 @@ export class Ingester {
 
   #replaceHead(isFull: boolean): boolean {
     const isReplaced = this.#generations.replaceHead(isFull);
-    if (isReplaced) this.#wire.clearReferences();
+    if (isReplaced) this.#decoder.clearReferences();
     return isReplaced;
   }
 
@@ -268,6 +273,7 @@ export class Ingester {
         this.#totals.requests++;
         return this.#decode(body, taken);
       },
+      inTurn: (body, taken, store) => this.#inTurn(body, taken, store),
       withActive: (work) => this.#withActive(work),
       withHead: (work) => this.#withHead(work),
       get tombstones() {
@@ -524,7 +530,7 @@ export class Ingester {
    */
   async delete(rules: readonly DeleteRuleRequest[]): Promise<void> {
     // The new policy comes over the same channel, before the answer. So no later write can miss it.
-    await this.#compactor.call('applyRules', rules);
+    await this.#decoder.afterWaiting(() => this.#compactor.call('applyRules', rules));
     await this.#deletes?.waitBriefly();
   }
 
@@ -562,6 +568,7 @@ export class Ingester {
     if (this.#closing) return;
     this.#closing = true;
     this.#timer?.cancel();
+    this.#decoder.close();
     await this.#log.endGeneration().catch((error: unknown) => {
       this.#options.log.error('log-not-closed', { reason: String(error) });
     });

@@ -37,6 +37,8 @@ export interface ReplicationHost extends SettlingHost {
   readonly ingest: Ingest;
   /** Decodes a request, and refuses samples outside the accepted time range. */
   decode(body: Uint8Array, taken: WriteTerms): WireBatch;
+  /** Runs `store`, which decodes this body, when it is its turn, and again if it must wait until companions are allowed. */
+  inTurn<Result>(body: Uint8Array, taken: WriteTerms, store: () => Result): Result | Promise<Result>;
   /** Runs `work` synchronously on the active generation, within the ingester's limits. Throws LANE_BUSY. */
   withActive<Result>(work: (active: Generation) => Result): Result;
   /** Runs `work` synchronously on the present head. `work` must not append. Throws LANE_BUSY. */
@@ -138,9 +140,9 @@ export class IngesterReplication {
     });
   }
 
-  /** Like `decode`, but first waits for permission to store companions if the request needs them. */
-  decodeWhenAllowed(body: Uint8Array, taken?: WriteTerms): DecodedRequest | Promise<DecodedRequest> {
-    return this.#host.companions.store(body, (bytes) => this.decode(bytes, taken));
+  /** Like `decode`, but may wait for a front, and for permission to store companions. Until then, the body must not change. */
+  decodeWhenAllowed(body: Uint8Array, taken: WriteTerms = {}): DecodedRequest | Promise<DecodedRequest> {
+    return this.#host.inTurn(body, taken, () => this.decode(body, taken));
   }
 
   #payloads(writeId: number, groups: Uint16Array, live: LiveHead): GroupPayload[] {
