@@ -1,6 +1,7 @@
 // `npm test`: kernels, web interface and bundle, static checks, then the tests; the exit status is non-zero when any of them failed.
 // `npm run test:long`: the tests that take minutes each, `*.long.test.ts`. Arguments choose test files, long ones too, and skip the static
 // checks: `npm test -- src/model`.
+// `npm run test:lanes`: the tests of storage and the comparisons with Prometheus, with four lanes and with another number at every start.
 import { spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { buildInterface } from './build-interface.mjs';
@@ -14,7 +15,9 @@ await buildInterface();
 buildProgram();
 const [first, ...others] = process.argv.slice(2);
 const isLong = first === '--long';
-const chosen = isLong || first === undefined ? others : [first, ...others];
+const isLanes = first === '--lanes';
+const named = isLong || isLanes || first === undefined ? others : [first, ...others];
+const chosen = isLanes && named.length === 0 ? ['test/engine', 'test/crash', 'test/differential'] : named;
 if (chosen.length === 0 && !isLong) {
   const checks = spawnSync(process.execPath, ['scripts/check.mjs'], { cwd: root, stdio: 'inherit' });
   if (checks.status !== 0) process.exit(checks.status ?? 1);
@@ -32,8 +35,11 @@ if (files.length === 0) {
 // Quick tests wait for timers and processes a third of their time. Long ones measure memory and patience, and have a core each.
 const concurrency = `--test-concurrency=${isLong ? 2 : 3}`;
 const seeded = `--import=${import.meta.resolve('./seed-properties.mjs')}`;
-const tests = spawnSync(process.execPath, [seeded, '--test', concurrency, ...files.sort()], {
-  cwd: root,
-  stdio: 'inherit',
-});
-process.exit(tests.status ?? 1);
+for (const lanes of isLanes ? ['4', 'changing'] : [process.env.TIMBALA_TEST_LANES]) {
+  const tests = spawnSync(process.execPath, [seeded, '--test', concurrency, ...files.sort()], {
+    cwd: root,
+    stdio: 'inherit',
+    env: { ...process.env, TIMBALA_TEST_LANES: lanes },
+  });
+  if (tests.status !== 0) process.exit(tests.status ?? 1);
+}

@@ -24,7 +24,7 @@ const patterns = [
     /\b(?:is|are|was|were|be|been) (?:waited for|asked of|looked for|looked after|heard of|done without|made up for|given leave)\b/i,
     'say who does it: "the node waits for …"',
   ],
-  [/\b(?:lanes?|keepers?)\b(?![\w`-])/i, 'the words are "ingester" and "compactor"'],
+  [/\bkeepers?\b(?![\w`-])/i, 'the word is "compactor"'],
   [/\bstands? in for\b/i, 'the word is "fallback replica"'],
   [/\bby and by\b|\bby way of\b|\bin vain\b|\bof its own accord\b|\bfor want of\b|\bthe more so\b/i, 'use plain words'],
   [/\b(?:anew|whence|thereof|therein|thereby|hitherto|lest)\b/i, 'use plain words: "again"'],

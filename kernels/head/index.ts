@@ -26,7 +26,7 @@ import { createTables, TABLES_COUNT } from './table';
 import { bitmapKeepSlots as bitmapKeepSlotsOf, bitmapKeepUnended as bitmapKeepUnendedOf } from './postings';
 import { writeImage as writeImageOf, decodeImage as decodeImageOf, overlapsRange as overlapsRangeOf } from './image';
 
-export { append, checkTimestamps } from './series';
+export { append, checkTimestamps, reserveAppend } from './series';
 export { keepBodies, listBodies } from './bodies';
 export { fetchAhead } from './fetch-ahead';
 export { dropGeneration, freezeGeneration, openGeneration } from './generation';
@@ -44,7 +44,8 @@ export {
   writeNames,
   writePairsOfName,
 } from './lookup';
-export { register } from './registry';
+export { divideRows } from './lanes';
+export { register, registerQueued } from './registry';
 export { groupRows, keepGroups, markRows, sumFingerprints, writeCells, writePartitions } from './rows';
 export { holdsStale, writeFrame, writeOutline } from './image';
 export { releaseScratch, scratchAddress, scratchExtents, takeScratch } from './memory';

@@ -2,8 +2,9 @@
 // are no mutable globals and no static data. Extent 0 holds this map; the rest of the memory is allocated in extents (memory.ts). Addresses
 // have 32 bits, and 0 means "none". All integers are little-endian.
 //
-// Only the ingester's instance writes. Readers in other threads may read the registry while it grows, frozen generations, and the parts of
-// active generations that an outline covers (image.ts). Data is published after it is complete, by an atomic store or by a message.
+// One instance writes at a time: the ingester's, or one that it waits for. Readers in other threads may read the registry while it grows,
+// frozen generations, and the parts of active generations that an outline covers (image.ts). Data is published after it is complete, by an
+// atomic store or by a message.
 
 export const EXTENT_BITS: u32 = 18;
 export const EXTENT_BYTES: u32 = 1 << EXTENT_BITS;

@@ -223,6 +223,20 @@ export function register(labelBytes: u32): u32 {
   return ref;
 }
 
+/**
+ * Registers `count` series, each {length of its labels u32, fingerprint, labels} and aligned to 4. Their results replace them, as a list of
+ * u32 from `queue` on.
+ */
+export function registerQueued(queue: usize, count: u32): void {
+  let at = queue;
+  for (let i: u32 = 0; i < count; i++) {
+    const labelBytes = load<u32>(at);
+    copyShort(INPUT, at + 4, SERIES_FINGERPRINT_BYTES + labelBytes);
+    store<u32>(queue + (<usize>i << 2), register(labelBytes));
+    at += (4 + SERIES_FINGERPRINT_BYTES + labelBytes + 3) & ~3;
+  }
+}
+
 /** Ensures enough memory for a registration, so that it cannot fail halfway. */
 function reserve(labelBytes: u32, labelsCount: u32): bool {
   // For each label: two symbols, two pairs (one may stand for the name), their overflow buckets, and postings.

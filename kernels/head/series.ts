@@ -69,10 +69,8 @@ export function append(slot: u32, batch: Batch): u32 {
   const timestamps = batch.timestamps;
   const values = batch.values;
   const generation = generationAt(slot);
-  if (load<u32>(generation, GENERATION_STATE) != ACTIVE) return APPEND_NOT_ACTIVE;
-  const refPages = checkRows(generation, batch);
-  if (refPages < 0 || !checkTimestamps(batch)) return APPEND_BAD_BATCH;
-  if (!ensureGeneration(allocatedMax(generation, rows, batch.samplesCount), rows, refPages)) return APPEND_FULL;
+  const status = reserveAppend(slot, batch);
+  if (status != APPENDED) return status;
 
   let first: u32 = 0;
   let appended: u32 = 0;
@@ -122,6 +120,16 @@ export function append(slot: u32, batch: Batch): u32 {
   batch.duplicatesCount = duplicates;
   batch.listLength = first;
   return APPENDED;
+}
+
+/** Checks a batch and ensures its memory. Returns what `append` would return now. */
+export function reserveAppend(slot: u32, batch: Batch): u32 {
+  const generation = generationAt(slot);
+  if (load<u32>(generation, GENERATION_STATE) != ACTIVE) return APPEND_NOT_ACTIVE;
+  const refPages = checkRows(generation, batch);
+  if (refPages < 0 || !checkTimestamps(batch)) return APPEND_BAD_BATCH;
+  const bytes = allocatedMax(generation, batch.rowsCount, batch.samplesCount);
+  return ensureGeneration(bytes, batch.rowsCount, refPages) ? APPENDED : APPEND_FULL;
 }
 
 function listLateRow(batch: Batch, row: u32): void {

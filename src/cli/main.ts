@@ -120,7 +120,7 @@ async function serve(config: NodeConfig, doubtfulVariables: readonly string[]): 
   for (const variable of doubtfulVariables) log.warn('variable-unknown', { variable });
   const workers = new ThreadWorkers(
     workerEntry,
-    planMemory(memoryOf(config), processorsOf(config), config.cluster !== undefined).heaps,
+    planMemory(memoryOf(config), processorsOf(config), config.cluster !== undefined, config.lanesCount).heaps,
   );
   // Node would stop threads in the middle of their work, which can abort the process (node/workers.ts).
   const exit = async (status: number): Promise<void> => {

@@ -29,6 +29,7 @@ test('defaults: port 9080 on every interface, ten years, advertised under the ho
     replicaLabels: [],
     memoryBytes: undefined,
     processorsCount: undefined,
+    lanesCount: undefined,
     cluster: undefined,
     given: {},
   });
@@ -196,4 +197,10 @@ test('status pages show options without the passwords in URLs', () => {
   const flags = optionFlags({ 'trace-url': 'https://tracer:p@ss@collector:4318/v1/traces', 'data-directory': 'a@b' });
   assert.equal(flags['trace-url'], 'https://collector:4318/v1/traces');
   assert.equal(flags['data-directory'], 'a@b');
+});
+
+test('the number of lanes is a power of two', () => {
+  const countOf = (lanes: string) => parseConfig({ lanes }, 'box').lanesCount;
+  assert.deepEqual(['', '1', '32'].map(countOf), [undefined, 1, 32]);
+  for (const wrong of ['0', '3', '64', 'auto']) assert.throws(() => countOf(wrong), /--lanes ".*": expected 1, 2, 4/);
 });

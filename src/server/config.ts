@@ -54,6 +54,8 @@ export interface NodeConfig {
   readonly memoryBytes: number | undefined;
   /** Undefined: as many as the process may use. */
   readonly processorsCount: number | undefined;
+  /** Undefined: as many as the head needs. */
+  readonly lanesCount: number | undefined;
   /** Undefined: a single node, which opens no ports for other nodes. */
   readonly cluster: ClusterConfig | undefined;
   /** The options that were set, with their original texts, for /api/v1/status/flags. */
@@ -112,6 +114,7 @@ export function parseConfig(
     replicaLabels: parse('replica-labels'),
     memoryBytes: parse('memory'),
     processorsCount: parse('processors'),
+    lanesCount: parse('lanes'),
     cluster: isClustered
       ? {
           gossipBind,

@@ -25,9 +25,27 @@ test('the parts of a plan leave memory for the node itself, whatever the limit a
   }
 });
 
-test('a large machine gets the same fixed sizes, and not more', () => {
+test('the head grows with the memory, in lanes of at most 2 GiB, and gets threads from eight processors on', () => {
+  const planned = (memoryGib: number, processorsCount: number): number[] => {
+    const plan = planMemory(memoryGib * gib, processorsCount);
+    return [Math.round((10 * plan.headBytesMax) / gib) / 10, plan.lanesCount, plan.laneThreadsCount];
+  };
+  assert.deepEqual(planned(1, 32), [0.1, 1, 0]);
+  assert.deepEqual(planned(8, 4), [1.2, 1, 0]);
+  assert.deepEqual(planned(8, 8), [1.2, 2, 2]);
+  assert.deepEqual(planned(24, 2), [4.9, 4, 0]);
+  assert.deepEqual(planned(64, 32), [16.9, 16, 8]);
+  assert.deepEqual(planned(1024, 256), [64, 32, 32]);
+});
+
+test('a number of lanes that the operator sets holds, if there is memory for it', () => {
+  const { headBytesMax, lanesCount, areLanesFixed } = planMemory(64 * gib, 32, false, 1);
+  assert.deepEqual([headBytesMax, lanesCount, areLanesFixed], [2 * gib, 1, true]);
+  assert.throws(() => planMemory(memoryBytesMin, 2, false, 32), { code: 'OPTION_INVALID', message: /memory for 4/ });
+});
+
+test('queries of a large machine get fixed sizes, and not more', () => {
   const plan = planMemory(64 * gib, 4);
-  assert.equal(plan.headBytesMax, 2 * gib);
   assert.equal(plan.queryCacheBytesMax, 256 * mib);
   assert.equal(plan.queryMemoryBytesMax, 2 * gib);
   assert.equal(plan.queriesActiveMax, 20);

@@ -1,6 +1,7 @@
 // Divides the memory limit of a node among its parts. Together they stay below the limit, so that neither the container
 // nor the system kills the process. With plenty of memory, each part gets a size that suits everyone.
-import { gib, mib } from '../base/index.ts';
+import { gib, mib, TimbalaError } from '../base/index.ts';
+import { headBytesMin, laneBytesMax, lanesMax } from '../storage/index.ts';
 import { queriesActiveMax } from './limits.ts';
 
 /** Limits of a thread's JavaScript heap, in the form that worker threads take. */
@@ -13,6 +14,7 @@ export type HeapRole =
   | 'ingester'
   | 'front'
   | 'compactor'
+  | 'lane'
   | 'writer'
   | 'replica'
   | 'pieces'
@@ -27,6 +29,11 @@ export interface MemoryPlan {
   readonly memoryBytes: number;
   /** Limit of one head. There are two: one accepts writes while the other is written to parts. */
   readonly headBytesMax: number;
+  /** Lanes of a head that needs them, or of every head if the operator has set their number. */
+  readonly lanesCount: number;
+  readonly areLanesFixed: boolean;
+  /** Threads that register and append for the lanes. With none, the ingester does it. */
+  readonly laneThreadsCount: number;
   /** Threads that decode writes while the ingester is busy. */
   readonly frontsCount: number;
   /** Cache of series by the hash of their labels, which speeds up the decoding of writes. The ingester has one, and so has each front. */
@@ -79,6 +86,38 @@ const shares = {
   queries: 0.3,
 };
 
+/** Above this, most other parts have their full size, and memory is there for series. */
+const largeBytes = 16 * gib;
+const largeShares = { head: 0.3, queries: 0.2 };
+
+const processorsPerLaneThread = 4;
+
+function planLanes(
+  headBytes: number,
+  processorsCount: number,
+  given: number | undefined,
+): Pick<MemoryPlan, 'headBytesMax' | 'lanesCount' | 'areLanesFixed' | 'laneThreadsCount'> {
+  const threadsCount = Math.floor(processorsCount / processorsPerLaneThread);
+  // Each lane has tables of its own, so a small head has few.
+  const wanted = Math.max(headBytes / laneBytesMax, Math.min(threadsCount, headBytes / (256 * mib)), 1);
+  const lanesCount = given ?? Math.min(lanesMax, 2 ** Math.ceil(Math.log2(wanted)));
+  if (headBytes < lanesCount * headBytesMin) {
+    const fitting = 2 ** Math.floor(Math.log2(headBytes / headBytesMin));
+    throw new TimbalaError(
+      'OPTION_INVALID',
+      `--lanes=${lanesCount}: this node has memory for ${fitting}; set fewer, or more --memory`,
+    );
+  }
+  const laneThreadsCount = Math.min(threadsCount, lanesCount);
+  return {
+    headBytesMax: Math.floor(Math.min(headBytes, lanesCount * laneBytesMax)),
+    lanesCount,
+    areLanesFixed: given !== undefined,
+    // A single thread would only make the ingester wait.
+    laneThreadsCount: laneThreadsCount > 1 ? laneThreadsCount : 0,
+  };
+}
+
 /** Approximate memory of a query over ten thousand series. */
 const usualQueryBytes = 48 * mib;
 const queryWorkersMax = 16;
@@ -94,6 +133,7 @@ const writerBytesMin = 96 * mib;
 function planWriters(
   spareBytes: number,
   processorsCount: number,
+  lanesCount: number,
 ): Pick<MemoryPlan, 'writersCount' | 'partIndexBytesMax' | 'mergeCacheBytesMax'> {
   const indexesBytes = shares.partIndex * spareBytes;
   const writersCount = Math.floor(Math.min(processorsCount / processorsPerWriter, indexesBytes / writerBytesMin));
@@ -102,7 +142,10 @@ function planWriters(
   return {
     writersCount,
     partIndexBytesMax: Math.floor(Math.min(2 * gib, (indexesBytes - writersCount * writerIdleBytes) / threadsCount)),
-    mergeCacheBytesMax: Math.floor(Math.min(32 * mib, (shares.mergeCache * spareBytes) / threadsCount)),
+    // A merge reads a part for each lane of each generation.
+    mergeCacheBytesMax: Math.floor(
+      Math.min(Math.max(32, 8 * lanesCount) * mib, (shares.mergeCache * spareBytes) / threadsCount),
+    ),
   };
 }
 
@@ -125,11 +168,20 @@ function planFronts(
   return { frontsCount, seriesCacheBytesMax: Math.floor(Math.min(2 * gib, share * spareBytes)) };
 }
 
-/** `processorsCount`: number of threads that can run at the same time. */
-export function planMemory(memoryBytes: number, processorsCount: number, isClustered = false): MemoryPlan {
+/** `processorsCount`: number of threads that can run at the same time. Throws OPTION_INVALID if `lanesCount` is too high. */
+export function planMemory(
+  memoryBytes: number,
+  processorsCount: number,
+  isClustered = false,
+  lanesCount?: number,
+): MemoryPlan {
   const spareBytes = Math.max(spareBytesMin, memoryBytes - fixedBytes - (isClustered ? clusterBytes : 0));
   const part = (share: number, bytesMax: number): number => Math.floor(Math.min(bytesMax, share * spareBytes));
-  const queriesBytes = shares.queries * spareBytes;
+  const aboveBytes = Math.max(0, spareBytes - largeBytes);
+  const growing = (name: keyof typeof largeShares): number =>
+    shares[name] * (spareBytes - aboveBytes) + largeShares[name] * aboveBytes;
+  const lanes = planLanes(growing('head'), processorsCount, lanesCount);
+  const queriesBytes = growing('queries');
   // At least two if there is memory for them, so that one heavy query does not delay all others. Main, ingester and
   // compactor need processors, too.
   const wantedWorkers = Math.max(2, Math.min(queryWorkersMax, processorsCount - 2));
@@ -144,11 +196,11 @@ export function planMemory(memoryBytes: number, processorsCount: number, isClust
   });
   return {
     memoryBytes,
-    headBytesMax: part(shares.head, 2 * gib),
+    ...lanes,
     ...planFronts(spareBytes, processorsCount),
     requestBytesMax: part(shares.request, 32 * mib),
     pendingBytesMax: part(shares.pending, 64 * mib),
-    ...planWriters(spareBytes, processorsCount),
+    ...planWriters(spareBytes, processorsCount, lanes.lanesCount),
     pieceIndexBytesMax: part(shares.pieceIndex, 2 * gib),
     pieceCacheBytesMax: part(shares.pieceCache, 32 * mib),
     queryWorkersMax: workersMax,
@@ -162,6 +214,7 @@ export function planMemory(memoryBytes: number, processorsCount: number, isClust
       ingester: heap(512, 6),
       front: heap(128, 6),
       compactor: heap(1024, 6),
+      lane: heap(64, 1),
       writer: heap(1024, 6),
       replica: heap(1024, 16),
       pieces: heap(1024, 6),

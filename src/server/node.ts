@@ -177,7 +177,12 @@ class Node implements StartedNode {
     // results from the limits of all members; this node only contributes its own.
     const { sizeBytes } = config.retention;
     const retention = config.cluster ? { timeMs: foreverMs, sizeBytes } : config.retention;
-    const memory = planMemory(facts.memoryBytes, facts.processorsCount, config.cluster !== undefined);
+    const memory = planMemory(
+      facts.memoryBytes,
+      facts.processorsCount,
+      config.cluster !== undefined,
+      config.lanesCount,
+    );
     const start: StorageStart = {
       dataDirectory,
       retention,

@@ -103,6 +103,13 @@ function parseProcessors(text: string, context: z.RefinementCtx): number | undef
   return z.NEVER;
 }
 
+function parseLanes(text: string, context: z.RefinementCtx): number | undefined {
+  if (text === '') return undefined;
+  if (/^(?:1|2|4|8|16|32)$/.test(text)) return Number(text);
+  context.addIssue('expected 1, 2, 4, 8, 16 or 32');
+  return z.NEVER;
+}
+
 const retentionExpected = 'expected a time such as 10y, a size such as 500GB, or both as 10y,500GB';
 const monthsExpected =
   'M can mean months, minutes or megabytes; write days such as 180d, minutes such as 180m, or 2048MB';
@@ -446,6 +453,13 @@ export const options = {
     placeholder: 'NUMBER',
     defaultText: '',
     help: 'processors for which the node plans its threads; by default the limit of its container, or those of the machine',
+  },
+  lanes: {
+    group: 'process',
+    schema: word.transform(parseLanes),
+    placeholder: 'NUMBER',
+    defaultText: '',
+    help: 'lanes of the head, each for up to 2 GiB of recent samples; by default as many as it needs; 1 before a return to release 0.2.0',
   },
   retention: {
     group: 'usual',

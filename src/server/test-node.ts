@@ -15,6 +15,7 @@ import {
 import { SampleBuffer } from '../model/index.ts';
 import type { Http, Log, LogFields } from '../ports/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
+import { nextLanesOption } from '../../test/support/lanes.ts';
 import { loadTestModules } from '../wasm/test-modules.ts';
 import { encodeReadRequest, encodeWriteRequest, readChunkFrames, wrapSnappy, type WriteSeries } from '../wire/index.ts';
 import { FloatChunkDecoder } from '../wire/prometheus-chunks/index.ts';
@@ -88,7 +89,10 @@ export async function startTestNode(
     openDisk: () => disk,
     lowerThreadPriority: () => {},
   };
-  const config = parseConfig({ 'http-bind-addr': '127.0.0.1:0', 'http-advertise-addr': 'test:1', ...given }, 'box');
+  const config = parseConfig(
+    { 'http-bind-addr': '127.0.0.1:0', 'http-advertise-addr': 'test:1', ...nextLanesOption(), ...given },
+    'box',
+  );
   const node = await startNode(
     config,
     loadTestModules(),

@@ -100,6 +100,8 @@ export interface IngesterStatus {
   readonly headMaxMs: number | undefined;
   readonly generation: number;
   readonly generationsCount: number;
+  /** Of the head that takes writes. */
+  readonly lanesCount: number;
   readonly logBytes: number;
   readonly pendingBytes: number;
   /** Requests of clients that are on their way to other nodes, and the memory that they take. */

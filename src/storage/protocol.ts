@@ -17,12 +17,15 @@ export interface Catalog extends Policy {
   readonly drops: readonly PartitionDrop[];
 }
 
-/** A head's memory, posted once to each thread that reads it. */
+/** The memory of one lane, posted once to each thread that reads it. To readers and writers of parts, each lane is a head. */
 export interface HeadHandle {
   readonly headId: number;
   readonly memory: WebAssembly.Memory;
+  /** Number of this lane and those that belong to it. */
+  readonly lanesCount: number;
 }
 
+/** What one lane holds of a generation. */
 export interface GenerationView {
   readonly generation: number;
   readonly headId: number;
@@ -34,6 +37,7 @@ export interface GenerationView {
   readonly maxMs: number;
   /** Number of series when the snapshot was taken. All of them can be found. */
   readonly seriesCount: number;
+  readonly samplesCount: number;
 }
 
 /** The generations of an ingester. They stay in memory until the reader releases the snapshot. */
@@ -43,6 +47,8 @@ export interface HeadSnapshot {
   /** The heads that the reader did not list as known. */
   readonly heads: readonly HeadHandle[];
   readonly liveHeadIds: readonly number[];
+  /** Those of them that were created last, together. */
+  readonly newestHeadIds: readonly number[];
   /** All generations that are not listed are in this version of the catalog. With an older version, the reader would miss some. */
   readonly catalogVersionMin: number;
 }
@@ -53,7 +59,7 @@ export interface FlushRequest {
   readonly generation: number;
   /** ...unless this is false: then another slot holds more of this generation, and its WAL must stay. */
   readonly final: boolean;
-  readonly head: HeadHandle;
+  readonly lanes: readonly HeadHandle[];
   readonly slot: number;
   readonly stats: { readonly samplesCount: number; readonly minMs: number; readonly maxMs: number };
 }
@@ -85,6 +91,7 @@ export type IngesterForCompactor = {
 export interface OutlineRequest {
   readonly snapshotId: number;
   readonly generation: number;
+  readonly headId: number;
   readonly refs: Uint32Array<ArrayBuffer>;
 }
 

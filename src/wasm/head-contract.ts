@@ -43,7 +43,7 @@ export interface AppendOutcome {
   /** Number of samples that equal a stored one. Only duplicates that are cheap to find are counted. */
   readonly duplicates: number;
   /**
-   * Series that have their first sample of this generation in this batch, in the order of rows. Their definitions are
+   * Series that have their first sample of this generation in this batch. Their definitions are
    * not in its WAL yet. A copy.
    */
   readonly firstUsed: Uint32Array;

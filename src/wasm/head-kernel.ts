@@ -16,10 +16,13 @@ export interface HeadExports {
   scratchExtents(index: number): number;
   releaseScratch(index: number): void;
   register(labelBytes: number): number;
+  registerQueued(queue: number, count: number): void;
   openGeneration(): number;
   freezeGeneration(slot: number): void;
   dropGeneration(slot: number): void;
   append(slot: number, batch: number): number;
+  reserveAppend(slot: number, batch: number): number;
+  divideRows(batch: number, laneBits: number, target: number, ends: number): number;
   checkTimestamps(batch: number): number;
   keepBodies(slot: number, count: number, bytes: number, source: number): number;
   listBodies(slot: number, ref: number, startMs: number, endMs: number, target: number, capacity: number): number;
@@ -76,10 +79,18 @@ export interface HeadExports {
   bitmapRefs(bitmap: number, refsCount: number, target: number): number;
 }
 
+/** A call of the writer that any thread can make: it can't fail, and its arguments and results are in the head's memory. */
+export interface HeadCall {
+  readonly name: 'append' | 'registerQueued';
+  readonly first: number;
+  readonly second: number;
+}
+
 export const extentBytes = 256 * 1024;
 export const pagesPerExtent = extentBytes / 65536;
 /** Initial size of the memory. scripts/build-kernels.mjs must have the same value. */
 export const initialPages = 64;
+export const headBytesMin = (initialPages / pagesPerExtent) * extentBytes;
 /** Limit for the scratch memory of all threads together, in addition to the limit of a head. */
 export const scratchExtentsMax = 1024;
 export const extentsMax = 2 ** 14 - 1;
@@ -135,6 +146,10 @@ export class HeadKernel {
     this.exports = instance.exports as unknown as HeadExports;
     this.#mapWords = new Uint32Array(memory.buffer, 0, extentBytes / 4);
     this.#mapBytes = new DataView(memory.buffer, 0, extentBytes);
+  }
+
+  run({ name, first, second }: HeadCall): void {
+    this.exports[name](first, second);
   }
 
   #refresh(): void {

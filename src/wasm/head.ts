@@ -2,7 +2,14 @@
 // explains the terms. A Head belongs to one thread. Staged columns and the result of `encodeSamples` are views of
 // kernel memory.
 import { assert, partitionsBytes, partitionsCount, present, TimbalaError } from '../base/index.ts';
-import type { AppendOutcome, GenerationStats, HeadStats, SeriesBody, StagedBatch } from './head-contract.ts';
+import {
+  type AppendOutcome,
+  type GenerationStats,
+  type HeadStats,
+  rejectedRef,
+  type SeriesBody,
+  type StagedBatch,
+} from './head-contract.ts';
 import {
   align4,
   align8,
@@ -12,6 +19,7 @@ import {
   extentBytes,
   extentsMax,
   fingerprintBytes,
+  type HeadCall,
   HeadKernel,
   initialPages,
   inputAddress,
@@ -23,6 +31,8 @@ import {
   type ScratchRegion,
   slotsCount,
 } from './head-kernel.ts';
+import { SeriesQueue } from './head-series-queue.ts';
+import type { SampleBatch } from './sample-batch.ts';
 
 export interface HeadOptions {
   /**
@@ -59,6 +69,19 @@ interface Staging extends StagedBatch {
   readonly list: number;
 }
 
+/** The rows of one lane. */
+export interface LaneColumns extends SampleBatch {
+  /** For each row, that of the whole batch. */
+  readonly rows: Uint32Array;
+}
+
+/** What `divideRows` needs for each lane. */
+const laneEndsBytes = 16;
+
+function stagingBytes(rowsCount: number, samplesCount: number): number {
+  return descriptorBytes + 4 * align8(rowsCount * 4) + align8(rowsCount * 2) + samplesCount * 16;
+}
+
 function seedOf(random: HeadOptions['random']): [low: number, high: number] {
   const seed = new Uint32Array(2);
   random?.fill(new Uint8Array(seed.buffer));
@@ -70,6 +93,7 @@ export class Head {
   #stagingRegion: ScratchRegion | undefined;
   #outputRegion: ScratchRegion | undefined;
   #staging: Staging | undefined;
+  #queue: SeriesQueue | undefined;
   /** A bitmap by reference; see `markPassing`. */
   #passing: ScratchRegion | undefined;
   #passingBits = 0;
@@ -117,14 +141,36 @@ export class Head {
    */
   register(labels: Uint8Array, fingerprint: Uint8Array): number {
     assert(fingerprint.length === fingerprintBytes, 'a fingerprint has 16 bytes');
-    if (labels.length > labelBytesMax) throw badLabels(labels);
+    if (labels.length > labelBytesMax) throw badLabels();
     const { bytes } = this.#kernel;
     bytes.set(fingerprint, inputAddress);
     bytes.set(labels, inputAddress + fingerprintBytes);
     const ref = this.#kernel.exports.register(labels.length) >>> 0;
     if (ref === registerFull) throw memoryFull('one more series', this.#kernel);
-    if (ref === registerBadLabels) throw badLabels(labels);
+    if (ref === registerBadLabels) throw badLabels();
     return ref;
+  }
+
+  get seriesCount(): number {
+    return this.#kernel.seriesCount;
+  }
+
+  /** The queue with which many series are registered by one call. Throws HEAD_MEMORY_FULL. */
+  emptyQueue(): SeriesQueue {
+    this.#queue ??= new SeriesQueue(this.#kernel);
+    this.#queue.clear();
+    return this.#queue;
+  }
+
+  /** After the call of the queue: the reference of one of its series, or `rejectedRef` for bad labels. Throws HEAD_MEMORY_FULL. */
+  queuedRef(index: number): number {
+    const ref = present(this.#queue?.results[index], 'queued series');
+    if (ref === registerFull) throw memoryFull('one more series', this.#kernel);
+    return ref === registerBadLabels ? rejectedRef : ref;
+  }
+
+  run(call: HeadCall): void {
+    this.#kernel.run(call);
   }
 
   /** Opens a generation in a free slot. Throws HEAD_NO_SLOT if all four slots are in use. */
@@ -153,12 +199,24 @@ export class Head {
 
   /** Reserves memory for a batch, whose columns the caller then fills. Throws HEAD_MEMORY_FULL. */
   stage(rowsCount: number, samplesCount: number): StagedBatch {
+    this.#staging = undefined;
+    this.#stagingRegion = this.#kernel.growScratch(this.#stagingRegion, stagingBytes(rowsCount, samplesCount));
+    this.#staging = this.#layOut(this.#stagingRegion.address, rowsCount, samplesCount);
+    return this.#staging;
+  }
+
+  /** Stages a copy of these columns. Throws HEAD_MEMORY_FULL. */
+  stageCopy(columns: SampleBatch): void {
+    const staged = this.stage(columns.refs.length, columns.timestampsMs.length);
+    staged.refs.set(columns.refs);
+    staged.samplesEnd.set(columns.samplesEnd);
+    staged.timestampsMs.set(columns.timestampsMs);
+    staged.valueBits.set(columns.valueBits);
+  }
+
+  #layOut(descriptor: number, rowsCount: number, samplesCount: number): Staging {
     const rowColumnBytes = align8(rowsCount * 4);
     const groupColumnBytes = align8(rowsCount * 2);
-    const bytes = descriptorBytes + 4 * rowColumnBytes + groupColumnBytes + samplesCount * 16;
-    this.#staging = undefined;
-    this.#stagingRegion = this.#kernel.growScratch(this.#stagingRegion, bytes);
-    const descriptor = this.#stagingRegion.address;
     const refs = descriptor + descriptorBytes;
     const samplesEnd = refs + rowColumnBytes;
     const list = samplesEnd + rowColumnBytes;
@@ -169,7 +227,7 @@ export class Head {
     const { words } = this.#kernel;
     words.set([rowsCount, samplesCount, refs, samplesEnd, groups, timestamps, values, list, lateRows], descriptor / 4);
     const { buffer } = words;
-    this.#staging = {
+    return {
       rowsCount,
       samplesCount,
       refs: new Uint32Array(buffer, refs, rowsCount),
@@ -180,7 +238,34 @@ export class Head {
       descriptor,
       list,
     };
-    return this.#staging;
+  }
+
+  /**
+   * Divides the staged batch among lanes by the low bits of its references, which are removed. Returns views of kernel memory, valid until
+   * the next call on this head. Throws HEAD_MEMORY_FULL.
+   */
+  divideRows(laneBits: number): LaneColumns[] {
+    const { descriptor, rowsCount, samplesCount } = this.#staged();
+    const kernel = this.#kernel;
+    const endsBytes = laneEndsBytes << laneBits;
+    this.#outputRegion = kernel.growScratch(this.#outputRegion, endsBytes + stagingBytes(rowsCount, samplesCount));
+    const { address } = this.#outputRegion;
+    const target = this.#layOut(address + endsBytes, rowsCount, samplesCount);
+    assert(kernel.exports.divideRows(descriptor, laneBits, target.descriptor, address), 'staged ranges are valid');
+    const { words } = kernel;
+    const lanes: LaneColumns[] = [];
+    for (let at = address / 4, row = 0, sample = 0; lanes.length < 1 << laneBits; at += 2) {
+      const [rowsEnd, samplesEnd] = [words[at] as number, words[at + 1] as number];
+      lanes.push({
+        rows: words.subarray(target.list / 4 + row, target.list / 4 + rowsEnd),
+        refs: target.refs.subarray(row, rowsEnd),
+        samplesEnd: target.samplesEnd.subarray(row, rowsEnd),
+        timestampsMs: target.timestampsMs.subarray(sample, samplesEnd),
+        valueBits: target.valueBits.subarray(sample, samplesEnd),
+      });
+      [row, sample] = [rowsEnd, samplesEnd];
+    }
+    return lanes;
   }
 
   /** The batch from the last `stage` or `decodeSamples`. */
@@ -236,18 +321,32 @@ export class Head {
    * columns do not change, so `encodeSamples` may be called before or after this.
    */
   append(slot: number): AppendOutcome {
-    const { descriptor, samplesCount } = this.#staged();
-    const kernel = this.#kernel;
-    const status = kernel.exports.append(slot, descriptor);
-    if (status === appendStatus.full) throw memoryFull(`a batch of ${samplesCount} samples`, kernel);
+    this.#checkAppend(slot, this.#kernel.exports.append(slot, this.#staged().descriptor));
+    return this.appendOutcome();
+  }
+
+  /** Throws what `append` would throw. Otherwise returns the call that appends, which must be the next change of this head. */
+  reserveAppend(slot: number): HeadCall {
+    const { descriptor } = this.#staged();
+    this.#checkAppend(slot, this.#kernel.exports.reserveAppend(slot, descriptor));
+    return { name: 'append', first: slot, second: descriptor };
+  }
+
+  #checkAppend(slot: number, status: number): void {
+    if (status === appendStatus.appended) return;
     assert(status !== appendStatus.notActive, `slot ${slot} is active`);
     assert(status !== appendStatus.badBatch, 'staged references, ranges and timestamps are valid');
+    throw memoryFull(`a batch of ${this.#staged().samplesCount} samples`, this.#kernel);
+  }
+
+  /** The result of appending the staged batch. */
+  appendOutcome(): AppendOutcome {
     const lateRows = this.#result('lateRows') / 4;
     return {
       appended: this.#result('takenCount'),
       duplicates: this.#result('duplicatesCount'),
       firstUsed: this.#listedRefs(),
-      lateRows: kernel.words.subarray(lateRows, lateRows + this.#result('lateRowsCount')),
+      lateRows: this.#kernel.words.subarray(lateRows, lateRows + this.#result('lateRowsCount')),
     };
   }
 
@@ -419,10 +518,10 @@ export class Head {
   }
 }
 
-function badLabels(labels: Uint8Array): TimbalaError {
+export function badLabels(): TimbalaError {
   return new TimbalaError(
     'HEAD_BAD_LABELS',
-    `${labels.length} bytes are not a canonical label set of at most ${labelBytesMax} bytes and ${labelsMax} labels`,
+    `the labels of a series are not a canonical set of at most ${labelBytesMax} bytes and ${labelsMax} labels`,
   );
 }
 

@@ -10,7 +10,10 @@ export {
   pageSamplesMax,
   PagesKernel,
 } from './pages.ts';
-export { Head, type HeadOptions, bodyBytesMax } from './head.ts';
+export { badLabels, bodyBytesMax, Head } from './head.ts';
+export { type HeadCall, headBytesMin, HeadKernel } from './head-kernel.ts';
+export { type LaneRunner, Lanes, lanesMax } from './lanes.ts';
+export { LanesReader } from './lanes-reader.ts';
 export * from './head-contract.ts';
 export type { HeadFrame } from './head-chunks.ts';
 export { HeadReader } from './head-reader.ts';

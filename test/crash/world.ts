@@ -27,6 +27,7 @@ import {
 import { loadTestModule } from '../../src/wasm/test-modules.ts';
 import { bytesField } from '../../src/wasm/test-wire-requests.ts';
 import { encodeHistogramMessage, encodeLabelFields, encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
+import { nextLaneLimits } from '../support/lanes.ts';
 import { SimClock } from '../../sim/clock.ts';
 import type { SimDisk } from '../../sim/disk.ts';
 import { SimRandom } from '../../sim/random.ts';
@@ -172,7 +173,7 @@ export async function openWorld(disk: SimDisk, options: WorldOptions = {}): Prom
       ...ports,
       ...(options.writersCount ? { pool: { count: options.writersCount, spawn } } : {}),
       retention: { timeMs: options.retentionMs ?? 365 * 86_400_000, sizeBytes: options.retentionBytes },
-      limits: { headBytesMax: 64 * mib, wire: smallWire, ...options.limits },
+      limits: { headBytesMax: 64 * mib, wire: smallWire, ...nextLaneLimits(), ...options.limits },
       onFatal: (error) => fatal.push(error),
       ...(options.memory ? { memory: options.memory } : {}),
       ...(options.replication ? { replication: options.replication } : {}),

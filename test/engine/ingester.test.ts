@@ -17,6 +17,7 @@ import {
   startMs,
   type World,
 } from '../crash/world.ts';
+import { oneLane } from '../support/lanes.ts';
 
 const sample = (series: number, timestampMs: number, bits: number): Sample => ({
   series,
@@ -105,7 +106,7 @@ suite('ingester', () => {
   });
 
   test('with full memory, writes are refused until a flush has freed some, and nothing acknowledged is lost', async () => {
-    const world = await openWorld(new SimDisk(), { limits: { headBytesMax: 4 * mib } });
+    const world = await openWorld(new SimDisk(), { limits: { ...oneLane, headBytesMax: 4 * mib } });
     const acknowledged = new Set<string>();
     let busy = 0;
     for (let round = 0; round < 500; round++) {
@@ -181,7 +182,7 @@ suite('ingester', () => {
       }
       await world.clock.runUntil(world.storage.close());
     }
-    const world = await openWorld(disk, { limits: { headBytesMax: 4 * mib } });
+    const world = await openWorld(disk, { limits: { ...oneLane, headBytesMax: 4 * mib } });
     assert.deepEqual(await readAll(world), expected);
   });
 

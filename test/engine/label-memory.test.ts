@@ -27,7 +27,7 @@ async function openParts(labelBytes: number): Promise<World> {
     await world.clock.runUntil(world.storage.ingester.write(wrapSnappy(encodeWriteRequest(series))));
     await world.clock.runUntil(world.storage.ingester.flushNow());
   }
-  assert.equal(world.storage.compactor.status().partsCount, partsCount);
+  assert.ok(world.storage.compactor.status().partsCount >= partsCount);
   return world;
 }
 

@@ -6,6 +6,7 @@ import { Labels, Matcher, SampleBuffer } from '../../src/model/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { control, openWorld, startMs, type World } from '../crash/world.ts';
+import { oneLane } from '../support/lanes.ts';
 
 const wire = { bodyBytesMax: 16 * mib, decompressedBytesMax: 16 * mib, cacheBytesMax: mib };
 
@@ -63,7 +64,7 @@ async function countSeries({ storage, clock }: World): Promise<number> {
 
 suite('a head that is smaller than the data it receives', () => {
   test('accepts any number of new series with limited memory', async () => {
-    const world = await openWorld(new SimDisk(), { limits: { headBytesMax: 4 * mib, wire } });
+    const world = await openWorld(new SimDisk(), { limits: { ...oneLane, headBytesMax: 4 * mib, wire } });
     const flood = { seriesCount: 15_000, seriesPerWrite: 500, paddingBytes: 0 };
     const { headBytes } = await sendFlood(world, flood);
     assert.ok(headBytes <= 8 * mib, `${headBytes} bytes in two heads`);
@@ -72,7 +73,7 @@ suite('a head that is smaller than the data it receives', () => {
   });
 
   test('counts the bytes of labels, not only series', async () => {
-    const world = await openWorld(new SimDisk(), { limits: { headBytesMax: 8 * mib, wire } });
+    const world = await openWorld(new SimDisk(), { limits: { ...oneLane, headBytesMax: 8 * mib, wire } });
     const flood = { seriesCount: 1000, seriesPerWrite: 100, paddingBytes: 20_000 };
     const { headBytes } = await sendFlood(world, flood);
     assert.ok(headBytes <= 16 * mib, `${headBytes} bytes in two heads`);
@@ -86,7 +87,9 @@ suite('a head that is smaller than the data it receives', () => {
     await sendFlood(before, flood);
     await sendFlood(before, { ...flood, seriesCount: flood.seriesPerWrite });
     assert.equal(before.storage.compactor.status().flushesTotal, 0, 'all of it is in the log');
-    const after = await openWorld(before.disk.afterCrash(undefined), { limits: { headBytesMax: 4 * mib, wire } });
+    const after = await openWorld(before.disk.afterCrash(undefined), {
+      limits: { ...oneLane, headBytesMax: 4 * mib, wire },
+    });
     const report = await after.clock.runUntil(after.storage.ingester.replayed);
     assert.deepEqual([report.seriesCount, report.samplesCount], [15_000, 15_500]);
     assert.ok(after.storage.compactor.status().flushesTotal > 1, 'it was flushed as it was read');
@@ -98,7 +101,9 @@ suite('a head that is smaller than the data it receives', () => {
     const before = await openWorld(new SimDisk(), { limits: { headBytesMax: 256 * mib, wire } });
     const flood = { seriesCount: 500, seriesPerWrite: 500, paddingBytes: 18_000 };
     await sendFlood(before, flood);
-    const after = await openWorld(before.disk.afterCrash(undefined), { limits: { headBytesMax: 8 * mib, wire } });
+    const after = await openWorld(before.disk.afterCrash(undefined), {
+      limits: { ...oneLane, headBytesMax: 8 * mib, wire },
+    });
     await after.clock.runUntil(after.storage.ingester.replayed);
     assert.equal(await countSeries(after), flood.seriesCount);
     // If it is sent again, it is refused for good.
@@ -124,7 +129,7 @@ suite('a head that is smaller than the data it receives', () => {
   test('writes one index at a time, whatever is flushed and merged at once', async () => {
     const disk = new SimDisk();
     const world = await openWorld(disk, {
-      limits: { headBytesMax: 4 * mib, wire },
+      limits: { ...oneLane, headBytesMax: 4 * mib, wire },
       memory: { partIndexBytesMax: mib, mergeCacheBytesMax: 8 * mib },
     });
     const { ingester, compactor } = world.storage;

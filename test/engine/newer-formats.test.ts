@@ -51,7 +51,7 @@ const writeNewer: Readonly<Record<string, (disk: SimDisk) => void>> = {
   'MANIFEST: MANIFEST_VERSION': (disk) => {
     for (const path of ['MANIFEST', 'MANIFEST.copy']) withLaterVersion(disk, path, 3);
   },
-  'the log: LOG_VERSION': (disk) => withLaterVersion(disk, 'log/2-0-0'),
+  'the log: LOG_VERSION': (disk) => withLaterVersion(disk, 'log/2-0-0', 3),
   'a state of the cluster: STATE_VERSION': (disk) => withLaterVersion(disk, 'cluster/record'),
   'the state of retention: STATE_VERSION': (disk) => withLaterVersion(disk, 'retention'),
   'the index of a part: PART_VERSION': (disk) => {

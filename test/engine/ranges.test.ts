@@ -5,6 +5,7 @@ import { dayMs, hourMs, minuteMs, SeededRandom, windowMs } from '../../src/base/
 import { readMeta } from '../../src/storage/part/index.ts';
 import { openWorld, readAll, type Sample, startMs, type WorldOptions } from '../crash/world.ts';
 import { AgedStore, asMember, seriesCount, watchReads } from './aged-store.ts';
+import { oneLane } from '../support/lanes.ts';
 
 const generationMs = 40 * minuteMs;
 
@@ -66,7 +67,7 @@ test('comparing a window that was merged into ranges reads no sample', async (co
 });
 
 test('the generations of a window that has not ended are compared without a correction on disk', async () => {
-  const ranged = await RangedStore.open();
+  const ranged = await RangedStore.open({ limits: oneLane });
   const { store } = ranged;
   await ranged.scrapeUntil(startMs + generationMs);
   const { disk } = store.world;

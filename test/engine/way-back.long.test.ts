@@ -67,3 +67,20 @@ test('the last release reads and merges parts with ranges of labels, and this ve
   await addScrape(firstMs + 2);
   assert.equal((await store.parts()).length, 4);
 });
+
+test('the last release refuses a WAL with lanes, and reads the directory after a start with one lane', async () => {
+  const old = (await import(join(lastRelease(), 'test/crash/world.ts'))) as typeof worlds;
+  const limits = { lanesCount: 4, seriesForLanes: 0 };
+  const store = await AgedStore.empty({ limits });
+  const scrape = (timestampMs: number) =>
+    Array.from({ length: 40 }, (_, series) => ({ series, timestampMs, bits: 1n }));
+  await store.write(scrape(worlds.startMs - 1));
+  await store.flush();
+  await store.write(scrape(worlds.startMs));
+  const expected = await worlds.readAll(store.world);
+  await assert.rejects(old.openWorld(store.world.disk.afterCrash(undefined)), { code: 'LOG_VERSION' });
+  limits.lanesCount = 1;
+  await store.restart();
+  await store.flush();
+  assert.deepEqual(await old.readAll(await old.openWorld(store.world.disk.afterCrash(undefined))), expected);
+});

@@ -3,6 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { nextLanesOption } from './lanes.ts';
 import { fileURLToPath } from 'node:url';
 import { freePort, type LaunchOptions, ServerProcess } from './processes.ts';
 
@@ -60,6 +61,7 @@ export function timbalaLaunch(options: ServerOptions, checkout = repositoryRoot)
       address,
       '--retention',
       '100y',
+      ...(checkout === repositoryRoot ? Object.values(nextLanesOption()).map((count) => `--lanes=${count}`) : []),
     ],
     readyPath: '/-/ready',
   }));

@@ -155,6 +155,7 @@ function ingesterFamilies(ingester: IngesterStatus): MetricFamily[] {
     ...time('timbala_head_max_time_seconds', 'Newest sample in the head.', ingester.headMaxMs),
     single('timbala_head_generation', 'gauge', 'Number of the generation that accepts writes.', ingester.generation),
     single('timbala_head_generations', 'gauge', 'Generations in memory.', ingester.generationsCount),
+    single('timbala_head_lanes', 'gauge', 'Lanes of the head that accepts writes.', ingester.lanesCount),
     single('timbala_log_bytes', 'gauge', 'Size of the WAL on disk.', ingester.logBytes),
     single('timbala_lane_pending_bytes', 'gauge', 'WAL bytes that wait for the disk.', ingester.pendingBytes),
     single('timbala_lane_kept_requests', 'gauge', 'Writes being sent to other nodes.', ingester.keptCount),

@@ -9,6 +9,7 @@ export async function startRole(name: string, context: RoleContext): Promise<voi
   if (name === 'ingester') return (await import('./ingester.ts')).startIngesterRole(context);
   if (name === 'front') return (await import('./front.ts')).startFrontRole(context);
   if (name === 'compactor') return (await import('./compactor.ts')).startCompactorRole(context);
+  if (name === 'lane') return (await import('./lane.ts')).startLaneRole(context);
   if (name === 'writer') return (await import('./writer.ts')).startWriterRole(context);
   if (name === 'query') return (await import('./query.ts')).startQueryRole(context);
   if (name === 'replica') return (await import('./replica.ts')).startReplicaRole(context);

@@ -33,6 +33,9 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     fronts: memory.frontsCount > 0 ? { count: memory.frontsCount, spawn: () => spawn('front') } : undefined,
     limits: {
       headBytesMax: memory.headBytesMax,
+      lanesCount: memory.lanesCount,
+      laneThreadsCount: memory.laneThreadsCount,
+      ...(memory.areLanesFixed ? { seriesForLanes: 0 } : {}),
       pendingBytesMax: memory.pendingBytesMax,
       wire: { cacheBytesMax: memory.seriesCacheBytesMax, decompressedBytesMax: memory.requestBytesMax },
     },

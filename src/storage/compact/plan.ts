@@ -33,6 +33,8 @@ export interface MergePlan {
 export interface PlanOptions {
   readonly parts: readonly PartEntry[];
   readonly rangeOf: RangeOf;
+  /** The generation that was flushed into a part, if it was not merged. Each lane of a generation has a part. */
+  readonly generationOf?: (part: PartEntry) => number | undefined;
   readonly nowMs: number;
   /** Merge everything that can be merged, without waiting for more parts. This includes today's parts, as if the day were over. */
   readonly eager: boolean;
@@ -141,7 +143,7 @@ function chooseInputs(layers: readonly Layer[], fits: Fits, options: WindowOptio
   const isGrown = layers.some(({ level }) => level < window.level);
   const whole = inputsOf(eager ? fittingRun(layers, fits) : isGrown ? worthwhileRun(layers, fits) : []);
   if (whole.length > 0) return whole;
-  return inputsOf(isOpen ? fittingRun(chooseAlike(layers), fits) : chooseLate(layers, fits));
+  return inputsOf(isOpen ? fittingRun(chooseAlike(layers, options), fits) : chooseLate(layers, fits));
 }
 
 /** The first run of at least two adjacent layers that fit together. */
@@ -168,12 +170,16 @@ function worthwhileRun(layers: readonly Layer[], fits: Fits): Layer[] {
   }
 }
 
-/** The smallest layers of like size, if there are enough of them. */
-function chooseAlike(layers: readonly Layer[]): Layer[] {
-  const sorted = layers.toSorted((a, b) => a.samplesCount - b.samplesCount);
+/** The smallest layers of like size, if there are enough of them. The lanes of a generation count as one, because they share no series. */
+function chooseAlike(layers: readonly Layer[], { generationOf }: PlanOptions): Layer[] {
+  const together = Map.groupBy(layers, (layer) => generationOf?.(layer.parts[0] as PartEntry) ?? layer).values();
+  const sorted = Array.from(together, (own) => ({
+    own,
+    samplesCount: own.reduce((sum, layer) => sum + layer.samplesCount, 0),
+  })).sort((a, b) => a.samplesCount - b.samplesCount);
   for (const [index, least] of sorted.entries()) {
     const alike = sorted.slice(index).filter(({ samplesCount }) => samplesCount <= likeFactor * least.samplesCount);
-    if (alike.length >= waitingMax) return alike;
+    if (alike.length >= waitingMax) return alike.flatMap(({ own }) => own);
   }
   return [];
 }

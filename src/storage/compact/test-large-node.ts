@@ -12,8 +12,8 @@ import { chooseCuts } from './cuts.ts';
 import { type MergePlan, planMerges, sizeOf } from './plan.ts';
 
 const scrapeMs = 15 * secondMs;
-/** For merges, on 32 processors. */
-const writersCount = 9;
+/** As a node plans them with 32 processors and 64 GiB. The writers are those for merges. */
+const [writersCount, lanesCount, layersMax] = [9, 16, 128];
 /** Sizes on disk, as measured (docs/benchmarks.md). */
 const [seriesBytes, sampleBytes] = [33, 0.3];
 /** All metrics have the same number of series. */
@@ -21,6 +21,7 @@ const metrics = Array.from({ length: 256 }, (_, index) => encodeLabels(Labels.of
 
 interface RangedPart extends PartEntry {
   readonly range: LabelRange;
+  readonly generation: number | undefined;
 }
 
 type Span = Pick<PartEntry, 'minTimeMs' | 'maxTimeMs'>;
@@ -50,7 +51,8 @@ export class LargeNode {
       const nowMs = (this.#nowMs += generationMs);
       for (const window of catalogWindows(fromMs, nowMs - 1, nowMs)) {
         const span = { minTimeMs: Math.max(window.startMs, fromMs), maxTimeMs: Math.min(window.endMs, nowMs) - 1 };
-        this.#write(window, {}, span, (span.maxTimeMs + 1 - span.minTimeMs) / scrapeMs);
+        const scrapesCount = (span.maxTimeMs + 1 - span.minTimeMs) / scrapeMs;
+        for (let lane = 0; lane < lanesCount; lane++) this.#write(window, {}, span, scrapesCount, nowMs / generationMs);
       }
       for (let plans = this.#plan(); plans.length > 0; plans = this.#plan())
         for (const plan of plans) this.#merge(plan);
@@ -72,7 +74,7 @@ export class LargeNode {
 
   #plan(): MergePlan[] {
     const rest = { nowMs: this.#nowMs, eager: false, bytesMax: writersCount * compactorMemoryUsual.mergeBytesMax };
-    return planMerges({ parts: this.parts, rangeOf, mustRewrite: () => false, ...rest });
+    return planMerges({ parts: this.parts, rangeOf, generationOf, layersMax, mustRewrite: () => false, ...rest });
   }
 
   #merge({ inputs, window, bounds }: MergePlan): void {
@@ -93,18 +95,24 @@ export class LargeNode {
       this.#write(window, { after: ends[index], through }, { minTimeMs, maxTimeMs }, scrapesCount);
   }
 
-  #write(window: Window, range: LabelRange, span: Span, scrapesCount: number): void {
-    const seriesCount = (this.#seriesCount * metricsIn(range).length) / metrics.length;
+  /** With `generation`, it writes one lane. */
+  #write(window: Window, range: LabelRange, span: Span, scrapesCount: number, generation?: number): void {
+    const share = generation === undefined ? metricsIn(range).length / metrics.length : 1 / lanesCount;
+    const seriesCount = share * this.#seriesCount;
     const samplesCount = seriesCount * scrapesCount;
     const sizeBytes = seriesCount * seriesBytes + samplesCount * sampleBytes;
     const counts = { seriesCount, samplesCount, sizeBytes, tombstoneSeq: 0 };
-    this.parts.push({ id: ++this.#lastId, ...window, ...span, ...counts, range });
+    this.parts.push({ id: ++this.#lastId, ...window, ...span, ...counts, range, generation });
     this.#writtenSeriesCount += seriesCount;
   }
 }
 
 function rangeOf(part: PartEntry): LabelRange {
   return (part as RangedPart).range;
+}
+
+function generationOf(part: PartEntry): number | undefined {
+  return (part as RangedPart).generation;
 }
 
 function metricsIn({ after, through }: LabelRange): Uint8Array[] {

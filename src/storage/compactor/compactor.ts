@@ -1,5 +1,5 @@
-// The compactor is the only writer of MANIFEST. It has frozen generations written to parts, one for each window, and has parts merged
-// (writers.ts). It applies retention and deletes, and sends each version of the catalog to the readers. At a start, it removes what
+// The compactor is the only writer of MANIFEST. It has frozen generations written to parts, one for each window and lane, and has parts
+// merged (writers.ts). It applies retention and deletes, and sends each version of the catalog to the readers. At a start, it removes what
 // MANIFEST does not name.
 //
 // Every change takes these steps: write the parts and sync them, rename them, sync parts/, commit the edit of MANIFEST, publish the new
@@ -11,6 +11,7 @@ import type { PastRetention } from '../../model/index.ts';
 import { RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
+import { sizeOf } from '../compact/plan.ts';
 import type {
   AppliedDeletes,
   DamageReport,
@@ -100,6 +101,7 @@ export class Compactor {
   #timer: Timer | undefined;
   #closing = false;
   #flushesTotal = 0;
+  #lastFlushBytes = 0;
 
   /**
    * Recovers the data directory, which the caller must have locked. Throws PART_MISSING. If a later release wrote the directory, throws
@@ -237,17 +239,19 @@ export class Compactor {
   }
 
   /** Deletes that come meanwhile apply to the result. They are not settled before, and no drop comes: the ingester sees to that. */
-  async #flush({ ingester, generation, final, head, slot, stats }: FlushRequest): Promise<{ catalogVersion: number }> {
+  async #flush({ ingester, generation, final, lanes, slot, stats }: FlushRequest): Promise<{ catalogVersion: number }> {
     const { clock, log, disk } = this.#options;
     const startMs = clock.monotonicMs();
     const { samplesCount, minMs, maxMs } = stats;
     using report = this.#work.begin({ kind: 'flush', fromMs: minMs, toMs: maxMs, samplesCount });
     const { tombstones, tombstoneSeq } = this.#manifest.state;
-    const job = { kind: 'flush' as const, head, slot, generation, tombstones: [...tombstones.values()], tombstoneSeq };
+    const job = { kind: 'flush' as const, slot, generation, tombstones: [...tombstones.values()], tombstoneSeq };
+    const jobs = lanes.map((head) => ({ ...job, head }));
     const commit = (add: readonly PartEntry[]): void =>
       this.#commit(final ? { add, flushed: { ingester, generation } } : { add });
-    const parts = await awaitWithReserve(disk, () => this.#writers.write([job], report.advance, commit));
+    const parts = await awaitWithReserve(disk, () => this.#writers.write(jobs, report.advance, commit));
     this.#flushesTotal++;
+    this.#lastFlushBytes = sizeOf(parts);
     const durationMs = Math.round(clock.monotonicMs() - startMs);
     log.info('generation-flushed', { generation, parts: parts.length, samplesCount, durationMs });
     return { catalogVersion: this.#catalog.current.version };
@@ -290,7 +294,7 @@ export class Compactor {
     const { disk, log } = this.#options;
     const flushed = [...this.#manifest.state.parts.values()].filter(({ level }) => level === 0);
     try {
-      renewReserve(disk, 2 * Math.max(0, ...flushed.map(({ sizeBytes }) => sizeBytes)));
+      renewReserve(disk, 2 * Math.max(this.#lastFlushBytes, ...flushed.map(({ sizeBytes }) => sizeBytes)));
     } catch (error) {
       log.warn('reserve-not-made', { reason: String(error) });
     }

@@ -1,7 +1,8 @@
 // Before a start changes anything, finds out whether a later release wrote the WAL or the state files. MANIFEST and parts are checked when
 // they are read, which is also before the first change.
 import type { Disk } from '../../ports/index.ts';
-import { decodeSegmentHeader, parseSegmentName, segmentHeaderBytes } from '../log/frame.ts';
+import { parseSegmentName } from '../log/frame.ts';
+import { readSegmentHeader } from '../log/log-reader.ts';
 import { isNewerFormat } from '../newer-format.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { retentionStateName } from './expiry.ts';
@@ -21,15 +22,5 @@ function refuseNewerState(files: StateFiles, name: string): void {
     files.load(name);
   } catch (error) {
     if (isNewerFormat(error)) throw error;
-  }
-}
-
-function readSegmentHeader(disk: Disk, path: string): void {
-  const file = disk.open(path, 'read');
-  try {
-    const bytes = new Uint8Array(segmentHeaderBytes);
-    if (file.read(bytes, 0) === segmentHeaderBytes) decodeSegmentHeader(bytes, path);
-  } finally {
-    file.close();
   }
 }

@@ -41,6 +41,7 @@ export interface MergeChoiceOptions {
 /** What the planner needs of a part's meta.json. */
 interface Described {
   readonly range: LabelRange;
+  readonly generation?: number | undefined;
   /** An earlier release has written the part, and it would get rollups now. */
   readonly lacksRollups: boolean;
 }
@@ -71,6 +72,7 @@ export class MergeChoice {
     const plans = planMerges({
       parts,
       rangeOf: (part) => this.#describe(part).range,
+      generationOf: (part) => this.#describe(part).generation,
       nowMs: clock.nowMs(),
       eager,
       bytesMax,
@@ -89,7 +91,8 @@ export class MergeChoice {
     if (described) return described;
     try {
       const { meta } = readMeta(this.#options.disk, partPath(part.id));
-      described = { range: labelRangeOf(meta), lacksRollups: getsRollups(part) && meta.rollupBytes === undefined };
+      const lacksRollups = getsRollups(part) && meta.rollupBytes === undefined;
+      described = { range: labelRangeOf(meta), generation: meta.generation, lacksRollups };
     } catch (error) {
       // The checks of parts find the damage, and report it.
       if (!isPartDamage(error)) throw error;

@@ -5,19 +5,23 @@
 // it. So a new head reuses the memory of a dropped one, and there are never more than two.
 //
 // Only the bookkeeping is here, in the ingester's thread; the samples are in kernel memory.
+import { isDeepStrictEqual } from 'node:util';
 import { assert, hasCode, present } from '../../base/index.ts';
 import type { Random } from '../../ports/index.ts';
-import { Head, HeadReader } from '../../wasm/index.ts';
+import { type LaneRunner, Lanes, LanesReader } from '../../wasm/index.ts';
 import type { IngesterStatus } from '../contracts.ts';
-import type { GenerationView, HeadHandle } from '../protocol.ts';
+import type { HeadHandle } from '../protocol.ts';
+import { type HeadShape, type LaneLimits, lanesNeeded, shapeOf } from './head-shape.ts';
 import { PairSigns } from './pair-signs.ts';
 import { SeriesCensus } from './series-census.ts';
 
 export interface LiveHead {
+  /** For readers, its lanes have this number and the following ones. */
   readonly headId: number;
-  readonly head: Head;
+  readonly head: Lanes;
+  readonly shape: HeadShape;
   /** The ingester's own reader; it provides the labels of series for the WAL. */
-  readonly reader: HeadReader;
+  readonly reader: LanesReader;
 }
 
 export interface Generation {
@@ -48,43 +52,61 @@ const registryShareMax = 0.6;
 const registryShareFull = 0.3;
 const headsMax = 2;
 
+/** Why a generation has ended: the memory was full, it has had its time or its samples, or something else cut it short. */
+export type GenerationEnd = 'memory' | 'whole' | 'early';
+
 type HeadsStatus = Pick<
   IngesterStatus,
-  'seriesCount' | 'pairLabels' | 'headSamplesCount' | 'headBytes' | 'headMinMs' | 'headMaxMs' | 'generationsCount'
+  | 'seriesCount'
+  | 'pairLabels'
+  | 'headSamplesCount'
+  | 'headBytes'
+  | 'headMinMs'
+  | 'headMaxMs'
+  | 'generationsCount'
+  | 'lanesCount'
 >;
 
+export interface GenerationsOptions {
+  readonly module: WebAssembly.Module;
+  readonly random: Random;
+  readonly limits: LaneLimits;
+  /** The run before has needed lanes. */
+  readonly hadLanes?: boolean;
+  readonly runner?: LaneRunner | undefined;
+}
+
 export class Generations {
-  readonly #module: WebAssembly.Module;
-  readonly #random: Random;
-  readonly #headBytesMax: number;
+  readonly #options: GenerationsOptions;
   readonly #live: Generation[] = [];
   /** New series are registered in the last one. */
   readonly #heads: LiveHead[] = [];
   /** A dropped head whose memory the next head can use. */
-  #spare: Head | undefined;
+  #spare: LiveHead | undefined;
   /** The head that had no memory left, and its size at that time; see `markFull`. */
   #full: { readonly live: LiveHead; readonly bytes: number } | undefined;
   /** While true, the second head is reserved for `openApart`. */
   isApartReserved = false;
-  readonly #littered = new WeakSet<Head>();
+  readonly #littered = new WeakSet<Lanes>();
   #nextHeadId = 1;
   /** What examines the series of the current head, and its last results. */
   #survey: { readonly live: LiveHead; readonly census: SeriesCensus; readonly signs: PairSigns } | undefined;
   #surveyed: Pick<HeadsStatus, 'seriesCount' | 'pairLabels'> = { seriesCount: 0, pairLabels: [] };
 
-  constructor(module: WebAssembly.Module, random: Random, headBytesMax: number) {
-    this.#module = module;
-    this.#random = random;
-    this.#headBytesMax = headBytesMax;
-    this.#heads.push(this.#createHead(headBytesMax));
+  constructor(options: GenerationsOptions) {
+    this.#options = options;
+    this.#heads.push(this.#createHead(shapeOf(options.limits, options.hadLanes ?? false)));
   }
 
-  #createHead(bytesMax: number): LiveHead {
-    const spare = bytesMax === this.#headBytesMax ? this.#spare : undefined;
+  #createHead(shape: HeadShape): LiveHead {
+    const { module, random, runner } = this.#options;
+    const spare = this.#spare && isDeepStrictEqual(this.#spare.shape, shape) ? this.#spare.head : undefined;
     this.#spare = undefined;
-    spare?.reset(this.#random);
-    const head = spare ?? Head.create(this.#module, { bytesMax, random: this.#random });
-    return { headId: this.#nextHeadId++, head, reader: HeadReader.attach(this.#module, head.memory) };
+    spare?.reset(random);
+    const head = spare ?? new Lanes(module, { ...shape, random, runner });
+    const headId = this.#nextHeadId;
+    this.#nextHeadId += head.lanesCount;
+    return { headId, head, shape, reader: new LanesReader(module, head.memories) };
   }
 
   /** The head in which new series are registered. */
@@ -107,11 +129,12 @@ export class Generations {
 
   /**
    * Opens a generation in a second head beside the current one. A replay uses this, so that its series do not burden new writes. There must
-   * be only one head before. `bytesMax` allows for content that does not fit into a usual head.
+   * be only one head before. `size`: how many times larger than usual it is, for content that does not fit otherwise.
    */
-  openApart(number: number, nowMs: number, bytesMax = this.#headBytesMax): Generation {
+  openApart(number: number, nowMs: number, size: number): Generation {
     assert(this.#heads.length < headsMax, 'one head at most is apart');
-    const live = this.#createHead(bytesMax);
+    const { lanesCount, bytesMax } = this.current.shape;
+    const live = this.#createHead({ lanesCount, bytesMax: size * bytesMax });
     this.#heads.unshift(live);
     return this.#open(live, number, nowMs);
   }
@@ -156,26 +179,42 @@ export class Generations {
     this.#spare = undefined;
   }
 
+  /** Whether the present head has outgrown a single lane, and a new one can take over. */
+  get wantsLanes(): boolean {
+    const { head } = this.current;
+    const { limits } = this.#options;
+    return head.lanesCount < limits.lanesCount && this.canReplaceHead && lanesNeeded(limits, head.stats());
+  }
+
   /**
-   * Starts a new head if many series of the present one are dead, or (`isFull`) if a flush would free too little of its memory. Does
-   * nothing while a generation of the present head is active, or while there are two heads already.
+   * Starts a new head if many series of the present one are dead, if it needs lanes or no longer does, or if its memory is full and a flush
+   * would free too little. Does nothing while a generation of the present head is active, or while there are two heads already.
    *
    * Afterwards, the caller must forget all references of the old head, and peers must send their definitions again. Series whose samples
    * only passed through to other nodes since the last call do not count as dead.
    */
-  replaceHead(isFull: boolean): boolean {
+  replaceHead(after: GenerationEnd): boolean {
     const { head } = this.current;
-    const { registryBytes, bytesMax } = head.stats();
+    const { limits } = this.#options;
+    const { seriesCount, bytes, registryBytes, bytesMax } = head.stats();
     const dead = head.deadSeriesShare();
     head.clearPassing();
+    // Lanes are given up only if a whole generation would have fitted twice into a single one.
+    const doubled = { seriesCount: 2 * (1 - dead) * seriesCount, bytes: 2 * (bytes - dead * registryBytes) };
+    const hasLanes =
+      head.lanesCount > 1
+        ? after !== 'whole' || lanesNeeded(limits, doubled)
+        : lanesNeeded(limits, { seriesCount, bytes });
+    const shape = shapeOf(limits, hasLanes);
     const registryShare = registryBytes / bytesMax;
     const worthwhile =
-      (isFull && registryShare > registryShareFull) ||
+      shape.lanesCount !== head.lanesCount ||
+      (after === 'memory' && registryShare > registryShareFull) ||
       (dead > deadSeriesShareMax && registryShare > registryShareMin) ||
       (dead > 0.1 && registryShare > registryShareMax);
     const inUse = this.#live.some(({ active, live }) => active && live === this.current);
     if (!worthwhile || inUse || !this.canReplaceHead) return false;
-    this.#heads.push(this.#createHead(this.#headBytesMax));
+    this.#heads.push(this.#createHead(shape));
     return true;
   }
 
@@ -196,8 +235,7 @@ export class Generations {
       live.reader.close();
       this.#heads.splice(this.#heads.indexOf(live), 1);
       // A head of unusual size is not reused.
-      const isUsual = live.head.stats().bytesMax === this.current.head.stats().bytesMax;
-      if (isUsual && !this.#littered.has(live.head)) this.#spare = live.head;
+      if (isDeepStrictEqual(live.shape, this.current.shape) && !this.#littered.has(live.head)) this.#spare = live;
     }
   }
 
@@ -214,13 +252,14 @@ export class Generations {
       headMinMs: stats.length > 0 ? Math.min(...stats.map(({ minMs }) => minMs)) : undefined,
       headMaxMs: stats.length > 0 ? Math.max(...stats.map(({ maxMs }) => maxMs)) : undefined,
       generationsCount: this.#live.length,
+      lanesCount: this.current.head.lanesCount,
     };
   }
 
   #surveySeries(): Pick<HeadsStatus, 'seriesCount' | 'pairLabels'> {
     const live = this.current;
     if (this.#survey?.live !== live) {
-      this.#survey = { live, census: new SeriesCensus(live.reader), signs: new PairSigns(live.reader) };
+      this.#survey = { live, census: new SeriesCensus(live.reader.lanes), signs: new PairSigns(live.reader.lanes) };
     }
     const slots = this.#live.filter((each) => each.live === live).map(({ slot }) => slot);
     try {
@@ -231,14 +270,8 @@ export class Generations {
     }
     return this.#surveyed;
   }
+}
 
-  view(generation: Generation): GenerationView {
-    const { minMs, maxMs, seriesCount } = generation.live.head.generationStats(generation.slot);
-    const { number, live, slot, active } = generation;
-    return { generation: number, headId: live.headId, slot, active, minMs, maxMs, seriesCount };
-  }
-
-  handle({ headId, head }: LiveHead): HeadHandle {
-    return { headId, memory: head.memory };
-  }
+export function handlesOf({ headId, head: { memories } }: LiveHead): HeadHandle[] {
+  return memories.map((memory, lane) => ({ headId: headId + lane, memory, lanesCount: memories.length }));
 }

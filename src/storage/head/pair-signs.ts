@@ -2,6 +2,7 @@
 // servers apart. Unless queries are told about the label, every sum counts these targets twice.
 //
 // It looks at a few series only, and again only when the head has changed much. A head without such labels needs a lookup for each name.
+import { utf8Text } from '../../base/index.ts';
 import type { HeadReader } from '../../wasm/index.ts';
 import { withSeriesOf } from './series-census.ts';
 
@@ -28,59 +29,97 @@ interface Look {
   readonly hasPairs: boolean;
 }
 
+/** A label as texts, because the numbers of pairs differ between lanes. */
+type Label = readonly [name: string, value: string];
+
 export class PairSigns {
-  readonly #reader: HeadReader;
+  readonly #lanes: readonly HeadReader[];
   readonly #looks = new Map<string, Look>();
 
-  constructor(reader: HeadReader) {
-    this.#reader = reader;
+  constructor(lanes: readonly HeadReader[]) {
+    this.#lanes = lanes;
   }
 
   /** The labels in which alone some series of these generations differ. Throws HEAD_MEMORY_FULL. */
   labels(slots: readonly number[]): string[] {
-    const reader = this.#reader;
-    const liveCount = slots.reduce((sum, slot) => sum + reader.generationStats(slot).seriesCount, 0);
+    const liveCount = this.#sum((lane) => slots.reduce((sum, slot) => sum + lane.generationStats(slot).seriesCount, 0));
     return usualNames.filter((name) => {
-      const values = reader.pairsOfName(encoder.encode(name));
-      if (values.length < 2) return false;
-      const counts = [liveCount, values.reduce((sum, pair) => sum + reader.pairSeriesCount(pair), 0)];
+      const values = this.#lanes.flatMap((lane) =>
+        Array.from(pairsOfName(lane, name).subarray(0, 2), (pair) => labelOf(lane, pair)[1]),
+      );
+      if (new Set(values).size < 2) return false;
+      const counts = [
+        liveCount,
+        this.#sum((lane) => pairsOfName(lane, name).reduce((sum, pair) => sum + lane.pairSeriesCount(pair), 0)),
+      ];
       let look = this.#looks.get(name);
       if (!look || look.counts.some((before, i) => Math.abs((counts[i] as number) - before) > changeShare * before)) {
-        look = { counts, hasPairs: this.#hasPairs(values, slots) };
+        look = { counts, hasPairs: this.#hasPairs(name, slots) };
         this.#looks.set(name, look);
       }
       return look.hasPairs;
     });
   }
 
-  /** `values`: the pairs of the label. */
-  #hasPairs(values: Uint32Array, slots: readonly number[]): boolean {
-    const reader = this.#reader;
-    const isOwn = new Set(values);
-    const othersOf = (ref: number): Uint32Array => reader.pairsOfSeries(ref).filter((pair) => !isOwn.has(pair));
-    const labelled = liveSeries(reader, [values], slots);
-    for (let i = 0; i < labelled.length; i += Math.ceil(labelled.length / triedCount)) {
-      const others = othersOf(labelled[i] as number);
-      const rarest = others.toSorted((a, b) => reader.pairSeriesCount(a) - reader.pairSeriesCount(b)).subarray(0, 2);
-      const compared = liveSeries(reader, [values, ...Array.from(rarest, (pair) => [pair])], slots).subarray(
-        0,
-        comparedMax,
-      );
-      const keys = new Set(Array.from(compared, (ref) => othersOf(ref).join()));
-      if (keys.size < compared.length && !this.#isOfTarget(others, values, slots)) return true;
+  #sum(countOf: (lane: HeadReader) => number): number {
+    return this.#lanes.reduce((sum, lane) => sum + countOf(lane), 0);
+  }
+
+  #hasPairs(name: string, slots: readonly number[]): boolean {
+    for (const lane of this.#lanes) {
+      const labelled = liveSeries(lane, [pairsOfName(lane, name)], slots);
+      const step = Math.ceil(labelled.length / Math.ceil(triedCount / this.#lanes.length));
+      for (let i = 0; i < labelled.length; i += step) {
+        const others = labelsWithout(lane, labelled[i] as number, name);
+        if (this.#hasPairsNear(others, name, slots) && !this.#isOfTarget(others, name, slots)) return true;
+      }
     }
     return false;
   }
 
-  /** True if the target has series without the label. Then the label is the target's own: a server adds its label to all series. */
-  #isOfTarget(pairs: Uint32Array, values: Uint32Array, slots: readonly number[]): boolean {
-    const reader = this.#reader;
-    const decoder = new TextDecoder();
-    const target = pairs.filter((pair) => ['instance', 'job'].includes(decoder.decode(reader.pairName(pair))));
-    if (target.length < 2) return false;
-    const ofTarget = Array.from(target, (pair) => [pair]);
-    return liveSeries(reader, ofTarget, slots).length > liveSeries(reader, [values, ...ofTarget], slots).length;
+  /** Compares the series that share the two rarest of these labels. */
+  #hasPairsNear(labels: readonly Label[], name: string, slots: readonly number[]): boolean {
+    const countOf = (label: Label): number =>
+      this.#sum((lane) => pairsOf(lane, label).reduce((sum, pair) => sum + lane.pairSeriesCount(pair), 0));
+    const rarest = labels.toSorted((a, b) => countOf(a) - countOf(b)).slice(0, 2);
+    const keys = this.#lanes.flatMap((lane) => {
+      const found = liveSeries(lane, [pairsOfName(lane, name), ...rarest.map((label) => pairsOf(lane, label))], slots);
+      const compared = found.subarray(0, comparedMax / this.#lanes.length);
+      return Array.from(compared, (ref) => JSON.stringify(labelsWithout(lane, ref, name)));
+    });
+    return new Set(keys).size < keys.length;
   }
+
+  /** True if the target has series without the label. Then the label is the target's own: a server adds its label to all series. */
+  #isOfTarget(labels: readonly Label[], name: string, slots: readonly number[]): boolean {
+    const target = labels.filter(([each]) => each === 'instance' || each === 'job');
+    if (target.length < 2) return false;
+    return this.#lanes.some((lane) => {
+      const ofTarget = target.map((label) => pairsOf(lane, label));
+      return (
+        liveSeries(lane, ofTarget, slots).length >
+        liveSeries(lane, [pairsOfName(lane, name), ...ofTarget], slots).length
+      );
+    });
+  }
+}
+
+function pairsOfName(lane: HeadReader, name: string): Uint32Array {
+  return lane.pairsOfName(encoder.encode(name));
+}
+
+/** The pair of a label, or none. */
+function pairsOf(lane: HeadReader, [name, value]: Label): number[] {
+  const pair = lane.findPair(encoder.encode(name), encoder.encode(value));
+  return pair === undefined ? [] : [pair];
+}
+
+function labelOf(lane: HeadReader, pair: number): Label {
+  return [utf8Text(lane.pairName(pair)), utf8Text(lane.pairValue(pair))];
+}
+
+function labelsWithout(lane: HeadReader, ref: number, name: string): Label[] {
+  return Array.from(lane.pairsOfSeries(ref), (pair) => labelOf(lane, pair)).filter(([each]) => each !== name);
 }
 
 /** The series of some generations that have a pair of each list. */

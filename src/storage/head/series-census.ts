@@ -1,7 +1,8 @@
 // Counts the series of a head as users see them: companions (model/companions.ts) are no series of their own. Histograms count as the
-// series that they belong to, which may or may not be registered, too.
+// series that they belong to, which may or may not be registered, too, and may be in another lane.
 //
-// A registry only grows, so each series is examined once. A head without histograms needs three lookups.
+// A registry only grows, so each series is examined once. A lane without histograms needs three lookups.
+import { crc32 } from 'node:zlib';
 import { metricNameLabel, type ValueKind, valueKindLabel } from '../../model/index.ts';
 import type { HeadReader, RefSet } from '../../wasm/index.ts';
 
@@ -24,74 +25,98 @@ export function withSeriesOf<Result>(
   }
 }
 
-export class SeriesCensus {
-  readonly #reader: HeadReader;
-  /** The size of the registry at the last look. */
-  #registeredCount = 0;
+interface Lane {
+  readonly reader: HeadReader;
   /** For each pair of a metric name with histograms, how many of its series have been examined: those with the lowest references. */
-  readonly #examinedCounts = new Map<number, number>();
+  readonly examinedCounts: Map<number, number>;
+  /** Of each series with floats and histograms, one of the two is among those of some lane. */
+  readonly twins: number[];
+}
+
+export class SeriesCensus {
+  readonly #lanes: readonly Lane[];
+  /** The size of the registries at the last look. */
+  #registeredCount = 0;
   /** The keys of the examined series of which only the floats or only the histograms are registered. */
   readonly #single = new Set<number>();
-  /** Of each series with floats and histograms, one of the two. */
-  readonly #twins: number[] = [];
 
-  constructor(reader: HeadReader) {
-    this.#reader = reader;
+  constructor(lanes: readonly HeadReader[]) {
+    this.#lanes = lanes.map((reader) => ({ reader, examinedCounts: new Map(), twins: [] }));
   }
 
   /** Throws HEAD_MEMORY_FULL. */
   seriesCount(): number {
-    const reader = this.#reader;
-    const besideCount = this.#pairsOf('start', 'exemplar').reduce((sum, pair) => sum + reader.pairSeriesCount(pair), 0);
+    let hiddenCount = 0;
+    for (const { reader } of this.#lanes) {
+      for (const pair of pairsOf(reader, 'start', 'exemplar')) hiddenCount += reader.pairSeriesCount(pair);
+    }
     this.#findTwins();
-    return this.#registeredCount - besideCount - this.#twins.length;
+    return this.#lanes.reduce((count, { twins }) => count - twins.length, this.#registeredCount - hiddenCount);
   }
 
-  /** The references that do not count. Throws HEAD_MEMORY_FULL. */
-  hiddenRefs(): number[] {
+  /** For each lane, the references that do not count. Throws HEAD_MEMORY_FULL. */
+  hiddenRefs(): number[][] {
     this.#findTwins();
-    return [...withSeriesOf(this.#reader, this.#pairsOf('start', 'exemplar'), (set) => set.refs()), ...this.#twins];
-  }
-
-  #pairsOf(...kinds: readonly ValueKind[]): number[] {
-    return kinds.flatMap((kind) => this.#reader.findPair(kindName, encoder.encode(kind)) ?? []);
+    return this.#lanes.map(({ reader, twins }) => [
+      ...withSeriesOf(reader, pairsOf(reader, 'start', 'exemplar'), (set) => set.refs()),
+      ...twins,
+    ]);
   }
 
   #findTwins(): void {
-    const reader = this.#reader;
-    const { seriesCount } = reader.stats();
+    const seriesCount = this.#lanes.reduce((sum, { reader }) => sum + reader.stats().seriesCount, 0);
     if (seriesCount === this.#registeredCount) return;
-    const [histogram] = this.#pairsOf('histogram');
-    if (histogram !== undefined) {
-      const metrics = withSeriesOf(reader, [histogram], (set) => set.pairs(metricName));
-      for (const metric of metrics) this.#examine(metric, histogram);
+    const metrics = new Map<string, Uint8Array>();
+    for (const { reader } of this.#lanes) {
+      const histogram = pairsOf(reader, 'histogram');
+      if (histogram.length === 0) continue;
+      for (const pair of withSeriesOf(reader, histogram, (set) => set.pairs(metricName))) {
+        const metric = reader.pairValue(pair);
+        metrics.set(metric.join(), metric);
+      }
+    }
+    for (const lane of this.#lanes) {
+      for (const metric of metrics.values()) this.#examine(lane, metric);
     }
     this.#registeredCount = seriesCount;
   }
 
-  #examine(metric: number, histogram: number): void {
-    const reader = this.#reader;
-    const examinedCount = this.#examinedCounts.get(metric) ?? 0;
+  #examine({ reader, examinedCounts, twins }: Lane, name: Uint8Array): void {
+    const metric = reader.findPair(metricName, name);
+    if (metric === undefined) return;
+    const examinedCount = examinedCounts.get(metric) ?? 0;
     if (examinedCount === reader.pairSeriesCount(metric)) return;
     const refs = withSeriesOf(reader, [metric], (set) => set.refs());
-    const beside = this.#pairsOf('start', 'exemplar');
+    const [histogram] = pairsOf(reader, 'histogram');
+    const beside = pairsOf(reader, 'start', 'exemplar');
+    const hashes = new Map<number, number>();
+    // The numbers of pairs differ between lanes, their texts do not.
+    const hashOf = (pair: number): number => {
+      const hash = hashes.get(pair) ?? crc32(reader.pairValue(pair), crc32(reader.pairName(pair)));
+      hashes.set(pair, hash);
+      return hash;
+    };
     for (const ref of refs.subarray(examinedCount)) {
       const pairs = reader.pairsOfSeries(ref);
       if (beside.some((pair) => pairs.includes(pair))) continue;
-      const key = keyOf(pairs.filter((pair) => pair !== histogram));
-      if (this.#single.delete(key)) this.#twins.push(ref);
+      const key = keyOf(pairs.filter((pair) => pair !== histogram).map(hashOf));
+      if (this.#single.delete(key)) twins.push(ref);
       else this.#single.add(key);
     }
-    this.#examinedCounts.set(metric, refs.length);
+    examinedCounts.set(metric, refs.length);
   }
 }
 
+function pairsOf(reader: HeadReader, ...kinds: readonly ValueKind[]): number[] {
+  return kinds.flatMap((kind) => reader.findPair(kindName, encoder.encode(kind)) ?? []);
+}
+
 /** A hash of 53 bits, which takes less memory than a text. A collision would only make a count too low by one. */
-function keyOf(pairs: Uint32Array): number {
+function keyOf(pairHashes: Uint32Array): number {
   let [high, low] = [1, 2];
-  for (const pair of pairs) {
-    high = Math.imul(high ^ (high >>> 15) ^ pair, 0x9e3779b1);
-    low = Math.imul(low ^ (low >>> 13) ^ pair, 0x85ebca6b);
+  for (const hash of pairHashes) {
+    high = Math.imul(high ^ (high >>> 15) ^ hash, 0x9e3779b1);
+    low = Math.imul(low ^ (low >>> 13) ^ hash, 0x85ebca6b);
   }
   return (high >>> 11) * 2 ** 32 + (low >>> 0);
 }

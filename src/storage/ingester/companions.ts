@@ -18,12 +18,8 @@ export class Companions {
   readonly #pages: WebAssembly.Module;
   /** Computes fingerprints; created for the first companion. */
   #kernel: PagesKernel | undefined;
-  /** For each kind, the reference of the companion by the reference of its series. Valid in one head only. */
-  readonly #refs: Readonly<Record<ValueKind, Map<number, number>>> = {
-    histogram: new Map(),
-    start: new Map(),
-    exemplar: new Map(),
-  };
+  /** For each kind, the reference of the companion plus one, by the reference of its series. Valid in one head only. */
+  #refs: Partial<Record<ValueKind, Uint32Array>> = {};
   #headId: number | undefined;
 
   constructor(pages: WebAssembly.Module) {
@@ -107,18 +103,25 @@ export class Companions {
 
   #companionOf(ref: number, kind: ValueKind, { head, headId, reader }: LiveHead): number {
     if (this.#headId !== headId) {
-      for (const refs of Object.values(this.#refs)) refs.clear();
+      this.#refs = {};
       this.#headId = headId;
     }
-    const refs = this.#refs[kind];
-    let companion = refs.get(ref);
-    if (companion === undefined) {
+    const refs = this.#refsWith(ref, kind);
+    if (refs[ref] === 0) {
       this.#kernel ??= new PagesKernel(this.#pages);
       const labels = encodeLabels(companionOf(decodeLabels(reader.labelBytes(ref)), kind));
-      companion = head.register(labels, this.#kernel.fingerprint(labels));
-      refs.set(ref, companion);
+      refs[ref] = head.register(labels, this.#kernel.fingerprint(labels)) + 1;
     }
-    return companion;
+    return (refs[ref] as number) - 1;
+  }
+
+  #refsWith(ref: number, kind: ValueKind): Uint32Array {
+    const known = this.#refs[kind];
+    if (known && ref < known.length) return known;
+    const grown = new Uint32Array(2 * (ref + 1));
+    grown.set(known ?? []);
+    this.#refs[kind] = grown;
+    return grown;
   }
 }
 

@@ -2,20 +2,25 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
-import { mib, secondMs } from '../../base/index.ts';
+import { secondMs } from '../../base/index.ts';
 import { encodeLabels, Labels } from '../../model/index.ts';
 import { SystemRandom } from '../../node/index.ts';
 import { TestLog } from '../../server/test-node.ts';
 import { loadTestModule } from '../../wasm/test-modules.ts';
 import { Generations } from '../head/generations.ts';
 import { Conflicts } from './conflicts.ts';
+import { defaultIngesterLimits } from './limits.ts';
 
 const seriesCount = 30_000;
 
 test('of a flood of late rows only some are examined, and more as time passes', async () => {
   const clock = new SimClock(0);
   const conflicts = new Conflicts(clock, new TestLog());
-  const generation = new Generations(loadTestModule('head'), new SystemRandom(), 64 * mib).open(1, 0);
+  const generation = new Generations({
+    module: loadTestModule('head'),
+    random: new SystemRandom(),
+    limits: defaultIngesterLimits,
+  }).open(1, 0);
   const { head } = generation.live;
   const refs = Uint32Array.from({ length: seriesCount }, (_, i) =>
     head.register(encodeLabels(Labels.of({ i: `${i}` })), new Uint8Array(Uint32Array.of(i, i, i, i).buffer)),

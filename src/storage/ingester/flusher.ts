@@ -4,7 +4,7 @@
 // the drop would hide its samples too.
 import { hasCode, type RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
-import type { Generation, Generations } from '../head/generations.ts';
+import { type Generation, type Generations, handlesOf } from '../head/generations.ts';
 import { listSegments } from '../log/log-reader.ts';
 import { noteProgress, removeSegment } from '../log/segment-notes.ts';
 import type { CompactorForIngester } from '../protocol.ts';
@@ -94,7 +94,7 @@ export class Flusher {
     const { ingester, compactor, generations, log, isClosing, saveMarks } = this.#options;
     const { number, slot, live } = generation;
     const stats = live.head.generationStats(slot);
-    const request = { ingester, generation: number, final, head: generations.handle(live), slot, stats };
+    const request = { ingester, generation: number, final, lanes: handlesOf(live), slot, stats };
     for (;;) {
       if (isClosing()) return;
       try {

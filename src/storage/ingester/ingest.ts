@@ -2,9 +2,8 @@
 // the records that replay needs to the WAL's next group. All this is synchronous; the caller then waits for the sync.
 //
 // Buffers: columns are copied from the wire kernel's memory to the head kernel's, and none is kept.
-import { hasCode } from '../../base/index.ts';
 import { decodeLabels, type Labels, type SampleOrigin } from '../../model/index.ts';
-import { rejectedRef, type SampleBatch, type SeriesBody, type WireBatch } from '../../wasm/index.ts';
+import { badLabels, rejectedRef, type SampleBatch, type SeriesBody, type WireBatch } from '../../wasm/index.ts';
 import type { StoragePorts, WriteOutcome, WriteRejection, WrittenCounts } from '../contracts.ts';
 import type { Generation, LiveHead } from '../head/generations.ts';
 import { frameTypes } from '../log/frame.ts';
@@ -80,7 +79,7 @@ export class Ingest {
     let samplesCount = 0;
     let duplicatesCount = 0;
     for (const slice of slicesOf(columns)) {
-      stage(generation.live, slice);
+      generation.live.head.stageCopy(slice);
       const ofSlice = bodiesOf(slice.refs, bodies);
       const { appended, duplicates } = this.appendStaged(generation, 'written', { bodies: ofSlice });
       samplesCount += appended + duplicates;
@@ -187,21 +186,25 @@ export class Ingest {
       const { fingerprint, labelBytes } = reader.identity(ref);
       this.#series.add(ref, fingerprint, labelBytes);
     }
-    this.#log.append(frameTypes.series, this.#series.payload());
+    this.#log.appendSeries(this.#series.payload());
   }
 }
 
 function registerNew(batch: WireBatch, { head }: LiveHead, rejections: WriteRejection[]): void {
-  for (let i = 0; i < batch.newSeriesCount; i++) {
-    try {
-      batch.setReference(i, head.register(batch.newSeriesLabels(i), batch.newSeriesFingerprint(i)));
-    } catch (error) {
-      if (!hasCode(error, 'HEAD_BAD_LABELS')) throw error;
-      const row = batch.newSeriesRow(i);
-      batch.refs[row] = rejectedRef;
-      const samplesCount = (batch.samplesEnd[row] ?? 0) - (batch.samplesEnd[row - 1] ?? 0);
-      rejections.push({ reason: 'LABELS_INVALID', text: String(error), samplesCount });
+  const { newSeriesCount } = batch;
+  if (newSeriesCount === 0) return;
+  const refs = head.registerAll((add) => {
+    for (let i = 0; i < newSeriesCount; i++) add(batch.newSeriesLabels(i), batch.newSeriesFingerprint(i));
+  });
+  for (let i = 0; i < newSeriesCount; i++) {
+    if (refs[i] !== rejectedRef) {
+      batch.setReference(i, refs[i] as number);
+      continue;
     }
+    const row = batch.newSeriesRow(i);
+    batch.refs[row] = rejectedRef;
+    const samplesCount = (batch.samplesEnd[row] ?? 0) - (batch.samplesEnd[row - 1] ?? 0);
+    rejections.push({ reason: 'LABELS_INVALID', text: String(badLabels()), samplesCount });
   }
 }
 
@@ -241,15 +244,6 @@ function* slicesOf(columns: SampleBatch): Generator<SampleBatch> {
     if (samplesEnd[row] === to) row++;
     from = to;
   }
-}
-
-/** Copies columns into the head's staging area. */
-export function stage({ head }: LiveHead, columns: SampleBatch): void {
-  const staged = head.stage(columns.refs.length, columns.timestampsMs.length);
-  staged.refs.set(columns.refs);
-  staged.samplesEnd.set(columns.samplesEnd);
-  staged.timestampsMs.set(columns.timestampsMs);
-  staged.valueBits.set(columns.valueBits);
 }
 
 /** The columns without samples in deleted ranges. Deletes are rare, so this copies only if there is something to leave out. */

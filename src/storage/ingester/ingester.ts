@@ -9,8 +9,9 @@ import type { Channel, Timer } from '../../ports/index.ts';
 import type { WireBatch, WriteVersion } from '../../wasm/index.ts';
 import type { AppendedCells, DeleteRuleRequest, IngesterStatus, ReplayReport, WriteOutcome } from '../contracts.ts';
 import { type Generation, Generations, type LiveHead } from '../head/generations.ts';
+import { LaneThreads } from '../head/lane-threads.ts';
 import { firstSequence } from '../log/frame.ts';
-import { listSegments, type LogSegment } from '../log/log-reader.ts';
+import { listSegments, type LogSegment, readSegmentHeader } from '../log/log-reader.ts';
 import { logFailure, LogWriter } from '../log/log-writer.ts';
 import { type MissingSegment, missingSegments } from '../log/segment-notes.ts';
 import type { CompactorForIngester, IngesterForCompactor, Policy } from '../protocol.ts';
@@ -19,6 +20,7 @@ import { DiskRoom } from '../space/disk-room.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { renewStore } from '../state/store-identity.ts';
 import { type TombstoneIndex, unsettledIndex } from '../tombstones.ts';
+import { ActiveGeneration } from './active-generation.ts';
 import { BusyShare } from './busy-share.ts';
 import { Decoder } from './decoder.ts';
 import { Flusher } from './flusher.ts';
@@ -26,7 +28,7 @@ import type { SentRequest } from './front.ts';
 import { CompanionAllowance } from './companion-allowance.ts';
 import { Ingest } from './ingest.ts';
 import type { IngesterOptions } from './ingester-options.ts';
-import { defaultIngesterLimits, type IngesterLimits, isHeadFull, isWorthFlush, limitReached } from './limits.ts';
+import { defaultIngesterLimits, type IngesterLimits, isHeadFull } from './limits.ts';
 import { MetadataStore } from './metadata-store.ts';
 import { Replay } from './replay.ts';
 import { IngesterReplication } from './replication.ts';
@@ -61,8 +63,8 @@ export class Ingester {
   #tombstones: TombstoneIndex;
   /** Undefined in a cluster, whose protocols decide when a delete is settled. */
   readonly #deletes: StandaloneDeletes | undefined;
-  #active: Generation | undefined;
-  #lastNumber: number;
+  readonly #active: ActiveGeneration;
+  readonly #laneThreads: LaneThreads | undefined;
   readonly #flusher: Flusher;
   readonly #room: DiskRoom;
   /** The last generation recovered from the WAL; it is flushed before any new one. */
@@ -70,7 +72,6 @@ export class Ingester {
   #replaying = true;
   #closing = false;
   #timer: Timer | undefined;
-  #activeSamplesCount = 0;
   readonly #allowance: CompanionAllowance;
   /** How much of its time this thread spends on decoding, registering and appending. */
   readonly #load: BusyShare;
@@ -117,9 +118,17 @@ export class Ingester {
     this.#tombstones = unsettledIndex(policy.tombstones);
     this.#load = new BusyShare(options.clock);
     this.#decoder = new Decoder(options, this.#load, (entries) => this.metadata.add(entries, options.clock.nowMs()));
-    this.#generations = new Generations(options.modules.head, options.random, this.#limits.headBytesMax);
     this.metadata = new MetadataStore(this.#limits);
     const { disk, clock, random } = options;
+    const hadLanes = listSegments(disk, ingester).some(({ path }) => readSegmentHeader(disk, path)?.version === 2);
+    const runner = (this.#laneThreads = laneThreadsOf(options, this.#limits));
+    this.#generations = new Generations({
+      module: options.modules.head,
+      random,
+      limits: this.#limits,
+      hadLanes,
+      runner,
+    });
     const { segmentBytesMax, lingerMs } = this.#limits;
     this.#room = new DiskRoom(options);
     this.#log = new LogWriter({
@@ -130,7 +139,7 @@ export class Ingester {
       segmentBytesMax,
       lingerMs,
       onFatal: options.onFatal,
-      onGenerationFailed: (generation, error) => this.#recoverFromFailedWrite(generation, error),
+      onGenerationFailed: (generation, error) => this.#active.recoverFromFailedWrite(generation, error),
     });
     this.#ingest = new Ingest(this.#decoder, this.#log, options);
     this.replication = this.#openReplication();
@@ -141,10 +150,18 @@ export class Ingester {
     const missing = missingSegments(disk, ingester);
     // The replay may find a later position in the WAL.
     this.#recoveredPosition = firstSequence(flushedGeneration + 1);
-    this.#lastNumber = Math.max(flushedGeneration, segments.at(-1)?.generation ?? 0);
-    // The generation for new writes needs a higher number than all that are replayed.
+    this.#active = new ActiveGeneration({
+      clock,
+      log: options.log,
+      limits: this.#limits,
+      generations: this.#generations,
+      writer: this.#log,
+      flusher: this.#flusher,
+      lastNumber: Math.max(flushedGeneration, segments.at(-1)?.generation ?? 0),
+      onHeadReplaced: () => this.#decoder.clearReferences(),
+    });
     try {
-      this.#openActive();
+      this.#active.ensure();
     } catch (error) {
       // The node also starts with a full disk. The next write tries again to open a generation.
       if (!isRefusedByDisk(error)) throw error;
@@ -194,12 +211,12 @@ export class Ingester {
       const batch = this.#decode(body, terms);
       try {
         const outcome = this.#ingest.store(batch, active, this.#tombstones, (reason) => this.#busy(reason));
-        this.#activeSamplesCount += outcome.samplesCount;
+        this.#active.samplesCount += outcome.samplesCount;
         return outcome;
       } catch (error) {
         const takenBytes = head.stats().bytes - before.bytes;
         if (!hasCode(error, 'HEAD_MEMORY_FULL') || takenBytes < requestShareMax * before.bytesMax) throw error;
-        this.#makeRoom();
+        this.#active.makeRoom();
         const need = `the new series of one request need more than ${takenBytes} of ${before.bytesMax} bytes for recent samples`;
         throw new TimbalaError('WIRE_TOO_LARGE', `${need}; send fewer at once, or give the node more --memory`);
       }
@@ -222,10 +239,10 @@ export class Ingester {
     if (this.#closing) throw this.#busy('the node is stopping');
     if (this.#log.pendingBytes > this.#limits.pendingBytesMax) throw this.#busy('the disk is slower than the writers');
     this.#room.assert();
-    const active = this.#active ?? this.#openActiveOrBusy();
+    const active = this.#activeOrBusy();
     try {
       const result = this.#load.measure(() => work(active));
-      this.#freezeIfFull(active);
+      this.#active.freezeIfFull();
       return result;
     } catch (error) {
       throw this.#asBusy(error);
@@ -235,21 +252,8 @@ export class Ingester {
   /** The error that the client gets. If the memory is full, this also starts a flush of the active generation, which frees it. */
   #asBusy(error: unknown): unknown {
     if (!hasCode(error, 'HEAD_MEMORY_FULL')) return error;
-    this.#makeRoom();
+    this.#active.makeRoom();
     return this.#busy('the memory for recent samples is full; it is being written to parts');
-  }
-
-  /** Called when the head has no memory left. Writes its samples to parts, and replaces it with a new head as soon as there can be one. */
-  #makeRoom(): void {
-    this.#generations.markFull();
-    if (this.#active) this.#freezeActive('memory-full');
-    else this.#replaceHead(true);
-  }
-
-  #replaceHead(isFull: boolean): boolean {
-    const isReplaced = this.#generations.replaceHead(isFull);
-    if (isReplaced) this.#decoder.clearReferences();
-    return isReplaced;
   }
 
   /** Runs `work` on the present head. It appends nothing, so it needs neither a fast disk nor an open generation. Throws LANE_BUSY. */
@@ -257,7 +261,7 @@ export class Ingester {
     if (this.#closing) throw this.#busy('the node is stopping');
     try {
       const result = this.#load.measure(() => work(this.#generations.current));
-      if (this.#active) this.#freezeIfFull(this.#active);
+      this.#active.freezeIfFull();
       return result;
     } catch (error) {
       throw this.#asBusy(error);
@@ -287,7 +291,7 @@ export class Ingester {
       commit: () => this.#log.commit(),
       position: () => Math.max(this.#log.durable, this.#recoveredPosition),
       countSamples: (appended, duplicates) => {
-        this.#activeSamplesCount += appended + duplicates;
+        this.#active.samplesCount += appended + duplicates;
         this.#totals.samples += appended + duplicates;
         this.#totals.duplicates += duplicates;
       },
@@ -316,38 +320,9 @@ export class Ingester {
     return new TimbalaError('LANE_BUSY', `${reason}; nothing was stored, send the samples again`);
   }
 
-  #freezeIfFull(active: Generation): void {
-    const { seriesCount } = active.live.head.generationStats(active.slot);
-    const { generationBytes: logBytes, seriesBytes } = this.#log;
-    const size = { seriesCount, samplesCount: this.#activeSamplesCount, logBytes, seriesBytes };
-    const reached = limitReached(this.#limits, size);
-    if (reached) this.#freezeActive(reached);
-    else if (isHeadFull(this.#limits, active) && isWorthFlush(active, this.#generations)) this.#freezeActive('memory');
-  }
-
-  #openActive(): Generation {
-    if (!this.#generations.hasRoom && !this.#replaceHead(true)) {
-      throw new TimbalaError('HEAD_MEMORY_FULL', 'recent samples are being written to parts');
-    }
-    const number = this.#lastNumber + 1;
-    const generation = this.#generations.open(number, this.#options.clock.monotonicMs());
-    this.#lastNumber = number;
+  #activeOrBusy(): Generation {
     try {
-      this.#log.beginGeneration(number);
-    } catch (error) {
-      this.#generations.freeze(generation);
-      generation.flushed = true;
-      this.#generations.dropObsolete();
-      throw error;
-    }
-    this.#active = generation;
-    this.#activeSamplesCount = 0;
-    return generation;
-  }
-
-  #openActiveOrBusy(): Generation {
-    try {
-      return this.#openActive();
+      return this.#active.ensure();
     } catch (error) {
       if (hasCode(error, 'HEAD_NO_SLOT') || hasCode(error, 'HEAD_MEMORY_FULL')) {
         throw this.#busy('recent samples are still being written to parts');
@@ -356,40 +331,6 @@ export class Ingester {
       this.#totals.busy++;
       throw logFailure(error);
     }
-  }
-
-  /** Freezes the active generation and hands it to the compactor. The next one opens at once, or with the next write. */
-  #freezeActive(reason: string): void {
-    const active = this.#active;
-    if (!active) return;
-    this.#active = undefined;
-    // Writers that wait for its last frames get a failure from their own commit.
-    this.#log.endGeneration().catch(() => undefined);
-    this.#generations.freeze(active);
-    const { bytes, samplesCount, seriesCount } = active.live.head.generationStats(active.slot);
-    this.#options.log.info('generation-frozen', {
-      generation: active.number,
-      reason,
-      bytes,
-      samplesCount,
-      seriesCount,
-    });
-    this.#flusher.enqueue(active);
-    this.#replaceHead(reason.startsWith('memory'));
-    try {
-      this.#openActive();
-    } catch (error) {
-      // Until the flush has freed memory, writes are refused with the reason.
-      if (hasCode(error, 'HEAD_MEMORY_FULL')) return;
-      this.#options.log.warn('generation-not-opened', { reason: String(error) });
-    }
-  }
-
-  #recoverFromFailedWrite(generation: number, error: unknown): void {
-    this.#options.log.error('log-write-failed', { generation, reason: String(error) });
-    const failed = this.#generations.live.find(({ number }) => number === generation);
-    if (failed) failed.isUnlogged = true;
-    if (this.#active === failed) this.#freezeActive('write-failed');
   }
 
   // After a crash, the WAL of this generation would show which cells need marks. The flush removes that WAL, so the marks are saved before.
@@ -416,8 +357,7 @@ export class Ingester {
       ingester: this.#ingester,
       segments,
       missing,
-      openGeneration: (number, size) =>
-        this.#generations.openApart(number, clock.monotonicMs(), size * this.#limits.headBytesMax),
+      openGeneration: (number, size) => this.#generations.openApart(number, clock.monotonicMs(), size),
       flushPartly: async (generation) => {
         this.#generations.freeze(generation);
         await this.#flusher.flush(generation, false);
@@ -475,10 +415,9 @@ export class Ingester {
 
   /** Freezes a generation that has become too old. A timer calls it; simulations call it themselves. */
   tick(): void {
-    const active = this.#active;
-    if (!active || this.#closing) return;
-    const ageMs = this.#options.clock.monotonicMs() - active.openedMs;
-    if (ageMs >= this.#limits.generationAgeMsMax && this.#activeSamplesCount > 0) this.#freezeActive('age');
+    if (this.#closing) return;
+    this.#active.freezeIfOld();
+    this.#laneThreads?.tick();
   }
 
   /** Lets a reader in another thread read this ingester's head. Returns the function to call if the reader dies. */
@@ -510,7 +449,7 @@ export class Ingester {
   /** Freezes the active generation, and resolves when it and all earlier ones are in parts. */
   async flushNow(): Promise<void> {
     await this.replayed;
-    if (this.#activeSamplesCount > 0) this.#freezeActive('asked');
+    this.#active.freezeIfUsed('asked');
     await this.#flusher.done;
   }
 
@@ -520,7 +459,7 @@ export class Ingester {
    */
   async dropPartitions(partitions: Uint16Array): Promise<void> {
     // Before the first await, so that the next append goes into another generation.
-    if (this.#activeSamplesCount > 0) this.#freezeActive('drop');
+    this.#active.freezeIfUsed('drop');
     await this.#flusher.drop(partitions);
   }
 
@@ -536,7 +475,7 @@ export class Ingester {
 
   /** Accepts writes into the ranges of all deletes up to this one again. Resolves when all samples that they delete are in parts. */
   async #settleDeletes(throughSeq: number): Promise<void> {
-    if (this.#activeSamplesCount > 0) this.#freezeActive('delete');
+    this.#active.freezeIfUsed('delete');
     await this.#flusher.settle(throughSeq);
   }
 
@@ -544,7 +483,7 @@ export class Ingester {
     const { samples, duplicates, requests, busy } = this.#totals;
     return {
       ...this.#generations.status(),
-      generation: this.#lastNumber,
+      generation: this.#active.lastNumber,
       logBytes: this.#log.generationBytes,
       pendingBytes: this.#log.pendingBytes,
       keptCount: this.replication.keptCount,
@@ -573,10 +512,19 @@ export class Ingester {
       this.#options.log.error('log-not-closed', { reason: String(error) });
     });
     await this.replayed.catch(() => undefined);
+    this.#laneThreads?.stop();
     this.#compactor.close('the ingester has been closed');
   }
 }
 
 function isRefusedByDisk(error: unknown): boolean {
   return ['DISK_FULL', 'DISK_UNAVAILABLE', 'DISK_IO'].some((code) => hasCode(error, code));
+}
+
+function laneThreadsOf(
+  { spawn, clock, log, onFatal }: IngesterOptions,
+  limits: IngesterLimits,
+): LaneThreads | undefined {
+  const count = limits.laneThreadsCount;
+  return spawn && count > 0 ? new LaneThreads({ clock, log, onFatal, count, spawn: () => spawn('lane') }) : undefined;
 }

@@ -2,15 +2,16 @@
 import { gib, hourMs, mib, minuteMs } from '../../base/index.ts';
 import type { WireLimits } from '../../wasm/index.ts';
 import type { Generation, Generations } from '../head/generations.ts';
+import type { LaneLimits } from '../head/head-shape.ts';
 
-export interface IngesterLimits {
+export interface IngesterLimits extends LaneLimits {
   /** A generation is frozen when it reaches any of these four limits. The first two grow with its series (`limitReached`). */
   readonly generationSamplesMax: number;
   readonly generationLogBytesMax: number;
   readonly generationAgeMsMax: number;
   readonly headShareMax: number;
-  /** Memory of one head kernel. There may be two heads while one replaces the other. */
-  readonly headBytesMax: number;
+  /** Threads that work for the lanes of a head, if it has several. */
+  readonly laneThreadsCount: number;
   readonly segmentBytesMax: number;
   /** Above this many WAL bytes that wait for a sync, writes are refused with LANE_BUSY. */
   readonly pendingBytesMax: number;
@@ -29,6 +30,9 @@ export const defaultIngesterLimits: IngesterLimits = {
   generationAgeMsMax: 2 * hourMs,
   headShareMax: 0.75,
   headBytesMax: 2 * gib,
+  lanesCount: 1,
+  seriesForLanes: 2_000_000,
+  laneThreadsCount: 0,
   segmentBytesMax: 64 * mib,
   pendingBytesMax: 64 * mib,
   lingerMs: 1,

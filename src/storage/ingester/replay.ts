@@ -10,7 +10,7 @@ import { hasCode, TimbalaError } from '../../base/index.ts';
 import type { Clock, Disk } from '../../ports/index.ts';
 import type { DamageReport, ReplayReport } from '../contracts.ts';
 import type { Generation } from '../head/generations.ts';
-import { frameTypes } from '../log/frame.ts';
+import { frameTypes, newestLogVersion } from '../log/frame.ts';
 import { GenerationReader, type LogFrame, type LogSegment, passOverUnbegun } from '../log/log-reader.ts';
 import { splitSampleRecord } from '../log/sample-record.ts';
 import { keepDamaged, type MissingSegment } from '../log/segment-notes.ts';
@@ -148,7 +148,7 @@ export class Replay {
     if (!target) return;
     const { head } = target.live;
     const { type, payload, place } = frame;
-    if (type === frameTypes.series) {
+    if (type === frameTypes.series || type === frameTypes.packedSeries) {
       this.#series.define(frame, head);
     } else if (type === frameTypes.samples || type === frameTypes.copiedSamples) {
       const { samples, bodies } = splitSampleRecord(payload);
@@ -160,7 +160,7 @@ export class Replay {
       this.#samplesCount += appended + duplicates;
       this.#lostRowsCount += lostRowsCount;
     } else if (type !== frameTypes.end) {
-      throw newerFormat({ kind: 'LOG', path: place.path, found: `a frame of type ${type}`, known: 1 });
+      throw newerFormat({ kind: 'LOG', path: place.path, found: `a frame of type ${type}`, known: newestLogVersion });
     }
   }
 

@@ -2,9 +2,11 @@
 // others, this class remembers the frame that defines them, and reads it again when needed. It takes 8 bytes for each series.
 import { TimbalaError } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
-import { type Head, type SeriesBody, unknownRef } from '../../wasm/index.ts';
+import { type Lanes, type SeriesBody, unknownRef } from '../../wasm/index.ts';
+import { frameTypes } from '../log/frame.ts';
 import { type FramePlace, type LogFrame, readFrameAgain } from '../log/log-reader.ts';
-import { readSeriesRecord } from '../log/series-record.ts';
+import { unpackSeries } from '../log/series-record.ts';
+import { registerRecord } from './register-record.ts';
 
 const noFrame = 0;
 
@@ -35,22 +37,23 @@ export class ReplayedSeries {
   }
 
   /** Registers the series that a frame defines. Throws LOG_SERIES_CORRUPT. Also throws HEAD_MEMORY_FULL; then it can be called again. */
-  define({ payload, place }: LogFrame, head: Head): void {
-    if (this.#places.at(-1) !== place) this.#places.push(place);
-    const frame = this.#places.length;
-    readSeriesRecord(payload, (ref, fingerprint, labels) => {
+  define(frame: LogFrame, head: Lanes): void {
+    const { recordRefs, ownRefs } = registerRecord(head, recordOf(frame));
+    const number = this.#places.push(frame.place);
+    for (let i = 0; i < recordRefs.length; i++) {
+      const ref = recordRefs[i] as number;
       if (ref >= this.#refs.length) this.#grow(ref + 1);
       if (this.#frames[ref] === noFrame) this.count++;
-      this.#frames[ref] = frame;
-      this.#refs[ref] = head.register(labels, fingerprint);
-    });
+      this.#frames[ref] = number;
+      this.#refs[ref] = ownRefs[i] as number;
+    }
   }
 
   /**
    * Replaces the WAL's references by those of the head, in place. Series that no frame defines get `unknownRef`. Returns their number.
    * Throws HEAD_MEMORY_FULL.
    */
-  translate(refs: Uint32Array, head: Head): number {
+  translate(refs: Uint32Array, head: Lanes): number {
     this.#defineAgain(refs, head);
     let lostCount = 0;
     for (let row = 0; row < refs.length; row++) {
@@ -70,7 +73,7 @@ export class ReplayedSeries {
   }
 
   /** Registers those series of `refs` that were defined before the present head replaced another. */
-  #defineAgain(refs: Uint32Array, head: Head): void {
+  #defineAgain(refs: Uint32Array, head: Lanes): void {
     const missing = new Map<number, Set<number>>();
     for (let row = 0; row < refs.length; row++) {
       const ref = refs[row] as number;
@@ -82,16 +85,15 @@ export class ReplayedSeries {
     }
     for (const [frame, wanted] of missing) {
       const place = this.#places[frame - 1] as FramePlace;
-      const payload = readFrameAgain(this.#disk, place);
-      if (!payload) {
+      const again = readFrameAgain(this.#disk, place);
+      if (!again) {
         throw new TimbalaError(
           'LOG_CHANGED',
           `${place.path}, offset ${place.offset}: a frame could be read before, but not now; check the disk, and start the node again`,
         );
       }
-      readSeriesRecord(payload, (ref, fingerprint, labels) => {
-        if (wanted.has(ref)) this.#refs[ref] = head.register(labels, fingerprint);
-      });
+      const { recordRefs, ownRefs } = registerRecord(head, recordOf(again), wanted);
+      for (const [i, ref] of recordRefs.entries()) this.#refs[ref] = ownRefs[i] as number;
     }
   }
 
@@ -104,4 +106,8 @@ export class ReplayedSeries {
     frames.set(this.#frames);
     this.#frames = frames;
   }
+}
+
+function recordOf({ type, payload }: Pick<LogFrame, 'type' | 'payload'>): Uint8Array {
+  return type === frameTypes.packedSeries ? unpackSeries(payload) : payload;
 }

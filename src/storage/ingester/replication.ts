@@ -22,14 +22,15 @@ import { bodyBytesMax, rejectedRef, type SeriesBody, type WireBatch } from '../.
 import type { AppendedCells, AppliedDeletes, DecodedRequest, GroupPayload, RegisteredSeries } from '../contracts.ts';
 import type { Generation, LiveHead } from '../head/generations.ts';
 import { joinSampleRecord, splitSampleRecord } from '../log/sample-record.ts';
-import { readSeriesRecord, SeriesRecordWriter } from '../log/series-record.ts';
+import { SeriesRecordWriter } from '../log/series-record.ts';
 import type { ScannedSeries } from '../protocol.ts';
 import { TombstoneIndex } from '../tombstones.ts';
 import { DestinationGroups } from './destination-groups.ts';
 import type { CompanionAllowance } from './companion-allowance.ts';
 import { bodiesOf } from './companions.ts';
-import { type Ingest, stage, type StagedExtras, withoutDeleted } from './ingest.ts';
+import { type Ingest, type StagedExtras, withoutDeleted } from './ingest.ts';
 import { copyColumns, KeptRequests } from './kept-requests.ts';
+import { registerRecord } from './register-record.ts';
 import { SettlingDeletes, type SettlingHost } from './settling-deletes.ts';
 
 /** What this needs of its ingester. */
@@ -123,7 +124,7 @@ export class IngesterReplication {
         this.#tombstones,
         taken.takesCompanions,
       );
-      stage(live, columns);
+      head.stageCopy(columns);
       head.markPassing();
       if (this.#groupedHeadId !== headId) head.setGroups(this.#destinations.groupOf);
       this.#groupedHeadId = headId;
@@ -203,9 +204,8 @@ export class IngesterReplication {
       valueKindLabel,
     );
     return this.#host.withActive(({ live }) => {
-      const senderRefs: number[] = [];
-      const ownRefs = registerAll(live, definitions, (ref) => senderRefs.push(ref));
-      return { dictionary: live.headId, senderRefs: Uint32Array.from(senderRefs), ownRefs };
+      const { recordRefs, ownRefs } = asPeerPayload(() => registerRecord(live.head, definitions));
+      return { dictionary: live.headId, senderRefs: recordRefs, ownRefs };
     });
   }
 
@@ -239,7 +239,7 @@ export class IngesterReplication {
       if (tombstones.isEmpty) return { bodies };
       const staged = live.head.staged;
       const { kept, firstDropped } = withoutDeleted(staged, live, tombstones);
-      if (firstDropped !== undefined) stage(live, kept);
+      if (firstDropped !== undefined) live.head.stageCopy(kept);
       return { bodies };
     });
   }
@@ -254,10 +254,10 @@ export class IngesterReplication {
     const { samples, bodies } = asPeerPayload(() => splitSampleRecord(bytes));
     const batch = asPeerPayload(() => head.decodeSamples(samples));
     const { refs } = batch;
-    const { seriesCount } = head.stats();
+    const isRegistered = head.registered();
     for (let row = 0; row < refs.length; row++) {
       const ref = ownRefs[refs[row] as number] ?? rejectedRef;
-      if (ref >= seriesCount) {
+      if (!isRegistered(ref)) {
         throw new TimbalaError('PEER_DICTIONARY', `reference ${refs[row]} was never defined on this connection`);
       }
       refs[row] = ref;
@@ -273,7 +273,7 @@ export class IngesterReplication {
     }
     return bodies.map(({ ref, timestampMs, encoded }) => {
       const own = ownRefs[ref] ?? rejectedRef;
-      if (own >= seriesCount || encoded.length > bodyBytesMax) {
+      if (!isRegistered(own) || encoded.length > bodyBytesMax) {
         throw new TimbalaError(
           'PEER_PAYLOAD',
           `a histogram, or exemplars, of ${encoded.length} bytes belongs to no sample, or is too large`,
@@ -286,7 +286,7 @@ export class IngesterReplication {
   /** Encodes series that were read from parts, as if a client had sent them. Registers those that the head does not have. */
   encodeScanned({ definitions, samplesEnd, timestampsMs, values, bodies }: ScannedSeries): SamplesPayload {
     return this.#host.withActive(({ live }) => {
-      const refs = registerAll(live, definitions, () => undefined);
+      const refs = registerRecord(live.head, definitions).ownRefs;
       assert(refs.length === samplesEnd.length, 'a definition for each row');
       const staged = live.head.stage(refs.length, timestampsMs.length);
       staged.refs.set(refs);
@@ -356,21 +356,6 @@ function encodeStaged(
   const bytes = new Uint8Array(buffer, refs.byteLength);
   bytes.set(encoded);
   return { dictionary: headId, samplesCount, seriesRefs: refs, fingerprintSum, bytes };
-}
-
-function registerAll(
-  { head }: LiveHead,
-  definitions: Uint8Array,
-  visit: (ref: number) => void,
-): Uint32Array<ArrayBuffer> {
-  const refs: number[] = [];
-  asPeerPayload(() =>
-    readSeriesRecord(definitions, (ref, fingerprint, labels) => {
-      refs.push(head.register(labels, fingerprint));
-      visit(ref);
-    }),
-  );
-  return Uint32Array.from(refs);
 }
 
 /** Whichever decoder fails: the peer sent damaged bytes, or those of another version. */

@@ -3,8 +3,8 @@
 // are released.
 import { present, RpcPeer, TimbalaError, Transferred, type Served } from '../../base/index.ts';
 import type { Channel } from '../../ports/index.ts';
-import type { Generation, Generations } from '../head/generations.ts';
-import type { HeadSnapshot, IngesterForReader, OutlineRequest } from '../protocol.ts';
+import { type Generation, type Generations, handlesOf } from '../head/generations.ts';
+import type { GenerationView, HeadSnapshot, IngesterForReader, OutlineRequest } from '../protocol.ts';
 import type { IngesterReplication } from './replication.ts';
 
 export interface SnapshotSource {
@@ -49,25 +49,26 @@ export class ReaderService {
     for (const generation of pinned) generation.pins++;
     const snapshotId = this.#nextSnapshotId++;
     this.#pinned.set(snapshotId, pinned);
+    const handles = generations.heads.flatMap((live) => handlesOf(live));
+    const newest = generations.heads.reduce((a, b) => (a.headId > b.headId ? a : b));
     return {
       snapshotId,
-      generations: pinned.map((generation) => generations.view(generation)),
-      heads: generations.heads
-        .filter(({ headId }) => !knownHeadIds.includes(headId))
-        .map((live) => generations.handle(live)),
-      liveHeadIds: generations.heads.map(({ headId }) => headId),
+      generations: pinned.flatMap((generation) => viewsOf(generation)),
+      heads: handles.filter(({ headId }) => !knownHeadIds.includes(headId)),
+      liveHeadIds: handles.map(({ headId }) => headId),
+      newestHeadIds: handlesOf(newest).map(({ headId }) => headId),
       catalogVersionMin: this.#source.catalogVersionMin(),
     };
   }
 
-  #outline({ snapshotId, generation, refs }: OutlineRequest): Uint8Array<ArrayBuffer> {
+  #outline({ snapshotId, generation, headId, refs }: OutlineRequest): Uint8Array<ArrayBuffer> {
     const pinned = this.#pinned.get(snapshotId);
     if (!pinned) throw new TimbalaError('SNAPSHOT_RELEASED', `snapshot ${snapshotId} is not open`);
     const { live, slot } = present(
       pinned.find(({ number }) => number === generation),
       'pinned generation',
     );
-    return live.head.outlineSeries(slot, refs);
+    return live.head.outlineSeries(headId - live.headId, slot, refs);
   }
 
   #release(snapshotId: number): void {
@@ -81,4 +82,10 @@ export class ReaderService {
     this.#source.generations.readerDied();
     for (const snapshotId of this.#pinned.keys()) this.#release(snapshotId);
   }
+}
+
+function viewsOf({ number, live, slot, active }: Generation): GenerationView[] {
+  return live.head.laneStats(slot).map(({ minMs, maxMs, seriesCount, samplesCount }, lane) => {
+    return { generation: number, headId: live.headId + lane, slot, active, minMs, maxMs, seriesCount, samplesCount };
+  });
 }

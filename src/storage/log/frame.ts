@@ -20,9 +20,17 @@ export const frameTypes = {
   end: 3,
   /** Like `samples`, but sent by another node of the cluster, not by a client. */
   copiedSamples: 4,
+  /** Like `series`, but compressed. Only in segments of version 2. */
+  packedSeries: 5,
 } as const;
 
+/** A generation with lanes has version 2. */
+export type LogVersion = 1 | 2;
+const versions: readonly LogVersion[] = [1, 2];
+export const newestLogVersion = 2;
+
 export interface SegmentHeader {
+  readonly version: LogVersion;
   /** Random; part of every checksum in the file. */
   readonly fileId: bigint;
   readonly generation: number;
@@ -46,7 +54,7 @@ export interface FrameHeader {
   readonly payloadBytes: number;
 }
 
-const magic = new Uint8Array([0x54, 0x4d, 0x42, 0x4c, 0x4c, 0x4f, 0x47, 1]); // TMBLLOG, version 1
+const magic = new Uint8Array([0x54, 0x4d, 0x42, 0x4c, 0x4c, 0x4f, 0x47]); // TMBLLOG
 
 const segmentName = /^(\d+)-(\d+)-(\d+)$/;
 
@@ -69,7 +77,7 @@ export function firstSequence(generation: number): number {
 export function encodeSegmentHeader(header: SegmentHeader): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(segmentHeaderBytes);
   const view = new DataView(bytes.buffer);
-  bytes.set(magic);
+  bytes.set([...magic, header.version]);
   view.setBigUint64(8, header.fileId, true);
   view.setUint32(16, header.generation, true);
   view.setUint32(20, header.segment, true);
@@ -87,15 +95,14 @@ export function decodeSegmentHeader(bytes: Uint8Array, path: string): SegmentHea
   if (bytes.length < segmentHeaderBytes) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, segmentHeaderBytes);
   const isWhole = (header: Uint8Array): boolean => view.getUint32(44, true) === crc32(header.subarray(0, 44));
-  const version = bytes[7] as number;
-  if (version > 1 && magic.every((byte, index) => index === 7 || bytes[index] === byte)) {
-    const mended = bytes.slice(0, segmentHeaderBytes);
-    mended.set(magic);
-    if (isWhole(mended)) return undefined;
-    throw newerFormat({ kind: 'LOG', path, found: `format version ${version}`, known: 1 });
+  const version = versions.find((each) => each === bytes[7]);
+  if (version === undefined && bytes[7] !== 0 && magic.every((byte, index) => bytes[index] === byte)) {
+    if (versions.some((known) => isWhole(bytes.subarray(0, segmentHeaderBytes).with(7, known)))) return undefined;
+    throw newerFormat({ kind: 'LOG', path, found: `format version ${bytes[7]}`, known: newestLogVersion });
   }
-  if (!isWhole(bytes)) return undefined;
+  if (version === undefined || !isWhole(bytes)) return undefined;
   return {
+    version,
     fileId: view.getBigUint64(8, true),
     generation: view.getUint32(16, true),
     segment: view.getUint32(20, true),

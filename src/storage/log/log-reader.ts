@@ -17,6 +17,7 @@ import {
   framePayloadBytesMax,
   parseSegmentName,
   seedOf,
+  type SegmentHeader,
   segmentHeaderBytes,
 } from './frame.ts';
 import { findSeed } from './frame-seed.ts';
@@ -37,6 +38,21 @@ export function listSegments(disk: Disk, ingester: number): LogSegment[] {
       return parsed?.ingester === ingester ? [{ path: `log/${name}`, ...parsed }] : [];
     })
     .sort((a, b) => a.generation - b.generation || a.segment - b.segment);
+}
+
+/** Undefined if it is damaged. Throws LOG_VERSION. */
+export function readSegmentHeader(disk: Disk, path: string): SegmentHeader | undefined {
+  const file = disk.open(path, 'read');
+  try {
+    return headerOf(file, path);
+  } finally {
+    file.close();
+  }
+}
+
+function headerOf(file: DiskFile, path: string): SegmentHeader | undefined {
+  const bytes = new Uint8Array(segmentHeaderBytes);
+  return file.read(bytes, 0) === segmentHeaderBytes ? decodeSegmentHeader(bytes, path) : undefined;
 }
 
 /** The place of a frame. */
@@ -103,14 +119,17 @@ export interface LogFrame {
 const windowBytes = 4 * 1024 * 1024;
 const frameAgainBytes = 64 * 1024;
 
-/** Reads the payload of a known frame again. Returns undefined if it can no longer be read. */
-export function readFrameAgain(disk: Disk, { path, offset, seed }: FramePlace): Uint8Array | undefined {
+/** Reads a known frame again. Returns undefined if it can no longer be read. */
+export function readFrameAgain(
+  disk: Disk,
+  { path, offset, seed }: FramePlace,
+): Pick<LogFrame, 'type' | 'payload'> | undefined {
   const segment = SegmentReader.open(disk, path, frameAgainBytes);
   try {
     segment.useSeed(seed);
     segment.frameOffset = offset;
     const frame = segment.next();
-    return frame && segment.payload(frame);
+    return frame && { type: frame.type, payload: segment.payload(frame) };
   } finally {
     segment.close();
   }
@@ -309,8 +328,7 @@ class SegmentReader {
     this.#file = file;
     this.#windowBytesMin = windowBytesMin;
     this.sizeBytes = file.sizeBytes();
-    const bytes = new Uint8Array(segmentHeaderBytes);
-    const header = file.read(bytes, 0) === segmentHeaderBytes ? decodeSegmentHeader(bytes, path) : undefined;
+    const header = headerOf(file, path);
     this.headerValid = header !== undefined;
     this.isReadable = this.headerValid;
     this.durable = header?.durable ?? 0;

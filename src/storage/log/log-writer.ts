@@ -20,12 +20,14 @@ import {
   FrameCodec,
   frameHeaderBytes,
   frameTypes,
+  type LogVersion,
   segmentHeaderBytes,
   seedOf,
   type SegmentHeader,
   segmentPath,
 } from './frame.ts';
 import { noteProgress, noteSegments } from './segment-notes.ts';
+import { packSeries } from './series-record.ts';
 
 export interface LogWriterOptions {
   readonly disk: Disk;
@@ -107,21 +109,21 @@ export class LogWriter {
   }
 
   /** Begins a generation. When this returns, its first segment and the name of that file are durable. Throws disk errors. */
-  beginGeneration(generation: number): void {
+  beginGeneration(generation: number, version: LogVersion = 1): void {
     this.#finishSegment();
     this.#segmentNumber = 0;
-    this.#segment = this.#createSegment(generation, 0);
+    this.#segment = this.#createSegment(generation, 0, version);
     this.#sequence = firstSequence(generation);
     this.generationBytes = segmentHeaderBytes;
     this.seriesBytes = 0;
   }
 
-  #createSegment(generation: number, segment: number): Segment {
+  #createSegment(generation: number, segment: number, version: LogVersion): Segment {
     const { disk, random, ingester } = this.#options;
     const id = new Uint8Array(8);
     random.fill(id);
     const fileId = new DataView(id.buffer).getBigUint64(0, true);
-    const header = { fileId, generation, ingester, segment, durable: this.#durable };
+    const header = { version, fileId, generation, ingester, segment, durable: this.#durable };
     const path = segmentPath(generation, ingester, segment);
     const file = disk.open(path, 'create');
     try {
@@ -206,8 +208,14 @@ export class LogWriter {
     });
     segment.endOffset += frameHeaderBytes + payload.length;
     this.generationBytes += frameHeaderBytes + payload.length;
-    if (type === frameTypes.series) this.seriesBytes += frameHeaderBytes + payload.length;
     this.pendingBytes += frameHeaderBytes + payload.length;
+  }
+
+  /** Adds a series record, compressed if the version of the generation allows it. Throws what `append` throws. */
+  appendSeries(record: Uint8Array): void {
+    const packed = this.#segment?.header.version === 2 ? packSeries(record) : undefined;
+    this.append(packed ? frameTypes.packedSeries : frameTypes.series, packed ?? record);
+    this.seriesBytes += frameHeaderBytes + (packed ?? record).length;
   }
 
   /** Resolves when every frame appended so far is durable. Rejects with LOG_FAILED or DISK_FULL if one of them cannot be written. */
@@ -245,7 +253,7 @@ export class LogWriter {
 
   #rollSegment(full: Segment): Segment {
     try {
-      const segment = this.#createSegment(full.generation, this.#segmentNumber + 1);
+      const segment = this.#createSegment(full.generation, this.#segmentNumber + 1, full.header.version);
       this.#finishSegment();
       this.#segmentNumber++;
       this.#segment = segment;

@@ -353,10 +353,10 @@ suite('WAL', () => {
     writer.beginGeneration(1);
     const header = new Uint8Array(segmentHeaderBytes);
     disk.open('log/1-0-0', 'read').read(header, 0);
-    header[7] = 2;
+    header[7] = 3;
     assert.equal(decodeSegmentHeader(header, 'log/1-0-0'), undefined);
     header[20] = 2;
-    const expected = { code: 'LOG_VERSION', message: /log\/1-0-0 has format version 2/ };
+    const expected = { code: 'LOG_VERSION', message: /log\/1-0-0 has format version 3/ };
     assert.throws(() => decodeSegmentHeader(header, 'log/1-0-0'), expected);
   });
 });

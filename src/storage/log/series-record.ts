@@ -1,8 +1,14 @@
 // The payload of a series frame (docs/formats/log.md). It lists the series that a generation uses for the first time. Each has a reference
-// (u32), a fingerprint (16 bytes), a length (u32) and the canonical label bytes.
-import { TimbalaError } from '../../base/index.ts';
+// (u32), a fingerprint (16 bytes), a length (u32) and the canonical label bytes. Neighbours share most labels, so a record
+// compresses to about an eighth.
+import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import { kib, TimbalaError } from '../../base/index.ts';
+import { framePayloadBytesMax } from './frame.ts';
 
 const fixedBytes = 24;
+/** A shorter record is not worth a call of zstd. */
+const packedBytesMin = kib;
+const packOptions = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
 /** Collects series for a record. The object and its buffer are reused. */
 export class SeriesRecordWriter {
@@ -57,5 +63,20 @@ export function readSeriesRecord(
       payload.subarray(labelsAt, labelsAt + labelsBytes),
     );
     at = labelsAt + labelsBytes;
+  }
+}
+
+/** The compressed record; undefined if it should stay as it is. */
+export function packSeries(record: Uint8Array): Uint8Array | undefined {
+  const isWorthwhile = record.length >= packedBytesMin && record.length <= framePayloadBytesMax;
+  return isWorthwhile ? zstdCompressSync(record, packOptions) : undefined;
+}
+
+/** Throws LOG_SERIES_CORRUPT. */
+export function unpackSeries(packed: Uint8Array): Uint8Array {
+  try {
+    return zstdDecompressSync(packed, { maxOutputLength: framePayloadBytesMax });
+  } catch (cause) {
+    throw new TimbalaError('LOG_SERIES_CORRUPT', `series record of ${packed.length} bytes: not zstd`, { cause });
   }
 }

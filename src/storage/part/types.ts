@@ -27,7 +27,7 @@ export interface PartOptions {
   readonly level: number;
   /** Number of the last tombstone that was applied to the samples. Only stored. */
   readonly tombstoneSeq: number;
-  /** The generation that was flushed into the part; absent for merged parts. Only stored. */
+  /** The generation that was flushed into the part; absent for merged parts. */
   readonly generation?: number;
   /** The numbers of the parts that were merged into it; absent for flushed parts. Only stored. */
   readonly replaces?: readonly number[];

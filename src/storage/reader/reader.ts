@@ -179,8 +179,8 @@ export class Reader {
 
   /** Attaches the new heads of a snapshot, and closes heads that no longer exist. */
   adoptHeads({ heads, liveHeadIds }: HeadSnapshot): void {
-    const labelsBytesMax = Math.ceil(headLabelsShare * this.#cacheBytesMax);
-    for (const { headId, memory } of heads) {
+    for (const { headId, memory, lanesCount } of heads) {
+      const labelsBytesMax = Math.ceil((headLabelsShare * this.#cacheBytesMax) / lanesCount);
       const reader = HeadReader.attach(this.#options.modules.head, memory);
       this.#heads.set(headId, {
         reader,
@@ -279,9 +279,9 @@ export class Reader {
   async tsdbStatus(limit: number): Promise<TsdbStatus> {
     const snapshot = await this.snapshot();
     try {
-      const newest = Math.max(...snapshot.liveHeadIds);
+      const lanes = snapshot.newestHeadIds.map((headId) => this.head(headId).reader);
       const generations = snapshot.generations.filter(({ minMs }) => !Number.isNaN(minMs));
-      return tsdbStatus(this.head(newest).reader, generations, limit);
+      return tsdbStatus(lanes, generations, limit);
     } finally {
       this.ingester.notify('release', { snapshotId: snapshot.snapshotId });
     }

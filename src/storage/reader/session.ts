@@ -234,11 +234,16 @@ export class ReadSession {
     );
   }
 
-  /** The number of series in the largest part or generation. */
+  /** The number of series in the largest window or generation. A series counts once for each part of the window that has it. */
   async seriesCountMax(): Promise<number> {
     const { catalog, snapshot } = await this.#open();
-    const counts = [...catalog.parts, ...snapshot.generations].map(({ seriesCount }) => seriesCount);
-    return counts.reduce((most, count) => Math.max(most, count), 0);
+    const groups = [
+      ...Map.groupBy(catalog.parts, ({ startMs }) => startMs).values(),
+      ...Map.groupBy(snapshot.generations, ({ generation }) => generation).values(),
+    ];
+    const countOf = (group: readonly { readonly seriesCount: number }[]): number =>
+      group.reduce((sum, { seriesCount }) => sum + seriesCount, 0);
+    return groups.reduce((most, group) => Math.max(most, countOf(group)), 0);
   }
 
   /** The times in which heads may have samples. */
@@ -330,11 +335,11 @@ export class ReadSession {
       return new PartSource(this.#reader.part(entry), members[i] as Uint32Array, deleted, onDamage);
     });
     const deleted = deletions.ofHead;
-    for (const [i, generation] of generations.entries()) {
+    const ofHeads = generations.map((generation, i) => {
       const refs = members[parts.length + i] as Uint32Array<ArrayBuffer>;
-      sources.push(await this.#headSource(snapshot, generation, refs, deleted, control));
-    }
-    return sources;
+      return this.#headSource(snapshot, generation, refs, deleted, control);
+    });
+    return [...sources, ...(await Promise.all(ofHeads))];
   }
 
   async #headSource(
@@ -350,7 +355,7 @@ export class ReadSession {
     const outlines: Promise<Uint8Array<ArrayBuffer>>[] = [];
     for (let first = 0; first < refs.length; first += seriesPerFrame) {
       const some = refs.slice(first, first + seriesPerFrame);
-      outlines.push(this.#reader.ingester.call('outline', { snapshotId, generation, refs: some }));
+      outlines.push(this.#reader.ingester.call('outline', { snapshotId, generation, headId, refs: some }));
     }
     const frames: HeadFrame[] = [];
     for (const bytes of await Promise.all(outlines)) {

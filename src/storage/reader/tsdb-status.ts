@@ -7,7 +7,7 @@ import { SeriesCensus } from '../head/series-census.ts';
 import type { Part } from '../part/index.ts';
 import type { GenerationView } from '../protocol.ts';
 
-/** Keeps the rows with the largest values. Equal values stay in order of arrival. */
+/** Keeps the rows with the largest values. Equal values are in the order of their names, so that the result does not depend on lanes. */
 class TopRows {
   readonly #limit: number;
   readonly #rows: CardinalityRow[] = [];
@@ -16,11 +16,15 @@ class TopRows {
     this.#limit = limit;
   }
 
-  add(value: number, name: () => string): void {
-    const smallest = this.#rows.at(-1);
-    if (this.#rows.length >= this.#limit && (!smallest || value <= smallest.value)) return;
-    const at = this.#rows.findIndex((row) => row.value < value);
-    this.#rows.splice(at < 0 ? this.#rows.length : at, 0, { name: name(), value });
+  add(value: number, nameOf: () => string): void {
+    const isFull = this.#rows.length >= this.#limit;
+    const last = this.#rows.at(-1);
+    if (isFull && (!last || value < last.value)) return;
+    const name = nameOf();
+    const isAfter = (row: CardinalityRow): boolean => row.value < value || (row.value === value && row.name > name);
+    if (isFull && last && !isAfter(last)) return;
+    const at = this.#rows.findIndex(isAfter);
+    this.#rows.splice(at < 0 ? this.#rows.length : at, 0, { name, value });
     this.#rows.length = Math.min(this.#rows.length, this.#limit);
   }
 
@@ -29,37 +33,71 @@ class TopRows {
   }
 }
 
-export function tsdbStatus(reader: HeadReader, generations: readonly GenerationView[], limit: number): TsdbStatus {
+/** A lane, and the number of its series with a pair, without those that do not count. */
+interface CountedLane {
+  readonly reader: HeadReader;
+  readonly seriesCountOf: (pair: number | undefined) => number;
+}
+
+function countedLane(reader: HeadReader, hiddenRefs: readonly number[]): CountedLane {
+  const hiddenByPair = new Map<number, number>();
+  for (const ref of hiddenRefs) {
+    for (const pair of reader.pairsOfSeries(ref)) hiddenByPair.set(pair, (hiddenByPair.get(pair) ?? 0) + 1);
+  }
+  return {
+    reader,
+    seriesCountOf: (pair) => (pair === undefined ? 0 : reader.pairSeriesCount(pair) - (hiddenByPair.get(pair) ?? 0)),
+  };
+}
+
+/** The values of a label with their numbers of series. Each is taken from the first lane that has it, so that no list of them is kept. */
+function* valuesOf(
+  name: Uint8Array,
+  lanes: readonly CountedLane[],
+): Generator<[value: Uint8Array, seriesCount: number]> {
+  for (const [index, { reader, seriesCountOf }] of lanes.entries()) {
+    const [earlier, later] = [lanes.slice(0, index), lanes.slice(index + 1)];
+    for (const pair of reader.pairsOfName(name)) {
+      const value = reader.pairValue(pair);
+      const countIn = (lane: CountedLane): number => lane.seriesCountOf(lane.reader.findPair(name, value));
+      if (seriesCountOf(pair) === 0 || earlier.some((lane) => countIn(lane) > 0)) continue;
+      yield [value, later.reduce((sum, lane) => sum + countIn(lane), seriesCountOf(pair))];
+    }
+  }
+}
+
+/** `readers`: the lanes of a head. */
+export function tsdbStatus(
+  readers: readonly HeadReader[],
+  generations: readonly GenerationView[],
+  limit: number,
+): TsdbStatus {
   const byMetric = new TopRows(limit);
   const byValueCount = new TopRows(limit);
   const byMemory = new TopRows(limit);
   const byPair = new TopRows(limit);
-  const census = new SeriesCensus(reader);
-  const hiddenByPair = new Map<number, number>();
-  for (const ref of census.hiddenRefs()) {
-    for (const pair of reader.pairsOfSeries(ref)) hiddenByPair.set(pair, (hiddenByPair.get(pair) ?? 0) + 1);
-  }
+  const census = new SeriesCensus(readers);
+  const lanes = census.hiddenRefs().map((hidden, lane) => countedLane(readers[lane] as HeadReader, hidden));
+  const names = new Map(
+    readers.flatMap((reader) => reader.labelNames().map((name) => [utf8Text(name), name] as const)),
+  );
+  // An internal label, which no client has sent.
+  names.delete(valueKindLabel);
   let labelPairsCount = 0;
-  for (const nameBytes of reader.labelNames()) {
-    const name = utf8Text(nameBytes);
-    // An internal label, which no client has sent.
-    if (name === valueKindLabel) continue;
-    const seriesCountOf = (pair: number): number => reader.pairSeriesCount(pair) - (hiddenByPair.get(pair) ?? 0);
-    const pairs = reader.pairsOfName(nameBytes).filter((pair) => seriesCountOf(pair) > 0);
-    if (pairs.length === 0) continue;
-    labelPairsCount += pairs.length;
-    let memoryBytes = 0;
-    for (const pairId of pairs) {
-      const seriesCount = seriesCountOf(pairId);
-      const value = reader.pairValue(pairId);
+  for (const [name, nameBytes] of names) {
+    let [valuesCount, memoryBytes] = [0, 0];
+    for (const [value, seriesCount] of valuesOf(nameBytes, lanes)) {
+      valuesCount++;
       memoryBytes += value.length * seriesCount;
       byPair.add(seriesCount, () => `${name}=${utf8Text(value)}`);
       if (name === metricNameLabel) byMetric.add(seriesCount, () => utf8Text(value));
     }
-    byValueCount.add(pairs.length, () => name);
+    if (valuesCount === 0) continue;
+    labelPairsCount += valuesCount;
+    byValueCount.add(valuesCount, () => name);
     byMemory.add(memoryBytes, () => name);
   }
-  const samplesCount = generations.reduce((sum, { slot }) => sum + reader.generationStats(slot).samplesCount, 0);
+  const samplesCount = generations.reduce((sum, each) => sum + each.samplesCount, 0);
   return {
     seriesCount: census.seriesCount(),
     samplesCount,

@@ -1,0 +1,33 @@
+// Decides how large a head is, and whether it has lanes (src/wasm/lanes.ts). Lanes cost CPU time and need a newer format of the WAL, so a
+// node has them only while its series need them.
+import { gib } from '../../base/index.ts';
+
+export interface LaneLimits {
+  /** Memory of one head with all its lanes. There may be two heads while one replaces the other. */
+  readonly headBytesMax: number;
+  /** Lanes of a head that needs them: a power of two. */
+  readonly lanesCount: number;
+  /** A head with this many series needs lanes. 0: every head does. */
+  readonly seriesForLanes: number;
+}
+
+export interface HeadShape {
+  readonly lanesCount: number;
+  readonly bytesMax: number;
+}
+
+/** The most that a lane should hold. The rest of its 4 GiB is for the replay of unusual frames, and for readers. */
+export const laneBytesMax = 2 * gib;
+
+/** Few series need lanes too, if their labels or samples take half of what a lane can hold. */
+export function lanesNeeded(
+  limits: LaneLimits,
+  size: { readonly seriesCount: number; readonly bytes: number },
+): boolean {
+  return size.seriesCount >= limits.seriesForLanes || size.bytes >= laneBytesMax / 2;
+}
+
+export function shapeOf({ headBytesMax, lanesCount, seriesForLanes }: LaneLimits, needsLanes: boolean): HeadShape {
+  const count = needsLanes || seriesForLanes === 0 ? lanesCount : 1;
+  return { lanesCount: count, bytesMax: Math.min(headBytesMax, count * laneBytesMax) };
+}

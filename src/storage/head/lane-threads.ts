@@ -1,0 +1,149 @@
+// Threads that register and append for the lanes of the ingester's heads. They own nothing: the ingester prepares a call in each lane, and
+// blocks until all are made. So generations, the WAL and readers keep the rules of a single thread, and a replay gains as much as a write.
+//
+// The threads start with the first work that is worth them, and end when there has been none for a while. The ingester makes every call
+// that no thread takes. It therefore never depends on one, unless that dies in the middle of a call.
+import { minuteMs, present, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
+import type { Channel, Clock, Log, WorkerHandle } from '../../ports/index.ts';
+import { type HeadCall, HeadKernel, type LaneRunner } from '../../wasm/index.ts';
+import { LaneBoard } from './lane-board.ts';
+
+type Memories = readonly WebAssembly.Memory[];
+
+type LaneHandlers = {
+  /** `share`: where among the lanes the thread looks first, from 0 to 1. So a lane usually stays in the cache of one processor. */
+  readonly begin: (argument: { readonly board: SharedArrayBuffer; readonly share: number }) => void;
+  readonly attach: (argument: { readonly head: number; readonly memories: Memories }) => void;
+};
+
+export interface LaneThreadsOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly count: number;
+  /** Starts a thread that calls `serveLanes`. */
+  readonly spawn: () => WorkerHandle;
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** An ingester has no more heads, and the threads forget older ones. */
+const headsMax = 2;
+const idleMsMax = 10 * minuteMs;
+/** If the threads leave calls for this long, the ingester makes them. */
+const patienceMs = 20;
+/** A call takes milliseconds. Counted in short waits, so that the time in which the whole process was stopped does not count. */
+const secondsUntilLost = 60;
+/** A thread blocks while there is work, and answers messages in between. */
+const blockedMsMax = 50;
+
+export class LaneThreads implements LaneRunner {
+  readonly #options: LaneThreadsOptions;
+  readonly #board = new LaneBoard();
+  #threads: { readonly handle: WorkerHandle; readonly peer: RpcPeer<LaneHandlers> }[] = [];
+  /** The heads that the threads were told, the oldest first. */
+  #heads: { readonly head: number; readonly memories: Memories; isKnown: boolean }[] = [];
+  #lastHead = 0;
+  #usedMs = 0;
+  /** A thread has died. New ones start after the next `tick`, so that a lasting cause does not keep the node busy. */
+  #isResting = false;
+
+  constructor(options: LaneThreadsOptions) {
+    this.#options = options;
+  }
+
+  run(
+    memories: Memories,
+    calls: readonly (HeadCall | undefined)[],
+    make: (lane: number, call: HeadCall) => void,
+  ): boolean {
+    if (this.#isResting) return false;
+    this.#usedMs = this.#options.clock.monotonicMs();
+    const { head, isKnown } = this.#heads.find((each) => each.memories === memories) ?? this.#attach(memories);
+    if (!isKnown) return false;
+    const board = this.#board;
+    board.offer(head, calls);
+    let isDone = board.waitForEnd(patienceMs);
+    if (!isDone) for (const lane of calls.keys()) board.take(head, lane, (call) => make(lane, call));
+    for (let seconds = 0; !isDone && seconds < secondsUntilLost; seconds++) isDone = board.waitForEnd(secondMs);
+    if (isDone && !board.hasFailed) return true;
+    const error = new TimbalaError(
+      'LANE_FAILED',
+      'a thread failed while it changed the head; the next start replays the WAL',
+    );
+    this.#options.onFatal(error);
+    throw error;
+  }
+
+  #attach(memories: Memories): { readonly head: number; readonly isKnown: boolean } {
+    while (this.#threads.length < this.#options.count) this.#start();
+    const told = { head: ++this.#lastHead, memories, isKnown: false };
+    this.#heads = [...this.#heads, told].slice(-headsMax);
+    Promise.any(this.#threads.map(({ peer }) => peer.call('attach', { head: told.head, memories }))).then(
+      () => (told.isKnown = true),
+      () => undefined, // all have ended
+    );
+    return told;
+  }
+
+  #start(): void {
+    const handle = this.#options.spawn();
+    const peer = new RpcPeer<LaneHandlers>(handle.channel);
+    peer.notify('begin', { board: this.#board.buffer, share: this.#threads.length / this.#options.count });
+    this.#threads.push({ handle, peer });
+    void handle.ended.then((error) => {
+      peer.close('the thread has ended');
+      if (error === undefined) return;
+      this.#options.log.warn('lane-thread-ended', { reason: String(error) });
+      this.#isResting = true;
+      this.stop();
+      return undefined;
+    });
+  }
+
+  /** To be called from time to time. Idle threads would keep the memory of heads that no longer exist. */
+  tick(): void {
+    this.#isResting = false;
+    if (this.#options.clock.monotonicMs() - this.#usedMs >= idleMsMax) this.stop();
+  }
+
+  stop(): void {
+    for (const { handle } of this.#threads) void handle.terminate();
+    this.#threads = [];
+    this.#heads = [];
+  }
+}
+
+/** The side of a thread. */
+export function serveLanes(ingester: Channel, module: WebAssembly.Module, clock: Clock): void {
+  const heads = new Map<number, readonly HeadKernel[]>();
+  const takeCalls = (board: LaneBoard, share: number): void => {
+    for (const [head, kernels] of heads) {
+      for (let i = 0; i < kernels.length; i++) {
+        const lane = (Math.floor(share * kernels.length) + i) % kernels.length;
+        board.take(head, lane, (call) => present(kernels[lane], 'lane').run(call));
+      }
+    }
+  };
+  const work = async (board: LaneBoard, share: number): Promise<void> => {
+    for (let round = board.round; ;) {
+      await board.offered(round);
+      const untilMs = clock.monotonicMs() + blockedMsMax;
+      do {
+        ({ round } = board);
+        takeCalls(board, share);
+      } while (clock.monotonicMs() < untilMs && board.waitForOffer(round, blockedMsMax));
+      await new Promise<void>((resolve) => clock.setTimer(0, resolve));
+    }
+  };
+  const handlers: LaneHandlers = {
+    // If a call throws, the rejection ends the thread.
+    begin: ({ board, share }) => void work(new LaneBoard(board), share),
+    attach: ({ head, memories }) => {
+      heads.set(
+        head,
+        memories.map((memory) => new HeadKernel(module, memory)),
+      );
+      for (const old of [...heads.keys()].slice(0, -headsMax)) heads.delete(old);
+    },
+  };
+  void new RpcPeer(ingester, handlers);
+}

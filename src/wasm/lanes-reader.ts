@@ -1,0 +1,37 @@
+// Reads single series of a head with lanes, by the references that its writer knows (lanes.ts). The methods are those of HeadReader.
+import type { SampleSink } from './head-contract.ts';
+import { HeadReader } from './head-reader.ts';
+
+export class LanesReader {
+  readonly lanes: readonly HeadReader[];
+  readonly #bits: number;
+
+  constructor(module: WebAssembly.Module, memories: readonly WebAssembly.Memory[]) {
+    this.lanes = memories.map((memory) => HeadReader.attach(module, memory));
+    this.#bits = Math.log2(memories.length);
+  }
+
+  #laneOf(ref: number): HeadReader {
+    return this.lanes[ref & (this.lanes.length - 1)] as HeadReader;
+  }
+
+  labelBytes(ref: number): Uint8Array<ArrayBuffer> {
+    return this.#laneOf(ref).labelBytes(ref >>> this.#bits);
+  }
+
+  fingerprint(ref: number): Uint8Array<ArrayBuffer> {
+    return this.#laneOf(ref).fingerprint(ref >>> this.#bits);
+  }
+
+  identity(ref: number): ReturnType<HeadReader['identity']> {
+    return this.#laneOf(ref).identity(ref >>> this.#bits);
+  }
+
+  readUnmerged(slot: number, ref: number, startMs: number, endMs: number, into: SampleSink): void {
+    this.#laneOf(ref).readUnmerged(slot, ref >>> this.#bits, startMs, endMs, into);
+  }
+
+  close(): void {
+    for (const lane of this.lanes) lane.close();
+  }
+}

@@ -1,0 +1,327 @@
+// A head that is larger than one kernel's memory can be. It consists of lanes, each a Head for a fixed range of partitions. To its writer
+// it is one head: a reference is a lane's own × lanes + lane, so the WAL and other nodes do not see lanes. A reader may take each lane for
+// a head of its own.
+//
+// Invariants:
+// - A generation has the same slot in all lanes.
+// - An append changes all lanes or none.
+// - Every method is synchronous. Threads may do the work of the lanes (`LaneRunner`), but only while the writer waits for them.
+//
+// A batch is staged in a head without series, the desk, and divided from there. A single lane is its own desk, and nothing is copied.
+import { assert, present } from '../base/index.ts';
+import {
+  type AppendOutcome,
+  type GenerationStats,
+  type HeadStats,
+  rejectedRef,
+  type SeriesBody,
+  type StagedBatch,
+} from './head-contract.ts';
+import { type HeadCall, headBytesMin } from './head-kernel.ts';
+import { Head, type HeadOptions } from './head.ts';
+import type { SampleBatch } from './sample-batch.ts';
+
+export const lanesMax = 32;
+
+/** Has other threads make calls of kernels. */
+export interface LaneRunner {
+  /**
+   * Has `calls[i]` made in `memories[i]`, and returns when all have ended. `make` makes one in this thread. Returns false if there are no
+   * threads now; then it has made none.
+   */
+  run(
+    memories: readonly WebAssembly.Memory[],
+    calls: readonly (HeadCall | undefined)[],
+    make: (lane: number, call: HeadCall) => void,
+  ): boolean;
+}
+
+export interface LanesOptions extends HeadOptions {
+  /** A power of two, at most `lanesMax`. The lanes share `bytesMax` equally, but each gets the least that a head needs. */
+  readonly lanesCount: number;
+  readonly runner?: LaneRunner | undefined;
+}
+
+/** Takes a series for `registerAll`, as `register` does. */
+export type AddSeries = (labels: Uint8Array, fingerprint: Uint8Array) => void;
+
+/** A lane in which its rows of the batch are staged. */
+interface Share {
+  readonly lane: number;
+  readonly head: Head;
+  /** For each of its rows, that of the whole batch. */
+  readonly rows: Uint32Array;
+}
+
+/** Less work than this is done faster than threads wake up. */
+const samplesForThreadsMin = 512;
+const seriesForThreadsMin = 64;
+
+export class Lanes {
+  /** Post these to other threads, for HeadReader.attach. */
+  readonly memories: readonly WebAssembly.Memory[];
+  readonly #heads: readonly Head[];
+  readonly #desk: Head;
+  readonly #bits: number;
+  readonly #runner: LaneRunner | undefined;
+
+  constructor(module: WebAssembly.Module, { lanesCount, runner, ...options }: LanesOptions) {
+    this.#bits = Math.log2(lanesCount);
+    assert(Number.isInteger(this.#bits) && lanesCount <= lanesMax, `${lanesCount} lanes are possible`);
+    const bytesMax = Math.max(headBytesMin, options.bytesMax / lanesCount);
+    this.#heads = Array.from({ length: lanesCount }, () => Head.create(module, { ...options, bytesMax }));
+    this.#desk = lanesCount === 1 ? this.#head(0) : Head.create(module, { bytesMax: headBytesMin });
+    this.memories = this.#heads.map(({ memory }) => memory);
+    this.#runner = runner;
+  }
+
+  get lanesCount(): number {
+    return this.#heads.length;
+  }
+
+  #head(lane: number): Head {
+    return this.#heads[lane] as Head;
+  }
+
+  /** The partition is the first two bytes of the fingerprint, little-endian. */
+  #laneOf(fingerprint: Uint8Array): number {
+    return (fingerprint[1] as number) >> (8 - this.#bits);
+  }
+
+  #refOf(lane: number, ownRef: number): number {
+    return (ownRef << this.#bits) | lane;
+  }
+
+  #run(calls: readonly (HeadCall | undefined)[], isWorthThreads: boolean): void {
+    const make = (lane: number, call: HeadCall): void => this.#head(lane).run(call);
+    if (isWorthThreads && this.#bits > 0 && this.#runner?.run(this.memories, calls, make)) return;
+    for (const [lane, call] of calls.entries()) if (call) make(lane, call);
+  }
+
+  // ---- series and generations; see Head for the methods without a comment ----
+
+  reset(random?: HeadOptions['random']): void {
+    for (const head of this.#heads) head.reset(random);
+  }
+
+  register(labels: Uint8Array, fingerprint: Uint8Array): number {
+    const lane = this.#laneOf(fingerprint);
+    return this.#refOf(lane, this.#head(lane).register(labels, fingerprint));
+  }
+
+  /**
+   * Registers the series that `list` adds, and returns their references; `rejectedRef` for those for which `register` would throw
+   * HEAD_BAD_LABELS. Throws HEAD_MEMORY_FULL; some of them may be registered then.
+   */
+  registerAll(list: (add: AddSeries) => void): Uint32Array<ArrayBuffer> {
+    const queues = this.#heads.map((head) => head.emptyQueue());
+    const refs: number[] = [];
+    /** The lane of each series in the queues. */
+    const waiting: number[] = [];
+    const registerWaiting = (): void => {
+      this.#run(
+        queues.map(({ call }) => call),
+        waiting.length >= seriesForThreadsMin,
+      );
+      const takenCounts = queues.map(() => 0);
+      for (const lane of waiting.splice(0)) {
+        const ownRef = this.#head(lane).queuedRef((takenCounts[lane] as number)++);
+        refs.push(ownRef === rejectedRef ? ownRef : this.#refOf(lane, ownRef));
+      }
+      for (const queue of queues) queue.clear();
+    };
+    list((labels, fingerprint) => {
+      const lane = this.#laneOf(fingerprint);
+      const queue = present(queues[lane], 'queue');
+      if (!queue.add(labels, fingerprint)) {
+        registerWaiting();
+        queue.add(labels, fingerprint);
+      }
+      waiting.push(lane);
+    });
+    registerWaiting();
+    return new Uint32Array(refs);
+  }
+
+  /** A test for the references that are registered now. */
+  registered(): (ref: number) => boolean {
+    const counts = this.#heads.map(({ seriesCount }) => seriesCount);
+    const bits = this.#bits;
+    return (ref) => ref >>> bits < (counts[ref & (counts.length - 1)] as number);
+  }
+
+  openGeneration(): number {
+    const slots = this.#heads.map((head) => head.openGeneration());
+    assert(new Set(slots).size === 1, 'all lanes use the same slots');
+    return present(slots[0], 'slot');
+  }
+
+  freezeGeneration(slot: number): void {
+    for (const head of this.#heads) head.freezeGeneration(slot);
+  }
+
+  dropGeneration(slot: number): void {
+    for (const head of this.#heads) head.dropGeneration(slot);
+  }
+
+  stats(): Pick<HeadStats, 'seriesCount' | 'bytes' | 'bytesMax' | 'registryBytes'> {
+    const all = this.#heads.map((head) => head.stats());
+    return {
+      seriesCount: sumOf(all, (each) => each.seriesCount),
+      bytes: sumOf(all, (each) => each.bytes),
+      bytesMax: sumOf(all, (each) => each.bytesMax),
+      registryBytes: sumOf(all, (each) => each.registryBytes),
+    };
+  }
+
+  /** The figures of a generation in each lane. */
+  laneStats(slot: number): GenerationStats[] {
+    return this.#heads.map((head) => head.generationStats(slot));
+  }
+
+  generationStats(slot: number): GenerationStats {
+    return this.laneStats(slot).reduce((sum, each) => ({
+      state: sum.state,
+      bytes: sum.bytes + each.bytes,
+      seriesCount: sum.seriesCount + each.seriesCount,
+      samplesCount: sum.samplesCount + each.samplesCount,
+      minMs: sum.samplesCount === 0 || each.minMs < sum.minMs ? each.minMs : sum.minMs,
+      maxMs: sum.samplesCount === 0 || each.maxMs > sum.maxMs ? each.maxMs : sum.maxMs,
+    }));
+  }
+
+  deadSeriesShare(): number {
+    const deadCount = sumOf(this.#heads, (head) => head.deadSeriesShare() * head.seriesCount);
+    return deadCount / Math.max(1, this.stats().seriesCount);
+  }
+
+  /** `refs` are the lane's own. */
+  outlineSeries(lane: number, slot: number, refs: Uint32Array): Uint8Array<ArrayBuffer> {
+    return this.#head(lane).outlineSeries(slot, refs);
+  }
+
+  // ---- the staged batch ----
+
+  stage(rowsCount: number, samplesCount: number): StagedBatch {
+    return this.#desk.stage(rowsCount, samplesCount);
+  }
+
+  stageCopy(columns: SampleBatch): void {
+    this.#desk.stageCopy(columns);
+  }
+
+  get staged(): StagedBatch {
+    return this.#desk.staged;
+  }
+
+  encodeSamples(): Uint8Array {
+    return this.#desk.encodeSamples();
+  }
+
+  decodeSamples(payload: Uint8Array): StagedBatch {
+    return this.#desk.decodeSamples(payload);
+  }
+
+  hasValidTimestamps(): boolean {
+    return this.#desk.hasValidTimestamps();
+  }
+
+  keepGroups(kept: Uint16Array): ReturnType<Head['keepGroups']> {
+    return this.#desk.keepGroups(kept);
+  }
+
+  /** Stages in each lane its rows of the batch. Callers change the references of a batch in place, so this is done for each use. */
+  #divide(): Share[] {
+    return this.#desk.divideRows(this.#bits).flatMap(({ rows, ...columns }, lane) => {
+      if (rows.length === 0) return [];
+      const head = this.#head(lane);
+      head.stageCopy(columns);
+      return { lane, head, rows };
+    });
+  }
+
+  /** The heads in which the batch is staged for functions that need its series. */
+  #holders(): readonly Head[] {
+    return this.#bits === 0 ? this.#heads : this.#divide().map(({ head }) => head);
+  }
+
+  /** If it throws, some lanes may have kept their bodies. A body without a sample is never read. */
+  keepBodies(slot: number, bodies: readonly SeriesBody[]): void {
+    if (this.#bits === 0) return this.#desk.keepBodies(slot, bodies);
+    for (const [lane, ofLane] of Map.groupBy(bodies, ({ ref }) => ref & (this.lanesCount - 1))) {
+      const own = ofLane.map(({ ref, timestampMs, encoded }) => ({ ref: ref >>> this.#bits, timestampMs, encoded }));
+      this.#head(lane).keepBodies(slot, own);
+    }
+  }
+
+  append(slot: number): AppendOutcome {
+    if (this.#bits === 0) return this.#desk.append(slot);
+    const shares = this.#divide();
+    const calls: (HeadCall | undefined)[] = this.#heads.map(() => undefined);
+    for (const { lane, head } of shares) calls[lane] = head.reserveAppend(slot);
+    this.#run(calls, this.staged.samplesCount >= samplesForThreadsMin);
+    let [appended, duplicates] = [0, 0];
+    const firstUsed: number[] = [];
+    const lateRows: number[] = [];
+    for (const { lane, head, rows } of shares) {
+      const outcome = head.appendOutcome();
+      appended += outcome.appended;
+      duplicates += outcome.duplicates;
+      for (const ownRef of outcome.firstUsed) firstUsed.push(this.#refOf(lane, ownRef));
+      for (const row of outcome.lateRows) lateRows.push(rows[row] as number);
+    }
+    return { appended, duplicates, firstUsed: new Uint32Array(firstUsed), lateRows: new Uint32Array(lateRows) };
+  }
+
+  markPassing(): void {
+    for (const head of this.#holders()) head.markPassing();
+  }
+
+  clearPassing(): void {
+    for (const head of this.#heads) head.clearPassing();
+  }
+
+  setGroups(groupOf: Uint16Array): void {
+    for (const head of new Set([this.#desk, ...this.#heads])) head.setGroups(groupOf);
+  }
+
+  groupRows(): ReturnType<Head['groupRows']> {
+    if (this.#bits === 0) return this.#desk.groupRows();
+    const whole = this.staged;
+    const found = new Set<number>();
+    let samplesCount = 0;
+    for (const { head, rows } of this.#divide()) {
+      const grouped = head.groupRows();
+      samplesCount += grouped.samplesCount;
+      for (const group of grouped.groups) found.add(group);
+      const { refs, groups } = head.staged;
+      for (let own = 0; own < rows.length; own++) {
+        const row = rows[own] as number;
+        whole.groups[row] = groups[own] as number;
+        if (refs[own] === rejectedRef) whole.refs[row] = rejectedRef;
+      }
+    }
+    return { groups: Uint16Array.from(found), samplesCount };
+  }
+
+  stagedCells(): Float64Array<ArrayBuffer> {
+    if (this.#bits === 0) return this.#desk.stagedCells();
+    const ofLanes = this.#holders().map((head) => head.stagedCells());
+    const cells = new Float64Array(sumOf(ofLanes, ({ length }) => length));
+    let count = 0;
+    for (const ofLane of ofLanes) {
+      cells.set(ofLane, count);
+      count += ofLane.length;
+    }
+    return cells;
+  }
+
+  fingerprintSum(): bigint {
+    const sum = this.#holders().reduce((total, head) => total + head.fingerprintSum(), 0n);
+    return BigInt.asUintN(64, sum);
+  }
+}
+
+function sumOf<Item>(items: readonly Item[], valueOf: (item: Item) => number): number {
+  return items.reduce((sum, item) => sum + valueOf(item), 0);
+}
