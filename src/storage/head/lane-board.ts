@@ -1,8 +1,8 @@
 // The shared memory through which the ingester offers the calls of its lanes to other threads (lane-threads.ts). A message would cost more
 // than the call itself.
 //
-// The thread that takes a call first makes it, and is the only writer of that lane until it reports the end. The atomic operations order all
-// changes of the lane before and after.
+// The thread that takes a call first makes it, and is the only writer of that lane until it reports the end. The atomic operations order
+// all changes of the lane before and after.
 import { type HeadCall, lanesMax } from '../../wasm/index.ts';
 
 const names = ['append', 'registerQueued'] as const satisfies readonly HeadCall['name'][];
