@@ -19,13 +19,12 @@ const intervalMs = 15 * secondMs;
 /** Observations between two scrapes, at most. */
 const observationsMax = 60;
 const quietTimeoutMs = 120 * secondMs;
-const queriesCount = 5;
 const settledMs = 5 * secondMs;
 
 /** In the small load, much of a node's time goes into compiling its code. */
 const loads = [
-  { id: 'H1', seriesCount: 200 },
-  { id: 'H2', seriesCount: 2000 },
+  { id: 'H1', seriesCount: 200, queriesCount: 5 },
+  { id: 'H2', seriesCount: 2000, queriesCount: 3 },
 ] as const;
 
 const none = new Float64Array(0);
@@ -66,7 +65,7 @@ function* bodiesOf(targets: readonly Target[], startMs: number): Generator<Uint8
 
 async function measureLoad(
   options: BenchOptions,
-  { id, seriesCount }: (typeof loads)[number],
+  { id, seriesCount, queriesCount }: (typeof loads)[number],
   measurements: Measurements,
 ): Promise<void> {
   const targets = targetsOf(options, seriesCount);

@@ -1,7 +1,7 @@
 // Bodies: the canonical bytes of histograms and exemplars, for which some samples stand (docs/formats/histograms.md). They are in the arena
 // of their generation. The bodies of a series form a linked list, newest first. A generation without bodies uses no memory for them.
 //
-// body   {previous body u32, length u32, timestamp i64, bytes, padded to 4}
+// body   {previous body u32, length u16, in order u16, timestamp i64, bytes, padded to 4}
 // listed {timestamp f64, length u32, bytes, padded to 4}: the form for readers
 import { bytesEqual } from './bytes';
 import { allocate, generationAt, takePage } from './generation';
@@ -12,6 +12,8 @@ import { ensureExtents } from './memory';
 export const GENERATION_BODIES: usize = 72;
 
 const BODY_LENGTH: usize = 4;
+/** 1 if this body and all earlier ones came in time order. A search can then end here, and each further body would miss the cache. */
+const BODY_IN_ORDER: usize = 6;
 const BODY_TIMESTAMP: usize = 8;
 const BODY_HEADER_BYTES: u32 = 16;
 const LISTED_HEADER_BYTES: u32 = 12;
@@ -58,16 +60,23 @@ export function keepBodies(slot: u32, count: u32, bytes: u32, source: usize): bo
       entry = entryOf(generation, ref);
     }
     const newest = load<u32>(entry);
-    if (!isKnown(newest, at, size)) {
+    const isInOrder = newest == 0 || endsBefore(newest, <f64>load<i64>(at, BODY_TIMESTAMP));
+    if (isInOrder || !isKnown(newest, at, size)) {
       const body = allocate(generation, size);
       memory.copy(body, at, size);
       store<u32>(body, newest);
+      store<u16>(body, isInOrder ? 1 : 0, BODY_IN_ORDER);
       // Published last, so that readers only find complete bodies.
       atomic.store<u32>(entry, <u32>body);
     }
     at += size;
   }
   return true;
+}
+
+/** True if this body and all earlier ones of its series are known to be older. */
+function endsBefore(body: usize, timestamp: f64): bool {
+  return load<u16>(body, BODY_IN_ORDER) != 0 && <f64>load<i64>(body, BODY_TIMESTAMP) < timestamp;
 }
 
 /** An upper limit for the number of pages to create. It may count a page again if series return to it. */
@@ -90,7 +99,7 @@ function missingPages(generation: usize, count: u32, source: usize): u32 {
 function isKnown(newest: u32, body: usize, size: u32): bool {
   let known = <usize>newest;
   for (let i: u32 = 0; i < COMPARED_COUNT && known != 0; i++) {
-    const isSameLength = load<u32>(known, BODY_LENGTH) == load<u32>(body, BODY_LENGTH);
+    const isSameLength = load<u16>(known, BODY_LENGTH) == load<u16>(body, BODY_LENGTH);
     if (isSameLength && bytesEqual(known + BODY_TIMESTAMP, body + BODY_TIMESTAMP, size - <u32>BODY_TIMESTAMP)) return true;
     known = load<u32>(known);
   }
@@ -105,10 +114,10 @@ export function listBodies(slot: u32, ref: u32, start: f64, end: f64, target: us
   const entry = entryOf(generationAt(slot), ref);
   if (entry == 0) return 0;
   let bytes: u32 = 0;
-  for (let body = <usize>atomic.load<u32>(entry); body != 0; body = load<u32>(body)) {
+  for (let body = <usize>atomic.load<u32>(entry); body != 0 && !endsBefore(body, start); body = load<u32>(body)) {
     const timestamp = <f64>load<i64>(body, BODY_TIMESTAMP);
     if (timestamp < start || timestamp > end) continue;
-    const length = load<u32>(body, BODY_LENGTH);
+    const length: u32 = load<u16>(body, BODY_LENGTH);
     const size = LISTED_HEADER_BYTES + padded(length);
     if (bytes + size <= capacity) {
       store<f64>(target + bytes, timestamp);

@@ -26,7 +26,8 @@ export class GrowthDetector {
    * tell.
    */
   add(encoded: Uint8Array): number | undefined {
-    const [now, before] = [this.#before, this.#now];
+    const now = this.#before;
+    const before = this.#now;
     this.#before = before;
     this.#now = now;
     read(encoded, now);
@@ -39,11 +40,18 @@ function read(encoded: Uint8Array, into: Numbers): void {
   if (((encoded[0] as number) & floatCountsFlag) !== 0) return;
   if (into.values.length < encoded.length) into.values = new Float64Array(2 * encoded.length);
   const { values } = into;
-  let count = 0;
-  for (let at = countAt; at < encoded.length; count++) {
+  const { length } = encoded;
+  for (let at = countAt, count = 0; at < length; count++) {
     let byte = encoded[at++] as number;
-    let value = byte & 127;
-    for (let scale = 128; byte >= 128; scale *= 128) {
+    // Nearly all numbers have one or two bytes, and need no arithmetic of doubles.
+    if (byte < 128) {
+      values[count] = byte;
+      continue;
+    }
+    const low = byte & 127;
+    byte = encoded[at++] ?? 0;
+    let value = low | ((byte & 127) << 7);
+    for (let scale = 128 * 128; byte >= 128; scale *= 128) {
       byte = encoded[at++] ?? 0;
       value += (byte & 127) * scale;
     }
@@ -56,15 +64,15 @@ function grownBucketsCount(before: Numbers, now: Numbers): number | undefined {
   const flags = (before.encoded[0] as number) | (now.encoded[0] as number);
   if ((flags & (floatCountsFlag | gaugeFlag)) !== 0) return undefined;
   for (let i = schemaAt; i < sumAt; i++) if (before.encoded[i] !== now.encoded[i]) return undefined;
-  const [old, values] = [before.values, now.values];
+  const old = before.values;
+  const { values } = now;
   for (let i = 0; i < customBoundsAt; i++) if ((values[i] as number) < (old[i] as number)) return undefined;
   if (old[customBoundsAt] !== 0 || values[customBoundsAt] !== 0) return undefined;
-  const positiveCount = values[positiveAt] as number;
+  // `| 0` makes these doubles integers, which are faster as indexes.
+  const positiveCount = (values[positiveAt] as number) | 0;
   if (!hasGrown(old, positiveAt, values, positiveAt)) return undefined;
-  const [negativeAtBefore, negativeAt] = [
-    positiveAt + 1 + 2 * (old[positiveAt] as number),
-    positiveAt + 1 + 2 * positiveCount,
-  ];
+  const negativeAtBefore = positiveAt + 1 + 2 * ((old[positiveAt] as number) | 0);
+  const negativeAt = positiveAt + 1 + 2 * positiveCount;
   if (!hasGrown(old, negativeAtBefore, values, negativeAt)) return undefined;
   return positiveCount + (values[negativeAt] as number);
 }
@@ -74,8 +82,15 @@ function grownBucketsCount(before: Numbers, now: Numbers): number | undefined {
  * a zigzag number, and the others are distances less one.
  */
 function hasGrown(before: Float64Array, beforeAt: number, now: Float64Array, nowAt: number): boolean {
-  const beforeEnd = beforeAt + 1 + 2 * (before[beforeAt] as number);
+  const beforeEnd = beforeAt + 1 + 2 * ((before[beforeAt] as number) | 0);
   const nowEnd = nowAt + 1 + 2 * (now[nowAt] as number);
+  // With as many buckets as before, they must be the same.
+  if (before[beforeAt] === now[nowAt]) {
+    for (let j = beforeAt + 1, i = nowAt + 1; j < beforeEnd; j += 2, i += 2) {
+      if (now[i] !== before[j] || (now[i + 1] as number) < (before[j + 1] as number)) return false;
+    }
+    return true;
+  }
   let i = nowAt + 1;
   let index = i < nowEnd ? signed(now[i] as number) : Infinity;
   let wanted = 0;

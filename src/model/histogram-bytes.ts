@@ -11,6 +11,8 @@ export const schemaAt = 1;
 export const sumAt = 10;
 export const countAt = 18;
 
+const emptySide: Buckets = { indexes: [], counts: [] };
+
 export function encodeHistogram(histogram: NativeHistogram): Uint8Array<ArrayBuffer> {
   const writer = new ByteWriter();
   writeHistogram(writer, histogram);
@@ -84,9 +86,9 @@ function readCount(reader: ByteReader, isFloat: boolean): number {
   return isFloat ? reader.f64() : reader.uvarint();
 }
 
-/** Queries over histograms spend most of their time here. */
 function readBuckets(reader: ByteReader, hasFloatCounts: boolean): Buckets {
   const length = lengthOf(reader, 2);
+  if (length === 0) return emptySide;
   const indexes = Array<number>(length);
   const counts = Array<number>(length);
   let index = 0;

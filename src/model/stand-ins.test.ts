@@ -4,7 +4,7 @@ import { SeededRandom } from '../base/index.ts';
 import { compareValueBits, SampleBodies, Labels, SampleBuffer, standInOf } from './index.ts';
 import { companionOf, isCompanion } from './companions.ts';
 import { encodeHistogram } from './histogram-bytes.ts';
-import { countingHistograms } from './test-histograms.ts';
+import { countingBytes, countingHistograms } from './test-histograms.ts';
 
 const [plain] = countingHistograms(new SeededRandom(1), 1, 9) as [ReturnType<typeof countingHistograms>[number]];
 
@@ -28,9 +28,34 @@ test('a sample finds its own histogram among several at one timestamp', () => {
   const { high, low } = standInOf(encoded[1]);
   samples.valueHalves.set([low, high, low, high]);
   const bodies = new SampleBodies();
-  for (const each of [...encoded, ...encoded]) bodies.add(5, each);
+  for (const each of [...encoded, ...encoded]) bodies.add({ timestampMs: 5, encoded: each });
   assert.equal(bodies.of(samples, 0), encoded[1]);
   assert.equal(bodies.of(samples, 1), undefined);
+});
+
+test('bodies are found whatever the order in which they are added and asked for', () => {
+  const random = new SeededRandom(2);
+  const samples = new SampleBuffer(50);
+  const bodies = new SampleBodies();
+  const meant = countingBytes(random, 50, 9);
+  for (const [i, encoded] of meant.entries()) {
+    const { high, low } = standInOf(encoded);
+    samples.timestampsMs[i] = i;
+    samples.valueHalves.set([low, high], 2 * i);
+  }
+  const added = new Set<number>();
+  for (let round = 0; round < 100; round++) {
+    const timestampMs = random.below(50);
+    const isMeant = random.below(3) > 0;
+    bodies.add({
+      timestampMs,
+      encoded: isMeant ? (meant[timestampMs] as Uint8Array) : encodeHistogram({ ...plain, sum: -1 }),
+    });
+    if (isMeant) added.add(timestampMs);
+    for (let i = random.below(50); i < 50; i += 1 + random.below(2)) {
+      assert.equal(bodies.of(samples, i), added.has(i) ? meant[i] : undefined);
+    }
+  }
 });
 
 test('a companion has the labels of its series and one more', () => {

@@ -2,7 +2,6 @@
 // for one histogram, or for all exemplars at its timestamp. Its value is made from their count and a checksum of their
 // canonical bytes. The bytes themselves are stored and sent beside the samples.
 import { crc32 } from 'node:zlib';
-import { compareBytes } from '../base/index.ts';
 import { areExemplars, encodedExemplarsCount } from './exemplars.ts';
 import { encodedCount } from './histogram-bytes.ts';
 
@@ -11,6 +10,11 @@ const countHighMax = 0x7fefffff;
 
 interface WithBodies {
   bodies: SampleBodies | undefined;
+}
+
+interface Body {
+  readonly timestampMs: number;
+  readonly encoded: Uint8Array;
 }
 
 const scratch = new DataView(new ArrayBuffer(8));
@@ -37,46 +41,58 @@ interface SampleColumns {
 
 /** Canonical bytes by timestamp, for the samples of a buffer. There may be more of them than samples. */
 export class SampleBodies {
-  /** Usually one for each timestamp; conflicts are rare. */
-  readonly #byTime = new Map<number, Uint8Array | readonly Uint8Array[]>();
+  /** Usually one for each timestamp; conflicts and copies are rare. In time order, if `#isSorted`. */
+  readonly #bodies: Body[] = [];
+  #isSorted = true;
+  /** The place after the last body that was found. Most callers ask for one sample after another. */
+  #next = 0;
 
-  add(timestampMs: number, encoded: Uint8Array): void {
-    const known = this.#byTime.get(timestampMs);
-    if (known === undefined) {
-      this.#byTime.set(timestampMs, encoded);
-      return;
-    }
-    const all = known instanceof Uint8Array ? [known] : known;
-    if (!all.some((other) => compareBytes(other, encoded) === 0)) this.#byTime.set(timestampMs, [...all, encoded]);
+  add(body: Body): void {
+    const bodies = this.#bodies;
+    if (bodies.length > 0 && body.timestampMs < (bodies[bodies.length - 1] as Body).timestampMs) this.#isSorted = false;
+    bodies.push(body);
   }
 
   addAll(other: SampleBodies): void {
-    for (const [timestampMs, known] of other.#byTime) {
-      for (const encoded of known instanceof Uint8Array ? [known] : known) this.add(timestampMs, encoded);
-    }
+    if (other !== this) for (const body of other.#bodies) this.add(body);
   }
 
   /** The canonical bytes that a sample of a SampleBuffer stands for. Undefined if they are missing here. */
   of({ timestampsMs, valueHalves }: SampleColumns, index: number): Uint8Array | undefined {
-    const known = this.#byTime.get(timestampsMs[index] as number);
-    const isMeant = (encoded: Uint8Array): boolean => {
+    const timestampMs = timestampsMs[index] as number;
+    const bodies = this.#bodies;
+    for (let at = this.#placeOf(timestampMs); at < bodies.length; at++) {
+      const { timestampMs: foundMs, encoded } = bodies[at] as Body;
+      if (foundMs !== timestampMs) break;
       const { high, low } = standInOf(encoded);
-      return high === valueHalves[2 * index + 1] && low === valueHalves[2 * index];
-    };
-    if (known instanceof Uint8Array) return isMeant(known) ? known : undefined;
-    return known?.find(isMeant);
+      if (high !== valueHalves[2 * index + 1] || low !== valueHalves[2 * index]) continue;
+      this.#next = at + 1;
+      return encoded;
+    }
+    return undefined;
+  }
+
+  /** The place of the first body at this time or later. */
+  #placeOf(timestampMs: number): number {
+    const bodies = this.#bodies;
+    if (!this.#isSorted) bodies.sort((a, b) => a.timestampMs - b.timestampMs);
+    this.#isSorted = true;
+    const isBefore = (at: number): boolean => (bodies[at] as Body).timestampMs < timestampMs;
+    const next = this.#next;
+    if (next > 0 && next < bodies.length && isBefore(next - 1) && !isBefore(next)) return next;
+    let low = 0;
+    for (let high = bodies.length; low < high;) {
+      const middle = (low + high) >>> 1;
+      if (isBefore(middle)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 }
 
 /** Adds bodies to a SampleBuffer. */
-export function addBodies(
-  into: WithBodies,
-  found: Iterable<{ readonly timestampMs: number; readonly encoded: Uint8Array }>,
-): void {
-  for (const { timestampMs, encoded } of found) {
-    into.bodies ??= new SampleBodies();
-    into.bodies.add(timestampMs, encoded);
-  }
+export function addBodies(into: WithBodies, found: Iterable<Body>): void {
+  for (const body of found) (into.bodies ??= new SampleBodies()).add(body);
 }
 
 /** Adds the bodies of another SampleBuffer. */

@@ -27,10 +27,13 @@ test('bodies of any size are found by series and range, each once', () => {
   const slot = head.openGeneration();
   const kept: SeriesBody[] = [];
   for (let round = 0; round < 40; round++) {
-    const batch = Array.from({ length: 1 + random.below(30) }, () => {
+    const batch = Array.from({ length: 1 + random.below(30) }, (_, i) => {
       const length = random.below(20) === 0 ? random.below(bodyBytesMax) : random.below(200);
       const encoded = new Uint8Array(length).fill(random.below(256)).map((byte, i) => byte + i);
-      return { ref: random.below(19), timestampMs: random.below(1000) - 500, encoded };
+      const ref = random.below(19);
+      // The bodies of the first series come in order; those of the next ones do so for a while.
+      const isInOrder = round < 50 - 4 * ref;
+      return { ref, timestampMs: (isInOrder ? 30 * round + i : random.below(1000)) - 500, encoded };
     });
     head.keepBodies(slot, batch);
     head.keepBodies(slot, batch.slice(-3)); // sent again

@@ -272,15 +272,16 @@ export class HeadReader {
     }
     if (bytesCount === 0) return noBodies;
     const found: FoundBody[] = [];
-    const listed = copyOf(this.#kernel.bytes.subarray(address, address + bytesCount));
-    const view = new DataView(listed.buffer);
+    const { buffer } = copyOf(this.#kernel.bytes.subarray(address, address + bytesCount));
+    const view = new DataView(buffer);
     for (let at = 0; at < bytesCount;) {
       const start = at + listedHeaderBytes;
       const end = start + view.getUint32(at + 8, true);
-      found.push({ timestampMs: view.getFloat64(at, true), encoded: listed.subarray(start, end) });
+      found.push({ timestampMs: view.getFloat64(at, true), encoded: new Uint8Array(buffer, start, end - start) });
       at = align4(end);
     }
-    return found;
+    // The kernel lists the newest first. In this order, they seldom need sorting.
+    return found.toReversed();
   }
 
   /** Whether a series may have samples of a generation within a closed range. Only the ranges of chunks are checked. */

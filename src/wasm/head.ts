@@ -300,17 +300,17 @@ export class Head {
     this.#outputRegion = kernel.growScratch(this.#outputRegion, bytesCount + 8);
     const { address } = this.#outputRegion;
     const view = new DataView(kernel.memory.buffer, address, bytesCount);
+    const { bytes, seriesCount } = kernel;
+    // For the padding.
+    bytes.fill(0, address, address + bytesCount);
     let at = 0;
     for (const { ref, timestampMs, encoded } of bodies) {
-      assert(encoded.length <= bodyBytesMax && ref < kernel.seriesCount, 'a body fits, and its series is known');
+      assert(encoded.length <= bodyBytesMax && ref < seriesCount, 'a body fits, and its series is known');
       view.setUint32(at, ref, true);
       view.setUint32(at + 4, encoded.length, true);
       view.setBigInt64(at + 8, BigInt(timestampMs), true);
-      const start = address + at + bodyHeaderBytes;
-      const end = start + align4(encoded.length);
-      kernel.bytes.set(encoded, start);
-      kernel.bytes.fill(0, start + encoded.length, end);
-      at = end - address;
+      bytes.set(encoded, address + at + bodyHeaderBytes);
+      at += bodyHeaderBytes + align4(encoded.length);
     }
     const isKept = kernel.exports.keepBodies(slot, bodies.length, bytesCount, address);
     if (!isKept) throw memoryFull(`${bodies.length} bodies`, kernel);

@@ -92,8 +92,8 @@ let outer = { schema: 0, zeroThreshold: 0, index: Infinity };
 /** The buckets that end outside the zero bucket. */
 export function beyond(buckets: Buckets, schema: number, zeroThreshold: number): Buckets {
   const { indexes, counts } = buckets;
-  const [lowest] = indexes;
-  if (lowest === undefined) return buckets;
+  if (indexes.length === 0) return buckets;
+  const lowest = indexes[0] as number;
   if (lowest >= outer.index && schema === outer.schema && zeroThreshold === outer.zeroThreshold) return buckets;
   const first = indexes.findIndex((index) => exponentialBound(index, schema) > zeroThreshold);
   if (first < 0) return noBuckets;
@@ -114,21 +114,22 @@ function joinCustom(
   return { customBounds, positive: withoutEmpty(indexes, counts) };
 }
 
+/** Results are gathered here and then copied, because arrays that grow would be made several times. The counts are an array of doubles. */
+const joinedIndexes = [0];
+const joinedCounts = [0.5];
+
 function joinBuckets(a: Buckets, b: Buckets, sign: 1 | -1): Buckets {
   if (b.indexes.length === 0) return a;
-  const indexes: number[] = [];
-  const counts: number[] = [];
-  let i = 0;
-  let j = 0;
-  while (i < a.indexes.length || j < b.indexes.length) {
-    const left = a.indexes[i] ?? Infinity;
-    const right = b.indexes[j] ?? Infinity;
+  const { indexes: left, counts: leftCounts } = a;
+  const { indexes: right, counts: rightCounts } = b;
+  let length = 0;
+  for (let i = 0, j = 0; i < left.length || j < right.length;) {
+    const order = i === left.length ? 1 : j === right.length ? -1 : (left[i] as number) - (right[j] as number);
+    joinedIndexes[length] = (order <= 0 ? left[i] : right[j]) as number;
     let count = 0;
-    if (left <= right) count = a.counts[i++] as number;
-    if (right <= left) count += sign * (b.counts[j++] as number);
-    if (count === 0) continue;
-    indexes.push(Math.min(left, right));
-    counts.push(count);
+    if (order <= 0) count = leftCounts[i++] as number;
+    if (order >= 0) count += sign * (rightCounts[j++] as number);
+    if (count !== 0) joinedCounts[length++] = count;
   }
-  return { indexes, counts };
+  return { indexes: joinedIndexes.slice(0, length), counts: joinedCounts.slice(0, length) };
 }

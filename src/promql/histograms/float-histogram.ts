@@ -40,17 +40,33 @@ export function histogramBytes({ positive, negative, customBounds }: FloatHistog
 
 export const bytesOfBuckets = (bucketsCount: number): number => 200 + 16 * bucketsCount;
 
-/** Changes all counts and the sum in the same way. Buckets may become empty. */
-function mapCounts(histogram: FloatHistogram, change: (value: number) => number): FloatHistogram {
-  const mapBuckets = ({ indexes, counts }: Buckets): Buckets => ({ indexes, counts: counts.map(change) });
+/** Multiplies all counts and the sum by a number, or divides them by it. Buckets may become empty. */
+function scaled(histogram: FloatHistogram, by: number, divides: boolean): FloatHistogram {
+  const { schema, hint, count, sum, zeroThreshold, zeroCount, customBounds, positive, negative } = histogram;
+  // `rate` does this for every step, and a spread of the histogram would take as long as its buckets.
   return {
-    ...histogram,
-    count: change(histogram.count),
-    sum: change(histogram.sum),
-    zeroCount: change(histogram.zeroCount),
-    positive: mapBuckets(histogram.positive),
-    negative: mapBuckets(histogram.negative),
+    schema,
+    hint: by < 0 ? 'gauge' : hint,
+    count: divides ? count / by : count * by,
+    sum: divides ? sum / by : sum * by,
+    zeroThreshold,
+    zeroCount: divides ? zeroCount / by : zeroCount * by,
+    customBounds,
+    positive: scaledBuckets(positive, by, divides),
+    negative: scaledBuckets(negative, by, divides),
   };
+}
+
+function scaledBuckets(buckets: Buckets, by: number, divides: boolean): Buckets {
+  if (buckets.counts.length === 0) return buckets;
+  const counts = buckets.counts.slice();
+  for (let i = 0; i < counts.length; i++) counts[i] = divides ? (counts[i] as number) / by : (counts[i] as number) * by;
+  return { indexes: buckets.indexes, counts };
+}
+
+export function asGauge(histogram: FloatHistogram): FloatHistogram {
+  const { schema, count, sum, zeroThreshold, zeroCount, customBounds, positive, negative } = histogram;
+  return { schema, hint: 'gauge', count, sum, zeroThreshold, zeroCount, customBounds, positive, negative };
 }
 
 export function withoutEmptyBuckets(histogram: FloatHistogram): FloatHistogram {
@@ -70,15 +86,13 @@ export function withoutEmpty(indexes: readonly number[], counts: readonly number
 
 /** Buckets may become empty, as in `divide`. */
 export function multiply(histogram: FloatHistogram, factor: number): FloatHistogram {
-  const product = mapCounts(histogram, (value) => value * factor);
-  return factor < 0 ? { ...product, hint: 'gauge' } : product;
+  return scaled(histogram, factor, false);
 }
 
 export function divide(histogram: FloatHistogram, divisor: number): FloatHistogram {
-  const quotient = mapCounts(histogram, (value) => value / divisor);
+  const quotient = scaled(histogram, divisor, true);
   // Otherwise each bucket would have infinitely many observations.
-  if (divisor === 0) return { ...quotient, positive: noBuckets, negative: noBuckets };
-  return divisor < 0 ? { ...quotient, hint: 'gauge' } : quotient;
+  return divisor === 0 ? { ...quotient, positive: noBuckets, negative: noBuckets } : quotient;
 }
 
 /** Compares bit for bit, but ignores `hint`. */

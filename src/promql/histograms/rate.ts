@@ -4,6 +4,7 @@ import { durationSeconds } from '../numbers/index.ts';
 import { addHistograms, subtractHistograms, withSchema } from './add.ts';
 import { isReset } from './detect-reset.ts';
 import {
+  asGauge,
   divide,
   type FloatHistogram,
   hasCustomBounds,
@@ -22,7 +23,7 @@ export function extrapolatedHistogram(isCounter: boolean, isRate: boolean): Mixe
       tell(messages.mixedRange(metricName));
       return undefined;
     }
-    const [{ timeMs, histogram: first, startMs = 0 }] = histograms as [HistogramAt];
+    const { timeMs, histogram: first, startMs = 0 } = histograms[0] as HistogramAt;
     // The counter was 0 within the window, so one sample is enough.
     const hasBegun = isCounter && hasStartedAfter(floats.rangeStartMs, startMs, timeMs);
     if (histograms.length < 2 && !hasBegun) return undefined;
@@ -115,12 +116,12 @@ function changeOver(window: MixedWindow, isCounter: boolean): FloatHistogram | u
       previous = histogram;
     }
   } else if (!isGauge(first) || !isGauge(last)) tell(messages.notGauge(metricName));
-  return withoutEmptyBuckets({ ...change, hint: 'gauge' });
+  return withoutEmptyBuckets(asGauge(change));
 }
 
 /** True if only the first and the last histogram matter, as in most windows: a counter without resets and of one resolution. */
 function isSteady(histograms: readonly HistogramAt[]): boolean {
-  const [{ histogram: first, startMs: firstStartMs = 0 }] = histograms as [HistogramAt];
+  const { histogram: first, startMs: firstStartMs = 0 } = histograms[0] as HistogramAt;
   if (first.hint === 'gauge' || firstStartMs !== 0) return false;
   for (let i = 1; i < histograms.length; i++) {
     const at = histograms[i] as HistogramAt;
@@ -167,7 +168,7 @@ function changeBetween(
   { metricName, tell }: MixedWindow,
   { isCounter, isAnew }: { readonly isCounter: boolean; readonly isAnew: boolean },
 ): FloatHistogram | undefined {
-  const gaugesCount = [before, last].filter(({ hint }) => hint === 'gauge').length;
+  const gaugesCount = Number(before.hint === 'gauge') + Number(last.hint === 'gauge');
   if (isCounter && gaugesCount > 0) tell(messages.notCounter(metricName));
   if (!isCounter && gaugesCount < 2) tell(messages.notGauge(metricName));
   let change = last;
@@ -180,5 +181,5 @@ function changeBetween(
     if (difference.hasOtherBounds) tell(messages.otherBounds('subtraction'));
     change = difference.histogram;
   }
-  return withoutEmptyBuckets({ ...change, hint: 'gauge' });
+  return withoutEmptyBuckets(asGauge(change));
 }

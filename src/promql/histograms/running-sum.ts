@@ -33,9 +33,9 @@ export class RunningSum {
     lost.count = total.compensation;
     histogram.sum = added(histogram.sum, lost.sum, addition.sum);
     lost.sum = total.compensation;
-    this.#addSide('positive', addition.positive);
+    addSide(histogram.positive, lost.positive.counts, addition.positive);
     if (hasCustomBounds(histogram)) return true;
-    this.#addSide('negative', addition.negative);
+    addSide(histogram.negative, lost.negative.counts, addition.negative);
     added(histogram.zeroCount, lost.zeroCount, addition.zeroCount);
     // The rounding error of the addition's zero bucket, which Prometheus adds even though it is 0.
     total.add(0);
@@ -52,15 +52,14 @@ export class RunningSum {
     const isOutsideZero = (side: Buckets): boolean => beyond(side, schema, zeroThreshold) === side;
     return isOutsideZero(addition.positive) && isOutsideZero(addition.negative);
   }
+}
 
-  #addSide(side: Side, addition: Buckets): void {
-    const { indexes, counts } = this.histogram[side];
-    const losses = this.lost[side].counts;
-    for (let i = 0, next = 0; next < addition.indexes.length; i++) {
-      if (indexes[i] !== addition.indexes[next]) continue;
-      counts[i] = added(counts[i] as number, losses[i] as number, addition.counts[next++] as number);
-      losses[i] = total.compensation;
-    }
+function addSide({ indexes, counts }: OwnHistogram[Side], losses: number[], addition: Buckets): void {
+  const { indexes: wanted, counts: additions } = addition;
+  for (let i = 0, next = 0; next < wanted.length; i++) {
+    if (indexes[i] !== wanted[next]) continue;
+    counts[i] = added(counts[i] as number, losses[i] as number, additions[next++] as number);
+    losses[i] = total.compensation;
   }
 }
 

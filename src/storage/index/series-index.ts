@@ -504,11 +504,19 @@ export function decodeSeriesLeaf(payload: Uint8Array, firstOrdinal: number): Ser
   const count = boundedCount(reader);
   const ends = new Uint32Array(count);
   const timelines = new Uint32Array(count);
+  const pairs = readRows(reader, ends, timelines);
+  const labels = new KeptLabels(count);
+  const sizeBytes = 12 * count + 12 * pairs.length + 160 * count;
+  return { firstOrdinal, count, ends, pairs: new Uint32Array(pairs), timelines, labels, sizeBytes };
+}
+
+/** Returns the pairs of all rows. V8 compiles this loop while it first runs, and would discard it again at any code that followed. */
+function readRows(reader: ByteReader, ends: Uint32Array, timelines: Uint32Array): number[] {
   const pairs: number[] = [];
   let previousStart = 0;
   let previousCount = 0;
   let timeline = 0;
-  for (let row = 0; row < count; row++) {
+  for (let row = 0; row < ends.length; row++) {
     const start = pairs.length;
     const rowCount = reader.uvarint();
     const prefix = reader.uvarint();
@@ -526,9 +534,7 @@ export function decodeSeriesLeaf(payload: Uint8Array, firstOrdinal: number): Ser
     previousStart = start;
     previousCount = rowCount;
   }
-  const labels = new KeptLabels(count);
-  const sizeBytes = 12 * count + 12 * pairs.length + 160 * count;
-  return { firstOrdinal, count, ends, pairs: new Uint32Array(pairs), timelines, labels, sizeBytes };
+  return pairs;
 }
 
 /**
