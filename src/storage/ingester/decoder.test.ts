@@ -91,6 +91,18 @@ test('all fronts know the series from before their start and those that others h
   assert.deepEqual(await storeByFronts('first'), [300, 300]);
 });
 
+test('a batch is not used if the head is replaced at the beginning of its turn', async () => {
+  const { decoder, fronts, start } = open();
+  await start();
+  const request = requestOf('first');
+  const count = decoder.inTurn(request, () => {
+    decoder.clearReferences();
+    return decoder.decode(request).newSeriesCount;
+  });
+  assert.equal(await fronts.answerAll(), 1);
+  assert.equal(await count, 300);
+});
+
 test('a request is decoded again if its front dies, and another front starts later', async () => {
   const { clock, warnings, fronts, store, storeByFronts, start } = open();
   await start();

@@ -35,7 +35,7 @@ export interface Front {
 
 const defaultLimits = {
   startShareMin: 0.5,
-  /** A shorter body, of about 200 samples, is decoded in less time than two messages take. */
+  /** A shorter body, of about a hundred samples, is decoded in no more time than two messages take. */
   bodyBytesMin: 4 * kib,
 };
 /** Fronts stay if together they reach this share of one thread's time, at least once in `idleMsMax`. */
