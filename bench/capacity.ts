@@ -1,12 +1,13 @@
 // How many series one node carries, and which of its threads limits it. Scrapes are sent as fast as the node takes them. Then it is killed,
 // restarted and flushed, and every sample is counted. docs/operating/capacity.md rests on these figures.
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gib, hourMs, secondMs } from '../src/base/index.ts';
-import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
+import { type LaunchOptions, onCores, removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import { timbalaLaunch } from '../test/support/servers.ts';
 import { directoryBytes, threadsOf, type ThreadUsage } from '../test/support/usage.ts';
 import { openClient } from './load/client.ts';
-import { ScrapeBody, selectorOf, seriesPerScrape } from './load/fleet.ts';
+import { ScrapeBody, selectorOf, selectorsOfAll, seriesPerScrape } from './load/fleet.ts';
 import { sendBody } from './load/sender.ts';
 import { pathOf, timedRequest } from './query.ts';
 import { progress, type Row } from './report.ts';
@@ -16,7 +17,7 @@ import { type BenchOptions, loadEndMs, Measurements, scaled, scrapeIntervalMs, t
 const lookMs = 100;
 /** Threads with less of a phase's CPU time are not listed. */
 const listedShareMin = 0.02;
-const targetsPerCount = 25;
+const seriesPerCount = 100_000;
 const targetsOfWideQuery = 250;
 const microsecondsPerSecond = 1e6;
 
@@ -77,7 +78,8 @@ class CapacityRun {
     const seriesCount = this.#targets.length * seriesPerScrape;
     const knownCount = seriesCount * (this.#scrapesCount - 1);
     const launch = await timbalaLaunch({ directory, extraArguments }, checkout);
-    add('N1 series', 'M', seriesCount / 1e6);
+    const id = extraArguments.length > 0 ? 'N1' : 'N2';
+    add(`${id} series`, 'M', seriesCount / 1e6);
 
     let node = await ServerProcess.start(launch);
     const first = await this.#phase('new series', node, () => this.#scrape(node, 0));
@@ -100,13 +102,31 @@ class CapacityRun {
     add('CPU time for a new series', 'µs', (microsecondsPerSecond * totalOf(first.values())) / seriesCount);
     add('CPU time for a known sample', 'µs', (microsecondsPerSecond * totalOf(known.values())) / knownCount);
     add('indexes of parts', 'B/series', directoryBytes(directory, (path) => path.endsWith('/index')) / seriesCount);
-    add('N1 writes refused with 503', '', this.#refusalsCount);
-    add('N1 samples missing after SIGKILL', '', missingCount);
-    add('N1 highest memory', 'GiB', peakBytes / gib);
+    add(`${id} writes refused with 503`, '', this.#refusalsCount);
+    add(`${id} samples missing after SIGKILL`, '', missingCount);
+    add(
+      `${id} generations ended by memory`,
+      '',
+      readFileSync(launch.logFile, 'utf8').split('"reason":"memory').length - 1,
+    );
+    add(`${id} highest memory`, 'GiB', peakBytes / gib);
     add('N3 busiest thread, for a known sample', 'µs', (microsecondsPerSecond * busiestOf(known)) / knownCount);
     add('N3 busiest thread, of load and flush', '%', (100 * busiestOf(all)) / totalOf(all.values()));
     add('N5 busiest thread, of the restart', '%', (100 * busiestOf(restart)) / totalOf(restart.values()));
     add('N5 WAL after the first scrape', 'B/series', logBytes / seriesCount);
+  }
+
+  /** Only sends the scrapes and flushes them. Returns the seconds that this took, by the clock and of CPU time. */
+  async loadAndFlush(launch: LaunchOptions): Promise<{ readonly seconds: number; readonly cpuSeconds: number }> {
+    const node = await ServerProcess.start(launch);
+    const startedMs = performance.now();
+    const usage = await usageDuring(node.pid, async () => {
+      for (let scrape = 0; scrape < this.#scrapesCount; scrape++) await this.#scrape(node, scrape);
+      await flushHead(node);
+    });
+    const seconds = (performance.now() - startedMs) / secondMs;
+    await node.kill();
+    return { seconds, cpuSeconds: totalOf(usage.values()) };
   }
 
   async #phase(phase: string, { pid }: ServerProcess, work: () => Promise<unknown>): Promise<Usage> {
@@ -148,8 +168,7 @@ class CapacityRun {
     progress('capacity: counting');
     const range = `${(this.#scrapesCount + 1) * scrapeIntervalMs}ms`;
     let count = 0;
-    for (let first = 0; first < this.#targets.length; first += targetsPerCount) {
-      const selector = selectorOf(this.#targets.slice(first, first + targetsPerCount));
+    for (const selector of selectorsOfAll(Math.ceil(seriesPerCount / this.#targets.length))) {
       count += await valueOf(node, `sum(count_over_time(${selector}[${range}]))`);
     }
     return count;
@@ -187,6 +206,32 @@ export async function benchCapacity(
     const run = new CapacityRun(load, options, (what, unit, value) => measurements.add(what, unit, name, value));
     await run.run(directory, checkout, nodeOptions);
     removeDirectory(directory);
+  }
+  return measurements.rows();
+}
+
+/** What lanes and their threads cost, and what a second core gains. The lanes are there from the start, so that a small load shows it. */
+export async function benchCores(options: BenchOptions): Promise<Row[]> {
+  const measurements = new Measurements();
+  const run = new CapacityRun({ seriesCount: 1e6, scrapesCount: 6 }, { ...options, connections: 32 }, () => undefined);
+  const directory = join(options.workDirectory, 'cores');
+  const measure = async (coresCount: number, processors: number, lanes: number) => {
+    progress(`cores: ${coresCount}, planned for ${processors}`);
+    const extraArguments = ['--memory=64GiB', `--processors=${processors}`, `--lanes=${lanes}`];
+    const used = await run.loadAndFlush(onCores(await timbalaLaunch({ directory, extraArguments }), coresCount));
+    removeDirectory(directory);
+    return used;
+  };
+  for (let round = 0; round < options.rounds; round++) {
+    const [single, many] = [await measure(2, 2, 1), await measure(2, 32, 16)];
+    const [one, two] = [await measure(1, 8, 4), await measure(2, 8, 4)];
+    measurements.add(
+      'N3 CPU time of all threads, against one lane',
+      '×',
+      'timbala',
+      many.cpuSeconds / single.cpuSeconds,
+    );
+    measurements.add('N4 speed of load and flush on two cores, against one', '×', 'timbala', one.seconds / two.seconds);
   }
   return measurements.rows();
 }

@@ -2,9 +2,8 @@
 // differ in how many connections they have and how many samples they put into a request, so steady series are sent in several ways.
 // CPU time counts until the server is quiet again, so that work put off (flushes, merges) is paid for.
 // M2: the same for the smallest machine on which a node runs.
-import { readFileSync } from 'node:fs';
 import { secondMs } from '../src/base/index.ts';
-import type { ServerProcess } from '../test/support/processes.ts';
+import { onCores, type ServerProcess } from '../test/support/processes.ts';
 import type { LoadBody, PreparedLoad } from './load/generator.ts';
 import { quantile, send, type SendReport } from './load/sender.ts';
 import { seriesPerTarget } from './load/target.ts';
@@ -154,17 +153,9 @@ function groupsOf(peers: readonly Peer[]): { readonly name: string; readonly pee
 }
 
 function onSmallMachine(peer: Peer): Peer {
-  const [, core = '0'] = /^Cpus_allowed_list:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8')) ?? [];
   return {
     ...peer,
-    async launch(options) {
-      const launch = await peer.launch({ ...options, extraArguments: ['--memory=384MiB'] });
-      return {
-        ...launch,
-        command: 'taskset',
-        commandArguments: ['-c', core, launch.command, ...launch.commandArguments],
-      };
-    },
+    launch: async (options) => onCores(await peer.launch({ ...options, extraArguments: ['--memory=384MiB'] }), 1),
   };
 }
 

@@ -8,7 +8,7 @@ import { benchBackup } from './backup.ts';
 import { benchCluster } from './cluster.ts';
 import { benchClusterGrowth } from './cluster-growth.ts';
 import { benchBusyServer } from './busy.ts';
-import { benchCapacity } from './capacity.ts';
+import { benchCapacity, benchCores } from './capacity.ts';
 import { benchFill } from './fill.ts';
 import { benchGrowth } from './growth.ts';
 import { benchHistograms } from './histograms.ts';
@@ -29,7 +29,7 @@ import { targetsTable } from './targets.ts';
 import { benchYears } from './years.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|years|storage|replay|all [options]
-       npm run bench -- cluster|cluster-growth|fill|import|backup|merges [options]
+       npm run bench -- cluster|cluster-growth|fill|import|backup|merges|cores [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
        npm run bench -- placement
@@ -120,6 +120,7 @@ const ofClusters: Readonly<
     const load = { seriesCount: Number(flags.series), scrapesCount: Number(flags.scrapes) };
     return { servers: versionNames, rows: await benchCapacity(options, versions, load, flags['node-option']) };
   },
+  cores: async (options) => ({ servers: ['timbala'], rows: await benchCores(options) }),
   merges: async (options) => ({ servers: ['timbala'], rows: await benchMerges(options) }),
   backup: async (options) => ({ servers: ['timbala'], rows: await benchBackup(options) }),
   fill: async (options) => ({ servers: versionNames, rows: await benchFill(options, versions) }),

@@ -22,16 +22,29 @@ const idOf = (target: number): string => String(target).padStart(idDigits, '0');
 export const selectorOf = (targets: readonly number[]): string =>
   `{pod=~"${targets.map((target) => `shop-${idOf(target)}`).join('|')}"}`;
 
+const twoDigits = (number: number): string => String(number).padStart(2, '0');
+const metricOf = (metric: number): string => `shop_operation_${twoDigits(metric)}_total`;
+const handlerOf = (handler: number): string => `/api/v1/resource/${twoDigits(handler)}`;
+
+/** Selectors that together select each series once, each at most so many of a target. They select neighbours in label order. */
+export function* selectorsOfAll(seriesMax: number): Generator<string> {
+  const handlers = Array.from({ length: seriesPerScrape / metricsCount }, (_, handler) => handlerOf(handler));
+  for (let metric = 0; metric < metricsCount; metric++) {
+    for (let first = 0; first < handlers.length; first += seriesMax) {
+      yield `${metricOf(metric)}{handler=~"${handlers.slice(first, first + seriesMax).join('|')}"}`;
+    }
+  }
+}
+
 /** The field of a write request for one series. All have the same length, and end with their sample. */
 function seriesField(index: number): Buffer {
   const metric = index % metricsCount;
-  const twoDigits = (number: number): string => String(number).padStart(2, '0');
   const labels = encodeLabelFields([
-    ['__name__', `shop_operation_${twoDigits(metric)}_total`],
+    ['__name__', metricOf(metric)],
     ['cluster', 'eu-west-1-prod'],
     ['container', 'server'],
     ['environment', 'production'],
-    ['handler', `/api/v1/resource/${twoDigits(Math.floor(index / metricsCount))}`],
+    ['handler', handlerOf(Math.floor(index / metricsCount))],
     ['instance', `host-${idPlaceholder}.internal:9100`],
     ['job', 'shop'],
     ['method', methods[metric % methods.length] ?? ''],

@@ -182,3 +182,14 @@ async function answersOk(url: string): Promise<boolean> {
     return false;
   }
 }
+
+/** The same program, on the first cores that this process may use. */
+export function onCores(launch: LaunchOptions, count: number): LaunchOptions {
+  const [, list = '0'] = /^Cpus_allowed_list:\s*(\S+)/m.exec(readFileSync('/proc/self/status', 'utf8')) ?? [];
+  const cores = list.split(',').flatMap((range) => {
+    const [first = 0, last = first] = range.split('-').map(Number);
+    return Array.from({ length: last - first + 1 }, (_, i) => first + i);
+  });
+  const commandArguments = ['-c', cores.slice(0, count).join(), launch.command, ...launch.commandArguments];
+  return { ...launch, command: 'taskset', commandArguments };
+}
