@@ -23,17 +23,20 @@ import type { SampleBatch } from './sample-batch.ts';
 
 export const lanesMax = 32;
 
+export interface LaneWork {
+  /** `calls[i]` is to be made in `memories[i]`. */
+  readonly memories: readonly WebAssembly.Memory[];
+  readonly calls: readonly (HeadCall | undefined)[];
+  /** The number of threads that it is worth. */
+  readonly threadsCount: number;
+  /** Makes a call in the writer's own thread. */
+  readonly make: (lane: number, call: HeadCall) => void;
+}
+
 /** Has other threads make calls of kernels. */
 export interface LaneRunner {
-  /**
-   * Has `calls[i]` made in `memories[i]`, and returns when all have ended. `make` makes one in this thread. Returns false if there are no
-   * threads now; then it has made none.
-   */
-  run(
-    memories: readonly WebAssembly.Memory[],
-    calls: readonly (HeadCall | undefined)[],
-    make: (lane: number, call: HeadCall) => void,
-  ): boolean;
+  /** Returns when all calls have ended. Returns false if there are no threads now; then it has made none. */
+  run(work: LaneWork): boolean;
 }
 
 export interface LanesOptions extends HeadOptions {
@@ -53,9 +56,9 @@ interface Share {
   readonly rows: Uint32Array;
 }
 
-/** Less work than this is done faster than threads wake up. */
-const samplesForThreadsMin = 512;
-const seriesForThreadsMin = 64;
+/** Less work than this is not worth waking another thread. */
+const samplesPerThread = 500;
+const seriesPerThread = 50;
 
 export class Lanes {
   /** Post these to other threads, for HeadReader.attach. */
@@ -92,9 +95,10 @@ export class Lanes {
     return (ownRef << this.#bits) | lane;
   }
 
-  #run(calls: readonly (HeadCall | undefined)[], isWorthThreads: boolean): void {
+  #run(calls: readonly (HeadCall | undefined)[], threadsCount: number): void {
     const make = (lane: number, call: HeadCall): void => this.#head(lane).run(call);
-    if (isWorthThreads && this.#bits > 0 && this.#runner?.run(this.memories, calls, make)) return;
+    if (threadsCount > 1 && this.#bits > 0 && this.#runner?.run({ memories: this.memories, calls, threadsCount, make }))
+      return;
     for (const [lane, call] of calls.entries()) if (call) make(lane, call);
   }
 
@@ -121,7 +125,7 @@ export class Lanes {
     const registerWaiting = (): void => {
       this.#run(
         queues.map(({ call }) => call),
-        waiting.length >= seriesForThreadsMin,
+        Math.floor(waiting.length / seriesPerThread),
       );
       const takenCounts = queues.map(() => 0);
       for (const lane of waiting.splice(0)) {
@@ -259,7 +263,7 @@ export class Lanes {
     const shares = this.#divide();
     const calls: (HeadCall | undefined)[] = this.#heads.map(() => undefined);
     for (const { lane, head } of shares) calls[lane] = head.reserveAppend(slot);
-    this.#run(calls, this.staged.samplesCount >= samplesForThreadsMin);
+    this.#run(calls, Math.floor(this.staged.samplesCount / samplesPerThread));
     let [appended, duplicates] = [0, 0];
     const firstUsed: number[] = [];
     const lateRows: number[] = [];

@@ -7,7 +7,14 @@ import { encodeLabels, Labels, SampleBuffer } from '../../src/model/index.ts';
 import { ThreadWorkers } from '../../src/node/index.ts';
 import { createInlineChannel, type WorkerHandle } from '../../src/ports/index.ts';
 import { LaneThreads, serveLanes } from '../../src/storage/head/lane-threads.ts';
-import { type HeadCall, type LaneRunner, Lanes, LanesReader, PagesKernel } from '../../src/wasm/index.ts';
+import {
+  type HeadCall,
+  type LaneRunner,
+  Lanes,
+  LanesReader,
+  type LaneWork,
+  PagesKernel,
+} from '../../src/wasm/index.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { modules, quietLog } from '../crash/world.ts';
 
@@ -34,12 +41,13 @@ class ThreadedHead {
       spawn: () => this.handles[this.handles.push(spawn()) - 1] as WorkerHandle,
       onFatal: (error) => this.fatal.push(error),
     });
-    const run: LaneRunner['run'] = (memories, calls, make) => {
-      const isMade = this.threads.run(memories, calls, (lane, call) => {
+    const run: LaneRunner['run'] = (work) => {
+      const make: LaneWork['make'] = (lane, call) => {
         this.ownCallsCount++;
-        make(lane, call);
-      });
-      if (isMade) this.callsCount += calls.length;
+        work.make(lane, call);
+      };
+      const isMade = this.threads.run({ ...work, make });
+      if (isMade) this.callsCount += work.calls.length;
       return isMade;
     };
     this.head = new Lanes(modules.head, { bytesMax: 256 * mib, lanesCount: 8, runner: { run } });
@@ -113,7 +121,13 @@ test('a call that fails in a thread ends the process', { timeout: 120_000 }, asy
   await threaded.scrapeUntil(() => threaded.callsCount > 0);
   const outside: HeadCall = { name: 'registerQueued', first: 2 ** 31 - 8, second: 1 };
   // If the threads are slow, this one takes the call, and leaves it.
-  const run = (): boolean => threaded.threads.run(threaded.head.memories, [outside], () => undefined);
+  const run = (): boolean =>
+    threaded.threads.run({
+      memories: threaded.head.memories,
+      calls: [outside],
+      threadsCount: 3,
+      make: () => undefined,
+    });
   assert.throws(
     () => {
       while (run());

@@ -22,8 +22,8 @@ export class LaneBoard {
     this.#words = new Int32Array(buffer);
   }
 
-  /** Offers a call for each of some lanes, and wakes the threads. `head`: the number by which they know its memories. */
-  offer(head: number, calls: readonly (HeadCall | undefined)[]): void {
+  /** Offers a call for each of some lanes, and wakes so many threads. `head`: the number by which they know its memories. */
+  offer(head: number, calls: readonly (HeadCall | undefined)[], threadsCount: number): void {
     const words = this.#words;
     Atomics.store(words, word.unfinished, calls.filter(Boolean).length);
     for (const [lane, call] of calls.entries()) {
@@ -35,7 +35,7 @@ export class LaneBoard {
       Atomics.store(words, at + field.head, head);
     }
     Atomics.add(words, word.round, 1);
-    Atomics.notify(words, word.round);
+    Atomics.notify(words, word.round, threadsCount);
   }
 
   /** Makes the call of this lane, if one is offered for this head and nobody has taken it. */

@@ -5,13 +5,13 @@
 // that no thread takes. It therefore never depends on one, unless that dies in the middle of a call.
 import { minuteMs, present, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Channel, Clock, Log, WorkerHandle } from '../../ports/index.ts';
-import { type HeadCall, HeadKernel, type LaneRunner } from '../../wasm/index.ts';
+import { HeadKernel, type LaneRunner, type LaneWork } from '../../wasm/index.ts';
 import { LaneBoard } from './lane-board.ts';
 
 type Memories = readonly WebAssembly.Memory[];
 
 type LaneHandlers = {
-  /** `share`: where among the lanes the thread looks first, from 0 to 1. So a lane usually stays in the cache of one processor. */
+  /** `share`: where among the lanes the thread looks first, from 0 to 1. So threads seldom try the same one. */
   readonly begin: (argument: { readonly board: SharedArrayBuffer; readonly share: number }) => void;
   readonly attach: (argument: { readonly head: number; readonly memories: Memories }) => void;
 };
@@ -50,17 +50,13 @@ export class LaneThreads implements LaneRunner {
     this.#options = options;
   }
 
-  run(
-    memories: Memories,
-    calls: readonly (HeadCall | undefined)[],
-    make: (lane: number, call: HeadCall) => void,
-  ): boolean {
+  run({ memories, calls, threadsCount, make }: LaneWork): boolean {
     if (this.#isResting) return false;
     this.#usedMs = this.#options.clock.monotonicMs();
     const { head, isKnown } = this.#heads.find((each) => each.memories === memories) ?? this.#attach(memories);
     if (!isKnown) return false;
     const board = this.#board;
-    board.offer(head, calls);
+    board.offer(head, calls, threadsCount);
     let isDone = board.waitForEnd(patienceMs);
     if (!isDone) for (const lane of calls.keys()) board.take(head, lane, (call) => make(lane, call));
     for (let seconds = 0; !isDone && seconds < secondsUntilLost; seconds++) isDone = board.waitForEnd(secondMs);
