@@ -137,7 +137,8 @@ export function fold<A extends Accumulator, S extends OutputSeries>(
   evaluation: Evaluation,
 ): Folded<A, S> {
   const folding = new Folding(node, input, makeAccumulator, stepsCount, evaluation);
-  for (const index of input.series.keys()) folding.add(index);
+  // V8 would compile a loop here while it runs, with all that it calls, and discard that code at the loop's end.
+  input.series.forEach((_, index) => folding.add(index));
   return folding.finish();
 }
 

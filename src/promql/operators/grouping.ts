@@ -16,7 +16,8 @@ export function groupSeries(series: readonly OutputSeries[], names: readonly str
   const groups: Labels[] = [];
   const indexByKey = new Map<string, number>();
   const groupOf = new Int32Array(series.length);
-  for (const [i, { labels }] of series.entries()) {
+  // No loop, for the reason given in `fold`.
+  series.forEach(({ labels }, i) => {
     const key = subset.keyOf(labels);
     let index = indexByKey.get(key);
     if (index === undefined) {
@@ -24,7 +25,7 @@ export function groupSeries(series: readonly OutputSeries[], names: readonly str
       indexByKey.set(key, index);
     }
     groupOf[i] = index;
-  }
+  });
   return { groups, groupOf };
 }
 

@@ -40,10 +40,7 @@ export function mergeDuplicates(operator: VectorOperator, stepsCount: number): V
 
 /** A fast check: in strictly ascending order, no two series are equal. Most vectors have this order from the storage. */
 function isAscending(series: readonly OutputSeries[]): boolean {
-  for (let i = 1; i < series.length; i++) {
-    if (Labels.compare((series[i - 1] as OutputSeries).labels, (series[i] as OutputSeries).labels) >= 0) return false;
-  }
-  return true;
+  return series.every(({ labels }, i) => i === 0 || Labels.compare((series[i - 1] as OutputSeries).labels, labels) < 0);
 }
 
 class MergedOperator implements VectorOperator {
