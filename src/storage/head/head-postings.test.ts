@@ -46,11 +46,12 @@ test('select returns exactly the series that the matchers match, also after more
         for (const batch of [before, after]) {
           for (const labels of batch) byRef[register(head, labels)] = labels;
           for (const [ref, labels] of byRef.entries()) assert.ok(index.labels(ref).equals(labels));
-          // More than a batch, and too many for this cache.
+          // More than a batch, with a cache that has room for them and with one that has not.
           const refs = Uint32Array.from([...byRef.keys(), ...byRef.keys(), ...byRef.keys()]);
-          const labelsAt = new HeadIndex(HeadReader.attach(module, head.memory), 1).labelsOf(refs);
-          for (const i of [...refs.keys(), ...refs.keys()])
-            assert.deepEqual(labelsAt(i).pairs, byRef[refs[i] ?? 0]?.pairs);
+          for (const cacheBytes of [1, undefined]) {
+            const labelsAt = new HeadIndex(HeadReader.attach(module, head.memory), cacheBytes).labelsOf(refs);
+            for (const [i, ref] of [...refs.entries(), ...refs.entries()]) assert.deepEqual(labelsAt(i), byRef[ref]);
+          }
           for (const matchers of selectors) {
             const expected = [...byRef.keys()].filter((ref) =>
               matchers.every((matcher) => matcher.matchesLabels(byRef[ref] as Labels)),

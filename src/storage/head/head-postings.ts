@@ -100,15 +100,19 @@ export class HeadIndex {
   /** Gives the labels of `refs` by index. It is fastest for references in label order, and ascending indexes. */
   labelsOf(refs: Uint32Array): (index: number) => Labels {
     // If they do not fit into the cache, they would only displace those that dashboards use.
-    if (refs.length * cachedSetBytesUsual <= this.#labels.maxSize) return (index) => this.labels(refs[index] as number);
+    const cache = refs.length * cachedSetBytesUsual <= this.#labels.maxSize ? this.#labels : undefined;
     let first = 0;
     let batch: readonly Labels[] = [];
     return (index) => {
+      const cached = cache?.get(refs[index] as number);
+      if (cached) return cached;
       if (index < first || index >= first + batch.length) {
         first = index;
         batch = this.#newLabels(refs.subarray(first, first + seriesPerBatch));
       }
-      return batch[index - first] as Labels;
+      const labels = batch[index - first] as Labels;
+      cache?.set(refs[index] as number, labels);
+      return labels;
     };
   }
 
