@@ -63,6 +63,7 @@ const kernelFlags = {
   head: ['--enable', 'threads', '--sharedMemory', '--initialMemory', '64', '--maximumMemory', '65536'],
   wire: ['--initialMemory', '64'],
   pages: ['--initialMemory', '64'],
+  histograms: ['--initialMemory', '7'],
   text: ['--initialMemory', '2'],
 };
 

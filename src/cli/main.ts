@@ -79,7 +79,7 @@ async function start(config: NodeConfig, log: PinoLog, workers: ThreadWorkers): 
   const { security, doubts = [] } = peerTls ? readStreamSecurity(peerTls, clock.nowMs()) : {};
   for (const reason of doubts) log.warn('peer-certificate-doubtful', { reason });
   const network = security ? await NodeNetwork.secured(security) : new NodeNetwork();
-  const modules = await loadKernels(kernelDirectory, ['wire', 'head', 'pages', 'text']);
+  const modules = await loadKernels(kernelDirectory, ['wire', 'head', 'pages', 'histograms', 'text']);
   const facts = {
     version: packageVersion(packageFile),
     runtimeVersion: process.version,

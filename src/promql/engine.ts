@@ -3,6 +3,7 @@
 // `QueryControl` at every series.
 import { hourMs, minuteMs, present } from '../base/index.ts';
 import { Annotations, type ToldAnnotations } from './annotations.ts';
+import type { GrowthKernel } from './histograms/index.ts';
 import { buildVector } from './operators/build.ts';
 import type { BuildContext } from './operators/build-context.ts';
 import { buildRange } from './operators/build-range.ts';
@@ -38,6 +39,8 @@ export interface EngineOptions {
   readonly usesRollups?: boolean;
   /** Other threads help with a range query that reads at least this much: the sum of the time ranges of all its series, ms. */
   readonly sharedFromMs?: number;
+  /** Makes `rate` of histograms faster, with the same results. */
+  readonly growthKernel?: GrowthKernel;
 }
 
 /** Some ten milliseconds of work. */
@@ -92,6 +95,7 @@ export class PromqlEngine {
   readonly #delayedNameRemoval: boolean;
   readonly #evaluatorOptions: EvaluatorOptions;
   readonly #sharedFromMs: number;
+  readonly #growthKernel: GrowthKernel | undefined;
 
   constructor(options: EngineOptions = {}) {
     this.#lookbackDeltaMs = options.lookbackDeltaMs ?? 5 * minuteMs;
@@ -102,6 +106,7 @@ export class PromqlEngine {
       usesRollups: options.usesRollups ?? true,
     };
     this.#sharedFromMs = options.sharedFromMs ?? sharedFromMsUsual;
+    this.#growthKernel = options.growthKernel;
   }
 
   /**
@@ -151,7 +156,13 @@ export class PromqlEngine {
     const { lookbackDeltaMs = this.#lookbackDeltaMs, usesStartTimestamps = false } = query;
     const timed = { text, startMs, endMs, stepMs, subqueryStepMs: this.#subqueryStepMs };
     const evaluation = newEvaluation(
-      { lookbackDeltaMs, delayedNameRemoval: this.#delayedNameRemoval, usesStartTimestamps, control },
+      {
+        lookbackDeltaMs,
+        delayedNameRemoval: this.#delayedNameRemoval,
+        usesStartTimestamps,
+        control,
+        growthKernel: this.#growthKernel,
+      },
       explainWith && { text, nowMs: explainWith },
     );
     return new QueryEvaluator(timed, planQuery(timed), queryable, evaluation, this.#evaluatorOptions);

@@ -10,7 +10,7 @@ export type { ExplainedPart, ExplainedQuery, Unmatched } from './explanation.ts'
 export { evaluateFragment } from './fragments/evaluate-fragment.ts';
 export { fragmentRequestKind } from './fragments/fragment-request.ts';
 export type { StoredShare } from './fragments/share-series.ts';
-export type { FloatHistogram, HistogramAt } from './histograms/index.ts';
+export type { FloatHistogram, GrowthKernel, HistogramAt } from './histograms/index.ts';
 export { type ExemplarRequest, findExemplars, type SeriesExemplars } from './kinds/find-exemplars.ts';
 export { KindsQueryable } from './kinds/united-kinds.ts';
 export { KnownSelectors } from './known-selectors.ts';

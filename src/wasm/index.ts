@@ -17,6 +17,7 @@ export { LanesReader } from './lanes-reader.ts';
 export * from './head-contract.ts';
 export type { HeadFrame } from './head-chunks.ts';
 export { HeadReader } from './head-reader.ts';
+export { HistogramsKernel } from './histograms.ts';
 export type { GroupedBatch, SampleBatch } from './sample-batch.ts';
 export { TextKernel } from './text.ts';
 export { type RefSet } from './head-ref-set.ts';

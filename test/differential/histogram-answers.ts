@@ -5,7 +5,7 @@ import { histogramJson } from '../../src/promql/histograms/index.ts';
 import { LimitedQueryControl, PromqlEngine, type QueryResult } from '../../src/promql/index.ts';
 import type { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import * as numbers from '../../src/promql/numbers/index.ts';
-import { TextKernel } from '../../src/wasm/index.ts';
+import { HistogramsKernel, TextKernel } from '../../src/wasm/index.ts';
 import { loadTestModule } from '../../src/wasm/test-modules.ts';
 import { metricKey } from '../support/prometheus-api.ts';
 import { endMs, startMs } from './histogram-data.ts';
@@ -40,7 +40,7 @@ export function linesOf({ data, error, warnings = [], infos = [] }: Answer): str
   return [...series.sort(), ...warnings.toSorted(), ...infos.toSorted(), ...(error === undefined ? [] : [error])];
 }
 
-const engine = new PromqlEngine();
+const engine = new PromqlEngine({ growthKernel: new HistogramsKernel(loadTestModule('histograms')) });
 const writers = { numbers, sampleText: new TextKernel(loadTestModule('text')), histogramJson };
 
 /** What our engine answers. */

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { present } from '../../src/base/index.ts';
 import { PromqlEngine } from '../../src/promql/index.ts';
+import { HistogramsKernel } from '../../src/wasm/index.ts';
+import { loadTestModule } from '../../src/wasm/test-modules.ts';
 import { promqlScripts } from '../support/promql-scripts.ts';
 import { runScript, type ScriptStorage } from './runner.ts';
 
@@ -10,7 +12,10 @@ import { runScript, type ScriptStorage } from './runner.ts';
 export const scriptFiles = [...promqlScripts.keys()];
 
 // The scripts are written for Prometheus's test engine, which removes metric names at the end of a query.
-const engine = new PromqlEngine({ delayedNameRemoval: true });
+const engine = new PromqlEngine({
+  delayedNameRemoval: true,
+  growthKernel: new HistogramsKernel(loadTestModule('histograms')),
+});
 
 /** Every case of the script must hold. */
 export async function checkScript(file: string, storage: ScriptStorage, context: TestContext): Promise<void> {

@@ -1,7 +1,7 @@
 // Evaluates a fragment of another node's query over this node's share, with limits of its own.
 import { secondMs } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
-import { evaluateFragment, LimitedQueryControl } from '../../promql/index.ts';
+import { evaluateFragment, type GrowthKernel, LimitedQueryControl } from '../../promql/index.ts';
 import type { FragmentEvaluator } from './answer-reader.ts';
 
 /** Time limit of a fragment. After it, the other node reads samples instead. */
@@ -9,7 +9,7 @@ const fragmentTimeMaxMs = 10 * secondMs;
 /** Other work in this thread waits at most this long for a fragment. */
 const fragmentSliceMs = 10;
 
-export function fragmentEvaluator(clock: Clock): FragmentEvaluator {
+export function fragmentEvaluator(clock: Clock, growthKernel?: GrowthKernel): FragmentEvaluator {
   return (encoded, range, session, control) => {
     const endMs = clock.monotonicMs() + fragmentTimeMaxMs;
     const limits = new LimitedQueryControl({ state: () => (clock.monotonicMs() > endMs ? 'timeout' : 'run') });
@@ -31,6 +31,6 @@ export function fragmentEvaluator(clock: Clock): FragmentEvaluator {
         }),
       );
     };
-    return evaluateFragment(encoded, range, session, limited, { pause });
+    return evaluateFragment(encoded, range, session, limited, { pause, growthKernel });
   };
 }

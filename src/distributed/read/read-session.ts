@@ -6,6 +6,7 @@ import type { ReadEvent, ReadOptions, WantedOfShared } from '../../cluster/index
 import {
   CountedControl,
   evaluateFragment,
+  type GrowthKernel,
   type FragmentAnswer,
   type FragmentRequest,
   type LabelRequest,
@@ -54,6 +55,7 @@ export interface ClusterSessionOptions {
   readonly main: RpcPeer<ClusterReadHandlers>;
   readonly readIds: ReadIds;
   readonly callId: number;
+  readonly growthKernel?: GrowthKernel;
 }
 
 export class ClusterSession implements Queryable {
@@ -172,7 +174,8 @@ export class ClusterSession implements Queryable {
             if (event.own.length === 0) return undefined;
             const shown = this.#shown(session, event.own);
             // The samples of all nodes are counted later, when the fragments are combined.
-            frames.set('', await evaluateFragment(encoded, event.selection, shown, withoutSamples(attempt)));
+            const options = { growthKernel: this.#options.growthKernel };
+            frames.set('', await evaluateFragment(encoded, event.selection, shown, withoutSamples(attempt), options));
             return undefined;
           },
           add: (source, frame) => frames.set(source, frame),

@@ -1,13 +1,14 @@
 // Reads for replication and for other nodes' queries, in the reader's thread.
 import type { Clock } from '../../ports/index.ts';
+import type { GrowthKernel } from '../../promql/index.ts';
 import { CellReader, type Reader } from '../../storage/index.ts';
 import type { ReplicaReader } from '../store/replica-store.ts';
 import { AnswerReader } from './answer-reader.ts';
 import { fragmentEvaluator } from './fragment-evaluator.ts';
 
-export function readerForReplica(reader: Reader, clock: Clock): ReplicaReader {
+export function readerForReplica(reader: Reader, clock: Clock, growthKernel?: GrowthKernel): ReplicaReader {
   const cells = new CellReader(reader);
-  const answers = new AnswerReader(reader, fragmentEvaluator(clock));
+  const answers = new AnswerReader(reader, fragmentEvaluator(clock, growthKernel));
   return {
     digests: (extent) => cells.digests(extent),
     digestsOf: (partitions, startMs, endMs) => cells.digestsOf(partitions, startMs, endMs),

@@ -5,7 +5,7 @@ import { Folding, partialAccumulatorOf } from '../operators/aggregation.ts';
 import { buildVector } from '../operators/build.ts';
 import type { BuildContext } from '../operators/build-context.ts';
 import { evaluateScalar } from '../operators/build-scalar.ts';
-import { newEvaluation, Row, type SourcedSeries, type VectorOperator } from '../operators/operator.ts';
+import { type Evaluation, newEvaluation, Row, type SourcedSeries, type VectorOperator } from '../operators/operator.ts';
 import { KSelection } from '../operators/select-k.ts';
 import { metadataLabels } from '../operators/label-subset.ts';
 import type { Grid } from '../plan/grid.ts';
@@ -25,7 +25,7 @@ import { findPushable, type Pushable, stepsWithin } from './pushable.ts';
 import { type Pause, type StoredShare, ShareSeries } from './share-series.ts';
 import { isFolding, sourcedInput } from './sourced-input.ts';
 
-export interface FragmentOptions {
+export interface FragmentOptions extends Pick<Evaluation, 'growthKernel'> {
   readonly pause?: Pause;
   /** As in EngineOptions. */
   readonly stretchMs?: number;
@@ -85,12 +85,12 @@ async function aggregate(
   range: ReadRange,
   select: SeriesSelector,
   control: QueryControl,
-  { pause = noPause, stretchMs = stretchMsUsual }: FragmentOptions,
+  { pause = noPause, stretchMs = stretchMsUsual, growthKernel }: FragmentOptions,
 ): Promise<Uint8Array<ArrayBuffer>> {
   const { first, end } = stepsWithin(pushable.reach, range.fromMs, range.toMs);
   if (first === end) throw new TimbalaError('FRAGMENT_UNKNOWN', 'no step reads in the range alone that was asked for');
   const grid = pushable.grid.slice(first, end);
-  const evaluation = newEvaluation({ lookbackDeltaMs, delayedNameRemoval: false, control });
+  const evaluation = newEvaluation({ lookbackDeltaMs, delayedNameRemoval: false, control, growthKernel });
   const { annotations, stats } = evaluation;
   const partials = new JoinedPartials(end - first, control);
   const sums = new HistogramSums(end - first, control);

@@ -10,11 +10,12 @@ export {
   withoutEmptyBuckets,
   samplesPerHistogram,
 } from './float-histogram.ts';
+export { GrowingRates, type GrowthKernel } from './growing-rates.ts';
 export { histogramJson, histogramLabel } from './histogram-text.ts';
 export { HistogramTotal } from './histogram-total.ts';
 export { messages, type SampleType } from './messages.ts';
 export type { MixedFunction } from './mixed-window.ts';
 export { histogramFraction, histogramQuantile, histogramVariance, type OfObservations } from './quantile.ts';
 export { mixedFunctions } from './range-functions.ts';
-export { bytesOfHistograms, readHistograms } from './stored-histograms.ts';
+export { bytesOfEncoded, bytesOfHistograms, readHistograms } from './stored-histograms.ts';
 export { trimHistogram } from './trim.ts';

@@ -1,5 +1,5 @@
 // `rate`, `increase`, `delta`, `irate` and `idelta` over histograms, in Prometheus's order of operations.
-import { hasStartedAfter, overlaps } from '../functions/index.ts';
+import { hasStartedAfter, overlaps, type RangeWindow } from '../functions/index.ts';
 import { durationSeconds } from '../numbers/index.ts';
 import { addHistograms, subtractHistograms, withSchema } from './add.ts';
 import { isReset } from './detect-reset.ts';
@@ -30,7 +30,10 @@ export function extrapolatedHistogram(isCounter: boolean, isRate: boolean): Mixe
     let change = histograms.length < 2 ? first : changeOver(window, isCounter);
     if (hasBegun && histograms.length > 1) change = change && withFirst(change, first, window);
     if (!change) return undefined;
-    const factor = hasBegun ? factorSince(startMs, window) : extrapolationFactor(window, change, isCounter);
+    const times = { firstMs: timeMs, lastMs: (histograms.at(-1) as HistogramAt).timeMs, count: histograms.length };
+    const factor = hasBegun
+      ? factorSince(startMs, window)
+      : extrapolationFactor(floats, times, first.count, isCounter ? change.count : 0);
     return multiply(change, isRate ? factor / durationSeconds(floats.rangeEndMs - floats.rangeStartMs) : factor);
   };
 }
@@ -56,17 +59,24 @@ function factorSince(beganMs: number, { floats, histograms }: MixedWindow): numb
   return (sampled + toEnd) / sampled;
 }
 
-/** Extrapolates as functions/rate.ts does for floats. The count of the histogram is the counter. */
-function extrapolationFactor({ floats, histograms }: MixedWindow, change: FloatHistogram, isCounter: boolean): number {
-  const [first, last] = [histograms[0], histograms.at(-1)] as [HistogramAt, HistogramAt];
-  const sampled = (last.timeMs - first.timeMs) / 1000;
-  const averageInterval = sampled / (histograms.length + (floats.omittedCount ?? 0) - 1);
+/**
+ * Extrapolates as functions/rate.ts does for floats. The count of the histogram is the counter: it has grown from `firstCount` by
+ * `increase`, which is 0 for a gauge.
+ */
+export function extrapolationFactor(
+  { rangeStartMs, rangeEndMs, omittedCount = 0 }: Pick<RangeWindow, 'rangeStartMs' | 'rangeEndMs' | 'omittedCount'>,
+  { firstMs, lastMs, count }: { readonly firstMs: number; readonly lastMs: number; readonly count: number },
+  firstCount: number,
+  increase: number,
+): number {
+  const sampled = (lastMs - firstMs) / 1000;
+  const averageInterval = sampled / (count + omittedCount - 1);
   const threshold = averageInterval * 1.1;
-  let toStart = (first.timeMs - floats.rangeStartMs) / 1000;
-  let toEnd = (floats.rangeEndMs - last.timeMs) / 1000;
+  let toStart = (firstMs - rangeStartMs) / 1000;
+  let toEnd = (rangeEndMs - lastMs) / 1000;
   if (toStart >= threshold) toStart = averageInterval / 2;
-  if (isCounter && change.count > 0 && first.histogram.count >= 0) {
-    const toZero = sampled * (first.histogram.count / change.count);
+  if (increase > 0 && firstCount >= 0) {
+    const toZero = sampled * (firstCount / increase);
     if (toZero < toStart) toStart = toZero;
   }
   if (toEnd >= threshold) toEnd = averageInterval / 2;

@@ -81,6 +81,11 @@ export function bytesOfHistograms(histograms: readonly HistogramAt[]): number {
   );
 }
 
+/** The same for histograms that are left as bytes. */
+export function bytesOfEncoded({ encoded }: HistogramSamples): number {
+  return encoded.reduce((sum, { length }) => sum + bytesOfBuckets(0) + length, 0);
+}
+
 function toFloatHistogram(stored: NativeHistogram, hint: ResetHint): FloatHistogram {
   const { schema, count, sum, zeroThreshold, zeroCount, customBounds, positive, negative } = stored;
   return { schema, hint, count, sum, zeroThreshold, zeroCount, customBounds, positive, negative };

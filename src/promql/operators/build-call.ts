@@ -16,6 +16,7 @@ import type { Grid } from '../plan/grid.ts';
 import { type CallNode, isRange, type PlanNode, planType, type RangeNode } from '../plan/plan-node.ts';
 import {
   type FloatHistogram,
+  GrowingRates,
   histogramFraction,
   histogramVariance,
   messages,
@@ -276,6 +277,7 @@ function buildRangeCall(node: CallNode, grid: Grid, context: BuildContext): Vect
     evaluation,
     compute: isAbsent ? anySample : rangeFunction(node.function),
     computeMixed: mixedFunctions.get(node.function),
+    growingRates: growingRates(node.function, argument, context),
     site,
     makeRowFunction: (ofSteps) => rowFunction(node.function, ofSteps, evaluation.control),
     parameters,
@@ -284,6 +286,13 @@ function buildRangeCall(node: CallNode, grid: Grid, context: BuildContext): Vect
   });
   if (node.function === checkedFunction) failAtOnce(operator, parameters, grid.stepsCount);
   return isAbsent ? new AbsentOperator(operator, argument) : operator;
+}
+
+function growingRates(name: string, argument: RangeNode, { evaluation }: BuildContext): GrowingRates | undefined {
+  const { growthKernel } = evaluation;
+  if (!growthKernel || (name !== 'rate' && name !== 'increase')) return undefined;
+  if (argument.kind !== 'range-selector' || argument.extension) return undefined;
+  return new GrowingRates(growthKernel, name === 'rate', !argument.needsTotalsOnly);
 }
 
 const anySample: RangeFunction = () => 1;

@@ -86,15 +86,25 @@ export function readStored(
   series: SelectedSeries,
   into: SampleBuffer,
   { needsTotalsOnly }: Pick<InstantSelectorNode, 'needsTotalsOnly'>,
-  { stats, control }: Evaluation,
+  evaluation: Evaluation,
   range: TimeRange | undefined,
 ): SeriesHistograms {
+  readEncoded(series, into, evaluation, range);
+  return into.histograms && readHistograms(into.histograms, !needsTotalsOnly);
+}
+
+/** Like `readStored`, but leaves the histograms in `into`, as bytes. */
+export function readEncoded(
+  series: SelectedSeries,
+  into: SampleBuffer,
+  { stats, control }: Evaluation,
+  range: TimeRange | undefined,
+): void {
   series.read(into, range);
   const count = into.count + (into.histograms?.encoded.length ?? 0);
   stats.samplesLoadedCount += count;
   stats.samplesRolledUpCount += into.omitted?.totals.at(-1) ?? 0;
   control.countRead?.(count);
-  return into.histograms && readHistograms(into.histograms, !needsTotalsOnly);
 }
 
 /** For a series with a sample at every step from `first` to before `end`, and at no other. */

@@ -1,7 +1,7 @@
 // The buffers for samples of stored series. An operator uses a buffer while it works on one series. So the number of buffers depends on how
 // deep operators are nested, and not on the number of selectors. Only samples in used buffers count against the limit of the query.
 import { SampleBuffer } from '../../model/index.ts';
-import { bytesOfHistograms, type HistogramAt } from '../histograms/index.ts';
+import { bytesOfEncoded, bytesOfHistograms, type HistogramAt } from '../histograms/index.ts';
 import type { QueryControl } from '../queryable.ts';
 import type { QueryStats } from '../result.ts';
 
@@ -36,12 +36,12 @@ export class LoadedSeries {
     let heldBytes = 0;
     try {
       const histograms = read(buffer);
-      if (histograms) {
-        const bytes = bytesOfHistograms(histograms);
+      const bytes = histograms ? bytesOfHistograms(histograms) : buffer.histograms && bytesOfEncoded(buffer.histograms);
+      if (bytes) {
         this.#control.addBytes(bytes);
         heldBytes = bytes;
       }
-      const count = buffer.count + (histograms?.length ?? 0);
+      const count = buffer.count + ((histograms ?? buffer.histograms?.encoded)?.length ?? 0);
       this.#hold(count);
       heldCount = count;
       return use(buffer, histograms);

@@ -4,7 +4,7 @@
 import { type Labels } from '../../model/index.ts';
 import { Annotations } from '../annotations.ts';
 import { Explanation } from '../explanation.ts';
-import type { FloatHistogram } from '../histograms/index.ts';
+import type { FloatHistogram, GrowthKernel } from '../histograms/index.ts';
 import type { QueryControl } from '../queryable.ts';
 import type { QueryStats } from '../result.ts';
 import { stepsBytes } from './histogram-steps.ts';
@@ -147,6 +147,8 @@ export interface Evaluation {
   readonly delayedNameRemoval: boolean;
   /** True: start timestamps of samples show when a counter was reset. */
   readonly usesStartTimestamps: boolean;
+  /** Makes `rate` of histograms faster, with the same results. */
+  readonly growthKernel?: GrowthKernel | undefined;
   readonly control: QueryControl;
   readonly annotations: Annotations;
   readonly stats: QueryStats;
@@ -159,7 +161,7 @@ export interface Evaluation {
 
 /** `explain`: the text of the query and a monotonic clock, if the result must have an explanation. */
 export function newEvaluation(
-  of: Pick<Evaluation, 'lookbackDeltaMs' | 'delayedNameRemoval' | 'control'> &
+  of: Pick<Evaluation, 'lookbackDeltaMs' | 'delayedNameRemoval' | 'control' | 'growthKernel'> &
     Partial<Pick<Evaluation, 'usesStartTimestamps'>>,
   explain?: { readonly text: string; readonly nowMs: () => number },
 ): Evaluation {

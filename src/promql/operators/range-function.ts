@@ -1,10 +1,12 @@
 // Functions over range vectors (rate, max_over_time, …). The operator reads the samples of a series once, and calls the function with the
 // window of every step.
+import { present } from '../../base/index.ts';
 import type { OmittedSamples, SampleBuffer } from '../../model/index.ts';
 import type { Annotation, AnnotationSite } from '../annotations.ts';
 import type { RangeFunction, RangeWindow } from '../functions/index.ts';
 import {
   type FloatHistogram,
+  type GrowingRates,
   type HistogramAt,
   messages,
   type MixedFunction,
@@ -32,6 +34,8 @@ export interface RangeFunctionOptions {
   readonly compute: RangeFunction;
   /** For windows with histograms. Undefined: the function ignores histograms. */
   readonly computeMixed: MixedFunction | undefined;
+  /** A faster form of `computeMixed` for the series that it takes. */
+  readonly growingRates?: GrowingRates | undefined;
   /** The site of annotations about histograms. */
   readonly site: AnnotationSite;
   /** Makes a faster form of `compute` for these scalar arguments. It may refuse a series. */
@@ -65,9 +69,9 @@ export class RangeFunctionOperator implements VectorOperator {
   }
 
   read(index: number, row: Row): void {
-    const { source, onResult } = this.#options;
+    const { source, onResult, growingRates } = this.#options;
     this.#metricName = (source.series[index] as OutputSeries).labels.metricName;
-    this.#span.fill(row, (into, range) => source.read(index, into, range));
+    this.#span.fill(row, (into, range) => source.read(index, into, range, growingRates));
     if (onResult && row.presentCount > 0) onResult(index, row);
   }
 }
@@ -121,7 +125,12 @@ class WindowFiller implements RowFiller {
     const windows = { bounds, firstStep, endStep, references, rangeMs, omitted: this.#omitted };
     row.clearAround(firstStep, endStep);
     if (histograms || samples.startsMs) this.#fillMixed(row, bounds, histograms ?? []);
-    else if (!this.#computeRow?.(row, samples, windows)) this.#fillByWindow(row, windows);
+    else if (samples.histograms) {
+      row.clear();
+      row.histograms = orNone(
+        present(this.#options.growingRates, 'what took the histograms').atSteps(samples.histograms, windows),
+      );
+    } else if (!this.#computeRow?.(row, samples, windows)) this.#fillByWindow(row, windows);
   }
 
   /** Sets the window and the parameters to those of a step. */

@@ -1,11 +1,11 @@
 // The sources of samples for range functions: a range selector (stored samples without stale markers), or a subquery (the steps of an inner
 // expression). The consumer reads one series at a time into its own buffer.
 import type { SampleBuffer } from '../../model/index.ts';
-import type { FloatHistogram } from '../histograms/index.ts';
+import { type FloatHistogram, type GrowingRates, readHistograms } from '../histograms/index.ts';
 import type { Grid } from '../plan/grid.ts';
 import type { InstantSelectorNode, RangeSelectorNode } from '../plan/plan-node.ts';
 import type { SelectedSeries, Selection, TimeRange } from '../queryable.ts';
-import { readStored } from './instant-selector.ts';
+import { readEncoded } from './instant-selector.ts';
 import type { SeriesHistograms } from './loaded-series.ts';
 import { type Evaluation, type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import { addStarts } from './start-timestamps.ts';
@@ -18,9 +18,9 @@ export interface RangeSource {
   readonly hasRanges: boolean;
   /**
    * Replaces the contents of `samples` by the floats of series `index`, without stale markers: those of all windows, or those in `range`.
-   * Returns the histograms.
+   * Returns the histograms, unless `rates` takes them: then they stay in `samples`, as bytes.
    */
-  read(index: number, samples: SampleBuffer, range?: TimeRange): SeriesHistograms;
+  read(index: number, samples: SampleBuffer, range?: TimeRange, rates?: GrowingRates): SeriesHistograms;
 }
 
 type SelectorNode = InstantSelectorNode | RangeSelectorNode;
@@ -43,10 +43,13 @@ export class SelectorSource implements RangeSource {
     this.#withStarts = withStarts;
   }
 
-  read(index: number, samples: SampleBuffer, range?: TimeRange): SeriesHistograms {
+  read(index: number, samples: SampleBuffer, range?: TimeRange, rates?: GrowingRates): SeriesHistograms {
     const series = this.#selection.series[index] as SelectedSeries;
-    const histograms = readStored(series, samples, this.#node, this.#evaluation, range);
+    readEncoded(series, samples, this.#evaluation, range);
     if (samples.mayHoldStale) removeStale(samples);
+    const stored = samples.histograms;
+    if (stored && samples.count === 0 && !(this.#withStarts && series.starts) && rates?.takes(stored)) return undefined;
+    const histograms = stored && readHistograms(stored, !this.#node.needsTotalsOnly);
     return this.#withStarts ? addStarts(series, samples, histograms, this.#evaluation, range) : histograms;
   }
 }

@@ -18,7 +18,7 @@ import { histogramJson } from '../../promql/histograms/index.ts';
 import * as numbers from '../../promql/numbers/index.ts';
 import * as parse from '../../promql/parse/index.ts';
 import { Reader } from '../../storage/index.ts';
-import { TextKernel } from '../../wasm/index.ts';
+import { HistogramsKernel, TextKernel } from '../../wasm/index.ts';
 import { AnswerEncoder } from '../answer-encoder.ts';
 import { queryBytesMax, queryTimeoutMs } from '../limits.ts';
 import { QueryMemory, SharedQueryControl } from '../query-memory.ts';
@@ -97,7 +97,7 @@ class QueryRole {
   readonly #scope: ViewScope;
   readonly #known = new KnownSelectors();
   readonly #sampleText: TextKernel;
-  readonly #cluster: Pick<ClusterSessionOptions, 'main' | 'readIds'> | undefined;
+  readonly #cluster: Pick<ClusterSessionOptions, 'main' | 'readIds' | 'growthKernel'> | undefined;
   readonly #running = new Map<number, RunningAnswer>();
   /** Monotonic time when an answer was last cut off because of damage. */
   #brokenOffMs = Number.NEGATIVE_INFINITY;
@@ -113,11 +113,16 @@ class QueryRole {
   /** Serves `main` from now on. `cluster`: reads from the whole cluster; undefined on a single node. */
   constructor(main: Channel, reader: Reader, clock: Clock, start: StorageStart, cluster: Channel | undefined) {
     this.#mayShare = start.memory.queryWorkersMax > 1;
-    this.#engine = new PromqlEngine({ subqueryStepMs: start.evaluationIntervalMs });
+    const growthKernel = new HistogramsKernel(start.modules.histograms);
+    this.#engine = new PromqlEngine({ subqueryStepMs: start.evaluationIntervalMs, growthKernel });
     this.#reader = reader;
     this.#scope = { replicaLabels: new ReplicaLabels(start.replicaLabels) };
     this.#sampleText = new TextKernel(start.modules.text);
-    this.#cluster = cluster && { main: new RpcPeer<ClusterReadHandlers>(cluster), readIds: new ReadIds() };
+    this.#cluster = cluster && {
+      main: new RpcPeer<ClusterReadHandlers>(cluster),
+      readIds: new ReadIds(),
+      growthKernel,
+    };
     this.#clock = clock;
     this.#memory = new QueryMemory(start.memory.queryMemoryBytesMax, () => this.#giveUpUnread());
     this.#main = new RpcPeer(main, this.#handlers);

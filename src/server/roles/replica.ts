@@ -2,12 +2,17 @@
 // from the query workers, so that neither delays the other.
 import { serveReplicaReader } from '../../distributed/index.ts';
 import { readerForReplica } from '../../distributed/read/index.ts';
+import { HistogramsKernel } from '../../wasm/index.ts';
 import { openRoleReader } from './role-reader.ts';
 import type { RoleContext, StorageStart } from './role.ts';
 
 /** serveReplicaReader serves its channel, and connectReplicaReader is the client. */
 export async function startReplicaRole(role: RoleContext): Promise<void> {
   role.ports.lowerThreadPriority(5);
-  const reader = await openRoleReader(role, (role.start as StorageStart).memory.queryCacheBytesMax);
-  serveReplicaReader(role.channel, readerForReplica(reader, role.ports.clock));
+  const { memory, modules } = role.start as StorageStart;
+  const reader = await openRoleReader(role, memory.queryCacheBytesMax);
+  serveReplicaReader(
+    role.channel,
+    readerForReplica(reader, role.ports.clock, new HistogramsKernel(modules.histograms)),
+  );
 }

@@ -32,6 +32,7 @@ export interface RoleContext {
 
 /** The compiled kernels by name. */
 export interface NodeModules extends KernelModules {
+  readonly histograms: WebAssembly.Module;
   readonly text: WebAssembly.Module;
 }
 
