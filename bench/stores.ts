@@ -51,6 +51,13 @@ export class Store {
     return sum(this.#started.processes.map((process) => process.memory().residentBytes));
   }
 
+  /** The sum of a counter of Timbala, over all nodes and labels. */
+  async counter(name: string): Promise<number> {
+    const pages = await Promise.all(this.writeUrls.map(async (url) => (await fetch(`${url}/metrics`)).text()));
+    const lines = pages.flatMap((page) => page.split('\n')).filter((line) => line.split(/[ {]/)[0] === name);
+    return sum(lines.map((line) => Number(line.split(' ').at(-1))));
+  }
+
   async flush(): Promise<void> {
     for (const url of this.#started.flushUrls) await fetch(url, { method: 'POST' });
   }
@@ -100,8 +107,11 @@ const timbalaCluster = (name: string, checkout?: string): StoreKind =>
       writeUrls: urls,
       queryUrl: urls[0] ?? '',
       flushUrls: urls.map((url) => `${url}/internal/flush`),
-      // All copies that are due were compared.
-      isSettled: () => cluster.until(0, (statuses) => statuses.every(({ marks }) => marks.dueCount === 0)),
+      // All nodes know each other, and all copies that are due were compared.
+      isSettled: () =>
+        cluster.until(0, (statuses) =>
+          statuses.every(({ marks, recordHash }) => marks.dueCount === 0 && recordHash === statuses[0]?.recordHash),
+        ),
     };
   });
 

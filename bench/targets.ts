@@ -33,7 +33,7 @@ const targets = [
   target('C2', /^C2 .* wide geometric mean$/, ['≤', 0.6, vm]),
   target('C2', /^C2 .* wide\.10 /, ['≤', 2, vm]),
   target('C2', /^C2 .*geometric mean$/, ['≤', 0.5, vm]),
-  target('C3', /^C3 .*(?:write, 64 connections: CPU of main|query, 64 connections)/, ['≤', 0.6, before]),
+  target('C3', /^C3 .*(?:write, 64 connections: CPU of main|query, 64 connections: CPU of all)/, ['≤', 0.6, before]),
   target('L1', /^L1 write latency, p99, beside [\w ]+$/, ['≤', 1, vm], ['≤', 1, prometheus]),
   target('G1', /^G1 /, ['≤', 1.1]),
   target('M1', /^I2 .*at rest before$/, ['≤', 130]),
