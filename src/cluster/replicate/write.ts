@@ -27,16 +27,22 @@ const writeQuestion: Question<{ isHint: boolean }, object> = {
 /** After this many busy fallback replicas the write fails: to ask more would only add to the load. */
 const busyFallbacksMax = 3;
 
+/** Samples on their way to one node. All their groups share it, so that an answer is noted once. */
+interface Delivery {
+  readonly to: NodeName;
+  readonly isHint: boolean;
+  readonly partitions: Set<number>;
+  outcome: 'waiting' | 'stored' | 'busy' | 'failed';
+  /** The store that has synced the samples. */
+  store: StoreId | undefined;
+}
+
 /** Partitions with the same owners. */
 interface Group {
-  readonly number: number;
   readonly owners: readonly NodeName[];
-  readonly partitions: ReadonlySet<number>;
-  readonly acks: Map<NodeName, StoreId>;
-  readonly tried: Set<NodeName>;
-  waitingCount: number;
-  /** Fallback replicas that refused because they were busy. */
-  busyFallbacksCount: number;
+  readonly partitions: number[];
+  /** At most one for each node. */
+  readonly deliveries: Delivery[];
 }
 
 export interface WriteCounters {
@@ -193,45 +199,32 @@ class Attempt {
   }
 
   #sendToOwners(): void {
-    const groupsOf = new Map<NodeName, Group[]>();
+    const deliveries = new Map<NodeName, Delivery>();
     for (const group of this.#groups) {
       for (const owner of group.owners) {
-        const groups = groupsOf.get(owner);
-        if (groups) groups.push(group);
-        else groupsOf.set(owner, [group]);
+        let delivery = deliveries.get(owner);
+        if (!delivery) deliveries.set(owner, (delivery = deliveryTo(owner, false)));
+        carry(delivery, group);
       }
     }
-    // Owners of the same groups share one set, so that a payload that is encoded for one serves the others.
-    const sets = new Map<string, ReadonlySet<number>>();
-    for (const [owner, groups] of groupsOf) {
-      const key = groups.map(({ number }) => number).join();
-      const partitions = sets.get(key) ?? union(groups);
-      sets.set(key, partitions);
-      void this.#send(owner, groups, partitions, false);
-    }
-    if (groupsOf.size === 0) this.#fail('no member owns anything yet');
+    for (const delivery of deliveries.values()) void this.#send(delivery);
+    if (deliveries.size === 0) this.#fail('no member owns anything yet');
   }
 
-  async #send(to: NodeName, groups: readonly Group[], partitions: ReadonlySet<number>, isHint: boolean): Promise<void> {
-    for (const group of groups) {
-      group.tried.add(to);
-      group.waitingCount++;
-    }
+  async #send(delivery: Delivery): Promise<void> {
     this.#openCount++;
     try {
-      const store = await this.#deliver(to, partitions, isHint);
-      for (const group of groups) group.acks.set(to, store);
+      delivery.store = await this.#deliver(delivery);
+      delivery.outcome = 'stored';
     } catch (error) {
       this.#failures.push(errorMessage(error));
-      const isBusy = hasCode(error, 'PEER_BUSY') || hasCode(error, 'STORE_BUSY');
-      if (isHint && isBusy) for (const group of groups) group.busyFallbacksCount++;
+      delivery.outcome = hasCode(error, 'PEER_BUSY') || hasCode(error, 'STORE_BUSY') ? 'busy' : 'failed';
     }
-    for (const group of groups) group.waitingCount--;
     this.#openCount--;
     this.#check();
   }
 
-  async #deliver(to: NodeName, partitions: ReadonlySet<number>, isHint: boolean): Promise<StoreId> {
+  async #deliver({ to, partitions, isHint }: Delivery): Promise<StoreId> {
     if (to === this.#state.name) {
       const span = this.#span?.begin('append');
       await this.#append(this.#takenUnder, () => this.#decoded.append(partitions));
@@ -247,7 +240,10 @@ class Attempt {
 
   #countedAcks(group: Group): number {
     const { decisions, clusterState } = this.#state;
-    return [...group.acks].filter(([name, store]) => decisions.countsAck(clusterState, name, store)).length;
+    let count = 0;
+    for (const { to, store } of group.deliveries)
+      if (store !== undefined && decisions.countsAck(clusterState, to, store)) count++;
+    return count;
   }
 
   #check(): void {
@@ -267,12 +263,20 @@ class Attempt {
     if (!this.#settled) return;
     const quorum = this.#state.decisions.quorum(this.#state.clusterState, this.#state.name);
     for (const group of this.#groups) {
-      const expected = this.#countedAcks(group) + (isLate ? 0 : group.waitingCount);
-      if (group.busyFallbacksCount >= busyFallbacksMax || expected >= quorum) continue;
-      const [partition = 0] = group.partitions;
-      const next = this.#state.topology.order(partition).filter((name) => !group.tried.has(name));
-      for (const name of next.slice(0, quorum - expected)) void this.#send(name, [group], group.partitions, true);
-      if (next.length === 0 && group.waitingCount === 0) this.#fail('all members were tried');
+      const { deliveries, partitions } = group;
+      const waitingCount = deliveries.reduce((count, { outcome }) => count + Number(outcome === 'waiting'), 0);
+      const expected = this.#countedAcks(group) + (isLate ? 0 : waitingCount);
+      if (expected >= quorum) continue;
+      if (deliveries.filter(({ isHint, outcome }) => isHint && outcome === 'busy').length >= busyFallbacksMax) continue;
+      const next = this.#state.topology
+        .order(partitions[0] ?? 0)
+        .filter((name) => !deliveries.some(({ to }) => to === name));
+      for (const name of next.slice(0, quorum - expected)) {
+        const hint = deliveryTo(name, true);
+        carry(hint, group);
+        void this.#send(hint);
+      }
+      if (next.length === 0 && waitingCount === 0) this.#fail('all members were tried');
     }
     if (this.#openCount === 0) this.#fail('the others are busy, too');
   }
@@ -288,28 +292,21 @@ class Attempt {
 }
 
 function groupByOwners(state: NodeState, partitions: Uint32Array): Group[] {
-  const groups = new Map<OwnerSet, Set<number>>();
+  const groups = new Map<OwnerSet, Group>();
   for (const partition of partitions) {
     const { set } = state.topology.ownersOf(partition);
     const group = groups.get(set);
-    if (group) group.add(partition);
-    else groups.set(set, new Set([partition]));
+    if (group) group.partitions.push(partition);
+    else groups.set(set, { owners: set.names, partitions: [partition], deliveries: [] });
   }
-  return [...groups].map(([{ names }, members], number) => ({
-    number,
-    owners: names,
-    partitions: members,
-    acks: new Map(),
-    tried: new Set(),
-    waitingCount: 0,
-    busyFallbacksCount: 0,
-  }));
+  return [...groups.values()];
 }
 
-function union(groups: readonly Group[]): ReadonlySet<number> {
-  const [first, second] = groups;
-  if (first && !second) return first.partitions;
-  const all = new Set<number>();
-  for (const { partitions } of groups) for (const partition of partitions) all.add(partition);
-  return all;
+function deliveryTo(to: NodeName, isHint: boolean): Delivery {
+  return { to, isHint, partitions: new Set(), outcome: 'waiting', store: undefined };
+}
+
+function carry(delivery: Delivery, group: Group): void {
+  group.deliveries.push(delivery);
+  for (const partition of group.partitions) delivery.partitions.add(partition);
 }

@@ -3,7 +3,8 @@ import type { Extent, SamplesPayload } from '../../model/index.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
-import { hasCode, TimbalaError } from '../../base/index.ts';
+import { hasCode, secondMs, TimbalaError } from '../../base/index.ts';
+import type { DecodedRequest } from '../../storage/index.ts';
 import type { ReplicaPieceFiles } from './replica-pieces.ts';
 import { type ReplicaCompactor, type ReplicaIngester, type ReplicaReader, ReplicaStore } from './replica-store.ts';
 
@@ -117,4 +118,20 @@ test('the position never decreases, whatever the order of the answers to appends
   waiting[0]?.(7);
   await first;
   assert.equal(store.position, 8);
+});
+
+test('the release of a write reaches the ingester just before the next write, or by itself a little later', async () => {
+  const calls: string[] = [];
+  const ingester: Partial<ReplicaIngester> = {
+    decode: ([writeId = 0]) => {
+      calls.push(`decode ${writeId}`);
+      return { writeId, groups: new Uint16Array(), rejections: [] } as Partial<DecodedRequest> as DecodedRequest;
+    },
+    release: (writeId) => void calls.push(`release ${writeId}`),
+  };
+  const { clock, store } = storeOf({ ingester });
+  for (const writeId of [1, 2]) (await store.decode(Uint8Array.of(writeId))).release();
+  assert.deepEqual(calls, ['decode 1', 'release 1', 'decode 2']);
+  await clock.advance(secondMs);
+  assert.deepEqual(calls.slice(3), ['release 2']);
 });

@@ -15,7 +15,7 @@ import type {
 } from '../../model/index.ts';
 import { hasCode, TimbalaError } from '../../base/index.ts';
 import type { DeleteRequest, LocalStore, PieceStore, ReadSelection } from '../../cluster/index.ts';
-import type { Clock } from '../../ports/index.ts';
+import type { Clock, Timer } from '../../ports/index.ts';
 import type {
   AppendedCells,
   AppliedDeletes,
@@ -84,6 +84,8 @@ export interface ReplicaStoreOptions {
 
 /** Each drop flushes the head, so drops within this time are combined. */
 const dropLingerMs = 1000;
+/** A release waits this long for the next write. A message of its own would wake the ingester once more for each write. */
+const releaseLingerMs = 100;
 
 export class ReplicaStore implements LocalStore {
   readonly id: string;
@@ -102,6 +104,7 @@ export class ReplicaStore implements LocalStore {
   };
   #applied: AppliedDeletes = { throughSeq: 0, unsettled: [] };
   #dropping: { readonly partitions: Set<number>; readonly done: Promise<void> } | undefined;
+  #releasing: { readonly writeIds: number[]; readonly timer: Timer } | undefined;
   #onLogCut: (() => Uint8Array) | undefined;
   #logCutSet: () => void = () => undefined;
   readonly #hasLogCut = new Promise<void>((resolve) => (this.#logCutSet = resolve));
@@ -173,8 +176,28 @@ export class ReplicaStore implements LocalStore {
 
   async decode(body: Uint8Array, taken: WriteTerms = {}): Promise<ReplicaWrite> {
     const { ingester } = this.#options;
+    this.#sendReleases();
     const decoded = await refusing(() => ingester.decode(body, taken));
-    return new ReplicaWrite(ingester, decoded, (append) => this.#appended(append));
+    return new ReplicaWrite(
+      ingester,
+      decoded,
+      (append) => this.#appended(append),
+      () => this.#releaseSoon(decoded.writeId),
+    );
+  }
+
+  #releaseSoon(writeId: number): void {
+    this.#releasing ??= {
+      writeIds: [],
+      timer: this.#options.clock.setTimer(releaseLingerMs, () => this.#sendReleases()),
+    };
+    this.#releasing.writeIds.push(writeId);
+  }
+
+  #sendReleases(): void {
+    this.#releasing?.timer.cancel();
+    for (const writeId of this.#releasing?.writeIds ?? []) this.#options.ingester.release(writeId);
+    this.#releasing = undefined;
   }
 
   append(samples: ReceivedSamples, origin: SampleOrigin): Promise<Float64Array> {
@@ -307,6 +330,7 @@ export class ReplicaWrite {
   readonly rejection: string | undefined;
   readonly written: WrittenCounts;
   readonly hasCompanions: boolean;
+  readonly release: () => void;
   readonly #ingester: ReplicaIngester;
   readonly #writeId: number;
   readonly #payloads: readonly GroupPayload[];
@@ -316,7 +340,9 @@ export class ReplicaWrite {
     ingester: ReplicaIngester,
     { writeId, samplesCount, groups, rejections, written, hasCompanions, payloads }: DecodedRequest,
     appended: (append: () => Promise<AppendedCells>) => Promise<Float64Array>,
+    release: () => void,
   ) {
+    this.release = release;
     this.#ingester = ingester;
     this.#appended = appended;
     this.#writeId = writeId;
@@ -341,10 +367,6 @@ export class ReplicaWrite {
 
   append(partitions: ReadonlySet<number>): Promise<Float64Array> {
     return this.#appended(() => this.#ingester.appendKept(this.#writeId, Uint16Array.from(partitions)));
-  }
-
-  release(): void {
-    this.#ingester.release(this.#writeId);
   }
 }
 
