@@ -38,6 +38,7 @@ test('a hundred clusters keep every promise under faults', async (t) => {
     'leave taken back',
     'retention changed during growth',
     'older member',
+    'readsEarly',
     'piecesStored',
     'piecesFailed',
     'delete during a fill',

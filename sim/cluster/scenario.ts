@@ -23,6 +23,8 @@ export interface Outcome {
   readonly readsChecked: number;
   readonly readsWarned: number;
   readonly readsAloneChecked: number;
+  /** Plans that rested on recalled marks. */
+  readonly readsEarly: number;
   readonly correctionsChecked: number;
   readonly writesCount: number;
   readonly writesFailed: number;
@@ -376,6 +378,7 @@ export async function runScenario(seed: number, options: ScenarioOptions = {}): 
     readsChecked: checker.readsChecked,
     readsWarned: checker.readsWarned,
     readsAloneChecked: checker.readsAloneChecked,
+    readsEarly: cluster.processes.reduce((sum, { node }) => sum + (node?.counters().read.early ?? 0), 0),
     correctionsChecked: checker.correctionsChecked,
     writesCount: cluster.writesCount,
     writesFailed: cluster.writesFailed,
