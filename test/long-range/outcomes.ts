@@ -10,15 +10,19 @@ import {
   type QueryResult,
   type RangeQuery,
 } from '../../src/promql/index.ts';
+import { HistogramsKernel } from '../../src/wasm/index.ts';
+import { loadTestModule } from '../../src/wasm/test-modules.ts';
 
-/** Selects once, and reads every sample. */
+const growthKernel = new HistogramsKernel(loadTestModule('histograms'));
+
+/** Selects once, reads every sample, and uses no kernel. */
 export const reference: EngineOptions = { stretchMs: Infinity, usesRollups: false };
 
 export type WithView = (ask: (view: Queryable) => Promise<QueryResult>) => Promise<QueryResult>;
 
 /** The result without its statistics, or that the query is wrong. Of several errors, stretches may find another one first. */
 export async function outcome(viewed: WithView, options: EngineOptions, query: InstantQuery | RangeQuery) {
-  const engine = new PromqlEngine(options);
+  const engine = new PromqlEngine(options === reference ? options : { growthKernel, ...options });
   const control = new LimitedQueryControl();
   try {
     const { value, warnings, infos } = await viewed((view) =>
