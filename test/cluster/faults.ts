@@ -73,6 +73,12 @@ function exchanged(index: number, name: string, programOf: () => string): Fault 
     afterMs: 0,
     async happen({ fleet }) {
       const node = fleet.node(index);
+      // The way back that the changelog gives for a node with lanes.
+      if (node.lanes && node.program === repositoryRoot) {
+        await node.stop();
+        node.lanes = '1';
+        await node.start();
+      }
       await node.flush();
       await node.stop();
       node.program = programOf();

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { ClusterStatus } from '../../src/cluster/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
+import { nextLanesOption } from '../support/lanes.ts';
 import { type LaunchOptions, ServerProcess } from '../support/processes.ts';
 import { repositoryRoot } from '../support/servers.ts';
 import type { Journal } from './journal.ts';
@@ -44,6 +45,8 @@ export class FleetNode {
   #process: ServerProcess | undefined;
   /** The checkout that it is started from next. */
   program = repositoryRoot;
+  /** Its option `--lanes`, if it runs this version. */
+  lanes = nextLanesOption().lanes;
   readonly #peers: readonly string[];
 
   constructor(index: number, machine: Machine, peers: readonly string[]) {
@@ -86,6 +89,7 @@ export class FleetNode {
       `--gossip-bind-addr=${address}:${gossipPort}`,
       `--peers=${this.#peers.join(',')}`,
       '--retention=100y',
+      ...(this.lanes && this.program === repositoryRoot ? [`--lanes=${this.lanes}`] : []),
     ];
     const [command = '', ...commandArguments] = [...prefix, ...node];
     // The log must not go to a disk that is full.

@@ -10,6 +10,7 @@ import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { SimRandom } from '../../sim/random.ts';
 import { body, modules, type Sample, startMs, type World } from '../crash/world.ts';
+import { nextLaneLimits } from '../support/lanes.ts';
 
 export const quiet: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {}, child: () => quiet };
 
@@ -39,7 +40,7 @@ export class Member implements World {
   static async start(disk = new SimDisk(), memory: Partial<CompactorMemory> = {}): Promise<Member> {
     const clock = new SimClock(startMs);
     const wire = { bodyBytesMax: 256 * kib, decompressedBytesMax: 256 * kib, cacheBytesMax: 64 * kib };
-    const limits = { headBytesMax: 16 * mib, wire };
+    const limits = { headBytesMax: 16 * mib, wire, ...nextLaneLimits() };
     const ports = { disk, clock, log: quiet, modules, random: new SimRandom(1) };
     const opened = await clock.runUntil(
       openReplicaStorage({ ...ports, retention: { timeMs: 999 * dayMs }, limits, memory }),

@@ -27,6 +27,7 @@ import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { SimRandom } from '../../sim/random.ts';
 import { body, modules, type Sample, startMs } from '../crash/world.ts';
+import { nextLaneLimits } from '../support/lanes.ts';
 
 const everyPartition = new Uint8Array(8192).fill(0xff);
 const sample = (series: number, timestampMs: number, bits = 1): Sample => ({ series, timestampMs, bits: BigInt(bits) });
@@ -56,7 +57,7 @@ function optionsOf(disk: SimDisk, clock: SimClock, seed: number, fatal: unknown[
     log: quietLog,
     modules,
     retention: { timeMs: 365 * 24 * hourMs },
-    limits: { headBytesMax: 16 * mib, wire },
+    limits: { headBytesMax: 16 * mib, wire, ...nextLaneLimits() },
     onFatal: (error: unknown) => fatal.push(error),
   };
 }
