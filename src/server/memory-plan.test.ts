@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gib, mib } from '../base/index.ts';
+import { WireKernel } from '../wasm/index.ts';
+import { loadTestModule } from '../wasm/test-modules.ts';
 import { memoryBytesMin, planMemory } from './memory-plan.ts';
 
 /** Sum of all parts of a plan, without the memory of an idle node. */
@@ -63,4 +65,16 @@ test('writers get a third of the processors, as far as there is memory for them'
   const counts = [1, 2, 3, 8, 32].map((processorsCount) => planMemory(64 * gib, processorsCount).writersCount);
   assert.deepEqual(counts, [0, 0, 1, 2, 10]);
   assert.deepEqual([planMemory(gib, 32).writersCount, planMemory(4 * gib, 32).writersCount], [0, 4]);
+});
+
+test('a decoder with a full cache stays well below the size at which V8 collects garbage without a pause', () => {
+  for (const memoryBytes of [memoryBytesMin, 512 * mib, 800 * mib, gib, 24 * gib, 64 * gib, 512 * gib]) {
+    const plan = planMemory(memoryBytes, 32);
+    const limits = { decompressedBytesMax: plan.requestBytesMax };
+    const reserved = new WireKernel(loadTestModule('wire'), { fill: () => undefined }, limits).bodyBuffer(0).buffer;
+    for (const { maxOldGenerationSizeMb } of [plan.heaps.ingester, plan.heaps.front]) {
+      const leftMib = 2 * maxOldGenerationSizeMb - (reserved.byteLength + plan.seriesCacheBytesMax) / mib;
+      assert.ok(leftMib >= 200, `${leftMib} MiB are left with ${memoryBytes / mib} MiB`);
+    }
+  }
 });

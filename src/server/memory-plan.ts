@@ -118,6 +118,9 @@ function planLanes(
   };
 }
 
+/** Addresses that the wire kernel reserves for the worst request. Few of them are ever touched. */
+const decoderBytesPerRequestByte = 14;
+
 /** Approximate memory of a query over ten thousand series. */
 const usualQueryBytes = 48 * mib;
 const queryWorkersMax = 16;
@@ -190,18 +193,24 @@ export function planMemory(
   // The data about series take about half as much again as the blocks of parts.
   const queryCacheBytesMax = Math.floor(Math.min(256 * mib, workerBytes / 5));
   const queryMemoryBytesMax = Math.floor(Math.min(2 * gib, workerBytes - 1.5 * queryCacheBytesMax));
-  const heap = (old: number, young: number): HeapLimits => ({
-    maxOldGenerationSizeMb: Math.max(128, Math.floor(Math.min(old, memoryBytes / mib / 4))),
+  // V8 counts a thread's buffers and unshared kernels too, touched or not. Above twice the limit, it collects garbage without a pause.
+  const heap = (old: number, young: number, outsideBytes = 0): HeapLimits => ({
+    maxOldGenerationSizeMb: Math.floor(Math.max(128, Math.min(old, memoryBytes / mib / 4)) + outsideBytes / 2 / mib),
     maxYoungGenerationSizeMb: young,
   });
+  const fronts = planFronts(spareBytes, processorsCount);
+  const writers = planWriters(spareBytes, processorsCount, lanes.lanesCount);
+  const requestBytesMax = part(shares.request, 32 * mib);
+  const decoderBytes = decoderBytesPerRequestByte * requestBytesMax + fronts.seriesCacheBytesMax;
+  const pieceIndexBytesMax = part(shares.pieceIndex, 2 * gib);
   return {
     memoryBytes,
     ...lanes,
-    ...planFronts(spareBytes, processorsCount),
-    requestBytesMax: part(shares.request, 32 * mib),
+    ...fronts,
+    requestBytesMax,
     pendingBytesMax: part(shares.pending, 64 * mib),
-    ...planWriters(spareBytes, processorsCount, lanes.lanesCount),
-    pieceIndexBytesMax: part(shares.pieceIndex, 2 * gib),
+    ...writers,
+    pieceIndexBytesMax,
     pieceCacheBytesMax: part(shares.pieceCache, 32 * mib),
     queryWorkersMax: workersMax,
     queriesActiveMax: Math.max(
@@ -211,14 +220,14 @@ export function planMemory(
     queryCacheBytesMax,
     queryMemoryBytesMax,
     heaps: {
-      ingester: heap(512, 6),
-      front: heap(128, 6),
-      compactor: heap(1024, 6),
+      ingester: heap(512, 6, decoderBytes),
+      front: heap(128, 6, decoderBytes),
+      compactor: heap(1024, 6, writers.partIndexBytesMax),
       lane: heap(64, 1),
-      writer: heap(1024, 6),
+      writer: heap(1024, 6, writers.partIndexBytesMax),
       replica: heap(1024, 16),
-      pieces: heap(1024, 6),
-      shares: heap(1024, 6),
+      pieces: heap(1024, 6, pieceIndexBytesMax),
+      shares: heap(1024, 6, pieceIndexBytesMax),
       gossip: heap(256, 4),
       query: heap(2048, 24),
       otlp: heap(512, 16),
