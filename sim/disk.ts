@@ -362,7 +362,11 @@ function surviveDirectory(
 ): DirectoryNode {
   const names = new Map(directory.durable);
   for (const change of directory.pending) {
-    if (random === undefined || random.float() < 0.5) applyNames(names, change);
+    if (random !== undefined && random.float() >= 0.5) continue;
+    // Unlike a file, a directory can't have two names. So its second rename does not survive without the first.
+    const isOrphan =
+      change.add?.[1] instanceof DirectoryNode && change.remove !== undefined && !names.has(change.remove);
+    if (!isOrphan) applyNames(names, change);
   }
   const next = new DirectoryNode();
   for (const [name, node] of names) {

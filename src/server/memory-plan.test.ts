@@ -43,7 +43,7 @@ test('the head grows with the memory, in lanes of at most 2 GiB, and gets thread
 test('a number of lanes that the operator sets holds, if there is memory for it', () => {
   const { headBytesMax, lanesCount, areLanesFixed } = planMemory(64 * gib, 32, false, 1);
   assert.deepEqual([headBytesMax, lanesCount, areLanesFixed], [2 * gib, 1, true]);
-  assert.throws(() => planMemory(memoryBytesMin, 2, false, 32), { code: 'OPTION_INVALID', message: /memory for 4/ });
+  assert.throws(() => planMemory(gib, 2, false, 8), { code: 'OPTION_INVALID', message: /memory for 4/ });
 });
 
 test('queries of a large machine get fixed sizes, and not more', () => {

@@ -1,7 +1,7 @@
 // Divides the memory limit of a node among its parts. Together they stay below the limit, so that neither the container
 // nor the system kills the process. With plenty of memory, each part gets a size that suits everyone.
 import { gib, mib, TimbalaError } from '../base/index.ts';
-import { headBytesMin, laneBytesMax, lanesMax } from '../storage/index.ts';
+import { laneBytesMax, laneBytesMin, lanesMax } from '../storage/index.ts';
 import { queriesActiveMax } from './limits.ts';
 
 /** Limits of a thread's JavaScript heap, in the form that worker threads take. */
@@ -101,8 +101,8 @@ function planLanes(
   // Each lane has tables of its own, so a small head has few.
   const wanted = Math.max(headBytes / laneBytesMax, Math.min(threadsCount, headBytes / (256 * mib)), 1);
   const lanesCount = given ?? Math.min(lanesMax, 2 ** Math.ceil(Math.log2(wanted)));
-  if (headBytes < lanesCount * headBytesMin) {
-    const fitting = 2 ** Math.floor(Math.log2(headBytes / headBytesMin));
+  if (lanesCount > 1 && headBytes < lanesCount * laneBytesMin) {
+    const fitting = 2 ** Math.max(0, Math.floor(Math.log2(headBytes / laneBytesMin)));
     throw new TimbalaError(
       'OPTION_INVALID',
       `--lanes=${lanesCount}: this node has memory for ${fitting}; set fewer, or more --memory`,

@@ -58,5 +58,5 @@ export type { PieceTotals } from './pieces/piece-totals.ts';
 export { type StoreSurvey, surveyStore, totalOfExtent } from './pieces/store-survey.ts';
 export { levelOfWindow } from './windows.ts';
 export { laneBytesMax } from './head/head-shape.ts';
-export { headBytesMin, lanesMax } from '../wasm/index.ts';
+export { laneBytesMin, lanesMax } from '../wasm/index.ts';
 export { serveLanes } from './head/lane-threads.ts';

@@ -91,7 +91,7 @@ test('more series than a queue holds are registered in their order, and bad ones
 });
 
 test('if one lane has no memory, no lane takes its samples', () => {
-  const head = new Lanes(module, { bytesMax: 8 * mib, lanesCount: 2 });
+  const head = new Lanes(module, { bytesMax: 4 * mib, lanesCount: 2 });
   const slot = head.openGeneration();
   const refs = registerAll(
     head,

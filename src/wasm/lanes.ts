@@ -8,7 +8,7 @@
 // - Every method is synchronous. Threads may do the work of the lanes (`LaneRunner`), but only while the writer waits for them.
 //
 // A batch is staged in a head without series, the desk, and divided from there. A single lane is its own desk, and nothing is copied.
-import { assert, present } from '../base/index.ts';
+import { assert, mib, present } from '../base/index.ts';
 import {
   type AppendOutcome,
   type GenerationStats,
@@ -22,6 +22,8 @@ import { Head, type HeadOptions } from './head.ts';
 import type { SampleBatch } from './sample-batch.ts';
 
 export const lanesMax = 32;
+/** With less, what a kernel reserves for the worst case leaves little room for samples. */
+export const laneBytesMin = 16 * mib;
 
 export interface LaneWork {
   /** `calls[i]` is to be made in `memories[i]`. */
@@ -40,7 +42,7 @@ export interface LaneRunner {
 }
 
 export interface LanesOptions extends HeadOptions {
-  /** A power of two, at most `lanesMax`. The lanes share `bytesMax` equally, but each gets the least that a head needs. */
+  /** A power of two, at most `lanesMax`. The lanes share `bytesMax` equally, unless that leaves each less than `laneBytesMin`. */
   readonly lanesCount: number;
   readonly runner?: LaneRunner | undefined;
 }
@@ -71,7 +73,7 @@ export class Lanes {
   constructor(module: WebAssembly.Module, { lanesCount, runner, ...options }: LanesOptions) {
     this.#bits = Math.log2(lanesCount);
     assert(Number.isInteger(this.#bits) && lanesCount <= lanesMax, `${lanesCount} lanes are possible`);
-    const bytesMax = Math.max(headBytesMin, options.bytesMax / lanesCount);
+    const bytesMax = Math.max(Math.min(options.bytesMax, laneBytesMin), options.bytesMax / lanesCount);
     this.#heads = Array.from({ length: lanesCount }, () => Head.create(module, { ...options, bytesMax }));
     this.#desk = lanesCount === 1 ? this.#head(0) : Head.create(module, { bytesMax: headBytesMin });
     this.memories = this.#heads.map(({ memory }) => memory);

@@ -8,6 +8,7 @@ import { identifyStore, CellReader } from '../../src/storage/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { SimRandom } from '../../sim/random.ts';
 import { body, control, openWorld, type Sample, startMs, type World } from '../crash/world.ts';
+import { oneLane } from '../support/lanes.ts';
 
 const sample = (series: number, timestampMs: number): Sample => ({ series, timestampMs, bits: BigInt(timestampMs) });
 
@@ -118,7 +119,7 @@ const replication = { onLogCut: async (): Promise<Uint8Array> => new Uint8Array(
 
 /** A directory with parts in two windows. */
 async function withParts(clock: SimClock): Promise<SimDisk> {
-  const world = await openWorld(new SimDisk(), { clock, replication });
+  const world = await openWorld(new SimDisk(), { clock, replication, limits: oneLane });
   for (const timeMs of [startMs - 90 * dayMs, startMs - 3 * dayMs]) {
     await clock.runUntil(world.storage.ingester.write(body([0, 1, 2].map((series) => sample(series, timeMs)))));
     await clock.runUntil(world.storage.ingester.flushNow());

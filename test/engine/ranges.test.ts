@@ -120,7 +120,11 @@ test('a delete rewrites only the range that it concerns, and the bounds stay', a
 
 /** Two generations of an ended window. */
 async function beforeMerge(): Promise<RangedStore> {
-  const ranged = await RangedStore.open({ memory: { rangeSeriesMax: 5 }, writersCount: 3 });
+  const ranged = await RangedStore.open({
+    memory: { rangeSeriesMax: 5 },
+    writersCount: 3,
+    limits: { lanesCount: 2, seriesForLanes: 0 },
+  });
   for (const timestampMs of [startMs - 2, startMs - 1])
     await ranged.write(Array.from({ length: 12 }, (_, series) => ({ series, timestampMs, bits: 1n })));
   return ranged;
@@ -135,11 +139,12 @@ for (const kind of ['crash', 'full'] as const) {
     for (let atOperation = first; atOperation <= faultless.world.disk.operationsCount; atOperation++) {
       const { store, written } = await beforeMerge();
       const { disk, storage, fatal } = store.world;
+      const inputsCount = disk.list('parts').length;
       disk.fault = { atOperation, kind };
       await store.run(storage.compactor.compactNow()).catch((error: unknown) => {
         if (kind === 'crash' || fatal.length > 0) return;
         assert.match(String(error), /DISK_FULL/);
-        assert.equal(disk.list('parts').length, 2, `operation ${atOperation}: the space is free again`);
+        assert.equal(disk.list('parts').length, inputsCount, `operation ${atOperation}: the space is free again`);
       });
       disk.crash();
       const world = await openWorld(disk.afterCrash(new SeededRandom(atOperation)));

@@ -50,6 +50,7 @@ async function open(dataDirectory: string): Promise<Node> {
   const ingesterWorker = workers.spawn('ingester', start, {
     compactor: ingesterToCompactor,
     replica: ingesterToReplica,
+    threads: workers.createChannel()[0],
   });
   const ingester = new RpcPeer<IngesterHandlers>(ingesterWorker.channel);
   const listener: CompactorEvents = { working: () => undefined };

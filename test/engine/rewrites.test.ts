@@ -6,6 +6,7 @@ import { pendingDeletesMax } from '../../src/storage/compactor/delete-work.ts';
 import { HeadReader } from '../../src/wasm/index.ts';
 import { control, readAll, startMs } from '../crash/world.ts';
 import { AgedStore, oldWindowsMs, seriesCount } from './aged-store.ts';
+import { oneLane } from '../support/lanes.ts';
 
 const [firstMs = 0, , thirdMs = 0] = oldWindowsMs;
 const at = (timeMs: number): { fromMs: number; toMs: number } => ({ fromMs: timeMs, toMs: timeMs });
@@ -13,7 +14,7 @@ const statusOf = (store: AgedStore) => store.world.storage.compactor.status();
 
 test('deleting one sample rewrites no part, and only its part is rewritten on request', async () => {
   for (const request of ['cleanDeleted', 'compactNow'] as const) {
-    const store = await AgedStore.filled();
+    const store = await AgedStore.filled({ limits: oneLane });
     await store.write([{ series: 77, timestampMs: thirdMs - dayMs, bits: 1n }]);
     for (let series = 0; series < seriesCount; series++) {
       await store.write([{ series, timestampMs: thirdMs - dayMs, bits: 1n }]);
@@ -40,7 +41,7 @@ test('deleting one sample rewrites no part, and only its part is rewritten on re
 });
 
 test('a part is rewritten when deletes and drops together hide a tenth of it', async () => {
-  const store = await AgedStore.filled();
+  const store = await AgedStore.filled({ limits: oneLane });
   const ids = await store.partIds();
   await store.drop([0, 1]);
   await store.delete('2', { fromMs: firstMs, toMs: firstMs + 10 * dayMs });
@@ -104,7 +105,7 @@ test('a merge keeps samples that came after a drop, although deletes were noted 
 });
 
 test('deletes that hide nothing are forgotten, and those that hide little do not pile up', async () => {
-  const store = await AgedStore.filled();
+  const store = await AgedStore.filled({ limits: oneLane });
   const ids = await store.partIds();
   await store.delete('nothing');
   await store.rest();
@@ -119,7 +120,7 @@ test('deletes that hide nothing are forgotten, and those that hide little do not
 });
 
 test('names and values of labels leave out deleted series that are still on disk', async () => {
-  const store = await AgedStore.filled();
+  const store = await AgedStore.filled({ limits: oneLane });
   const valuesOf = async (name: string, fromMs: number, toMs: number, limit?: number): Promise<string[]> => {
     const session = store.world.storage.reader.openSession();
     const request = { selectors: [], startMs: fromMs, endMs: toMs, limit };
@@ -140,7 +141,7 @@ test('names and values of labels leave out deleted series that are still on disk
 });
 
 test('a flush of samples that lie years apart visits only the windows and series that have some', async (context) => {
-  const store = await AgedStore.empty({ retentionMs: 4000 * dayMs });
+  const store = await AgedStore.empty({ retentionMs: 4000 * dayMs, limits: oneLane });
   const recent = Array.from({ length: seriesCount }, (_, series) => ({ series, timestampMs: startMs, bits: 1n }));
   await store.write([{ series: 0, timestampMs: startMs - 3650 * dayMs, bits: 1n }, ...recent]);
   const reads = context.mock.method(HeadReader.prototype, 'readSeries');

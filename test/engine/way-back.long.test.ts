@@ -8,12 +8,13 @@ import { SimClock } from '../../sim/clock.ts';
 import * as worlds from '../crash/world.ts';
 import { lastRelease } from '../support/last-release.ts';
 import { AgedStore, asMember, oldWindowsMs } from './aged-store.ts';
+import { oneLane } from '../support/lanes.ts';
 
 test('the last release ignores corrections, and those that it has outdated are not used again', async () => {
   const old = (await import(join(lastRelease(), 'test/crash/world.ts'))) as typeof worlds;
   const [firstMs = 0, secondMs = 0] = oldWindowsMs;
   const late = (series: number, timestampMs: number) => ({ series, timestampMs, bits: 1n << 62n });
-  const store = await AgedStore.filled(asMember);
+  const store = await AgedStore.filled({ ...asMember, limits: oneLane });
   await store.write([late(1, firstMs), late(77, firstMs), late(2, secondMs)]);
   await store.flush();
   await store.delete(77);
@@ -45,7 +46,7 @@ test('the last release ignores corrections, and those that it has outdated are n
 test('the last release reads and merges parts with ranges of labels, and this version cuts them again', async () => {
   const old = (await import(join(lastRelease(), 'test/crash/world.ts'))) as typeof worlds;
   const [firstMs = 0] = oldWindowsMs;
-  const store = await AgedStore.empty({ memory: { rangeSeriesMax: 12 } });
+  const store = await AgedStore.empty({ memory: { rangeSeriesMax: 12 }, limits: oneLane });
   const addScrape = async (timestampMs: number): Promise<void> => {
     await store.write(Array.from({ length: 40 }, (_, series) => ({ series, timestampMs, bits: 1n })));
     await store.flush();

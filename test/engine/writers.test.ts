@@ -13,6 +13,7 @@ import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { body, modules, openWorld, quietLog, readAll, type Sample, startMs, type World } from '../crash/world.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
+import { oneLane } from '../support/lanes.ts';
 
 const seriesCount = 40;
 const memory = { rangeSeriesMax: 12 };
@@ -109,7 +110,7 @@ async function store({ clock, storage }: World, timestampMs: number): Promise<vo
 }
 
 test('writers start on demand, are used again, and end when they are idle', async () => {
-  const world = await openWorld(new SimDisk(), { memory, writersCount: 3 });
+  const world = await openWorld(new SimDisk(), { memory, writersCount: 3, limits: oneLane });
   const { clock, storage, writers } = world;
   await clock.advance(minuteMs);
   assert.deepEqual([...writers.values()], []);
