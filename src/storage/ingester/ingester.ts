@@ -120,7 +120,10 @@ export class Ingester {
     this.#decoder = new Decoder(options, this.#load, (entries) => this.metadata.add(entries, options.clock.nowMs()));
     this.metadata = new MetadataStore(this.#limits);
     const { disk, clock, random } = options;
-    const hadLanes = listSegments(disk, ingester).some(({ path }) => readSegmentHeader(disk, path)?.version === 2);
+    // A crash may have left the newest segment without its header.
+    const hadLanes = listSegments(disk, ingester)
+      .slice(-2)
+      .some(({ path }) => readSegmentHeader(disk, path)?.version === 2);
     const runner = (this.#laneThreads = laneThreadsOf(options, this.#limits));
     this.#generations = new Generations({
       module: options.modules.head,
