@@ -176,15 +176,22 @@ export async function requestFolders(gossipPorts: readonly number[]): Promise<st
     await cluster.ready();
     await tracer.start();
     const { url } = cluster.at(0);
-    const nowMs = Date.now();
-    const body = writeBody(
-      Array.from({ length: 20 }, (_, i) => oneSample({ __name__: 'followed', i: `${i}` }, nowMs, i)),
-    );
-    const write = await tracer.follow(writeParts, () => postWrite(url, body));
-    const query = await tracer.follow(queryParts, () =>
-      fetch(`${url}/api/v1/query?query=followed&time=${nowMs / 1000}`),
-    );
-    return [...write, ...query].join('\n');
+    for (let triesLeft = triesMax; ; triesLeft--) {
+      const nowMs = Date.now();
+      const body = writeBody(
+        Array.from({ length: 20 }, (_, i) => oneSample({ __name__: 'followed', i: `${i}` }, nowMs, i)),
+      );
+      const write = await tracer.follow(writeParts, () => postWrite(url, body));
+      try {
+        const query = await tracer.follow(queryParts, () =>
+          fetch(`${url}/api/v1/query?query=followed&time=${nowMs / 1000}`),
+        );
+        return [...write, ...query].join('\n');
+      } catch (error) {
+        // Which owners a query reads depends on timing: one may not have the samples yet, or repair may have compared them already.
+        if (triesLeft === 0 || !String(error).includes('did not reach')) throw error;
+      }
+    }
   } finally {
     tracer.stop();
     await cluster.close();
