@@ -73,6 +73,15 @@ function readCommand(): { command: Command; config: NodeConfig | undefined } {
 const memoryOf = (config: NodeConfig): number => config.memoryBytes ?? memoryBytes();
 const processorsOf = (config: NodeConfig): number => config.processorsCount ?? processorsCount();
 
+/** Ends the process if the options do not fit into the memory. */
+function heapsOf(config: NodeConfig): ReturnType<typeof planMemory>['heaps'] {
+  try {
+    return planMemory(memoryOf(config), processorsOf(config), config.cluster !== undefined, config.lanesCount).heaps;
+  } catch (error) {
+    fail(error, 2);
+  }
+}
+
 async function start(config: NodeConfig, log: PinoLog, workers: ThreadWorkers): Promise<StartedNode> {
   const { gossipKeyFile, peerTls } = config.cluster ?? {};
   const clock = new SystemClock();
@@ -118,10 +127,7 @@ async function serve(config: NodeConfig, doubtfulVariables: readonly string[]): 
   if (memoryOf(config) >= ampleMemoryBytes) collectBuffersWithHeap();
   const log = PinoLog.open(config.logLevel);
   for (const variable of doubtfulVariables) log.warn('variable-unknown', { variable });
-  const workers = new ThreadWorkers(
-    workerEntry,
-    planMemory(memoryOf(config), processorsOf(config), config.cluster !== undefined, config.lanesCount).heaps,
-  );
+  const workers = new ThreadWorkers(workerEntry, heapsOf(config));
   // Node would stop threads in the middle of their work, which can abort the process (node/workers.ts).
   const exit = async (status: number): Promise<void> => {
     const patience = new Promise<void>((resolve) => new SystemClock().setTimer(exitPatienceMs, resolve));

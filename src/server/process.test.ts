@@ -289,6 +289,9 @@ test('if a node can’t start, it says why and has the right exit status', { tim
   const invalid = run('--retention=soon');
   assert.equal(invalid.status, 2);
   assert.match(invalid.stderr, /^OPTION_INVALID: --retention "soon": expected a time/);
+  const crowded = run('--lanes=32', '--memory=1GiB');
+  assert.equal(crowded.status, 2);
+  assert.match(crowded.stderr, /^OPTION_INVALID: --lanes=32: this node has memory for 4/);
   const locked = run('--data-directory', join(running.directory, 'data'), '--http-bind-addr=127.0.0.1:0');
   assert.equal(locked.status, 1);
   assert.match(locked.stderr, /^DIRECTORY_LOCKED: /);
