@@ -16,8 +16,7 @@ process.on('exit', () => {
   for (const child of running) child.kill('SIGKILL');
 });
 
-/** A TCP port that was free a moment ago. */
-export function freePort(): Promise<number> {
+function portOfTheSystem(): Promise<number> {
   return new Promise((resolve, reject) => {
     const server = createServer();
     server.on('error', reject);
@@ -27,6 +26,16 @@ export function freePort(): Promise<number> {
       server.close(() => resolve(port));
     });
   });
+}
+
+const givenPorts = new Set<number>();
+
+/** A TCP port that was free a moment ago. None is given twice: the system may offer one again before its server has taken it. */
+export async function freePort(): Promise<number> {
+  const port = await portOfTheSystem();
+  if (givenPorts.has(port)) return freePort();
+  givenPorts.add(port);
+  return port;
 }
 
 export function temporaryDirectory(prefix: string): string {
