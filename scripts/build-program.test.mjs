@@ -22,13 +22,13 @@ const sources = {
   'cli/main.ts': `import { Worker } from 'node:worker_threads';
     new Worker(new URL('worker' + import.meta.url.slice(-3), import.meta.url), { workerData: { role: 'first' } });`,
   'cli/worker.ts': `import { workerData } from 'node:worker_threads';
-    import { startRole } from '../server/roles/index.ts';
+    import { startRole } from '../server/roles.ts';
     await startRole(workerData.role);`,
-  'server/roles/index.ts': `export const startRole = async (name: string) =>
-    (await (name === 'first' ? import('./first.ts') : import('./second.ts'))).start();`,
-  'server/roles/first.ts': `export function start() { inner(); }
+  'server/roles.ts': `export const startRole = async (name: string) =>
+    (await (name === 'first' ? import('./some/first-role.ts') : import('./some/second-role.ts'))).start();`,
+  'server/some/first-role.ts': `export function start() { inner(); }
     function inner() { console.log(new Error().stack?.split('\\n')[1]); }`,
-  'server/roles/second.ts': `export const start = () => console.log('the second role');`,
+  'server/some/second-role.ts': `export const start = () => console.log('the second role');`,
 };
 
 function checkout(context) {
@@ -62,7 +62,7 @@ test('programs that start at once share one bundle, which stays when the sources
   for (const file of readdirSync(role)) assert.doesNotMatch(readFileSync(join(role, file), 'utf8'), /the second role/);
   assert.equal((await run()).stderr, '');
 
-  write('src/server/roles/first.ts', `export const start = () => console.log('changed');`);
+  write('src/server/some/first-role.ts', `export const start = () => console.log('changed');`);
   assert.equal((await run()).stdout, 'changed\n');
   assert.ok(existsSync(role));
 });

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { licences } from './licences.mjs';
 import { root } from './runtime.mjs';
 
-const rolesFile = join(root, 'src', 'server', 'roles', 'index.ts');
+const rolesFile = join(root, 'src', 'server', 'roles.ts');
 
 const common = {
   absWorkingDir: root,
@@ -44,17 +44,16 @@ const workerChoice = `import { workerData } from 'node:worker_threads';
 await import(\`./\${workerData.role}/worker.js\`);
 `;
 
-/** A role has the name of its file. */
+/** The role NAME is in a file NAME-role.ts. */
 const roleNames = () =>
-  [...readFileSync(rolesFile, 'utf8').matchAll(/import\('\.\/([\w-]+)\.ts'\)/g)].map(([, name]) => name);
+  [...readFileSync(rolesFile, 'utf8').matchAll(/import\('\.\/[\w-]+\/([\w-]+)-role\.ts'\)/g)].map(([, name]) => name);
 
 const withoutOtherRoles = (role) => ({
   name: 'without-other-roles',
   setup({ onResolve }) {
     const isOther = ({ importer, kind, path }) =>
-      importer === rolesFile && kind === 'dynamic-import' && path !== `./${role}.ts`;
-    const filter = new RegExp(`^\\./(?:${roleNames().join('|')})\\.ts$`);
-    onResolve({ filter }, (imported) => (isOther(imported) ? { external: true } : undefined));
+      importer === rolesFile && kind === 'dynamic-import' && !path.endsWith(`/${role}-role.ts`);
+    onResolve({ filter: /-role\.ts$/ }, (imported) => (isOther(imported) ? { external: true } : undefined));
   },
 });
 

@@ -49,6 +49,8 @@ export const importTable = {
   cli: {
     modules: ['base', 'model', 'wasm', 'promql', 'backup', 'import', 'export', 'node', 'server'],
     types: ['ports'],
+    // A worker must not load the rest of the server.
+    files: ['src/server/roles.ts'],
   },
   sim: { modules: except('node', 'cli'), types: [] },
   ui: { modules: [], types: [], files: ['src/wire/csv-cells.ts'] },

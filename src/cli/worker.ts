@@ -13,7 +13,8 @@ import {
   SystemRandom,
   workerStart,
 } from '../node/index.ts';
-import { startRole, type StorageStart, type ThreadPorts } from '../server/roles/index.ts';
+import type { StorageStart, ThreadPorts } from '../server/index.ts';
+import { startRole } from '../server/roles.ts';
 
 const { role, start, channel, channels, isInterrupted } = workerStart();
 const ports: ThreadPorts = {

@@ -12,3 +12,4 @@ export {
   options,
   parseDurationMs,
 } from './options.ts';
+export type { StorageStart, ThreadPorts } from './role.ts';

@@ -1,7 +1,8 @@
 // Runs every worker in the calling thread, for tests and simulation. Messages arrive in a later microtask, in order and
 // without a copy. If a role throws, its worker ends, as a thread would.
 import { type Channel, type WorkerHandle, type Workers, createInlineChannel } from '../ports/index.ts';
-import { startRole, type ThreadPorts } from './roles/index.ts';
+import type { ThreadPorts } from './role.ts';
+import { startRole } from './roles.ts';
 
 export class InlineWorkers implements Workers {
   readonly #ports: ThreadPorts;

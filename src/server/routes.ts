@@ -63,10 +63,10 @@ import { writeBodyBytesMax, writeRetryAfterSeconds } from './limits.ts';
 import { expositionContentType, expositionText } from './metrics/exposition.ts';
 import type { MetricFamily } from './metrics/registry.ts';
 import { selfMetrics } from './metrics/self-metrics.ts';
-import type { Access, NodeRoute } from './middleware.ts';
-import { openApiHandler } from './openapi.ts';
-import type { QueryPool } from './query-pool.ts';
-import type { UntranslatedBody } from './roles/otlp.ts';
+import type { Access, NodeRoute } from './http/middleware.ts';
+import { openApiHandler } from './http/openapi.ts';
+import type { QueryPool } from './query/pool.ts';
+import type { UntranslatedBody } from './write/otlp-role.ts';
 
 export interface RouteDependencies {
   readonly queue: WriteQueue;

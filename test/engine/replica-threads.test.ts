@@ -10,9 +10,13 @@ import { gib, hourMs, RpcPeer } from '../../src/base/index.ts';
 import { SystemClock, ThreadWorkers } from '../../src/node/index.ts';
 import type { Log } from '../../src/ports/index.ts';
 import { openReplicaStore } from '../../src/server/cluster/store.ts';
-import type { CompactorHandlers, CompactorEvents, IngesterHandlers } from '../../src/server/ingester-protocol.ts';
+import type {
+  CompactorHandlers,
+  CompactorEvents,
+  IngesterHandlers,
+} from '../../src/server/storage/ingester-protocol.ts';
 import { planMemory } from '../../src/server/memory-plan.ts';
-import type { StorageStart } from '../../src/server/roles/index.ts';
+import type { StorageStart } from '../../src/server/role.ts';
 import type { ReplicaStore } from '../../src/distributed/index.ts';
 import { loadTestModules } from '../../src/wasm/test-modules.ts';
 import { body } from '../crash/world.ts';

@@ -15,7 +15,7 @@ import {
 } from '../../src/promql/index.ts';
 import type { EngineOptions } from '../../src/promql/engine.ts';
 import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
-import { packSteps, unpackSteps } from '../../src/server/steps-message.ts';
+import { packSteps, unpackSteps } from '../../src/server/query/steps-message.ts';
 import { dataEndMs, dataStartMs, makeData } from '../differential/data.ts';
 import { loadHistograms, makeHistogramData } from '../differential/histogram-data.ts';
 import { HistogramQueries } from '../differential/histogram-queries.ts';

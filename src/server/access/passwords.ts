@@ -2,7 +2,7 @@
 // gate remembers the results.
 import { RpcPeer, TimbalaError } from '../../base/index.ts';
 import type { WorkerHandle, Workers } from '../../ports/index.ts';
-import type { PasswordHandlers } from '../roles/passwords.ts';
+import type { PasswordHandlers } from './passwords-role.ts';
 
 /** Checking this many passwords takes some seconds. */
 const waitingMax = 50;

@@ -3,7 +3,7 @@ import { jobIdleMsMax } from '../../backup/index.ts';
 import { errorMessage, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
 import type { PieceWorker } from '../cluster/piece-worker.ts';
-import type { ShareMethods } from '../share-protocol.ts';
+import type { ShareMethods } from './share-protocol.ts';
 
 /** Shorter than the deadline between members, and than the patience of proxies. */
 const waitMs = 10 * secondMs;

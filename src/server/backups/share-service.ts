@@ -16,7 +16,7 @@ import { decodeSelectors, encodeSelectors, type SiftedPiece, type StoreSurvey } 
 import { PieceWorker } from '../cluster/piece-worker.ts';
 import type { BackupDoorOptions } from './door.ts';
 import { type ShareJob, ShareJobs } from './jobs.ts';
-import type { ShareMethods } from '../share-protocol.ts';
+import type { ShareMethods } from './share-protocol.ts';
 
 const allPartitions = (): Uint32Array => Uint32Array.from({ length: partitionsCount }, (_, partition) => partition);
 

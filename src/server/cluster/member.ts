@@ -22,11 +22,11 @@ import type { Clock, Log, Network, Random, Timer, Workers } from '../../ports/in
 import type { WriteOutcome } from '../../storage/index.ts';
 import type { WriteVersion } from '../../wire/index.ts';
 import { type ClusterConfig, formatHostPort } from '../config.ts';
-import { GossipClient } from '../gossip-client.ts';
+import { GossipClient } from './gossip-client.ts';
 import { clusterQuietMs, clusterRetryLogMs, clusterRetryMs, gossipLeaveMs } from '../limits.ts';
 import type { ClusterCollected } from '../metrics/cluster-metrics.ts';
 import type { RetentionOption } from '../options.ts';
-import type { StorageStart } from '../roles/index.ts';
+import type { StorageStart } from '../role.ts';
 import { explainBindFailure, gossipAddressOf, peerAddressOf, peerAddressText } from './addresses.ts';
 import { ClusterStateLog } from './cluster-state-log.ts';
 import { type ClusterStatusPage, clusterStatusPage } from './status.ts';

@@ -1,9 +1,9 @@
 // Starts a worker that reads this node's storage for the cluster, or for backups.
 import type { RpcPeer } from '../../base/index.ts';
 import type { Workers } from '../../ports/index.ts';
-import type { CompactorHandlers, IngesterHandlers } from '../ingester-protocol.ts';
+import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
 import type { StartedWorker } from '../on-demand-worker.ts';
-import type { StorageStart } from '../roles/index.ts';
+import type { StorageStart } from '../role.ts';
 
 /** The numbers of query workers begin with 1. */
 const readerIds = { replica: 0, pieces: -1, shares: -2 };

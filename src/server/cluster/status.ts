@@ -9,7 +9,7 @@ import {
   type Outlook,
   type MemberVitals,
 } from '../../cluster/index.ts';
-import type { GossipMember } from '../gossip-client.ts';
+import type { GossipMember } from './gossip-client.ts';
 
 /** `state` is the only field on a single node, and until a node has found its cluster. */
 export interface ClusterStatusPage extends Partial<Omit<ClusterStatus, 'state' | 'members' | 'losses' | 'underWay'>> {

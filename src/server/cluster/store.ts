@@ -12,8 +12,8 @@ import {
   ReplicaStore,
 } from '../../distributed/index.ts';
 import type { StoreIdentity } from '../../storage/index.ts';
-import type { CompactorHandlers, IngesterHandlers } from '../ingester-protocol.ts';
-import type { StorageStart } from '../roles/index.ts';
+import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
+import type { StorageStart } from '../role.ts';
 import { PieceWorker } from './piece-worker.ts';
 import { ReplicaWorker } from './replica-worker.ts';
 

@@ -3,7 +3,7 @@
 import type { WriteBody, WriteResult } from '../../api/index.ts';
 import { errorMessage, type Span } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
-import { BodyQueue } from '../body-queue.ts';
+import { BodyQueue } from '../write/body-queue.ts';
 import type { ClusterMember } from './member.ts';
 
 export class ClusterWriteQueue extends BodyQueue {

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { nameOfStore } from '../../../src/cluster/index.ts';
 import type { Log } from '../../../src/ports/index.ts';
 import { parseConfig } from '../../../src/server/config.ts';
-import { logRetentionChange } from '../../../src/server/retention-log.ts';
+import { logRetentionChange } from '../../../src/server/storage/retention-log.ts';
 import { StateFiles } from '../../../src/storage/index.ts';
 import { loadDisk } from '../releases/disk-files.ts';
 

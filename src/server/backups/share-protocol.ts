@@ -1,0 +1,22 @@
+// The calls of the main thread to the share worker. `id` is the number of a piece in PieceFiles.
+import type { Digest, PieceChunk, PieceExtent } from '../../model/index.ts';
+import type { PieceSieve, PieceTotals, SiftedPiece, StoreSurvey } from '../../storage/index.ts';
+
+export type ShareMethods = {
+  readonly survey: (argument: undefined) => StoreSurvey;
+  readonly total: (argument: { extent: PieceExtent; of: keyof PieceTotals }) => Digest;
+  readonly make: (argument: { id: number; extent: PieceExtent; catalogVersion: number }) => {
+    fileSizes: number[];
+    totals: PieceTotals;
+  };
+  readonly read: (argument: { id: number; chunk: PieceChunk }) => Uint8Array<ArrayBuffer>;
+  readonly receive: (argument: { id: number; fileSizes: readonly number[] }) => void;
+  readonly write: (argument: { id: number; chunk: PieceChunk; bytes: Uint8Array }) => void;
+  readonly sift: (argument: {
+    id: number;
+    extent: PieceExtent;
+    tombstoneSeq: number;
+    sieve: PieceSieve;
+  }) => SiftedPiece;
+  readonly release: (argument: { id: number }) => void;
+};

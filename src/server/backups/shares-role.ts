@@ -1,0 +1,31 @@
+// The share worker: does this node's work for backups and restores. It has the low priority of the compactor.
+import { RpcPeer, type Served, Transferred } from '../../base/index.ts';
+import { PieceFiles, surveyStore, totalOfExtent } from '../../storage/index.ts';
+import type { ShareMethods } from './share-protocol.ts';
+import { openRoleReader } from '../storage/role-reader.ts';
+import { type RoleContext, storagePorts, type StorageStart } from '../role.ts';
+
+export async function startSharesRole(role: RoleContext): Promise<void> {
+  role.ports.lowerThreadPriority(10);
+  const start = role.start as StorageStart;
+  const { pieceIndexBytesMax: indexMemoryBytesMax, pieceCacheBytesMax: cacheBytesMax } = start.memory;
+  const reader = await openRoleReader(role, cacheBytesMax);
+  const files = new PieceFiles({ ...storagePorts(role.ports, start), reader, indexMemoryBytesMax, cacheBytesMax });
+  const handlers: Served<ShareMethods> = {
+    survey: () => surveyStore(reader, role.ports.clock.nowMs()),
+    total: ({ extent, of }) => totalOfExtent(reader, extent, of),
+    make: async ({ id, extent, catalogVersion }) => ({
+      fileSizes: await files.make(id, extent, catalogVersion, true),
+      totals: await files.totalsOf(id),
+    }),
+    read: ({ id, chunk }) => {
+      const bytes = files.read(id, chunk);
+      return new Transferred(bytes, [bytes.buffer]);
+    },
+    receive: ({ id, fileSizes }) => files.receive(id, fileSizes),
+    write: ({ id, chunk, bytes }) => files.write(id, chunk, bytes),
+    sift: ({ id, extent, tombstoneSeq, sieve }) => files.sift(id, extent, tombstoneSeq, sieve),
+    release: ({ id }) => files.release(id),
+  };
+  void new RpcPeer(role.channel, handlers);
+}

@@ -1,0 +1,18 @@
+// The replica worker: reads this node's parts and head for the cluster's protocols and for other nodes. It is separate
+// from the query workers, so that neither delays the other.
+import { serveReplicaReader } from '../../distributed/index.ts';
+import { readerForReplica } from '../../distributed/read/index.ts';
+import { HistogramsKernel } from '../../wasm/index.ts';
+import { openRoleReader } from '../storage/role-reader.ts';
+import type { RoleContext, StorageStart } from '../role.ts';
+
+/** serveReplicaReader serves its channel, and connectReplicaReader is the client. */
+export async function startReplicaRole(role: RoleContext): Promise<void> {
+  role.ports.lowerThreadPriority(5);
+  const { memory, modules } = role.start as StorageStart;
+  const reader = await openRoleReader(role, memory.queryCacheBytesMax);
+  serveReplicaReader(
+    role.channel,
+    readerForReplica(reader, role.ports.clock, new HistogramsKernel(modules.histograms)),
+  );
+}

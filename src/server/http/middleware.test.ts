@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimClock } from '../../../sim/clock.ts';
+import { errorAnswer, readParameterTexts, toApiError, writeHandler, type WriteQueue } from '../../api/index.ts';
+import { mib } from '../../base/index.ts';
+import { SystemRandom } from '../../node/index.ts';
+import type { BodyReservation, HttpHandler, HttpRequest } from '../../ports/index.ts';
+import { AuditLog } from './audit-log.ts';
+import { BodyRoom } from '../body-room.ts';
+import { IngesterClient } from '../write/ingester-client.ts';
+import { formsBytesMax, writeQueueBytesMax } from '../limits.ts';
+import { NodeMetrics } from '../metrics/node-metrics.ts';
+import { type Access, guarded, newFormRoom } from './middleware.ts';
+import { Origins } from '../origins.ts';
+import { TestLog, writeHeaders } from '../test-node.ts';
+import { Traces } from '../tracing/index.ts';
+
+const clock = new SimClock(0);
+
+interface Rooms {
+  readonly writeRoom: BodyRoom;
+  readonly formRoom: BodyRoom;
+}
+
+function newRooms(): Rooms {
+  return { writeRoom: new IngesterClient({} as never, clock).room, formRoom: newFormRoom(clock) };
+}
+
+const answerOf = (access: Access, handler: HttpHandler, rooms: Rooms): HttpHandler => {
+  const metrics = new NodeMetrics(clock, '1');
+  const traces = new Traces(clock, new SystemRandom(), () => undefined);
+  const audit = new AuditLog(clock, new TestLog());
+  const rules = {
+    ...rooms,
+    audit,
+    origins: new Origins('.*', []),
+    gate: undefined,
+    isAdminOn: true,
+    isInCluster: false,
+    isReady: () => true,
+    metrics,
+    traces,
+  };
+  return guarded({ access, methods: ['POST'], path: '/', handler }, rules).handler;
+};
+
+interface SentRequest extends HttpRequest {
+  readonly isRead: () => boolean;
+}
+
+/** The body arrives in one piece. */
+function post(lengthBytes: number, headers: Readonly<Record<string, string>>): SentRequest {
+  let isRead = false;
+  return {
+    method: 'POST',
+    path: '/',
+    parameters: {},
+    queryText: '',
+    contentLength: lengthBytes,
+    clientAddress: '127.0.0.1',
+    header: (name) => headers[name],
+    onDisconnect: () => {},
+    readBody: async (_bytesMax, allocate, reservation?: BodyReservation) => {
+      isRead = true;
+      reservation?.take(lengthBytes);
+      return allocate(lengthBytes);
+    },
+    isRead: () => isRead,
+  };
+}
+
+test('if waiting writes use up their memory, a write is refused before its body is read, and queries continue', async () => {
+  const rooms = newRooms();
+  const held = rooms.writeRoom.enter(0);
+  held.take(writeQueueBytesMax);
+  const codes: string[] = [];
+  const observer = { skipped: () => {}, refused: (code: string) => void codes.push(code) };
+  const limits = { bodyBytesMax: mib, retryAfterSeconds: 1 };
+  const write = answerOf('write', writeHandler({} as WriteQueue, limits, observer), rooms);
+  const request = post(1000, writeHeaders);
+  const { status, headers, body } = await write(request);
+  assert.deepEqual([status, headers['retry-after'], request.isRead()], [503, '1', false]);
+  assert.match(String(body), /^WRITE_QUEUE_FULL: too many writes wait for the disk; send again/);
+  assert.deepEqual(codes, ['WRITE_QUEUE_FULL']);
+  const query = answerOf('read', () => ({ status: 200, headers: {} }), rooms);
+  assert.equal((await query(post(1000, {}))).status, 200);
+});
+
+test('forms of waiting queries have a limit in bytes, and free their memory with the answer', async () => {
+  const rooms = newRooms();
+  const answers = Promise.withResolvers<void>();
+  const query = answerOf(
+    'read',
+    async (request) => {
+      try {
+        await readParameterTexts(request);
+        await answers.promise;
+        return { status: 200, headers: {} };
+      } catch (error) {
+        return errorAnswer(toApiError(error));
+      }
+    },
+    rooms,
+  );
+  const form = { 'content-type': 'application/x-www-form-urlencoded' };
+  const formBytes = 8 * mib;
+  const waiting = Array.from({ length: formsBytesMax / formBytes }, () => query(post(formBytes, form)));
+  const refused = await query(post(formBytes, form));
+  assert.equal(refused.status, 503);
+  assert.match(String(refused.body), /"unavailable".*QUERY_QUEUE_FULL: the bodies of waiting requests take 32 MiB/);
+  assert.equal(rooms.formRoom.heldBytes, formsBytesMax);
+  answers.resolve();
+  for (const { status } of await Promise.all(waiting)) assert.equal(status, 200);
+  assert.equal(rooms.formRoom.heldBytes, 0);
+});

@@ -1,0 +1,211 @@
+// The checks for every HTTP route: access, requests from pages of other origins, memory of bodies, and metrics. A
+// handler gets only requests that passed them. Every request for an `admin` route is logged.
+import { ApiError, errorAnswer } from '../../api/index.ts';
+import { mib, type Span } from '../../base/index.ts';
+import type { Clock, HttpAnswer, HttpHandler, HttpRequest, HttpRoute } from '../../ports/index.ts';
+import type { Gate } from '../access/index.ts';
+import type { AuditLog } from './audit-log.ts';
+import { BodyRoom, type HeldBody } from '../body-room.ts';
+import { formsBytesMax } from '../limits.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { Origins } from '../origins.ts';
+import type { Traces } from '../tracing/index.ts';
+
+/**
+ * The permission that a route needs.
+ * `public`: none, because supervisors call it. `read`: reads stored data. `write`: adds samples. `backup`: reads
+ * all of it in bulk. `admin`: deletes data, or changes what the node does.
+ */
+export type Access = 'public' | 'read' | 'write' | 'backup' | 'admin';
+
+export interface NodeRoute extends HttpRoute {
+  readonly access: Access;
+  /** True if clients can ask for a trace of the request. */
+  readonly isFollowed?: boolean;
+  /** True if the body is not a form, so that the audit log leaves it out. */
+  readonly hasBinaryBody?: boolean;
+}
+
+export interface Rules {
+  readonly origins: Origins;
+  /** Undefined: everyone has access. */
+  readonly gate: Gate | undefined;
+  /** False: requests for `admin` routes are refused. */
+  readonly isAdminOn: boolean;
+  readonly isInCluster: boolean;
+  isReady(): boolean;
+  readonly audit: AuditLog;
+  readonly metrics: NodeMetrics;
+  readonly traces: Traces;
+  /** Writes and other requests have separate limits, so that neither can block the other. */
+  readonly writeRoom: BodyRoom;
+  readonly formRoom: BodyRoom;
+}
+
+/** Memory for the bodies of all requests but writes. Most of them are queries. */
+export function newFormRoom(clock: Clock): BodyRoom {
+  const what = `QUERY_QUEUE_FULL: the bodies of waiting requests take ${formsBytesMax / mib} MiB already`;
+  return new BodyRoom(clock, formsBytesMax, () => new ApiError('unavailable', `${what}; ask again later`));
+}
+
+/** Every answer needs this header: a cache must not give the answer for one origin to another. */
+export const commonHeaders: Readonly<Record<string, string>> = { vary: 'origin' };
+
+const changes = (access: Access): boolean => access !== 'public' && access !== 'read';
+
+export function guarded(route: NodeRoute, rules: Rules): HttpRoute {
+  const { path, access, handler } = route;
+  const methods = [...route.methods, 'OPTIONS'];
+  const up = '../../'.repeat(path.split('/').length - 2);
+  const answer = rules.metrics.instrument(path, async (request) => {
+    const notLetIn = access === 'public' ? undefined : rules.gate?.refusal(request, access, logInPath(request, up));
+    const refused = (notLetIn && (await notLetIn)) ?? refusal(request, access, rules);
+    if (access === 'admin') return audited(request, route, refused, rules);
+    if (refused) return refused;
+    const followed = route.isFollowed ? rules.traces.follow(request, path, access === 'write') : undefined;
+    const room = access === 'write' ? rules.writeRoom : rules.formRoom;
+    const roomed = new RoomedRequest(request, room, followed?.span);
+    let status = 500;
+    try {
+      const given = await handler(roomed);
+      ({ status } = given);
+      return given;
+    } finally {
+      roomed.release();
+      followed?.end(status);
+    }
+  });
+  const withHeaders: HttpHandler = async (request) => {
+    let given: HttpAnswer = request.method === 'OPTIONS' ? { status: 204, headers: {} } : await answer(request);
+    if (isBetterElsewhere(access, given, rules))
+      given = { ...given, headers: { ...given.headers, connection: 'close' } };
+    const { headers } = given;
+    // The server adds `commonHeaders` to an answer that has none of its own.
+    if (!headers['vary'] && !request.header('origin')) return given;
+    const vary = [headers['vary'], commonHeaders['vary']].filter(Boolean).join(', ');
+    return { ...given, headers: { ...headers, ...corsHeaders(request, access, methods, rules.origins), vary } };
+  };
+  return { methods, path, handler: withHeaders };
+}
+
+/**
+ * Whether another member may do better. The node then ends the connection: a load balancer that forwards connections, such as
+ * a Service of Kubernetes, chooses a node only for a new one, and clients keep theirs for as long as they can.
+ */
+function isBetterElsewhere(access: Access, { status }: HttpAnswer, rules: Rules): boolean {
+  if (!rules.isInCluster || access === 'public') return false;
+  return status === 503 || (access === 'read' && !rules.isReady());
+}
+
+/** `refused`: the answer for a request that must not reach the handler. */
+async function audited(
+  request: HttpRequest,
+  { handler, hasBinaryBody }: NodeRoute,
+  refused: HttpAnswer | undefined,
+  { audit, gate, formRoom }: Rules,
+): Promise<HttpAnswer> {
+  // Only these answers follow a check of the password. Another check would get around the rate limit.
+  const isIdentified = gate?.isLogInOn && (!refused || refused.status === 403);
+  const user = (isIdentified ? await gate.identify(request) : undefined)?.name ?? '';
+  const entry = refused ? undefined : audit.open(request, user);
+  const roomed = new RoomedRequest(request, formRoom, undefined, (body) =>
+    entry?.start(hasBinaryBody ? undefined : body),
+  );
+  let given = refused;
+  try {
+    if (given) await audit.refused(roomed, user, given, hasBinaryBody);
+    else given = await handler(roomed);
+    return given;
+  } finally {
+    roomed.release();
+    entry?.end(given);
+  }
+}
+
+/**
+ * Relative URL of the log-in page, with the way back to the requested page. `up` leads to the folder of the start page.
+ */
+function logInPath({ path, queryText }: HttpRequest, up: string): string {
+  const way = path
+    .split('/')
+    .slice(-1 - up.length / 3)
+    .join('/');
+  const to = queryText === '' ? way : `${way}?${queryText}`;
+  return `${up}login${to && `?to=${encodeURIComponent(to)}`}`;
+}
+
+/** A request whose body counts in `room` from its first byte until its answer begins. */
+class RoomedRequest implements HttpRequest {
+  readonly method: string;
+  readonly path: string;
+  readonly parameters: HttpRequest['parameters'];
+  readonly queryText: string;
+  readonly contentLength: number | undefined;
+  readonly clientAddress: string;
+  readonly span: Span | undefined;
+  readonly #request: HttpRequest;
+  readonly #room: BodyRoom;
+  readonly #onBody: ((body: Uint8Array) => void) | undefined;
+  #held: HeldBody | undefined;
+
+  constructor(request: HttpRequest, room: BodyRoom, span: Span | undefined, onBody?: (body: Uint8Array) => void) {
+    ({
+      method: this.method,
+      path: this.path,
+      parameters: this.parameters,
+      queryText: this.queryText,
+      contentLength: this.contentLength,
+      clientAddress: this.clientAddress,
+    } = request);
+    this.span = span;
+    this.#request = request;
+    this.#room = room;
+    this.#onBody = onBody;
+  }
+
+  header(name: string): string | undefined {
+    return this.#request.header(name);
+  }
+
+  onDisconnect(callback: () => void): void {
+    this.#request.onDisconnect(callback);
+  }
+
+  async readBody<Buffer extends Uint8Array>(bytesMax: number, allocate: (bytes: number) => Buffer): Promise<Buffer> {
+    this.#held = this.#room.enter(Math.min(this.contentLength ?? 0, bytesMax));
+    const body = await this.#request.readBody(bytesMax, allocate, this.#held);
+    this.#onBody?.(body);
+    return body;
+  }
+
+  release(): void {
+    this.#held?.release();
+  }
+}
+
+function refusal(request: HttpRequest, access: Access, { origins, isAdminOn }: Rules): HttpAnswer | undefined {
+  if (!changes(access)) return undefined;
+  if (access === 'admin' && !isAdminOn) {
+    const what = 'this node was started with --http-admin=off, which turns off deletes and changes to the cluster';
+    return errorAnswer(new ApiError('forbidden', `ADMIN_DISABLED: ${what}; nothing was changed`));
+  }
+  const reason = origins.refusal(request);
+  return reason === undefined ? undefined : errorAnswer(new ApiError('forbidden', reason));
+}
+
+/** Headers that let pages of other origins read the answer, and that answer a browser's preflight request. */
+function corsHeaders(
+  request: HttpRequest,
+  access: Access,
+  methods: readonly string[],
+  origins: Origins,
+): Readonly<Record<string, string>> {
+  const origin = request.header('origin');
+  if (!origin || !(changes(access) ? origins.mayChange(origin) : origins.mayRead(origin))) return {};
+  return {
+    'access-control-allow-origin': origin,
+    'access-control-allow-headers': 'Accept, Authorization, Content-Type, Origin',
+    'access-control-allow-methods': methods.join(', '),
+    'access-control-expose-headers': 'Date',
+  };
+}

@@ -1,0 +1,37 @@
+// Finds ports that anyone on the network can use without a log-in. The log reports them at the start, and so does the
+// status page.
+import { formatHostPort, type NodeConfig } from '../config.ts';
+import type { WebAccess } from '../access/index.ts';
+import type { HttpServer } from '../../ports/index.ts';
+
+export interface OpenPort {
+  readonly event: 'http-open-to-network' | 'peers-open-to-network';
+  readonly address?: string;
+  readonly reason: string;
+  readonly remedy: string;
+}
+
+/** `address`: where HTTP listens. Returns undefined if every reachable port asks for a log-in or a key. */
+export function openPort(
+  { cluster }: Pick<NodeConfig, 'cluster'>,
+  address: HttpServer['address'],
+  access: Pick<WebAccess, 'gate' | 'tls'> | undefined,
+): OpenPort | undefined {
+  if (/^(?:127\.|::1$|::ffff:127\.)/.test(address.host)) return undefined;
+  if (!access || !(access.gate.isLogInOn || access.tls?.clients === 'verified')) {
+    return {
+      event: 'http-open-to-network',
+      address: formatHostPort(address),
+      reason: 'there is no log-in: anyone who can reach this address can read, write and delete',
+      remedy:
+        'name users in a file for --web-config-file, or restrict access with --http-bind-addr, a firewall or a proxy',
+    };
+  }
+  // Without a log-in for HTTP, the ports for other nodes are open on purpose, too.
+  if (!cluster || (cluster.gossipKeyFile !== undefined && cluster.peerTls)) return undefined;
+  return {
+    event: 'peers-open-to-network',
+    reason: 'HTTP has a log-in, but the ports for other nodes have none: anyone who can reach them can read and write',
+    remedy: 'set --gossip-key-file, --peer-tls-cert, --peer-tls-key and --peer-tls-ca',
+  };
+}

@@ -1,0 +1,413 @@
+// The pool with scripted workers: queries that are many, slow or cancelled, and workers that die.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { dayMs, gib, type Handlers, minuteMs, RpcPeer } from '../../base/index.ts';
+import { SimClock } from '../../../sim/clock.ts';
+import {
+  type Channel,
+  type HttpAnswer,
+  type HttpRequest,
+  type WorkerHandle,
+  type Workers,
+  createInlineChannel,
+} from '../../ports/index.ts';
+import { loadTestModules } from '../../wasm/test-modules.ts';
+import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
+import { planMemory } from '../memory-plan.ts';
+import { queriesActiveMax, queryStuckMs, queryTimeoutMs } from '../limits.ts';
+import { QueryPool } from './pool.ts';
+import { QueryProgress } from './progress.ts';
+import type { AnswerHead, QueryCall } from './protocol.ts';
+import { TestLog } from '../test-node.ts';
+
+const utf8 = new TextEncoder();
+const chunk = (text: string): Uint8Array<ArrayBuffer> => utf8.encode(text);
+
+/** A query worker whose calls wait until the test answers them. */
+class ScriptedWorker {
+  readonly calls: { readonly call: QueryCall; answer(head: Partial<AnswerHead>): void }[] = [];
+  readonly chunks: string[] = [];
+  readonly dropped: number[] = [];
+  readonly end: (reason: unknown) => void;
+  readonly handle: WorkerHandle;
+  readonly whenOpened: Promise<void>;
+
+  constructor(whenOpened: Promise<void>) {
+    this.whenOpened = whenOpened;
+    const [ownEnd, workerEnd] = createInlineChannel();
+    const { promise: ended, resolve } = Promise.withResolvers<unknown>();
+    this.end = resolve;
+    this.handle = {
+      channel: ownEnd,
+      ended,
+      interrupt: () => undefined,
+      terminate: async () => resolve(undefined),
+    };
+    void new RpcPeer(workerEnd, {
+      opened: () => this.whenOpened,
+      answer: (call: QueryCall) =>
+        new Promise<AnswerHead>((answered) => {
+          const base = { status: 200, headers: {}, chunk: chunk('first'), isLast: true, errorText: undefined };
+          this.calls.push({ call, answer: (head) => answered({ ...base, ...head }) });
+        }),
+      next: () => {
+        const text = this.chunks.shift() ?? '';
+        return { chunk: chunk(text), isLast: this.chunks.length === 0 };
+      },
+      drop: ({ id }: { id: number }) => this.dropped.push(id),
+    });
+  }
+}
+
+class ScriptedWorkers implements Workers {
+  readonly all: ScriptedWorker[] = [];
+  /** When later workers begin to serve calls. */
+  whenOpened: Promise<void> = Promise.resolve();
+
+  spawn(): WorkerHandle {
+    const worker = new ScriptedWorker(this.whenOpened);
+    this.all.push(worker);
+    return worker.handle;
+  }
+
+  createChannel(): [Channel, Channel] {
+    return createInlineChannel();
+  }
+}
+
+function deafPeer<Remote extends Handlers>(): RpcPeer<Remote> {
+  return new RpcPeer<Remote>({ post() {}, onMessage() {} });
+}
+
+function newPool(): { pool: QueryPool; workers: ScriptedWorkers; log: TestLog; clock: SimClock } {
+  const clock = new SimClock(1000);
+  const workers = new ScriptedWorkers();
+  const log = new TestLog();
+  const modules = loadTestModules();
+  const pool = new QueryPool({
+    workers,
+    log,
+    clock,
+    start: {
+      dataDirectory: 'd',
+      retention: { timeMs: 1 },
+      modules,
+      logLevel: 'info',
+      memory: planMemory(16 * gib, 2),
+      evaluationIntervalMs: 60_000,
+    },
+    ingester: deafPeer<IngesterHandlers>(),
+    compactor: deafPeer<CompactorHandlers>(),
+  });
+  pool.start();
+  return { pool, workers, log, clock };
+}
+
+function request(
+  onDisconnect: (callback: () => void) => void = () => {},
+  queryText = 'query=1',
+  headers: Readonly<Record<string, string>> = {},
+): HttpRequest {
+  return {
+    method: 'GET',
+    path: '/api/v1/query',
+    parameters: {},
+    queryText,
+    contentLength: 0,
+    clientAddress: '127.0.0.1',
+    header: (name) => headers[name],
+    readBody: () => Promise.reject(new Error('no body')),
+    onDisconnect,
+  };
+}
+
+/** Waits until messages have arrived, which takes microtasks. */
+const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+async function bodyText({ body }: HttpAnswer): Promise<string> {
+  if (body === undefined || typeof body === 'string') return body ?? '';
+  if (body instanceof Uint8Array) return Buffer.from(body).toString();
+  const parts: Uint8Array[] = [];
+  for await (const part of body) parts.push(part);
+  return Buffer.concat(parts).toString();
+}
+
+test('an answer of one chunk frees its place at once', async () => {
+  const { pool, workers } = newPool();
+  const answer = pool.answer(request(), 'query');
+  await settle();
+  assert.equal(pool.activeCount, 1);
+  workers.all[0]?.calls[0]?.answer({ headers: { 'content-encoding': 'gzip' } });
+  const { status, headers, body } = await answer;
+  assert.equal(status, 200);
+  assert.equal(headers['content-encoding'], 'gzip');
+  assert.ok(body instanceof Uint8Array);
+  assert.equal(pool.activeCount, 0);
+});
+
+test('an answer of several chunks is pulled chunk by chunk, and keeps no place meanwhile', async () => {
+  const { pool, workers } = newPool();
+  const answering = pool.answer(request(), 'query');
+  await settle();
+  const [worker] = workers.all;
+  worker?.chunks.push('second', 'third');
+  worker?.calls[0]?.answer({ isLast: false });
+  const answer = await answering;
+  assert.equal(pool.activeCount, 0);
+  assert.equal(await bodyText(answer), 'firstsecondthird');
+  assert.deepEqual(worker?.dropped, []);
+});
+
+test('if a client disconnects in the middle of an answer, the worker discards the rest', async () => {
+  const { pool, workers } = newPool();
+  const answering = pool.answer(request(), 'query');
+  await settle();
+  const [worker] = workers.all;
+  worker?.chunks.push('second', 'third', 'fourth');
+  worker?.calls[0]?.answer({ isLast: false });
+  const { body } = await answering;
+  for await (const part of body as AsyncIterable<Uint8Array>) {
+    assert.ok(part.length > 0);
+    break;
+  }
+  await settle();
+  assert.deepEqual(worker?.dropped, [worker?.calls[0]?.call.id]);
+  assert.equal(pool.activeCount, 0);
+});
+
+test('if a client disconnects before the answer, its query is cancelled through shared memory', async () => {
+  const { pool, workers } = newPool();
+  let leave = (): void => {};
+  void pool.answer(
+    request((callback) => {
+      leave = callback;
+    }),
+    'query',
+  );
+  await settle();
+  const progress = new QueryProgress(workers.all[0]?.calls[0]?.call.progress);
+  assert.equal(progress.isCancelled, false);
+  leave();
+  assert.equal(progress.isCancelled, true);
+});
+
+test('queries over the limit wait in order, and one whose client disconnects leaves the queue', async () => {
+  const { pool, workers } = newPool();
+  const running = Array.from({ length: queriesActiveMax }, () => pool.answer(request(), 'query'));
+  await settle();
+  let leave = (): void => {};
+  const leaving = pool.answer(
+    request((callback) => {
+      leave = callback;
+    }),
+    'query',
+  );
+  const waiting = pool.answer(request(), 'query');
+  await settle();
+  assert.deepEqual([pool.activeCount, pool.waitingCount], [queriesActiveMax, 2]);
+  leave();
+  assert.equal((await leaving).status, 499);
+  const calls = workers.all.flatMap((worker) => worker.calls);
+  assert.equal(calls.length, queriesActiveMax);
+  calls[0]?.answer({});
+  await running[0];
+  await settle();
+  assert.deepEqual([pool.activeCount, pool.waitingCount], [queriesActiveMax, 0]);
+  for (const worker of workers.all) for (const { answer } of worker.calls) answer({});
+  assert.equal((await waiting).status, 200);
+  await Promise.all(running);
+  assert.equal(pool.activeCount, 0);
+});
+
+test('if the first worker is busy, a second one starts and gets the next query', async () => {
+  const { pool, workers } = newPool();
+  const answers = [pool.answer(request(), 'query')];
+  await settle();
+  assert.equal(workers.all.length, 1);
+  answers.push(pool.answer(request(), 'query'));
+  await settle();
+  assert.equal(workers.all.length, 2);
+  answers.push(pool.answer(request(), 'query'));
+  await settle();
+  assert.deepEqual(
+    workers.all.map(({ calls }) => calls.length),
+    [2, 1],
+  );
+  for (const worker of workers.all) for (const { answer } of worker.calls) answer({});
+  await Promise.all(answers);
+});
+
+test('a further worker ends after an hour without a query, and the first one stays', async () => {
+  const { pool, workers, log, clock } = newPool();
+  const endedIndexes: number[] = [];
+  const askTwo = async (): Promise<void> => {
+    for (const _ of [1, 2]) void pool.answer(request(), 'query');
+    await settle();
+    for (const worker of workers.all) for (const { answer } of worker.calls) answer({});
+    await settle();
+  };
+  await askTwo();
+  for (const [index, { handle }] of workers.all.entries()) void handle.ended.then(() => endedIndexes.push(index));
+  await clock.advance(40 * minuteMs);
+  await askTwo();
+  await clock.advance(59 * minuteMs);
+  assert.equal(endedIndexes.length, 0);
+  await clock.advance(dayMs);
+  assert.deepEqual(endedIndexes, [1]);
+  assert.deepEqual([pool.respawnsCount, log.lines], [0, []]);
+  await askTwo();
+  assert.equal(workers.all.length, 3);
+});
+
+test('a worker that still waits for the compactor gets no calls while another one is open', async () => {
+  const { pool, workers } = newPool();
+  await settle();
+  const opened = Promise.withResolvers<void>();
+  workers.whenOpened = opened.promise;
+  const ask = async (): Promise<number[]> => {
+    answers.push(pool.answer(request(), 'query'));
+    await settle();
+    return workers.all.map(({ calls }) => calls.length);
+  };
+  const answers: Promise<unknown>[] = [];
+  assert.deepEqual([await ask(), await ask(), await ask()], [[1], [2, 0], [3, 0]]);
+  opened.resolve();
+  await settle();
+  assert.deepEqual(await ask(), [3, 1]);
+  for (const worker of workers.all) for (const { answer } of worker.calls) answer({});
+  await Promise.all(answers);
+});
+
+test('if a worker runs out of memory, its queries get 422, and it is replaced', async () => {
+  const { pool, workers, log, clock } = newPool();
+  const answering = pool.answer(request(), 'query');
+  await settle();
+  workers.all[0]?.end(Object.assign(new Error('heap'), { code: 'ERR_WORKER_OUT_OF_MEMORY' }));
+  const answer = await answering;
+  assert.equal(answer.status, 422);
+  assert.match(await bodyText(answer), /QUERY_TOO_MUCH_MEMORY: a query took all memory of its worker/);
+  assert.equal(log.lines[0]?.event, 'query-worker-died');
+  const refused = await pool.answer(request(), 'query');
+  assert.equal(refused.status, 503);
+  await clock.advance(1000);
+  assert.equal(workers.all.length, 2);
+  assert.equal(pool.respawnsCount, 1);
+  const after = pool.answer(request(), 'query');
+  await settle();
+  workers.all[1]?.calls[0]?.answer({});
+  assert.equal((await after).status, 200);
+  assert.equal(pool.activeCount, 0);
+});
+
+test('a query that waits for too long is answered with 503', async () => {
+  const { pool, workers, clock } = newPool();
+  const running = Array.from({ length: queriesActiveMax }, () => pool.answer(request(), 'query'));
+  await settle();
+  const waiting = pool.answer(request(), 'query');
+  await settle();
+  await clock.advance(queryTimeoutMs);
+  const answer = await waiting;
+  assert.equal(answer.status, 503);
+  assert.match(await bodyText(answer), /"errorType":"timeout","error":"query timed out in query queue"/);
+  assert.equal(pool.waitingCount, 0);
+  for (const worker of workers.all) for (const { answer: reply } of worker.calls) reply({});
+  await Promise.all(running);
+  assert.equal(pool.activeCount, 0);
+});
+
+test('a worker that is stuck in a query is replaced after the time limit', async () => {
+  const { pool, workers, log, clock } = newPool();
+  const answering = pool.answer(request(), 'query');
+  await settle();
+  await clock.advance(queryTimeoutMs + queryStuckMs);
+  const answer = await answering;
+  assert.equal(answer.status, 503);
+  assert.match(await bodyText(answer), /"errorType":"timeout"/);
+  assert.equal(log.lines[0]?.event, 'query-worker-stuck');
+  await clock.advance(1000);
+  assert.equal(workers.all.length, 2);
+});
+
+test('if a worker dies for another reason, its queries get 503 and the reason', async () => {
+  const { pool, workers } = newPool();
+  const answering = pool.answer(request(), 'query');
+  await settle();
+  workers.all[0]?.end(new Error('a trap'));
+  const answer = await answering;
+  assert.equal(answer.status, 503);
+  assert.match(await bodyText(answer), /"errorType":"unavailable","error":"QUERY_WORKER_DIED: a trap"/);
+  await pool.close();
+});
+
+test('running and waiting queries are listed with their progress and user', async () => {
+  const { pool, workers, clock } = newPool();
+  const headers = { 'user-agent': 'Grafana/12.0', 'x-dashboard-uid': 'shop' };
+  const running = pool.answer(request(undefined, 'query=up%7Ba%3D%22b%22%7D&start=5&step=1m', headers), 'query_range');
+  const waiting = pool.answer(request(undefined, 'match[]=a&match[]=b'), 'series');
+  await settle();
+  const { call } = workers.all[0]?.calls[0] ?? assert.fail('no call');
+  await clock.advance(250);
+  const progress = new QueryProgress(call.progress);
+  progress.start(clock.nowMs());
+  progress.countRead(40);
+  progress.countRead(2);
+  await clock.advance(1500);
+  const { activeCount, waitingCount, queries } = pool.watched.active();
+  assert.deepEqual([activeCount, waitingCount], [1, 1]);
+  const [{ id = '', ...first } = {}, second] = queries;
+  assert.match(id, /^\w+-1$/);
+  assert.deepEqual(first, {
+    state: 'running',
+    endpoint: 'query_range',
+    params: { query: 'up{a="b"}', start: '5', step: '1m' },
+    startTime: '1970-01-01T00:00:01.000Z',
+    execQueueTime: 0.25,
+    evalTotalTime: 1.5,
+    samplesRead: 42,
+    httpRequest: { clientIP: '127.0.0.1', headers: { 'User-Agent': 'Grafana/12.0', 'X-Dashboard-Uid': 'shop' } },
+  });
+  assert.deepEqual([second?.state, second?.params], ['waiting', { 'match[]': ['a', 'b'] }]);
+  for (const { answer } of workers.all[0]?.calls ?? []) answer({});
+  await Promise.all([running, waiting]);
+  assert.deepEqual(pool.watched.active(), { activeCount: 0, waitingCount: 0, queries: [] });
+  // The second query never reached a worker, so it says nothing about its expression.
+  const { queries: top } = pool.watched.top();
+  assert.deepEqual(
+    top.map(({ endpoint, count, errors, evalTotalTime }) => [endpoint, count, errors, evalTotalTime]),
+    [['query_range', 1, 0, 1.5]],
+  );
+});
+
+test('if an operator cancels a query, its client learns so, whether it ran or waited', async () => {
+  const { pool, workers } = newPool();
+  const running = Array.from({ length: queriesActiveMax }, () => pool.answer(request(), 'query'));
+  const waiting = pool.answer(request(), 'query');
+  await settle();
+  const ids = pool.watched.active().queries.map(({ id }) => id);
+  const by = { clientIP: '127.0.0.1', headers: {} };
+  assert.equal(pool.watched.end(ids.at(-1) ?? '', by), true);
+  assert.match(
+    await bodyText(await waiting),
+    /"errorType":"canceled","error":"QUERY_ENDED: somebody has ended this query/,
+  );
+  assert.equal(pool.watched.end(ids.at(-1) ?? '', by), false);
+
+  const calls = workers.all.flatMap((worker) => worker.calls);
+  const find = (id = ''): (typeof calls)[number] =>
+    calls.find(({ call }) => id.endsWith(`-${call.id}`)) ?? assert.fail(`no call of ${id}`);
+  const ended = find(ids[0]);
+  assert.equal(pool.watched.end(ids[0] ?? '', by), true);
+  assert.equal(new QueryProgress(ended.call.progress).isCancelled, true);
+  assert.equal(pool.watched.active().queries[0]?.state, 'ending');
+  ended.answer({ status: 499, errorText: 'canceled: query was canceled in expression evaluation' });
+  const answer = await running[0];
+  assert.equal(answer?.status, 499);
+  assert.match(answer ? await bodyText(answer) : '', /QUERY_ENDED/);
+
+  // Too late: the query has its answer already.
+  assert.equal(pool.watched.end(ids[1] ?? '', by), true);
+  find(ids[1]).answer({});
+  assert.equal((await running[1])?.status, 200);
+  for (const { answer: reply } of calls) reply({});
+  await Promise.all(running);
+});

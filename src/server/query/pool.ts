@@ -1,0 +1,338 @@
+// The main thread's client of the query workers. It limits the number of active queries and queues the others. A client
+// that disconnects cancels its query. If a worker dies, only its own queries fail, and a new worker replaces it.
+// Further workers start when queries need them, and end after an hour without one. The oldest stays.
+import { type ApiCall, ApiError, errorAnswer, readParameterTexts, toApiError } from '../../api/index.ts';
+import { errorMessage, RpcPeer, secondMs, type Span, type Transferred } from '../../base/index.ts';
+import { type ClusterReads, ReadService } from '../../distributed/index.ts';
+import type { Clock, HttpAnswer, HttpRequest, Log, Timer, WorkerHandle, Workers } from '../../ports/index.ts';
+import { chooseEncoding } from './answer-encoder.ts';
+import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
+import { queryStuckMs, queryTimeoutMs, threadIdleMsMax } from '../limits.ts';
+import { QueryGate } from './gate.ts';
+import { QueryProgress } from './progress.ts';
+import type { AnswerChunk, QueryCall, QueryHandlers, QueryListener, StepsCall, StepsMessage } from './protocol.ts';
+import { transferSteps } from './steps-message.ts';
+import type { StorageStart } from '../role.ts';
+import { WatchedQueries, type WatchedQuery } from './watched-queries.ts';
+
+interface QueryWorker {
+  readonly id: number;
+  readonly handle: WorkerHandle;
+  readonly peer: RpcPeer<QueryHandlers>;
+  /** Cancels this worker's reads from the cluster. */
+  readonly endReads: () => void;
+  /** True when the worker serves calls. */
+  isOpen: boolean;
+  /** Calls that the worker is evaluating. */
+  activeCount: number;
+  /** Answers that clients are still reading. */
+  answersCount: number;
+  /** When it last finished a call, by the monotonic clock. */
+  usedMs: number;
+  /** The reason why the worker ended. */
+  death: unknown;
+}
+
+export interface QueryPoolOptions {
+  readonly workers: Workers;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly start: StorageStart;
+  readonly ingester: RpcPeer<IngesterHandlers>;
+  readonly compactor: RpcPeer<CompactorHandlers>;
+  /** Reads from the whole cluster. Undefined on a single node. */
+  readonly clusterReads?: ClusterReads | undefined;
+}
+
+// Delay before a worker is replaced: a worker that dies at once would probably die again.
+const respawnDelayMs = secondMs;
+
+export class QueryPool {
+  readonly watched: WatchedQueries;
+  readonly #options: QueryPoolOptions;
+  readonly #gate: QueryGate;
+  readonly #reads: ReadService | undefined;
+  readonly #workers = new Set<QueryWorker>();
+  #nextWorkerId = 1;
+  #nextCallId = 1;
+  #isClosed = false;
+  respawnsCount = 0;
+  /** Parts of range queries that another worker has evaluated. */
+  partsSharedCount = 0;
+
+  constructor(options: QueryPoolOptions) {
+    this.#options = options;
+    this.watched = new WatchedQueries(options.clock, options.log);
+    this.#gate = new QueryGate(options.clock, options.start.memory.queriesActiveMax);
+    this.#reads = options.clusterReads && new ReadService(options.clusterReads);
+  }
+
+  /** Starts the first worker. Calls wait for it. */
+  start(): void {
+    if (!this.#isClosed) this.#spawn();
+  }
+
+  get activeCount(): number {
+    return this.#gate.activeCount;
+  }
+
+  /** Number of calls since the start. */
+  get callsCount(): number {
+    return this.#nextCallId - 1;
+  }
+
+  get waitingCount(): number {
+    return this.#gate.waitingCount;
+  }
+
+  #spawn(): void {
+    const { workers, start, ingester, compactor } = this.#options;
+    const id = this.#nextWorkerId++;
+    const [ingesterEnd, readerOfIngester] = workers.createChannel();
+    const [compactorEnd, readerOfCompactor] = workers.createChannel();
+    ingester.notify('connectReader', { readerId: id, channel: ingesterEnd }, [ingesterEnd]);
+    compactor.notify('connectReader', { readerId: id, channel: compactorEnd }, [compactorEnd]);
+    const [mainEnd, workerEnd] = this.#reads ? workers.createChannel() : [];
+    const channels = { ingester: readerOfIngester, compactor: readerOfCompactor };
+    const handle = workers.spawn('query', start, workerEnd ? { ...channels, cluster: workerEnd } : channels);
+    const listener = {
+      countIdle: () => this.#idleBeside(worker).length,
+      evaluateSteps: (call: StepsCall) => this.#evaluateSteps(worker, call),
+      metadataOf: (metrics: readonly string[]) => ingester.call('metadataOf', { metrics }),
+    } satisfies Record<keyof QueryListener, unknown>;
+    const peer = new RpcPeer<QueryHandlers>(handle.channel, listener);
+    const endReads = (mainEnd && this.#reads?.serve(mainEnd)) ?? ((): void => undefined);
+    const worker: QueryWorker = {
+      id,
+      handle,
+      peer,
+      endReads,
+      isOpen: false,
+      activeCount: 0,
+      answersCount: 0,
+      usedMs: this.#options.clock.monotonicMs(),
+      death: undefined,
+    };
+    this.#workers.add(worker);
+    const open = (): void => {
+      worker.isOpen = true;
+    };
+    peer.call('opened', undefined).then(open, () => undefined); // if the worker dies first, its end is handled below
+    void handle.ended.then((reason) => this.#bury(worker, reason));
+    if (this.#workers.size > 1) this.#endWhenIdle(worker);
+  }
+
+  #endWhenIdle(worker: QueryWorker): void {
+    const { clock } = this.#options;
+    const [oldest] = this.#workers;
+    if (worker === oldest || !this.#workers.has(worker)) return;
+    const idleMs = worker.activeCount + worker.answersCount > 0 ? 0 : clock.monotonicMs() - worker.usedMs;
+    if (idleMs < threadIdleMsMax) return void clock.setTimer(threadIdleMsMax - idleMs, () => this.#endWhenIdle(worker));
+    this.#workers.delete(worker);
+    void worker.handle.terminate();
+  }
+
+  #bury(worker: QueryWorker, reason: unknown): void {
+    const { log, clock, ingester, compactor } = this.#options;
+    worker.death ??= reason;
+    const wasIdle = !this.#workers.delete(worker);
+    worker.endReads();
+    worker.peer.close(
+      worker.death === undefined
+        ? 'this node is stopping; ask another node, or ask again later'
+        : `the query worker has ended: ${errorMessage(worker.death)}`,
+    );
+    if (this.#isClosed) return;
+    ingester.notify('disconnectReader', { readerId: worker.id });
+    compactor.notify('disconnectReader', { readerId: worker.id });
+    if (wasIdle) return;
+    const queriesLostCount = worker.activeCount + worker.answersCount;
+    log.error('query-worker-died', { workerId: worker.id, queriesLostCount, error: reason });
+    this.respawnsCount++;
+    clock.setTimer(respawnDelayMs, () => {
+      if (!this.#isClosed && this.#workers.size === 0) this.#spawn();
+    });
+  }
+
+  /**
+   * Answers an API call of `user`, which is empty if there is no log-in. A mistake in the query gives an answer, not an
+   * exception. `readTexts` reads the parameters of the request.
+   */
+  async answer(
+    request: HttpRequest,
+    endpoint: ApiCall['endpoint'],
+    user = '',
+    readTexts = readParameterTexts,
+  ): Promise<HttpAnswer> {
+    const id = this.#nextCallId++;
+    const progress = new QueryProgress();
+    const whenCancelled = Promise.withResolvers<void>();
+    const cancel = (): void => {
+      progress.cancel();
+      whenCancelled.resolve();
+      this.#reads?.cancelCall(id);
+    };
+    request.onDisconnect(cancel);
+    try {
+      const receivedMs = this.#options.clock.nowMs();
+      const arrivedMs = this.#options.clock.monotonicMs();
+      const parameterTexts = await readTexts(request);
+      const query = { id, endpoint, request, user, parameterTexts, receivedMs, arrivedMs, progress, cancel };
+      return await this.watched.watch(query, () => this.#answer(query, whenCancelled.promise));
+    } catch (error) {
+      return errorAnswer(toApiError(error));
+    }
+  }
+
+  async #answer(query: WatchedQuery, whenCancelled: Promise<void>): Promise<HttpAnswer> {
+    const { id, endpoint, request, parameterTexts, receivedMs, arrivedMs, progress } = query;
+    const waiting = request.span?.begin('wait');
+    const leave = await this.#gate.enter(whenCancelled);
+    waiting?.end();
+    const call = {
+      id,
+      endpoint,
+      parameterTexts,
+      labelName: request.parameters['name'] ?? '',
+      startTimestampsHeader: request.header('x-prometheus-use-start-timestamps'),
+      acceptHeader: request.header('accept'),
+      // Answers of remote read are compressed already.
+      encoding: endpoint === 'remote_read' ? 'identity' : chooseEncoding(request.header('accept-encoding')),
+      receivedMs,
+      queuedMs: this.#options.clock.monotonicMs() - arrivedMs,
+      progress: progress.memory,
+    };
+    // The answer is complete before its first byte is sent, so a slow client does not keep the place of another query.
+    return this.#run(call, request.span).finally(leave);
+  }
+
+  async #run(call: QueryCall, span: Span | undefined): Promise<HttpAnswer> {
+    const worker = this.#leastBusy();
+    worker.activeCount++;
+    const traceId = span?.traceId ?? '';
+    const evaluation = span?.begin('evaluate', { worker: worker.id });
+    this.#reads?.trace(call.id, evaluation);
+    const stuck = this.#watchStuck(worker, call, traceId);
+    try {
+      const head = await worker.peer.call('answer', call);
+      if (head.errorText !== undefined) {
+        const { id, endpoint } = call;
+        const { status, errorText } = head;
+        this.#options.log.debug('query-failed', { id, traceId, endpoint, status, errorText });
+      }
+      const headers = { 'content-type': 'application/json', vary: 'accept-encoding', ...head.headers };
+      const body = head.isLast ? head.chunk : this.#stream(worker, call.id, head.chunk);
+      return { status: head.status, headers, body };
+    } catch (error) {
+      throw worker.death === undefined ? error : deathError(worker.death);
+    } finally {
+      worker.activeCount--;
+      worker.usedMs = this.#options.clock.monotonicMs();
+      stuck.cancel();
+      this.#reads?.trace(call.id, undefined);
+      evaluation?.end();
+    }
+  }
+
+  /** Idle workers that could help. If there are none, this starts another worker for later calls. */
+  #idleBeside(worker: QueryWorker): QueryWorker[] {
+    if (this.#gate.waitingCount > 0) return [];
+    const idle = [...this.#workers].filter((each) => each !== worker && each.isOpen && each.activeCount === 0);
+    if (idle.length === 0) this.#spawnIfRoom();
+    return idle;
+  }
+
+  async #evaluateSteps(worker: QueryWorker, call: StepsCall): Promise<Transferred<StepsMessage> | undefined> {
+    const [helper] = this.#idleBeside(worker);
+    if (!helper) return undefined;
+    helper.activeCount++;
+    const stuck = this.#watchStuck(helper, call, '');
+    try {
+      const message = await helper.peer.call('evaluateSteps', call);
+      this.partsSharedCount++;
+      return transferSteps(message);
+    } catch {
+      // The worker that asked evaluates these steps itself, and reports the error if it happens again.
+      return undefined;
+    } finally {
+      helper.activeCount--;
+      helper.usedMs = this.#options.clock.monotonicMs();
+      stuck.cancel();
+    }
+  }
+
+  /**
+   * Replaces the worker if it does not answer in time. A query checks its deadline after every batch, so one that
+   * misses it is stuck.
+   */
+  #watchStuck(worker: QueryWorker, call: QueryCall, traceId: string): Timer {
+    const { clock } = this.#options;
+    return clock.setTimer(queryTimeoutMs + queryStuckMs, () => this.#endStuck(worker, call, traceId));
+  }
+
+  #endStuck(worker: QueryWorker, { id, endpoint, parameterTexts }: QueryCall, traceId: string): void {
+    this.#options.log.error('query-worker-stuck', { workerId: worker.id, id, traceId, endpoint, parameterTexts });
+    worker.death = new ApiError('timeout', 'query timed out in expression evaluation');
+    void worker.handle.terminate();
+  }
+
+  /** Requests the next chunk from the worker while the client is still reading the current one. */
+  async *#stream(worker: QueryWorker, id: number, first: Uint8Array<ArrayBuffer>): AsyncGenerator<Uint8Array> {
+    let isDone = false;
+    worker.answersCount++;
+    const pull = (): Promise<AnswerChunk> => {
+      const pulled = worker.peer.call('next', { id });
+      // Prevents an unhandled rejection if the client has disconnected.
+      pulled.catch(() => {});
+      return pulled;
+    };
+    try {
+      let pulled = pull();
+      yield first;
+      while (!isDone) {
+        const { chunk, isLast } = await pulled;
+        isDone = isLast;
+        if (!isLast) pulled = pull();
+        yield chunk;
+      }
+    } finally {
+      if (!isDone) worker.peer.notify('drop', { id });
+      worker.answersCount--;
+    }
+  }
+
+  #leastBusy(): QueryWorker {
+    let chosen: QueryWorker | undefined;
+    for (const worker of this.#workers) {
+      const isBetter = chosen?.isOpen === worker.isOpen ? worker.activeCount < chosen.activeCount : worker.isOpen;
+      if (chosen === undefined || isBetter) chosen = worker;
+    }
+    // The new worker will be too late for this call, but it helps later ones.
+    if (chosen && chosen.activeCount > 0) this.#spawnIfRoom();
+    if (!chosen) throw new ApiError('unavailable', 'QUERY_WORKERS_GONE: the query workers are being started again');
+    return chosen;
+  }
+
+  #spawnIfRoom(): void {
+    if (this.#workers.size < this.#options.start.memory.queryWorkersMax) this.#spawn();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#workers].map(({ handle }) => handle.terminate()));
+  }
+}
+
+/**
+ * The error for the client of a query whose worker has died. If the worker ran out of heap, the query was the cause.
+ */
+function deathError(death: unknown): ApiError {
+  if (death instanceof ApiError) return death;
+  const code = typeof death === 'object' && death !== null && 'code' in death ? death.code : undefined;
+  if (code === 'ERR_WORKER_OUT_OF_MEMORY') {
+    const message =
+      "QUERY_TOO_MUCH_MEMORY: a query took all memory of its worker; narrow the query's selectors or its range";
+    return new ApiError('execution', message);
+  }
+  return new ApiError('unavailable', `QUERY_WORKER_DIED: ${errorMessage(death)}`);
+}

@@ -1,0 +1,82 @@
+// The messages between the main thread and a query worker. The worker answers a call with the first chunk, once the
+// query can no longer fail. The main thread pulls further chunks one by one, so that it holds only one or two chunks
+// for a slow client.
+import type { QueryEndpoint } from '../../api/index.ts';
+import type { EvaluatedSteps, TimeRange } from '../../promql/index.ts';
+import type { MetadataPage } from '../../storage/index.ts';
+import type { ContentEncoding } from './answer-encoder.ts';
+
+export interface QueryCall {
+  readonly id: number;
+  readonly endpoint: QueryEndpoint;
+  /** Urlencoded parameters: the form in the body, then the query string. */
+  readonly parameterTexts: readonly string[];
+  readonly labelName: string;
+  /** As in ApiCall. */
+  readonly startTimestampsHeader: string | undefined;
+  readonly acceptHeader: string | undefined;
+  readonly encoding: ContentEncoding;
+  readonly receivedMs: number;
+  readonly queuedMs: number;
+  /** Memory of a QueryProgress. */
+  readonly progress: SharedArrayBuffer;
+}
+
+export interface AnswerHead {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly chunk: Uint8Array<ArrayBuffer>;
+  /** False: more chunks follow. The main thread gets them with `next`, or discards them with `drop`. */
+  readonly isLast: boolean;
+  /** Code or type of the returned error, for the log. */
+  readonly errorText: string | undefined;
+}
+
+export interface AnswerChunk {
+  readonly chunk: Uint8Array<ArrayBuffer>;
+  readonly isLast: boolean;
+}
+
+/** A call of `query_range` that evaluates only the steps from `startMs` to `endMs`. */
+export interface StepsCall extends QueryCall {
+  readonly steps: TimeRange;
+}
+
+/** EvaluatedSteps in a few buffers, which are transferred. */
+export interface StepsMessage {
+  /** The pairs of each series as JSON. One string crosses threads much faster than thousands. */
+  readonly labelPairsJson: string;
+  /** End index of each series in `values`. */
+  readonly ends: Uint32Array<ArrayBuffer>;
+  /** Start index of each series in `timestampsMs`. Series with the same steps share them. */
+  readonly timestampsStarts: Uint32Array<ArrayBuffer>;
+  readonly timestampsMs: Float64Array<ArrayBuffer>;
+  readonly values: Float64Array<ArrayBuffer>;
+  /** One array for each series. Undefined: no series has histograms. */
+  readonly histograms: readonly EvaluatedSteps['series'][number]['histograms'][] | undefined;
+  readonly annotations: EvaluatedSteps['annotations'];
+  readonly samplesLoadedCount: number;
+  readonly seriesLoadedCount: number;
+}
+
+/** Calls that a query worker serves. Chunks are transferred. */
+export type QueryHandlers = {
+  /**
+   * Resolves as soon as the worker serves calls. It first waits for the compactor, which may be in the middle of a long
+   * merge.
+   */
+  readonly opened: () => void;
+  readonly answer: (call: QueryCall) => Promise<AnswerHead>;
+  readonly next: (argument: { readonly id: number }) => AnswerChunk;
+  readonly drop: (argument: { readonly id: number }) => void;
+  readonly evaluateSteps: (call: StepsCall) => Promise<StepsMessage>;
+};
+
+/** Calls that the main thread serves for a query worker. */
+export type QueryListener = {
+  /** Number of other workers that are idle. */
+  readonly countIdle: () => number;
+  /** Lets another worker evaluate these steps. Undefined: no worker did. */
+  readonly evaluateSteps: (call: StepsCall) => Promise<StepsMessage | undefined>;
+  readonly metadataOf: (metrics: readonly string[]) => Promise<MetadataPage['entries']>;
+};

@@ -1,0 +1,356 @@
+// The query worker: parses and evaluates queries and formats their answers. It has one storage reader and one engine;
+// in a cluster, it also reads from other nodes. Answers wait here as generators until the main thread pulls their next
+// chunk.
+import { answerCall, type ApiCall, evaluateSteps, Parameters, type QueryContext } from '../../api/index.ts';
+import { minuteMs, present, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
+import type { ClusterReadHandlers } from '../../distributed/index.ts';
+import { ClusterSession, type ClusterSessionOptions, ReadIds } from '../../distributed/read/index.ts';
+import type { Channel, Clock } from '../../ports/index.ts';
+import {
+  KnownSelectors,
+  type Others,
+  PromqlEngine,
+  ReplicaLabels,
+  type ViewScope,
+  seriesView,
+} from '../../promql/index.ts';
+import { histogramJson } from '../../promql/histograms/index.ts';
+import * as numbers from '../../promql/numbers/index.ts';
+import * as parse from '../../promql/parse/index.ts';
+import { Reader } from '../../storage/index.ts';
+import { HistogramsKernel, TextKernel } from '../../wasm/index.ts';
+import { AnswerEncoder } from './answer-encoder.ts';
+import { queryBytesMax, queryTimeoutMs } from '../limits.ts';
+import { QueryMemory, SharedQueryControl } from './memory.ts';
+import { QueryProgress } from './progress.ts';
+import type {
+  AnswerChunk,
+  AnswerHead,
+  QueryCall,
+  QueryHandlers,
+  QueryListener,
+  StepsCall,
+  StepsMessage,
+} from './protocol.ts';
+import { packSteps, transferSteps, unpackSteps } from './steps-message.ts';
+import { type RoleContext, storagePorts, type StorageStart } from '../role.ts';
+
+/** An answer that is being sent. It prepares one chunk ahead, so that the last chunk can be marked as such. */
+class RunningAnswer {
+  readonly first: AnswerChunk;
+  readonly encoder: AnswerEncoder;
+  readonly #chunks: Iterator<Uint8Array<ArrayBuffer>>;
+  readonly #release: () => void;
+  #next: IteratorResult<Uint8Array<ArrayBuffer>>;
+  /** When the client last took a chunk. */
+  pulledMs = 0;
+
+  /** `release` is called once, when the answer has been sent or discarded. */
+  constructor(chunks: Iterable<Uint8Array<ArrayBuffer>>, encoding: QueryCall['encoding'], release: () => void) {
+    this.#chunks = chunks[Symbol.iterator]();
+    this.#release = release;
+    const first = this.#chunks.next();
+    this.#next = this.#chunks.next();
+    const firstChunk = first.done ? new Uint8Array() : first.value;
+    this.encoder = new AnswerEncoder(encoding, firstChunk.length, Boolean(this.#next.done));
+    this.first = this.#encode(firstChunk);
+  }
+
+  #encode(chunk: Uint8Array<ArrayBuffer>): AnswerChunk {
+    const isLast = Boolean(this.#next.done);
+    if (isLast) this.#release();
+    return { chunk: this.encoder.encode(chunk, isLast), isLast };
+  }
+
+  pull(): AnswerChunk {
+    const chunk = this.#next.done ? new Uint8Array() : this.#next.value;
+    this.#next = this.#chunks.next();
+    return this.#encode(chunk);
+  }
+
+  drop(): void {
+    this.#release();
+  }
+}
+
+/** The storage as one query reads it. */
+type Session = ReturnType<Reader['openQuerySession']> | ClusterSession;
+
+/** If a client takes no chunk for this long, its answer may be discarded to free memory for other queries. */
+const readerPatienceMs = secondMs / 2;
+/** After damage was found, queries read from other nodes for this long, if those can answer. */
+const suspicionMs = minuteMs;
+
+/** The memory of a call and its answer, until the answer has been sent. */
+interface Held {
+  release(): void;
+}
+
+class QueryRole {
+  readonly #main: RpcPeer<QueryListener>;
+  /** Whether other workers may evaluate a part of a range query. */
+  readonly #mayShare: boolean;
+  readonly #reader: Reader;
+  readonly #clock: Clock;
+  readonly #engine: PromqlEngine;
+  readonly #memory: QueryMemory;
+  readonly #scope: ViewScope;
+  readonly #known = new KnownSelectors();
+  readonly #sampleText: TextKernel;
+  readonly #cluster: Pick<ClusterSessionOptions, 'main' | 'readIds' | 'growthKernel'> | undefined;
+  readonly #running = new Map<number, RunningAnswer>();
+  /** Monotonic time when an answer was last cut off because of damage. */
+  #brokenOffMs = Number.NEGATIVE_INFINITY;
+  // `Transferred` tells the channel which buffers to move. Callers see the plain types of QueryHandlers.
+  readonly #handlers = {
+    opened: () => undefined,
+    answer: (call: QueryCall) => this.#answer(call),
+    next: ({ id }: { id: number }) => this.#pull(id),
+    drop: ({ id }: { id: number }) => this.#drop(id),
+    evaluateSteps: (call: StepsCall) => this.#evaluateSteps(call),
+  } satisfies Record<keyof QueryHandlers, unknown>;
+
+  /** Serves `main` from now on. `cluster`: reads from the whole cluster; undefined on a single node. */
+  constructor(main: Channel, reader: Reader, clock: Clock, start: StorageStart, cluster: Channel | undefined) {
+    this.#mayShare = start.memory.queryWorkersMax > 1;
+    const growthKernel = new HistogramsKernel(start.modules.histograms);
+    this.#engine = new PromqlEngine({ subqueryStepMs: start.evaluationIntervalMs, growthKernel });
+    this.#reader = reader;
+    this.#scope = { replicaLabels: new ReplicaLabels(start.replicaLabels) };
+    this.#sampleText = new TextKernel(start.modules.text);
+    this.#cluster = cluster && {
+      main: new RpcPeer<ClusterReadHandlers>(cluster),
+      readIds: new ReadIds(),
+      growthKernel,
+    };
+    this.#clock = clock;
+    this.#memory = new QueryMemory(start.memory.queryMemoryBytesMax, () => this.#giveUpUnread());
+    this.#main = new RpcPeer(main, this.#handlers);
+  }
+
+  /**
+   * The limits of a call. Its `timeoutMs` counts from its arrival at the node; it reached this worker at the monotonic
+   * time `startMs`.
+   */
+  #control(
+    call: QueryCall,
+    progress: QueryProgress,
+    startMs: number,
+    timeoutMs: number | undefined,
+  ): SharedQueryControl {
+    const limitMs = Math.min(timeoutMs ?? queryTimeoutMs, queryTimeoutMs) - call.queuedMs;
+    const deadlineMs = startMs + limitMs;
+    const state = (): 'run' | 'cancelled' | 'timeout' => {
+      if (progress.isCancelled) return 'cancelled';
+      return this.#clock.monotonicMs() > deadlineMs ? 'timeout' : 'run';
+    };
+    const remainingMs = (): number => Math.max(0, deadlineMs - this.#clock.monotonicMs());
+    const countRead = (samplesCount: number): void => progress.countRead(samplesCount);
+    const bytesMax = Math.min(queryBytesMax, this.#memory.bytesMax);
+    return new SharedQueryControl({ state, remainingMs, countRead, bytesMax }, this.#memory);
+  }
+
+  /**
+   * Converts a call for the API. `hold` adds something that the call or its answer uses, and `release` frees all of
+   * that.
+   */
+  #take(call: QueryCall): {
+    readonly apiCall: ApiCall;
+    readonly release: () => void;
+    readonly hold: (held: Held) => void;
+  } {
+    const allHeld: Held[] = [];
+    const startMs = this.#clock.monotonicMs();
+    const progress = new QueryProgress(call.progress);
+    const apiCall: ApiCall = {
+      endpoint: call.endpoint,
+      parameters: new Parameters(...call.parameterTexts),
+      labelName: call.labelName,
+      startTimestampsHeader: call.startTimestampsHeader,
+      acceptHeader: call.acceptHeader,
+      nowMs: call.receivedMs,
+      queuedMs: call.queuedMs,
+      control: (timeoutMs) => {
+        const control = this.#control(call, progress, startMs, timeoutMs);
+        allHeld.push(control);
+        return control;
+      },
+    };
+    const release = (): void => {
+      for (const held of allHeld.splice(0)) held.release();
+    };
+    return { apiCall, release, hold: (held) => allHeld.push(held) };
+  }
+
+  async #answer(call: QueryCall): Promise<Transferred<AnswerHead>> {
+    new QueryProgress(call.progress).start(this.#clock.nowMs());
+    const { apiCall, release, hold } = this.#take(call);
+    try {
+      const { status, chunks, headers: ownHeaders, error } = await this.#evaluate(apiCall, call, release, hold);
+      const answer = new RunningAnswer(chunks, call.encoding, release);
+      const { first } = answer;
+      if (!first.isLast) this.#keep(call.id, answer);
+      const { encoding } = answer.encoder;
+      const headers = { ...ownHeaders, ...(encoding !== 'identity' && { 'content-encoding': encoding }) };
+      const errorText = error && `${error.type}: ${error.message}`;
+      return new Transferred({ status, headers, ...first, errorText }, [first.chunk.buffer]);
+    } catch (error) {
+      release();
+      throw error;
+    }
+  }
+
+  /**
+   * `release` frees the memory of an answer that is not sent. `hold` keeps something until the answer has been sent.
+   */
+  async #evaluate(
+    apiCall: ApiCall,
+    call: QueryCall,
+    release: () => void,
+    hold: (held: Held) => void,
+  ): ReturnType<typeof answerCall> {
+    for (let isFirst = true; ; isFirst = false) {
+      // The session reads one fixed state of the storage. It can close before the answer is sent, because the result
+      // has its own memory.
+      const session = this.#openSession(call);
+      const others = this.#mayShare ? this.#othersFor(call, session) : undefined;
+      let isHeld = false;
+      try {
+        const answer = await answerCall({ ...this.#context(session), others }, apiCall);
+        const isForOthers = isFirst && session instanceof ClusterSession && session.leaveDamageToOthers();
+        if (isForOthers) {
+          release();
+          continue;
+        }
+        if (!answer.isLazy) return answer;
+        isHeld = true;
+        hold({ release: () => session.close() });
+        return { ...answer, chunks: this.#wholeChunks(answer.chunks, session) };
+      } finally {
+        if (!isHeld) session.close();
+      }
+    }
+  }
+
+  /**
+   * An answer that reads its samples while it is sent. If some of them are damaged and other nodes may have them, the
+   * answer is cut off. The client then repeats its request and gets everything.
+   */
+  *#wholeChunks(chunks: Iterable<Uint8Array<ArrayBuffer>>, session: Session): Generator<Uint8Array<ArrayBuffer>> {
+    yield* chunks;
+    if (!(session instanceof ClusterSession) || !session.leaveDamageToOthers()) return;
+    const nowMs = this.#clock.monotonicMs();
+    const willOthersDo = nowMs - this.#brokenOffMs > suspicionMs;
+    if (!willOthersDo) return;
+    this.#brokenOffMs = nowMs;
+    throw new TimbalaError(
+      'READ_INCOMPLETE',
+      `${session.warnings().join('; ')}. Repeat the query: it will then read from other nodes`,
+    );
+  }
+
+  #openSession(call: QueryCall): Session {
+    return this.#cluster
+      ? new ClusterSession({ ...this.#cluster, reader: this.#reader, callId: call.id })
+      : this.#reader.openQuerySession();
+  }
+
+  #context(session: Session): QueryContext {
+    return {
+      engine: this.#engine,
+      parse,
+      numbers,
+      sampleText: this.#sampleText,
+      histogramJson,
+      monotonicMs: () => this.#clock.monotonicMs(),
+      view: {
+        ...seriesView(session, this.#scope, this.#known),
+        metadataOf: (metrics) => this.#main.call('metadataOf', metrics),
+        tsdbStatus: (rowsMax) => this.#reader.tsdbStatus(rowsMax),
+        parts: () => this.#reader.countedParts(),
+      },
+    };
+  }
+
+  /** The other workers that have time for this call. */
+  #othersFor(call: QueryCall, session: Session): Others {
+    const startMs = this.#clock.monotonicMs();
+    return {
+      // Another worker would have to read again what this one has got from other nodes.
+      countIdle: async () =>
+        session instanceof ClusterSession && !session.isMostlyOwn ? 0 : this.#main.call('countIdle', undefined),
+      evaluateSteps: async (steps) => {
+        const queuedMs = call.queuedMs + this.#clock.monotonicMs() - startMs;
+        const message = await this.#main.call('evaluateSteps', { ...call, queuedMs, steps });
+        return message && unpackSteps(message);
+      },
+    };
+  }
+
+  /**
+   * Evaluates some steps for another worker. Throws STEPS_INCOMPLETE if samples may be missing: the other worker then
+   * evaluates these steps itself, and reports what it could not read.
+   */
+  async #evaluateSteps(call: StepsCall): Promise<Transferred<StepsMessage>> {
+    const { apiCall, release } = this.#take(call);
+    const session = this.#openSession(call);
+    try {
+      const steps = await evaluateSteps(this.#context(session), apiCall, call.steps);
+      const [warning] = session.warnings();
+      if (warning !== undefined) throw new TimbalaError('STEPS_INCOMPLETE', warning);
+      return transferSteps(packSteps(steps));
+    } finally {
+      session.close();
+      release();
+    }
+  }
+
+  #pull(id: number): Transferred<AnswerChunk> {
+    const answer = this.#running.get(id);
+    if (!answer) {
+      const why = 'the client was slow to take its answer, and other queries needed the memory that it took';
+      throw new TimbalaError('HTTP_READER_SLOW', why);
+    }
+    // An answer that is producing a chunk must not be discarded, even if this chunk needs more memory.
+    this.#running.delete(id);
+    try {
+      const chunk = answer.pull();
+      if (!chunk.isLast) this.#keep(id, answer);
+      return new Transferred(chunk, [chunk.chunk.buffer]);
+    } catch (error) {
+      answer.drop();
+      throw error;
+    }
+  }
+
+  /** Keeps the map in order of the last pull. */
+  #keep(id: number, answer: RunningAnswer): void {
+    answer.pulledMs = this.#clock.monotonicMs();
+    this.#running.set(id, answer);
+  }
+
+  /** Discards the answer whose client has taken nothing for the longest time. */
+  #giveUpUnread(): boolean {
+    const [oldest] = this.#running;
+    if (!oldest || this.#clock.monotonicMs() - oldest[1].pulledMs < readerPatienceMs) return false;
+    this.#drop(oldest[0]);
+    return true;
+  }
+
+  #drop(id: number): void {
+    this.#running.get(id)?.drop();
+    this.#running.delete(id);
+  }
+}
+
+export async function startQueryRole({ ports, start, channels, channel }: RoleContext): Promise<void> {
+  ports.lowerThreadPriority(5);
+  const storageStart = start as StorageStart;
+  const reader = await Reader.open({
+    ...storagePorts(ports, storageStart),
+    ingester: present(channels['ingester'], 'channel to the ingester'),
+    compactor: present(channels['compactor'], 'channel to the compactor'),
+    caches: { bytesMax: storageStart.memory.queryCacheBytesMax },
+  });
+  void new QueryRole(channel, reader, ports.clock, storageStart, channels['cluster']);
+}

@@ -1,0 +1,131 @@
+// The slowest queries of the last hour, grouped by their expression. The hour is divided into slots of a few minutes,
+// and the oldest slot is dropped. To limit memory, it keeps only the expressions that lead by their longest run or by
+// their total time.
+import type { QuerySender, QuerySubject, QueryTimes, TopQueries, TopQuery } from '../../api/index.ts';
+import { hourMs, minuteMs, secondMs } from '../../base/index.ts';
+import type { Clock } from '../../ports/index.ts';
+
+const slotMs = 5 * minuteMs;
+/** One more than fits into an hour, because the oldest slot begins before the hour. */
+const slotsCount = hourMs / slotMs + 1;
+/** Expressions that are kept for each of the two orders. With their texts they take at most about 10 MiB. */
+const leadersMax = 100;
+/** Above this number, all but the leaders are dropped. */
+const subjectsMax = 4 * leadersMax;
+
+export interface QueryRun {
+  readonly subject: QuerySubject;
+  readonly times: QueryTimes;
+  readonly sender: QuerySender;
+  /** Empty if the request was not traced. */
+  readonly traceId: string;
+  readonly spanId: string;
+  readonly receivedMs: number;
+  readonly evaluationMs: number;
+  readonly samplesRead: number;
+  readonly isError: boolean;
+}
+
+/** Figures of one expression in one or several slots. */
+interface Tally {
+  readonly slot: number;
+  count: number;
+  errors: number;
+  evaluationMs: number;
+  samplesRead: number;
+  longestMs: number;
+  /** TopQuery['longest'] as JSON. A substring of the request would keep the whole request in memory. */
+  longest: string;
+}
+
+export class SlowQueries {
+  readonly #clock: Clock;
+  readonly #startMs: number;
+  /** By the expression as JSON. The oldest slot is first. */
+  readonly #tallies = new Map<string, Tally[]>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#startMs = clock.monotonicMs();
+  }
+
+  get #slot(): number {
+    return Math.floor((this.#clock.monotonicMs() - this.#startMs) / slotMs);
+  }
+
+  add(run: QueryRun): void {
+    const key = JSON.stringify(run.subject);
+    const slot = this.#slot;
+    let tallies = this.#tallies.get(key);
+    if (!tallies) {
+      if (this.#tallies.size >= subjectsMax) this.#keepLeaders();
+      tallies = [];
+      this.#tallies.set(key, tallies);
+    }
+    let tally = tallies.at(-1);
+    if (tally?.slot !== slot) {
+      tally = { slot, count: 0, errors: 0, evaluationMs: 0, samplesRead: 0, longestMs: -1, longest: '' };
+      tallies.push(tally);
+      if (tallies.length > slotsCount) tallies.shift();
+    }
+    tally.count++;
+    tally.errors += Number(run.isError);
+    tally.evaluationMs += run.evaluationMs;
+    tally.samplesRead += run.samplesRead;
+    if (run.evaluationMs <= tally.longestMs) return;
+    tally.longestMs = run.evaluationMs;
+    tally.longest = JSON.stringify({
+      startTime: new Date(run.receivedMs).toISOString(),
+      evalTotalTime: run.evaluationMs / secondMs,
+      samplesRead: run.samplesRead,
+      params: run.times,
+      httpRequest: run.sender,
+      traceId: run.traceId,
+      spanId: run.spanId,
+    } satisfies TopQuery['longest']);
+  }
+
+  top(): TopQueries {
+    const sinceMs = Math.max(0, this.#slot - slotsCount + 1) * slotMs + this.#startMs;
+    const agoMs = this.#clock.monotonicMs() - sinceMs;
+    return {
+      since: new Date(this.#clock.nowMs() - agoMs).toISOString(),
+      queries: this.#keepLeaders().map(([key, { count, errors, evaluationMs, samplesRead, longest }]) => ({
+        ...(JSON.parse(key) as QuerySubject),
+        count,
+        errors,
+        evalTotalTime: evaluationMs / secondMs,
+        samplesRead,
+        longest: JSON.parse(longest) as TopQuery['longest'],
+      })),
+    };
+  }
+
+  /** Drops all other expressions. The one with the longest run is first. */
+  #keepLeaders(): (readonly [key: string, tally: Tally])[] {
+    const firstSlot = this.#slot - slotsCount + 1;
+    const sums = Array.from(this.#tallies, ([key, tallies]) => {
+      const recent = tallies.filter(({ slot }) => slot >= firstSlot);
+      return recent.length > 0 ? [[key, recent.reduce(sum)] as const] : [];
+    }).flat();
+    const leaders = (value: (tally: Tally) => number): typeof sums =>
+      sums.toSorted(([, a], [, b]) => value(b) - value(a)).slice(0, leadersMax);
+    const byLongest = leaders(({ longestMs }) => longestMs);
+    const kept = new Map([...byLongest, ...leaders(({ evaluationMs }) => evaluationMs)]);
+    for (const key of this.#tallies.keys()) if (!kept.has(key)) this.#tallies.delete(key);
+    return [...kept].sort(([, a], [, b]) => b.longestMs - a.longestMs);
+  }
+}
+
+function sum(a: Tally, b: Tally): Tally {
+  const { longestMs, longest } = b.longestMs > a.longestMs ? b : a;
+  return {
+    slot: b.slot,
+    count: a.count + b.count,
+    errors: a.errors + b.errors,
+    evaluationMs: a.evaluationMs + b.evaluationMs,
+    samplesRead: a.samplesRead + b.samplesRead,
+    longestMs,
+    longest,
+  };
+}

@@ -1,0 +1,140 @@
+// The queries that this node is answering. It passes finished ones on to SlowQueries.
+import {
+  type ActiveQueries,
+  type ActiveQuery,
+  ApiError,
+  errorAnswer,
+  type QueryActivity,
+  type QueryEndpoint,
+  type QuerySender,
+  summarizeQuery,
+  summarizeSender,
+  type TopQueries,
+} from '../../api/index.ts';
+import { secondMs } from '../../base/index.ts';
+import type { Clock, HttpAnswer, HttpRequest, Log } from '../../ports/index.ts';
+import type { QueryProgress } from './progress.ts';
+import { SlowQueries } from './slow-queries.ts';
+
+/** More queries may wait, but a longer list helps nobody. */
+const listedMax = 100;
+
+export interface WatchedQuery {
+  readonly id: number;
+  readonly endpoint: QueryEndpoint;
+  readonly request: HttpRequest;
+  /** Empty if there is no log-in. */
+  readonly user: string;
+  readonly parameterTexts: readonly string[];
+  readonly receivedMs: number;
+  /** Monotonic time. */
+  readonly arrivedMs: number;
+  readonly progress: QueryProgress;
+  /** Cancels the query as if its client had disconnected. */
+  cancel(): void;
+}
+
+export class WatchedQueries implements QueryActivity {
+  readonly #clock: Clock;
+  readonly #log: Log;
+  readonly #slow: SlowQueries;
+  readonly #queries = new Map<string, WatchedQuery>();
+  readonly #ended = new WeakSet<WatchedQuery>();
+  /** A random prefix: an id from before a restart, or from another node, must not match a query of this one. */
+  readonly #idPrefix: string;
+
+  constructor(clock: Clock, log: Log) {
+    this.#clock = clock;
+    this.#log = log;
+    this.#slow = new SlowQueries(clock);
+    this.#idPrefix = clock.nowMs().toString(36);
+  }
+
+  /** Lists the query until it has its answer, and then adds it to the statistics. */
+  async watch(query: WatchedQuery, answer: () => Promise<HttpAnswer>): Promise<HttpAnswer> {
+    const id = `${this.#idPrefix}-${query.id}`;
+    this.#queries.set(id, query);
+    let isError = true;
+    try {
+      const answered = await answer();
+      isError = answered.status >= 400;
+      // An answer that was complete before the cancellation is still sent.
+      return isError && this.#ended.has(query) ? errorAnswer(endedError()) : answered;
+    } catch (error) {
+      throw this.#ended.has(query) ? endedError() : error;
+    } finally {
+      this.#queries.delete(id);
+      this.#count(query, isError);
+    }
+  }
+
+  end(id: string, by: QuerySender): boolean {
+    const query = this.#queries.get(id);
+    if (!query) return false;
+    this.#ended.add(query);
+    query.cancel();
+    const { endpoint, params, evalTotalTime, httpRequest } = this.#describe(id, query);
+    const traceId = query.request.span?.traceId ?? '';
+    this.#log.info('query-ended', { id, traceId, endpoint, params, evalTotalTime, httpRequest, by });
+    return true;
+  }
+
+  #count(query: WatchedQuery, isError: boolean): void {
+    const { request, user, endpoint, parameterTexts, receivedMs, progress } = query;
+    // A query that never reached a worker says nothing about its expression.
+    if (progress.startMs === undefined) return;
+    this.#slow.add({
+      ...summarizeQuery(endpoint, request.parameters['name'] ?? '', parameterTexts),
+      sender: summarizeSender(request, user),
+      traceId: request.span?.traceId ?? '',
+      spanId: request.span?.rootId ?? '',
+      receivedMs,
+      evaluationMs: this.#evaluationMs(query),
+      samplesRead: progress.samplesRead,
+      isError,
+    });
+  }
+
+  /** Uses the wall clock, which may be changed meanwhile; so the result is at most the time since the query arrived. */
+  #evaluationMs({ arrivedMs, progress: { startMs } }: WatchedQuery): number {
+    if (startMs === undefined) return 0;
+    return Math.max(0, Math.round(Math.min(this.#clock.nowMs() - startMs, this.#clock.monotonicMs() - arrivedMs)));
+  }
+
+  active(): ActiveQueries {
+    const all = [...this.#queries];
+    const activeCount = all.filter(([, { progress }]) => progress.startMs !== undefined).length;
+    return {
+      activeCount,
+      waitingCount: all.length - activeCount,
+      queries: all.slice(0, listedMax).map(([id, query]) => this.#describe(id, query)),
+    };
+  }
+
+  #describe(id: string, query: WatchedQuery): ActiveQuery {
+    const { request, user, endpoint, parameterTexts, receivedMs, arrivedMs, progress } = query;
+    const { subject, times } = summarizeQuery(endpoint, request.parameters['name'] ?? '', parameterTexts);
+    const evaluationMs = this.#evaluationMs(query);
+    const state = progress.startMs === undefined ? 'waiting' : 'running';
+    return {
+      id,
+      state: this.#ended.has(query) ? 'ending' : state,
+      ...subject,
+      params: { ...subject.params, ...times },
+      startTime: new Date(receivedMs).toISOString(),
+      execQueueTime: Math.max(0, Math.round(this.#clock.monotonicMs() - arrivedMs - evaluationMs)) / secondMs,
+      evalTotalTime: evaluationMs / secondMs,
+      samplesRead: progress.samplesRead,
+      httpRequest: summarizeSender(request, user),
+    };
+  }
+
+  top(): TopQueries {
+    return this.#slow.top();
+  }
+}
+
+function endedError(): ApiError {
+  const what = 'QUERY_ENDED: somebody has ended this query, on the page Queries or by /api/v1/admin/queries/end';
+  return new ApiError('canceled', `${what}; before you ask again, narrow its selectors or its range`);
+}

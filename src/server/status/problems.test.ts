@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { dayMs } from '../../base/index.ts';
+import { openPort } from '../http/open-ports.ts';
+import { type ProblemSources, problemsOf } from './problems.ts';
+import type { StorageStatusPage } from './storage-status.ts';
+
+const storage = {
+  nowMs: 0,
+  disk: { freeBytes: 1, isFull: false },
+  parts: { damagedCount: 0 },
+  head: { isReplaying: false },
+  forecast: { outcome: 'lasts' },
+} as unknown as StorageStatusPage;
+
+const well: ProblemSources = {
+  isReady: true,
+  storage,
+  generationsCount: 2,
+  pairLabels: { found: ['replica'], given: ['replica'] },
+  replay: undefined,
+  clusterEvents: [{ level: 'info', what: 'Nodes compare their copies.' }],
+  queryWorkersDiedCount: 0,
+  residentBytes: 10,
+  memoryBytes: 20,
+  openPort: undefined,
+};
+
+const damaged = { damage: [{ kind: 'torn-tail' }, { kind: 'corrupt' }] } as unknown as ProblemSources['replay'];
+const growth = { fromMs: 0, toMs: 0, bytes: 1 };
+const fullIn = (days: number): StorageStatusPage => ({
+  ...storage,
+  forecast: { outcome: 'full', atMs: days * dayMs, growth },
+});
+
+test('a healthy node has no problems, and each problem has a remedy', () => {
+  assert.deepEqual(problemsOf(well), []);
+  assert.deepEqual(problemsOf({ ...well, storage: fullIn(30) }), []);
+  const cases: [Partial<ProblemSources>, what: RegExp, remedy: RegExp][] = [
+    [
+      { isReady: false, storage: { ...storage, head: { ...storage.head, isReplaying: true } } },
+      /replays the WAL/,
+      /Wait/,
+    ],
+    [{ isReady: false }, /not an active member/, /page Cluster/],
+    [{ storage: undefined }, /storage .* does not respond/, /log/],
+    [{ storage: { ...storage, disk: { freeBytes: 0, isFull: true } } }, /disk is full/, /--retention/],
+    [{ storage: fullIn(3) }, /full in 3 days/, /larger/],
+    [{ storage: { ...storage, parts: { ...storage.parts, damagedCount: 2 } } }, /2 damaged parts/, /part-damaged/],
+    [{ replay: damaged }, /damaged in 1 place /, /log-damaged/],
+    [{ generationsCount: 4 }, /not written to parts/, /flush-failed/],
+    [
+      { pairLabels: { found: ['replica'], given: ['server'] } },
+      /only in the label replica/,
+      /--replica-labels=server,replica\./,
+    ],
+    [{ residentBytes: 21 }, /more memory than its limit/, /--memory/],
+    [{ queryWorkersDiedCount: 1 }, /once since the start/, /query-worker-died/],
+    [{ clusterEvents: [{ level: 'error', what: 'c does not respond.', remedy: 'Start it.' }] }, /^c does/, /^Start it/],
+    [
+      { openPort: openPort({ cluster: undefined }, { host: '::', port: 1 }, undefined) },
+      /^There is no log-in/,
+      /^Name users/,
+    ],
+  ];
+  for (const [change, what, remedy] of cases) {
+    const problems = problemsOf({ ...well, ...change });
+    assert.equal(problems.length, 1, String(what));
+    assert.match(problems[0]?.what ?? '', what);
+    assert.match(problems[0]?.remedy ?? '', remedy);
+  }
+});
+
+test('errors come before warnings', () => {
+  const problems = problemsOf({ ...well, residentBytes: 21, storage: undefined, generationsCount: 4 });
+  assert.deepEqual(
+    problems.map(({ level }) => level),
+    ['error', 'warning'],
+  );
+});

@@ -1,0 +1,176 @@
+// Lists the problems of a node for the status page, each with its remedy. The same facts are in its log, its readiness
+// and its metrics.
+import type { ClusterEvent } from '../../cluster/index.ts';
+import { dayMs } from '../../base/index.ts';
+import type { ReplayReport } from '../../storage/index.ts';
+import type { OpenPort } from '../http/open-ports.ts';
+import type { StorageStatusPage } from './storage-status.ts';
+
+export interface Problem {
+  readonly level: 'error' | 'warning';
+  readonly what: string;
+  readonly remedy: string;
+}
+
+export interface ProblemSources {
+  readonly isReady: boolean;
+  /** Why an active member is not ready. */
+  readonly hindrance?: string | undefined;
+  /** Undefined if the ingester or the compactor did not answer. */
+  readonly storage: StorageStatusPage | undefined;
+  readonly generationsCount: number;
+  /** Labels such as `prometheus_replica` in which alone some recent series differ, and those of `--replica-labels`. */
+  readonly pairLabels: { readonly found: readonly string[]; readonly given: readonly string[] };
+  readonly replay: ReplayReport | undefined;
+  /** Empty on a single node. */
+  readonly clusterEvents: readonly ClusterEvent[];
+  readonly queryWorkersDiedCount: number;
+  readonly residentBytes: number;
+  readonly memoryBytes: number;
+  readonly openPort: OpenPort | undefined;
+}
+
+/** Long enough to buy another disk. */
+const diskWarningMs = 14 * dayMs;
+/** One accepts writes, one is written to parts, and one waits for that. */
+const generationsMax = 3;
+
+/** The most severe first. */
+export function problemsOf(sources: ProblemSources): Problem[] {
+  const problems = [
+    ...readiness(sources),
+    ...disk(sources),
+    ...damage(sources),
+    ...memory(sources),
+    ...backups(sources),
+    ...sources.clusterEvents.flatMap(({ level, what, remedy }) =>
+      level === 'info' ? [] : { level, what, remedy: remedy ?? 'See the page Cluster for the progress.' },
+    ),
+    ...access(sources),
+    ...pairs(sources),
+  ];
+  return [...problems.filter(({ level }) => level === 'error'), ...problems.filter(({ level }) => level === 'warning')];
+}
+
+function readiness({ isReady, hindrance, storage, replay }: ProblemSources): Problem[] {
+  if (isReady) return [];
+  const isReplaying = storage?.head.isReplaying ?? replay === undefined;
+  return [
+    {
+      level: 'error',
+      what: isReplaying
+        ? 'The node is not ready: it replays the WAL of earlier runs, and answers no queries yet.'
+        : `The node is not ready: ${hindrance ?? 'it is not an active member of its cluster'}.`,
+      remedy: isReplaying ? 'Wait: it takes seconds to minutes.' : 'See the page Cluster for the reason.',
+    },
+  ];
+}
+
+function backups({ storage }: ProblemSources): Problem[] {
+  const failure = storage?.backups?.failure;
+  if (!failure) return [];
+  return [
+    {
+      level: 'warning',
+      what: `A backup has failed: ${failure}.`,
+      remedy: 'Remove the cause. The node tries again by itself.',
+    },
+  ];
+}
+
+function disk({ storage, generationsCount }: ProblemSources): Problem[] {
+  if (!storage) {
+    return [
+      {
+        level: 'error',
+        what: 'The storage of this node does not respond.',
+        remedy: 'Look at its log. If this does not change, restart the node.',
+      },
+    ];
+  }
+  const { forecast, nowMs } = storage;
+  const problems: Problem[] = [];
+  if (storage.disk.isFull) {
+    problems.push({
+      level: 'error',
+      what: 'The disk is full: writes are refused.',
+      remedy: 'Free some space, or lower --retention. The node then accepts writes again.',
+    });
+  } else if (forecast.outcome === 'full' && forecast.atMs - nowMs < diskWarningMs) {
+    const days = Math.max(1, Math.round((forecast.atMs - nowMs) / dayMs));
+    problems.push({
+      level: 'warning',
+      what: `The disk will be full in ${days} ${days === 1 ? 'day' : 'days'} if it fills as fast as on the last day.`,
+      remedy: 'Use a larger disk, or lower --retention. The page Storage shows what takes the space.',
+    });
+  }
+  if (generationsCount > generationsMax) {
+    problems.push({
+      level: 'error',
+      what: 'Recent samples are not written to parts: memory and WAL grow.',
+      remedy: 'Look for flush-failed in the log. The usual cause is the disk.',
+    });
+  }
+  return problems;
+}
+
+function damage({ storage, replay }: ProblemSources): Problem[] {
+  const problems: Problem[] = [];
+  const partsCount = storage?.parts.damagedCount ?? 0;
+  if (partsCount > 0) {
+    problems.push({
+      level: 'error',
+      what: `${partsCount} damaged ${partsCount === 1 ? 'part was' : 'parts were'} found since the start.`,
+      remedy:
+        'Look for part-damaged in the log, which names the file. Check the disk. On a single node, restore the part from a backup.',
+    });
+  }
+  const damages = replay?.damage.filter(({ kind }) => kind === 'corrupt') ?? [];
+  if (damages.length > 0) {
+    problems.push({
+      level: 'error',
+      what: `The WAL was damaged in ${damages.length} ${damages.length === 1 ? 'place' : 'places'} at the start: samples may be missing.`,
+      remedy: 'Look for log-damaged in the log, which names the place. Check the disk.',
+    });
+  }
+  return problems;
+}
+
+function memory({ queryWorkersDiedCount, residentBytes, memoryBytes }: ProblemSources): Problem[] {
+  const problems: Problem[] = [];
+  if (residentBytes > memoryBytes) {
+    problems.push({
+      level: 'warning',
+      what: 'The node uses more memory than its limit.',
+      remedy: 'Raise --memory or the limit of its container, or send fewer series.',
+    });
+  }
+  if (queryWorkersDiedCount > 0) {
+    const times = queryWorkersDiedCount === 1 ? 'once' : `${queryWorkersDiedCount} times`;
+    problems.push({
+      level: 'warning',
+      what: `A query took all memory of its worker, ${times} since the start.`,
+      remedy: 'Look for query-worker-died in the log. Query fewer series, or shorter ranges.',
+    });
+  }
+  return problems;
+}
+
+function pairs({ pairLabels: { found, given } }: ProblemSources): Problem[] {
+  const missing = found.filter((name) => !given.includes(name));
+  if (missing.length === 0) return [];
+  return [
+    {
+      level: 'warning',
+      what: `Some series differ only in the label ${missing.join(' or ')}. If two servers scrape the same targets, sums count them twice.`,
+      remedy: `If so, start every node with --replica-labels=${[...given, ...missing].join()}. It applies to old samples, too.`,
+    },
+  ];
+}
+
+const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
+
+function access({ openPort }: ProblemSources): Problem[] {
+  if (!openPort) return [];
+  return [{ level: 'warning', what: sentence(openPort.reason), remedy: sentence(openPort.remedy) }];
+}

@@ -1,0 +1,40 @@
+// The compactor worker, which alone writes MANIFEST, at a low priority. With a channel `pool`, writers write parts for
+// it. With a channel `replica`, it also serves the cluster's protocols.
+import { present, RpcPeer } from '../../base/index.ts';
+import { serveReplicaCompactor } from '../../distributed/index.ts';
+import { Compactor } from '../../storage/index.ts';
+import type { CompactorHandlers, CompactorEvents } from './ingester-protocol.ts';
+import { ReaderConnections } from './readers.ts';
+import { type RoleContext, type StorageStart, storagePorts } from '../role.ts';
+
+export async function startCompactorRole(role: RoleContext): Promise<void> {
+  role.ports.lowerThreadPriority(10);
+  const start = role.start as StorageStart;
+  const { pool, replica } = role.channels;
+  const compactor = await Compactor.open({
+    ...storagePorts(role.ports, start),
+    retention: start.retention,
+    memory: start.memory,
+    ingesters: [present(role.channels['ingester'], 'channel to the ingester')],
+    onFatal: role.fail,
+    isInterrupted: role.isInterrupted,
+    isReplica: replica !== undefined,
+    pool: pool && { channel: pool, count: start.memory.writersCount },
+  });
+  const readers = new ReaderConnections((channel) => compactor.serve(channel));
+  if (replica) serveReplicaCompactor(replica, compactor);
+  const handlers: CompactorHandlers = {
+    connectReader: (connection) => readers.connect(connection),
+    disconnectReader: ({ readerId }) => readers.disconnect(readerId),
+    report: () => compactor.report(),
+    compact: () => compactor.compactNow(),
+    cleanDeleted: () => compactor.cleanDeleted(),
+    snapshot: () => compactor.snapshot(),
+    catalogVersion: () => compactor.pieces.catalogVersion(),
+    tombstoneSeq: (deleteIds) => compactor.pieces.tombstoneSeq(deleteIds),
+    commitRestored: ({ directories, dayStartMs }) => compactor.pieces.commitRestored(directories, dayStartMs),
+    close: () => compactor.close(),
+  };
+  const main = new RpcPeer<CompactorEvents>(role.channel, handlers);
+  compactor.watchWork((report) => main.notify('working', report));
+}

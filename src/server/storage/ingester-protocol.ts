@@ -1,0 +1,73 @@
+// The calls of the main thread to the ingester and to the compactor. Bodies of writes lie in shared buffers that the
+// main thread owns. The ingester no longer reads a buffer after its answer.
+import type { Channel } from '../../ports/index.ts';
+import type {
+  DeleteRuleRequest,
+  CompactorReport,
+  IngesterStatus,
+  MetadataDifference,
+  MetadataPage,
+  ReplayReport,
+  StoreIdentity,
+} from '../../storage/index.ts';
+import type { BodyMessage, ResultMessage } from './write-messages.ts';
+
+/** Connects a query worker that reads from the ingester or the compactor. Removed when the worker has ended. */
+export interface ReaderConnection {
+  readonly readerId: number;
+  readonly channel: Channel;
+}
+
+export type IngesterHandlers = {
+  /** One result per body. Resolves when all accepted samples are on disk. */
+  readonly write: (bodies: readonly BodyMessage[]) => Promise<readonly ResultMessage[]>;
+  readonly connectReader: (connection: ReaderConnection) => void;
+  readonly disconnectReader: (argument: { readonly readerId: number }) => void;
+  /** Resolves when the WAL of earlier runs is in the head. */
+  readonly replayed: (argument: undefined) => Promise<ReplayReport>;
+  /** Identity of the store in the data directory. Only in a cluster. */
+  readonly identify: (argument: undefined) => StoreIdentity;
+  readonly status: (argument: undefined) => IngesterStatus;
+  readonly metadata: (argument: { readonly metric: string | undefined }) => MetadataPage;
+  readonly metadataOf: (argument: { readonly metrics: readonly string[] }) => MetadataPage['entries'];
+  /** This and the next two serve the exchange of metadata with other members. */
+  readonly metadataDigests: (argument: undefined) => readonly number[];
+  readonly metadataDifference: (argument: {
+    readonly digests: readonly number[];
+    readonly firstGroup: number;
+  }) => MetadataDifference;
+  readonly mergeMetadata: (entries: Uint8Array) => void;
+  /** This and the next serve backups. The second saves the file at once, and throws METADATA_NOT_SAVED. */
+  readonly allMetadata: (argument: undefined) => Uint8Array;
+  readonly restoreMetadata: (entries: Uint8Array) => void;
+  /** Writes the head to parts, and the metadata to its file. */
+  readonly flush: (argument: undefined) => Promise<void>;
+  /** Only on a single node. Resolves when the deletes are durable. */
+  readonly delete: (rules: readonly DeleteRuleRequest[]) => Promise<void>;
+  readonly close: (argument: undefined) => Promise<void>;
+};
+
+export type CompactorHandlers = {
+  readonly connectReader: (connection: ReaderConnection) => void;
+  readonly disconnectReader: (argument: { readonly readerId: number }) => void;
+  readonly report: (argument: undefined) => CompactorReport;
+  readonly compact: (argument: undefined) => Promise<void>;
+  /** Resolves when no part contains deleted samples any more. */
+  readonly cleanDeleted: (argument: undefined) => Promise<void>;
+  /** Resolves to the name of the new directory in snapshots/. */
+  readonly snapshot: (argument: undefined) => Promise<string>;
+  /** This and the next two serve backups and restores; see PieceCommits. */
+  readonly catalogVersion: (argument: undefined) => Promise<number>;
+  readonly tombstoneSeq: (deleteIds: readonly string[]) => Promise<number>;
+  readonly commitRestored: (argument: {
+    readonly directories: readonly string[];
+    readonly dayStartMs: number;
+  }) => Promise<void>;
+  readonly close: (argument: undefined) => Promise<void>;
+};
+
+/** Events that the compactor sends to the main thread. */
+export type CompactorEvents = {
+  /** Sent before, during and after the writing of a part, because the compactor may answer no calls meanwhile. */
+  readonly working: (report: CompactorReport) => void;
+};

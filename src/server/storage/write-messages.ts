@@ -1,0 +1,24 @@
+// Writes and their results, as they cross threads. Tuples are cheaper to clone than objects, whose keys are sent and looked up each time.
+import type { WriteBody, WriteResult } from '../../api/index.ts';
+
+export type BodyMessage = readonly [buffer: SharedArrayBuffer, lengthBytes: number, version: WriteBody['version']];
+
+/** The usual result is only a number: so many samples were stored, and there is nothing else to report. */
+export type ResultMessage = number | WriteResult;
+
+export function packBody({ buffer, lengthBytes, version }: WriteBody): BodyMessage {
+  return [buffer, lengthBytes, version];
+}
+
+export function packResult(result: WriteResult): ResultMessage {
+  if (!('outcome' in result)) return result;
+  const { samplesCount, duplicatesCount, rejections, written } = result.outcome;
+  const hasOnlyFloats = written.samples === samplesCount && written.histograms === 0 && written.exemplars === 0;
+  return hasOnlyFloats && duplicatesCount === 0 && rejections.length === 0 ? samplesCount : result;
+}
+
+export function unpackResult(message: ResultMessage): WriteResult {
+  if (typeof message !== 'number') return message;
+  const written = { samples: message, histograms: 0, exemplars: 0 };
+  return { outcome: { samplesCount: message, duplicatesCount: 0, rejections: [], written } };
+}

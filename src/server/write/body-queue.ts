@@ -1,0 +1,32 @@
+// The queue of writes between HTTP and storage: it limits the memory of waiting bodies, and owns the shared buffers
+// that hold them. `write` passes a body on.
+import type { WriteBody, WriteQueue, WriteResult } from '../../api/index.ts';
+import { type Span, TimbalaError } from '../../base/index.ts';
+import type { Clock } from '../../ports/index.ts';
+import { BodyBuffers } from './body-buffers.ts';
+import { BodyRoom } from '../body-room.ts';
+import { writeQueueBytesMax } from '../limits.ts';
+
+export abstract class BodyQueue implements WriteQueue {
+  readonly #buffers = new BodyBuffers();
+  /** Memory of bodies that are being read or wait for their answer. */
+  readonly room: BodyRoom;
+
+  constructor(clock: Clock) {
+    this.room = new BodyRoom(clock, writeQueueBytesMax, queueFull);
+  }
+
+  abstract write(body: WriteBody, span?: Span): Promise<WriteResult>;
+
+  takeBuffer(lengthBytes: number): SharedArrayBuffer {
+    return this.#buffers.take(lengthBytes);
+  }
+
+  giveBuffer(buffer: SharedArrayBuffer): void {
+    this.#buffers.give(buffer);
+  }
+}
+
+function queueFull(): TimbalaError {
+  return new TimbalaError('WRITE_QUEUE_FULL', 'too many writes wait for the disk; send again');
+}

@@ -1,0 +1,69 @@
+// The OTLP worker: decompresses requests in OTLP or in the text format, and translates them to remote write. It has its
+// own thread, because a translation would delay the answers of the main thread and the syncs of the ingester, and query
+// workers may be busy for seconds.
+import { gunzipSync } from 'node:zlib';
+import type { OtlpBody, TextBody, TranslatedWrites, WriteBody } from '../../api/index.ts';
+import { hasCode, mib, RpcPeer, TimbalaError } from '../../base/index.ts';
+import { LabelCache, protobufOfJson, translateOtlp } from '../../wire/otlp/index.ts';
+import type { OtlpSettings, WriteVersion } from '../../wire/index.ts';
+import { translateText } from '../../wire/text/index.ts';
+import type { RoleContext } from '../role.ts';
+
+export interface OtlpStart {
+  readonly logLevel: 'debug' | 'info' | 'warn' | 'error';
+  /** Limit for a request after decompression. */
+  readonly requestBytesMax: number;
+  /** Limit for its translation. */
+  readonly translationBytesMax: number;
+  readonly settings: OtlpSettings;
+}
+
+export type UntranslatedBody = OtlpBody | TextBody;
+
+export type OtlpHandlers = {
+  readonly translate: (body: UntranslatedBody) => Promise<TranslatedWrites>;
+};
+
+export async function startOtlpRole({ start, channel }: RoleContext): Promise<void> {
+  const { requestBytesMax, translationBytesMax, settings } = start as OtlpStart;
+  const labels = new LabelCache(requestBytesMax, settings);
+  const translate = async (body: UntranslatedBody): Promise<TranslatedWrites> => {
+    const { buffer, lengthBytes, encoding, isCompressed } = body;
+    const sent = new Uint8Array(buffer, 0, lengthBytes);
+    if (lengthBytes > requestBytesMax) throw tooLarge(requestBytesMax);
+    const request = isCompressed ? decompress(sent, requestBytesMax) : sent;
+    if (body.encoding === 'text') {
+      const { bodies, samplesCount } = await translateText(request, body.terms, translationBytesMax);
+      return { bodies: bodies.map((each) => share(each, 1)), pointsCount: samplesCount, refusals: [] };
+    }
+    const message = encoding === 'json' ? protobufOfJson(request) : request;
+    const { bodies, pointsCount, refusals } = translateOtlp(message, translationBytesMax, labels);
+    return {
+      bodies: bodies.map((each) => share(each, 2)),
+      pointsCount,
+      refusals: refusals.map(({ reason, text, pointsCount: samplesCount }) => ({ reason, text, samplesCount })),
+    };
+  };
+  void new RpcPeer(channel, { translate } satisfies OtlpHandlers);
+}
+
+function decompress(body: Uint8Array, bytesMax: number): Uint8Array {
+  try {
+    return gunzipSync(body, { maxOutputLength: bytesMax });
+  } catch (cause) {
+    if (hasCode(cause, 'ERR_BUFFER_TOO_LARGE')) throw tooLarge(bytesMax);
+    throw new TimbalaError('WIRE_CORRUPT', `the body is not gzip: ${String(cause)}; nothing was stored`, { cause });
+  }
+}
+
+function tooLarge(bytesMax: number): TimbalaError {
+  const limit = `at most ${Math.floor(bytesMax / mib)} MiB after decompression are accepted`;
+  return new TimbalaError('WIRE_TOO_LARGE', `${limit}; send fewer data points at once`);
+}
+
+/** Moves the body to shared memory, so that the main thread and the ingester read it without a copy. */
+function share(body: Uint8Array, version: WriteVersion): WriteBody {
+  const buffer = new SharedArrayBuffer(body.length);
+  new Uint8Array(buffer).set(body);
+  return { buffer, lengthBytes: body.length, version };
+}

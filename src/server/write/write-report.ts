@@ -1,0 +1,61 @@
+// Reports rejected samples to the operator. A sender gets 204 if the valid samples of its request are stored, so it
+// does not report the skipped ones. They are counted by reason and logged with an example, at most one line a minute
+// for each reason.
+import type { WriteObserver } from '../../api/index.ts';
+import { minuteMs } from '../../base/index.ts';
+import type { Clock, Log } from '../../ports/index.ts';
+import type { WriteRejection } from '../../storage/index.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+
+const lineIntervalMs = minuteMs;
+// Senders repeat these requests by themselves, so nothing is lost. The metric counts them.
+const transientStatus = 503;
+/** A defect of the node. Senders may repeat the request, but that will not help. */
+const defectCode = 'INTERNAL';
+
+interface Held {
+  lastLineMs: number;
+  /** Count since the last line. */
+  count: number;
+}
+
+export class WriteReport implements WriteObserver {
+  readonly #clock: Clock;
+  readonly #log: Log;
+  readonly #metrics: NodeMetrics;
+  /** By reason or error code. Both are small fixed sets. */
+  readonly #held = new Map<string, Held>();
+
+  constructor(clock: Clock, log: Log, metrics: NodeMetrics) {
+    this.#clock = clock;
+    this.#log = log;
+    this.#metrics = metrics;
+  }
+
+  skipped(rejections: readonly WriteRejection[]): void {
+    for (const { reason, text, samplesCount } of rejections) {
+      this.#metrics.countRejectedSamples(reason, samplesCount);
+      this.#line(reason, samplesCount, (count) =>
+        this.#log.warn('samples-skipped', { reason, samplesCount: count, example: text }),
+      );
+    }
+  }
+
+  refused(code: string, status: number, message: string): void {
+    this.#metrics.countWriteRefusal(code);
+    if (status === transientStatus && code !== defectCode) return;
+    this.#line(code, 1, (count) => this.#log.warn('write-refused', { code, requestsCount: count, reason: message }));
+  }
+
+  /** Logs `what` at most once a minute. The next line includes the count of the minute before. */
+  #line(what: string, count: number, write: (count: number) => void): void {
+    const nowMs = this.#clock.monotonicMs();
+    const held = this.#held.get(what) ?? { lastLineMs: -Infinity, count: 0 };
+    this.#held.set(what, held);
+    held.count += count;
+    if (nowMs - held.lastLineMs < lineIntervalMs) return;
+    write(held.count);
+    held.lastLineMs = nowMs;
+    held.count = 0;
+  }
+}
