@@ -5,14 +5,15 @@ import type { HttpHandler } from '../ports/index.ts';
 import { ApiError, errorAnswer, successAnswer } from './errors.ts';
 import { Parameters } from './parameters.ts';
 
-const always =
-  (data: unknown): HttpHandler =>
-  () =>
-    successAnswer(data);
+const empty = (path: string, data: unknown): AbsentRoute => ({
+  path,
+  text: 'Always empty',
+  handler: () => successAnswer(data),
+});
 
 /** There are no scrape pools. The parameters are checked as in Prometheus. */
-function absentPool(...needed: readonly string[]): HttpHandler {
-  return ({ queryText }) => {
+function absentPool(path: string, ...needed: readonly string[]): AbsentRoute {
+  const handler: HttpHandler = ({ queryText }) => {
     const parameters = new Parameters(queryText);
     const missing = needed.find((name) => parameters.get(name) === '');
     const pool = JSON.stringify(parameters.get('scrapePool'));
@@ -22,20 +23,34 @@ function absentPool(...needed: readonly string[]): HttpHandler {
         : `no ${missing} parameter provided`;
     return errorAnswer(new ApiError('bad_data', reason));
   };
+  return { path, text: 'Always an error: there are no scrape pools', handler, parameters: needed.join(' ') };
 }
 
-/** By path, for the method GET. */
-export const absentHandlers: Readonly<Record<string, HttpHandler>> = {
-  '/api/v1/targets': always({ activeTargets: [], droppedTargets: [], droppedTargetCounts: {} }),
-  '/api/v1/targets/metadata': always([]),
-  '/api/v1/scrape_pools': always({ scrapePools: [] }),
-  '/api/v1/scrape_pools/config': absentPool('scrapePool'),
-  '/api/v1/targets/relabel_steps': absentPool('scrapePool', 'labels'),
-  '/api/v1/alertmanagers': always({ activeAlertmanagers: [], droppedAlertmanagers: [] }),
+interface AbsentRoute {
+  readonly path: string;
+  readonly text: string;
+  readonly handler: HttpHandler;
+  readonly parameters?: string;
+  readonly answerType?: string;
+}
+
+/** For the method GET. */
+export const absentRoutes: readonly AbsentRoute[] = [
+  empty('/api/v1/targets', { activeTargets: [], droppedTargets: [], droppedTargetCounts: {} }),
+  empty('/api/v1/targets/metadata', []),
+  empty('/api/v1/scrape_pools', { scrapePools: [] }),
+  absentPool('/api/v1/scrape_pools/config', 'scrapePool'),
+  absentPool('/api/v1/targets/relabel_steps', 'scrapePool', 'labels'),
+  empty('/api/v1/alertmanagers', { activeAlertmanagers: [], droppedAlertmanagers: [] }),
   // Prometheus reports the progress of the replay in segments here. Timbala has the metrics `timbala_replay_…` and its
   // log for that.
-  '/api/v1/status/walreplay': always({ min: 0, max: 0, current: 0 }),
-  '/api/v1/notifications': always([]),
-  // Tells the interface that there is no stream of notifications. It then polls the list.
-  '/api/v1/notifications/live': () => ({ status: 204, headers: {} }),
-};
+  empty('/api/v1/status/walreplay', { min: 0, max: 0, current: 0 }),
+  empty('/api/v1/notifications', []),
+  {
+    // The interface then polls the list.
+    path: '/api/v1/notifications/live',
+    text: 'Tells that there is no stream of notifications',
+    handler: () => ({ status: 204, headers: {} }),
+    answerType: '',
+  },
+];

@@ -1,7 +1,7 @@
 // The two routes of backups and restores. Their bodies are calls and answers (docs/formats/backup.md), which mean nothing here.
 import { mib } from '../base/index.ts';
 import type { HttpHandler } from '../ports/index.ts';
-import { ApiError, errorAnswer, toApiError } from './errors.ts';
+import { ApiError } from './errors.ts';
 
 /** `mayChange`: calls that store something are allowed. */
 export type BackupAnswerer = (message: Uint8Array, mayChange: boolean) => Promise<Uint8Array>;
@@ -13,13 +13,9 @@ const unknownParameter =
 
 export function backupHandler(answer: BackupAnswerer, mayChange: boolean): HttpHandler {
   return async (request) => {
-    try {
-      if (request.queryText !== '') throw new ApiError('bad_data', unknownParameter);
-      const bytesMax = mayChange ? bodyBytesMax.changing : bodyBytesMax.reading;
-      const body = await answer(await request.readBody(bytesMax, (length) => new Uint8Array(length)), mayChange);
-      return { status: 200, headers: { 'content-type': 'application/octet-stream' }, body };
-    } catch (error) {
-      return errorAnswer(toApiError(error));
-    }
+    if (request.queryText !== '') throw new ApiError('bad_data', unknownParameter);
+    const bytesMax = mayChange ? bodyBytesMax.changing : bodyBytesMax.reading;
+    const body = await answer(await request.readBody(bytesMax, (length) => new Uint8Array(length)), mayChange);
+    return { status: 200, headers: { 'content-type': 'application/octet-stream' }, body };
   };
 }

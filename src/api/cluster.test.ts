@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { HttpRequest } from '../ports/index.ts';
 import { type ClusterControl, decommissionHandler, removeHandler } from './cluster.ts';
+import { answeringErrors } from './errors.ts';
 
 /** The decisions that were passed on, and the answer. */
 async function send(route: 'decommission' | 'remove', queryText: string, form = ''): Promise<string> {
@@ -27,7 +28,7 @@ async function send(route: 'decommission' | 'remove', queryText: string, form = 
     },
     onDisconnect: () => {},
   };
-  const handler = route === 'remove' ? removeHandler(control) : decommissionHandler(control);
+  const handler = answeringErrors(route === 'remove' ? removeHandler(control) : decommissionHandler(control), () => {});
   const { status } = await handler(request);
   return [status, ...decisions].join(' ');
 }

@@ -1,7 +1,7 @@
 // Cluster operations: the status as this node sees it, and the decisions that only an operator can make. These are
 // to decommission this node, to take that back, and to remove a node that will not come back.
 import type { HttpHandler } from '../ports/index.ts';
-import { ApiError, errorAnswer, invalidParameter, toApiError } from './errors.ts';
+import { ApiError, invalidParameter } from './errors.ts';
 import { readChangeParameters } from './parameters.ts';
 
 export interface ClusterControl {
@@ -15,40 +15,28 @@ export interface ClusterControl {
 /** Answers when the decision is on disk. The status shows its progress. */
 export function decommissionHandler(control: ClusterControl): HttpHandler {
   return async (request) => {
-    try {
-      const force = (await readChangeParameters(request, { once: ['force'] })).get('force');
-      if (!['', 'true', 'false'].includes(force)) {
-        throw invalidParameter('force', `cannot parse ${JSON.stringify(force)}: "true" or "false" is expected`);
-      }
-      await control.decommission(force === 'true');
-      return { status: 204, headers: {} };
-    } catch (error) {
-      return errorAnswer(toApiError(error));
+    const force = (await readChangeParameters(request, { once: ['force'] })).get('force');
+    if (!['', 'true', 'false'].includes(force)) {
+      throw invalidParameter('force', `cannot parse ${JSON.stringify(force)}: "true" or "false" is expected`);
     }
+    await control.decommission(force === 'true');
+    return { status: 204, headers: {} };
   };
 }
 
 export function recommissionHandler(control: ClusterControl): HttpHandler {
   return async (request) => {
-    try {
-      await readChangeParameters(request, { once: [] });
-      await control.recommission();
-      return { status: 204, headers: {} };
-    } catch (error) {
-      return errorAnswer(toApiError(error));
-    }
+    await readChangeParameters(request, { once: [] });
+    await control.recommission();
+    return { status: 204, headers: {} };
   };
 }
 
 export function removeHandler(control: ClusterControl): HttpHandler {
   return async (request) => {
-    try {
-      const node = (await readChangeParameters(request, { once: ['node'] })).get('node');
-      if (node === '') throw new ApiError('bad_data', 'the parameter node is missing: the name of the node to give up');
-      await control.remove(node);
-      return { status: 204, headers: {} };
-    } catch (error) {
-      return errorAnswer(toApiError(error));
-    }
+    const node = (await readChangeParameters(request, { once: ['node'] })).get('node');
+    if (node === '') throw new ApiError('bad_data', 'the parameter node is missing: the name of the node to give up');
+    await control.remove(node);
+    return { status: 204, headers: {} };
   };
 }

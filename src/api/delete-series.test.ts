@@ -5,6 +5,7 @@ import type { HttpRequest } from '../ports/index.ts';
 import * as numbers from '../promql/numbers/index.ts';
 import * as parse from '../promql/parse/index.ts';
 import { deleteSeriesHandler } from './delete-series.ts';
+import { answeringErrors } from './errors.ts';
 
 const nowMs = 1_000_000;
 
@@ -43,7 +44,7 @@ async function send(sent: HttpRequest, failure?: Error): Promise<{ deleted: stri
     },
     nowMs: () => nowMs,
   });
-  const { status, body } = await handler(sent);
+  const { status, body } = await answeringErrors(handler, () => {})(sent);
   return { deleted, answer: `${status} ${typeof body === 'string' ? body : ''}` };
 }
 

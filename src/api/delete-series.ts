@@ -4,7 +4,7 @@ import { type Matcher, valueKindLabel } from '../model/index.ts';
 import type { HttpHandler } from '../ports/index.ts';
 import { optionalTimeParameter, type QueryContext } from './call.ts';
 import { selectorsParameter } from './discovery.ts';
-import { ApiError, errorAnswer, invalidParameter, toApiError } from './errors.ts';
+import { ApiError, invalidParameter } from './errors.ts';
 import { type Parameters, readChangeParameters } from './parameters.ts';
 import type { SeriesRequest } from './series-sample.ts';
 
@@ -18,14 +18,10 @@ export interface DeleteSeriesDependencies {
 
 export function deleteSeriesHandler({ frontEnd, deleteSeries, nowMs }: DeleteSeriesDependencies): HttpHandler {
   return async (request) => {
-    try {
-      const parameters = await readChangeParameters(request, { once: ['start', 'end'], repeated: ['match[]'] });
-      const { selectors, startMs, endMs } = deleteParameters(await frontEnd(), parameters, nowMs());
-      if (startMs <= endMs) await deleteSeries(selectors, startMs, endMs);
-      return { status: 204, headers: {} };
-    } catch (error) {
-      return errorAnswer(toApiError(error));
-    }
+    const parameters = await readChangeParameters(request, { once: ['start', 'end'], repeated: ['match[]'] });
+    const { selectors, startMs, endMs } = deleteParameters(await frontEnd(), parameters, nowMs());
+    if (startMs <= endMs) await deleteSeries(selectors, startMs, endMs);
+    return { status: 204, headers: {} };
   };
 }
 

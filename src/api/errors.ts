@@ -1,7 +1,7 @@
 // Errors of the API as in Prometheus: a type, a status code and a text. Known errors are recognised by their code.
 // Unknown ones become `internal` and keep their message, because a hidden error helps nobody.
 import { errorMessage } from '../base/index.ts';
-import type { HttpAnswer } from '../ports/index.ts';
+import type { HttpAnswer, HttpHandler } from '../ports/index.ts';
 
 export type ErrorType =
   | 'bad_data'
@@ -121,4 +121,17 @@ export function errorAnswer(error: ApiError): HttpAnswer {
 export function successAnswer(data: unknown, warnings: readonly string[] = []): HttpAnswer {
   const body = JSON.stringify({ status: 'success', data, ...(warnings.length > 0 && { warnings }) });
   return { status: 200, headers: jsonHeaders, body };
+}
+
+/** Turns what `handler` throws into an answer. `onUnknown` gets the errors that no client should see. */
+export function answeringErrors(handler: HttpHandler, onUnknown: (error: unknown) => void): HttpHandler {
+  return async (request) => {
+    try {
+      return await handler(request);
+    } catch (thrown) {
+      const error = toApiError(thrown);
+      if (error.type === 'internal') onUnknown(thrown);
+      return errorAnswer(error);
+    }
+  };
 }

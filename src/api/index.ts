@@ -1,4 +1,4 @@
-export { absentHandlers } from './absent.ts';
+export { absentRoutes } from './absent.ts';
 export { answerCall, type ApiAnswer } from './answer.ts';
 export type { AnswerChunks, ApiCall, QueryContext, QueryEndpoint } from './call.ts';
 export { type ClusterControl, decommissionHandler, recommissionHandler, removeHandler } from './cluster.ts';
@@ -18,7 +18,7 @@ export {
   summarizeQuery,
   summarizeSender,
 } from './query-summary.ts';
-export { ApiError, errorAnswer, type ErrorType, successAnswer, toApiError } from './errors.ts';
+export { answeringErrors, ApiError, errorAnswer, type ErrorType, successAnswer, toApiError } from './errors.ts';
 export { type LogInControl, logInHandler, logOutHandler, noLogIn, userHandler, userOf } from './log-in.ts';
 export { importTextHandler, type TextBody } from './import-text.ts';
 export { type OtlpBody, otlpHandler } from './otlp.ts';

@@ -1,6 +1,6 @@
 // The log-in page: plain HTML that needs no script and no other file. It shows nothing that the request contained.
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
-import { ApiError, errorAnswer, successAnswer, toApiError } from './errors.ts';
+import { ApiError, errorAnswer, successAnswer } from './errors.ts';
 import { readChangeParameters } from './parameters.ts';
 
 export interface LogInControl {
@@ -82,16 +82,12 @@ export function logInHandler(control: LogInControl): HttpHandler {
     const onwards = { status: 303, headers: { location: locationOf('') } };
     if (!control.isOn()) return onwards;
     if (request.method !== 'POST') return { status: 200, headers: pageHeaders, body: page('') };
-    try {
-      const refused = control.originRefusal(request);
-      if (refused !== undefined) throw new ApiError('forbidden', refused);
-      const form = await readChangeParameters(request, { once: ['user', 'password', 'to'] });
-      const cookie = await control.logIn(form.get('user'), form.get('password'));
-      if (cookie === undefined) return { status: 401, headers: pageHeaders, body: page(wrongText) };
-      return { status: 303, headers: { location: locationOf(form.get('to')), 'set-cookie': cookie } };
-    } catch (error) {
-      return errorAnswer(toApiError(error));
-    }
+    const refused = control.originRefusal(request);
+    if (refused !== undefined) throw new ApiError('forbidden', refused);
+    const form = await readChangeParameters(request, { once: ['user', 'password', 'to'] });
+    const cookie = await control.logIn(form.get('user'), form.get('password'));
+    if (cookie === undefined) return { status: 401, headers: pageHeaders, body: page(wrongText) };
+    return { status: 303, headers: { location: locationOf(form.get('to')), 'set-cookie': cookie } };
   };
 }
 

@@ -1,7 +1,7 @@
 // Lists the queries that this node answers now and the slowest ones of the last hour, and cancels queries. Names of
 // fields are those of Prometheus's `stats` and query log, if these have them.
 import type { HttpHandler } from '../ports/index.ts';
-import { ApiError, errorAnswer, toApiError } from './errors.ts';
+import { ApiError } from './errors.ts';
 import { type LogInControl, userOf } from './log-in.ts';
 import { readChangeParameters } from './parameters.ts';
 import { type QuerySender, type QuerySubject, type QueryTimes, summarizeSender } from './query-summary.ts';
@@ -69,16 +69,12 @@ export interface QueryActivity {
 /** Answers at once. The client of the query gets an error, which says that the query was cancelled. */
 export function endQueryHandler(activity: QueryActivity, control: LogInControl): HttpHandler {
   return async (request) => {
-    try {
-      const id = (await readChangeParameters(request, { once: ['id'] })).get('id');
-      if (id === '') throw new ApiError('bad_data', `the parameter id is missing: that of a query in ${activePath}`);
-      if (!activity.end(id, summarizeSender(request, await userOf(request, control)))) {
-        const what = `QUERY_UNKNOWN: this node answers no query with the id ${JSON.stringify(id.slice(0, 100))}`;
-        throw new ApiError('not_found', `${what}; it may have ended by itself, and ${activePath} lists those that run`);
-      }
-      return { status: 204, headers: {} };
-    } catch (error) {
-      return errorAnswer(toApiError(error));
+    const id = (await readChangeParameters(request, { once: ['id'] })).get('id');
+    if (id === '') throw new ApiError('bad_data', `the parameter id is missing: that of a query in ${activePath}`);
+    if (!activity.end(id, summarizeSender(request, await userOf(request, control)))) {
+      const what = `QUERY_UNKNOWN: this node answers no query with the id ${JSON.stringify(id.slice(0, 100))}`;
+      throw new ApiError('not_found', `${what}; it may have ended by itself, and ${activePath} lists those that run`);
     }
+    return { status: 204, headers: {} };
   };
 }

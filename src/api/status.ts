@@ -3,7 +3,7 @@
 import type { HttpAnswer, HttpHandler } from '../ports/index.ts';
 import type { MetadataPage } from '../storage/index.ts';
 import type * as PromqlParse from '../promql/parse/index.ts';
-import { errorAnswer, jsonHeaders, successAnswer, toApiError } from './errors.ts';
+import { jsonHeaders, successAnswer } from './errors.ts';
 import { Parameters } from './parameters.ts';
 
 /**
@@ -129,35 +129,25 @@ const metadataIncomplete =
 /** `read` returns the metadata of one metric, or of all. */
 export function metadataHandler(read: (metric: string | undefined) => Promise<MetadataPage>): HttpHandler {
   return async (request): Promise<HttpAnswer> => {
-    try {
-      const parameters = new Parameters(request.queryText);
-      const limit = parameters.integer('limit', -1, 'limit must be a number');
-      const perMetricMax = parameters.integer('limit_per_metric', -1, 'limit_per_metric must be a number');
-      const byMetric = new Map<string, { type: string; unit: string; help: string }[]>();
-      const { entries: found, isIncomplete } = await read(parameters.get('metric') || undefined);
-      for (const { metric, type, help, unit } of found) {
-        let entries = byMetric.get(metric);
-        if (!entries) {
-          if (limit >= 0 && byMetric.size >= limit) break;
-          entries = [];
-          byMetric.set(metric, entries);
-        }
-        if (perMetricMax <= 0 || entries.length < perMetricMax) entries.push({ type, unit, help });
+    const parameters = new Parameters(request.queryText);
+    const limit = parameters.integer('limit', -1, 'limit must be a number');
+    const perMetricMax = parameters.integer('limit_per_metric', -1, 'limit_per_metric must be a number');
+    const byMetric = new Map<string, { type: string; unit: string; help: string }[]>();
+    const { entries: found, isIncomplete } = await read(parameters.get('metric') || undefined);
+    for (const { metric, type, help, unit } of found) {
+      let entries = byMetric.get(metric);
+      if (!entries) {
+        if (limit >= 0 && byMetric.size >= limit) break;
+        entries = [];
+        byMetric.set(metric, entries);
       }
-      return successAnswer(Object.fromEntries(byMetric), isIncomplete ? [metadataIncomplete] : []);
-    } catch (error) {
-      return errorAnswer(toApiError(error));
+      if (perMetricMax <= 0 || entries.length < perMetricMax) entries.push({ type, unit, help });
     }
+    return successAnswer(Object.fromEntries(byMetric), isIncomplete ? [metadataIncomplete] : []);
   };
 }
 
 /** `read` returns a value that can be sent as JSON. */
 export function statusHandler(read: () => Promise<unknown>): HttpHandler {
-  return async () => {
-    try {
-      return successAnswer(await read());
-    } catch (error) {
-      return errorAnswer(toApiError(error));
-    }
-  };
+  return async () => successAnswer(await read());
 }

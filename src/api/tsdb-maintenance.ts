@@ -1,6 +1,6 @@
 // /api/v1/admin/tsdb/clean_tombstones and …/snapshot: Prometheus's maintenance of a node's files.
 import type { HttpHandler } from '../ports/index.ts';
-import { errorAnswer, invalidParameter, successAnswer, toApiError } from './errors.ts';
+import { invalidParameter, successAnswer } from './errors.ts';
 import { badGoBoolean, readChangeParameters } from './parameters.ts';
 
 export interface TsdbMaintenance {
@@ -12,26 +12,18 @@ export interface TsdbMaintenance {
 
 export function cleanTombstonesHandler({ cleanDeleted }: Pick<TsdbMaintenance, 'cleanDeleted'>): HttpHandler {
   return async (request) => {
-    try {
-      await readChangeParameters(request, {});
-      await cleanDeleted();
-      return { status: 204, headers: {} };
-    } catch (error) {
-      return errorAnswer(toApiError(error));
-    }
+    await readChangeParameters(request, {});
+    await cleanDeleted();
+    return { status: 204, headers: {} };
   };
 }
 
 export function snapshotHandler({ snapshot }: Pick<TsdbMaintenance, 'snapshot'>): HttpHandler {
   return async (request) => {
-    try {
-      const parameters = await readChangeParameters(request, { once: ['skip_head'] });
-      const skipsHead = parameters.boolean('skip_head', false, (text) =>
-        invalidParameter('skip_head', `unable to parse boolean: ${badGoBoolean(text)}`),
-      );
-      return successAnswer({ name: await snapshot(!skipsHead) });
-    } catch (error) {
-      return errorAnswer(toApiError(error));
-    }
+    const parameters = await readChangeParameters(request, { once: ['skip_head'] });
+    const skipsHead = parameters.boolean('skip_head', false, (text) =>
+      invalidParameter('skip_head', `unable to parse boolean: ${badGoBoolean(text)}`),
+    );
+    return successAnswer({ name: await snapshot(!skipsHead) });
   };
 }

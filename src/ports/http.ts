@@ -57,7 +57,7 @@ export interface HttpAnswer {
   readonly body?: string | Uint8Array | AsyncIterable<Uint8Array>;
 }
 
-/** A handler must turn the errors that it knows into answers. If it throws, the client gets 500. */
+/** If a handler throws, the server answers 500. */
 export type HttpHandler = (request: HttpRequest) => HttpAnswer | Promise<HttpAnswer>;
 
 export interface HttpRoute {

@@ -1,4 +1,5 @@
 // The configuration of a node: option texts from the command line and the environment, checked and parsed.
+import type { InterfaceFiles } from '../api/index.ts';
 import type * as z from 'zod';
 import { TimbalaError, withoutPassword } from '../base/index.ts';
 import type { OtlpSettings } from '../wire/index.ts';
@@ -23,6 +24,20 @@ export interface PeerTlsFiles {
   readonly certificate: string;
   readonly key: string;
   readonly authority: string;
+}
+
+/** Facts about the program and the machine. */
+export interface NodeFacts {
+  readonly version: string;
+  /** Version of Node.js, such as "v24.21.0". */
+  readonly runtimeVersion: string;
+  readonly hostName: string;
+  readonly workingDirectory: string;
+  readonly processorsCount: number;
+  /** Memory of the machine, or the limit of its container. */
+  readonly memoryBytes: number;
+  /** Files of the web interface. Empty if it was not built. */
+  readonly interfaceFiles: InterfaceFiles;
 }
 
 export interface NodeConfig {

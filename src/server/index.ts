@@ -1,8 +1,8 @@
 export { mayStop } from './cluster/may-stop.ts';
 export type { ClusterStatusPage } from './cluster/status.ts';
-export { formatHostPort, type NodeConfig, parseConfig } from './config.ts';
+export { formatHostPort, type NodeConfig, type NodeFacts, parseConfig } from './config.ts';
 export { planMemory } from './memory-plan.ts';
-export { type NodeFacts, type NodePorts, type StartedNode, startNode } from './node.ts';
+export { type NodePorts, type StartedNode, startNode } from './node.ts';
 export {
   environmentName,
   type OptionGroup,

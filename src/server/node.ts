@@ -2,7 +2,6 @@
 // ingester accepts writes, the compactor maintains parts, and query workers answer queries. The node accepts writes as
 // soon as its socket is open. Queries get 503 until the WAL of earlier runs is in the head. The cluster's code is
 // loaded only when it is used, so that a single node starts faster.
-import { type InterfaceFiles, prometheusVersion } from '../api/index.ts';
 import { errorMessage, hasCode, RpcPeer, TimbalaError, yearMs } from '../base/index.ts';
 import type { Matcher } from '../model/index.ts';
 import type {
@@ -15,14 +14,7 @@ import type {
   ProcessUsage,
   WorkerHandle,
 } from '../ports/index.ts';
-import {
-  encodeSelectors,
-  hasRoom,
-  type CompactorReport,
-  type IngesterStatus,
-  type ReplayReport,
-  WriterPool,
-} from '../storage/index.ts';
+import { encodeSelectors, hasRoom, type ReplayReport, WriterPool } from '../storage/index.ts';
 import { BackupDoor } from './backups/door.ts';
 import type { OwnBackups } from './backups/own-backups.ts';
 import type { BodyQueue } from './write/body-queue.ts';
@@ -30,7 +22,7 @@ import { mayStopCheck } from './cluster/may-stop.ts';
 import type { ClusterMember } from './cluster/member.ts';
 import type { ClusterStatusPage } from './cluster/status.ts';
 import { ClusterWriteQueue } from './cluster/write-queue.ts';
-import { formatHostPort, type NodeConfig } from './config.ts';
+import { formatHostPort, type NodeConfig, type NodeFacts } from './config.ts';
 import { HttpFront, type HttpFrontPorts } from './http/front.ts';
 import { CompactorReports } from './storage/compactor-reports.ts';
 import { IngesterClient } from './write/ingester-client.ts';
@@ -38,20 +30,15 @@ import type { CompactorHandlers, CompactorEvents, IngesterHandlers } from './sto
 import { IngesterThreads } from './storage/ingester-threads.ts';
 import { closeGraceMs, compactorCloseMs } from './limits.ts';
 import { planMemory } from './memory-plan.ts';
-import { NodeMetrics } from './metrics/node-metrics.ts';
-import type { MetricFamily } from './metrics/registry.ts';
 import { optionFlags } from './options.ts';
 import { QueryPool } from './query/pool.ts';
 import type { NodeModules, StorageStart } from './role.ts';
 import { OtlpWorker } from './write/otlp-worker.ts';
-import { nodeStatusPage, type NodeStatusPage } from './status/node-status.ts';
-import { problemsOf } from './status/problems.ts';
 import { randomHex } from './random-hex.ts';
 import { logRetentionChange } from './storage/retention-log.ts';
 import { nodeRoutes } from './routes.ts';
 import { SelfScrape } from './write/self-scrape.ts';
-import { storageStatusPage, type StorageStatusPage } from './status/storage-status.ts';
-import { Vitals } from './status/vitals.ts';
+import { NodeReporter } from './status/reporter.ts';
 import { WriteReport } from './write/write-report.ts';
 
 export interface NodePorts extends HttpFrontPorts {
@@ -62,20 +49,6 @@ export interface NodePorts extends HttpFrontPorts {
   /** Its errors have this code; by default WEB_CONFIG. */
   readonly readText: (path: string, code?: string) => string;
   readonly openObjects: OpenObjectStore;
-}
-
-/** Facts about the program and the machine. */
-export interface NodeFacts {
-  readonly version: string;
-  /** Version of Node.js, such as "v24.21.0". */
-  readonly runtimeVersion: string;
-  readonly hostName: string;
-  readonly workingDirectory: string;
-  readonly processorsCount: number;
-  /** Memory of the machine, or the limit of its container. */
-  readonly memoryBytes: number;
-  /** Files of the web interface. Empty if it was not built. */
-  readonly interfaceFiles: InterfaceFiles;
 }
 
 export interface StartedNode {
@@ -152,8 +125,7 @@ class Node implements StartedNode {
   readonly #queue: BodyQueue;
   readonly #otlp: OtlpWorker;
   readonly #queries: QueryPool;
-  readonly #metrics: NodeMetrics;
-  readonly #vitals: Vitals;
+  readonly #reporter: NodeReporter;
   readonly #selfScrape: SelfScrape;
   readonly #backups: BackupDoor;
   readonly ready: Promise<ReplayReport>;
@@ -223,14 +195,31 @@ class Node implements StartedNode {
         suspectOwn: () => this.#joinedMember().suspectOwn(),
       },
     });
-    this.#metrics = new NodeMetrics(clock, facts.version);
-    this.#vitals = new Vitals(facts.version, this.#startMs);
+    this.#reporter = new NodeReporter({
+      config,
+      facts,
+      clock,
+      plan: memory,
+      startMs: this.#startMs,
+      ingester: this.#ingester.peer,
+      compactorReports: this.#compactorReports,
+      queries: this.#queries,
+      writeRoom: this.#queue.room,
+      usage: ports.usage,
+      condition: () => ({
+        isReady: this.#isReady,
+        member: this.#member,
+        replay: this.#replay,
+        backups: this.#ownBackups?.status(),
+        openPort: this.#front?.openPort,
+      }),
+    });
     this.#selfScrape = new SelfScrape({
       queue: this.#queue,
       clock,
       log,
       instance: formatHostPort(config.httpAdvertise),
-      collect: () => this.#collect(),
+      collect: () => this.#reporter.collect(),
     });
     this.#backups = new BackupDoor({
       ...ports,
@@ -322,7 +311,7 @@ class Node implements StartedNode {
         isRetentionGiven,
         start,
         actors,
-        vitals: () => this.#vitals.current,
+        vitals: () => this.#reporter.vitals.current,
         answerShareCall,
       },
       this.#ports,
@@ -372,7 +361,7 @@ class Node implements StartedNode {
       otlp: this.#otlp,
       queries: this.#queries,
       queryActivity: this.#queries.watched,
-      writeReport: new WriteReport(clock, log, this.#metrics),
+      writeReport: new WriteReport(clock, log, this.#reporter.metrics),
       version: this.#facts.version,
       runtimeVersion: this.#facts.runtimeVersion,
       flags: optionFlags(this.#config.given),
@@ -383,17 +372,7 @@ class Node implements StartedNode {
       limitation: () => (hasRoom(this.#ports.disk) ? undefined : diskFullText),
       hindrance: () => this.#member?.diskTrouble,
       mayStop: mayStopCheck(clock, () => this.#member?.freshStatus() ?? this.#clusterStatus()),
-      collect: () => this.#collect(),
-      runtimeInfo: () => ({
-        startMs: this.#startMs,
-        nowMs: clock.nowMs(),
-        workingDirectory: this.#facts.workingDirectory,
-        hostName: this.#facts.hostName,
-        corruptionsCount: this.#replay?.damage.filter(({ kind }) => kind === 'corrupt').length ?? 0,
-        threadsCount: this.#facts.processorsCount,
-        retention: this.#config.given.retention ?? '10y',
-      }),
-      metadata: (metric) => this.#ingester.peer.call('metadata', { metric }),
+      reporter: this.#reporter,
       cluster: {
         status: () => this.#clusterStatus(),
         decommission: async (isForced) => this.#joinedMember().decommission(isForced),
@@ -401,24 +380,18 @@ class Node implements StartedNode {
         remove: async (target) => this.#joinedMember().remove(target),
       },
       answerBackup: (message, mayChange) => this.#backups.answer(message, mayChange),
-      storageStatus: () => this.#storageStatus(),
-      nodeStatus: () => this.#nodeStatus(),
+      ingester: this.#ingester.peer,
+      compactor: this.#compactor.peer,
       deleteSeries: (selectors, startMs, endMs) => this.#deleteSeries(selectors, startMs, endMs),
-      cleanDeleted: async () => {
-        await this.#ingester.peer.call('flush', undefined);
-        await this.#compactor.peer.call('cleanDeleted', undefined);
-      },
-      snapshot: async (isWithHead) => {
-        if (isWithHead) await this.#ingester.peer.call('flush', undefined);
-        return this.#compactor.peer.call('snapshot', undefined);
-      },
       nowMs: () => clock.nowMs(),
-      flush: () => this.#ingester.peer.call('flush', undefined),
-      compact: () => this.#compactor.peer.call('compact', undefined),
     });
-    await front.listen(routes, { metrics: this.#metrics, writeRoom: this.#queue.room, isReady: () => this.#isReady });
+    await front.listen(routes, {
+      metrics: this.#reporter.metrics,
+      writeRoom: this.#queue.room,
+      isReady: () => this.#isReady,
+    });
     const { here, elsewhere } = front.urls;
-    this.#vitals.setWebUrl(elsewhere);
+    this.#reporter.vitals.setWebUrl(elsewhere);
     log.info('node-started', {
       version,
       runtimeVersion: this.#facts.runtimeVersion,
@@ -428,7 +401,7 @@ class Node implements StartedNode {
       durationMs: Math.round(clock.nowMs() - this.#startMs),
     });
     // The status pages need figures before the first scrape of the node's own metrics.
-    void this.#collect().catch(() => undefined);
+    void this.#reporter.collect().catch(() => undefined);
     // A single node stores its own metrics from now on, and a member as soon as it is active. `failed` reports errors.
     const active = this.#member?.active ?? Promise.resolve();
     active.then(() => this.#selfScrape.start()).catch(() => undefined);
@@ -438,94 +411,10 @@ class Node implements StartedNode {
     );
   }
 
-  /** Leaves out threads that do not answer: metrics must be available especially when something is wrong. */
-  async #collect(): Promise<MetricFamily[]> {
-    const [cluster, ingester, compactor] = await Promise.all([
-      this.#member?.collect(),
-      this.#ingester.peer.call('status', undefined).catch((): IngesterStatus | undefined => undefined),
-      this.#compactorReports.latest().catch((): CompactorReport | undefined => undefined),
-    ]);
-    const collected = {
-      cluster,
-      ingester,
-      compactor: compactor?.status,
-      replay: this.#replay,
-      backups: this.#ownBackups?.status(),
-      usage: this.#ports.usage(),
-      isReady: this.#isReady,
-      queriesActiveCount: this.#queries.activeCount,
-      queriesWaitingCount: this.#queries.waitingCount,
-      queryWorkerRespawnsCount: this.#queries.respawnsCount,
-      queryPartsSharedCount: this.#queries.partsSharedCount,
-      writeQueueBytes: this.#queue.room.heldBytes,
-    };
-    this.#vitals.note(collected, this.#queries.callsCount, this.#ports.clock.monotonicMs());
-    return this.#metrics.families(collected);
-  }
-
   async #clusterStatus(): Promise<ClusterStatusPage> {
     if (this.#config.cluster) return this.#joinedMember().status();
     const { standaloneStatus } = await import('./cluster/status.ts');
-    return standaloneStatus(this.#isReady, this.#vitals.current);
-  }
-
-  async #storageStatus(): Promise<StorageStatusPage> {
-    const { httpAdvertise, retention } = this.#config;
-    const [compactor, ingester] = await Promise.all([
-      this.#compactorReports.latest(),
-      this.#ingester.peer.call('status', undefined),
-    ]);
-    const timeMs = this.#config.cluster ? this.#member?.retentionMs : retention.timeMs;
-    return storageStatusPage({
-      instance: formatHostPort(httpAdvertise),
-      nowMs: this.#ports.clock.nowMs(),
-      compactor,
-      ingester,
-      // A cluster without a time limit reports 0.
-      retention: { timeMs: timeMs === 0 ? undefined : timeMs, sizeBytes: retention.sizeBytes },
-      backups: this.#ownBackups?.status(),
-      isMember: this.#config.cluster !== undefined,
-    });
-  }
-
-  /** If a thread does not answer, the page shows this as a problem. */
-  async #nodeStatus(): Promise<NodeStatusPage> {
-    const [storage, ingester, cluster] = await Promise.all([
-      this.#storageStatus().catch(() => undefined),
-      this.#ingester.peer.call('status', undefined).catch(() => undefined),
-      this.#member?.status(),
-    ]);
-    const { version, runtimeVersion, hostName, processorsCount } = this.#facts;
-    const { residentBytes } = this.#ports.usage();
-    const plan = this.#storageStart.memory;
-    return nodeStatusPage({
-      version,
-      runtimeVersion,
-      prometheusVersion,
-      hostName,
-      processorsCount,
-      startedMs: this.#startMs,
-      nowMs: this.#ports.clock.nowMs(),
-      isReady: this.#isReady,
-      problems: problemsOf({
-        isReady: this.#isReady,
-        hindrance: this.#member?.diskTrouble,
-        storage,
-        generationsCount: ingester?.generationsCount ?? 0,
-        pairLabels: { found: ingester?.pairLabels ?? [], given: this.#config.replicaLabels },
-        replay: this.#replay,
-        clusterEvents: cluster?.events ?? [],
-        queryWorkersDiedCount: this.#queries.respawnsCount,
-        residentBytes,
-        memoryBytes: plan.memoryBytes,
-        openPort: this.#front?.openPort,
-      }),
-      plan,
-      residentBytes,
-      writeQueueBytes: this.#queue.room.heldBytes,
-      ingester,
-      given: this.#config.given,
-    });
+    return standaloneStatus(this.#isReady, this.#reporter.vitals.current);
   }
 
   /** Resolves when the delete is on disk here; in a cluster, on two members. */

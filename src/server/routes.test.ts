@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { type IncomingMessage, request as httpRequest } from 'node:http';
 import { test } from 'node:test';
 import type { Http } from '../ports/index.ts';
-import { type Access, type NodeRoute } from './http/middleware.ts';
+import type { Access, NodeRoute } from './route.ts';
 import { nodeRoutes, type RouteDependencies } from './routes.ts';
 import { startTestNode } from './test-node.ts';
 

@@ -6,10 +6,11 @@ import type { WebAccess, WebAccessPorts } from '../access/index.ts';
 import { AuditLog } from './audit-log.ts';
 import { formatHostPort, type NodeConfig } from '../config.ts';
 import { browserUrl, externalRoutes, webUrlForPeers } from './external-url.ts';
-import { commonHeaders, guarded, newFormRoom, type NodeRoute, type Rules } from './middleware.ts';
+import { commonHeaders, guarded, newFormRoom, type Guards } from './middleware.ts';
 import { openPort, type OpenPort } from './open-ports.ts';
 import { Origins } from '../origins.ts';
-import type { RouteDependencies } from '../routes.ts';
+import type { NodeRoute } from '../route.ts';
+import type { PageRouteDependencies } from './routes.ts';
 import { openTraces, type Traces } from '../tracing/index.ts';
 
 export interface HttpFrontPorts extends WebAccessPorts {
@@ -62,7 +63,7 @@ export class HttpFront {
   }
 
   /** What the routes need from this class. */
-  get dependencies(): Pick<RouteDependencies, 'logIn' | 'trace'> {
+  get dependencies(): Pick<PageRouteDependencies, 'logIn' | 'trace'> {
     const isSecure = this.#isSecure || this.#config.externalUrl?.protocol === 'https:';
     return {
       logIn: this.#access?.logInControl(this.#origins, isSecure) ?? noLogIn,
@@ -75,12 +76,13 @@ export class HttpFront {
   }
 
   /** Throws HTTP_BIND_FAILED, HTTP_TLS. */
-  async listen(routes: readonly NodeRoute[], rules: Pick<Rules, 'metrics' | 'writeRoom' | 'isReady'>): Promise<void> {
+  async listen(routes: readonly NodeRoute[], guards: Pick<Guards, 'metrics' | 'writeRoom' | 'isReady'>): Promise<void> {
     const { clock, http, log } = this.#ports;
     const { httpBind, isHttpAdminOn: isAdminOn, externalUrl } = this.#config;
     const access = this.#access;
-    const allRules: Rules = {
-      ...rules,
+    const allGuards: Guards = {
+      ...guards,
+      log,
       isAdminOn,
       isInCluster: this.#config.cluster !== undefined,
       origins: this.#origins,
@@ -90,7 +92,7 @@ export class HttpFront {
       formRoom: newFormRoom(clock),
     };
     const reachedRoutes = externalRoutes(
-      routes.map((route) => guarded(route, allRules)),
+      routes.map((route) => guarded(route, allGuards)),
       externalUrl,
     );
     const headers = (): Readonly<Record<string, string>> => ({ ...access?.headers, ...commonHeaders });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
-import { errorAnswer, readParameterTexts, toApiError, writeHandler, type WriteQueue } from '../../api/index.ts';
+import { readParameterTexts, writeHandler, type WriteQueue } from '../../api/index.ts';
 import { mib } from '../../base/index.ts';
 import { SystemRandom } from '../../node/index.ts';
 import type { BodyReservation, HttpHandler, HttpRequest } from '../../ports/index.ts';
@@ -10,7 +10,8 @@ import { BodyRoom } from '../body-room.ts';
 import { IngesterClient } from '../write/ingester-client.ts';
 import { formsBytesMax, writeQueueBytesMax } from '../limits.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
-import { type Access, guarded, newFormRoom } from './middleware.ts';
+import type { Access } from '../route.ts';
+import { guarded, newFormRoom } from './middleware.ts';
 import { Origins } from '../origins.ts';
 import { TestLog, writeHeaders } from '../test-node.ts';
 import { Traces } from '../tracing/index.ts';
@@ -30,7 +31,8 @@ const answerOf = (access: Access, handler: HttpHandler, rooms: Rooms): HttpHandl
   const metrics = new NodeMetrics(clock, '1');
   const traces = new Traces(clock, new SystemRandom(), () => undefined);
   const audit = new AuditLog(clock, new TestLog());
-  const rules = {
+  const guards = {
+    log: new TestLog(),
     ...rooms,
     audit,
     origins: new Origins('.*', []),
@@ -41,7 +43,7 @@ const answerOf = (access: Access, handler: HttpHandler, rooms: Rooms): HttpHandl
     metrics,
     traces,
   };
-  return guarded({ access, methods: ['POST'], path: '/', handler }, rules).handler;
+  return guarded({ access, methods: ['POST'], path: '/', handler }, guards).handler;
 };
 
 interface SentRequest extends HttpRequest {
@@ -92,13 +94,9 @@ test('forms of waiting queries have a limit in bytes, and free their memory with
   const query = answerOf(
     'read',
     async (request) => {
-      try {
-        await readParameterTexts(request);
-        await answers.promise;
-        return { status: 200, headers: {} };
-      } catch (error) {
-        return errorAnswer(toApiError(error));
-      }
+      await readParameterTexts(request);
+      await answers.promise;
+      return { status: 200, headers: {} };
     },
     rooms,
   );

@@ -1,32 +1,19 @@
 // The checks for every HTTP route: access, requests from pages of other origins, memory of bodies, and metrics. A
-// handler gets only requests that passed them. Every request for an `admin` route is logged.
-import { ApiError, errorAnswer } from '../../api/index.ts';
+// handler gets only requests that passed them, and its errors become answers. Every request for an `admin` route is logged.
+import { answeringErrors, ApiError, errorAnswer } from '../../api/index.ts';
 import { mib, type Span } from '../../base/index.ts';
-import type { Clock, HttpAnswer, HttpHandler, HttpRequest, HttpRoute } from '../../ports/index.ts';
+import type { Clock, HttpAnswer, HttpHandler, HttpRequest, HttpRoute, Log } from '../../ports/index.ts';
 import type { Gate } from '../access/index.ts';
 import type { AuditLog } from './audit-log.ts';
 import { BodyRoom, type HeldBody } from '../body-room.ts';
 import { formsBytesMax } from '../limits.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Origins } from '../origins.ts';
+import type { Access, NodeRoute } from '../route.ts';
 import type { Traces } from '../tracing/index.ts';
 
-/**
- * The permission that a route needs.
- * `public`: none, because supervisors call it. `read`: reads stored data. `write`: adds samples. `backup`: reads
- * all of it in bulk. `admin`: deletes data, or changes what the node does.
- */
-export type Access = 'public' | 'read' | 'write' | 'backup' | 'admin';
-
-export interface NodeRoute extends HttpRoute {
-  readonly access: Access;
-  /** True if clients can ask for a trace of the request. */
-  readonly isFollowed?: boolean;
-  /** True if the body is not a form, so that the audit log leaves it out. */
-  readonly hasBinaryBody?: boolean;
-}
-
-export interface Rules {
+export interface Guards {
+  readonly log: Log;
   readonly origins: Origins;
   /** Undefined: everyone has access. */
   readonly gate: Gate | undefined;
@@ -53,17 +40,18 @@ export const commonHeaders: Readonly<Record<string, string>> = { vary: 'origin' 
 
 const changes = (access: Access): boolean => access !== 'public' && access !== 'read';
 
-export function guarded(route: NodeRoute, rules: Rules): HttpRoute {
-  const { path, access, handler } = route;
+export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
+  const { path, access } = route;
+  const handler = answeringErrors(route.handler, (error) => guards.log.error('http-handler-failed', { path, error }));
   const methods = [...route.methods, 'OPTIONS'];
   const up = '../../'.repeat(path.split('/').length - 2);
-  const answer = rules.metrics.instrument(path, async (request) => {
-    const notLetIn = access === 'public' ? undefined : rules.gate?.refusal(request, access, logInPath(request, up));
-    const refused = (notLetIn && (await notLetIn)) ?? refusal(request, access, rules);
-    if (access === 'admin') return audited(request, route, refused, rules);
+  const answer = guards.metrics.instrument(path, async (request) => {
+    const notLetIn = access === 'public' ? undefined : guards.gate?.refusal(request, access, logInPath(request, up));
+    const refused = (notLetIn && (await notLetIn)) ?? refusal(request, access, guards);
+    if (access === 'admin') return audited(request, { ...route, handler }, refused, guards);
     if (refused) return refused;
-    const followed = route.isFollowed ? rules.traces.follow(request, path, access === 'write') : undefined;
-    const room = access === 'write' ? rules.writeRoom : rules.formRoom;
+    const followed = route.isFollowed ? guards.traces.follow(request, path, access === 'write') : undefined;
+    const room = access === 'write' ? guards.writeRoom : guards.formRoom;
     const roomed = new RoomedRequest(request, room, followed?.span);
     let status = 500;
     try {
@@ -77,13 +65,13 @@ export function guarded(route: NodeRoute, rules: Rules): HttpRoute {
   });
   const withHeaders: HttpHandler = async (request) => {
     let given: HttpAnswer = request.method === 'OPTIONS' ? { status: 204, headers: {} } : await answer(request);
-    if (isBetterElsewhere(access, given, rules))
+    if (isBetterElsewhere(access, given, guards))
       given = { ...given, headers: { ...given.headers, connection: 'close' } };
     const { headers } = given;
     // The server adds `commonHeaders` to an answer that has none of its own.
     if (!headers['vary'] && !request.header('origin')) return given;
     const vary = [headers['vary'], commonHeaders['vary']].filter(Boolean).join(', ');
-    return { ...given, headers: { ...headers, ...corsHeaders(request, access, methods, rules.origins), vary } };
+    return { ...given, headers: { ...headers, ...corsHeaders(request, access, methods, guards.origins), vary } };
   };
   return { methods, path, handler: withHeaders };
 }
@@ -92,18 +80,19 @@ export function guarded(route: NodeRoute, rules: Rules): HttpRoute {
  * Whether another member may do better. The node then ends the connection: a load balancer that forwards connections, such as
  * a Service of Kubernetes, chooses a node only for a new one, and clients keep theirs for as long as they can.
  */
-function isBetterElsewhere(access: Access, { status }: HttpAnswer, rules: Rules): boolean {
-  if (!rules.isInCluster || access === 'public') return false;
-  return status === 503 || (access === 'read' && !rules.isReady());
+function isBetterElsewhere(access: Access, { status }: HttpAnswer, guards: Guards): boolean {
+  if (!guards.isInCluster || access === 'public') return false;
+  return status === 503 || (access === 'read' && !guards.isReady());
 }
 
 /** `refused`: the answer for a request that must not reach the handler. */
 async function audited(
   request: HttpRequest,
-  { handler, hasBinaryBody }: NodeRoute,
+  { handler, bodyType }: NodeRoute,
   refused: HttpAnswer | undefined,
-  { audit, gate, formRoom }: Rules,
+  { audit, gate, formRoom }: Guards,
 ): Promise<HttpAnswer> {
+  const hasBinaryBody = bodyType !== undefined;
   // Only these answers follow a check of the password. Another check would get around the rate limit.
   const isIdentified = gate?.isLogInOn && (!refused || refused.status === 403);
   const user = (isIdentified ? await gate.identify(request) : undefined)?.name ?? '';
@@ -183,7 +172,7 @@ class RoomedRequest implements HttpRequest {
   }
 }
 
-function refusal(request: HttpRequest, access: Access, { origins, isAdminOn }: Rules): HttpAnswer | undefined {
+function refusal(request: HttpRequest, access: Access, { origins, isAdminOn }: Guards): HttpAnswer | undefined {
   if (!changes(access)) return undefined;
   if (access === 'admin' && !isAdminOn) {
     const what = 'this node was started with --http-admin=off, which turns off deletes and changes to the cluster';

@@ -5,7 +5,7 @@ import { parse } from 'yaml';
 import * as z from 'zod';
 import { Parameters } from '../../api/index.ts';
 import { openApiDocument } from './openapi.ts';
-import { parameterDescriptions, routeDescriptions } from '../route-descriptions.ts';
+import { parameterDescriptions } from './parameter-descriptions.ts';
 import { nodeRoutes, type RouteDependencies } from '../routes.ts';
 import { startTestNode, type TestNode } from '../test-node.ts';
 
@@ -86,11 +86,6 @@ test('every route is listed with its methods and access', () => {
     methodNames.flatMap((name) => (item[name] ? [`${name.toUpperCase()} ${path} ${item[name]['x-access']}`] : [])),
   );
   assert.deepEqual(found.toSorted(), expected.toSorted());
-  assert.deepEqual(
-    Object.keys(routeDescriptions).filter((path) => !routes.some((route) => route.path === path)),
-    [],
-    'descriptions of routes that are not there',
-  );
   const ids = Object.values(document.paths).flatMap((item) =>
     methodNames.flatMap((name) => item[name]?.operationId ?? []),
   );
@@ -106,9 +101,9 @@ test('the listed parameters of each route are those that it reads', async (t) =>
     if (!new Error('caller').stack?.includes('query-summary')) read.add(name);
     return all.call(this, name);
   };
-  for (const [path, { parameters = [], bodyType }] of Object.entries(routeDescriptions)) {
-    if (bodyType !== undefined) continue;
-    const methods = routes.find((route) => route.path === path)?.methods ?? [];
+  for (const { path, methods, bodyType, ...described } of routes) {
+    if (bodyType !== undefined || described.text === undefined) continue;
+    const parameters = described.parameters?.match(/\S+/g) ?? [];
     const query = new URLSearchParams(
       parameters.map((name): [string, string] => [name, parameterDescriptions[name]?.example ?? '']),
     );

@@ -1,8 +1,7 @@
-// The OpenAPI document of the HTTP API (/api/v1/openapi.yaml), made from the routes of the node and from
-// route-descriptions.ts.
+// The OpenAPI document of the HTTP API (/api/v1/openapi.yaml), made from the routes of the node.
 import type { HttpHandler } from '../../ports/index.ts';
-import type { NodeRoute } from './middleware.ts';
-import { parameterDescriptions, type RouteDescription, routeDescriptions } from '../route-descriptions.ts';
+import type { NodeRoute } from '../route.ts';
+import { parameterDescriptions } from './parameter-descriptions.ts';
 
 export interface OpenApiFacts {
   /** Version of Timbala. */
@@ -30,8 +29,7 @@ export function openApiHandler(routes: readonly NodeRoute[], facts: OpenApiFacts
 export function openApiDocument(routes: readonly NodeRoute[], { version, externalUrl, isLogInOn }: OpenApiFacts): Json {
   const paths: Record<string, Json> = {};
   for (const served of routes) {
-    const description = routeDescriptions[served.path];
-    if (description) paths[served.path.replaceAll(/:(\w+)/g, '{$1}')] = pathItem(served, description, isLogInOn());
+    if (served.text) paths[served.path.replaceAll(/:(\w+)/g, '{$1}')] = pathItem(served, isLogInOn());
   }
   return {
     openapi: '3.1.0',
@@ -61,14 +59,15 @@ export function openApiDocument(routes: readonly NodeRoute[], { version, externa
   };
 }
 
-function pathItem({ path, methods, access }: NodeRoute, description: RouteDescription, isLogInOn: boolean): Json {
+function pathItem(served: NodeRoute, isLogInOn: boolean): Json {
+  const { path, methods, access, bodyType } = served;
   const inPath = [...path.matchAll(/:(\w+)/g)].map(([, name]) => ({
     name,
     in: 'path',
     required: true,
     schema: { type: 'string' },
   }));
-  const { parameters = [], bodyType } = description;
+  const parameters = served.parameters?.match(/\S+/g) ?? [];
   const inQuery = parameters.map((name) => ({ name, in: 'query', ...describe(name), schema: schemaOf(name) }));
   const formSchema = {
     type: 'object',
@@ -76,7 +75,7 @@ function pathItem({ path, methods, access }: NodeRoute, description: RouteDescri
   };
   const operation = (method: string): Json => ({
     operationId: `${method.toLowerCase()}${path.replaceAll(/\W+(\w?)/g, (_all, next: string) => next.toUpperCase())}`,
-    summary: description.text,
+    summary: served.text,
     'x-access': access,
     security: securityOf(access, isLogInOn),
     ...(bodyType !== undefined && { requestBody: { content: { [bodyType]: {} } } }),
@@ -84,7 +83,7 @@ function pathItem({ path, methods, access }: NodeRoute, description: RouteDescri
       (method === 'POST' && bodyType === undefined
         ? { requestBody: { content: { 'application/x-www-form-urlencoded': { schema: formSchema } } } }
         : { parameters: inQuery })),
-    responses: responsesOf(description),
+    responses: responsesOf(served),
   });
   return {
     ...(inPath.length > 0 && { parameters: inPath }),
@@ -106,7 +105,7 @@ function securityOf(access: NodeRoute['access'], isLogInOn: boolean): readonly J
   return isLogInOn ? ways : [{}, ...ways];
 }
 
-function responsesOf({ answerType = 'application/json' }: RouteDescription): Json {
+function responsesOf({ answerType = 'application/json' }: NodeRoute): Json {
   const schema = (name: string): Json => ({ schema: { $ref: `#/components/schemas/${name}` } });
   const success =
     answerType === ''

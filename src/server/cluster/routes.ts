@@ -1,0 +1,39 @@
+// The routes that show the cluster and change its members.
+import {
+  type ClusterControl,
+  decommissionHandler,
+  mayStopHandler,
+  recommissionHandler,
+  removeHandler,
+  statusHandler,
+} from '../../api/index.ts';
+import { noAnswer, type NodeRoute, plainAnswer, route } from '../route.ts';
+
+export interface ClusterRouteDependencies {
+  readonly cluster: ClusterControl;
+  mayStop(): Promise<boolean>;
+}
+
+export function clusterRoutes({ cluster, mayStop }: ClusterRouteDependencies): NodeRoute[] {
+  const status = statusHandler(() => cluster.status());
+  const change = 'POST /api/v1/admin/cluster';
+  return [
+    route('read', 'GET /api/v1/status/cluster', 'The cluster as this node sees it', status),
+    route(
+      'public',
+      'GET HEAD /-/may-stop',
+      'Tells whether the cluster can do without this node now',
+      mayStopHandler(mayStop),
+      plainAnswer,
+    ),
+    route('admin', `${change}/decommission`, 'This node leaves the cluster', decommissionHandler(cluster), {
+      parameters: 'force',
+      ...noAnswer,
+    }),
+    route('admin', `${change}/recommission`, 'This node takes back its leave', recommissionHandler(cluster), noAnswer),
+    route('admin', `${change}/remove`, 'Removes a node that will never return', removeHandler(cluster), {
+      parameters: 'node',
+      ...noAnswer,
+    }),
+  ];
+}

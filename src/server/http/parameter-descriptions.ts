@@ -1,0 +1,66 @@
+// The parameters of the HTTP routes, for the OpenAPI document.
+
+interface ParameterDescription {
+  readonly type: 'string' | 'integer' | 'boolean';
+  readonly text: string;
+  readonly example: string;
+  /** The parameter may occur several times. */
+  readonly isRepeated?: true;
+}
+
+const parameter = (type: ParameterDescription['type'], example: string, text: string): ParameterDescription => ({
+  type,
+  text,
+  example,
+});
+const repeated = (example: string, text: string): ParameterDescription => ({
+  ...parameter('string', example, text),
+  isRepeated: true,
+});
+
+/** A parameter's name has the same meaning in all routes. */
+export const parameterDescriptions: Readonly<Record<string, ParameterDescription>> = {
+  batch_size: parameter('integer', '100', 'results in each line of the answer'),
+  case_sensitive: parameter('boolean', 'true', 'false: upper and lower case are the same'),
+  end: parameter('string', '1766260800', 'end of the range, inclusive: seconds since 1970, or RFC 3339'),
+  exclude_alerts: parameter('boolean', 'false', 'leaves out the alerts of each rule'),
+  explain: parameter('boolean', 'false', 'adds what the node did for each part of the expression'),
+  extra_label: repeated('job=backup', 'NAME=VALUE: a label that each series gets'),
+  force: parameter('boolean', 'true', 'decommissions the node even if fewer than three would remain'),
+  fuzz_alg: parameter('string', 'subsequence', 'how texts are compared: subsequence or jarowinkler'),
+  fuzz_threshold: parameter('integer', '0', 'least score of a match, in percent'),
+  group_limit: parameter('integer', '10', 'most groups in the answer'),
+  group_next_token: parameter('string', 'x', 'where the answer before has ended'),
+  id: parameter('string', 'mjeqk2ab-17', 'the query, as the list of active queries names it'),
+  include_metadata: parameter('boolean', 'false', 'adds type, help and unit'),
+  include_score: parameter('boolean', 'false', 'adds how well each result matches, from 0 to 1'),
+  label: parameter('string', 'job', 'name of the label'),
+  labels: parameter('string', '{}', 'labels of a target, as JSON'),
+  limit: parameter('integer', '10', 'most results in the answer'),
+  limit_per_metric: parameter('integer', '1', 'most entries for each metric'),
+  lookback_delta: parameter('string', '5m', 'how long a sample counts'),
+  'match[]': repeated('up', 'a selector; series count that one of them matches'),
+  metric: parameter('string', 'up', 'name of the metric'),
+  metric_name_pattern: parameter('string', 'timbala_.*', 'a regular expression that whole names have to match'),
+  node: parameter('string', '10.0.0.3:7946', 'name of the node'),
+  partial_response: parameter('boolean', 'true', 'false: an error instead of an answer that may lack samples'),
+  query: parameter('string', 'up', 'a PromQL expression'),
+  scrapePool: parameter('string', 'x', 'name of the scrape pool'),
+  'search[]': repeated('http', 'what to search for; one of them has to match'),
+  skip_head: parameter('boolean', 'false', 'leaves out what is only in memory'),
+  sort: parameter('string', 'series', 'what comes first: series or growth'),
+  sort_by: parameter('string', 'alpha', 'order of the results: alpha or score'),
+  sort_dir: parameter('string', 'asc', 'asc or dsc'),
+  spanId: parameter('string', '00f067aa0ba902b7', 'one request of the trace, as the list of top queries names it'),
+  start: parameter('string', '1766257200', 'start of the range, inclusive: seconds since 1970, or RFC 3339'),
+  stats: parameter('string', 'all', 'adds how long the query took and what it read'),
+  step: parameter('string', '60', 'time between two results: seconds, or a duration such as 5m'),
+  time: parameter('string', '1766260800', 'the time to evaluate at; now if it is missing'),
+  timeout: parameter('string', '30s', 'how long the query may take'),
+  timestamp: parameter(
+    'integer',
+    '1766260800000',
+    'milliseconds since 1970 for samples without a time; by default now',
+  ),
+  type: parameter('string', 'alert', 'alert or record'),
+};

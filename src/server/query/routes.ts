@@ -1,0 +1,106 @@
+// The routes that query workers answer, and those that show and end queries.
+import {
+  endQueryHandler,
+  type LogInControl,
+  type QueryEndpoint,
+  readRemoteReadTexts,
+  statusHandler,
+  userOf,
+} from '../../api/index.ts';
+import type { HttpHandler } from '../../ports/index.ts';
+import { noAnswer, type NodeRoute, plainAnswer, protobufType, route, type RouteDetails } from '../route.ts';
+import type { QueryPool } from './pool.ts';
+
+export interface QueryRouteDependencies {
+  readonly queries: QueryPool;
+  readonly queryActivity: QueryPool['watched'];
+  readonly logIn: LogInControl;
+}
+
+type QueryRoute = readonly [request: string, endpoint: QueryEndpoint, text: string, parameters: string, RouteDetails?];
+
+const range = 'match[] start end limit partial_response';
+const evaluation = 'query timeout limit lookback_delta stats explain partial_response';
+const search = `search[] fuzz_alg fuzz_threshold case_sensitive include_score sort_by sort_dir batch_size ${range}`;
+const lines = { answerType: 'application/x-ndjson' };
+
+const answeredByWorkers: readonly QueryRoute[] = [
+  ['GET POST /api/v1/query', 'query', 'Evaluates an expression at one time', `${evaluation} time`],
+  [
+    'GET POST /api/v1/query_range',
+    'query_range',
+    'Evaluates an expression at each step of a range',
+    `${evaluation} start end step`,
+  ],
+  [
+    'GET /federate',
+    'federate',
+    'The latest samples, for a Prometheus that scrapes them',
+    'match[] partial_response',
+    plainAnswer,
+  ],
+  ['GET POST /api/v1/series', 'series', 'Series that match', range],
+  ['GET POST /api/v1/series/nodes', 'series_nodes', 'Series that match, and the nodes that store them', range],
+  ['GET POST /api/v1/labels', 'labels', 'Names of labels', range],
+  ['GET /api/v1/label/:name/values', 'label_values', 'Values of a label', range],
+  ['GET POST /api/v1/format_query', 'format_query', 'An expression, formatted', 'query'],
+  ['GET POST /api/v1/parse_query', 'parse_query', 'An expression as a tree', 'query'],
+  [
+    'GET POST /api/v1/query_exemplars',
+    'query_exemplars',
+    'Exemplars of the series that an expression selects',
+    'query start end partial_response',
+  ],
+  ['GET /api/v1/rules', 'rules', 'Always empty', 'match[] type exclude_alerts group_limit group_next_token'],
+  [
+    'GET POST /api/v1/search/metric_names',
+    'search_metric_names',
+    'Searches for metrics',
+    `${search} include_metadata`,
+    lines,
+  ],
+  ['GET POST /api/v1/search/label_names', 'search_label_names', 'Searches for names of labels', search, lines],
+  [
+    'GET POST /api/v1/search/label_values',
+    'search_label_values',
+    'Searches for values of a label',
+    `${search} label`,
+    lines,
+  ],
+  [
+    'POST /api/v1/read',
+    'remote_read',
+    'Samples for a Prometheus or Thanos: remote read',
+    '',
+    { bodyType: protobufType, answerType: protobufType },
+  ],
+  ['GET /api/v1/status/tsdb', 'tsdb', 'What takes most memory in this node', 'limit'],
+  ['GET /api/v1/status/tsdb/blocks', 'tsdb_blocks', 'The parts of this node', ''],
+  ['GET POST /api/v1/cardinality', 'cardinality', 'Counts series by metric, label and value', `${range} label sort`],
+  [
+    'GET POST /api/v1/admin/tsdb/delete_series/preview',
+    'delete_preview',
+    'What a delete would remove',
+    'match[] start end partial_response',
+  ],
+];
+
+export function queryRoutes({ queries, queryActivity, logIn }: QueryRouteDependencies): NodeRoute[] {
+  const handlerOf = (endpoint: QueryEndpoint): HttpHandler => {
+    const readTexts = endpoint === 'remote_read' ? readRemoteReadTexts : undefined;
+    return async (request) => queries.answer(request, endpoint, await userOf(request, logIn), readTexts);
+  };
+  const active = statusHandler(async () => queryActivity.active());
+  const top = statusHandler(async () => queryActivity.top());
+  return [
+    ...answeredByWorkers.map(([request, endpoint, text, parameters, details]) =>
+      route('read', request, text, handlerOf(endpoint), { isFollowed: true, parameters, ...details }),
+    ),
+    route('read', 'GET /api/v1/status/active_queries', 'Running and waiting queries', active),
+    route('read', 'GET /api/v1/status/top_queries', 'The slowest queries of the last hour', top),
+    route('admin', 'POST /api/v1/admin/queries/end', 'Ends a query', endQueryHandler(queryActivity, logIn), {
+      parameters: 'id',
+      ...noAnswer,
+    }),
+  ];
+}

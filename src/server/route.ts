@@ -1,0 +1,42 @@
+// A route of the node, declared once: its path, methods, access, description and handler. Each folder lists its own routes.
+import type { HttpHandler, HttpRoute } from '../ports/index.ts';
+
+/**
+ * The permission that a route needs. The middleware checks it.
+ * `public`: none, because supervisors call it. `read`: reads stored data. `write`: adds samples. `backup`: reads
+ * all of it in bulk. `admin`: deletes data, or changes what the node does.
+ */
+export type Access = 'public' | 'read' | 'write' | 'backup' | 'admin';
+
+export interface RouteDetails {
+  /** Their names, separated by spaces. A test calls every route, and fails if it reads others. */
+  readonly parameters?: string;
+  /** Media type of the request body, if it is not a form. Parameters are then in the query string, and no log has the body. */
+  readonly bodyType?: string;
+  /** Media type of the answer, if it is not JSON. Empty: the answer has no body. */
+  readonly answerType?: string;
+  /** True if clients can ask for a trace of the request. */
+  readonly isFollowed?: boolean;
+}
+
+export interface NodeRoute extends HttpRoute, RouteDetails {
+  readonly access: Access;
+  /** What it is for. Routes without a text are left out of the OpenAPI document: pages, and what may change without notice. */
+  readonly text?: string;
+}
+
+/** `request`: the methods and the path, such as "GET POST /api/v1/query". The middleware turns errors of `handler` into answers. */
+export function route(
+  access: Access,
+  request: string,
+  text: string,
+  handler: HttpHandler,
+  details: RouteDetails = {},
+): NodeRoute {
+  const words = request.split(' ');
+  return { access, methods: words.slice(0, -1), path: words.at(-1) ?? '', handler, ...(text && { text }), ...details };
+}
+
+export const noAnswer = { answerType: '' };
+export const plainAnswer = { answerType: 'text/plain' };
+export const protobufType = 'application/x-protobuf';

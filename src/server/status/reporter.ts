@@ -1,0 +1,159 @@
+// Gathers the figures of a node's threads, for its metrics and its status pages.
+import { prometheusVersion, type RuntimeInfo } from '../../api/index.ts';
+import type { ScheduleStatus } from '../../backup/index.ts';
+import type { RpcPeer } from '../../base/index.ts';
+import type { Clock, ProcessUsage } from '../../ports/index.ts';
+import type { CompactorReport, IngesterStatus, ReplayReport } from '../../storage/index.ts';
+import type { BodyRoom } from '../body-room.ts';
+import type { ClusterMember } from '../cluster/member.ts';
+import { formatHostPort, type NodeConfig, type NodeFacts } from '../config.ts';
+import type { OpenPort } from '../http/open-ports.ts';
+import type { MemoryPlan } from '../memory-plan.ts';
+import { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { MetricFamily } from '../metrics/registry.ts';
+import type { QueryPool } from '../query/pool.ts';
+import type { CompactorReports } from '../storage/compactor-reports.ts';
+import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
+import { nodeStatusPage, type NodeStatusPage } from './node-status.ts';
+import { problemsOf } from './problems.ts';
+import { storageStatusPage, type StorageStatusPage } from './storage-status.ts';
+import { Vitals } from './vitals.ts';
+
+/** What changes while the node starts and runs. */
+export interface NodeCondition {
+  readonly isReady: boolean;
+  readonly member: ClusterMember | undefined;
+  readonly replay: ReplayReport | undefined;
+  readonly backups: ScheduleStatus | undefined;
+  readonly openPort: OpenPort | undefined;
+}
+
+export interface ReporterSources {
+  readonly config: NodeConfig;
+  readonly facts: NodeFacts;
+  readonly plan: MemoryPlan;
+  readonly startMs: number;
+  readonly clock: Clock;
+  readonly ingester: RpcPeer<IngesterHandlers>;
+  readonly compactorReports: CompactorReports;
+  readonly queries: QueryPool;
+  readonly writeRoom: BodyRoom;
+  usage(): ProcessUsage;
+  condition(): NodeCondition;
+}
+
+export class NodeReporter {
+  readonly metrics: NodeMetrics;
+  readonly vitals: Vitals;
+  readonly #sources: ReporterSources;
+
+  constructor(sources: ReporterSources) {
+    const { clock, facts, startMs } = sources;
+    this.#sources = sources;
+    this.metrics = new NodeMetrics(clock, facts.version);
+    this.vitals = new Vitals(facts.version, startMs);
+  }
+
+  /** Leaves out threads that do not answer: metrics must be available especially when something is wrong. */
+  async collect(): Promise<MetricFamily[]> {
+    const { clock, compactorReports, queries, writeRoom, usage, condition } = this.#sources;
+    const [cluster, ingester, compactor] = await Promise.all([
+      condition().member?.collect(),
+      this.#ingesterStatus().catch(() => undefined),
+      compactorReports.latest().catch((): CompactorReport | undefined => undefined),
+    ]);
+    const { isReady, replay, backups } = condition();
+    const collected = {
+      cluster,
+      ingester,
+      compactor: compactor?.status,
+      replay,
+      backups,
+      usage: usage(),
+      isReady,
+      queriesActiveCount: queries.activeCount,
+      queriesWaitingCount: queries.waitingCount,
+      queryWorkerRespawnsCount: queries.respawnsCount,
+      queryPartsSharedCount: queries.partsSharedCount,
+      writeQueueBytes: writeRoom.heldBytes,
+    };
+    this.vitals.note(collected, queries.callsCount, clock.monotonicMs());
+    return this.metrics.families(collected);
+  }
+
+  #ingesterStatus(): Promise<IngesterStatus> {
+    return this.#sources.ingester.call('status', undefined);
+  }
+
+  runtimeInfo(): RuntimeInfo {
+    const { config, facts, startMs, clock, condition } = this.#sources;
+    return {
+      startMs,
+      nowMs: clock.nowMs(),
+      workingDirectory: facts.workingDirectory,
+      hostName: facts.hostName,
+      corruptionsCount: condition().replay?.damage.filter(({ kind }) => kind === 'corrupt').length ?? 0,
+      threadsCount: facts.processorsCount,
+      retention: config.given.retention ?? '10y',
+    };
+  }
+
+  async storageStatus(): Promise<StorageStatusPage> {
+    const { config, clock, compactorReports, condition } = this.#sources;
+    const { httpAdvertise, retention, cluster } = config;
+    const [compactor, ingester] = await Promise.all([compactorReports.latest(), this.#ingesterStatus()]);
+    const { member, backups } = condition();
+    const timeMs = cluster ? member?.retentionMs : retention.timeMs;
+    return storageStatusPage({
+      instance: formatHostPort(httpAdvertise),
+      nowMs: clock.nowMs(),
+      compactor,
+      ingester,
+      // A cluster without a time limit reports 0.
+      retention: { timeMs: timeMs === 0 ? undefined : timeMs, sizeBytes: retention.sizeBytes },
+      backups,
+      isMember: cluster !== undefined,
+    });
+  }
+
+  /** If a thread does not answer, the page shows this as a problem. */
+  async nodeStatus(): Promise<NodeStatusPage> {
+    const { config, facts, plan, startMs, clock, queries, writeRoom, usage, condition } = this.#sources;
+    const [storage, ingester, cluster] = await Promise.all([
+      this.storageStatus().catch(() => undefined),
+      this.#ingesterStatus().catch(() => undefined),
+      condition().member?.status(),
+    ]);
+    const { isReady, member, replay, openPort } = condition();
+    const { version, runtimeVersion, hostName, processorsCount } = facts;
+    const { residentBytes } = usage();
+    return nodeStatusPage({
+      version,
+      runtimeVersion,
+      prometheusVersion,
+      hostName,
+      processorsCount,
+      startedMs: startMs,
+      nowMs: clock.nowMs(),
+      isReady,
+      problems: problemsOf({
+        isReady,
+        hindrance: member?.diskTrouble,
+        storage,
+        generationsCount: ingester?.generationsCount ?? 0,
+        pairLabels: { found: ingester?.pairLabels ?? [], given: config.replicaLabels },
+        replay,
+        clusterEvents: cluster?.events ?? [],
+        queryWorkersDiedCount: queries.respawnsCount,
+        residentBytes,
+        memoryBytes: plan.memoryBytes,
+        openPort,
+      }),
+      plan,
+      residentBytes,
+      writeQueueBytes: writeRoom.heldBytes,
+      ingester,
+      given: config.given,
+    });
+  }
+}

@@ -1,0 +1,85 @@
+// The routes that tell about the node itself.
+import {
+  absentRoutes,
+  alertsHandler,
+  ApiError,
+  buildInfoHandler,
+  configHandler,
+  featuresHandler,
+  flagsHandler,
+  healthyHandler,
+  Parameters,
+  readyHandler,
+  runtimeInfoHandler,
+  statusHandler,
+  successAnswer,
+  versionHandler,
+} from '../../api/index.ts';
+import { errorMessage, hasCode } from '../../base/index.ts';
+import { compileRegex } from '../../model/index.ts';
+import type { HttpHandler } from '../../ports/index.ts';
+import { expositionContentType, expositionText } from '../metrics/exposition.ts';
+import { selfMetrics } from '../metrics/self-metrics.ts';
+import { type NodeRoute, plainAnswer, route } from '../route.ts';
+import type { NodeReporter } from './reporter.ts';
+
+export interface StatusRouteDependencies {
+  readonly version: string;
+  readonly runtimeVersion: string;
+  readonly flags: Readonly<Record<string, string>>;
+  readonly isAdminOn: boolean;
+  readonly reporter: NodeReporter;
+  isReady(): boolean;
+  /** A message if the node is ready but can't do everything, such as on a full disk. */
+  limitation(): string | undefined;
+  /** Why an active member is not ready, if it is not. */
+  hindrance(): string | undefined;
+}
+
+export function statusRoutes(dependencies: StatusRouteDependencies): NodeRoute[] {
+  const { version, runtimeVersion, flags, isAdminOn, reporter, isReady, limitation, hindrance } = dependencies;
+  const ready = readyHandler(isReady, limitation, hindrance);
+  const features = featuresHandler(isAdminOn, () => import('../../promql/parse/index.ts'));
+  const runtimeInfo = runtimeInfoHandler(() => reporter.runtimeInfo());
+  const storage = statusHandler(() => reporter.storageStatus());
+  const node = statusHandler(() => reporter.nodeStatus());
+  const metrics: HttpHandler = async () => ({
+    status: 200,
+    headers: { 'content-type': expositionContentType },
+    body: expositionText(await reporter.collect()),
+  });
+  return [
+    route('public', 'GET HEAD /-/healthy', 'Tells that the process responds', healthyHandler, plainAnswer),
+    route('public', 'GET HEAD /-/ready', 'Tells whether the node answers queries', ready, plainAnswer),
+    route('read', 'GET HEAD /metrics', 'The metrics of the node itself', metrics, plainAnswer),
+    route('read', 'GET /api/v1/status/self_metrics', 'The same as JSON', selfMetricsHandler(reporter), {
+      parameters: 'metric_name_pattern',
+    }),
+    route('read', 'GET /api/v1/features', 'What clients can use', features),
+    route('read', 'GET /api/v1/status/buildinfo', 'Versions', buildInfoHandler(version, runtimeVersion)),
+    route('read', 'GET /version', 'The version of the Prometheus whose API this is', versionHandler(runtimeVersion)),
+    route('read', 'GET /api/v1/status/runtimeinfo', 'The process', runtimeInfo),
+    route('read', 'GET /api/v1/status/flags', 'The options', flagsHandler(flags)),
+    route('read', 'GET /api/v1/status/config', 'The options as YAML', configHandler(flags)),
+    route('read', 'GET /api/v1/status/storage', 'The disk of this node', storage),
+    route('read', 'GET /api/v1/status/node', 'This node: versions, problems, memory, limits, options', node),
+    route('read', 'GET /api/v1/alerts', 'Always empty', alertsHandler),
+    ...absentRoutes.map(({ path, text, handler, ...details }) => route('read', `GET ${path}`, text, handler, details)),
+  ];
+}
+
+function selfMetricsHandler(reporter: NodeReporter): HttpHandler {
+  return async ({ queryText }) => {
+    const regex = namePattern(new Parameters(queryText).get('metric_name_pattern'));
+    return successAnswer(selfMetrics(await reporter.collect(), (name) => regex?.testExact(name) ?? true));
+  };
+}
+
+function namePattern(text: string): ReturnType<typeof compileRegex> | undefined {
+  try {
+    return text === '' ? undefined : compileRegex(text);
+  } catch (error) {
+    if (!hasCode(error, 'REGEX_INVALID')) throw error;
+    throw new ApiError('bad_data', `invalid metric_name_pattern: ${errorMessage(error)}`);
+  }
+}

@@ -1,0 +1,80 @@
+// The routes that the threads of storage answer: metadata, deletes and maintenance.
+import {
+  cleanTombstonesHandler,
+  type DeleteSeriesDependencies,
+  deleteSeriesHandler,
+  metadataHandler,
+  readChangeParameters,
+  snapshotHandler,
+} from '../../api/index.ts';
+import { errorMessage, type RpcPeer } from '../../base/index.ts';
+import type { HttpHandler } from '../../ports/index.ts';
+import { noAnswer, type NodeRoute, route } from '../route.ts';
+import type { CompactorHandlers, IngesterHandlers } from './ingester-protocol.ts';
+
+export interface StorageRouteDependencies extends Omit<DeleteSeriesDependencies, 'frontEnd'> {
+  readonly ingester: RpcPeer<IngesterHandlers>;
+  readonly compactor: RpcPeer<CompactorHandlers>;
+}
+
+export function storageRoutes({ ingester, compactor, deleteSeries, nowMs }: StorageRouteDependencies): NodeRoute[] {
+  const flush = (): Promise<void> => ingester.call('flush', undefined);
+  const compact = (): Promise<void> => compactor.call('compact', undefined);
+  const metadata = metadataHandler((metric) => ingester.call('metadata', { metric }));
+  const remove = deleteSeriesHandler({ frontEnd, deleteSeries, nowMs });
+  const clean = cleanTombstonesHandler({
+    async cleanDeleted() {
+      await flush();
+      await compactor.call('cleanDeleted', undefined);
+    },
+  });
+  const snapshot = snapshotHandler({
+    async snapshot(isWithHead) {
+      if (isWithHead) await flush();
+      return compactor.call('snapshot', undefined);
+    },
+  });
+  const tsdb = 'POST PUT /api/v1/admin/tsdb';
+  return [
+    route('read', 'GET /api/v1/metadata', 'Types, helps and units of metrics', metadata, {
+      parameters: 'metric limit limit_per_metric',
+    }),
+    route('admin', `${tsdb}/delete_series`, 'Deletes samples', remove, {
+      parameters: 'match[] start end',
+      ...noAnswer,
+    }),
+    route('admin', `${tsdb}/clean_tombstones`, 'Removes deleted samples from the disk', clean, noAnswer),
+    route('admin', `${tsdb}/snapshot`, 'Copies the data of this node', snapshot, { parameters: 'skip_head' }),
+    route('admin', 'POST /internal/flush', '', maintenance(flush)),
+    route('admin', 'POST /internal/compact', '', maintenance(compact)),
+  ];
+}
+
+/**
+ * Loads the parser of PromQL when it is first needed: the main thread evaluates no queries, and most nodes never delete
+ * anything.
+ */
+async function frontEnd(): ReturnType<DeleteSeriesDependencies['frontEnd']> {
+  const [parse, numbers] = await Promise.all([
+    import('../../promql/parse/index.ts'),
+    import('../../promql/numbers/index.ts'),
+  ]);
+  return { parse, numbers };
+}
+
+/** Runs maintenance at once, for tests and benchmarks that can't wait for the node's schedule. */
+function maintenance(run: () => Promise<void>): HttpHandler {
+  return async (request) => {
+    await readChangeParameters(request, {});
+    try {
+      await run();
+      return { status: 204, headers: {} };
+    } catch (error) {
+      return {
+        status: 500,
+        headers: { 'content-type': 'text/plain; charset=utf-8' },
+        body: `${errorMessage(error)}\n`,
+      };
+    }
+  };
+}

@@ -1,0 +1,45 @@
+// The routes that store samples.
+import {
+  importTextHandler,
+  otlpHandler,
+  writeHandler,
+  type WriteObserver,
+  type WriteQueue,
+  type WriteTranslator,
+} from '../../api/index.ts';
+import { writeBodyBytesMax, writeRetryAfterSeconds } from '../limits.ts';
+import { noAnswer, type NodeRoute, plainAnswer, protobufType, route } from '../route.ts';
+import type { UntranslatedBody } from './otlp-role.ts';
+
+export interface WriteRouteDependencies {
+  readonly queue: WriteQueue;
+  readonly otlp: WriteTranslator<UntranslatedBody>;
+  readonly writeReport: WriteObserver;
+  nowMs(): number;
+}
+
+const limits = { bodyBytesMax: writeBodyBytesMax, retryAfterSeconds: writeRetryAfterSeconds };
+const remoteWrite = { isFollowed: true, bodyType: protobufType, ...noAnswer };
+const textFormat = { isFollowed: true, parameters: 'extra_label timestamp', bodyType: 'text/plain', ...noAnswer };
+
+export function writeRoutes({ queue, otlp, writeReport, nowMs }: WriteRouteDependencies): NodeRoute[] {
+  const write = writeHandler(queue, limits, writeReport);
+  const translating = { queue, translator: otlp, limits, observer: writeReport };
+  const importText = importTextHandler(translating, nowMs);
+  return [
+    route('write', 'POST /api/v1/write', 'Stores samples: remote write 1.0 and 2.0', write, remoteWrite),
+    route('write', 'POST /write', 'The same as /api/v1/write', write, remoteWrite),
+    route('write', 'POST /api/v1/otlp/v1/metrics', 'Stores metrics of OpenTelemetry', otlpHandler(translating), {
+      ...remoteWrite,
+      answerType: protobufType,
+    }),
+    route('write', 'POST PUT /api/v1/import/prometheus', 'Stores samples in the text format', importText, textFormat),
+    route(
+      'write',
+      'POST PUT /api/v1/import/prometheus/metrics/*',
+      'The same, with labels in the path as for a Pushgateway: * is job/JOB/NAME/VALUE/…',
+      importText,
+      { ...textFormat, ...plainAnswer },
+    ),
+  ];
+}
