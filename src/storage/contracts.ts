@@ -245,7 +245,7 @@ export interface Retention {
 }
 
 /** A delete of all series that the selectors (selectors.ts) match. Both ends are inclusive. */
-export interface DeleteRuleRequest {
+export interface RequestedDelete {
   readonly id: string;
   readonly selectors: Uint8Array;
   readonly startMs: number;

@@ -5,7 +5,7 @@ export type {
   DamageReport,
   DecodedRequest,
   DeleteInForce,
-  DeleteRuleRequest,
+  RequestedDelete,
   GroupPayload,
   CompactorListener,
   CompactorReport,

@@ -1,7 +1,7 @@
 // The calls between ingester, compactor and readers, over base/rpc.ts. All three come from the same build, and none of this is written to
 // disk, so these types may change in any version.
 import type { SamplesPayload } from '../model/index.ts';
-import type { AppliedDeletes, DeleteRuleRequest } from './contracts.ts';
+import type { AppliedDeletes, RequestedDelete } from './contracts.ts';
 import type { PartEntry, PartitionDrop, Tombstone } from './manifest/manifest-edit.ts';
 import type { AgeLimit } from './retention/retention.ts';
 
@@ -78,7 +78,7 @@ export type CompactorForIngester = {
   /** Hides partitions in all existing parts, and resolves when MANIFEST says so. The ingester has flushed its samples of them before. */
   readonly drop: (argument: { partitions: Uint16Array }) => Promise<{ catalogVersion: number }>;
   /** Resolves when MANIFEST has these deletes. */
-  readonly applyRules: (rules: readonly DeleteRuleRequest[]) => Promise<AppliedDeletes>;
+  readonly applyDeletes: (rules: readonly RequestedDelete[]) => Promise<AppliedDeletes>;
   /** Tells the compactor that all samples which the tombstones up to this one delete have been flushed. */
   readonly settle: (argument: { throughSeq: number }) => Promise<{ catalogVersion: number }>;
 };

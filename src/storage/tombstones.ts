@@ -26,7 +26,7 @@ const settledPrefix = 'settled:';
 export const isSettled = ({ rule }: Tombstone): boolean => rule?.id.startsWith(settledPrefix) ?? false;
 
 /** The rule's id without the prefix of settled rules. */
-export const ruleIdOf = ({ rule }: Tombstone): string | undefined =>
+export const deleteIdOf = ({ rule }: Tombstone): string | undefined =>
   rule?.id.startsWith(settledPrefix) ? rule.id.slice(settledPrefix.length) : rule?.id;
 
 /** The same tombstone, to be used once all samples that it deletes are in parts. */

@@ -85,7 +85,7 @@ export class AgedStore {
     const selectors = encodeSelectors([[new Matcher('series', '=~', String(series))]]);
     const rule = { id: String(++this.#deletesCount), selectors, startMs: fromMs, endMs: toMs };
     const { compactor, ingester } = this.world.storage;
-    await this.run<unknown>(this.#options.replication ? compactor.applyRules([rule]) : ingester.delete([rule]));
+    await this.run<unknown>(this.#options.replication ? compactor.applyDeletes([rule]) : ingester.delete([rule]));
   }
 
   async drop(series: readonly number[]): Promise<void> {

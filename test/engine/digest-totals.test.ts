@@ -155,7 +155,7 @@ async function randomStep(store: AgedStore, random: SeededRandom): Promise<void>
     async () => {
       const fromMs = randomTimeMs(store, random);
       await store.delete(`${series()}|${series()}`, { fromMs, toMs: fromMs + random.below(15) * hourMs });
-      if (random.below(4) > 0) ingester.replication.settleDeletes(await store.run(compactor.applyRules([])));
+      if (random.below(4) > 0) ingester.replication.settleDeletes(await store.run(compactor.applyDeletes([])));
     },
     () => store.drop([series()]),
     () => store.run(random.below(2) === 0 ? compactor.compactNow() : compactor.cleanDeleted()),

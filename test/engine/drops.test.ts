@@ -136,7 +136,9 @@ suite('rules', () => {
     await write(world, [sample(1, startMs - 5000), sample(2, startMs - 5000)]);
     await flush(world);
     await write(world, [sample(1, startMs - 4000), sample(1, startMs - 1000)]);
-    await world.clock.runUntil(world.storage.compactor.applyRules([rule('a', '1|12', startMs - 6000, startMs - 2000)]));
+    await world.clock.runUntil(
+      world.storage.compactor.applyDeletes([rule('a', '1|12', startMs - 6000, startMs - 2000)]),
+    );
     const check = async (): Promise<void> => {
       const expected = [`1 ${startMs - 1000}`, `2 ${startMs - 5000}`];
       assert.deepEqual([...(await readAll(world)).keys()].toSorted(), expected);
@@ -150,7 +152,9 @@ suite('rules', () => {
     await flush(world);
     world = await openWorld(world.disk.afterCrash(undefined), { replication });
     await check();
-    await world.clock.runUntil(world.storage.compactor.applyRules([rule('a', '1|12', startMs - 6000, startMs - 2000)]));
+    await world.clock.runUntil(
+      world.storage.compactor.applyDeletes([rule('a', '1|12', startMs - 6000, startMs - 2000)]),
+    );
     assert.equal(world.storage.compactor.status().tombstonesCount, 1, 'a rule that is known is not made again');
     await compact(world);
     await check();
@@ -160,7 +164,7 @@ suite('rules', () => {
   test('rules that cannot be decoded are refused', async () => {
     const world = await openWorld(new SimDisk());
     const broken = { ...rule('a', '1', 0, startMs), selectors: Uint8Array.of(1) };
-    await assert.rejects(world.clock.runUntil(world.storage.compactor.applyRules([broken])), {
+    await assert.rejects(world.clock.runUntil(world.storage.compactor.applyDeletes([broken])), {
       code: 'SELECTORS_INVALID',
     });
   });
@@ -241,7 +245,7 @@ suite('retention of a cluster', () => {
     ];
     await write(world, [sample(1, oldMs), sample(2, oldMs)]);
     await flush(world);
-    await world.clock.runUntil(world.storage.compactor.applyRules(rules));
+    await world.clock.runUntil(world.storage.compactor.applyDeletes(rules));
     for (let half = 0; half < 2; half++) {
       await world.clock.runUntil(world.storage.compactor.dropBefore(past(oldMs + dayMs), rules));
       await world.clock.advance(13 * hourMs - half * 3 * hourMs);

@@ -158,7 +158,7 @@ test('a delete that comes while a writer flushes applies to the result', async (
   const isUnderWay = (): boolean => (storage.compactor.report().work?.samplesDoneCount ?? 0) > 2 * scrapesCount;
   await new Promise<void>((resolve) => storage.compactor.watchWork(() => isUnderWay() && resolve()));
   const selectors = encodeSelectors([[new Matcher('series', '=', '0')]]);
-  await storage.compactor.applyRules([{ id: 'during the flush', selectors, startMs: 0, endMs: startMs }]);
+  await storage.compactor.applyDeletes([{ id: 'during the flush', selectors, startMs: 0, endMs: startMs }]);
   assert.equal(storage.compactor.status().flushesTotal, 2);
   await stored;
   const found = await readAll({ storage, clock });

@@ -54,7 +54,7 @@ suite('a full disk', () => {
     await readAll(world);
     const selectors = new TextEncoder().encode('[[["series","=","2"]]]');
     const rule = { id: 'd', selectors, startMs: 0, endMs: startMs };
-    await world.clock.runUntil(world.storage.compactor.applyRules([rule]));
+    await world.clock.runUntil(world.storage.compactor.applyDeletes([rule]));
     await world.clock.advance(minuteMs);
     assert.deepEqual([...(await readAll(world)).keys()], [`3 ${startMs}`]);
     const again = await openWorld(disk.afterCrash(undefined), { retentionMs: 10 * dayMs });
@@ -70,7 +70,7 @@ suite('a full disk', () => {
       ingester.state.save('record', new Uint8Array(2_000).fill(round));
       fill(disk);
       const selectors = new TextEncoder().encode(`[[["series","=","${100 + round}"]]]`);
-      await world.clock.runUntil(compactor.applyRules([{ id: `d${round}`, selectors, startMs: 0, endMs: startMs }]));
+      await world.clock.runUntil(compactor.applyDeletes([{ id: `d${round}`, selectors, startMs: 0, endMs: startMs }]));
     }
     assert.equal(ingester.state.load('record')?.[0], 99);
   });

@@ -125,7 +125,7 @@ test('a cluster that does not settle deletes skips start timestamps in their ran
   const { ingester, compactor } = world.storage;
   await world.clock.runUntil(ingester.write(scrapes(10, 30), 2));
   const selectors = encodeSelectors([[new Matcher('series', '=', '1')]]);
-  await world.clock.runUntil(compactor.applyRules([{ id: 'a', selectors, startMs: timeOf(10), endMs: timeOf(14) }]));
+  await world.clock.runUntil(compactor.applyDeletes([{ id: 'a', selectors, startMs: timeOf(10), endMs: timeOf(14) }]));
   const { written, rejections } = ingester.replication.decode(scrapes(10, 30), { version: 2 });
   assert.deepEqual(written, { samples: 35, histograms: 0, exemplars: 0 });
   assert.deepEqual(

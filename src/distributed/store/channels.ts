@@ -20,7 +20,7 @@ import type {
   AppendedCells,
   AppliedDeletes,
   DecodedRequest,
-  DeleteRuleRequest,
+  RequestedDelete,
   CompactorListener,
   RegisteredSeries,
   StoreReach,
@@ -56,11 +56,8 @@ type IngesterMethods = {
 type MarksMethods = { readonly marksForLogCut: (argument: Record<string, never>) => Uint8Array };
 
 type CompactorMethods = {
-  readonly dropBefore: (argument: {
-    readonly past: PastRetention;
-    readonly rules: readonly DeleteRuleRequest[];
-  }) => void;
-  readonly applyRules: (rules: readonly DeleteRuleRequest[]) => Promise<AppliedDeletes>;
+  readonly dropBefore: (argument: { readonly past: PastRetention; readonly rules: readonly RequestedDelete[] }) => void;
+  readonly applyDeletes: (rules: readonly RequestedDelete[]) => Promise<AppliedDeletes>;
   readonly windows: (argument: Record<string, never>) => StoredWindow[];
   readonly catalogVersion: (argument: Record<string, never>) => number;
   readonly tombstoneSeq: (deleteIds: readonly string[]) => number;
@@ -170,7 +167,7 @@ export function connectReplicaIngester(channel: Channel, marks: () => Promise<Ui
 export function serveReplicaCompactor(channel: Channel, compactor: ReplicaCompactor): void {
   const handlers: Served<CompactorMethods> = {
     dropBefore: ({ past, rules }) => compactor.dropBefore(past, rules),
-    applyRules: (rules) => compactor.applyRules(rules),
+    applyDeletes: (rules) => compactor.applyDeletes(rules),
     windows: () => compactor.pieces.windows(),
     catalogVersion: () => compactor.pieces.catalogVersion(),
     tombstoneSeq: (deleteIds) => compactor.pieces.tombstoneSeq(deleteIds),
@@ -196,7 +193,7 @@ export function connectReplicaCompactor(channel: Channel): ReplicaCompactor {
   const peer = new RpcPeer<CompactorMethods>(channel, handlers);
   return {
     dropBefore: (past, rules) => peer.call('dropBefore', { past, rules }),
-    applyRules: (rules) => peer.call('applyRules', rules),
+    applyDeletes: (rules) => peer.call('applyDeletes', rules),
     pieces: {
       windows: () => peer.call('windows', {}),
       catalogVersion: () => peer.call('catalogVersion', {}),

@@ -20,7 +20,7 @@ import type {
   AppendedCells,
   AppliedDeletes,
   DecodedRequest,
-  DeleteRuleRequest,
+  RequestedDelete,
   GroupPayload,
   CompactorListener,
   RegisteredSeries,
@@ -52,8 +52,8 @@ export interface ReplicaIngester {
 
 export interface ReplicaCompactor {
   readonly pieces: ReplicaPieceCommits;
-  dropBefore(past: PastRetention, rules: readonly DeleteRuleRequest[]): Promise<void>;
-  applyRules(rules: readonly DeleteRuleRequest[]): Promise<AppliedDeletes>;
+  dropBefore(past: PastRetention, rules: readonly RequestedDelete[]): Promise<void>;
+  applyDeletes(rules: readonly RequestedDelete[]): Promise<AppliedDeletes>;
   attach(listener: CompactorListener): void;
 }
 
@@ -275,7 +275,7 @@ export class ReplicaStore implements LocalStore {
   }
 
   async applyDeletes(deletes: readonly DeleteRequest[]): Promise<void> {
-    this.#applied = await this.#options.compactor.applyRules(rulesOf(deletes));
+    this.#applied = await this.#options.compactor.applyDeletes(rulesOf(deletes));
   }
 
   /** Uses the same channel as appends, so that it keeps its place between earlier and later ones. */
@@ -317,7 +317,7 @@ export class ReplicaStore implements LocalStore {
   }
 }
 
-function rulesOf(deletes: readonly DeleteRequest[]): DeleteRuleRequest[] {
+function rulesOf(deletes: readonly DeleteRequest[]): RequestedDelete[] {
   return deletes.map(({ id, matchers, fromMs, toMs }) => ({ id, selectors: matchers, startMs: fromMs, endMs: toMs }));
 }
 

@@ -2,7 +2,7 @@
 // main thread owns. The ingester no longer reads a buffer after its answer.
 import type { Channel } from '../../ports/index.ts';
 import type {
-  DeleteRuleRequest,
+  RequestedDelete,
   CompactorReport,
   IngesterStatus,
   MetadataDifference,
@@ -43,7 +43,7 @@ export type IngesterHandlers = {
   /** Writes the head to parts, and the metadata to its file. */
   readonly flush: (argument: undefined) => Promise<void>;
   /** Only on a single node. Resolves when the deletes are durable. */
-  readonly delete: (rules: readonly DeleteRuleRequest[]) => Promise<void>;
+  readonly delete: (rules: readonly RequestedDelete[]) => Promise<void>;
   readonly close: (argument: undefined) => Promise<void>;
 };
 

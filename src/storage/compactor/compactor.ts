@@ -15,7 +15,7 @@ import { sizeOf } from '../compact/plan.ts';
 import type {
   AppliedDeletes,
   DamageReport,
-  DeleteRuleRequest,
+  RequestedDelete,
   CompactorListener,
   CompactorReport,
   CompactorStatus,
@@ -186,7 +186,7 @@ export class Compactor {
       allowCompanions: () => this.#whileOpen(() => withReserve(this.#options.disk, () => manifest.allowCompanions())),
       flush: (request) => this.#whileOpen(() => this.#noteFlush(this.#flush(request))),
       drop: ({ partitions }) => this.#whileOpen(() => this.#drop(partitions)),
-      applyRules: (rules) => this.applyRules(rules),
+      applyDeletes: (rules) => this.applyDeletes(rules),
       settle: ({ throughSeq }) => this.#whileOpen(() => this.#settle(throughSeq)),
     };
     return new RpcPeer<IngesterForCompactor>(channel, handlers);
@@ -339,7 +339,7 @@ export class Compactor {
   }
 
   /** Takes the cluster's retention limit. `rules`: all deletes of the cluster that are in force. */
-  dropBefore(past: PastRetention, rules: readonly DeleteRuleRequest[]): Promise<void> {
+  dropBefore(past: PastRetention, rules: readonly RequestedDelete[]): Promise<void> {
     return this.#whileOpen(() => {
       const edit = this.#expiry.tell(past, rules);
       if (edit.addTombstones || edit.sizeHorizonMs !== undefined) this.#commit(edit);
@@ -416,7 +416,7 @@ export class Compactor {
    * Deletes durably what these rules select, also in series that appear later. Known rules stay as they are. None can be revoked: each is
    * removed when its range is past retention.
    */
-  applyRules(rules: readonly DeleteRuleRequest[]): Promise<AppliedDeletes> {
+  applyDeletes(rules: readonly RequestedDelete[]): Promise<AppliedDeletes> {
     return this.#whileOpen(() => this.#deletes.apply(rules));
   }
 

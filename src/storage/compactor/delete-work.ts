@@ -6,7 +6,7 @@ import { mib, type Steps } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { changedShareMin } from '../compact/plan.ts';
-import type { AppliedDeletes, DeleteRuleRequest } from '../contracts.ts';
+import type { AppliedDeletes, RequestedDelete } from '../contracts.ts';
 import type { ManifestEdit, ManifestState, PartEntry } from '../manifest/manifest-edit.ts';
 import { isPartDamage, openPart, type Part, PartCaches } from '../part/index.ts';
 import { Deletions } from '../reader/deletions.ts';
@@ -50,9 +50,9 @@ export class DeleteWork {
   }
 
   /** Records the rules that the store does not have yet. Throws SELECTORS_INVALID. */
-  apply(rules: readonly DeleteRuleRequest[]): AppliedDeletes {
+  apply(rules: readonly RequestedDelete[]): AppliedDeletes {
     const { state, expiry, commit } = this.#options;
-    const addTombstones = expiry.missingRules(rules);
+    const addTombstones = expiry.missingDeletes(rules);
     if (addTombstones.length > 0) commit({ addTombstones });
     const unsettled = [...state.tombstones.values()].filter((each) => !isSettled(each));
     return { throughSeq: state.tombstoneSeq, unsettled };

@@ -1,22 +1,22 @@
 // Makes the tombstones of deletes for MANIFEST. They have selectors; those with fingerprints are only read.
-import type { DeleteRuleRequest } from '../contracts.ts';
+import type { RequestedDelete } from '../contracts.ts';
 import type { ManifestState, Tombstone } from '../manifest/manifest-edit.ts';
 import { decodeSelectors } from '../selectors.ts';
-import { ruleIdOf } from '../tombstones.ts';
+import { deleteIdOf } from '../tombstones.ts';
 
 /**
- * Tombstones for the rules that the store does not have yet.
+ * Tombstones for the deletes that the store does not have yet.
  *
- * Known rules stay as they are: if a settled one were made again, it would also hide samples that arrived since. Rules are never revoked;
+ * Known deletes stay as they are: if a settled one were made again, it would also hide samples that arrived since. Deletes are never revoked;
  * each is removed when its range is past retention. Throws SELECTORS_INVALID, so that nothing undecodable gets into MANIFEST.
  */
-export function tombstonesOfRules(
-  rules: readonly DeleteRuleRequest[],
+export function tombstonesOfDeletes(
+  deletes: readonly RequestedDelete[],
   { tombstones, tombstoneSeq }: ManifestState,
   horizonMs: number,
 ): Tombstone[] {
-  const known = new Set([...tombstones.values()].map(ruleIdOf));
-  const added = rules.filter(({ id, endMs }) => !known.has(id) && endMs >= horizonMs);
+  const known = new Set([...tombstones.values()].map(deleteIdOf));
+  const added = deletes.filter(({ id, endMs }) => !known.has(id) && endMs >= horizonMs);
   for (const { selectors } of added) decodeSelectors(selectors);
   return added.map(({ id, selectors, startMs, endMs }, index) => ({
     seq: tombstoneSeq + 1 + index,

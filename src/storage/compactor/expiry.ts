@@ -8,7 +8,7 @@ import type { PastRetention } from '../../model/index.ts';
 import { gib, hourMs, minuteMs } from '../../base/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
-import type { DeleteRuleRequest, Retention, StoreReach } from '../contracts.ts';
+import type { RequestedDelete, Retention, StoreReach } from '../contracts.ts';
 import type { ManifestEdit, ManifestState, PartEntry, Tombstone } from '../manifest/manifest-edit.ts';
 import { RestingHorizon } from '../retention/resting.ts';
 import {
@@ -21,9 +21,9 @@ import {
 } from '../retention/retention.ts';
 import { SendersTime } from '../retention/senders.ts';
 import { StateFiles } from '../state/state-files.ts';
-import { isPending, isSettled, ruleIdOf } from '../tombstones.ts';
+import { isPending, isSettled, deleteIdOf } from '../tombstones.ts';
 import { partPath } from './catalog.ts';
-import { tombstonesOfRules } from './deletes.ts';
+import { tombstonesOfDeletes } from './deletes.ts';
 
 export interface ExpiryOptions {
   readonly disk: Disk;
@@ -127,10 +127,10 @@ export class Expiry {
    * Takes the limit and the deletes of the cluster. Returns the edit that has to be committed: its missing deletes, and the new limit by
    * size.
    */
-  tell(past: PastRetention, rules: readonly DeleteRuleRequest[]): ManifestEdit {
-    const addTombstones = this.missingRules(rules);
+  tell(past: PastRetention, deletes: readonly RequestedDelete[]): ManifestEdit {
+    const addTombstones = this.missingDeletes(deletes);
     this.#told = past;
-    this.#inForce = new Set(rules.map(({ id }) => id));
+    this.#inForce = new Set(deletes.map(({ id }) => id));
     const sizeHorizonMs = Math.max(past.bySizeMs, Number.MIN_SAFE_INTEGER);
     return {
       ...(addTombstones.length > 0 ? { addTombstones } : {}),
@@ -139,10 +139,10 @@ export class Expiry {
   }
 
   /** Tombstones for those deletes that the store does not have yet. Throws SELECTORS_INVALID. */
-  missingRules(rules: readonly DeleteRuleRequest[]): Tombstone[] {
+  missingDeletes(deletes: readonly RequestedDelete[]): Tombstone[] {
     const isReplica = this.#options.isReplica === true;
-    const added = tombstonesOfRules(rules, this.#state, isReplica ? Number.NEGATIVE_INFINITY : this.removableMs);
-    if (isReplica) this.#inForce = new Set([...this.#inForce, ...rules.map(({ id }) => id)]);
+    const added = tombstonesOfDeletes(deletes, this.#state, isReplica ? Number.NEGATIVE_INFINITY : this.removableMs);
+    if (isReplica) this.#inForce = new Set([...this.#inForce, ...deletes.map(({ id }) => id)]);
     return added;
   }
 
@@ -167,7 +167,7 @@ export class Expiry {
     const expired = [...tombstones.values()].filter(
       (tombstone) =>
         (tombstone.endMs < goneMs || (isSettled(tombstone) && this.#knowsDeletes)) &&
-        !this.#inForce.has(ruleIdOf(tombstone) ?? '') &&
+        !this.#inForce.has(deleteIdOf(tombstone) ?? '') &&
         !kept.some((part) => isPending(tombstone, part)),
     );
     if (remove.length === 0 && expired.length === 0) return undefined;

@@ -11,7 +11,7 @@ import type { ManifestEdit, PartEntry } from '../manifest/manifest-edit.ts';
 import type { Manifest } from '../manifest/manifest-file.ts';
 import { openPart, PartCaches } from '../part/index.ts';
 import { withReserve } from '../space/reserve.ts';
-import { isSettled, ruleIdOf } from '../tombstones.ts';
+import { isSettled, deleteIdOf } from '../tombstones.ts';
 import { catalogWindow, containsWindow, storedWindows, type Window } from '../windows.ts';
 import type { CatalogVersions } from './catalog.ts';
 import type { PartFiles } from './part-files.ts';
@@ -57,7 +57,7 @@ export class PieceCommits {
   async tombstoneSeq(deleteIds: readonly string[]): Promise<number> {
     const { tombstones, tombstoneSeq } = this.#options.manifest.state;
     const applied = new Set(deleteIds);
-    const unknown = [...tombstones.values()].filter((each) => !isSettled(each) && !applied.has(ruleIdOf(each) ?? ''));
+    const unknown = [...tombstones.values()].filter((each) => !isSettled(each) && !applied.has(deleteIdOf(each) ?? ''));
     return unknown.reduce((least, { seq }) => Math.min(least, seq - 1), tombstoneSeq);
   }
 

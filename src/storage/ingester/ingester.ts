@@ -7,7 +7,7 @@ import type { WriteTerms } from '../../model/index.ts';
 import { hasCode, RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
 import type { WireBatch, WriteVersion } from '../../wasm/index.ts';
-import type { AppendedCells, DeleteRuleRequest, IngesterStatus, ReplayReport, WriteOutcome } from '../contracts.ts';
+import type { AppendedCells, RequestedDelete, IngesterStatus, ReplayReport, WriteOutcome } from '../contracts.ts';
 import { type Generation, Generations, type LiveHead } from '../head/generations.ts';
 import { LaneThreads } from '../head/lane-threads.ts';
 import { firstSequence } from '../log/frame.ts';
@@ -470,9 +470,9 @@ export class Ingester {
    * Deletes on a single node. Resolves when the deletes are durable, and usually when their ranges accept writes again. Until they do,
    * such writes fail with LANE_BUSY.
    */
-  async delete(rules: readonly DeleteRuleRequest[]): Promise<void> {
+  async delete(rules: readonly RequestedDelete[]): Promise<void> {
     // The new policy comes over the same channel, before the answer. So no later write can miss it.
-    await this.#decoder.afterWaiting(() => this.#compactor.call('applyRules', rules));
+    await this.#decoder.afterWaiting(() => this.#compactor.call('applyDeletes', rules));
     await this.#deletes?.waitBriefly();
   }
 

@@ -29,11 +29,11 @@ export interface Tombstone {
   /** The fingerprints of the series, 16 bytes each, sorted. */
   readonly fingerprints: Uint8Array;
   /** If set, the delete also applies to all series that the rule selects, including new ones. */
-  readonly rule?: DeleteRule;
+  readonly rule?: SelectorDelete;
 }
 
 /** The series that a cluster's delete selects (selectors.ts). */
-export interface DeleteRule {
+export interface SelectorDelete {
   readonly id: string;
   readonly selectors: Uint8Array;
 }
@@ -261,7 +261,7 @@ function readTombstone(reader: ByteReader): Tombstone {
   return { seq, startMs, endMs, fingerprints: reader.bytes(reader.uvarint() * 16).slice() };
 }
 
-function readRule(reader: ByteReader): DeleteRule {
+function readRule(reader: ByteReader): SelectorDelete {
   const id = reader.string();
   return { id, selectors: reader.bytes(reader.uvarint()).slice() };
 }

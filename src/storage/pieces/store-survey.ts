@@ -1,13 +1,13 @@
 // What backups ask about one store: where it has samples, what it has deleted, and the totals of its shares.
 import { type Digest, type PieceExtent, SampleBuffer, type StoredWindow } from '../../model/index.ts';
-import type { DeleteRuleRequest } from '../contracts.ts';
+import type { RequestedDelete } from '../contracts.ts';
 import type { TimeInterval } from '../part/index.ts';
 import { DigestSums } from '../partitions/correction.ts';
 import { digestTotals } from '../partitions/digest-totals.ts';
 import type { Reader } from '../reader/reader.ts';
 import type { ReadControl } from '../reader/session.ts';
 import { encodeSelectors } from '../selectors.ts';
-import { isSettled, ruleIdOf } from '../tombstones.ts';
+import { isSettled, deleteIdOf } from '../tombstones.ts';
 import { catalogWindows, storedWindows } from '../windows.ts';
 import { ownMetrics } from './piece-totals.ts';
 
@@ -18,7 +18,7 @@ export interface StoreSurvey {
   readonly windows: readonly StoredWindow[];
   readonly headRanges: readonly TimeInterval[];
   readonly horizonMs: number;
-  readonly deletes: readonly DeleteRuleRequest[];
+  readonly deletes: readonly RequestedDelete[];
   readonly areDeletesSettled: boolean;
 }
 
@@ -30,7 +30,7 @@ export async function surveyStore(reader: Reader, nowMs: number): Promise<StoreS
     const ofHeads = headRanges.flatMap(({ startMs, endMs }) => [...catalogWindows(startMs, endMs, nowMs)]);
     const windows = storedWindows([...catalog.parts, ...ofHeads.map((window) => ({ ...window, sizeBytes: 0 }))], nowMs);
     const deletes = catalog.tombstones.map((each) => ({
-      id: ruleIdOf(each) || `number ${each.seq}`,
+      id: deleteIdOf(each) || `number ${each.seq}`,
       selectors: each.rule?.selectors ?? encodeSelectors([]),
       startMs: each.startMs,
       endMs: each.endMs,

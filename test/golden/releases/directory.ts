@@ -90,7 +90,7 @@ export async function writeDirectory(): Promise<SimDisk> {
   const remove = async (names: string, first: number, last: number): Promise<void> => {
     const selectors = encodeSelectors([[new Matcher('__name__', '=~', names)]]);
     const rule = { id: `from-${first}`, selectors, startMs: timeOf(first), endMs: timeOf(last) };
-    await clock.runUntil(storage.compactor.applyRules([rule]));
+    await clock.runUntil(storage.compactor.applyDeletes([rule]));
   };
   // Only a node that has run for some time saves the state of retention.
   await clock.advance(hourMs);
