@@ -2,7 +2,7 @@
 // their connection, and links can be cut in one direction. Messages with samples keep their order on a connection. Each
 // connection has its own series dictionaries.
 import type { ReceivedSamples } from '../../src/model/index.ts';
-import { TimbalaError } from '../../src/base/index.ts';
+import { type ErrorCode, TimbalaError } from '../../src/base/index.ts';
 import type { NodeName, PeerFrame, PeerHandler, PeerLinks, PeerWork, ReceivedFrame } from '../../src/cluster/index.ts';
 import type { SimWorld } from '../world.ts';
 import type { ModelStore } from './model-store.ts';
@@ -122,7 +122,7 @@ export class ClusterNetwork {
         timer.cancel();
         outcome();
       };
-      const fail = (code: string): void => end(() => reject(new TimbalaError(code, `${to} from ${sender.name}`)));
+      const fail = (code: ErrorCode): void => end(() => reject(new TimbalaError(code, `${to} from ${sender.name}`)));
       const timer = this.#world.schedule(deadlineMs, () => fail('PEER_TIMEOUT'));
       signal?.addEventListener('abort', () => fail('PEER_CANCELLED'), { once: true });
       const work: PeerWork = { dueMs, signal: signal ?? new AbortController().signal };

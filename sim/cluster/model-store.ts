@@ -200,11 +200,11 @@ export class ModelStore implements LocalStore {
   }
 
   async definitionsOf(): Promise<Uint8Array> {
-    throw new TimbalaError('STORE_MODEL', 'simulated connections call define');
+    throw new TimbalaError('INTERNAL', 'simulated connections call define');
   }
 
   async register(): Promise<never> {
-    throw new TimbalaError('STORE_MODEL', 'simulated connections call registerSeries');
+    throw new TimbalaError('INTERNAL', 'simulated connections call registerSeries');
   }
 
   #payload(samples: readonly Sample[]): SamplesPayload {

@@ -1,7 +1,7 @@
 // The query API over a storage in memory. The expected texts come from a Prometheus 3.16.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TimbalaError } from '../base/index.ts';
+import { receivedCode, TimbalaError } from '../base/index.ts';
 import { companionOf, encodeHistogram, Labels } from '../model/index.ts';
 import { LimitedQueryControl, PromqlEngine, ReplicaLabels, seriesView } from '../promql/index.ts';
 import { MemoryQueryable } from '../promql/memory-queryable.ts';
@@ -300,7 +300,7 @@ test('exceeded limits of a query give errors with their type and status', async 
   const throwing = (code: string, message: string): Partial<ApiCall> => ({
     control: () => ({
       check() {
-        throw new TimbalaError(code, message);
+        throw new TimbalaError(receivedCode(code), message);
       },
       addSamples() {},
       addBytes() {},

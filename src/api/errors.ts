@@ -1,6 +1,6 @@
 // Errors of the API as in Prometheus: a type, a status code and a text. Known errors are recognised by their code.
 // Unknown ones become `internal` and keep their message, because a hidden error helps nobody.
-import { errorMessage } from '../base/index.ts';
+import { type ErrorCode, errorMessage, receivedCode } from '../base/index.ts';
 import type { HttpAnswer, HttpHandler } from '../ports/index.ts';
 
 export type ErrorType =
@@ -46,7 +46,7 @@ export function invalidParameter(name: string, reason: unknown): ApiError {
   return new ApiError('bad_data', `invalid parameter ${JSON.stringify(name)}: ${errorMessage(reason)}`);
 }
 
-const typeByCode: Readonly<Record<string, ErrorType>> = {
+const typeByCode: Readonly<Partial<Record<ErrorCode, ErrorType>>> = {
   PROMQL_EXECUTION: 'execution',
   PROMQL_NOT_SUPPORTED: 'execution',
   QUERY_TOO_MANY_SAMPLES: 'execution',
@@ -85,7 +85,7 @@ const typeByCode: Readonly<Record<string, ErrorType>> = {
 };
 
 /** Errors in the text of a query. */
-const badQueryCodes: ReadonlySet<string> = new Set([
+const badQueryCodes: ReadonlySet<ErrorCode> = new Set([
   'PROMQL_PARSE',
   'PROMQL_INVALID',
   'PROMQL_DURATION',
@@ -99,7 +99,7 @@ const textOnly = /^(?:PROMQL_\w+|QUERY_TOO_MANY_SAMPLES|QUERY_TIMEOUT|QUERY_CANC
 /** Converts anything that an API call has thrown. */
 export function toApiError(error: unknown): ApiError {
   if (error instanceof ApiError) return error;
-  const code = typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '';
+  const code = receivedCode(typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '');
   const message = errorMessage(error);
   if (badQueryCodes.has(code)) return invalidParameter('query', message.replace(textOnly, ''));
   if (error instanceof RangeError && /allocation failed|Invalid (?:typed )?array/.test(message)) {

@@ -1,6 +1,6 @@
 // POST /api/v1/write: remote write 1.0 and 2.0. Requests with invalid headers are refused before their body is read.
 // The body is read into a shared buffer and passed on without decoding. 204 means that all valid samples are on disk.
-import { errorMessage, hasCode, type Span } from '../base/index.ts';
+import { codeOf, type ErrorCode, errorMessage, type Span } from '../base/index.ts';
 import type { HttpAnswer, HttpHandler } from '../ports/index.ts';
 import type { WriteOutcome, WriteRejection, WrittenCounts } from '../storage/index.ts';
 import { readWriteHeaders, type WriteVersion } from '../wire/index.ts';
@@ -15,7 +15,7 @@ export interface WriteBody {
 export type WriteResult =
   | { readonly outcome: WriteOutcome }
   /** A stable code, and a message that begins with it. */
-  | { readonly errorCode: string; readonly errorMessage: string };
+  | { readonly errorCode: ErrorCode; readonly errorMessage: string };
 
 /** The way of writes to storage. The implementation limits how many of them wait. */
 export interface WriteQueue {
@@ -49,7 +49,7 @@ export const textAnswer = (status: number, body: string, more: Readonly<Record<s
 });
 
 // Never 429: by default, Prometheus drops a batch after 429, and repeats it after 503.
-export const statusByCode: Readonly<Record<string, number>> = {
+export const statusByCode: Readonly<Partial<Record<ErrorCode, number>>> = {
   WIRE_CORRUPT: 400,
   TEXT_INVALID: 400,
   REQUEST_NOT_UNDERSTOOD: 400,
@@ -73,7 +73,7 @@ export const statusByCode: Readonly<Record<string, number>> = {
 };
 
 export function writeHandler(queue: WriteQueue, limits: WriteLimits, observer: WriteObserver): HttpHandler {
-  const refuse = (code: string, message: string, version: WriteVersion): HttpAnswer => {
+  const refuse = (code: ErrorCode, message: string, version: WriteVersion): HttpAnswer => {
     const status = statusByCode[code] ?? 500;
     observer.refused(code, status, message);
     const retryAfter = status === 503 ? { 'retry-after': String(limits.retryAfterSeconds) } : {};
@@ -97,8 +97,7 @@ export function writeHandler(queue: WriteQueue, limits: WriteLimits, observer: W
       observer.skipped(result.outcome.rejections);
       return answerOutcome(result.outcome, version);
     } catch (error) {
-      const code = Object.keys(statusByCode).find((each) => hasCode(error, each));
-      return refuse(code ?? 'INTERNAL', errorMessage(error), version);
+      return refuse(codeOf(error) in statusByCode ? codeOf(error) : 'INTERNAL', errorMessage(error), version);
     } finally {
       if (buffer) queue.giveBuffer(buffer);
     }

@@ -1,5 +1,5 @@
 // A running node or cluster as an origin and a destination, by the calls of share-calls.ts.
-import { dayMs, hasCode, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
+import { dayMs, type ErrorCode, hasCode, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
 import type { Digest, PieceChunk, PieceWindow } from '../model/index.ts';
 import type { Clock, Random } from '../ports/index.ts';
 import {
@@ -188,7 +188,7 @@ export class RunningStore implements Destination {
     if (away.length > 0) throw this.#away('RESTORE_MEMBER_AWAY', away);
   }
 
-  #away(code: string, members: readonly string[]): TimbalaError {
+  #away(code: ErrorCode, members: readonly string[]): TimbalaError {
     const remedy =
       'Every member stores its own copy, so start it, or remove it by `timbala cluster remove`. Then run this again';
     return new TimbalaError(code, `${this.place} does not hear ${members.join(' and ')}. ${remedy}`);

@@ -1,13 +1,14 @@
 // Errors for users. The message begins with a stable code, which can be searched in logs and HTTP answers. Then it says
 // what went wrong and where, what follows from it, and what to do.
+import type { ErrorCode, SystemCode } from './error-codes.ts';
 
 /**
  * An error with a stable code in capital letters. `message` has the form `CODE: what, where; consequence or remedy`.
  */
 export class TimbalaError extends Error {
-  readonly code: string;
+  readonly code: ErrorCode;
 
-  constructor(code: string, message: string, options?: { cause?: unknown }) {
+  constructor(code: ErrorCode, message: string, options?: { cause?: unknown }) {
     super(`${code}: ${message}`, options);
     this.name = 'TimbalaError';
     this.code = code;
@@ -15,13 +16,20 @@ export class TimbalaError extends Error {
 }
 
 /**
- * Whether an error has this code. Works across threads, because a structured clone keeps the code but not the class.
+ * Whether an error has one of these codes. Works across threads, because a structured clone keeps the code but not the class.
  */
-export function hasCode(error: unknown, code: string): boolean {
-  return typeof error === 'object' && error !== null && 'code' in error && error.code === code;
+export function hasCode(error: unknown, ...codes: readonly (ErrorCode | SystemCode)[]): boolean {
+  return typeof error === 'object' && error !== null && 'code' in error && codes.includes(error.code as ErrorCode);
 }
 
 /** The text of anything that was thrown. */
 export function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
+
+/** A code that another thread or node has sent, which may run a later version. */
+export const receivedCode = (text: string): ErrorCode => text as ErrorCode;
+
+/** INTERNAL if the error has no code. */
+export const codeOf = (error: unknown): ErrorCode =>
+  error instanceof Error && 'code' in error ? receivedCode(String(error.code)) : 'INTERNAL';

@@ -1,6 +1,6 @@
 // Calls between threads over an ordered channel, in both directions. A call has one argument and one result. Errors
 // keep their code and message. Buffers are moved without a copy if they are named in `transfer`.
-import { errorMessage, TimbalaError } from './errors.ts';
+import { codeOf, errorMessage, receivedCode, TimbalaError } from './errors.ts';
 
 /** The methods of a channel that calls need. Channel of ports/workers.ts has them. */
 export interface MessageChannelLike<Transferable = unknown> {
@@ -119,7 +119,7 @@ export class RpcPeer<Remote extends Handlers> {
         this.#channel.post({ kind: 'result', id, value: result } satisfies Message);
       }
     } catch (error) {
-      const code = error instanceof Error && 'code' in error ? String(error.code) : 'INTERNAL';
+      const code = codeOf(error);
       this.#channel.post({ kind: 'error', id, code, message: errorMessage(error) } satisfies Message);
     }
   }
@@ -127,5 +127,5 @@ export class RpcPeer<Remote extends Handlers> {
 
 function revive(code: string, message: string): TimbalaError {
   const prefix = `${code}: `;
-  return new TimbalaError(code, message.startsWith(prefix) ? message.slice(prefix.length) : message);
+  return new TimbalaError(receivedCode(code), message.startsWith(prefix) ? message.slice(prefix.length) : message);
 }

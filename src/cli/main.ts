@@ -2,7 +2,7 @@
 // after SIGTERM or SIGINT, 1 if the node could not start or continue, 2 for invalid options.
 import { flushCompileCache } from 'node:module';
 import { extname } from 'node:path';
-import { errorMessage, gib, secondMs } from '../base/index.ts';
+import { type ErrorCode, errorMessage, gib, secondMs } from '../base/index.ts';
 import { SocketHttp } from '../node/http/index.ts';
 import {
   collectBuffersWithHeap,
@@ -107,7 +107,7 @@ async function start(config: NodeConfig, log: PinoLog, workers: ThreadWorkers): 
     gossipKeys: () => (gossipKeyFile === undefined ? [] : readGossipKeys(gossipKeyFile)),
     hashes: new NodeHashes(),
     client: new FetchClient(),
-    readText: (path: string, code = 'WEB_CONFIG') => readText(path, code),
+    readText: (path: string, code: ErrorCode = 'WEB_CONFIG') => readText(path, code),
     openObjects: openObjectStore,
     random: new SystemRandom(),
     disk: new NodeDisk(config.dataDirectory),

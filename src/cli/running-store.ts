@@ -1,6 +1,6 @@
 // Sends the calls of backups to a running node over HTTP.
 import { RunningStore } from '../backup/index.ts';
-import { TimbalaError } from '../base/index.ts';
+import { receivedCode, TimbalaError } from '../base/index.ts';
 import { requestHttp } from '../node/index.ts';
 import type { Clock, Random } from '../ports/index.ts';
 import { answerFailure, connectionFailure, errorText, failureText, nodeAt, type RequestFailure } from './asked-node.ts';
@@ -33,7 +33,7 @@ export function connectRunning(httpAddress: string, clock: Clock, random: Random
     const text = status === 200 ? 'is not the answer of a node' : Buffer.from(body).toString();
     const [, code, rest] = /^([A-Z]+(?:_[A-Z]+)+): (.*)$/s.exec(errorText(text)) ?? [];
     if (code !== undefined && status !== 401 && code !== 'ROLE_MISSING')
-      throw new TimbalaError(code, `${node.url}: ${rest}`);
+      throw new TimbalaError(receivedCode(code), `${node.url}: ${rest}`);
     if (status === 404) throw failed({ reason: '404', remedy: 'name a node of release 0.3.0 or later' }, false);
     throw failed(answerFailure(node, status, text, isChange ? 'admin' : 'backup'), status >= 500 || status === 429);
   };

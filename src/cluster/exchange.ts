@@ -3,7 +3,17 @@
 // So a node that receives samples knows every delete that the sender knows. Samples that are older than one of these deletes
 // are not sent.
 import type { ReceivedSamples, SamplesPayload } from '../model/index.ts';
-import { ByteReader, ByteWriter, discardIfLarge, errorMessage, type Span, TimbalaError, Trace } from '../base/index.ts';
+import {
+  ByteReader,
+  ByteWriter,
+  discardIfLarge,
+  type ErrorCode,
+  errorMessage,
+  receivedCode,
+  type Span,
+  TimbalaError,
+  Trace,
+} from '../base/index.ts';
 import type { Codec, Encoded } from './codec.ts';
 import type {
   MessageKind,
@@ -152,7 +162,7 @@ export class Exchange {
       const theirs = header.clusterState && (await this.#mergeReply(to, header.clusterState, header));
       if (header.status === 'refused') {
         if (header.code === 'STORE_ROLLED_BACK') await this.#state.abandonStore(`${to} says: ${header.reason}`);
-        throw new TimbalaError(header.code, `${to}: ${header.reason}`);
+        throw new TimbalaError(receivedCode(header.code), `${to}: ${header.reason}`);
       }
       this.#state.clocks.note(to, header.sentMs);
       if (header.status === 'done') {
@@ -296,6 +306,6 @@ function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, at) => byte === b[at]);
 }
 
-function setBack(code: string, node: NodeName): TimbalaError {
+function setBack(code: ErrorCode, node: NodeName): TimbalaError {
   return new TimbalaError(code, `the log of ${node} has told of more than it holds: it was set back, or runs twice`);
 }

@@ -27,10 +27,10 @@ const absentCodes = [
   'CLUSTER_OTHER',
   'CLUSTER_NONE',
   'CLUSTER_FOUNDING',
-];
+] as const;
 
 /** Whether a question failed because the node is absent. A refusal is an answer. */
-export const isAbsence = (error: unknown): boolean => absentCodes.some((code) => hasCode(error, code));
+export const isAbsence = (error: unknown): boolean => hasCode(error, ...absentCodes);
 
 /** The result of a hello to all members. */
 export interface Greeting {

@@ -1,6 +1,6 @@
 // Questions between nodes that have no cluster yet: which node is there, which cluster it belongs to, which other nodes it
 // knows, and whether the asking node may found a cluster (candidacy.ts). Members answer with their cluster state (exchange.ts).
-import { ByteReader, ByteWriter, errorMessage, TimbalaError } from '../base/index.ts';
+import { ByteReader, ByteWriter, errorMessage, receivedCode, TimbalaError } from '../base/index.ts';
 import { list, optional, struct, text } from './codec.ts';
 import type { NodeName, PeerLinks, StoreId } from './contracts.ts';
 import { replyHeader, requestHeader } from './messages.ts';
@@ -102,7 +102,7 @@ export async function introduce(
     const theirs = ClusterState.received(clusterState, topologyHash === '' ? {} : { topologyHash });
     return { store, clusterState: theirs, acquaintances: [], formerCluster: undefined };
   }
-  if (code !== 'CLUSTER_NONE') throw new TimbalaError(code, `${to}: ${reason}`);
+  if (code !== 'CLUSTER_NONE') throw new TimbalaError(receivedCode(code), `${to}: ${reason}`);
   return { store, clusterState: undefined, ...introductionDetails.read(reader) };
 }
 

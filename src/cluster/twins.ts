@@ -76,7 +76,7 @@ function cloneError(evidence: string): TimbalaError {
 }
 
 /** What a running node may answer instead of its cluster state. No other error is a reason to end this process. */
-const refusals = ['PEER_STARTING', 'PEER_BUSY', 'CLUSTER_FOUNDING', 'RECORD_VERSION'];
+const refusals = ['PEER_STARTING', 'PEER_BUSY', 'CLUSTER_FOUNDING', 'RECORD_VERSION'] as const;
 
 /** Whether a process other than this one responds under this node's name at an address. */
 async function isTwinAt(address: string, options: ClusterNodeOptions, ports: ClusterPorts): Promise<boolean> {
@@ -97,7 +97,7 @@ async function isTwinAt(address: string, options: ClusterNodeOptions, ports: Clu
     address: token,
   }).then(
     () => true,
-    (error: unknown) => refusals.some((code) => hasCode(error, code)),
+    (error: unknown) => hasCode(error, ...refusals),
   );
   links.onRequest = answer;
   links.setAddresses(new Map());

@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, open, readdir, rename, rm, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { dayMs, errorMessage, hasCode, hourMs, TimbalaError } from '../base/index.ts';
+import { dayMs, errorMessage, hasCode, hourMs, type SystemCode, TimbalaError } from '../base/index.ts';
 import {
   checkObjectKey,
   checkObjectPrefix,
@@ -22,7 +22,7 @@ const sweepIntervalMs = hourMs;
 const renameAttemptsMax = 20;
 
 /** A path has no object if nothing is there, if it leads through a file, or if it is a folder. */
-const noObject = ['ENOENT', 'ENOTDIR', 'EISDIR'];
+const noObject: readonly SystemCode[] = ['ENOENT', 'ENOTDIR', 'EISDIR'];
 
 const failures = [
   [['EACCES', 'EPERM'], 'OBJECTS_DENIED', 'give the user of this process the right to read and write it'],
@@ -145,16 +145,16 @@ export class DirectoryObjects implements ObjectStore {
     } catch (cause) {
       if (cause instanceof TimbalaError) throw cause;
       const [, code = 'OBJECTS_FAILED', remedy = 'check its disk or its mount, and try again'] =
-        failures.find(([errnos]) => errnos.some((errno) => hasCode(cause, errno))) ?? [];
+        failures.find(([errnos]) => hasCode(cause, ...errnos)) ?? [];
       const text = `can't ${action} ${join(this.place, key)}: ${errorMessage(cause)}; ${remedy}`;
       throw new TimbalaError(code, text, { cause });
     }
   }
 }
 
-function ignore(errnos: readonly string[]): (error: unknown) => undefined {
+function ignore(errnos: readonly SystemCode[]): (error: unknown) => undefined {
   return (error) => {
-    if (!errnos.some((errno) => hasCode(error, errno))) throw error;
+    if (!hasCode(error, ...errnos)) throw error;
   };
 }
 

@@ -1,7 +1,7 @@
 // Converts errors of the operating system to those of the disk port: a code, the path, and a remedy.
-import { TimbalaError } from '../base/index.ts';
+import { type ErrorCode, TimbalaError } from '../base/index.ts';
 
-const codeByErrno: Readonly<Record<string, string>> = {
+const codeByErrno: Readonly<Record<string, ErrorCode>> = {
   ENOENT: 'DISK_NOT_FOUND',
   EEXIST: 'DISK_EXISTS',
   ENOSPC: 'DISK_FULL',

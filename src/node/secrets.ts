@@ -1,6 +1,6 @@
 // Reads keys and certificates from the files that options name. Their content is never logged.
 import { readFileSync } from 'node:fs';
-import { errorMessage, TimbalaError } from '../base/index.ts';
+import { type ErrorCode, errorMessage, TimbalaError } from '../base/index.ts';
 import { Authority, checkKey, parseCertificates } from './certificates.ts';
 import type { StreamSecurity } from './network.ts';
 
@@ -9,7 +9,7 @@ const base64Key = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=
 const keyLengths = [16, 24, 32];
 
 /** Reads a text file in UTF-8, or in UTF-16 with a byte-order mark, as some editors save it. Throws `code`. */
-export function readText(path: string, code: string): string {
+export function readText(path: string, code: ErrorCode): string {
   let bytes: Buffer;
   try {
     bytes = readFileSync(path);

@@ -2,7 +2,7 @@
 // ingester accepts writes, the compactor maintains parts, and query workers answer queries. The node accepts writes as
 // soon as its socket is open. Queries get 503 until the WAL of earlier runs is in the head. The cluster's code is
 // loaded only when it is used, so that a single node starts faster.
-import { errorMessage, hasCode, RpcPeer, TimbalaError, yearMs } from '../base/index.ts';
+import { type ErrorCode, errorMessage, hasCode, RpcPeer, TimbalaError, yearMs } from '../base/index.ts';
 import type { Matcher } from '../model/index.ts';
 import type {
   Channel,
@@ -47,7 +47,7 @@ export interface NodePorts extends HttpFrontPorts {
   readonly disk: Disk;
   readonly usage: () => ProcessUsage;
   /** Its errors have this code; by default WEB_CONFIG. */
-  readonly readText: (path: string, code?: string) => string;
+  readonly readText: (path: string, code?: ErrorCode) => string;
   readonly openObjects: OpenObjectStore;
 }
 

@@ -21,5 +21,5 @@ export function newerFormat({ kind, path, found, known }: NewerFormat): TimbalaE
 }
 
 export function isNewerFormat(error: unknown): boolean {
-  return ['MANIFEST_VERSION', 'PART_VERSION', 'LOG_VERSION', 'STATE_VERSION'].some((code) => hasCode(error, code));
+  return hasCode(error, 'MANIFEST_VERSION', 'PART_VERSION', 'LOG_VERSION', 'STATE_VERSION');
 }

@@ -9,7 +9,7 @@ import { chunkQuestion, type FillContext, pieceEndQuestion, pieceQuestion } from
 const chunksUnderWayMax = 3;
 /** A piece may have gigabytes, so it is not given up for one broken connection. */
 const attemptsMax = 3;
-const passingCodes = ['PEER_TIMEOUT', 'PEER_UNREACHABLE', 'PEER_BUSY'];
+const passingCodes = ['PEER_TIMEOUT', 'PEER_UNREACHABLE', 'PEER_BUSY'] as const;
 
 export interface PieceOrder {
   readonly sender: NodeName;
@@ -79,7 +79,7 @@ export class Transfer {
       try {
         return (await exchange.ask(this.#order.sender, question, request, timing.copyDeadlineMs)).body;
       } catch (error) {
-        if (attempt === attemptsMax || !passingCodes.some((code) => hasCode(error, code))) throw error;
+        if (attempt === attemptsMax || !hasCode(error, ...passingCodes)) throw error;
       }
       await new Promise<void>((resolve) => state.clock.setTimer(timing.askDeadlineMs / 2, resolve));
     }

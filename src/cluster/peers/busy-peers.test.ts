@@ -1,7 +1,7 @@
 // Tests with peers that are slow, stuck or down: which requests are dropped or refused, and which limits hold.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { hasCode, mib, secondMs, TimbalaError } from '../../base/index.ts';
+import { hasCode, mib, receivedCode, secondMs, TimbalaError } from '../../base/index.ts';
 import { SimNetwork } from '../../../sim/network.ts';
 import { SimWorld } from '../../../sim/world.ts';
 import type { PeerFrame, PeerWork } from '../contracts.ts';
@@ -131,7 +131,7 @@ suite('a peer that is busy', () => {
     await writeOf('known');
     for (const code of ['STORE_BUSY', 'STORE_FULL']) {
       b.store.beforeRegister = async () => {
-        throw new TimbalaError(code, 'not now');
+        throw new TimbalaError(receivedCode(code), 'not now');
       };
       const names = ['known', `${code} 1`, `${code} 2`, 'known'];
       const outcomes = await Promise.allSettled(names.map(writeOf));

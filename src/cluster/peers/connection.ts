@@ -2,7 +2,7 @@
 // the other node answers them in any order (answering.ts). Both use this class.
 // Invariants: The handler gets a request at most once. What a peer sends takes no more memory than its window and one message.
 // When a connection ends, all its requests are settled, and no callback is called after `onEnded`.
-import { discardIfLarge, errorMessage, present, secondMs, TimbalaError } from '../../base/index.ts';
+import { discardIfLarge, errorMessage, present, receivedCode, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Clock, Log, NetworkStream, StreamHandlers, Timer } from '../../ports/index.ts';
 import {
   commonPeerVersion,
@@ -281,7 +281,7 @@ export class PeerConnection implements StreamHandlers {
     if (!connectionClass) throw new TimbalaError('PEER_VERSION', `class ${theirs.connectionClass} of a newer program`);
     const { traffic } = (this.#halves ??= this.#createHalves(connectionClass));
     const refusal = this.#refusalOf(theirs);
-    if (refusal) throw new TimbalaError(refusal.code, refusal.text);
+    if (refusal) throw new TimbalaError(receivedCode(refusal.code), refusal.text);
     if (!this.#options.dialed) this.#sendOpening('');
     this.#peer = theirs;
     this.#pulse = this.#options.pulseOf(theirs.node);
@@ -346,7 +346,7 @@ export class PeerConnection implements StreamHandlers {
         const { code, text } = decodePeerFailure(body);
         counters.failuresReceived++;
         if (code === 'PEER_BUSY' || code === 'STORE_BUSY') counters.busyReceived++;
-        asking.refused(header.id, new TimbalaError(code, text));
+        asking.refused(header.id, new TimbalaError(receivedCode(code), text));
         break;
       }
       case peerFrameTypes.cancel:

@@ -210,11 +210,8 @@ suite('peer connections under faults', () => {
             answered++;
             assert.equal(textOf(body), `${key}: ${series.join(' ')}`);
           } catch (error) {
-            const codes = ['PEER_UNREACHABLE', 'PEER_TIMEOUT', 'PEER_DICTIONARY'];
-            assert.ok(
-              codes.some((code) => hasCode(error, code)),
-              String(error),
-            );
+            const codes = ['PEER_UNREACHABLE', 'PEER_TIMEOUT', 'PEER_DICTIONARY'] as const;
+            assert.ok(hasCode(error, ...codes), String(error));
           }
         })(),
       );

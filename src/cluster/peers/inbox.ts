@@ -14,7 +14,7 @@ interface Arrival {
 }
 
 /** Errors of a store that accepts no new series now, but will later. */
-const passingCodes = ['STORE_BUSY', 'STORE_FULL'];
+const passingCodes = ['STORE_BUSY', 'STORE_FULL'] as const;
 /** Limit of definitions that wait for the store. Above it they are dropped, and the sender repeats them in a new edition. */
 const owedBytesMax = 8 * mib;
 
@@ -88,7 +88,7 @@ export class Inbox {
       this.#deliver(arrival);
     } catch (error) {
       if (this.#isClosed) return;
-      const isPassing = passingCodes.some((code) => hasCode(error, code));
+      const isPassing = hasCode(error, ...passingCodes);
       if (!isPassing && !hasCode(error, 'PEER_DICTIONARY')) {
         this.#onBroken(error);
         return;

@@ -1,7 +1,7 @@
 // Nodes with peer connections for tests: a store that knows series by name, and handlers that check what arrives.
 import type { ReceivedSamples, SamplesPayload } from '../../model/index.ts';
 import assert from 'node:assert/strict';
-import { ByteReader, ByteWriter, hasCode, secondMs, TimbalaError } from '../../base/index.ts';
+import { ByteReader, ByteWriter, type ErrorCode, hasCode, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Log, Network } from '../../ports/index.ts';
 import { SimRandom } from '../../../sim/random.ts';
 import { SimNetwork } from '../../../sim/network.ts';
@@ -192,4 +192,4 @@ export const write = ({ store }: TestPeer, ...names: string[]): PeerFrame => ({
   body: text('w'),
   samples: store.payload(...names),
 });
-export const rejectsWith = (code: string) => (error: unknown) => hasCode(error, code);
+export const rejectsWith = (code: ErrorCode) => (error: unknown) => hasCode(error, code);

@@ -18,7 +18,7 @@ import {
 } from './serve.ts';
 
 /** The peer has dropped a partition, changed its marks or ended the read meanwhile. The next plan takes that into account. */
-const replannedCodes = ['PEER_DROPPED', 'PEER_MARKS_CHANGED', 'READ_CANCELLED'];
+const replannedCodes = ['PEER_DROPPED', 'PEER_MARKS_CHANGED', 'READ_CANCELLED'] as const;
 
 export interface AskedOfPeer {
   readonly planned: PlannedRead;
@@ -129,7 +129,7 @@ export class ReadOfPeer implements RemoteRead {
   /** Throws errors that the query itself caused: any node would answer with them. */
   #stale(error: unknown): PlanStale {
     if (error instanceof PlanStale) return error;
-    if (replannedCodes.some((code) => hasCode(error, code))) return new PlanStale();
+    if (hasCode(error, ...replannedCodes)) return new PlanStale();
     if (error instanceof TimbalaError && /^(?:READ|QUERY)_/.test(error.code)) throw error;
     return new PlanStale(this.#from, errorMessage(error));
   }

@@ -8,7 +8,14 @@ import type { Liveness } from '../status.ts';
 /** Doubles with each failure in a row up to this many times. */
 const doublingsMax = 4;
 /** A failure that passes soon: the owner has answered, but could not do yet what it was asked. */
-const passingCodes = ['PEER_BUSY', 'STORE_BUSY', 'PEER_CHANGED', 'PEER_DROPPED', 'PEER_REPLAYING', 'PEER_STARTING'];
+const passingCodes = [
+  'PEER_BUSY',
+  'STORE_BUSY',
+  'PEER_CHANGED',
+  'PEER_DROPPED',
+  'PEER_REPLAYING',
+  'PEER_STARTING',
+] as const;
 /** The pause is then shorter by this factor. */
 const passingShare = 20;
 
@@ -30,7 +37,7 @@ export class Backoff {
 
   failed(name: NodeName, error: unknown): void {
     const count = (this.#failures.get(name)?.count ?? 0) + 1;
-    const isPassing = passingCodes.some((code) => hasCode(error, code));
+    const isPassing = hasCode(error, ...passingCodes);
     const doublings = this.#isAlive(name) === false ? doublingsMax : Math.min(count - 1, doublingsMax);
     const restMs = isPassing ? this.#firstMs / passingShare : this.#firstMs * 2 ** doublings;
     this.#failures.set(name, { count: isPassing ? count - 1 : count, untilMs: this.#clock.monotonicMs() + restMs });

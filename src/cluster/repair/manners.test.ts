@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
-import { mib, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
+import { type ErrorCode, mib, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
 import { Backoff } from './backoff.ts';
 import { Leases } from './leases.ts';
 import { Pacer } from './pacer.ts';
@@ -37,7 +37,7 @@ test('copies have a limit of bytes per second, which is halved while a node is b
 test('an owner that does not respond is asked less and less often, one that answered soon again', async () => {
   const clock = new SimClock(0);
   const backoff = new Backoff(clock, 10 * secondMs, (name) => (name === 'dead' ? false : undefined));
-  const restOf = async (name: string, code: string): Promise<number> => {
+  const restOf = async (name: string, code: ErrorCode): Promise<number> => {
     backoff.failed(name, new TimbalaError(code, ''));
     const startedMs = clock.monotonicMs();
     while (backoff.isWaiting(name)) await clock.advance(100);

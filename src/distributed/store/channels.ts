@@ -13,7 +13,7 @@ import type {
   WriteGroups,
   WriteTerms,
 } from '../../model/index.ts';
-import { RpcPeer, Transferred, type Served } from '../../base/index.ts';
+import { type ErrorCode, RpcPeer, type Served, Transferred } from '../../base/index.ts';
 import type { ReadSelection } from '../../cluster/index.ts';
 import type { Channel } from '../../ports/index.ts';
 import type {
@@ -45,7 +45,7 @@ type IngesterMethods = {
     readonly appended: AppendedCells;
     readonly back: Uint8Array;
   };
-  readonly abandonStore: (argument: { readonly code: string; readonly reason: string }) => void;
+  readonly abandonStore: (argument: { readonly code: ErrorCode; readonly reason: string }) => void;
   readonly dropPartitions: (partitions: Uint16Array) => void;
   readonly settleDeletes: (applied: AppliedDeletes) => void;
   readonly saveState: (argument: { readonly name: string; readonly bytes: Uint8Array }) => void;

@@ -3,7 +3,7 @@ import type { Extent, SamplesPayload } from '../../model/index.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
-import { hasCode, secondMs, TimbalaError } from '../../base/index.ts';
+import { type ErrorCode, hasCode, secondMs, TimbalaError } from '../../base/index.ts';
 import type { DecodedRequest } from '../../storage/index.ts';
 import type { ReplicaPieceFiles } from './replica-pieces.ts';
 import { type ReplicaCompactor, type ReplicaIngester, type ReplicaReader, ReplicaStore } from './replica-store.ts';
@@ -37,7 +37,7 @@ function storeOf(actors: { readonly ingester?: Partial<ReplicaIngester>; readonl
 }
 
 /** A reader that yields two payloads and then fails. */
-function failing(code: string) {
+function failing(code: ErrorCode) {
   const seen = { closedCount: 0 };
   const reader = {
     async *scan(): AsyncGenerator<SamplesPayload, void, undefined> {

@@ -13,7 +13,7 @@ import type {
   ReceivedSamples,
   SamplesPayload,
 } from '../../model/index.ts';
-import { hasCode, TimbalaError } from '../../base/index.ts';
+import { type ErrorCode, hasCode, TimbalaError } from '../../base/index.ts';
 import type { DeleteRequest, LocalStore, PieceStore, ReadSelection } from '../../cluster/index.ts';
 import type { Clock, Timer } from '../../ports/index.ts';
 import type {
@@ -43,7 +43,7 @@ export interface ReplicaIngester {
   register(definitions: Uint8Array): Eventually<RegisteredSeries>;
   definitionsOf(dictionary: number, refs: Uint32Array): Eventually<Uint8Array>;
   appendReceived(samples: ReceivedSamples, origin: SampleOrigin): Promise<AppendedCells>;
-  abandonStore(code: string, reason: string): Eventually<void>;
+  abandonStore(code: ErrorCode, reason: string): Eventually<void>;
   dropPartitions(partitions: Uint16Array): Promise<void>;
   settleDeletes(applied: AppliedDeletes): void;
   saveState(name: string, bytes: Uint8Array): Eventually<void>;
@@ -386,7 +386,7 @@ async function refusing<Result>(work: () => Eventually<Result>): Promise<Result>
   } catch (cause) {
     if (hasCode(cause, 'DISK_FULL'))
       throw new TimbalaError('STORE_FULL', 'the disk is full; nothing was stored', { cause });
-    if (['LANE_BUSY', 'STORAGE_REPLAYING'].some((code) => hasCode(cause, code))) {
+    if (hasCode(cause, 'LANE_BUSY', 'STORAGE_REPLAYING')) {
       throw new TimbalaError('STORE_BUSY', 'the storage is busy; nothing was acknowledged, send it again', { cause });
     }
     throw cause;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimDisk } from '../../../sim/disk.ts';
-import { hourMs, TimbalaError } from '../../base/index.ts';
+import { type ErrorCode, hourMs, TimbalaError } from '../../base/index.ts';
 import { Block } from '../../import/block.ts';
 import { directorySource } from '../../import/source.ts';
 import { findBlocks } from '../../import/test-sources.ts';
@@ -89,7 +89,7 @@ test('blocks have the series, labels and samples that were written', async () =>
 test('an interrupted answer is requested again, and a final failure leaves no block behind', async () => {
   const disk = new SimDisk();
   let attemptsCount = 0;
-  const source = (failuresCount: number, code: string): ChunkSource => ({
+  const source = (failuresCount: number, code: ErrorCode): ChunkSource => ({
     range: { startMs: 0, endMs: 1 },
     async *chunks() {
       yield frameOf(labelsOf('a'), samplesOf(0, 200, 1));

@@ -284,8 +284,7 @@ export class SocketHttp implements Http {
 
 /** An empty host means every interface. Throws HTTP_BIND_FAILED. */
 async function bind(server: FastifyInstance, host: string, port: number, log: Log): Promise<void> {
-  const isIpv6Missing = (error: unknown): boolean =>
-    host === '' && ['EAFNOSUPPORT', 'EADDRNOTAVAIL'].some((code) => hasCode(error, code));
+  const isIpv6Missing = (error: unknown): boolean => host === '' && hasCode(error, 'EAFNOSUPPORT', 'EADDRNOTAVAIL');
   try {
     try {
       // '::' accepts IPv4 connections, too.

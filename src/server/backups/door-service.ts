@@ -9,7 +9,7 @@ import {
   type ShareMessage,
   type SpanPlan,
 } from '../../backup/index.ts';
-import { errorMessage, partitionsBytes, TimbalaError, utf8Text } from '../../base/index.ts';
+import { codeOf, errorMessage, partitionsBytes, TimbalaError, utf8Text } from '../../base/index.ts';
 import type { PieceWindow } from '../../model/index.ts';
 import { StateFiles } from '../../storage/index.ts';
 import { randomHex } from '../random-hex.ts';
@@ -26,9 +26,6 @@ const passingCodes =
   /^(?:PEER_|RPC_CLOSED|PIECE_RELEASED|STORAGE_|READ_UNSETTLED|READ_NOT_MEMBER|CLUSTER_NOT_JOINED|BACKUP_BUSY)/;
 /** After these, another member may have the samples. */
 const damageCodes = /^(?:PART_CORRUPT|DISK_)/;
-
-const codeOf = (error: unknown): string =>
-  error instanceof Error && 'code' in error ? String(error.code) : 'INTERNAL';
 
 export class DoorService {
   readonly #options: BackupDoorOptions;

@@ -59,7 +59,7 @@ const noId = '0'.repeat(32);
 /** Share of partitions in thousandths. All nodes have the same. */
 const weight = 1_000;
 /** After these errors, the node looks for the cluster again: the cause is temporary, or an operator can remove it. */
-const passingCodes = ['CLUSTER_NOT_FOUND', 'STORE_BUSY', 'STORE_FULL'];
+const passingCodes = ['CLUSTER_NOT_FOUND', 'STORE_BUSY', 'STORE_FULL'] as const;
 
 const place: Place = (members, previous) =>
   previous instanceof Placement ? previous.change(members) : Placement.build(members);
@@ -221,7 +221,7 @@ export class ClusterMember {
         return node;
       } catch (error) {
         if (this.#isClosed) return new Promise(() => {});
-        if (!passingCodes.some((code) => hasCode(error, code))) throw error;
+        if (!hasCode(error, ...passingCodes)) throw error;
         this.#searching = errorMessage(error);
         const nowMs = this.#ports.clock.monotonicMs();
         if (nowMs >= nextLogMs) {

@@ -1,7 +1,7 @@
 // A configuration file as YAML: its values, and errors that name a line. Scalars are read as text, so that a user
 // can have the name 123 or yes. `null` and `~` say that a value is not set. A value that was left out is an empty text.
 import { type Document, isMap, isScalar, LineCounter, parseDocument, type ScalarTag, visit } from 'yaml';
-import { errorMessage, TimbalaError } from '../../base/index.ts';
+import { type ErrorCode, errorMessage, TimbalaError } from '../../base/index.ts';
 
 /** YAML's own tag for null would also match a value that was left out. */
 const writtenNull: ScalarTag = {
@@ -14,12 +14,12 @@ const writtenNull: ScalarTag = {
 export class ConfigFile {
   readonly content: unknown;
   readonly #path: string;
-  readonly #code: string;
+  readonly #code: ErrorCode;
   readonly #lines = new LineCounter();
   readonly #document: Document;
 
   /** Its errors have this code. */
-  constructor(yaml: string, path: string, code: string) {
+  constructor(yaml: string, path: string, code: ErrorCode) {
     this.#code = code;
     this.#path = path;
     const options = { schema: 'failsafe', customTags: [writtenNull], merge: true, lineCounter: this.#lines };

@@ -1,7 +1,7 @@
 // The file of --config-file. It may be the file of a Prometheus, with a further section `timbala`.
 import * as z from 'zod';
 import { type BackupSettings, usualKeepRule } from '../../backup/index.ts';
-import { hourMs, minuteMs } from '../../base/index.ts';
+import { type ErrorCode, hourMs, minuteMs } from '../../base/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
 import { parseDurationMs } from '../options.ts';
 import { ConfigFile } from './config-file.ts';
@@ -80,7 +80,7 @@ function settingsOf(given: z.output<typeof backupSection>, path: string): Backup
 export interface NodeFilePorts {
   readonly clock: Clock;
   readonly log: Log;
-  readonly readText: (path: string, code: string) => string;
+  readonly readText: (path: string, code: ErrorCode) => string;
 }
 
 /** Calls `apply` now and after each change. Returns what ends this. Throws CONFIG_FILE. */

@@ -1,7 +1,7 @@
 // The ingester worker: decodes writes, appends them to the WAL and keeps the head. If the WAL can't continue after a
 // failure, the error ends the thread and with it the process. With a channel `replica`, the worker also serves the
 // cluster's protocols.
-import { errorMessage, present, RpcPeer } from '../../base/index.ts';
+import { codeOf, errorMessage, present, RpcPeer } from '../../base/index.ts';
 import { ingesterForReplica, serveReplicaIngester, watchLosses } from '../../distributed/index.ts';
 import {
   identifyStore,
@@ -55,7 +55,7 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     try {
       return packResult({ outcome: await ingester.write(new Uint8Array(buffer, 0, lengthBytes), version) });
     } catch (error) {
-      const errorCode = error instanceof Error && 'code' in error ? String(error.code) : 'INTERNAL';
+      const errorCode = codeOf(error);
       return { errorCode, errorMessage: errorMessage(error) };
     }
   };

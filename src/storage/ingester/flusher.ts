@@ -103,7 +103,7 @@ export class Flusher {
         this.catalogVersionMin = catalogVersion;
         break;
       } catch (error) {
-        if (['RPC_CLOSED', 'STORAGE_CLOSED'].some((code) => hasCode(error, code)) || isClosing()) return;
+        if (hasCode(error, 'RPC_CLOSED', 'STORAGE_CLOSED') || isClosing()) return;
         if (hasCode(error, 'WRITER_DIED')) generations.readerDied();
         log.error('flush-failed', { generation: number, reason: String(error), retryMs });
         await this.#rest();

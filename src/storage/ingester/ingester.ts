@@ -4,7 +4,7 @@
 // - Generations are flushed in order, so one number says which part of the WAL is still needed.
 // - If a write to the WAL fails, its samples stay in the head. Queries may show them although they were never acknowledged.
 import type { WriteTerms } from '../../model/index.ts';
-import { hasCode, RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
+import { type ErrorCode, hasCode, RpcPeer, secondMs, type Served, TimbalaError } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
 import type { WireBatch, WriteVersion } from '../../wasm/index.ts';
 import type { AppendedCells, RequestedDelete, IngesterStatus, ReplayReport, WriteOutcome } from '../contracts.ts';
@@ -403,7 +403,7 @@ export class Ingester {
    * Makes this directory a new store from the next start on, because acknowledged data may be missing from it. Its data stays. The change
    * is durable when this returns; then the process ends with the error `code`.
    */
-  abandonStore(code: string, reason: string): void {
+  abandonStore(code: ErrorCode, reason: string): void {
     const { disk, random, onFatal } = this.#options;
     renewStore(this.state, random, disk.identity());
     onFatal(new TimbalaError(code, `${reason}; started again, this is a new store that its peers fill`));
@@ -521,7 +521,7 @@ export class Ingester {
 }
 
 function isRefusedByDisk(error: unknown): boolean {
-  return ['DISK_FULL', 'DISK_UNAVAILABLE', 'DISK_IO'].some((code) => hasCode(error, code));
+  return hasCode(error, 'DISK_FULL', 'DISK_UNAVAILABLE', 'DISK_IO');
 }
 
 function laneThreadsOf(

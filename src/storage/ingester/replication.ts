@@ -363,8 +363,8 @@ function asPeerPayload<Result>(decode: () => Result): Result {
   try {
     return decode();
   } catch (cause) {
-    const codes = ['LOG_SAMPLES_CORRUPT', 'LOG_SERIES_CORRUPT', 'HEAD_BAD_LABELS'];
-    if (!codes.some((code) => hasCode(cause, code))) throw cause;
+    const codes = ['LOG_SAMPLES_CORRUPT', 'LOG_SERIES_CORRUPT', 'HEAD_BAD_LABELS'] as const;
+    if (!hasCode(cause, ...codes)) throw cause;
     throw new TimbalaError('PEER_PAYLOAD', 'what a peer sent can not be decoded; nothing of it was stored', { cause });
   }
 }

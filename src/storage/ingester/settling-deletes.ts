@@ -76,7 +76,7 @@ export class SettlingDeletes {
         await this.#host.delay(lingerMs);
       } catch (error) {
         // The node is stopping; its next start settles the deletes.
-        if (['RPC_CLOSED', 'STORAGE_CLOSED'].some((code) => hasCode(error, code))) return this.#wake();
+        if (hasCode(error, 'RPC_CLOSED', 'STORAGE_CLOSED')) return this.#wake();
         this.#host.log.warn('delete-not-settled', { reason: errorMessage(error), retryMs });
         await this.#host.delay(retryMs);
       }

@@ -51,7 +51,7 @@ export class StandaloneDeletes {
         return await this.#host.settleDeletes(throughSeq);
       } catch (error) {
         // The node is stopping; its next start settles the deletes.
-        if (['RPC_CLOSED', 'STORAGE_CLOSED'].some((code) => hasCode(error, code))) return;
+        if (hasCode(error, 'RPC_CLOSED', 'STORAGE_CLOSED')) return;
         log.warn('delete-not-settled', { reason: errorMessage(error), retryMs });
         await new Promise<void>((resolve) => clock.setTimer(retryMs, resolve));
       }
