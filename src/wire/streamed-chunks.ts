@@ -3,7 +3,7 @@
 import { ByteReader, ByteWriter, mib, TimbalaError } from '../base/index.ts';
 import { crc32c } from './crc32c.ts';
 import type { PrometheusChunk } from './prometheus-chunks/index.ts';
-import { fieldsOf } from './remote-read.ts';
+import { FieldReader } from './field-reader.ts';
 
 // Protobuf tags: field number << 3 | wire type.
 const tag = {
@@ -150,30 +150,39 @@ function decodeFrame(message: Uint8Array): StreamedSeries {
   const labels: [Uint8Array, Uint8Array][] = [];
   const chunks: PrometheusChunk[] = [];
   let queryIndex = 0;
-  for (const { number, bytes, value } of fieldsOf(message)) {
-    if (number === 2 && value !== undefined) queryIndex = value;
-    if (number !== 1 || !bytes) continue;
-    for (const field of fieldsOf(bytes)) {
-      if (field.number === 1 && field.bytes) labels.push(decodeLabel(field.bytes));
-      else if (field.number === 2 && field.bytes) chunks.push(decodeChunk(field.bytes));
+  for (const frame = FieldReader.of(message); frame.next();) {
+    if (frame.field === 2) queryIndex = frame.unsigned();
+    else if (frame.field !== 1) frame.skip();
+    else {
+      for (const series = frame.message(); series.next();) {
+        if (series.field === 1) labels.push(decodeLabel(series.message()));
+        else if (series.field === 2) chunks.push(decodeChunk(series.message()));
+        else series.skip();
+      }
     }
   }
   return { queryIndex, labels, chunks };
 }
 
-function decodeLabel(message: Uint8Array): [Uint8Array, Uint8Array] {
+/** Not a Buffer, whose `slice` would make no copy. */
+const plain = ({ buffer, byteOffset, length }: Uint8Array): Uint8Array => new Uint8Array(buffer, byteOffset, length);
+
+function decodeLabel(reader: FieldReader): [Uint8Array, Uint8Array] {
   const label: [Uint8Array, Uint8Array] = [new Uint8Array(), new Uint8Array()];
-  for (const { number, bytes } of fieldsOf(message))
-    if (bytes && (number === 1 || number === 2)) label[number - 1] = bytes;
+  while (reader.next()) {
+    if (reader.field === 1 || reader.field === 2) label[reader.field - 1] = plain(reader.bytes());
+    else reader.skip();
+  }
   return label;
 }
 
-function decodeChunk(message: Uint8Array): PrometheusChunk {
+function decodeChunk(reader: FieldReader): PrometheusChunk {
   const numbers = [0, 0, 0];
   let data: Uint8Array = new Uint8Array();
-  for (const { number, bytes, value } of fieldsOf(message)) {
-    if (value !== undefined && number <= 3) numbers[number - 1] = value;
-    else if (bytes && number === 4) data = bytes;
+  while (reader.next()) {
+    if (reader.field <= 3) numbers[reader.field - 1] = Number(reader.integer());
+    else if (reader.field === 4) data = plain(reader.bytes());
+    else reader.skip();
   }
   const [minTimeMs = 0, maxTimeMs = 0, encoding = 0] = numbers;
   return { encoding, minTimeMs, maxTimeMs, data };

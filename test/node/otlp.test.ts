@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { minuteMs } from '../../src/base/index.ts';
-import { FieldReader } from '../../src/wire/otlp/field-reader.ts';
+import { FieldReader } from '../../src/wire/field-reader.ts';
 import { protobufOfJson } from '../../src/wire/otlp/index.ts';
 import { atMs, attributesOf, type Json, otlpJson } from '../../src/wire/otlp/test-requests.ts';
 import { startTestNode, type TestNode } from '../../src/server/test-node.ts';

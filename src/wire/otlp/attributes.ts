@@ -1,7 +1,7 @@
 // Reads attributes of OTLP. Their values may have any type, and become the same strings as in Prometheus.
 import { compareUtf8 } from '../../model/index.ts';
 import { TimbalaError } from '../../base/index.ts';
-import type { FieldReader } from './field-reader.ts';
+import type { FieldReader } from '../field-reader.ts';
 
 export interface Attribute {
   readonly key: string;

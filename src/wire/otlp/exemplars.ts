@@ -1,6 +1,6 @@
 // Reads exemplars of OTLP and gives them the same labels as Prometheus.
 import { type Attribute, readAttributes } from './attributes.ts';
-import type { FieldReader } from './field-reader.ts';
+import type { FieldReader } from '../field-reader.ts';
 
 export interface OtlpExemplar {
   /** The names of attributes are not translated. */

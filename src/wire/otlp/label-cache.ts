@@ -1,7 +1,7 @@
 // Caches the labels of data points. Programs send the same attributes with every metric and every minute, and reading
 // and translating them takes most of the time of a request.
 import { readAttributes } from './attributes.ts';
-import type { FieldReader } from './field-reader.ts';
+import type { FieldReader } from '../field-reader.ts';
 import { type OtlpSettings, usualOtlpSettings } from './settings.ts';
 import { pointLabels, type PointLabels, type Target, translateLabels } from './series-labels.ts';
 

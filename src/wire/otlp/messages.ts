@@ -3,7 +3,7 @@
 // its largest metric.
 import { type Attribute, readAttributes } from './attributes.ts';
 import { type OtlpExemplar, readExemplar } from './exemplars.ts';
-import { FieldReader } from './field-reader.ts';
+import { FieldReader } from '../field-reader.ts';
 import type { MetricKind } from './names.ts';
 
 export interface OtlpMetric {

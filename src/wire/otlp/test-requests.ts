@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { mib } from '../../base/index.ts';
 import { unwrapSnappy } from '../snappy.ts';
-import { FieldReader } from './field-reader.ts';
+import { FieldReader } from '../field-reader.ts';
 import { protobufOfJson } from './json.ts';
 import { LabelCache } from './label-cache.ts';
 import type { OtlpSettings } from './settings.ts';

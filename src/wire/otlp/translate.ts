@@ -7,7 +7,7 @@ import { type OtlpRefusalReason, otlpRefusalReasons } from '../otlp-answers.ts';
 import type { Attribute } from './attributes.ts';
 import { nativeHistogramOf } from './exponential-histogram.ts';
 import type { OtlpExemplar } from './exemplars.ts';
-import type { FieldReader } from './field-reader.ts';
+import type { FieldReader } from '../field-reader.ts';
 import {
   type DataPoint,
   type HistogramPoint,

@@ -1,6 +1,6 @@
 // Reads a protobuf message field by field, without copying it. Every length is checked: if it exceeds the message, the
 // reader throws WIRE_CORRUPT.
-import { signed, TimbalaError } from '../../base/index.ts';
+import { signed, TimbalaError } from '../base/index.ts';
 
 const wireTypes = { varint: 0, eightBytes: 1, bytes: 2, fourBytes: 5 } as const;
 const varintBytesMax = 10;
