@@ -1,6 +1,6 @@
 // The servers under comparison: this repository's node, an earlier version of it on request, and the peers whose binaries are
 // found. Each run starts them on fresh directories.
-import { type LaunchOptions } from '../test/support/processes.ts';
+import type { LaunchOptions } from '../test/support/processes.ts';
 import {
   findProgram,
   prometheusLaunch,

@@ -5,7 +5,7 @@ import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import { minuteMs, secondMs, windowMs } from '../src/base/index.ts';
 import { loadDefaults, type PreparedLoad, prepareLoad } from './load/generator.ts';
 import { seriesPerTarget } from './load/target.ts';
-import { type Peer } from './peers.ts';
+import type { Peer } from './peers.ts';
 import { median, progress, type Row } from './report.ts';
 
 export interface BenchOptions {

@@ -53,7 +53,7 @@ export const importTable = {
     files: ['src/server/roles.ts'],
   },
   sim: { modules: except('node', 'cli'), types: [] },
-  ui: { modules: [], types: [], files: ['src/wire/csv-cells.ts'] },
+  ui: { modules: [], types: [], files: ['src/wire/csv-cells.ts', 'src/api/status-pages.ts'] },
 };
 
 const linesMax = 600;

@@ -1,7 +1,7 @@
 // Planted bugs: ways in which clusters have failed or might fail. The simulator must catch each of them. Otherwise a run without
 // violations would prove nothing.
 import { ByteReader } from '../../src/base/index.ts';
-import { type PeerLinks, type ReceivedFrame } from '../../src/cluster/index.ts';
+import type { PeerLinks, ReceivedFrame } from '../../src/cluster/index.ts';
 import {
   copiedThenWritten,
   correctedWhileAway,

@@ -62,3 +62,4 @@ export {
   redirectHandler,
 } from './web-interface.ts';
 export { type BackupAnswerer, backupHandler } from './backup.ts';
+export type * from './status-pages.ts';

@@ -10,7 +10,7 @@ import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
 import { openBrowser, WatchedPage } from './watched-page.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
-import { type ServerProcess } from '../support/processes.ts';
+import type { ServerProcess } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
 
 const firstLoadBytesMax = 200_000;

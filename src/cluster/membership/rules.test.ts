@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { wireAddressOf } from './address.ts';
-import { type Message } from './messages.ts';
+import type { Message } from './messages.ts';
 import { hostOf, networkAddress, about, Bench } from './test-membership.ts';
 
 suite('news about other members', () => {

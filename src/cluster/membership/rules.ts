@@ -3,7 +3,7 @@
 // - With the same incarnation, `dead` wins over `suspect`, and `suspect` over `alive`.
 // - A node passes on only news that has changed what it knows. So news stops spreading when all nodes have it.
 import { hostOf, addressText, networkAddressOf } from './address.ts';
-import { type Accusation, type Alive, type NodeReport, type WireAddress } from './messages.ts';
+import type { Accusation, Alive, NodeReport, WireAddress } from './messages.ts';
 import { addressesMax, isGone, type TrackedMember, membersMax, nodeStateNames, spokenVersion } from './state.ts';
 import { nameHash } from './name-hash.ts';
 import { confirmSuspicion, startSuspicion } from './suspicion.ts';

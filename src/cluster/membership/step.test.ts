@@ -4,7 +4,7 @@ import { suite, test } from 'node:test';
 import fc from 'fast-check';
 import { SeededRandom } from '../../base/index.ts';
 import { wireAddressOf } from './address.ts';
-import { type Alive, type Message, type StreamMessage } from './messages.ts';
+import type { Alive, Message, StreamMessage } from './messages.ts';
 import { nextWakeMs } from './state.ts';
 import { memberSummary, summaryBytes, summaryOf } from './summary.ts';
 import { hostOf, networkAddress, nothing, about, Bench, reportOf, streamMessage } from './test-membership.ts';

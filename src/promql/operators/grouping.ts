@@ -1,5 +1,5 @@
 // Finds the group of each input series of an aggregation, by `by (…)` or `without (…)`.
-import { type Labels } from '../../model/index.ts';
+import type { Labels } from '../../model/index.ts';
 import { LabelSubset } from './label-subset.ts';
 import type { OutputSeries } from './operator.ts';
 import { metadataLabels } from './label-subset.ts';

@@ -1,7 +1,7 @@
 // The interface of all operators. The constructor of an operator finds its output series. The consumer then reads one series at a time, in
 // any order, into a row that the consumer owns. A series that is not read is not computed. Selectors, functions and matched binary
 // operators keep no rows; aggregations keep one for each group.
-import { type Labels } from '../../model/index.ts';
+import type { Labels } from '../../model/index.ts';
 import { Annotations } from '../annotations.ts';
 import { Explanation } from '../explanation.ts';
 import type { FloatHistogram, GrowthKernel } from '../histograms/index.ts';

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { removeDirectory, temporaryDirectory } from '../../../test/support/processes.ts';
 import { dayMs, hourMs } from '../../base/index.ts';
 import { parseNodeFile } from '../config-files/node-file.ts';
-import type { StorageStatusPage } from '../status/storage-status.ts';
+import type { StorageStatusPage } from '../../api/index.ts';
 import { oneSample, postWrite, startTestNode, until, writeBody } from '../test-node.ts';
 
 const withBackup = (...lines: string[]): string =>

@@ -1,5 +1,6 @@
 // The answer of GET /api/v1/status/cluster (docs/api.md): the cluster as this node sees it. It combines the cluster
 // state and the protocols with the state of gossip and connections.
+import type { ShownEvent, ShownMember, ShownVitals } from '../../api/index.ts';
 import {
   aloneText,
   type ClusterStatus,
@@ -21,10 +22,10 @@ export interface ClusterStatusPage extends Partial<Omit<ClusterStatus, 'state' |
   /** The failure that the cluster can survive now. Older versions do not send this field and the next two. */
   readonly tolerance?: Outlook['tolerance'];
   /** Problems and work in progress, as sentences for people. */
-  readonly events?: Outlook['events'];
+  readonly events?: readonly ShownEvent[];
   /** Figures of this node. */
-  readonly vitals?: MemberVitals;
-  readonly members: readonly MemberOutlook[];
+  readonly vitals?: ShownVitals;
+  readonly members: readonly (MemberOutlook & ShownMember)[];
   readonly losses: ClusterStatus['losses'];
   readonly underWay: readonly string[];
   readonly gossip: readonly Omit<GossipMember, 'metadata'>[];

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { dayMs } from '../../base/index.ts';
 import { openPort } from '../http/open-ports.ts';
 import { type ProblemSources, problemsOf } from './problems.ts';
-import type { StorageStatusPage } from './storage-status.ts';
+import type { StorageStatusPage } from '../../api/index.ts';
 
 const storage = {
   nowMs: 0,

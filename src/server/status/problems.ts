@@ -1,16 +1,10 @@
 // Lists the problems of a node for the status page, each with its remedy. The same facts are in its log, its readiness
 // and its metrics.
+import type { Problem, StorageStatusPage } from '../../api/index.ts';
 import type { ClusterEvent } from '../../cluster/index.ts';
 import { dayMs } from '../../base/index.ts';
 import type { ReplayReport } from '../../storage/index.ts';
 import type { OpenPort } from '../http/open-ports.ts';
-import type { StorageStatusPage } from './storage-status.ts';
-
-export interface Problem {
-  readonly level: 'error' | 'warning';
-  readonly what: string;
-  readonly remedy: string;
-}
 
 export interface ProblemSources {
   readonly isReady: boolean;

@@ -1,5 +1,5 @@
 // Gathers the figures of a node's threads, for its metrics and its status pages.
-import { prometheusVersion, type RuntimeInfo } from '../../api/index.ts';
+import { type NodeStatusPage, prometheusVersion, type RuntimeInfo, type StorageStatusPage } from '../../api/index.ts';
 import type { ScheduleStatus } from '../../backup/index.ts';
 import type { RpcPeer } from '../../base/index.ts';
 import type { Clock, ProcessUsage } from '../../ports/index.ts';
@@ -14,9 +14,9 @@ import type { MetricFamily } from '../metrics/registry.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { CompactorReports } from '../storage/compactor-reports.ts';
 import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
-import { nodeStatusPage, type NodeStatusPage } from './node-status.ts';
+import { nodeStatusPage } from './node-status.ts';
 import { problemsOf } from './problems.ts';
-import { storageStatusPage, type StorageStatusPage } from './storage-status.ts';
+import { storageStatusPage } from './storage-status.ts';
 import { Vitals } from './vitals.ts';
 
 /** What changes while the node starts and runs. */

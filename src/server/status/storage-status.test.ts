@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { dayMs, hourMs } from '../../base/index.ts';
 import type { CompactorReport } from '../../storage/index.ts';
 import { CompactorReports } from '../storage/compactor-reports.ts';
-import type { StorageStatusPage } from './storage-status.ts';
+import type { StorageStatusPage } from '../../api/index.ts';
 import { postWrite, startTestNode, writeBody } from '../test-node.ts';
 
 test('the page shows the disk by time, the forecast and the active deletes', async () => {

@@ -1,53 +1,9 @@
 // The answer of GET /api/v1/status/storage (docs/api.md): the store of this node, from figures that its threads hold in
 // memory.
+import type { StorageStatusPage } from '../../api/index.ts';
 import type { ScheduleStatus } from '../../backup/index.ts';
-import {
-  type DeleteInForce,
-  type CompactorReport,
-  type CompactorWork,
-  type IngesterStatus,
-  restMs,
-  type WindowUsage,
-} from '../../storage/index.ts';
-import { type DiskForecast, forecastDisk } from './disk-forecast.ts';
-
-export interface StorageStatusPage {
-  /** Equals the label `instance` of the node's own metrics. */
-  readonly instance: string;
-  readonly nowMs: number;
-  readonly disk: { readonly freeBytes: number; readonly isFull: boolean };
-  readonly parts: {
-    readonly count: number;
-    readonly sizeBytes: number;
-    readonly samplesCount: number;
-    /** Size of the parts that are past retention. They are removed within a day. */
-    readonly expiredBytes: number;
-    readonly damagedCount: number;
-  };
-  /** Samples that are not in parts yet. `logBytes`: size of their WAL. */
-  readonly head: {
-    readonly seriesCount: number;
-    readonly samplesCount: number;
-    readonly memoryBytes: number;
-    readonly logBytes: number;
-    readonly isReplaying: boolean;
-  };
-  readonly windows: readonly WindowUsage[];
-  readonly retention: {
-    /** Null until the node has learnt it from its cluster. */
-    readonly timeMs: number | null;
-    readonly sizeBytes: number | null;
-    /** Samples before this time are hidden or deleted. Null: there is no such time. */
-    readonly horizonMs: number | null;
-  };
-  readonly forecast: DiskForecast;
-  /** The part that is being written. */
-  readonly work: CompactorWork | null;
-  /** Null unless the node makes backups by itself. */
-  readonly backups: ScheduleStatus | null;
-  readonly deletesCount: number;
-  readonly deletes: readonly DeleteInForce[];
-}
+import { type CompactorReport, type IngesterStatus, restMs } from '../../storage/index.ts';
+import { forecastDisk } from './disk-forecast.ts';
 
 export interface StorageSources {
   readonly instance: string;

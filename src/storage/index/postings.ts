@@ -1,7 +1,7 @@
 // Encodes posting lists (docs/formats/index.md, "Postings"): either as gaps between single positions, or as gaps and lengths of runs,
 // whichever is shorter. A list with a single position is not encoded here, because the entry of its pair contains the position.
 import { type ByteReader, ByteWriter, TimbalaError } from '../../base/index.ts';
-import { type Runs } from './runs.ts';
+import type { Runs } from './runs.ts';
 
 const modeSingles = 0;
 const modeRuns = 1;

@@ -1,11 +1,11 @@
 // What is wrong or under way, the worst first: what happened, what is at risk, what the cluster does about it, and what to do.
 import { roughSpan } from '../../base/spans.ts';
-import type { ClusterEvent, Member } from './cluster-status.ts';
+import type { ShownEvent, ShownMember } from '../../../src/api/status-pages.ts';
 import type { Farewell } from './farewell.tsx';
 
 interface EventsProps {
-  readonly events: readonly ClusterEvent[];
-  readonly members: readonly Member[];
+  readonly events: readonly ShownEvent[];
+  readonly members: readonly ShownMember[];
   readonly onFarewell: (farewell: Farewell) => void;
 }
 

@@ -4,7 +4,8 @@ import { type ApiFailure, changeByForm } from '../../base/node-api.ts';
 import { shortNumber } from '../../base/numbers.ts';
 import { Dialog } from '../../parts/dialog.tsx';
 import { FailureNotice } from '../../parts/notice.tsx';
-import { isMember, type Member, webAddress } from './cluster-status.ts';
+import type { ShownMember } from '../../../src/api/status-pages.ts';
+import { isMember, webAddress } from './cluster-status.ts';
 
 export interface Farewell {
   readonly kind: 'decommission' | 'remove';
@@ -13,7 +14,7 @@ export interface Farewell {
 
 interface FarewellProps {
   readonly farewell: Farewell;
-  readonly members: readonly Member[];
+  readonly members: readonly ShownMember[];
   readonly onClose: () => void;
   readonly onDone: () => void;
 }
@@ -51,8 +52,8 @@ function Elsewhere({ node, address }: { readonly node: string; readonly address:
 }
 
 interface DecisionProps extends Omit<FarewellProps, 'farewell' | 'members'>, Farewell {
-  readonly member: Member | undefined;
-  readonly others: readonly Member[];
+  readonly member: ShownMember | undefined;
+  readonly others: readonly ShownMember[];
 }
 
 function Decision({ kind, node, member, others, onClose, onDone }: DecisionProps) {
@@ -110,7 +111,12 @@ function Decision({ kind, node, member, others, onClose, onDone }: DecisionProps
   );
 }
 
-function consequences(kind: Farewell['kind'], node: string, member: Member | undefined, others: readonly Member[]) {
+function consequences(
+  kind: Farewell['kind'],
+  node: string,
+  member: ShownMember | undefined,
+  others: readonly ShownMember[],
+) {
   const away = others.flatMap(({ name, presence }) => (presence === 'away' ? name : []));
   const activesCount = others.filter(({ state }) => state === 'active').length;
   const fewer =

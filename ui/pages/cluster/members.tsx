@@ -4,7 +4,8 @@ import { nodeNowMs } from '../../base/node-api.ts';
 import { shortNumber } from '../../base/numbers.ts';
 import { roughSpan } from '../../base/spans.ts';
 import { type Column, Table } from '../../parts/table.tsx';
-import { isMember, type Member, type Vitals, webAddress } from './cluster-status.ts';
+import type { ShownMember, ShownVitals } from '../../../src/api/status-pages.ts';
+import { isMember, webAddress } from './cluster-status.ts';
 import type { Farewell } from './farewell.tsx';
 
 const bytes = (count: number | undefined): string => (count === undefined ? '–' : shortNumber(count, 'bytes', 3));
@@ -13,8 +14,8 @@ const perSecond = (perMinute: number | undefined): string =>
 
 const figures: readonly (readonly [
   title: string,
-  text: (vitals: Vitals) => string,
-  value: (vitals: Vitals) => number,
+  text: (vitals: ShownVitals) => string,
+  value: (vitals: ShownVitals) => number,
 ])[] = [
   ['Stored', ({ storedBytes }) => bytes(storedBytes), ({ storedBytes = 0 }) => storedBytes],
   ['Disk free', ({ diskFreeBytes }) => bytes(diskFreeBytes), ({ diskFreeBytes = 0 }) => diskFreeBytes],
@@ -31,22 +32,22 @@ const presences = {
   away: '',
 } as const;
 
-function stateOf({ state, presence }: Member): ComponentChildren {
+function stateOf({ state, presence }: ShownMember): ComponentChildren {
   if (presence === 'away') return <strong class="cluster-away">does not respond</strong>;
   return <span class="cluster-state">{`${state}${presence ? presences[presence] : ''}`}</span>;
 }
 
 /** What a node that did not tell has in place of a figure. */
-function untold(member: Member): ComponentChildren {
+function untold(member: ShownMember): ComponentChildren {
   return <span class="quiet-text">{member.isEarlier ? 'not told' : '–'}</span>;
 }
 
 const byText =
-  (text: (member: Member) => string) =>
-  (a: Member, b: Member): number =>
+  (text: (member: ShownMember) => string) =>
+  (a: ShownMember, b: ShownMember): number =>
     text(a).localeCompare(text(b), 'en', { numeric: true });
 
-const columns: readonly Column<Member>[] = [
+const columns: readonly Column<ShownMember>[] = [
   {
     title: 'Node',
     cell: ({ name, isSelf, report }) => {
@@ -74,7 +75,7 @@ const columns: readonly Column<Member>[] = [
     compare: byText(({ zone }) => zone),
     isExtra: true,
   },
-  ...figures.map(([title, text, value], index): Column<Member> => ({
+  ...figures.map(([title, text, value], index): Column<ShownMember> => ({
     title,
     cell: (member) => (member.report?.vitals ? text(member.report.vitals) : untold(member)),
     compare: (a, b) =>
@@ -95,14 +96,14 @@ const columns: readonly Column<Member>[] = [
 ];
 
 interface MemberTableProps {
-  readonly members: readonly Member[];
+  readonly members: readonly ShownMember[];
   readonly onFarewell: (farewell: Farewell) => void;
 }
 
 export function MemberTable({ members, onFarewell }: MemberTableProps) {
   const present = members.filter(isMember);
   const gone = members.filter((member) => !isMember(member));
-  const actions: Column<Member> = {
+  const actions: Column<ShownMember> = {
     title: 'Take out',
     cell: ({ name, state, presence }) =>
       presence === 'away' ? (
@@ -132,7 +133,7 @@ export function MemberTable({ members, onFarewell }: MemberTableProps) {
 }
 
 /** A node that stands alone. */
-export function SingleNode({ vitals }: { readonly vitals: Vitals }) {
+export function SingleNode({ vitals }: { readonly vitals: ShownVitals }) {
   return (
     <section class="cluster-section">
       <h2>This node</h2>

@@ -9,7 +9,7 @@ import { roughSpan } from '../../base/spans.ts';
 import { formatTime } from '../../base/time.ts';
 import { FailureNotice, Notice } from '../../parts/notice.tsx';
 import { Table } from '../../parts/table.tsx';
-import type { NodeStatus, Option } from './node-status.ts';
+import type { NodeStatusPage, OptionStatus } from '../../../src/api/status-pages.ts';
 
 const refreshMs = 5_000;
 const bytes = (count: number): string => shortNumber(count, 'bytes', 3);
@@ -17,7 +17,7 @@ const bytes = (count: number): string => shortNumber(count, 'bytes', 3);
 export default function StatusPage() {
   const { value, error } = useLoaded(
     'status',
-    async (signal) => (await ask<NodeStatus>('status/node', {}, signal)).data,
+    async (signal) => (await ask<NodeStatusPage>('status/node', {}, signal)).data,
     refreshMs,
   );
   return (
@@ -47,7 +47,7 @@ function Section({ title, children }: { readonly title: string; readonly childre
   );
 }
 
-function Problems({ status: { problems } }: { readonly status: NodeStatus }) {
+function Problems({ status: { problems } }: { readonly status: NodeStatusPage }) {
   if (problems.length === 0) {
     return (
       <p class="status-well" role="status">
@@ -67,7 +67,7 @@ function Problems({ status: { problems } }: { readonly status: NodeStatus }) {
   );
 }
 
-function Facts({ status }: { readonly status: NodeStatus }) {
+function Facts({ status }: { readonly status: NodeStatusPage }) {
   const { version, runtimeVersion, prometheusVersion, hostName, processorsCount, startedMs, nowMs } = status;
   const facts: readonly (readonly [title: string, text: string, detail?: string])[] = [
     ['Timbala', version],
@@ -92,7 +92,7 @@ function Facts({ status }: { readonly status: NodeStatus }) {
 }
 
 /** What the process takes, as one line as long as what it may take. */
-function Memory({ status: { memory } }: { readonly status: NodeStatus }) {
+function Memory({ status: { memory } }: { readonly status: NodeStatusPage }) {
   const { limitBytes, residentBytes, headBytes, writesBytes } = memory;
   // A head's memory counts as soon as it is reserved, the process's when it is used.
   const restBytes = Math.max(0, residentBytes - headBytes - writesBytes);
@@ -128,25 +128,26 @@ function Memory({ status: { memory } }: { readonly status: NodeStatus }) {
 const optionColumns = [
   {
     title: 'Option',
-    cell: ({ name, variable }: Option) => (
+    cell: ({ name, variable }: OptionStatus) => (
       <code class="status-option" title={`or the variable ${variable}`}>
         --{name}
       </code>
     ),
-    text: ({ name, variable }: Option) => `${name} ${variable}`,
+    text: ({ name, variable }: OptionStatus) => `${name} ${variable}`,
   },
   {
     title: 'Value',
-    cell: ({ value }: Option) => (value === '' ? <span class="quiet-text">not given</span> : <code>{value}</code>),
-    text: ({ value }: Option) => value,
+    cell: ({ value }: OptionStatus) =>
+      value === '' ? <span class="quiet-text">not given</span> : <code>{value}</code>,
+    text: ({ value }: OptionStatus) => value,
   },
-  { title: 'Meaning', cell: ({ help }: Option) => help, text: ({ help }: Option) => help, isExtra: true },
+  { title: 'Meaning', cell: ({ help }: OptionStatus) => help, text: ({ help }: OptionStatus) => help, isExtra: true },
 ];
 
-function Options({ options }: { readonly options: readonly Option[] }) {
+function Options({ options }: { readonly options: readonly OptionStatus[] }) {
   const given = options.filter(({ isDefault }) => !isDefault);
   const defaults = options.filter(({ isDefault }) => isDefault);
-  const rowKey = ({ name }: Option): string => name;
+  const rowKey = ({ name }: OptionStatus): string => name;
   const place = useRef<HTMLDivElement>(null);
   // The browser has looked for it before the page was loaded.
   useEffect(() => {
@@ -169,7 +170,7 @@ function Options({ options }: { readonly options: readonly Option[] }) {
   );
 }
 
-function Limits({ status: { limits } }: { readonly status: NodeStatus }) {
+function Limits({ status: { limits } }: { readonly status: NodeStatusPage }) {
   const rows: readonly (readonly [what: string, limit: string, beyond: string])[] = [
     ['Queries at work', limits.queriesActive.toLocaleString('en'), 'others wait'],
     ['Queries that wait', limits.queriesWaiting.toLocaleString('en'), 'refused (503)'],

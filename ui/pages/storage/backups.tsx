@@ -4,11 +4,11 @@ import { zone } from '../../base/settings.ts';
 import { roughSpan } from '../../base/spans.ts';
 import { formatTime } from '../../base/time.ts';
 import { Notice } from '../../parts/notice.tsx';
-import type { BackupsStatus } from './storage-status.ts';
+import type { ShownBackups } from '../../../src/api/status-pages.ts';
 
 const minuteText = (timeMs: number): string => formatTime(timeMs, zone.value).slice(0, 16);
 
-export function Backups({ backups, nowMs }: { readonly backups: BackupsStatus | null; readonly nowMs: number }) {
+export function Backups({ backups, nowMs }: { readonly backups: ShownBackups | null; readonly nowMs: number }) {
   if (!backups) {
     return (
       <p class="quiet-text">

@@ -4,13 +4,13 @@ import { shortNumber } from '../../base/numbers.ts';
 import { visible } from '../../base/series.ts';
 import { formatTime } from '../../base/time.ts';
 import { type Column, Table } from '../../parts/table.tsx';
-import type { Delete } from './storage-status.ts';
+import type { ShownDelete } from '../../../src/api/status-pages.ts';
 
 /** Without a start, a delete begins before all time that dates have. */
 const time = (timeMs: number): string =>
   Math.abs(timeMs) > 8.64e15 ? 'the beginning' : formatTime(timeMs, zone.value).slice(0, 16);
 
-const columns: readonly Column<Delete>[] = [
+const columns: readonly Column<ShownDelete>[] = [
   {
     title: 'Series',
     cell: ({ selectors, seriesCount }) => (
@@ -35,7 +35,13 @@ const columns: readonly Column<Delete>[] = [
   },
 ];
 
-export function DeletesInForce({ deletes, count }: { readonly deletes: readonly Delete[]; readonly count: number }) {
+export function DeletesInForce({
+  deletes,
+  count,
+}: {
+  readonly deletes: readonly ShownDelete[];
+  readonly count: number;
+}) {
   if (count === 0)
     return (
       <p class="quiet-text">

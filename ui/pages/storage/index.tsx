@@ -8,7 +8,7 @@ import { formatTime, zoneName } from '../../base/time.ts';
 import { FailureNotice, Notice } from '../../parts/notice.tsx';
 import { Backups } from './backups.tsx';
 import { DeletesInForce } from './deletes.tsx';
-import type { DiskForecast, StorageStatus, Work } from './storage-status.ts';
+import type { ShownForecast, StorageStatusPage, ShownWork } from '../../../src/api/status-pages.ts';
 import { WindowTable } from './windows.tsx';
 
 const refreshMs = 5_000;
@@ -16,7 +16,7 @@ const refreshMs = 5_000;
 export default function StoragePage() {
   const { value, error } = useLoaded(
     'storage',
-    async (signal) => (await ask<StorageStatus>('status/storage', {}, signal)).data,
+    async (signal) => (await ask<StorageStatusPage>('status/storage', {}, signal)).data,
     refreshMs,
   );
   return (
@@ -29,7 +29,7 @@ export default function StoragePage() {
   );
 }
 
-function Store({ status }: { readonly status: StorageStatus }) {
+function Store({ status }: { readonly status: StorageStatusPage }) {
   const { instance, nowMs, disk, parts, head, windows, work, deletes, deletesCount } = status;
   return (
     <>
@@ -80,7 +80,7 @@ function Store({ status }: { readonly status: StorageStatus }) {
 }
 
 /** What is taken and what is left, as one line, and until when it lasts. */
-function Room({ status: { disk, parts, head, forecast, nowMs } }: { readonly status: StorageStatus }) {
+function Room({ status: { disk, parts, head, forecast, nowMs } }: { readonly status: StorageStatusPage }) {
   const kinds = [
     ['parts', 'Samples', parts.sizeBytes],
     ['log', 'Log', head.logBytes],
@@ -108,7 +108,7 @@ function Room({ status: { disk, parts, head, forecast, nowMs } }: { readonly sta
   );
 }
 
-function forecastText(forecast: DiskForecast, nowMs: number) {
+function forecastText(forecast: ShownForecast, nowMs: number) {
   if (forecast.outcome === 'unknown') return <strong>How long the disk lasts can&apos;t be told yet</strong>;
   if (forecast.outcome === 'lasts') return <strong>The disk will not fill up</strong>;
   const { atMs } = forecast;
@@ -129,7 +129,7 @@ function forecastText(forecast: DiskForecast, nowMs: number) {
   );
 }
 
-function basisText(forecast: DiskForecast): string {
+function basisText(forecast: ShownForecast): string {
   if (forecast.outcome === 'unknown') {
     const { historyMs } = forecast;
     const stored = historyMs === 0 ? 'Nothing' : `Less than a day (${roughSpan(historyMs)})`;
@@ -144,7 +144,7 @@ function basisText(forecast: DiskForecast): string {
     : `${today} The forecast is that every day brings as much; what retention removes until then is taken into account.`;
 }
 
-function Figures({ status: { parts, head, retention, nowMs } }: { readonly status: StorageStatus }) {
+function Figures({ status: { parts, head, retention, nowMs } }: { readonly status: StorageStatusPage }) {
   const { timeMs, sizeBytes, horizonMs } = retention;
   const kept = [
     timeMs === null ? 'for ever' : roughSpan(timeMs),
@@ -188,7 +188,7 @@ function Figures({ status: { parts, head, retention, nowMs } }: { readonly statu
 }
 
 interface UnderWayProps {
-  readonly work: Work | null;
+  readonly work: ShownWork | null;
   readonly nowMs: number;
   readonly isReplaying: boolean;
 }

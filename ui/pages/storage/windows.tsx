@@ -4,18 +4,18 @@ import { shortNumber } from '../../base/numbers.ts';
 import { roughSpan } from '../../base/spans.ts';
 import { formatTime } from '../../base/time.ts';
 import { type Column, Table } from '../../parts/table.tsx';
-import type { WindowUsage } from './storage-status.ts';
+import type { ShownWindow } from '../../../src/api/status-pages.ts';
 
 const dayMs = 86_400_000;
 
 /** The newest window is not over: what counts is the time that its samples cover. */
-const perDay = ({ minTimeMs, maxTimeMs, sizeBytes }: WindowUsage): number =>
+const perDay = ({ minTimeMs, maxTimeMs, sizeBytes }: ShownWindow): number =>
   (sizeBytes * dayMs) / Math.max(maxTimeMs - minTimeMs, 3_600_000);
-const perSample = ({ sizeBytes, samplesCount }: WindowUsage): number => sizeBytes / samplesCount;
+const perSample = ({ sizeBytes, samplesCount }: ShownWindow): number => sizeBytes / samplesCount;
 
-export function WindowTable({ windows, nowMs }: { readonly windows: readonly WindowUsage[]; readonly nowMs: number }) {
+export function WindowTable({ windows, nowMs }: { readonly windows: readonly ShownWindow[]; readonly nowMs: number }) {
   const most = Math.max(...windows.map(perDay));
-  const columns: Column<WindowUsage>[] = [
+  const columns: Column<ShownWindow>[] = [
     {
       title: 'From',
       cell: ({ startMs }) => <time>{formatTime(startMs, zone.value).slice(0, 16)}</time>,

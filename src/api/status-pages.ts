@@ -1,0 +1,177 @@
+// The answers of /api/v1/status/node, …/storage and …/cluster (docs/api.md). The web interface imports this file too, so it has no imports.
+
+export interface Problem {
+  readonly level: 'error' | 'warning';
+  readonly what: string;
+  readonly remedy: string;
+}
+
+export interface OptionStatus {
+  readonly name: string;
+  /** Name of the environment variable for this option. */
+  readonly variable: string;
+  /** The given text, or the default. The user and password of a URL are left out. */
+  readonly value: string;
+  readonly isDefault: boolean;
+  readonly help: string;
+}
+
+export interface NodeStatusPage {
+  readonly version: string;
+  /** Version of Node.js. */
+  readonly runtimeVersion: string;
+  /** Version of Prometheus whose HTTP API and PromQL this node implements. */
+  readonly prometheusVersion: string;
+  readonly hostName: string;
+  readonly processorsCount: number;
+  readonly startedMs: number;
+  readonly nowMs: number;
+  readonly isReady: boolean;
+  /** The most severe first. Empty: there is no problem. */
+  readonly problems: readonly Problem[];
+  readonly memory: {
+    /** Memory limit of the node. */
+    readonly limitBytes: number;
+    readonly residentBytes: number;
+    /** Samples that are not in parts yet. */
+    readonly headBytes: number;
+    /** Writes that wait for the disk, or for other nodes. */
+    readonly writesBytes: number;
+  };
+  readonly limits: {
+    readonly headsBytes: number;
+    readonly queriesActive: number;
+    readonly queriesWaiting: number;
+    readonly queryMs: number;
+    /** Intermediate results of one query, and of all queries of one worker. */
+    readonly queryBytes: number;
+    readonly queryWorkerBytes: number;
+    readonly queryWorkers: number;
+    /** One write, before and after decompression. */
+    readonly writeBytes: number;
+    readonly writeDecodedBytes: number;
+    /** Bodies of all active writes, and of all other active requests. */
+    readonly writesBytes: number;
+    readonly formsBytes: number;
+  };
+  readonly options: readonly OptionStatus[];
+}
+
+export interface ShownWindow {
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly minTimeMs: number;
+  readonly maxTimeMs: number;
+  readonly partsCount: number;
+  readonly sizeBytes: number;
+  readonly samplesCount: number;
+}
+
+interface ShownGrowth {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly bytes: number;
+}
+
+export type ShownForecast =
+  | { readonly outcome: 'full' | 'size-limit'; readonly atMs: number; readonly growth: ShownGrowth }
+  | { readonly outcome: 'lasts'; readonly growth: ShownGrowth }
+  | { readonly outcome: 'unknown'; readonly historyMs: number };
+
+export interface ShownWork {
+  readonly kind: 'flush' | 'merge';
+  readonly startedMs: number;
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly samplesCount: number;
+  readonly samplesDoneCount: number;
+}
+
+export interface ShownDelete {
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly selectors: readonly string[];
+  readonly seriesCount: number;
+  readonly partsCount: number;
+  readonly partsBytes: number;
+}
+
+export interface ShownBackups {
+  readonly place: string | null;
+  readonly everyMs: number;
+  readonly last: { readonly name: string; readonly beganMs: number; readonly sizeBytes: number } | null;
+  readonly nextMs: number;
+  readonly progress: { readonly share: number; readonly writtenBytes: number; readonly span: string } | null;
+  readonly failure: string | null;
+}
+
+export interface StorageStatusPage {
+  /** Equals the label `instance` of the node's own metrics. */
+  readonly instance: string;
+  readonly nowMs: number;
+  readonly disk: { readonly freeBytes: number; readonly isFull: boolean };
+  readonly parts: {
+    readonly count: number;
+    readonly sizeBytes: number;
+    readonly samplesCount: number;
+    /** Size of the parts that are past retention. They are removed within a day. */
+    readonly expiredBytes: number;
+    readonly damagedCount: number;
+  };
+  /** Samples that are not in parts yet. `logBytes`: size of their WAL. */
+  readonly head: {
+    readonly seriesCount: number;
+    readonly samplesCount: number;
+    readonly memoryBytes: number;
+    readonly logBytes: number;
+    readonly isReplaying: boolean;
+  };
+  readonly windows: readonly ShownWindow[];
+  readonly retention: {
+    /** Null until the node has learnt it from its cluster. */
+    readonly timeMs: number | null;
+    readonly sizeBytes: number | null;
+    /** Samples before this time are hidden or deleted. Null: there is no such time. */
+    readonly horizonMs: number | null;
+  };
+  readonly forecast: ShownForecast;
+  /** The part that is being written. */
+  readonly work: ShownWork | null;
+  /** Null unless the node makes backups by itself. */
+  readonly backups: ShownBackups | null;
+  readonly deletesCount: number;
+  readonly deletes: readonly ShownDelete[];
+}
+
+export interface ShownVitals {
+  readonly version: string;
+  readonly webUrl: string;
+  readonly startedMs: number;
+  readonly residentBytes: number;
+  readonly storedBytes?: number | undefined;
+  readonly diskFreeBytes?: number | undefined;
+  readonly isDiskFull: boolean;
+  readonly samplesPerMinute?: number | undefined;
+  readonly queriesPerMinute?: number | undefined;
+}
+
+export interface ShownMember {
+  readonly name: string;
+  readonly state: 'joining' | 'active' | 'leaving' | 'left' | 'removed';
+  readonly zone: string;
+  readonly isSelf: boolean;
+  readonly presence?: 'here' | 'starting' | 'behind' | 'away' | undefined;
+  readonly isEarlier?: boolean | undefined;
+  readonly report?: { readonly heldCount: number; readonly vitals?: ShownVitals | undefined } | undefined | undefined;
+}
+
+export interface ShownEvent {
+  readonly level: 'error' | 'warning' | 'info';
+  readonly node?: string | undefined;
+  readonly what: string;
+  readonly risk?: string | undefined;
+  readonly doing?: string | undefined;
+  readonly remedy?: string | undefined;
+  readonly progress?: number | undefined;
+  readonly leftMs?: number | undefined;
+}
