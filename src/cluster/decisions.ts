@@ -53,6 +53,11 @@ export const decisions = {
     return storesCount <= leftOutMax;
   },
 
+  /** Whether rules may use an answer that is incomplete. Of the sides of a split, at most one may. */
+  isMajority(heardCount: number, membersCount: number): boolean {
+    return 2 * heardCount > membersCount;
+  },
+
   /** Whether marks that look as before have been so all the time: none were set and cleared again in between. */
   haveMarksStayed(emptiedCountBefore: number, emptiedCount: number): boolean {
     return emptiedCountBefore === emptiedCount;

@@ -21,7 +21,8 @@ export type Formats = ReadonlyMap<string, number>;
  * `samples`: samples between nodes; `record`: the cluster state; `deletes`: its field that allows deleted ranges to be written
  * again; `report`: what members report for operators; `spans`: how a question was processed; `histograms`: samples that
  * represent histograms; `metadata`: type, help and unit of metrics; `pieces`: finished parts that fill a node;
- * `census`: aggregations of pairs and histograms at their owners; `early`: reads that are sent before the marks are confirmed.
+ * `census`: aggregations of pairs and histograms at their owners; `early`: reads that are sent before the marks are confirmed;
+ * `documents`: cluster documents, and reports of rules.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -34,6 +35,7 @@ const additions: readonly (readonly string[])[] = [
   ['pieces'],
   ['census'],
   ['early'],
+  ['documents'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

@@ -52,3 +52,5 @@ export { type ClusterStatus, type Liveness, type LostStoreStatus, type MemberSta
 export { type ClusterTiming, defaultClusterTiming } from './timing.ts';
 export type { PartitionOrder, Place } from './topology.ts';
 export type { MemberForBackups } from './backups.ts';
+export type { DocumentExchange } from './documents.ts';
+export type { MemberForRules } from './rules.ts';

@@ -28,7 +28,8 @@ const question: Question<Request, Reply> = {
   reply: metadataReply,
 };
 
-export interface MetadataContext {
+/** For protocols that spread something among all members. */
+export interface SpreadContext {
   readonly state: NodeState;
   readonly exchange: Exchange;
   readonly timing: ClusterTiming;
@@ -38,14 +39,14 @@ export interface MetadataContext {
 }
 
 export class MetadataPuller {
-  readonly #context: MetadataContext;
+  readonly #context: SpreadContext;
   readonly #local: LocalMetadata;
   /** A member that is stuck must not keep this node from asking the others. */
   readonly #beingAsked = new Set<NodeName>();
   #timer: Timer | undefined;
 
   /** Also answers other members. Runs until `stop`. */
-  constructor(context: MetadataContext, local: LocalMetadata) {
+  constructor(context: SpreadContext, local: LocalMetadata) {
     this.#context = context;
     this.#local = local;
     context.exchange.answer(question, async ({ body }) => ({ body: await local.difference(body) }));

@@ -7,6 +7,7 @@ import type { DecodedWrite, DeleteRequest, NodeName, ReadSelection } from './con
 import type { OwnerToken } from './decisions.ts';
 import { Deleter, refuseProposals } from './deletes.ts';
 import { Departures, forgetWishToLeave } from './departures.ts';
+import { DocumentExchange } from './documents.ts';
 import { clusterStateAtStart } from './enter.ts';
 import { Exchange } from './exchange.ts';
 import { createFillCounters, type FillCounters, FilledPartitions, Filler } from './fill/index.ts';
@@ -40,6 +41,7 @@ import {
 } from './repair/index.ts';
 import { type WriteCounters, Writer } from './replicate/index.ts';
 import { applyRetention } from './retention.ts';
+import { MemberForRules } from './rules.ts';
 import { NodeState } from './node-state.ts';
 import { clusterStatus, type ClusterStatus, type Liveness, notesOf } from './status.ts';
 import type { ClusterTiming } from './timing.ts';
@@ -54,6 +56,8 @@ export class ClusterNode {
   readonly reader: ClusterReader;
   readonly filler: Filler;
   readonly backups: MemberForBackups;
+  readonly documents: DocumentExchange | undefined;
+  readonly rules: MemberForRules;
   readonly repairer: Repairer;
   readonly dropper: Dropper;
   readonly #exchange: Exchange;
@@ -129,6 +133,9 @@ export class ClusterNode {
         { ...context, toldFormats: this.#toldFormats, random: () => random.float() },
         ports.metricMetadata,
       );
+    const told = { ...context, toldFormats: this.#toldFormats, isAlive: this.#isAlive, random: () => random.float() };
+    this.documents = ports.documents && new DocumentExchange(told, ports.documents);
+    this.rules = new MemberForRules(told);
     this.#vitals = ports.vitals ?? (() => undefined);
     this.#reports = new Reports(this.state, this.#exchange, this.#toldFormats, timing.askDeadlineMs, () =>
       this.#report(),
@@ -212,6 +219,7 @@ export class ClusterNode {
     this.repairer.stop();
     this.dropper.stop();
     this.#metadata?.stop();
+    this.documents?.stop();
   }
 
   #tick(): void {

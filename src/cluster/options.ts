@@ -1,4 +1,5 @@
 // Settings of a cluster node, and its ports to everything outside.
+import { type DocumentSet } from '../documents/index.ts';
 import type { Clock, Log, Random } from '../ports/index.ts';
 import type { LocalStore, NodeName, PeerLinks } from './contracts.ts';
 import { type Decisions, decisions } from './decisions.ts';
@@ -46,6 +47,8 @@ export interface ClusterPorts {
   readonly vitals?: () => MemberVitals | undefined;
   /** Type, help and unit of metrics. Left out: the node does not exchange them. */
   readonly metricMetadata?: LocalMetadata;
+  /** Left out: the node does not exchange cluster documents. */
+  readonly documents?: DocumentSet;
   /** Called with the cluster state at the start, and with every one that takes effect. */
   readonly onClusterState?: (clusterState: ClusterState) => void;
 }

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { hasCode, TimbalaError } from '../../base/index.ts';
-import { hashBytes } from '../hash.ts';
+import { hasCode, hashBytes, TimbalaError } from '../../base/index.ts';
 import { ClusterState, type MemberState } from './index.ts';
 import { encodeExtensions } from './extensions.ts';
 import { testMember as member } from './test-member.ts';

@@ -6,10 +6,9 @@
 // - `lostStores` only grow. So do deletes, until their range is past retention. The retention is numbered, and the last number
 //   wins.
 // - `hash` identifies a cluster state; `topologyHash` only the part on which placement, reads and confirmations depend.
-import { ByteReader, ByteWriter, TimbalaError } from '../../base/index.ts';
+import { ByteReader, ByteWriter, hashBytes, TimbalaError } from '../../base/index.ts';
 import { decode, encode, type Encoded, extensible, lengthened, list, struct, text, uvarint, word } from '../codec.ts';
 import type { DeleteRequest, NodeName, StateHash, StoreId } from '../contracts.ts';
-import { hashBytes } from '../hash.ts';
 import { deleteCodec } from './entry-fields.ts';
 import { decodeExtensions, encodeExtensions, type Extension, type Extensions, mergeExtensions } from './extensions.ts';
 

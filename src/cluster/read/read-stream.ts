@@ -14,7 +14,8 @@ import type { Excluded } from './survey.ts';
  *   than requested. Read it from the own storage *before* the next event is requested, because `end` vouches for it. `shared`
  *   is the part of `own` for which others are read, too.
  * - `frame`: samples of one node. Frames of one share of one node come in order. The caller unites them.
- * - `end`: the answer is complete, except for what `warnings` say.
+ * - `end`: the answer is complete, except for what `warnings` say. `isOfMinority`: they come from a read that has heard at most
+ *   half of the members, or no owner of some partition.
  */
 export type ReadEvent =
   | {
@@ -30,7 +31,7 @@ export type ReadEvent =
       readonly surveyNumber?: number;
     }
   | { readonly kind: 'frame'; readonly from: NodeName; readonly isShared: boolean; readonly frame: Uint8Array }
-  | { readonly kind: 'end'; readonly warnings: readonly string[] };
+  | { readonly kind: 'end'; readonly warnings: readonly string[]; readonly isOfMinority?: true };
 
 export interface ReadStream {
   /**
@@ -72,6 +73,7 @@ export interface PlannedRead {
   readonly surveyNumber?: number | undefined;
   readonly topologyHash: StateHash;
   readonly warnings: readonly string[];
+  readonly isOfMinority?: boolean;
   readonly counters: ReadCounters;
   /** Throws PlanStale if the own share, or the basis of the plan, may have changed since. */
   demandUnchanged(): void;
@@ -247,7 +249,7 @@ export class ClusterReadStream implements ReadStream {
     if (this.#failure) return;
     planned.demandUnchanged();
     this.#timer.cancel();
-    await this.#offer({ kind: 'end', warnings: planned.warnings });
+    await this.#offer({ kind: 'end', warnings: planned.warnings, ...(planned.isOfMinority && { isOfMinority: true }) });
   }
 
   /** Offers one node's share, frame by frame. */

@@ -37,6 +37,8 @@ export interface ClusterRead {
   readonly frames: readonly { readonly from: NodeName; readonly isShared: boolean; readonly frame: Uint8Array }[];
   /** What could not be reached; empty if the answer is complete. */
   readonly warnings: readonly string[];
+  /** As in ReadEvent. */
+  readonly isOfMinority?: true | undefined;
 }
 
 export interface ReadOptions {
@@ -202,7 +204,7 @@ export class ClusterReader {
     try {
       for (;;) {
         const event = await stream.next();
-        if (event.kind === 'end') return { frames, warnings: event.warnings };
+        if (event.kind === 'end') return { frames, warnings: event.warnings, isOfMinority: event.isOfMinority };
         if (event.kind === 'frame') frames.push(event);
         else {
           frames = [];
@@ -222,7 +224,7 @@ export class ClusterReader {
     survey: () => Promise<Surveyed>,
     plan: (input: PlanInput) => ReadPlan,
   ): Promise<PlannedRead> {
-    const { self, name, isReady, topology, clusterState } = this.#state;
+    const { self, name, isReady, topology, clusterState, decisions } = this.#state;
     if (!isReady || (self?.state !== 'active' && self?.state !== 'leaving')) {
       throw new TimbalaError('READ_NOT_MEMBER', `${name} is not a member of the cluster now; ask another node`);
     }
@@ -259,6 +261,8 @@ export class ClusterReader {
       surveyNumber,
       topologyHash: topology.hash,
       warnings,
+      isOfMinority:
+        warnings.length > 0 && (ownerlessCount > 0 || !decisions.isMajority(heard.size, clusterState.members.length)),
       demandUnchanged: () => {
         this.#demandTopology(topology.hash);
         this.#demandKept(own, dropsCounts.get(name) ?? 0);

@@ -68,6 +68,8 @@ export class ClusterSession implements Queryable {
   #isClosed = false;
   /** False if other nodes were read for the older half of a selected range. Usually they are read for the current window only. */
   isMostlyOwn = true;
+  /** True if this holds for one of its reads (ReadEvent). */
+  isOfMinority = false;
 
   constructor(options: ClusterSessionOptions) {
     this.#options = options;
@@ -306,6 +308,7 @@ export class ClusterSession implements Queryable {
         control.check();
         if (event.kind === 'end') {
           isOver = true;
+          this.isOfMinority ||= event.isOfMinority === true;
           return { gathered: present(gathered, 'an attempt'), warnings: event.warnings };
         }
         if (event.kind === 'frame') {

@@ -6,7 +6,7 @@
 import * as z from 'zod';
 import { hourMs, minuteMs, secondMs } from '../../base/index.ts';
 import type { HttpTls } from '../../ports/index.ts';
-import { ConfigFile } from '../config-files/config-file.ts';
+import { ConfigFile } from '../../documents/yaml/index.ts';
 
 /** The permissions of a user or a token. `admin` includes the others. `write` adds samples, but can't read any. */
 export type Role = 'read' | 'write' | 'backup' | 'admin';

@@ -4,7 +4,7 @@ import { type BackupSettings, usualKeepRule } from '../../backup/index.ts';
 import { type ErrorCode, hourMs, minuteMs } from '../../base/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
 import { parseDurationMs } from '../options.ts';
-import { ConfigFile } from './config-file.ts';
+import { ConfigFile } from '../../documents/yaml/index.ts';
 import { beside, openWatchedFile } from './watched-file.ts';
 
 export interface NodeFile {

@@ -2,13 +2,15 @@
 // under a temporary name, synced, renamed, and the directory synced. The owner of a file defines its contents.
 import { crc32 } from 'node:zlib';
 import { hasCode, TimbalaError } from '../../base/index.ts';
-import type { Disk } from '../../ports/index.ts';
+import type { Disk, DiskFile } from '../../ports/index.ts';
 import { newerFormat } from '../newer-format.ts';
 import { readFile } from '../read-file.ts';
 import { withReserve } from '../space/reserve.ts';
 
 /** For the files of the replication protocols. */
 const clusterDirectory = 'cluster';
+/** The state file with the cluster documents (docs/formats/documents.md). */
+export const documentsStateName = 'documents';
 const magic = new Uint8Array([0x54, 0x4d, 0x42, 0x4c, 0x53, 0x54, 0x41, 1]); // TMBLSTA, version 1
 const headerBytes = 16;
 
@@ -34,7 +36,7 @@ export class StateFiles {
     withReserve(this.#disk, () => this.#save(name, bytes));
   }
 
-  #save(name: string, bytes: Uint8Array): void {
+  #createTemporary(name: string): DiskFile {
     const disk = this.#disk;
     const directory = this.#directory;
     if (!disk.exists(directory)) {
@@ -44,7 +46,11 @@ export class StateFiles {
     const temporaryPath = `${directory}/${name}.tmp`;
     // A crash or a failed write may have left this file.
     if (disk.exists(temporaryPath)) disk.removeFile(temporaryPath);
-    const file = disk.open(temporaryPath, 'create');
+    return disk.open(temporaryPath, 'create');
+  }
+
+  #save(name: string, bytes: Uint8Array): void {
+    const file = this.#createTemporary(name);
     try {
       file.write(encode(bytes), 0);
       file.sync();
@@ -55,8 +61,24 @@ export class StateFiles {
     } finally {
       file.close();
     }
-    disk.rename(temporaryPath, `${directory}/${name}`);
-    this.#syncOrDie(directory);
+    this.#install(name);
+  }
+
+  /** Like `save`, but the content is written on the thread pool, and without the disk's reserve. One call at a time for each name. */
+  async saveAsync(name: string, bytes: Uint8Array): Promise<void> {
+    const file = this.#createTemporary(name);
+    try {
+      await file.writeAsync([encode(bytes)], 0);
+      await file.syncAsync();
+    } finally {
+      file.close();
+    }
+    this.#install(name);
+  }
+
+  #install(name: string): void {
+    this.#disk.rename(`${this.#directory}/${name}.tmp`, `${this.#directory}/${name}`);
+    this.#syncOrDie(this.#directory);
   }
 
   // After the rename, it is unknown which of the two versions would survive a crash.

@@ -1,4 +1,4 @@
-// A 128-bit hash that tells cluster states apart: MurmurHash3 x86 128 (Austin Appleby, public domain), seed 0. It detects
+// A 128-bit hash that tells cluster states and documents apart: MurmurHash3 x86 128 (Austin Appleby, public domain), seed 0. It detects
 // accidents, not attacks, because peers are trusted.
 
 const constants = [0x239b961b, 0xab0e9789, 0x38b34ae5, 0xa1e38b93] as const;
@@ -43,3 +43,5 @@ export function hashBytes(input: Uint8Array): string {
   spread();
   return words.map((value) => (value >>> 0).toString(16).padStart(8, '0')).join('');
 }
+
+export const hashText = (text: string): string => hashBytes(Buffer.from(text));

@@ -1,0 +1,141 @@
+// Makes the cluster documents the same on all members (docs/formats/documents.md). Each second, a node that has documents compares one
+// hash with a random member. If the hashes differ, each gets the other's newer documents.
+import { errorMessage, mib, TimbalaError } from '../base/index.ts';
+import {
+  type ClusterDocument,
+  decodeDocuments,
+  type DocumentSet,
+  type DocumentSpread,
+  encodeDocuments,
+  isNewer,
+} from '../documents/index.ts';
+import type { Timer } from '../ports/index.ts';
+import { bytes, type Encoded, list, optional, struct, text, uvarint } from './codec.ts';
+import type { NodeName } from './contracts.ts';
+import { type OwnerToken, ownerToken } from './decisions.ts';
+import type { Question } from './exchange.ts';
+import { formatsOf } from './formats.ts';
+import type { SpreadContext } from './metric-metadata.ts';
+
+const compareRequest = struct({ hash: text });
+/** No stamps: the hashes are equal. */
+const compareReply = struct({ stamps: optional(list(struct({ name: text, version: uvarint, hash: text }))) });
+const swapRequest = struct({ documents: bytes, wanted: list(text) });
+const swapReply = struct({ documents: bytes });
+
+const compare: Question<Encoded<typeof compareRequest>, Encoded<typeof compareReply>> = {
+  kind: 'marks',
+  topic: 'documents',
+  request: compareRequest,
+  reply: compareReply,
+};
+const swap: Question<Encoded<typeof swapRequest>, Encoded<typeof swapReply>> = {
+  kind: 'copy',
+  topic: 'document-texts',
+  request: swapRequest,
+  reply: swapReply,
+};
+
+/** One message has documents of this size, and one more. */
+const messageBytes = 2 * mib;
+
+function firstOf(documents: readonly ClusterDocument[]): ClusterDocument[] {
+  let sizeBytes = 0;
+  return documents.filter((document) => (sizeBytes += document.sizeBytes) - document.sizeBytes < messageBytes);
+}
+
+export class DocumentExchange implements DocumentSpread {
+  readonly #context: SpreadContext;
+  readonly #documents: DocumentSet;
+  /** A member that is stuck must not keep this node from asking the others. */
+  readonly #beingAsked = new Set<NodeName>();
+  #timer: Timer | undefined;
+
+  /** Also answers other members. Runs until `stop`. */
+  constructor(context: SpreadContext, documents: DocumentSet) {
+    this.#context = context;
+    this.#documents = documents;
+    context.exchange.answer(compare, async ({ body }) => ({
+      body: { stamps: body.hash === documents.hash ? undefined : documents.all },
+    }));
+    context.exchange.answer(swap, async ({ body }) => {
+      await documents.merge(decodeDocuments(body.documents));
+      return {
+        body: { documents: encodeDocuments(firstOf(body.wanted.flatMap((name) => documents.get(name) ?? []))) },
+      };
+    });
+    this.#tick();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  /** The other members, by whether they read documents. */
+  #others(doRead: boolean): NodeName[] {
+    const { state, toldFormats } = this.#context;
+    const others = state.clusterState.members.filter(({ name }) => name !== state.name);
+    return others
+      .filter((member) => formatsOf(member, state.name, toldFormats).has('documents') === doRead)
+      .map(({ name }) => name);
+  }
+
+  #tick(): void {
+    const { state, timing, random } = this.#context;
+    this.#timer = state.clock.setTimer(timing.exchangeIntervalMs, () => this.#tick());
+    if (this.#documents.isEmpty) return;
+    const others = this.#others(true).filter((name) => !this.#beingAsked.has(name));
+    const peer = others[Math.floor(random() * others.length)];
+    if (peer === undefined) return;
+    this.#beingAsked.add(peer);
+    void this.#level(peer).finally(() => this.#beingAsked.delete(peer));
+  }
+
+  /** Afterwards each of the two has on disk what the other had before. Returns the other's token; undefined if this has failed. */
+  async #level(peer: NodeName): Promise<OwnerToken | undefined> {
+    const { state, exchange, timing } = this.#context;
+    const own = this.#documents;
+    try {
+      const { body, store } = await exchange.ask(peer, compare, { hash: own.hash }, timing.askDeadlineMs);
+      const theirs = new Map((body.stamps ?? own.all).map((stamp) => [stamp.name, stamp]));
+      const unsent = own.all.filter((document) => body.stamps && isNewer(document, theirs.get(document.name)));
+      const wanted = [...theirs.values()]
+        .filter((stamp) => isNewer(stamp, own.get(stamp.name)))
+        .map(({ name }) => name);
+      while (unsent.length + wanted.length > 0) {
+        const documents = encodeDocuments(unsent.splice(0, firstOf(unsent).length));
+        const answer = await exchange.ask(peer, swap, { documents, wanted }, timing.copyDeadlineMs);
+        if (answer.store !== store) return undefined;
+        const received = decodeDocuments(answer.body.documents);
+        await own.merge(received);
+        wanted.splice(0, received.length || wanted.length);
+      }
+      return ownerToken(peer, store);
+    } catch (error) {
+      state.log.debug('documents-not-exchanged', { peer, reason: errorMessage(error) });
+      return undefined;
+    }
+  }
+
+  /** Exchanges documents with all members that respond. Returns whether two active ones, or the only one, have this node's. */
+  async levelAll(): Promise<boolean> {
+    const { state } = this.#context;
+    const tokens = await Promise.all(this.#others(true).map((peer) => this.#level(peer)));
+    const storedBy = new Set([state.selfToken, ...tokens.flatMap((token) => token ?? [])]);
+    return state.decisions.isDeleteStored(state.clusterState, storedBy);
+  }
+
+  async spread(change: () => Promise<void>): Promise<void> {
+    const unavailable = (what: string): TimbalaError => new TimbalaError('DOCUMENTS_UNAVAILABLE', what);
+    const { isServing, name } = this.#context.state;
+    if (!isServing) throw unavailable(`${name} is not an active member now; ask another node. Nothing was changed`);
+    const isHeard = await this.levelAll();
+    // Only now have the members told their formats.
+    const older = this.#others(false);
+    if (older.length > 0) throw unavailable(`${older.join(', ')} must first be upgraded. Nothing was changed`);
+    if (!isHeard) throw unavailable('no other member responds; try again. Nothing was changed');
+    await change();
+    if (!(await this.levelAll()))
+      throw unavailable('only this node has stored the change, which may still take effect; send it again');
+  }
+}

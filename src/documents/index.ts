@@ -1,0 +1,12 @@
+export {
+  type ClusterDocument,
+  decodeDocuments,
+  type DocumentChange,
+  documentBytesMax,
+  type DocumentStamp,
+  encodeDocuments,
+  isNewer,
+} from './document.ts';
+export { DocumentSet, type DocumentsPlan, recordedNamesIn } from './document-set.ts';
+export { FilePublisher, type FileDocuments, type DocumentSpread } from './file-publisher.ts';
+export { globalName, groupDocumentName, groupOfName, type GroupPlace } from './names.ts';

@@ -1,0 +1,23 @@
+// The names of documents: `global`, and `rules/TENANT/NAMESPACE/GROUP` with each piece percent-encoded.
+
+export const globalName = 'global';
+const tenant = 'default';
+
+/** Where a group of rules belongs. The namespace of a rule file is its path. */
+export interface GroupPlace {
+  readonly namespace: string;
+  readonly group: string;
+}
+
+export const groupDocumentName = ({ namespace, group }: GroupPlace): string =>
+  ['rules', tenant, namespace, group].map((piece) => encodeURIComponent(piece.toWellFormed())).join('/');
+
+/** Undefined if this is not the name of a group. Each group has only one spelling. */
+export function groupOfName(name: string): GroupPlace | undefined {
+  try {
+    const [namespace, group] = name.split('/').slice(2).map(decodeURIComponent);
+    return namespace && group && groupDocumentName({ namespace, group }) === name ? { namespace, group } : undefined;
+  } catch {
+    return undefined;
+  }
+}
