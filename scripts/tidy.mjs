@@ -45,7 +45,7 @@ export const importTable = {
   cluster: { modules: ['base', 'ports', 'model', 'wire', 'documents'], types: ['promql'] },
   backup: { modules: ['base', 'ports', 'model', 'storage'], types: ['wasm'] },
   distributed: { modules: ['base', 'ports', 'model', 'storage', 'promql'], types: ['cluster'] },
-  api: { modules: ['base', 'ports', 'model', 'wire'], types: ['promql', 'storage', 'documents'] },
+  api: { modules: ['base', 'ports', 'model', 'wire', 'documents'], types: ['promql', 'storage'] },
   import: { modules: ['base', 'model', 'wire'], types: ['ports'] },
   export: { modules: ['base', 'model', 'wire'], types: ['ports'] },
   node: { modules: ['base', 'ports'], types: [] },
@@ -57,7 +57,7 @@ export const importTable = {
     files: ['src/server/roles.ts'],
   },
   sim: { modules: except('node', 'cli'), types: [] },
-  ui: { modules: [], types: [], files: ['src/wire/csv-cells.ts', 'src/api/status-pages.ts'] },
+  ui: { modules: [], types: [], files: ['src/wire/csv-cells.ts', 'src/api/status-pages.ts', 'src/api/rule-pages.ts'] },
 };
 
 const linesMax = 600;

@@ -44,6 +44,7 @@ export type BrokenPromise =
   | 'pulled-back'
   | 'intruded'
   | 'too-few'
+  | 'documents'
   | 'skipped'
   | 'unequal'
   | 'not-healed'

@@ -14,6 +14,8 @@ export class ModelDisk {
   readonly settledDeletes = new Set<string>();
   /** How often each sample was appended. Only for the planted bug `digestsByXor`. */
   readonly appends = new Map<string, { readonly sample: Sample; count: number }>();
+  /** What a DocumentSet has saved. */
+  documents: Uint8Array | undefined;
   isFull = false;
   /** Its machine runs a release that refuses histograms from other nodes. */
   isOfOlderRelease = false;
@@ -37,6 +39,7 @@ export class ModelDisk {
   copy(): ModelDisk {
     const copy = new ModelDisk(this.storeId);
     copy.position = this.position;
+    copy.documents = this.documents;
     for (const [key, sample] of this.samples) copy.samples.set(key, sample);
     for (const cell of this.logCells) copy.logCells.add(cell);
     for (const [name, bytes] of this.states) copy.states.set(name, bytes);

@@ -18,6 +18,7 @@ import {
   setBackToSnapshot,
   writtenWhileDropping,
 } from './cases.ts';
+import { restartedWithOldFiles } from './document-cases.ts';
 import { deletedBeforeFill, deletedWhileFilled, filledFromDamagedDisks } from './fill-cases.ts';
 import {
   clonedWhileRunning,
@@ -137,5 +138,6 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'a piece that brings deleted samples back': { case: deletedWhileFilled, store: { numbersPiecesAtCommit: true } },
   'a part sent with what a delete hides': { case: deletedBeforeFill, store: { sendsHiddenSamples: true } },
   'a piece that nobody checks': { case: filledFromDamagedDisks, store: { trustsPieces: true } },
+  'old rule files published at a restart': { case: restartedWithOldFiles, publishesAlways: true },
   'a wait for pieces without an end': { case: filledFromDamagedDisks, decisions: { waitsForPieces: () => true } },
 };

@@ -1,4 +1,5 @@
 // One run of the program on a simulated machine: its store, connections and clock, and its search for a cluster.
+import { DocumentSet } from '../../src/documents/index.ts';
 import { hasCode, TimbalaError } from '../../src/base/index.ts';
 import {
   ClusterNode,
@@ -34,6 +35,8 @@ export interface Plant {
   readonly links?: (links: PeerLinks) => PeerLinks;
   /** Members always tell only the formats of the first release. */
   readonly hasOldMember?: boolean;
+  /** A member publishes its rule files at every start, as a single node does. */
+  readonly publishesAlways?: boolean;
   /** Changes the marks from which reads of single owners are planned. */
   readonly heardForSums?: (heard: PlanInput['heard']) => PlanInput['heard'];
 }
@@ -108,6 +111,7 @@ export interface Launch
 export class Process {
   readonly endpoint: Endpoint;
   readonly store: ModelStore;
+  readonly documents: DocumentSet;
   /** Writes of clients that it coordinates. */
   readonly attempts = new Set<Attempt>();
   /** Undefined while it looks for a cluster. */
@@ -131,6 +135,14 @@ export class Process {
     this.#world = world;
     const store = new ModelStore(disk, world, () => this.endpoint.isAlive, plant.store);
     this.store = store;
+    this.documents = new DocumentSet(disk.documents, (bytes) => {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      clock.setTimer(disk.syncMsMax, () => {
+        disk.documents = bytes;
+        resolve();
+      });
+      return promise;
+    });
     this.endpoint = { name: address, store, handler: undefined, isAlive: true };
     const connected = network.connect(this.endpoint);
     const links = plant.links?.(connected) ?? connected;
@@ -148,7 +160,7 @@ export class Process {
     const look = async (): Promise<void> => {
       if (launch.replaysFirst) await store.ready();
       try {
-        this.node = await ClusterNode.start({ ...options, ...planted }, ports);
+        this.node = await ClusterNode.start({ ...options, ...planted }, { ...ports, documents: this.documents });
       } catch (error) {
         this.failure = error;
         if (!hasCode(error, 'CLUSTER_CLONE')) clock.setTimer(500, () => void look());

@@ -1,4 +1,4 @@
-// Routes for features of Prometheus that Timbala lacks, such as targets, Alertmanagers and notifications. Prometheus's
+// Routes for features of Prometheus that Timbala lacks, such as targets and notifications. Prometheus's
 // own interface and client libraries call them and show an error page if one fails. So the answers are valid, but
 // empty.
 import type { HttpHandler } from '../ports/index.ts';
@@ -41,7 +41,6 @@ export const absentRoutes: readonly AbsentRoute[] = [
   empty('/api/v1/scrape_pools', { scrapePools: [] }),
   absentPool('/api/v1/scrape_pools/config', 'scrapePool'),
   absentPool('/api/v1/targets/relabel_steps', 'scrapePool', 'labels'),
-  empty('/api/v1/alertmanagers', { activeAlertmanagers: [], droppedAlertmanagers: [] }),
   // Prometheus reports the progress of the replay in segments here. Timbala has the metrics `timbala_replay_…` and its
   // log for that.
   empty('/api/v1/status/walreplay', { min: 0, max: 0, current: 0 }),

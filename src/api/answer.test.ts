@@ -55,6 +55,7 @@ function testContext(queryable = upAndTotal()): QueryContext {
       ...seriesView(stored, { replicaLabels: new ReplicaLabels() }),
       tsdbStatus: async () => tsdbStatus,
       metadataOf: async () => [],
+      ruleReports: async () => ({ reports: [], warnings: [] }),
       parts: async () => [],
     },
     parse,

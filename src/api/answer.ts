@@ -10,7 +10,7 @@ import { answerFormatQuery, answerParseQuery, answerTsdb, answerTsdbBlocks } fro
 import { ChunkWriter } from './chunk-writer.ts';
 import { answerQuery, answerQueryRange } from './query.ts';
 import { answerRemoteRead } from './remote-read.ts';
-import { answerRules } from './rules.ts';
+import { answerAlertmanagers, answerAlerts, answerRules } from './rules.ts';
 import { answerSearch, type SearchEndpoint } from './search.ts';
 
 export interface ApiAnswer {
@@ -40,6 +40,8 @@ const answerers: Readonly<Record<Exclude<QueryEndpoint, 'remote_read' | 'federat
   parse_query: answerParseQuery,
   query_exemplars: answerExemplars,
   rules: answerRules,
+  alerts: answerAlerts,
+  alertmanagers: answerAlertmanagers,
   tsdb: answerTsdb,
   tsdb_blocks: answerTsdbBlocks,
   cardinality: answerCardinality,

@@ -6,8 +6,8 @@ import { ApiError } from './errors.ts';
 /** `mayChange`: calls that store something are allowed. */
 export type BackupAnswerer = (message: Uint8Array, mayChange: boolean) => Promise<Uint8Array>;
 
-/** A chunk has at most 4 MiB. All metadata is one call. */
-const bodyBytesMax = { reading: 5 * mib, changing: 24 * mib };
+/** A chunk has at most 4 MiB. All metadata is one call, and so are all documents. */
+const bodyBytesMax = { reading: 5 * mib, changing: 32 * mib };
 const unknownParameter =
   'REQUEST_NOT_UNDERSTOOD: unknown parameter in the URL; this route has none, and nothing was changed';
 

@@ -19,6 +19,8 @@ export type QueryEndpoint =
   | 'parse_query'
   | 'query_exemplars'
   | 'rules'
+  | 'alerts'
+  | 'alertmanagers'
   | 'remote_read'
   | 'tsdb'
   | 'tsdb_blocks'
@@ -40,10 +42,18 @@ export interface SampleText {
   sample(timeMs: number, value: number): Uint8Array;
 }
 
+/** What the members say of their rules. */
+export interface GatheredReports {
+  /** Each is a RuleReport as JSON. This node's comes first, and has all groups. On a single node, the name is empty. */
+  readonly reports: readonly { readonly node: string; readonly json: string }[];
+  readonly warnings: readonly string[];
+}
+
 /** All that a handler can know of what is stored: the series, and this node's figures about them. */
 export interface ApiView extends SeriesView {
   /** Metadata that this node has received for these metric families. */
   metadataOf(metrics: readonly string[]): Promise<MetadataPage['entries']>;
+  ruleReports(): Promise<GatheredReports>;
   tsdbStatus(rowsMax: number): Promise<TsdbStatus>;
   /** The parts of this node, sorted by time. */
   parts(): Promise<readonly PartEntry[]>;

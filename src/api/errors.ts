@@ -13,6 +13,7 @@ export type ErrorType =
   | 'unavailable'
   | 'internal'
   | 'not_found'
+  | 'conflict'
   | 'not_acceptable';
 
 const statusByType: Readonly<Record<ErrorType, number>> = {
@@ -21,6 +22,7 @@ const statusByType: Readonly<Record<ErrorType, number>> = {
   forbidden: 403,
   not_found: 404,
   not_acceptable: 406,
+  conflict: 409,
   execution: 422,
   // The status "client closed request" of nginx, which Prometheus uses, too.
   canceled: 499,
@@ -72,6 +74,18 @@ const typeByCode: Readonly<Partial<Record<ErrorCode, ErrorType>>> = {
   SPAN_LOST: 'unavailable',
   RESTORE_DELETES_CHANGED: 'execution',
   RESTORE_UNSETTLED: 'unavailable',
+  RULES_INVALID: 'bad_data',
+  RULES_UNAVAILABLE: 'unavailable',
+  RULE_FAILED: 'execution',
+  RULE_NOT_FOUND: 'not_found',
+  DOCUMENT_INVALID: 'bad_data',
+  DOCUMENT_NOT_FOUND: 'not_found',
+  DOCUMENT_FROM_FILE: 'conflict',
+  DOCUMENTS_TOO_LARGE: 'bad_data',
+  DOCUMENTS_UNAVAILABLE: 'unavailable',
+  WRITE_UNAVAILABLE: 'unavailable',
+  WRITE_QUEUE_FULL: 'unavailable',
+  LANE_BUSY: 'unavailable',
   RPC_CLOSED: 'unavailable',
   CLUSTER_NOT_JOINED: 'unavailable',
   LOG_IN_BUSY: 'unavailable',

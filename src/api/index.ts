@@ -1,6 +1,6 @@
 export { absentRoutes } from './absent.ts';
 export { answerCall, type ApiAnswer } from './answer.ts';
-export type { AnswerChunks, ApiCall, QueryContext, QueryEndpoint } from './call.ts';
+export type { AnswerChunks, ApiCall, GatheredReports, QueryContext, QueryEndpoint } from './call.ts';
 export { type ClusterControl, decommissionHandler, recommissionHandler, removeHandler } from './cluster.ts';
 export { type DeleteSeriesDependencies, deleteSeriesHandler } from './delete-series.ts';
 export {
@@ -27,7 +27,6 @@ export { Parameters, readChangeParameters, readParameterTexts } from './paramete
 export { evaluateSteps } from './query.ts';
 export { readRemoteReadTexts } from './remote-read.ts';
 export {
-  alertsHandler,
   buildInfoHandler,
   configHandler,
   featuresHandler,
@@ -63,3 +62,13 @@ export {
 } from './web-interface.ts';
 export { type BackupAnswerer, backupHandler } from './backup.ts';
 export type * from './status-pages.ts';
+export type * from './rule-pages.ts';
+export { type BackfillCall, backfillHandler, type BackfillPart } from './backfill.ts';
+export {
+  changeDocumentsHandler,
+  type DocumentControl,
+  type DocumentsChanged,
+  documentsHandler,
+  type DocumentsWish,
+} from './documents.ts';
+export { rulerHandlers } from './ruler.ts';

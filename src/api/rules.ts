@@ -1,14 +1,61 @@
-// /api/v1/rules. Timbala has no rules, but Grafana requests them from every Prometheus. Parameters are checked as in
-// Prometheus, so that mistakes give the same errors.
+// /api/v1/rules, …/alerts and …/alertmanagers, for the whole cluster. Of each group, the member that has evaluated the newest slot counts.
+// Parameters are checked as in Prometheus, so that mistakes give the same errors.
+import { hashText } from '../base/index.ts';
+import { Labels } from '../model/index.ts';
 import type { AnswerChunks, ApiCall, QueryContext } from './call.ts';
 import { selectorsParameter, withoutParameterName } from './discovery.ts';
 import { invalidParameter } from './errors.ts';
 import { successJson } from './expressions.ts';
 import { badGoBoolean, goBoolean, type Parameters } from './parameters.ts';
+import type { RuleReport, ShownGroup, ShownRule } from './rule-pages.ts';
 
-export function answerRules({ parse }: QueryContext, { parameters }: ApiCall): AnswerChunks {
+const keyOf = ({ file, name }: ShownGroup): string => JSON.stringify([file, name]);
+const tokenOf = (group: ShownGroup): string => hashText(keyOf(group));
+const definitionOf = ({ rules }: ShownGroup): string =>
+  JSON.stringify(rules.map(({ name, query, labels }) => [name, query, labels]));
+
+async function gather({
+  view,
+}: QueryContext): Promise<{ readonly report: RuleReport; readonly more: { readonly warnings?: readonly string[] } }> {
+  const { reports, warnings } = await view.ruleReports();
+  const all = reports.map(({ node, json }) => ({ node, ...(JSON.parse(json) as RuleReport) }));
+  const groups = new Map(all[0]?.groups.map((group) => [keyOf(group), group]));
+  for (const { node, groups: told } of all) {
+    for (const group of told) {
+      const known = groups.get(keyOf(group));
+      const [ms, knownMs] = [Date.parse(group.lastEvaluation), Date.parse(known?.lastEvaluation ?? '')];
+      // A member may not have heard of a change yet.
+      const isBetter =
+        known && ms > 0 && (known === group || ms > knownMs) && definitionOf(known) === definitionOf(group);
+      if (isBetter) groups.set(keyOf(group), { ...group, ...(node && { node }) });
+    }
+  }
+  const united = (field: 'active' | 'dropped'): string[] => [...new Set(all.flatMap((report) => report[field]))].sort();
+  return {
+    report: { groups: [...groups.values()], active: united('active'), dropped: united('dropped') },
+    more: warnings.length > 0 ? { warnings } : {},
+  };
+}
+
+export async function answerAlerts(context: QueryContext): Promise<AnswerChunks> {
+  const { report, more } = await gather(context);
+  const alerts = report.groups.flatMap(({ rules }) =>
+    rules.flatMap((rule) => (rule.type === 'alerting' && rule.alerts) || []),
+  );
+  return successJson({ data: { alerts }, ...more });
+}
+
+export async function answerAlertmanagers(context: QueryContext): Promise<AnswerChunks> {
+  const { report, more } = await gather(context);
+  const [activeAlertmanagers, droppedAlertmanagers] = [report.active, report.dropped].map((urls) =>
+    urls.map((url) => ({ url })),
+  );
+  return successJson({ data: { activeAlertmanagers, droppedAlertmanagers }, ...more });
+}
+
+export async function answerRules(context: QueryContext, { parameters }: ApiCall): Promise<AnswerChunks> {
   parameters.checkForm();
-  selectorsParameter(parse, parameters, withoutParameterName);
+  const selectors = selectorsParameter(context.parse, parameters, withoutParameterName);
   const type = parameters.get('type').toLowerCase();
   if (!['', 'alert', 'record'].includes(type)) {
     throw invalidParameter('type', `not supported value ${JSON.stringify(type)}`);
@@ -18,7 +65,28 @@ export function answerRules({ parse }: QueryContext, { parameters }: ApiCall): A
     throw invalidParameter('exclude_alerts', `error converting exclude_alerts: ${badGoBoolean(excludesAlerts)}`);
   }
   checkPage(parameters);
-  return successJson({ data: { groups: [] } });
+  const [names, groupNames, files] = ['rule_name[]', 'rule_group[]', 'file[]'].map((name) => parameters.all(name));
+  const isAmong = (value: string, chosen: readonly string[] = []): boolean =>
+    chosen.length === 0 || chosen.includes(value);
+  const isChosen = (rule: ShownRule): boolean =>
+    rule.type.startsWith(type) &&
+    isAmong(rule.name, names) &&
+    (selectors.length === 0 ||
+      selectors.some((matchers) => matchers.every((matcher) => matcher.matchesLabels(Labels.of(rule.labels)))));
+  const shown = (rule: ShownRule): ShownRule =>
+    rule.type === 'alerting' && goBoolean(excludesAlerts) ? { ...rule, alerts: null } : rule;
+  const { report, more } = await gather(context);
+  const token = parameters.get('group_next_token');
+  const first = token === '' ? 0 : report.groups.findIndex((group) => tokenOf(group) === token);
+  if (first < 0)
+    throw invalidParameter('group_next_token', `invalid group_next_token '${token}'. were rule groups changed?`);
+  const groups = report.groups
+    .slice(first)
+    .filter(({ name, file }) => isAmong(name, groupNames) && isAmong(file, files))
+    .map((group) => ({ ...group, rules: group.rules.filter(isChosen).map(shown) }))
+    .filter(({ rules }) => rules.length > 0);
+  const [next] = groups.splice(Number(parameters.get('group_limit')) || groups.length);
+  return successJson({ data: { groups, groupNextToken: next && tokenOf(next) }, ...more });
 }
 
 const groupsCountMax = 2 ** 31 - 1;

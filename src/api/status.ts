@@ -42,8 +42,11 @@ export function mayStopHandler(mayStop: () => Promise<boolean>): HttpHandler {
       : { status: 503, headers: plainText, body: 'no\n' };
 }
 
+/** Grafana offers to edit rules only if it finds this. */
+const features = { ruler_config_api: 'true' };
+
 export function buildInfoHandler(timbalaVersion: string, runtimeVersion: string): HttpHandler {
-  return () => successAnswer({ ...prometheusBuild(runtimeVersion), timbalaVersion });
+  return () => successAnswer({ ...prometheusBuild(runtimeVersion), timbalaVersion, features });
 }
 
 /** /version: the same fields without an envelope. */
@@ -119,9 +122,6 @@ export function configHandler(flags: Readonly<Record<string, string>>): HttpHand
   const yaml = Object.entries(flags).map(([name, value]) => `${name}: ${JSON.stringify(value)}\n`);
   return () => successAnswer({ yaml: yaml.join('') });
 }
-
-/** Timbala has no alerts. The route exists because Grafana requests them from every Prometheus. */
-export const alertsHandler: HttpHandler = () => successAnswer({ alerts: [] });
 
 const metadataIncomplete =
   'METADATA_LIMIT: metrics may be missing, because only the types and helps that were sent last are kept (65,536, in 32 MiB)';

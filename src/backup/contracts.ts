@@ -74,6 +74,8 @@ export interface SpanOrigin {
   open(span: PieceWindow): Promise<OpenSpan>;
   /** Type, help and unit of metrics (docs/formats/metadata.md). */
   metadata(): Promise<Uint8Array>;
+  /** The cluster documents (docs/formats/documents.md). Empty if there are none. */
+  documents(): Promise<Uint8Array>;
 }
 
 /** Which samples of pieces are stored. */
@@ -105,4 +107,6 @@ export interface Destination extends SpanOrigin {
   store(day: PieceWindow, pieces: readonly ReadablePiece[], choice: SampleChoice): Promise<number>;
   /** Adds what `metadata` of an origin gave, durably. */
   storeMetadata(metadata: Uint8Array): Promise<void>;
+  /** Adds those of an origin's documents that the destination has never had. Resolves to their number. */
+  storeDocuments(documents: Uint8Array): Promise<number>;
 }

@@ -28,13 +28,15 @@ export interface BackupList {
   readonly warnings: readonly string[];
   /** A piece of one file. Undefined in an unfinished list. */
   readonly metadata: SavedPiece | undefined;
+  /** Likewise. Left out if the cluster has no documents. */
+  readonly documents?: SavedPiece;
   /** The newest first. Only those of an unfinished list may overlap. */
   readonly spans: readonly SavedSpan[];
 }
 
-export const piecesOf = ({ spans, metadata }: BackupList): SavedPiece[] => [
+export const piecesOf = ({ spans, metadata, documents }: BackupList): SavedPiece[] => [
   ...spans.flatMap(({ pieces }) => pieces),
-  ...(metadata ? [metadata] : []),
+  ...[metadata, documents].filter((piece) => piece !== undefined),
 ];
 
 /** Names sort by time. */

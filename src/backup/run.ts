@@ -111,8 +111,10 @@ class BackupRun {
       throw error;
     }
     const metadata = await this.#savePiece('metadata', pieceOf(await origin.metadata()));
+    const texts = await origin.documents();
+    const documents = texts.length > 0 && { documents: await this.#savePiece('documents', pieceOf(texts)) };
     const state = this.#warnings.size > 0 ? 'partial' : 'complete';
-    const list: BackupList = { ...this.#list(state, this.#spans), metadata };
+    const list: BackupList = { ...this.#list(state, this.#spans), metadata, ...documents };
     const inventory = await Inventory.take(objects);
     const [fault] = piecesOf(list).flatMap((piece) => inventory.faultsOf(piece));
     if (fault) throw fault;

@@ -163,6 +163,14 @@ export class RunningStore implements Destination {
     return (await this.#patiently(() => this.#ask('metadata', {}))).bytes;
   }
 
+  async documents(): Promise<Uint8Array> {
+    return (await this.#patiently(() => this.#ask('documents', {}))).bytes;
+  }
+
+  async storeDocuments(documents: Uint8Array): Promise<number> {
+    return (await this.#patiently(() => this.#ask('store-documents', {}, documents))).result;
+  }
+
   async storeMetadata(metadata: Uint8Array): Promise<void> {
     await this.#patiently(() => this.#ask('store-metadata', {}, metadata));
   }

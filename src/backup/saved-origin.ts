@@ -4,7 +4,7 @@ import type { Digest, PieceWindow } from '../model/index.ts';
 import type { ObjectStore } from '../ports/index.ts';
 import type { OpenSpan, SpanOrigin, OriginFacts, ReadablePiece, SpanTotals } from './contracts.ts';
 import type { BackupList, SavedSpan } from './list.ts';
-import { PieceOpener } from './saved-piece.ts';
+import { PieceOpener, type SavedPiece } from './saved-piece.ts';
 import { addTotals, liesIn, noTotals } from './spans.ts';
 
 export class SavedOrigin implements SpanOrigin {
@@ -50,8 +50,16 @@ export class SavedOrigin implements SpanOrigin {
     return { pieces, totals, warnings: [], release: () => Promise.resolve() };
   }
 
-  async metadata(): Promise<Uint8Array> {
-    const piece = await this.#opener.open(present(this.list.metadata, 'the metadata of a finished backup'));
+  metadata(): Promise<Uint8Array> {
+    return this.#contentOf(present(this.list.metadata, 'the metadata of a finished backup'));
+  }
+
+  async documents(): Promise<Uint8Array> {
+    return this.list.documents ? this.#contentOf(this.list.documents) : new Uint8Array();
+  }
+
+  async #contentOf(saved: SavedPiece): Promise<Uint8Array> {
+    const piece = await this.#opener.open(saved);
     return piece.read({ file: 0, offset: 0, sizeBytes: piece.fileSizes[0] ?? 0 });
   }
 }

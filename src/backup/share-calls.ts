@@ -63,6 +63,9 @@ export interface DoorCalls {
   /** The metadata is in the bytes of the answer, or of the call. */
   metadata(call: object): null;
   'store-metadata'(call: object): null;
+  /** Likewise. The result is the number of stored documents. */
+  documents(call: object): null;
+  'store-documents'(call: object): number;
 }
 
 interface OfJob {
@@ -104,7 +107,7 @@ export type DoorCall =
 
 /** These calls put a client's bytes on the disks of a cluster. */
 export const isChange = (kind: DoorCall['kind']): boolean =>
-  ['receive', 'write', 'sift', 'commit', 'store-metadata'].includes(kind);
+  ['receive', 'write', 'sift', 'commit', 'store-metadata', 'store-documents'].includes(kind);
 
 export interface ShareMessage {
   readonly value: unknown;

@@ -107,6 +107,10 @@ export class TestOrigin implements SpanOrigin {
     return { pieces, totals: isClean ? this.totalsOf(span) : undefined, warnings: this.warnings, release };
   }
 
+  async documents(): Promise<Uint8Array> {
+    return new Uint8Array();
+  }
+
   async metadata(): Promise<Uint8Array> {
     return Uint8Array.of(1, 0);
   }

@@ -63,10 +63,9 @@ export async function verifyBackup(
     if (span.pieces.every((piece) => inventory.faultsOf(piece).length === 0)) await noting(checkSpan(span));
     doneBytes += bytesOf(span);
   }
-  const { metadata } = list;
-  if (metadata && inventory.faultsOf(metadata).length === 0) {
-    const opened = opener.open(metadata);
-    await noting(opened.then((piece) => piece.read({ file: 0, offset: 0, sizeBytes: metadata.sizeBytes })));
+  for (const saved of [list.metadata, list.documents]) {
+    if (!saved || inventory.faultsOf(saved).length > 0) continue;
+    await noting(opener.open(saved).then((piece) => piece.read({ file: 0, offset: 0, sizeBytes: saved.sizeBytes })));
   }
   return { faults, samplesCount };
 }

@@ -1,5 +1,5 @@
-// Every code that a TimbalaError can have. Operators search for codes, so none is ever renamed. api/errors.ts has the HTTP status of those that
-// reach clients. These are types only: the compiler checks them, and no thread keeps the list in memory.
+// Every code that a TimbalaError can have. Operators search for codes, so none is ever renamed. api/errors.ts has the HTTP status of
+// those that reach clients. These are types only: the compiler checks them, and no thread keeps the list in memory.
 
 // prettier-ignore
 export type ErrorCode =
@@ -53,4 +53,5 @@ export type ErrorCode =
 export type SystemCode =
   | `ERR_${string}`
   | `ZSTD_${string}`
-  | `E${'ACCES' | 'ADDRNOTAVAIL' | 'AFNOSUPPORT' | 'AGAIN' | 'CONNRESET' | 'DQUOT' | 'EXIST' | 'ISDIR' | 'NOENT' | 'NOSPC' | 'INVAL' | 'NOTSUP' | 'NOTDIR' | 'PERM' | 'ROFS'}`;
+  | `E${'ACCES' | 'ADDRNOTAVAIL' | 'AFNOSUPPORT' | 'AGAIN' | 'CONNRESET' | 'DQUOT' | 'EXIST'}`
+  | `E${'ISDIR' | 'NOENT' | 'NOSPC' | 'INVAL' | 'NOTSUP' | 'NOTDIR' | 'PERM' | 'ROFS'}`;

@@ -7,6 +7,7 @@ import { httpAddressVariable } from './command-options.ts';
 import { type ExportCommand, parseExportCommand } from './export-arguments.ts';
 import { type ClusterAction, clusterActions, clusterHelp, nodeHelp } from './help.ts';
 import { type ImportCommand, parseImportCommand } from './import-arguments.ts';
+import { parseRuleCommand, type RuleCommand } from './rule-arguments.ts';
 import { environmentName, type OptionName, optionNames, options, parseDurationMs } from '../server/index.ts';
 
 export type Command =
@@ -16,6 +17,7 @@ export type Command =
   | ImportCommand
   | ExportCommand
   | BackupCommand
+  | RuleCommand
   | {
       readonly kind: 'serve';
       readonly given: Readonly<Partial<Record<OptionName, string>>>;
@@ -41,7 +43,7 @@ export interface ClusterCommand {
   readonly waitMs?: number;
 }
 
-const commandNames = ['cluster', 'import', 'export', ...backupCommandNames];
+const commandNames = ['cluster', 'import', 'export', 'rules', 'config', ...backupCommandNames];
 const isHelpOption = (argument: string | undefined): boolean => argument === '--help' || argument === '-h';
 const clusterUsage =
   'timbala cluster status|may-stop|decommission|recommission|remove NODE [--http-addr=HOST:PORT|URL] [--wait=TIME] [--force]';
@@ -108,6 +110,7 @@ export function parseArguments(
   if (first === 'cluster') return parseClusterCommand(argv.slice(1), environment);
   if (first === 'import') return parseImportCommand(argv.slice(1), environment);
   if (first === 'export') return parseExportCommand(argv.slice(1), environment);
+  if (first === 'rules' || first === 'config') return parseRuleCommand(first, argv.slice(1), environment);
   if (backupCommandNames.includes(first ?? '')) return parseBackupCommand(argv, environment);
   const given: Partial<Record<OptionName, string>> = {};
   for (const name of optionNames) {

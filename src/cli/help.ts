@@ -23,6 +23,8 @@ export function nodeHelp(): string {
     usual,
     'Commands\n' +
       '  cluster  shows the cluster of a running node, or changes its members\n' +
+      '  rules    checks and tests rule files, sends them to a cluster, and gives a new rule its history\n' +
+      '  config   shows and changes the documents of a cluster: its rules, and their settings\n' +
       '  import   sends the history of a Prometheus, or a text file, to a running node\n' +
       '  export   writes samples of a running node to a file\n' +
       '  backup   saves the cluster of a running node; lists, verifies and prunes backups\n' +

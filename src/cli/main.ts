@@ -7,7 +7,8 @@ import { SocketHttp } from '../node/http/index.ts';
 import {
   collectBuffersWithHeap,
   collectStartGarbage,
-  FetchClient,
+  NodeHttpClient,
+  findFiles,
   hostName,
   keepProcessAlive,
   loadKernels,
@@ -18,9 +19,9 @@ import {
   onReloadSignal,
   onTerminationSignal,
   onUncaughtError,
-  ownAddresses,
   openInputFile,
   openObjectStore,
+  ownAddresses,
   packageVersion,
   PinoLog,
   processorsCount,
@@ -106,8 +107,10 @@ async function start(config: NodeConfig, log: PinoLog, workers: ThreadWorkers): 
     network,
     gossipKeys: () => (gossipKeyFile === undefined ? [] : readGossipKeys(gossipKeyFile)),
     hashes: new NodeHashes(),
-    client: new FetchClient(),
+    client: new NodeHttpClient(),
     readText: (path: string, code: ErrorCode = 'WEB_CONFIG') => readText(path, code),
+    findFiles,
+    variable: (name: string) => process.env[name],
     openObjects: openObjectStore,
     random: new SystemRandom(),
     disk: new NodeDisk(config.dataDirectory),
@@ -235,7 +238,10 @@ else if (command.kind === 'cluster') {
   await run(runClusterCommand(command).then(print));
 } else if (command.kind === 'import') await run(runImport(command));
 else if (command.kind === 'backups') await run(runBackups(command));
-else if (command.kind === 'export') {
+else if (command.kind === 'rules') {
+  const { runRuleCommand } = await import('./rules.ts');
+  await run(runRuleCommand(command, { ...progressPorts(), print }));
+} else if (command.kind === 'export') {
   const { runExportCommand } = await import('./export.ts');
   const ports = progressPorts();
   // A progress bar would appear between the lines of the exported text.

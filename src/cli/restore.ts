@@ -42,6 +42,11 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
     const why = selectors.length > 0 ? ', or no series matches' : '';
     print(`Nothing was stored: ${destination.place} has the chosen samples of ${origin.place} already${why}.\n`);
   }
+  const isWhole =
+    command.action === 'restore' && selectors.length === 0 && !Number.isFinite(startMs) && !Number.isFinite(endMs);
+  const documents = isWhole ? await origin.documents() : new Uint8Array();
+  const documentsCount = documents.length > 0 ? await destination.storeDocuments(documents) : 0;
+  if (documentsCount > 0) print(`Stored ${count(documentsCount, 'document')} with rules or their settings.\n`);
   for (const warning of warnings) tell(`Samples may be missing: ${warning}.\n`);
   if (warnings.length > 0) {
     throw new TimbalaError(

@@ -7,6 +7,8 @@ import {
   lowerThreadPriority,
   NodeAesGcm,
   NodeDisk,
+  NodeHashes,
+  NodeHttpClient,
   NodeNetwork,
   PinoLog,
   SystemClock,
@@ -25,6 +27,8 @@ const ports: ThreadPorts = {
   cipher: new NodeAesGcm(),
   openDisk: (directory) => new NodeDisk(directory),
   lowerThreadPriority,
+  client: new NodeHttpClient(),
+  hashes: new NodeHashes(),
 };
 const fail = (error: unknown): void => {
   // Thrown outside of any promise, so that nothing catches it and the thread ends.

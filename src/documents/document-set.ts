@@ -10,6 +10,7 @@ import {
   encodeDocuments,
   isNewer,
 } from './document.ts';
+import { ruleSeriesNames } from './names.ts';
 
 const allBytesMax = 32 * mib;
 
@@ -140,5 +141,7 @@ function decodeFile(bytes: Uint8Array): { readonly documents: ClusterDocument[];
 }
 
 /** The metrics that rules write or have written, from what a DocumentSet has saved. */
-export const recordedNamesIn = (saved: Uint8Array): string[] =>
-  decodeFile(saved).documents.flatMap(({ recordedNames }) => recordedNames);
+export const writtenNamesIn = (saved: Uint8Array): string[] => [
+  ...Object.values(ruleSeriesNames),
+  ...decodeFile(saved).documents.flatMap(({ recordedNames }) => recordedNames),
+];

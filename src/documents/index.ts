@@ -7,6 +7,6 @@ export {
   encodeDocuments,
   isNewer,
 } from './document.ts';
-export { DocumentSet, type DocumentsPlan, recordedNamesIn } from './document-set.ts';
+export { DocumentSet, type DocumentsPlan, writtenNamesIn } from './document-set.ts';
 export { FilePublisher, type FileDocuments, type DocumentSpread } from './file-publisher.ts';
-export { globalName, groupDocumentName, groupOfName, type GroupPlace } from './names.ts';
+export { globalName, groupDocumentName, groupOfName, type GroupPlace, ruleSeriesNames } from './names.ts';

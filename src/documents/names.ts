@@ -21,3 +21,12 @@ export function groupOfName(name: string): GroupPlace | undefined {
     return undefined;
   }
 }
+
+/** The metrics that the evaluation of rules writes besides their results. */
+export const ruleSeriesNames = {
+  alertsName: 'ALERTS',
+  forStateName: 'ALERTS_FOR_STATE',
+  slotName: 'timbala_rule_group_slot',
+  markName: 'timbala_rule_evaluated',
+  sinceName: 'timbala_alert_since',
+} as const;

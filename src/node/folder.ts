@@ -1,6 +1,6 @@
-// Files that are installed with the program, such as the web interface.
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join, relative, sep } from 'node:path';
+// Lists of files: those of the web interface, and those that a pattern names.
+import { existsSync, globSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** All files below a folder, by their relative path with `/`. Empty if the folder does not exist. */
@@ -14,4 +14,14 @@ export function readFolder(folder: URL): Map<string, Uint8Array> {
       return [relative(root, path).replaceAll(sep, '/'), readFileSync(path)];
     }),
   );
+}
+
+/**
+ * The files that match a pattern such as `rules/*.yml`, sorted, and written as the pattern writes them. A pattern without a wildcard
+ * names its file even if that is missing, so that reading it fails.
+ */
+export function findFiles(pattern: string, folder: string): string[] {
+  if (!/[*?[]/.test(pattern)) return [pattern];
+  const found = globSync(pattern, { cwd: resolve(folder) }).map((path) => path.replaceAll(sep, '/'));
+  return found.filter((path) => statSync(resolve(folder, path), { throwIfNoEntry: false })?.isFile()).sort();
 }

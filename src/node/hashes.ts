@@ -7,6 +7,10 @@ export class NodeHashes implements Hashes {
     return hash('sha256', text);
   }
 
+  md5(text: string): string {
+    return hash('md5', text);
+  }
+
   keyed(key: Uint8Array, text: string): string {
     return createHmac('sha256', key).update(text).digest('hex');
   }

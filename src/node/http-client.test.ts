@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { FetchClient } from './http-client.ts';
+import { NodeHttpClient } from './http-client.ts';
 
 test('user and password of a URL are sent as a log-in, and appear in no error', async () => {
   const seen: (string | undefined)[] = [];
@@ -12,7 +12,7 @@ test('user and password of a URL are sent as a log-in, and appear in no error', 
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const address = (server.address() as AddressInfo).port;
-  const client = new FetchClient();
+  const client = new NodeHttpClient();
   const post = async (url: string): Promise<number> => (await client.post(url, 'application/json', '{}', 5000)).status;
   assert.equal(await post(`http://tracer:a%40b@127.0.0.1:${address}/v1/traces`), 202);
   assert.equal(await post(`http://127.0.0.1:${address}/plain`), 202);
@@ -29,6 +29,6 @@ test('an answer has its headers, and the beginning of its body', async (t) => {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   t.after(() => server.close().closeAllConnections());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const { status, headers, body } = await new FetchClient().post(url, 'text/plain', '', 5000);
+  const { status, headers, body } = await new NodeHttpClient().post(url, 'text/plain', '', 5000);
   assert.deepEqual([status, headers['retry-after'], body], [503, '7', 'ä'.repeat(65_536)]);
 });

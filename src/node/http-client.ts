@@ -1,40 +1,52 @@
-// HTTP requests that a node sends itself. It does not follow redirects, so that data go only to the address in an
-// option.
-import { errorMessage, kib, TimbalaError, withoutPassword } from '../base/index.ts';
-import type { HttpClient, HttpClientAnswer } from '../ports/index.ts';
+// HTTP requests that a node sends itself. It does not follow redirects, so that data go only to the address that an operator has named.
+import { errorMessage, kib, secondMs, TimbalaError, withoutPassword } from '../base/index.ts';
+import type { ClientOptions, DnsAddress, HttpClient, HttpClientAnswer } from '../ports/index.ts';
 
 const bodyLengthMax = 64 * kib;
 
-export class FetchClient implements HttpClient {
-  async post(url: string, contentType: string, body: string, timeoutMs: number): Promise<HttpClientAnswer> {
+/** Loads Node's modules when they are first needed: most threads send nothing. */
+export class NodeHttpClient implements HttpClient {
+  async post(
+    url: string,
+    contentType: string,
+    body: string,
+    timeoutMs: number,
+    options: ClientOptions = {},
+  ): Promise<HttpClientAnswer> {
     try {
-      const address = new URL(url);
-      const { username, password } = address;
-      // fetch refuses an address with a log-in.
-      address.username = address.password = '';
-      const headers = new Headers({ 'content-type': contentType });
-      if (username !== '') headers.set('authorization', basicAuthorization(username, password));
-      const signal = AbortSignal.timeout(timeoutMs);
-      const answer = await fetch(address, { method: 'POST', headers, body, redirect: 'manual', signal });
-      return { status: answer.status, headers: Object.fromEntries(answer.headers), body: await beginningOf(answer) };
+      const { sendHttp } = await import('./http-request.ts');
+      const headers = { ...options.headers, 'content-type': contentType };
+      const request = {
+        ...options.tls,
+        method: 'POST',
+        headers,
+        body: Buffer.from(body),
+        signal: AbortSignal.timeout(timeoutMs),
+      };
+      const answer = await sendHttp(new URL(url), request);
+      let text = '';
+      for await (const piece of answer.setEncoding('utf8')) if ((text += piece).length >= bodyLengthMax) break;
+      const given = Object.entries(answer.headers).map(([name, value]) => [name, String(value)]);
+      return { status: answer.statusCode ?? 0, headers: Object.fromEntries(given), body: text.slice(0, bodyLengthMax) };
     } catch (cause) {
-      const reason = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause;
+      // A name with several addresses fails once for each.
+      const reason: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
       throw new TimbalaError('HTTP_NOT_SENT', `${withoutPassword(url)}: ${errorMessage(reason)}`, { cause });
     }
   }
-}
 
-async function beginningOf({ body }: Response): Promise<string> {
-  let text = '';
-  for await (const piece of body?.pipeThrough(new TextDecoderStream()) ?? []) {
-    text += piece;
-    if (text.length >= bodyLengthMax) break;
+  async lookUp(name: string, type: 'SRV' | 'A' | 'AAAA'): Promise<DnsAddress[]> {
+    const dns = await import('node:dns/promises');
+    try {
+      if (type === 'SRV') {
+        const records = await new dns.Resolver({ timeout: 2 * secondMs, tries: 2 }).resolveSrv(name);
+        return records.map(({ name: host, port }) => ({ host, port }));
+      }
+      // The system's resolver also knows the search domains and the hosts file.
+      const found = await dns.lookup(name, { all: true, family: type === 'A' ? 4 : 6 });
+      return found.map(({ address: host }) => ({ host }));
+    } catch (cause) {
+      throw new TimbalaError('DNS_FAILED', errorMessage(cause), { cause });
+    }
   }
-  return text.slice(0, bodyLengthMax);
-}
-
-/** `name` and `password` are percent-encoded, as in a URL. */
-function basicAuthorization(name: string, password: string): string {
-  const text = `${decodeURIComponent(name)}:${decodeURIComponent(password)}`;
-  return `Basic ${Buffer.from(text).toString('base64')}`;
 }

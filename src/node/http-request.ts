@@ -27,7 +27,7 @@ export async function requestHttp(address: string, request: OutgoingRequest = {}
   let url = new URL(address);
   const headers = { ...request.headers };
   for (let count = 0; ; count++) {
-    const answer = await send(url, { ...request, headers });
+    const answer = await sendHttp(url, { ...request, headers });
     const { statusCode: status = 0, headers: given } = answer;
     if (!redirects.has(status) || given.location === undefined || count === redirectsMax) {
       const init = {
@@ -46,7 +46,8 @@ export async function requestHttp(address: string, request: OutgoingRequest = {}
   }
 }
 
-async function send(url: URL, outgoing: OutgoingRequest): Promise<IncomingMessage> {
+/** Follows no redirect. A user and a password in the URL become the log-in. Further fields of `outgoing` are options of TLS. */
+export async function sendHttp(url: URL, outgoing: OutgoingRequest): Promise<IncomingMessage> {
   const { body, ...options } = outgoing;
   // A node does not need the memory of TLS unless it has certificates.
   const request = url.protocol === 'https:' ? (await import('node:https')).request : plainRequest;
@@ -57,7 +58,7 @@ async function send(url: URL, outgoing: OutgoingRequest): Promise<IncomingMessag
     sent.on('timeout', () => sent.destroy(new Error(`no answer for ${idleMsMax / minuteMs} minutes`)));
     sent.on('error', (error) => {
       // The server may close an idle connection at the moment in which it is used again.
-      if (sent.reusedSocket && !isAnswered && hasCode(error, 'ECONNRESET')) resolve(send(url, outgoing));
+      if (sent.reusedSocket && !isAnswered && hasCode(error, 'ECONNRESET')) resolve(sendHttp(url, outgoing));
       else reject(options.signal?.aborted ? options.signal.reason : error);
     });
     sent.end(body);

@@ -1,9 +1,9 @@
 export { NodeAesGcm } from './aes-gcm.ts';
 export { keepProcessAlive, SystemClock } from './clock.ts';
 export { NodeDisk } from './disk.ts';
-export { readFolder } from './folder.ts';
+export { findFiles, readFolder } from './folder.ts';
 export { NodeHashes } from './hashes.ts';
-export { FetchClient } from './http-client.ts';
+export { NodeHttpClient } from './http-client.ts';
 export { type OutgoingRequest, requestHttp } from './http-request.ts';
 export { type InputFile, openInputFile } from './input-file.ts';
 export { loadKernels } from './kernels.ts';

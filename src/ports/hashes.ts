@@ -3,4 +3,6 @@ export interface Hashes {
   plain(text: string): string;
   /** HMAC. Without the key, nobody can compute it or find the text by trying. */
   keyed(key: Uint8Array, text: string): string;
+  /** MD5, only because Prometheus's relabeling uses it. */
+  md5(text: string): string;
 }

@@ -2,7 +2,7 @@ export type { AesGcm } from './cipher.ts';
 export type { Clock, Timer } from './clock.ts';
 export type { Disk, DiskEntry, DiskFile, DiskLock } from './disk.ts';
 export type { Hashes } from './hashes.ts';
-export type { HttpClient, HttpClientAnswer } from './http-client.ts';
+export type { ClientOptions, ClientTls, DnsAddress, HttpClient, HttpClientAnswer } from './http-client.ts';
 export type {
   BodyReservation,
   Http,

@@ -18,8 +18,13 @@ class InlineEnd implements Channel {
   }
 
   onMessage(handler: (message: unknown) => void): void {
-    this.#handler = handler;
-    for (const message of this.#early.splice(0)) handler(message);
+    const listen = (): void => {
+      this.#handler = handler;
+      for (const message of this.#early.splice(0)) handler(message);
+    };
+    // As with a thread's port, the caller can finish its setup before the first message.
+    if (this.#early.length > 0) queueMicrotask(listen);
+    else listen();
   }
 
   close(): void {

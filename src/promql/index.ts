@@ -14,6 +14,7 @@ export type { FloatHistogram, GrowthKernel, HistogramAt } from './histograms/ind
 export { type ExemplarRequest, findExemplars, type SeriesExemplars } from './kinds/find-exemplars.ts';
 export { KindsQueryable } from './kinds/united-kinds.ts';
 export { KnownSelectors } from './known-selectors.ts';
+export { MemoryQueryable, setStale } from './memory-queryable.ts';
 export { ReplicaLabels } from './pairs/replica-labels.ts';
 export { CountedControl, LimitedQueryControl, type QueryLimits } from './query-control.ts';
 export type {

@@ -1,10 +1,11 @@
-// A Queryable in memory, for tests and benchmarks of the engine. Each series has its samples in time order. A second sample at the same
-// timestamp replaces the first. A series may have floats and histograms, but not at the same timestamp.
+// A Queryable in memory, for tests of rules and of the engine, and benchmarks. Each series has its samples in time order. A second sample
+// at the same timestamp replaces the first. A series may have floats and histograms, but not at the same timestamp.
 import {
   type HistogramSamples,
   isStaleMarker,
   Labels,
   type Matcher,
+  metricNameLabel,
   type SampleBuffer,
   staleMarkerHigh,
   staleMarkerLow,
@@ -33,8 +34,11 @@ interface StoredSeries {
 
 export class MemoryQueryable implements Queryable {
   readonly #series = new Map<string, StoredSeries>();
+  /** By metric name, and all of them under the empty name. Sorted. Undefined after a new series. */
+  #byName: Map<string, StoredSeries[]> | undefined;
 
   clear(): void {
+    this.#byName = undefined;
     this.#series.clear();
   }
 
@@ -51,6 +55,7 @@ export class MemoryQueryable implements Queryable {
   ): void {
     const existing = this.#series.get(labels.key());
     if (!existing) {
+      this.#byName = undefined;
       this.#series.set(labels.key(), {
         labels,
         timestampsMs,
@@ -64,7 +69,10 @@ export class MemoryQueryable implements Queryable {
     }
     if (starts) existing.starts = new Map([...(existing.starts ?? []), ...starts]);
     existing.histograms = mergeHistograms(existing.histograms, histograms);
-    const merged = mergeSamples(existing, { timestampsMs, values });
+    const isLater = (timestampsMs[0] ?? Infinity) > (existing.timestampsMs.at(-1) ?? -Infinity);
+    const merged = isLater
+      ? { timestampsMs: extended(existing.timestampsMs, timestampsMs), values: extended(existing.values, values) }
+      : mergeSamples(existing, { timestampsMs, values });
     existing.timestampsMs = merged.timestampsMs;
     existing.values = merged.values;
     existing.hasStale ||= holdsStale(values);
@@ -72,11 +80,10 @@ export class MemoryQueryable implements Queryable {
   }
 
   select(requests: readonly SelectRequest[], _control: QueryControl): Promise<Selection[]> {
-    const all = this.#sorted();
     return Promise.resolve(
       requests.map(({ matchers, startMs, endMs }) => ({
         series: selectRange(
-          all.filter(({ labels }) => matchesAll(labels, matchers)),
+          this.#sorted(matchers).filter(({ labels }) => matchesAll(labels, matchers)),
           startMs,
           endMs,
         ),
@@ -98,8 +105,17 @@ export class MemoryQueryable implements Queryable {
     return Promise.resolve(sortedUnique(values.filter((value) => value !== '')));
   }
 
-  #sorted(): StoredSeries[] {
-    return [...this.#series.values()].sort((a, b) => Labels.compare(a.labels, b.labels));
+  /** May leave out series that do not match. */
+  #sorted(matchers: readonly Matcher[] = []): StoredSeries[] {
+    if (!this.#byName) {
+      const all = [...this.#series.values()].sort((a, b) => Labels.compare(a.labels, b.labels));
+      this.#byName = Map.groupBy(all, ({ labels }) => labels.metricName).set('', all);
+    }
+    return (
+      this.#byName.get(
+        matchers.find(({ name, operator }) => name === metricNameLabel && operator === '=')?.value ?? '',
+      ) ?? []
+    );
   }
 
   #matching({ selectors, startMs, endMs }: LabelRequest): StoredSeries[] {
@@ -198,6 +214,19 @@ function mergeHistograms(
   }
   const timestampsMs = [...byTime.keys()].sort((x, y) => x - y);
   return { timestampsMs, encoded: timestampsMs.map((timeMs) => byTime.get(timeMs) as Uint8Array) };
+}
+
+/** Buffers that `extended` has made, and whose rest is free. */
+const roomy = new WeakSet<ArrayBufferLike>();
+
+function extended(column: Float64Array, more: Float64Array): Float64Array {
+  const length = column.length + more.length;
+  const hasRoom = roomy.has(column.buffer) && column.buffer.byteLength >= 8 * length;
+  const longer = new Float64Array(hasRoom ? column.buffer : new ArrayBuffer(16 * length), 0, length);
+  roomy.add(longer.buffer);
+  if (!hasRoom) longer.set(column);
+  longer.set(more, column.length);
+  return longer;
 }
 
 type Samples = Pick<StoredSeries, 'timestampsMs' | 'values'>;

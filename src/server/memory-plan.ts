@@ -22,6 +22,7 @@ export type HeapRole =
   | 'gossip'
   | 'query'
   | 'otlp'
+  | 'rules'
   | 'passwords';
 
 export interface MemoryPlan {
@@ -231,6 +232,7 @@ export function planMemory(
       gossip: heap(256, 4),
       query: heap(2048, 24),
       otlp: heap(512, 16),
+      rules: heap(1024, 8),
       passwords: heap(128, 4),
     },
   };

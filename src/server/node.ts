@@ -2,6 +2,7 @@
 // ingester accepts writes, the compactor maintains parts, and query workers answer queries. The node accepts writes as
 // soon as its socket is open. Queries get 503 until the WAL of earlier runs is in the head. The cluster's code is
 // loaded only when it is used, so that a single node starts faster.
+import { type DocumentSet } from '../documents/index.ts';
 import { type ErrorCode, errorMessage, hasCode, RpcPeer, TimbalaError, yearMs } from '../base/index.ts';
 import type { Matcher } from '../model/index.ts';
 import type {
@@ -23,6 +24,8 @@ import type { ClusterMember } from './cluster/member.ts';
 import type { ClusterStatusPage } from './cluster/status.ts';
 import { ClusterWriteQueue } from './cluster/write-queue.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from './config.ts';
+import type { NodeFile, NodeFilePorts } from './config-files/node-file.ts';
+import type { WatchedFile } from './config-files/watched-file.ts';
 import { HttpFront, type HttpFrontPorts } from './http/front.ts';
 import { CompactorReports } from './storage/compactor-reports.ts';
 import { IngesterClient } from './write/ingester-client.ts';
@@ -37,11 +40,13 @@ import { OtlpWorker } from './write/otlp-worker.ts';
 import { randomHex } from './random-hex.ts';
 import { logRetentionChange } from './storage/retention-log.ts';
 import { nodeRoutes } from './routes.ts';
+import { openDocuments } from './rules/document-file.ts';
+import { RuleService } from './rules/service.ts';
 import { SelfScrape } from './write/self-scrape.ts';
 import { NodeReporter } from './status/reporter.ts';
 import { WriteReport } from './write/write-report.ts';
 
-export interface NodePorts extends HttpFrontPorts {
+export interface NodePorts extends HttpFrontPorts, Omit<NodeFilePorts, 'readText'> {
   readonly network: Network;
   /** For the main thread, which touches no samples on it. Each worker opens its own. */
   readonly disk: Disk;
@@ -87,7 +92,14 @@ export async function startNode(
         'To open a copy by itself, give it an address that no member has: --gossip-bind-addr=127.0.0.1:17946',
     );
   }
-  const node = new Node(config, modules, ports, facts, lock);
+  let documents: DocumentSet;
+  try {
+    documents = openDocuments(ports, config.cluster !== undefined);
+  } catch (error) {
+    lock.release();
+    throw error;
+  }
+  const node = new Node(config, modules, ports, facts, lock, documents);
   try {
     await Promise.race([node.listen(), node.failed]);
   } catch (error) {
@@ -128,16 +140,25 @@ class Node implements StartedNode {
   readonly #reporter: NodeReporter;
   readonly #selfScrape: SelfScrape;
   readonly #backups: BackupDoor;
+  readonly #rules: RuleService;
   readonly ready: Promise<ReplayReport>;
   readonly failed: Promise<never>;
   #ownBackups: OwnBackups | undefined;
+  #configFile: WatchedFile<NodeFile> | undefined;
   #front: HttpFront | undefined;
   #member: ClusterMember | undefined;
   #replay: ReplayReport | undefined;
   readonly #memberFailed = Promise.withResolvers<never>();
   #isClosing = false;
 
-  constructor(config: NodeConfig, modules: NodeModules, ports: NodePorts, facts: NodeFacts, lock: DiskLock) {
+  constructor(
+    config: NodeConfig,
+    modules: NodeModules,
+    ports: NodePorts,
+    facts: NodeFacts,
+    lock: DiskLock,
+    documents: DocumentSet,
+  ) {
     this.#config = config;
     this.#ports = ports;
     this.#facts = facts;
@@ -189,13 +210,23 @@ class Node implements StartedNode {
       start,
       ingester: this.#ingester.peer,
       compactor: this.#compactor.peer,
+      ruleReports: () => this.#rules.gatherReports(),
       clusterReads: config.cluster && {
         open: (selection, options) => this.#joinedMember().openRead(selection, options),
         owners: (partition) => this.#joinedMember().owners(partition),
         suspectOwn: () => this.#joinedMember().suspectOwn(),
       },
     });
+    this.#rules = new RuleService({
+      ...ports,
+      documents,
+      logLevel,
+      queries: this.#queries,
+      queue: this.#queue,
+      member: config.cluster && (() => this.#joinedMember()),
+    });
     this.#reporter = new NodeReporter({
+      rules: this.#rules,
       config,
       facts,
       clock,
@@ -212,6 +243,7 @@ class Node implements StartedNode {
         replay: this.#replay,
         backups: this.#ownBackups?.status(),
         openPort: this.#front?.openPort,
+        configMistake: this.#configFile?.mistake() ?? '',
       }),
     });
     this.#selfScrape = new SelfScrape({
@@ -224,6 +256,7 @@ class Node implements StartedNode {
     this.#backups = new BackupDoor({
       ...ports,
       storage: { ingester: this.#ingester.peer, compactor: this.#compactor.peer, start, workers },
+      documents: this.#rules.documents,
       isReady: () => this.#isReady,
       member: config.cluster && (() => this.#joinedMember().backups),
     });
@@ -313,17 +346,27 @@ class Node implements StartedNode {
         actors,
         vitals: () => this.#reporter.vitals.current,
         answerShareCall,
+        documents: this.#rules.documents.own,
+        reportRules: () => this.#rules.reportForPeer(),
       },
       this.#ports,
     );
     this.#member.failed.catch((error: unknown) => this.#memberFailed.reject(error));
   }
 
-  async #openOwnBackups(): Promise<void> {
+  async #followConfigFile(): Promise<void> {
     const { configFile } = this.#config;
     if (configFile === undefined) return;
-    const { OwnBackups: Backups } = await import('./backups/own-backups.ts');
-    this.#ownBackups = new Backups(configFile, this.#ports, this.#backups, () => this.#isReady);
+    const [{ OwnBackups: Backups }, { followNodeFile }] = await Promise.all([
+      import('./backups/own-backups.ts'),
+      import('./config-files/node-file.ts'),
+    ]);
+    const backups = new Backups(this.#ports, this.#backups, () => this.#isReady);
+    this.#ownBackups = backups;
+    this.#configFile = await followNodeFile(configFile, this.#ports, async (file) => {
+      await this.#rules.applyFile(file);
+      if (!this.#isClosing) backups.apply(file.backup);
+    });
   }
 
   async reloadKeys(): Promise<void> {
@@ -348,7 +391,7 @@ class Node implements StartedNode {
       nameInCluster: () => this.#member?.name,
     });
     this.#front = front;
-    await this.#openOwnBackups();
+    await this.#followConfigFile();
     await this.#openMember();
     // Both answer once they have opened their files. If they can't, the node must not open its port.
     await this.#ingester.peer.call('status', undefined);
@@ -373,6 +416,8 @@ class Node implements StartedNode {
       hindrance: () => this.#member?.diskTrouble,
       mayStop: mayStopCheck(clock, () => this.#member?.freshStatus() ?? this.#clusterStatus()),
       reporter: this.#reporter,
+      documents: this.#rules.documents,
+      backfill: (call) => this.#rules.backfill(call),
       cluster: {
         status: () => this.#clusterStatus(),
         decommission: async (isForced) => this.#joinedMember().decommission(isForced),
@@ -406,13 +451,19 @@ class Node implements StartedNode {
     const active = this.#member?.active ?? Promise.resolve();
     active.then(() => this.#selfScrape.start()).catch(() => undefined);
     void Promise.all([this.ready, active]).then(
-      () => log.info('node-ready', { durationMs: Math.round(clock.nowMs() - this.#startMs), open: here }),
+      () => {
+        log.info('node-ready', { durationMs: Math.round(clock.nowMs() - this.#startMs), open: here });
+        return this.#rules.start(elsewhere.replace(/\/$/, ''));
+      },
       () => undefined,
     );
   }
 
   async #clusterStatus(): Promise<ClusterStatusPage> {
-    if (this.#config.cluster) return this.#joinedMember().status();
+    if (this.#config.cluster) {
+      const page = await this.#joinedMember().status();
+      return { ...page, events: [...(page.events ?? []), ...this.#rules.documents.problems()] };
+    }
     const { standaloneStatus } = await import('./cluster/status.ts');
     return standaloneStatus(this.#isReady, this.#reporter.vitals.current);
   }
@@ -436,7 +487,9 @@ class Node implements StartedNode {
   async close(): Promise<void> {
     this.#isClosing = true;
     this.#selfScrape.stop();
-    this.#ownBackups?.stop();
+    this.#configFile?.close();
+    this.#ownBackups?.apply(undefined);
+    await this.#rules.close();
     await this.#front?.close(closeGraceMs);
     await this.#queue.room.idle();
     await Promise.all([this.#otlp.close(), this.#queries.close(), this.#backups.close()]);

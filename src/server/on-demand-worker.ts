@@ -5,6 +5,8 @@ import type { Clock, Timer, WorkerHandle } from '../ports/index.ts';
 
 export interface StartedWorker {
   readonly worker: WorkerHandle;
+  /** The calls that the worker may make. */
+  readonly listener?: Handlers;
   /** Called when the worker ends, before another one is started. */
   disconnect?(): void;
 }
@@ -69,7 +71,7 @@ export class OnDemandWorker<Methods extends Handlers> {
     if (this.#isClosed) throw new TimbalaError('STORAGE_CLOSED', 'the node is stopping');
     if (this.#running) return this.#running.peer;
     const started = this.#options.start();
-    const running = { ...started, peer: new RpcPeer<Methods>(started.worker.channel) };
+    const running = { ...started, peer: new RpcPeer<Methods>(started.worker.channel, started.listener) };
     this.#running = running;
     void started.worker.ended.then((cause) => {
       if (this.#running !== running) return undefined;

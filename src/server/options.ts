@@ -305,7 +305,7 @@ export const options = {
     schema: optionalPath,
     placeholder: 'FILE',
     defaultText: '',
-    help: 'YAML with the schedule of backups, in the section timbala.backup; read again when it changes',
+    help: 'a prometheus.yml with rule_files and alerting, and the schedule of backups in timbala.backup; read again when it changes',
   },
   'http-cors-origin': {
     group: 'http',

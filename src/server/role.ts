@@ -1,5 +1,15 @@
 // What every worker role gets at its start: start data, channels, and the ports of its own thread.
-import type { AesGcm, Channel, Clock, Disk, Log, Network, Random } from '../ports/index.ts';
+import {
+  type AesGcm,
+  type Channel,
+  type Clock,
+  type Disk,
+  type Hashes,
+  type HttpClient,
+  type Log,
+  type Network,
+  type Random,
+} from '../ports/index.ts';
 import type { MemoryPlan } from './memory-plan.ts';
 import type { KernelModules, Retention, StoragePorts } from '../storage/index.ts';
 
@@ -10,6 +20,8 @@ export interface ThreadPorts {
   readonly log: Log;
   readonly network: Network;
   readonly cipher: AesGcm;
+  readonly client: HttpClient;
+  readonly hashes: Hashes;
   /** Opens the disk of a data directory. */
   openDisk(directory: string): Disk;
   /** Lowers the priority of the calling thread: queries and compaction must not delay the WAL. */

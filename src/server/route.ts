@@ -4,9 +4,9 @@ import type { HttpHandler, HttpRoute } from '../ports/index.ts';
 /**
  * The permission that a route needs. The middleware checks it.
  * `public`: none, because supervisors call it. `read`: reads stored data. `write`: adds samples. `backup`: reads
- * all of it in bulk. `admin`: deletes data, or changes what the node does.
+ * all of it in bulk. `rules`: changes rules. `admin`: deletes data, or changes what the node does.
  */
-export type Access = 'public' | 'read' | 'write' | 'backup' | 'admin';
+export type Access = 'public' | 'read' | 'write' | 'backup' | 'rules' | 'admin';
 
 export interface RouteDetails {
   /** Their names, separated by spaces. A test calls every route, and fails if it reads others. */

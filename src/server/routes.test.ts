@@ -8,14 +8,19 @@ import type { Access, NodeRoute } from './route.ts';
 import { nodeRoutes, type RouteDependencies } from './routes.ts';
 import { startTestNode } from './test-node.ts';
 
+const ofMimir = (ends: readonly string[]): string[] =>
+  ['/config/v1/rules', '/prometheus/config/v1/rules'].flatMap((path) => ends.map((end) => path + end));
+
 const table: Readonly<Record<Access, readonly string[]>> = {
   public: ['/-/healthy', '/-/may-stop', '/-/ready', '/login', '/logout'],
   read: [
     '/',
+    '/alerts',
     '/api/v1/admin/tsdb/delete_series/preview',
     '/api/v1/alertmanagers',
     '/api/v1/alerts',
     '/api/v1/cardinality',
+    '/api/v1/documents',
     '/api/v1/features',
     '/api/v1/format_query',
     '/api/v1/label/:name/values',
@@ -64,7 +69,8 @@ const table: Readonly<Record<Access, readonly string[]>> = {
     '/query',
     '/tsdb-status',
     '/version',
-  ],
+    ...ofMimir(['', '/:namespace', '/:namespace/:group']),
+  ].sort(),
   write: [
     '/api/v1/import/prometheus',
     '/api/v1/import/prometheus/metrics/*',
@@ -73,6 +79,11 @@ const table: Readonly<Record<Access, readonly string[]>> = {
     '/write',
   ],
   backup: ['/api/v1/backup'],
+  rules: [
+    '/api/v1/documents',
+    '/api/v1/rules/backfill',
+    ...ofMimir(['/:namespace', '/:namespace', '/:namespace/:group']),
+  ],
   admin: [
     '/api/v1/admin/cluster/decommission',
     '/api/v1/admin/cluster/recommission',
@@ -112,7 +123,7 @@ function send(url: string, method: string, headers: Readonly<Record<string, stri
 }
 
 test('the table has the access of every route', () => {
-  const found: Record<Access, string[]> = { public: [], read: [], write: [], backup: [], admin: [] };
+  const found: Record<Access, string[]> = { public: [], read: [], write: [], backup: [], rules: [], admin: [] };
   for (const { access, path } of routes) found[access].push(path);
   for (const paths of Object.values(found)) paths.sort();
   assert.deepEqual(found, table);
@@ -120,7 +131,7 @@ test('the table has the access of every route', () => {
 
 test('routes that only read accept only methods that read, or POST for a query', () => {
   for (const { access, methods, path } of routes) {
-    const allowed = access === 'public' || access === 'read' ? ['GET', 'HEAD', 'POST'] : ['POST', 'PUT'];
+    const allowed = access === 'public' || access === 'read' ? ['GET', 'HEAD', 'POST'] : ['POST', 'PUT', 'DELETE'];
     assert.ok(
       methods.every((method) => allowed.includes(method)),
       `${path}: ${methods.join()}`,
@@ -137,7 +148,7 @@ test('changing routes refuse foreign pages and host names, and unknown parameter
     [/HOST_REFUSED/, { host: 'evil.example:9080', origin: 'http://evil.example:9080' }],
   ];
   try {
-    assert.equal(changing.length, 16);
+    assert.equal(changing.length, 24);
     for (const { path, methods, access } of changing) {
       for (const method of methods) {
         for (const [expected, headers] of strangers) {
@@ -146,12 +157,15 @@ test('changing routes refuse foreign pages and host names, and unknown parameter
           assert.match(answer.text, expected);
           assert.equal(answer.headers['access-control-allow-origin'], undefined);
         }
-        const preflight = await send(url + path, 'OPTIONS', { origin: 'https://evil.example' });
+        const preflight = await send(url + path, 'OPTIONS', {
+          origin: 'https://evil.example',
+          'access-control-request-method': method,
+        });
         assert.equal(preflight.headers['access-control-allow-origin'], undefined, path);
         for (const headers of [{}, { origin: url }]) {
           assert.notEqual((await send(url + path, method, headers)).status, 403, `${method} ${path}`);
         }
-        if (access !== 'admin') continue;
+        if (access !== 'admin' && access !== 'rules') continue;
         const unknown = await send(`${url}${path}?whatever=1`, method);
         assert.equal(unknown.status, 400, `${method} ${path}`);
         assert.match(unknown.text, /REQUEST_NOT_UNDERSTOOD: unknown parameter .* nothing was changed/);
@@ -194,7 +208,7 @@ test('admin routes can be turned off, and health, reading and writing still work
         const { status, text } = await send(url + path, method);
         assert.equal(
           status === 403 && text.includes('ADMIN_DISABLED'),
-          access === 'admin',
+          access === 'admin' || access === 'rules',
           `${method} ${path}: ${status}`,
         );
       }

@@ -5,6 +5,7 @@ import { openApiHandler } from './http/openapi.ts';
 import { type PageRouteDependencies, pageRoutes } from './http/routes.ts';
 import { type QueryRouteDependencies, queryRoutes } from './query/routes.ts';
 import { type NodeRoute, route } from './route.ts';
+import { type RuleRouteDependencies, ruleRoutes } from './rules/routes.ts';
 import { type StatusRouteDependencies, statusRoutes } from './status/routes.ts';
 import { type StorageRouteDependencies, storageRoutes } from './storage/routes.ts';
 import { type WriteRouteDependencies, writeRoutes } from './write/routes.ts';
@@ -13,11 +14,21 @@ export type RouteDependencies = BackupRouteDependencies &
   ClusterRouteDependencies &
   PageRouteDependencies &
   QueryRouteDependencies &
+  RuleRouteDependencies &
   StatusRouteDependencies &
   StorageRouteDependencies &
   WriteRouteDependencies & { readonly externalUrl: URL | undefined };
 
-const subjects = [writeRoutes, queryRoutes, statusRoutes, storageRoutes, backupRoutes, clusterRoutes, pageRoutes];
+const subjects = [
+  writeRoutes,
+  queryRoutes,
+  ruleRoutes,
+  statusRoutes,
+  storageRoutes,
+  backupRoutes,
+  clusterRoutes,
+  pageRoutes,
+];
 
 export function nodeRoutes(dependencies: RouteDependencies): NodeRoute[] {
   const routes = subjects.flatMap((routesOf) => routesOf(dependencies));

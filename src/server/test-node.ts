@@ -3,7 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { secondMs } from '../base/index.ts';
 import { SocketHttp } from '../node/http/index.ts';
 import {
-  FetchClient,
+  NodeHttpClient,
+  findFiles,
   NodeAesGcm,
   NodeHashes,
   NodeNetwork,
@@ -88,6 +89,8 @@ export async function startTestNode(
     cipher: new NodeAesGcm(),
     openDisk: () => disk,
     lowerThreadPriority: () => {},
+    client: new NodeHttpClient(),
+    hashes: new NodeHashes(),
   };
   const config = parseConfig(
     { 'http-bind-addr': '127.0.0.1:0', 'http-advertise-addr': 'test:1', ...nextLanesOption(), ...given },
@@ -105,9 +108,11 @@ export async function startTestNode(
       network: ports.network,
       random: ports.random,
       gossipKeys: () => [],
-      hashes: new NodeHashes(),
-      client: new FetchClient(),
+      hashes: ports.hashes,
+      client: ports.client,
       readText: (path, code = 'WEB_CONFIG') => readText(path, code),
+      findFiles,
+      variable: (name: string) => process.env[name],
       openObjects: openObjectStore,
       usage: () => ({ cpuSeconds: 1.5, residentBytes: 1000 }),
     },

@@ -7,9 +7,9 @@ import { LimitedQueryControl, type PromqlEngine, type Queryable, type QueryResul
 import type { FloatHistogram } from '../../src/promql/histograms/index.ts';
 import { setStale } from '../../src/promql/memory-queryable.ts';
 import { nativeSeries } from './classic-to-native.ts';
-import { encodeHistograms, type ScriptHistogram } from './histogram-notation.ts';
+import { encodeHistograms, type ScriptHistogram, type ScriptValue } from '../../src/promql/notation/index.ts';
 import { pinnedVariants } from './pinned-variants.ts';
-import { type EvalCommand, parseScript, type ScriptSeries, type ScriptValue, type TextMatch } from './script.ts';
+import { type EvalCommand, parseScript, type ScriptSeries, type TextMatch } from './script.ts';
 
 export interface LoadedColumns {
   readonly labels: Labels;

@@ -3,7 +3,7 @@
 import { Labels } from '../../src/model/index.ts';
 import { parseDuration } from '../../src/promql/numbers/index.ts';
 import { parseMetric } from '../../src/promql/parse/index.ts';
-import { parseHistograms, type ScriptHistogram } from './histogram-notation.ts';
+import { parseNumber, parseValues, type ScriptValue } from '../../src/promql/notation/index.ts';
 
 export type Command = LoadCommand | ClearCommand | EvalCommand;
 
@@ -19,8 +19,6 @@ export interface LoadCommand {
 export interface ClearCommand {
   readonly kind: 'clear';
 }
-
-export type ScriptValue = number | 'omitted' | 'stale' | ScriptHistogram;
 
 export interface ScriptSeries {
   readonly labels: Labels;
@@ -212,49 +210,4 @@ function endOfLabels(line: string): number {
     for (i++; i < line.length && line[i] !== character; i++) if (line[i] === '\\' && character !== '`') i++;
   }
   return line.length;
-}
-
-const number = String.raw`[+-]?(?:[0-9][0-9_]*(?:\.[0-9]*)?(?:e[+-]?[0-9]+)?|\.[0-9]+(?:e[+-]?[0-9]+)?|inf|nan)`;
-const valuePattern = new RegExp(`^(${number})(?:([+-])(${number.replace('[+-]?', '')}))?(?:x([0-9]+))?$`, 'i');
-
-function parseValues(text: string): ScriptValue[] {
-  const values: ScriptValue[] = [];
-  for (const item of splitItems(text)) {
-    const times = /x([0-9]+)$/.exec(item)?.[1];
-    if (item.startsWith('_')) {
-      values.push(...Array<ScriptValue>(times === undefined ? 1 : Number(times)).fill('omitted'));
-    } else if (item.startsWith('stale')) {
-      values.push(...Array<ScriptValue>(1 + Number(times ?? 0)).fill('stale'));
-    } else if (item.startsWith('{{')) {
-      values.push(...parseHistograms(item, parseNumber));
-    } else {
-      values.push(...parseSequence(item));
-    }
-  }
-  return values;
-}
-
-/** Histograms hold blanks inside their braces. */
-function splitItems(text: string): string[] {
-  return text.match(/\{\{.*?\}\}(?:[+-]\{\{.*?\}\})?(?:x[0-9]+)?|\S+/g) ?? [];
-}
-
-function parseSequence(item: string): number[] {
-  const [, start, sign, step, times = '0'] = valuePattern.exec(item) ?? [];
-  if (start === undefined) throw new Error(`not a value: ${item}`);
-  const increment = step === undefined ? 0 : (sign === '-' ? -1 : 1) * parseNumber(step);
-  const values = [parseNumber(start)];
-  for (let i = 0; i < Number(times); i++) {
-    const previous = values[i] as number;
-    values.push(step === undefined ? previous : previous + increment);
-  }
-  return values;
-}
-
-function parseNumber(text: string): number {
-  const lower = text.toLowerCase().replaceAll('_', '');
-  if (/^[+-]?inf$/.test(lower)) return lower.startsWith('-') ? -Infinity : Infinity;
-  if (/^[+-]?nan$/.test(lower)) return NaN;
-  const sign = lower.startsWith('-') ? -1 : 1;
-  return sign * Number(lower.replace(/^[+-]/, ''));
 }

@@ -6,3 +6,4 @@ export { parseExpression, parseMetric, parseSelector } from './parser.ts';
 export { type JsonValue, toParseQueryJson } from './parse-query-json.ts';
 export { expressionToString, formatExpression, selectorsOf } from './printer.ts';
 export { describeType, typeOf } from './type-check.ts';
+export { describeCharacter, quoteText as quoteGoText, unquoteText } from './quote.ts';

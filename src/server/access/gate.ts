@@ -81,7 +81,7 @@ export class Gate {
     }
     if (!who) return logInNeeded(request, logInPath);
     if (who.roles.includes(needed) || who.roles.includes('admin')) return undefined;
-    const what = `ROLE_MISSING: ${JSON.stringify(who.name)} may not ${needed} here`;
+    const what = `ROLE_MISSING: ${JSON.stringify(who.name)} may not ${needed === 'rules' ? 'change rules' : needed} here`;
     return errorAnswer(new ApiError('forbidden', `${what}; see timbala.roles in the web configuration file`));
   }
 

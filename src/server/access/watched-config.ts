@@ -15,8 +15,10 @@ export function openWebConfig(
 ): WatchedWebConfig {
   const file = openWatchedFile({
     clock,
-    readText,
-    parse: (read) => parseWebConfig(read(path), path, (named) => read(beside(path, named))),
+    parse: (watched) => {
+      const read = (named: string): string => watched(() => readText(named));
+      return parseWebConfig(read(path), path, (named) => read(beside(path, named)));
+    },
     onMistake: (fields) => log.error('web-config-not-read', fields),
   });
   let isLogInOn = hasLogIn(file.config);

@@ -9,7 +9,7 @@ import type { HttpTls } from '../../ports/index.ts';
 import { ConfigFile } from '../../documents/yaml/index.ts';
 
 /** The permissions of a user or a token. `admin` includes the others. `write` adds samples, but can't read any. */
-export type Role = 'read' | 'write' | 'backup' | 'admin';
+export type Role = 'read' | 'write' | 'backup' | 'rules' | 'admin';
 
 export interface ApiToken {
   readonly name: string;
@@ -148,8 +148,8 @@ const httpSection = z.strictObject({
     .optional(),
 });
 
-const rolesExpected = 'expected a list of at least one role: read, write, backup or admin';
-const roles = z.array(z.enum(['read', 'write', 'backup', 'admin']), rolesExpected).min(1, rolesExpected);
+const rolesExpected = 'expected a list of at least one role: read, write, backup, rules or admin';
+const roles = z.array(z.enum(['read', 'write', 'backup', 'rules', 'admin']), rolesExpected).min(1, rolesExpected);
 const hashExpected = 'expected a hash by bcrypt, as `htpasswd -nBC 10 ""` prints it';
 const bcryptHash = z.string(hashExpected).regex(/^\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}$/, hashExpected);
 const sha256 = z

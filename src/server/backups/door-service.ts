@@ -67,6 +67,8 @@ export class DoorService {
     if (call.kind === 'facts') return { value: await this.#facts() };
     if (call.kind === 'plan') return { value: await this.#plan(call.span) };
     if (call.kind === 'metadata') return { value: null, bytes: await ingester.call('allMetadata', undefined) };
+    if (call.kind === 'documents') return { value: null, bytes: await this.#options.documents.saved() };
+    if (call.kind === 'store-documents') return { value: await this.#options.documents.restore(bytes) };
     // The other members get it from this one, as they get all metadata.
     if (call.kind === 'store-metadata')
       return { value: (await ingester.call('restoreMetadata', bytes.slice())) ?? null };

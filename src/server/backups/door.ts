@@ -10,6 +10,7 @@ export interface BackupDoorOptions {
   readonly random: Random;
   readonly disk: Disk;
   readonly storage: ReadStorage;
+  readonly documents: { saved(): Promise<Uint8Array>; restore(saved: Uint8Array): Promise<number> };
   readonly isReady: () => boolean;
   /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
   readonly member: (() => MemberForBackups) | undefined;

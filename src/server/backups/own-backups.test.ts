@@ -9,23 +9,24 @@ import { parseNodeFile } from '../config-files/node-file.ts';
 import type { StorageStatusPage } from '../../api/index.ts';
 import { oneSample, postWrite, startTestNode, until, writeBody } from '../test-node.ts';
 
+const parse = (yaml: string, path: string): ReturnType<typeof parseNodeFile> =>
+  parseNodeFile(path, { readText: () => yaml, findFiles: () => [], variable: () => undefined });
 const withBackup = (...lines: string[]): string =>
   `timbala:\n  backup:\n${lines.map((line) => `    ${line}\n`).join('')}`;
 
 test('the file has defaults, paths relative to it, and may be that of a Prometheus', () => {
-  const yaml = `global: {scrape_interval: 15s}\n${withBackup('url: s3://b/p', 'credentials_file: keys', 'keep: {daily: 0}')}`;
-  const { backup, ignored } = parseNodeFile(yaml, '/etc/timbala/node.yml');
+  const yaml = `scrape_configs: []\n${withBackup('url: s3://b/p', 'credentials_file: keys', 'keep: {daily: 0}')}`;
+  const { backup, ignored } = parse(yaml, '/etc/timbala/node.yml');
   assert.deepEqual(
     [backup?.place.url, backup?.place.credentialsFile, ignored],
-    ['s3://b/p', '/etc/timbala/keys', ['global']],
+    ['s3://b/p', '/etc/timbala/keys', ['scrape_configs']],
   );
   assert.deepEqual(
     [backup?.everyMs, backup?.keep],
     [6 * hourMs, { allMs: 2 * dayMs, dailyMs: 0, monthlyMs: 365 * dayMs }],
   );
-  assert.equal(parseNodeFile(withBackup('url: s3:/mistyped'), '/etc/node.yml').backup?.place.url, 's3:/mistyped');
-  for (const empty of ['', '# nothing\n', 'timbala:\n  # backup:\n'])
-    assert.equal(parseNodeFile(empty, 'f').backup, undefined);
+  assert.equal(parse(withBackup('url: s3:/mistyped'), '/etc/node.yml').backup?.place.url, 's3:/mistyped');
+  for (const empty of ['', '# nothing\n', 'timbala:\n  # backup:\n']) assert.equal(parse(empty, 'f').backup, undefined);
 });
 
 test('a mistake names its line, and no value that may be a secret', () => {
@@ -42,7 +43,7 @@ test('a mistake names its line, and no value that may be a secret', () => {
   for (const [yaml, expected] of mistakes) {
     const isRight = (error: Error): boolean =>
       error.message.startsWith('CONFIG_FILE: f') && expected.test(error.message) && !/SECRET/.test(error.message);
-    assert.throws(() => parseNodeFile(yaml, 'f'), isRight, yaml);
+    assert.throws(() => parse(yaml, 'f'), isRight, yaml);
   }
 });
 

@@ -1,20 +1,20 @@
 // The backups that this node makes by itself, as the configuration file says. Its runner uses the node's own door.
 import { BackupSchedule, type BackupSettings, RunningStore, type ScheduleStatus } from '../../backup/index.ts';
-import type { OpenObjectStore, Random } from '../../ports/index.ts';
-import { followNodeFile, type NodeFilePorts } from '../config-files/node-file.ts';
+import type { Clock, Log, OpenObjectStore, Random } from '../../ports/index.ts';
 import type { BackupDoor } from './door.ts';
 
-export interface OwnBackupsPorts extends NodeFilePorts {
+export interface OwnBackupsPorts {
+  readonly clock: Clock;
+  readonly log: Log;
   readonly random: Random;
   readonly openObjects: OpenObjectStore;
 }
 
 export class OwnBackups {
-  readonly #stopFollowing: () => void;
+  readonly #scheduleOf: (settings: BackupSettings) => BackupSchedule;
   #running: { readonly schedule: BackupSchedule; readonly settingsText: string } | undefined;
 
-  /** Throws CONFIG_FILE. */
-  constructor(configFile: string, ports: OwnBackupsPorts, door: BackupDoor, isReady: () => boolean) {
+  constructor(ports: OwnBackupsPorts, door: BackupDoor, isReady: () => boolean) {
     const { clock, random } = ports;
     const origin = new RunningStore({
       place: 'this cluster',
@@ -23,25 +23,19 @@ export class OwnBackups {
       send: (message) => door.answer(message, false),
     });
     const standing = async () => (isReady() ? origin.standing() : undefined);
-    const apply = (settings: BackupSettings | undefined): void => {
-      const settingsText = JSON.stringify(settings);
-      if (settingsText === this.#running?.settingsText) return;
-      this.#running?.schedule.stop();
-      this.#running = settings && {
-        settingsText,
-        schedule: new BackupSchedule(settings, { ...ports, origin, standing }),
-      };
-    };
-    this.#stopFollowing = followNodeFile(configFile, ports, ({ backup }) => apply(backup));
+    this.#scheduleOf = (settings) => new BackupSchedule(settings, { ...ports, origin, standing });
+  }
+
+  /** Undefined: no backups are made. */
+  apply(settings: BackupSettings | undefined): void {
+    const settingsText = JSON.stringify(settings);
+    if (settingsText === this.#running?.settingsText) return;
+    this.#running?.schedule.stop();
+    this.#running = settings && { settingsText, schedule: this.#scheduleOf(settings) };
   }
 
   /** Undefined if the file asks for no backups. */
   status(): ScheduleStatus | undefined {
     return this.#running?.schedule.status();
-  }
-
-  stop(): void {
-    this.#stopFollowing();
-    this.#running?.schedule.stop();
   }
 }

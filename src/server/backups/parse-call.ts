@@ -26,7 +26,7 @@ const choice = z.object({
 const ofJob = z.object({ job: z.string().regex(/^[\da-f]{32}$/), members: z.array(name).max(1000) });
 
 const call = z.discriminatedUnion('kind', [
-  z.object({ kind: z.literal(['facts', 'metadata', 'store-metadata']) }),
+  z.object({ kind: z.literal(['facts', 'metadata', 'store-metadata', 'documents', 'store-documents']) }),
   z.object({ kind: z.literal('plan'), span: window }),
   ofJob.extend({ kind: z.literal(['survey', 'commit', 'touch', 'release']) }),
   ofJob.extend({ kind: z.literal('total'), span, of: z.enum(['all', 'own']) }),

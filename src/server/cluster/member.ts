@@ -1,5 +1,6 @@
 // This node as a member of its cluster. It opens the node's store, connections and gossip, and runs the cluster's
 // protocols over them. It looks for the cluster until it finds one. Until then, every request gets CLUSTER_NOT_JOINED.
+import { type DocumentSet } from '../../documents/index.ts';
 import { errorMessage, hasCode, partitionsCount, type Span, TimbalaError } from '../../base/index.ts';
 import {
   ClusterNode,
@@ -49,6 +50,9 @@ export interface ClusterMemberOptions {
   readonly start: StorageStart;
   readonly actors: StorageActors;
   readonly vitals: () => MemberVitals;
+  readonly documents: DocumentSet;
+  /** What this node tells others about its rules. */
+  readonly reportRules: () => Promise<Uint8Array>;
   /** Answers what the node that serves a backup or a restore asks of this one. */
   readonly answerShareCall: (message: Uint8Array) => Promise<Uint8Array>;
 }
@@ -214,6 +218,7 @@ export class ClusterMember {
         }
         this.#node = node;
         node.backups.answerWith(this.#options.answerShareCall);
+        node.rules.answerWith(this.#options.reportRules);
         this.#ports.log.info('cluster-joined', { clusterId: node.state.clusterState.clusterId, node: this.#name });
         this.#noteActive();
         this.#noteFixed(node);
@@ -254,6 +259,7 @@ export class ClusterMember {
         toldFormats: (name) => this.#links.toldFormats(name),
         visitors: () => this.#gossip.members().flatMap((each) => (each.isAlive && each.metadata?.peerAddress) || []),
         vitals: this.#options.vitals,
+        documents: this.#options.documents,
         metricMetadata: {
           digests: () => ingester.call('metadataDigests', undefined),
           difference: (request) => ingester.call('metadataDifference', request),
@@ -355,6 +361,11 @@ export class ClusterMember {
   /** Throws CLUSTER_NOT_JOINED. */
   get backups(): MemberForBackups {
     return this.#joinedNode().backups;
+  }
+
+  /** Throws CLUSTER_NOT_JOINED. */
+  get forRules(): Pick<ClusterNode, 'documents' | 'rules'> {
+    return this.#joinedNode();
   }
 
   /** Name of this node in the cluster. */

@@ -1,13 +1,25 @@
 // The file of --config-file. It may be the file of a Prometheus, with a further section `timbala`.
 import * as z from 'zod';
 import { type BackupSettings, usualKeepRule } from '../../backup/index.ts';
-import { type ErrorCode, hourMs, minuteMs } from '../../base/index.ts';
+import { type ErrorCode, hasCode, hourMs, minuteMs } from '../../base/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
+import { type AlertingSettings, alertingAt, globalAt } from '../../rules/settings/index.ts';
 import { parseDurationMs } from '../options.ts';
-import { ConfigFile } from '../../documents/yaml/index.ts';
-import { beside, openWatchedFile } from './watched-file.ts';
+import { ConfigFile, list, section } from '../../documents/yaml/index.ts';
+import { beside, openWatchedFile, type WatchedFile } from './watched-file.ts';
+
+export interface RuleFileText {
+  /** The path as `rule_files` writes it, which is the same on all nodes. */
+  readonly namespace: string;
+  readonly path: string;
+  readonly text: string;
+}
 
 export interface NodeFile {
+  /** The document `global`; empty if nothing is set. Each of these three is undefined if the file lacks its section. */
+  readonly global: string | undefined;
+  readonly ruleFiles: readonly RuleFileText[] | undefined;
+  readonly alerting: AlertingSettings | undefined;
   /** Undefined: this node makes no backups. */
   readonly backup: BackupSettings | undefined;
   /** The sections that mean nothing to this release. */
@@ -20,11 +32,6 @@ const duration = z
   .string(durationExpected)
   .transform((given) => (given === '0' ? 0 : parseDurationMs(given)))
   .pipe(z.number(durationExpected));
-const section = <Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> =>
-  z.strictObject(shape, {
-    error: (issue) =>
-      `${issue.code === 'unrecognized_keys' ? `${issue.keys.join(', ')} is unknown; ` : ''}expected ${Object.keys(shape).join(', ')}`,
-  });
 
 const backupSection = section({
   url: z.string('expected s3://BUCKET/PREFIX, or a directory').pipe(text),
@@ -41,19 +48,38 @@ const fileSchema = z.looseObject(
   'expected sections such as timbala:',
 );
 
-/** Throws CONFIG_FILE, which names the line. */
-export function parseNodeFile(yaml: string, path: string): NodeFile {
-  const file = new ConfigFile(yaml, path, 'CONFIG_FILE');
+/** What a configuration file may refer to. */
+export interface FileSurroundings {
+  readText(path: string): string;
+  findFiles(pattern: string, folder: string): string[];
+  variable(name: string): string | undefined;
+}
+
+/** Throws CONFIG_FILE, which names the line. The rule files are read, but not parsed. */
+export function parseNodeFile(path: string, { readText, findFiles, variable }: FileSurroundings): NodeFile {
+  const file = new ConfigFile(readText(path), path, 'CONFIG_FILE');
   const parsed = fileSchema.safeParse(file.content || {});
   if (!parsed.success) {
     const [issue] = parsed.error.issues;
     throw file.mistake(issue?.path.map(String) ?? [], issue?.message ?? 'invalid');
   }
-  const { timbala, ...others } = parsed.data;
+  const { timbala, global, rule_files: patterns, alerting, ...others } = parsed.data;
   // Ignoring this would leave an operator without the backups that the file seems to ask for.
   if ('backup' in others) throw file.mistake(['backup'], 'belongs below timbala:');
   const backup = timbala?.backup;
-  return { backup: backup ? settingsOf(backup, path) : undefined, ignored: Object.keys(others) };
+  const named = file.parse(z.looseObject({ rule_files: list(text) })).rule_files;
+  const namespaces = new Set(named.flatMap((pattern) => findFiles(pattern, beside(path, '.'))));
+  const ruleFiles = [...namespaces].map((namespace) => {
+    const found = beside(path, namespace);
+    return { namespace, path: found, text: readText(found) };
+  });
+  return {
+    global: global === undefined && patterns === undefined ? undefined : globalAt(file, variable),
+    ruleFiles: patterns === undefined ? undefined : ruleFiles,
+    alerting: alerting === undefined ? undefined : alertingAt(file, (other) => readText(beside(path, other))),
+    backup: backup ? settingsOf(backup, path) : undefined,
+    ignored: Object.keys(others),
+  };
 }
 
 function settingsOf(given: z.output<typeof backupSection>, path: string): BackupSettings {
@@ -77,26 +103,37 @@ function settingsOf(given: z.output<typeof backupSection>, path: string): Backup
   };
 }
 
-export interface NodeFilePorts {
+export interface NodeFilePorts extends Omit<FileSurroundings, 'readText'> {
   readonly clock: Clock;
   readonly log: Log;
   readonly readText: (path: string, code: ErrorCode) => string;
 }
 
-/** Calls `apply` now and after each change. Returns what ends this. Throws CONFIG_FILE. */
-export function followNodeFile(path: string, ports: NodeFilePorts, apply: (file: NodeFile) => void): () => void {
-  const { clock, log } = ports;
+/** Calls `apply` now and after each change. Throws CONFIG_FILE, and the first error of `apply`. */
+export async function followNodeFile(
+  path: string,
+  ports: NodeFilePorts,
+  apply: (file: NodeFile) => Promise<void>,
+): Promise<WatchedFile<NodeFile>> {
+  const { clock, log, variable } = ports;
   const watched = openWatchedFile({
     clock,
-    readText: (named) => ports.readText(named, 'CONFIG_FILE'),
-    parse: (read) => parseNodeFile(read(path), path),
+    parse: (watch) =>
+      parseNodeFile(path, {
+        variable,
+        readText: (named) => watch(() => ports.readText(named, 'CONFIG_FILE')),
+        findFiles: (pattern, folder) =>
+          JSON.parse(watch(() => JSON.stringify(ports.findFiles(pattern, folder)))) as string[],
+      }),
+    isLasting: (error) => hasCode(error, 'RULES_INVALID', 'DOCUMENTS_TOO_LARGE'),
     onMistake: (fields) => log.error('config-not-read', fields),
   });
-  const take = (file: NodeFile): void => {
-    apply(file);
-    log.info('config-read', { path, makesBackups: file.backup !== undefined, ignored: file.ignored });
+  const take = async (file: NodeFile): Promise<void> => {
+    await apply(file);
+    const { backup, ruleFiles = [], ignored } = file;
+    log.info('config-read', { path, makesBackups: backup !== undefined, ruleFilesCount: ruleFiles.length, ignored });
   };
-  take(watched.config);
+  await take(watched.config);
   watched.watch(take);
-  return watched.close;
+  return watched;
 }

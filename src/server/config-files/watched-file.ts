@@ -7,55 +7,83 @@ const lookMs = secondMs;
 
 export interface WatchedFile<Config> {
   readonly config: Config;
-  /** `onChange` may throw if the change can't be applied. */
-  watch(onChange: (config: Config) => void): void;
+  /** Why the files as they are now are not in force. Empty if they are. */
+  mistake(): string;
+  /** `onChange` may throw if the change can't be applied. It is then tried again, unless it has rejected with a mistake of the files. */
+  watch(onChange: (config: Config) => unknown): void;
   close(): void;
 }
 
 export interface FileWatch<Config> {
   readonly clock: Clock;
-  /** Reads all files by `readText`, so that their changes are noticed. */
-  readonly parse: (readText: (path: string) => string) => Config;
-  readonly readText: (path: string) => string;
+  /** Reads everything through `watched`, which calls its argument now and at every later look. So changes are noticed without parsing. */
+  readonly parse: (watched: (read: () => string) => string) => Config;
+  /** Whether an error of `onChange` would come again with the same files. */
+  readonly isLasting?: (error: unknown) => boolean;
   readonly onMistake: (fields: { readonly reason: string; readonly consequence: string }) => void;
 }
 
+function outcomeOf(read: () => string): string {
+  try {
+    return read();
+  } catch (error) {
+    return `\0${errorMessage(error)}`;
+  }
+}
+
 /** Throws the errors of `parse`. */
-export function openWatchedFile<Config>({ clock, parse, readText, onMistake }: FileWatch<Config>): WatchedFile<Config> {
-  const read = (): { config: Config; texts: string } => {
-    const texts: string[] = [];
-    const config = parse((path) => texts[texts.push(readText(path)) - 1] as string);
-    return { config, texts: texts.join('\0') };
+export function openWatchedFile<Config>({
+  clock,
+  parse,
+  isLasting,
+  onMistake,
+}: FileWatch<Config>): WatchedFile<Config> {
+  let inputs: { readonly read: () => string; text: string }[] = [];
+  const parseNow = (): Config => {
+    inputs = [];
+    return parse((read) => {
+      const input = { read, text: outcomeOf(read) };
+      inputs.push(input);
+      return input.text.startsWith('\0') ? read() : input.text;
+    });
   };
-  const { config, texts } = read();
-  let known = texts;
-  let seen = texts;
+  const hasChanged = (): boolean =>
+    inputs.filter((input) => input.text !== (input.text = outcomeOf(input.read))).length > 0;
+  const config = parseNow();
+  let pending: { readonly config: Config } | undefined;
   let complaint = '';
   let timer: Timer | undefined;
-  const look = (onChange: (config: Config) => void): void => {
+  let isClosed = false;
+  const look = async (onChange: (config: Config) => unknown): Promise<void> => {
     try {
-      const now = read();
       // The content must be the same twice: a file that is still being written may lack its roles, which would make
       // every user admin.
-      if (now.texts !== known && now.texts === seen) {
-        onChange(now.config);
-        known = now.texts;
+      if (hasChanged()) {
+        pending = undefined;
+        pending = { config: parseNow() };
+      } else if (pending) {
+        await onChange(pending.config);
+        pending = undefined;
+        complaint = '';
       }
-      seen = now.texts;
-      complaint = '';
     } catch (error) {
       const reason = errorMessage(error);
       if (reason !== complaint) onMistake({ reason, consequence: 'the previous configuration stays in force' });
       complaint = reason;
+      if (isLasting?.(error)) pending = undefined;
     }
-    timer = clock.setTimer(lookMs, () => look(onChange));
+    if (!isClosed) timer = clock.setTimer(lookMs, () => void look(onChange));
   };
   return {
     config,
+    mistake: () => complaint,
     watch: (onChange) => {
-      timer = clock.setTimer(lookMs, () => look(onChange));
+      timer = clock.setTimer(lookMs, () => void look(onChange));
     },
-    close: () => timer?.cancel(),
+    close: () => {
+      isClosed = true;
+      timer?.cancel();
+    },
   };
 }
 

@@ -6,7 +6,7 @@ import type { WebAccess, WebAccessPorts } from '../access/index.ts';
 import { AuditLog } from './audit-log.ts';
 import { formatHostPort, type NodeConfig } from '../config.ts';
 import { browserUrl, externalRoutes, webUrlForPeers } from './external-url.ts';
-import { commonHeaders, guarded, newFormRoom, type Guards } from './middleware.ts';
+import { byPath, commonHeaders, guarded, type Guards, newFormRoom } from './middleware.ts';
 import { openPort, type OpenPort } from './open-ports.ts';
 import { Origins } from '../origins.ts';
 import type { NodeRoute } from '../route.ts';
@@ -91,10 +91,7 @@ export class HttpFront {
       traces: this.#traces,
       formRoom: newFormRoom(clock),
     };
-    const reachedRoutes = externalRoutes(
-      routes.map((route) => guarded(route, allGuards)),
-      externalUrl,
-    );
+    const reachedRoutes = externalRoutes(byPath(routes.map((route) => guarded(route, allGuards))), externalUrl);
     const headers = (): Readonly<Record<string, string>> => ({ ...access?.headers, ...commonHeaders });
     this.#server = await http.listen(httpBind.host, httpBind.port, reachedRoutes, { headers, tls: access?.tls });
     access?.serve(this.#server);

@@ -1,5 +1,5 @@
 // The checks for every HTTP route: access, requests from pages of other origins, memory of bodies, and metrics. A
-// handler gets only requests that passed them, and its errors become answers. Every request for an `admin` route is logged.
+// handler gets only requests that passed them, and its errors become answers. Every request for an `admin` or `rules` route is logged.
 import { answeringErrors, ApiError, errorAnswer } from '../../api/index.ts';
 import { mib, type Span } from '../../base/index.ts';
 import type { Clock, HttpAnswer, HttpHandler, HttpRequest, HttpRoute, Log } from '../../ports/index.ts';
@@ -17,7 +17,7 @@ export interface Guards {
   readonly origins: Origins;
   /** Undefined: everyone has access. */
   readonly gate: Gate | undefined;
-  /** False: requests for `admin` routes are refused. */
+  /** False: requests for `admin` and `rules` routes are refused. */
   readonly isAdminOn: boolean;
   readonly isInCluster: boolean;
   isReady(): boolean;
@@ -39,6 +39,19 @@ export function newFormRoom(clock: Clock): BodyRoom {
 export const commonHeaders: Readonly<Record<string, string>> = { vary: 'origin' };
 
 const changes = (access: Access): boolean => access !== 'public' && access !== 'read';
+const isAdministration = (access: Access): boolean => access === 'admin' || access === 'rules';
+
+/** One route for each path. Its methods may need different permissions. */
+export function byPath(routes: readonly HttpRoute[]): HttpRoute[] {
+  return [...Map.groupBy(routes, ({ path }) => path)].map(([path, same]) => {
+    const [first, second] = same as [HttpRoute, ...HttpRoute[]];
+    const handler: HttpHandler = (request) => {
+      const method = request.method === 'OPTIONS' ? request.header('access-control-request-method') : request.method;
+      return (same.find(({ methods }) => methods.includes(method ?? '')) ?? first).handler(request);
+    };
+    return second ? { path, methods: [...new Set(same.flatMap(({ methods }) => methods))], handler } : first;
+  });
+}
 
 export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
   const { path, access } = route;
@@ -48,7 +61,7 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
   const answer = guards.metrics.instrument(path, async (request) => {
     const notLetIn = access === 'public' ? undefined : guards.gate?.refusal(request, access, logInPath(request, up));
     const refused = (notLetIn && (await notLetIn)) ?? refusal(request, access, guards);
-    if (access === 'admin') return audited(request, { ...route, handler }, refused, guards);
+    if (isAdministration(access)) return audited(request, { ...route, handler }, refused, guards);
     if (refused) return refused;
     const followed = route.isFollowed ? guards.traces.follow(request, path, access === 'write') : undefined;
     const room = access === 'write' ? guards.writeRoom : guards.formRoom;
@@ -174,8 +187,9 @@ class RoomedRequest implements HttpRequest {
 
 function refusal(request: HttpRequest, access: Access, { origins, isAdminOn }: Guards): HttpAnswer | undefined {
   if (!changes(access)) return undefined;
-  if (access === 'admin' && !isAdminOn) {
-    const what = 'this node was started with --http-admin=off, which turns off deletes and changes to the cluster';
+  if (isAdministration(access) && !isAdminOn) {
+    const what =
+      'this node was started with --http-admin=off, which turns off deletes and changes to the cluster or its rules';
     return errorAnswer(new ApiError('forbidden', `ADMIN_DISABLED: ${what}; nothing was changed`));
   }
   const reason = origins.refusal(request);

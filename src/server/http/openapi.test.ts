@@ -32,7 +32,7 @@ const roles = z.array(z.string()).optional();
 const operation = z.strictObject({
   operationId: z.string().regex(/^[a-z]\w+$/),
   summary: z.string().min(1),
-  'x-access': z.enum(['public', 'read', 'write', 'backup', 'admin']),
+  'x-access': z.enum(['public', 'read', 'write', 'backup', 'rules', 'admin']),
   security: z.array(z.strictObject({ password: roles, token: roles })),
   parameters: z.array(parameter).min(1).optional(),
   requestBody: z.strictObject({ content }).optional(),
@@ -41,7 +41,7 @@ const operation = z.strictObject({
     z.strictObject({ description: z.string(), content: content.optional() }),
   ),
 });
-const methodNames = ['get', 'head', 'post', 'put'] as const;
+const methodNames = ['get', 'head', 'post', 'put', 'delete'] as const;
 const operations = Object.fromEntries(methodNames.map((name) => [name, operation.optional()])) as Record<
   (typeof methodNames)[number],
   z.ZodOptional<typeof operation>
@@ -74,7 +74,7 @@ after(() => running.node.close());
 const interfaceFiles = new Map([['pages.json', new TextEncoder().encode('["query"]')]]);
 const routes = nodeRoutes({ flags: {}, interfaceFiles } as unknown as RouteDependencies);
 /** Routes for browsers, and routes that may change without notice. */
-const leftOut = /^\/(?:|query|graph|flags|config|tsdb-status|login|logout|assets\/.*|internal\/.*)$/;
+const leftOut = /^\/(?:|query|graph|alerts|flags|config|tsdb-status|login|logout|assets\/.*|internal\/.*)$/;
 
 test('every route is listed with its methods and access', () => {
   const expected = routes

@@ -29,7 +29,8 @@ export function openApiHandler(routes: readonly NodeRoute[], facts: OpenApiFacts
 export function openApiDocument(routes: readonly NodeRoute[], { version, externalUrl, isLogInOn }: OpenApiFacts): Json {
   const paths: Record<string, Json> = {};
   for (const served of routes) {
-    if (served.text) paths[served.path.replaceAll(/:(\w+)/g, '{$1}')] = pathItem(served, isLogInOn());
+    const path = served.path.replaceAll(/:(\w+)/g, '{$1}');
+    if (served.text) paths[path] = { ...paths[path], ...pathItem(served, isLogInOn()) };
   }
   return {
     openapi: '3.1.0',

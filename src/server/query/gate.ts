@@ -1,5 +1,5 @@
 // Limits the number of queries that are evaluated at the same time. Others wait in order, at most for the timeout of a
-// query.
+// query. Those of rules go first, in at most half of the places.
 import { ApiError } from '../../api/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import { queriesWaitingMax, queryTimeoutMs } from '../limits.ts';
@@ -12,7 +12,9 @@ export class QueryGate {
   readonly #clock: Clock;
   readonly #activeMax: number;
   readonly #waiting = new Set<Waiting>();
+  readonly #waitingRules: (() => void)[] = [];
   #activeCount = 0;
+  #rulesCount = 0;
 
   constructor(clock: Clock, activeMax: number) {
     this.#clock = clock;
@@ -24,7 +26,7 @@ export class QueryGate {
   }
 
   get waitingCount(): number {
-    return this.#waiting.size;
+    return this.#waiting.size + this.#waitingRules.length;
   }
 
   /**
@@ -38,11 +40,35 @@ export class QueryGate {
     return () => {
       if (!isInside) return;
       isInside = false;
-      const [next] = this.#waiting;
-      // Gives the place directly to the next query, so that no other can take it in between.
-      if (next) next.admit();
-      else this.#activeCount--;
+      this.#activeCount--;
+      this.#admit();
     };
+  }
+
+  /** Runs `work` in a place, for which it waits without a limit. */
+  async forRules<Result>(work: () => Promise<Result>): Promise<Result> {
+    await new Promise<void>((resolve) => {
+      this.#waitingRules.push(resolve);
+      this.#admit();
+    });
+    try {
+      return await work();
+    } finally {
+      this.#rulesCount--;
+      this.#activeCount--;
+      this.#admit();
+    }
+  }
+
+  /** Gives a free place directly to the next query, so that no other can take it in between. */
+  #admit(): void {
+    if (this.#activeCount >= this.#activeMax) return;
+    const admitRule = this.#rulesCount < Math.max(1, this.#activeMax >> 1) ? this.#waitingRules.shift() : undefined;
+    const admit = admitRule ?? this.#waiting.values().next().value?.admit;
+    if (!admit) return;
+    this.#activeCount++;
+    this.#rulesCount += Number(admit === admitRule);
+    admit();
   }
 
   #wait(cancelled: Promise<void>): Promise<void> {

@@ -85,6 +85,7 @@ function newPool(): { pool: QueryPool; workers: ScriptedWorkers; log: TestLog; c
   const log = new TestLog();
   const modules = loadTestModules();
   const pool = new QueryPool({
+    ruleReports: async () => ({ reports: [], warnings: [] }),
     workers,
     log,
     clock,

@@ -13,6 +13,7 @@ import { QueryProgress } from './progress.ts';
 import type { AnswerChunk, QueryCall, QueryHandlers, QueryListener, StepsCall, StepsMessage } from './protocol.ts';
 import { transferSteps } from './steps-message.ts';
 import type { StorageStart } from '../role.ts';
+import type { TypedQuery, TypedResult } from './typed-query.ts';
 import { WatchedQueries, type WatchedQuery } from './watched-queries.ts';
 
 interface QueryWorker {
@@ -40,9 +41,12 @@ export interface QueryPoolOptions {
   readonly start: StorageStart;
   readonly ingester: RpcPeer<IngesterHandlers>;
   readonly compactor: RpcPeer<CompactorHandlers>;
+  readonly ruleReports: QueryListener['ruleReports'];
   /** Reads from the whole cluster. Undefined on a single node. */
   readonly clusterReads?: ClusterReads | undefined;
 }
+
+type LoggedCall = Pick<QueryCall, 'id' | 'endpoint' | 'parameterTexts'>;
 
 // Delay before a worker is replaced: a worker that dies at once would probably die again.
 const respawnDelayMs = secondMs;
@@ -99,6 +103,7 @@ export class QueryPool {
       countIdle: () => this.#idleBeside(worker).length,
       evaluateSteps: (call: StepsCall) => this.#evaluateSteps(worker, call),
       metadataOf: (metrics: readonly string[]) => ingester.call('metadataOf', { metrics }),
+      ruleReports: this.#options.ruleReports,
     } satisfies Record<keyof QueryListener, unknown>;
     const peer = new RpcPeer<QueryHandlers>(handle.channel, listener);
     const endReads = (mainEnd && this.#reads?.serve(mainEnd)) ?? ((): void => undefined);
@@ -234,6 +239,37 @@ export class QueryPool {
     }
   }
 
+  /** Evaluates queries of rules: at least the first. Throws if the node can't do that now. */
+  async evaluate(queries: readonly TypedQuery[]): Promise<TypedResult[]> {
+    try {
+      return await this.#gate.forRules(() => this.#evaluate(queries));
+    } catch (error) {
+      // One of them has taken all memory of its worker, or was stuck.
+      if (!(error instanceof ApiError) || error.type === 'unavailable') throw error;
+      return queries.length > 1 ? this.evaluate(queries.slice(0, 1)) : [{ error: error.message }];
+    }
+  }
+
+  async #evaluate(queries: readonly TypedQuery[]): Promise<TypedResult[]> {
+    const call = { id: this.#nextCallId++, queries, queuedMs: 0, progress: new QueryProgress().memory };
+    const worker = this.#leastBusy();
+    worker.activeCount++;
+    const stuck = this.#watchStuck(
+      worker,
+      { ...call, endpoint: 'rules', parameterTexts: queries.map(({ text }) => text) },
+      '',
+    );
+    try {
+      return await worker.peer.call('evaluate', call);
+    } catch (error) {
+      throw worker.death === undefined ? error : deathError(worker.death);
+    } finally {
+      worker.activeCount--;
+      worker.usedMs = this.#options.clock.monotonicMs();
+      stuck.cancel();
+    }
+  }
+
   /** Idle workers that could help. If there are none, this starts another worker for later calls. */
   #idleBeside(worker: QueryWorker): QueryWorker[] {
     if (this.#gate.waitingCount > 0) return [];
@@ -265,12 +301,12 @@ export class QueryPool {
    * Replaces the worker if it does not answer in time. A query checks its deadline after every batch, so one that
    * misses it is stuck.
    */
-  #watchStuck(worker: QueryWorker, call: QueryCall, traceId: string): Timer {
+  #watchStuck(worker: QueryWorker, call: LoggedCall, traceId: string): Timer {
     const { clock } = this.#options;
     return clock.setTimer(queryTimeoutMs + queryStuckMs, () => this.#endStuck(worker, call, traceId));
   }
 
-  #endStuck(worker: QueryWorker, { id, endpoint, parameterTexts }: QueryCall, traceId: string): void {
+  #endStuck(worker: QueryWorker, { id, endpoint, parameterTexts }: LoggedCall, traceId: string): void {
     this.#options.log.error('query-worker-stuck', { workerId: worker.id, id, traceId, endpoint, parameterTexts });
     worker.death = new ApiError('timeout', 'query timed out in expression evaluation');
     void worker.handle.terminate();

@@ -1,10 +1,11 @@
 // The messages between the main thread and a query worker. The worker answers a call with the first chunk, once the
 // query can no longer fail. The main thread pulls further chunks one by one, so that it holds only one or two chunks
 // for a slow client.
-import type { QueryEndpoint } from '../../api/index.ts';
+import { type GatheredReports, type QueryEndpoint } from '../../api/index.ts';
 import type { EvaluatedSteps, TimeRange } from '../../promql/index.ts';
 import type { MetadataPage } from '../../storage/index.ts';
 import type { ContentEncoding } from './answer-encoder.ts';
+import type { TypedQuery, TypedResult } from './typed-query.ts';
 
 export interface QueryCall {
   readonly id: number;
@@ -59,6 +60,10 @@ export interface StepsMessage {
   readonly seriesLoadedCount: number;
 }
 
+export interface TypedCall extends Pick<QueryCall, 'id' | 'queuedMs' | 'progress'> {
+  readonly queries: readonly TypedQuery[];
+}
+
 /** Calls that a query worker serves. Chunks are transferred. */
 export type QueryHandlers = {
   /**
@@ -70,6 +75,8 @@ export type QueryHandlers = {
   readonly next: (argument: { readonly id: number }) => AnswerChunk;
   readonly drop: (argument: { readonly id: number }) => void;
   readonly evaluateSteps: (call: StepsCall) => Promise<StepsMessage>;
+  /** Answers at least the first query. Throws READ_INCOMPLETE if most members were not heard. */
+  readonly evaluate: (call: TypedCall) => Promise<TypedResult[]>;
 };
 
 /** Calls that the main thread serves for a query worker. */
@@ -79,4 +86,5 @@ export type QueryListener = {
   /** Lets another worker evaluate these steps. Undefined: no worker did. */
   readonly evaluateSteps: (call: StepsCall) => Promise<StepsMessage | undefined>;
   readonly metadataOf: (metrics: readonly string[]) => Promise<MetadataPage['entries']>;
+  readonly ruleReports: () => Promise<GatheredReports>;
 };

@@ -1,7 +1,7 @@
 // The query worker: parses and evaluates queries and formats their answers. It has one storage reader and one engine;
 // in a cluster, it also reads from other nodes. Answers wait here as generators until the main thread pulls their next
 // chunk.
-import { answerCall, type ApiCall, evaluateSteps, Parameters, type QueryContext } from '../../api/index.ts';
+import { answerCall, type ApiCall, evaluateSteps, Parameters, type QueryContext, toApiError } from '../../api/index.ts';
 import { minuteMs, present, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
 import type { ClusterReadHandlers } from '../../distributed/index.ts';
 import { ClusterSession, type ClusterSessionOptions, ReadIds } from '../../distributed/read/index.ts';
@@ -23,16 +23,18 @@ import { AnswerEncoder } from './answer-encoder.ts';
 import { queryBytesMax, queryTimeoutMs } from '../limits.ts';
 import { QueryMemory, SharedQueryControl } from './memory.ts';
 import { QueryProgress } from './progress.ts';
-import type {
-  AnswerChunk,
-  AnswerHead,
-  QueryCall,
-  QueryHandlers,
-  QueryListener,
-  StepsCall,
-  StepsMessage,
+import {
+  type AnswerChunk,
+  type AnswerHead,
+  type QueryCall,
+  type QueryHandlers,
+  type QueryListener,
+  type StepsCall,
+  type StepsMessage,
+  type TypedCall,
 } from './protocol.ts';
 import { packSteps, transferSteps, unpackSteps } from './steps-message.ts';
+import { packSamples, type TypedQuery, type TypedResult } from './typed-query.ts';
 import { type RoleContext, storagePorts, type StorageStart } from '../role.ts';
 
 /** An answer that is being sent. It prepares one chunk ahead, so that the last chunk can be marked as such. */
@@ -81,6 +83,9 @@ const readerPatienceMs = secondMs / 2;
 /** After damage was found, queries read from other nodes for this long, if those can answer. */
 const suspicionMs = minuteMs;
 
+/** After this time, a call with several queries begins no further one, so that others get their turn. */
+const typedCallMs = secondMs;
+
 /** The memory of a call and its answer, until the answer has been sent. */
 interface Held {
   release(): void;
@@ -108,6 +113,7 @@ class QueryRole {
     next: ({ id }: { id: number }) => this.#pull(id),
     drop: ({ id }: { id: number }) => this.#drop(id),
     evaluateSteps: (call: StepsCall) => this.#evaluateSteps(call),
+    evaluate: (call: TypedCall) => this.#evaluateAll(call),
   } satisfies Record<keyof QueryHandlers, unknown>;
 
   /** Serves `main` from now on. `cluster`: reads from the whole cluster; undefined on a single node. */
@@ -133,7 +139,7 @@ class QueryRole {
    * time `startMs`.
    */
   #control(
-    call: QueryCall,
+    call: Pick<QueryCall, 'queuedMs'>,
     progress: QueryProgress,
     startMs: number,
     timeoutMs: number | undefined,
@@ -249,7 +255,7 @@ class QueryRole {
     );
   }
 
-  #openSession(call: QueryCall): Session {
+  #openSession(call: Pick<QueryCall, 'id'>): Session {
     return this.#cluster
       ? new ClusterSession({ ...this.#cluster, reader: this.#reader, callId: call.id })
       : this.#reader.openQuerySession();
@@ -266,6 +272,7 @@ class QueryRole {
       view: {
         ...seriesView(session, this.#scope, this.#known),
         metadataOf: (metrics) => this.#main.call('metadataOf', metrics),
+        ruleReports: () => this.#main.call('ruleReports', undefined),
         tsdbStatus: (rowsMax) => this.#reader.tsdbStatus(rowsMax),
         parts: () => this.#reader.countedParts(),
       },
@@ -303,6 +310,41 @@ class QueryRole {
       session.close();
       release();
     }
+  }
+
+  async #evaluateAll(call: TypedCall): Promise<TypedResult[]> {
+    const endMs = this.#clock.monotonicMs() + typedCallMs;
+    const results: TypedResult[] = [];
+    for (const query of call.queries) {
+      results.push(await this.#evaluateTyped(call, query, true));
+      if (this.#clock.monotonicMs() > endMs) break;
+    }
+    return results;
+  }
+
+  async #evaluateTyped(call: TypedCall, query: TypedQuery, isFirst: boolean): Promise<TypedResult> {
+    const { text, timeMs, until } = query;
+    const control = this.#control(call, new QueryProgress(call.progress), this.#clock.monotonicMs(), undefined);
+    const session = this.#openSession(call);
+    try {
+      const view = seriesView(session, this.#scope, this.#known);
+      const { value } = await (until
+        ? this.#engine.rangeQuery({ text, startMs: timeMs, ...until }, view, control)
+        : this.#engine.instantQuery(query, view, control));
+      if (session instanceof ClusterSession && session.isOfMinority) {
+        throw new TimbalaError('READ_INCOMPLETE', session.warnings().join('; '));
+      }
+      const isForOthers = isFirst && session instanceof ClusterSession && session.leaveDamageToOthers();
+      if (!isForOthers) return packSamples(value, session.warnings().length > 0);
+    } catch (error) {
+      const { type, message } = toApiError(error);
+      if (!['bad_data', 'execution', 'timeout'].includes(type)) throw error;
+      return { error: message };
+    } finally {
+      session.close();
+      control.release();
+    }
+    return this.#evaluateTyped(call, query, false);
   }
 
   #pull(id: number): Transferred<AnswerChunk> {

@@ -51,7 +51,12 @@ const answeredByWorkers: readonly QueryRoute[] = [
     'Exemplars of the series that an expression selects',
     'query start end partial_response',
   ],
-  ['GET /api/v1/rules', 'rules', 'Always empty', 'match[] type exclude_alerts group_limit group_next_token'],
+  [
+    'GET /api/v1/rules',
+    'rules',
+    'Groups of rules, and their last evaluation',
+    'match[] type rule_name[] rule_group[] file[] exclude_alerts group_limit group_next_token',
+  ],
   [
     'GET POST /api/v1/search/metric_names',
     'search_metric_names',
@@ -74,6 +79,8 @@ const answeredByWorkers: readonly QueryRoute[] = [
     '',
     { bodyType: protobufType, answerType: protobufType },
   ],
+  ['GET /api/v1/alerts', 'alerts', 'Pending and firing alerts', ''],
+  ['GET /api/v1/alertmanagers', 'alertmanagers', 'The Alertmanagers of all members', ''],
   ['GET /api/v1/status/tsdb', 'tsdb', 'What takes most memory in this node', 'limit'],
   ['GET /api/v1/status/tsdb/blocks', 'tsdb_blocks', 'The parts of this node', ''],
   ['GET POST /api/v1/cardinality', 'cardinality', 'Counts series by metric, label and value', `${range} label sort`],

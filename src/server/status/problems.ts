@@ -22,6 +22,8 @@ export interface ProblemSources {
   readonly residentBytes: number;
   readonly memoryBytes: number;
   readonly openPort: OpenPort | undefined;
+  readonly configMistake?: string;
+  readonly ruleProblems?: readonly Problem[];
 }
 
 /** Long enough to buy another disk. */
@@ -40,6 +42,8 @@ export function problemsOf(sources: ProblemSources): Problem[] {
     ...sources.clusterEvents.flatMap(({ level, what, remedy }) =>
       level === 'info' ? [] : { level, what, remedy: remedy ?? 'See the page Cluster for the progress.' },
     ),
+    ...configuration(sources),
+    ...(sources.ruleProblems ?? []),
     ...access(sources),
     ...pairs(sources),
   ];
@@ -58,6 +62,13 @@ function readiness({ isReady, hindrance, storage, replay }: ProblemSources): Pro
       remedy: isReplaying ? 'Wait: it takes seconds to minutes.' : 'See the page Cluster for the reason.',
     },
   ];
+}
+
+function configuration({ configMistake }: ProblemSources): Problem[] {
+  if (!configMistake) return [];
+  const remedy =
+    'Correct the file. Until then the previous configuration stays in force, and this node would not start again.';
+  return [{ level: 'error', what: `The configuration has a mistake: ${configMistake}.`, remedy }];
 }
 
 function backups({ storage }: ProblemSources): Problem[] {

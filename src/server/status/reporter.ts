@@ -10,14 +10,17 @@ import { formatHostPort, type NodeConfig, type NodeFacts } from '../config.ts';
 import type { OpenPort } from '../http/open-ports.ts';
 import type { MemoryPlan } from '../memory-plan.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
-import type { MetricFamily } from '../metrics/registry.ts';
+import { type MetricFamily, single } from '../metrics/registry.ts';
 import type { QueryPool } from '../query/pool.ts';
+import type { RuleService } from '../rules/service.ts';
 import type { CompactorReports } from '../storage/compactor-reports.ts';
 import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
 import { nodeStatusPage } from './node-status.ts';
 import { problemsOf } from './problems.ts';
 import { storageStatusPage } from './storage-status.ts';
 import { Vitals } from './vitals.ts';
+
+const configHelp = '0 while the configuration file or a rule file has a mistake, so that older settings are in force.';
 
 /** What changes while the node starts and runs. */
 export interface NodeCondition {
@@ -26,6 +29,8 @@ export interface NodeCondition {
   readonly replay: ReplayReport | undefined;
   readonly backups: ScheduleStatus | undefined;
   readonly openPort: OpenPort | undefined;
+  /** Why the configuration file as it is now is not in force. Empty if it is. */
+  readonly configMistake: string;
 }
 
 export interface ReporterSources {
@@ -37,6 +42,7 @@ export interface ReporterSources {
   readonly ingester: RpcPeer<IngesterHandlers>;
   readonly compactorReports: CompactorReports;
   readonly queries: QueryPool;
+  readonly rules: RuleService;
   readonly writeRoom: BodyRoom;
   usage(): ProcessUsage;
   condition(): NodeCondition;
@@ -57,12 +63,13 @@ export class NodeReporter {
   /** Leaves out threads that do not answer: metrics must be available especially when something is wrong. */
   async collect(): Promise<MetricFamily[]> {
     const { clock, compactorReports, queries, writeRoom, usage, condition } = this.#sources;
-    const [cluster, ingester, compactor] = await Promise.all([
+    const [cluster, ingester, compactor, ofRules] = await Promise.all([
       condition().member?.collect(),
       this.#ingesterStatus().catch(() => undefined),
       compactorReports.latest().catch((): CompactorReport | undefined => undefined),
+      this.#sources.rules.metrics().catch(() => []),
     ]);
-    const { isReady, replay, backups } = condition();
+    const { isReady, replay, backups, configMistake } = condition();
     const collected = {
       cluster,
       ingester,
@@ -78,7 +85,11 @@ export class NodeReporter {
       writeQueueBytes: writeRoom.heldBytes,
     };
     this.vitals.note(collected, queries.callsCount, clock.monotonicMs());
-    return this.metrics.families(collected);
+    const ofFile =
+      this.#sources.config.configFile === undefined
+        ? []
+        : [single('timbala_config_valid', 'gauge', configHelp, Number(!configMistake))];
+    return [...this.metrics.families(collected), ...ofFile, ...ofRules];
   }
 
   #ingesterStatus(): Promise<IngesterStatus> {
@@ -119,12 +130,13 @@ export class NodeReporter {
   /** If a thread does not answer, the page shows this as a problem. */
   async nodeStatus(): Promise<NodeStatusPage> {
     const { config, facts, plan, startMs, clock, queries, writeRoom, usage, condition } = this.#sources;
-    const [storage, ingester, cluster] = await Promise.all([
+    const [storage, ingester, cluster, ruleProblems] = await Promise.all([
       this.storageStatus().catch(() => undefined),
       this.#ingesterStatus().catch(() => undefined),
       condition().member?.status(),
+      this.#sources.rules.problems(),
     ]);
-    const { isReady, member, replay, openPort } = condition();
+    const { isReady, member, replay, openPort, configMistake } = condition();
     const { version, runtimeVersion, hostName, processorsCount } = facts;
     const { residentBytes } = usage();
     return nodeStatusPage({
@@ -148,6 +160,8 @@ export class NodeReporter {
         residentBytes,
         memoryBytes: plan.memoryBytes,
         openPort,
+        configMistake,
+        ruleProblems,
       }),
       plan,
       residentBytes,

@@ -1,7 +1,6 @@
 // The routes that tell about the node itself.
 import {
   absentRoutes,
-  alertsHandler,
   ApiError,
   buildInfoHandler,
   configHandler,
@@ -63,7 +62,6 @@ export function statusRoutes(dependencies: StatusRouteDependencies): NodeRoute[]
     route('read', 'GET /api/v1/status/config', 'The options as YAML', configHandler(flags)),
     route('read', 'GET /api/v1/status/storage', 'The disk of this node', storage),
     route('read', 'GET /api/v1/status/node', 'This node: versions, problems, memory, limits, options', node),
-    route('read', 'GET /api/v1/alerts', 'Always empty', alertsHandler),
     ...absentRoutes.map(({ path, text, handler, ...details }) => route('read', `GET ${path}`, text, handler, details)),
   ];
 }

@@ -1,8 +1,9 @@
 // The compactor worker, which alone writes MANIFEST, at a low priority. With a channel `pool`, writers write parts for
 // it. With a channel `replica`, it also serves the cluster's protocols.
+import { writtenNamesIn } from '../../documents/index.ts';
 import { present, RpcPeer } from '../../base/index.ts';
 import { serveReplicaCompactor } from '../../distributed/index.ts';
-import { Compactor } from '../../storage/index.ts';
+import { Compactor, documentsStateName, StateFiles } from '../../storage/index.ts';
 import type { CompactorHandlers, CompactorEvents } from './ingester-protocol.ts';
 import { ReaderConnections } from './readers.ts';
 import { type RoleContext, type StorageStart, storagePorts } from '../role.ts';
@@ -11,8 +12,13 @@ export async function startCompactorRole(role: RoleContext): Promise<void> {
   role.ports.lowerThreadPriority(10);
   const start = role.start as StorageStart;
   const { pool, replica } = role.channels;
+  const ports = storagePorts(role.ports, start);
   const compactor = await Compactor.open({
-    ...storagePorts(role.ports, start),
+    ...ports,
+    ruleNames: () => {
+      const saved = new StateFiles(ports.disk, role.fail, '.').load(documentsStateName);
+      return saved ? writtenNamesIn(saved) : [];
+    },
     retention: start.retention,
     memory: start.memory,
     ingesters: [present(role.channels['ingester'], 'channel to the ingester')],

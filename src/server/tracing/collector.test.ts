@@ -14,6 +14,7 @@ async function sendTo(answers: readonly (Partial<HttpClientAnswer> | Error)[], t
   const log = new TestLog();
   const attempts: { atMs: number; body: string }[] = [];
   const client: HttpClient = {
+    lookUp: async () => [],
     async post(_url, _type, body) {
       const answer = answers[attempts.length];
       attempts.push({ atMs: clock.nowMs(), body });

@@ -64,17 +64,6 @@ export class SelfScrape {
       values: Float64Array.of(value),
     }));
     const metadata = families.map(({ name, type, help }) => ({ metric: name, type, help, unit: '' }));
-    const body = wrapSnappy(encodeWriteRequest(series, metadata));
-    const held = this.#queue.room.enter(body.length);
-    const buffer = this.#queue.takeBuffer(body.length);
-    try {
-      held.take(body.length);
-      new Uint8Array(buffer).set(body);
-      const result = await this.#queue.write({ buffer, lengthBytes: body.length });
-      if ('errorCode' in result) this.#log.warn('self-scrape-failed', { reason: result.errorMessage });
-    } finally {
-      this.#queue.giveBuffer(buffer);
-      held.release();
-    }
+    await this.#queue.append(wrapSnappy(encodeWriteRequest(series, metadata)));
   }
 }

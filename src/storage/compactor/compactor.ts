@@ -61,6 +61,8 @@ export interface CompactorOptions extends StoragePorts {
    * and the cluster decides.
    */
   readonly isReplica?: boolean;
+  /** The metrics that rules write or have written. Their samples do not show that time has passed. */
+  readonly ruleNames?: () => readonly string[];
   readonly memory?: Partial<CompactorMemory>;
   /** Leads to a `WriterPool`. Without one, the compactor writes all parts itself. */
   readonly pool?: PoolConnection | undefined;

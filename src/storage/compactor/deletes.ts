@@ -7,8 +7,8 @@ import { deleteIdOf } from '../tombstones.ts';
 /**
  * Tombstones for the deletes that the store does not have yet.
  *
- * Known deletes stay as they are: if a settled one were made again, it would also hide samples that arrived since. Deletes are never revoked;
- * each is removed when its range is past retention. Throws SELECTORS_INVALID, so that nothing undecodable gets into MANIFEST.
+ * Known deletes stay as they are: if a settled one were made again, it would also hide samples that arrived since. Deletes are never
+ * revoked; each is removed when its range is past retention. Throws SELECTORS_INVALID, so that nothing undecodable gets into MANIFEST.
  */
 export function tombstonesOfDeletes(
   deletes: readonly RequestedDelete[],

@@ -33,6 +33,7 @@ export interface ExpiryOptions {
   readonly retention: Retention;
   /** True in a cluster, which decides about retention. The size limit is then only a request. */
   readonly isReplica?: boolean;
+  readonly ruleNames?: () => readonly string[];
   /** Monotonic time at which this process wrote a part; undefined for parts of earlier runs. */
   readonly installedMs: (partId: number) => number | undefined;
 }
@@ -70,7 +71,7 @@ export class Expiry {
     const { disk, clock, log, onFatal } = options;
     this.#options = options;
     this.#state = state;
-    this.#senders = new SendersTime(disk, kernel, log);
+    this.#senders = new SendersTime(disk, kernel, log, options.ruleNames);
     this.#files = new StateFiles(disk, onFatal, '.');
     this.#resting = this.#load();
     this.#notedMs = clock.monotonicMs();

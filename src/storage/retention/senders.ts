@@ -1,7 +1,7 @@
 // Finds out until when senders have stored samples. This shows whether the node's clock runs ahead. The node's own metrics have timestamps
-// from that clock, so parts that hold only those do not count.
+// from that clock, and so have the results of rules. Parts that hold only those do not count.
 import { mib } from '../../base/index.ts';
-import { Matcher, ownJob } from '../../model/index.ts';
+import { Matcher, nameMatcher, ownJob } from '../../model/index.ts';
 import type { Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
@@ -13,12 +13,15 @@ export class SendersTime {
   readonly #disk: Disk;
   readonly #kernel: PagesKernel;
   readonly #log: Log;
+  readonly #ruleNames: () => readonly string[];
   /** Parts without samples from senders, and unreadable ones. */
   readonly #passedOver = new Set<number>();
   /** The last timestamp of the newest part with samples from senders; undefined if there is none. */
   newestMs: number | undefined;
 
-  constructor(disk: Disk, kernel: PagesKernel, log: Log) {
+  /** `ruleNames`: the metrics that rules write or have written. */
+  constructor(disk: Disk, kernel: PagesKernel, log: Log, ruleNames: () => readonly string[] = () => []) {
+    this.#ruleNames = ruleNames;
     this.#disk = disk;
     this.#kernel = kernel;
     this.#log = log;
@@ -39,7 +42,12 @@ export class SendersTime {
     try {
       const part = openPart(this.#disk, path, this.#kernel, caches);
       try {
-        return part.select([new Matcher('job', '=', ownJob)]).length < part.meta.seriesCount;
+        const ofRules = [...new Set(this.#ruleNames())].map((name) => [
+          nameMatcher(name),
+          new Matcher('job', '!=', ownJob),
+        ]);
+        const counts = [[new Matcher('job', '=', ownJob)], ...ofRules].map((matchers) => part.select(matchers).length);
+        return counts.reduce((sum, count) => sum + count) < part.meta.seriesCount;
       } finally {
         part.close();
       }

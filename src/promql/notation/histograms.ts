@@ -1,6 +1,6 @@
-// Native histograms as Prometheus's test scripts write them: `{{schema:1 count:5 sum:18.4 buckets:[1 2 2]}}`. What is left out is 0.
-import { type Buckets, type HistogramSamples, checkHistogram, encodeHistogram } from '../../src/model/index.ts';
-import { addHistograms, type FloatHistogram, subtractHistograms } from '../../src/promql/histograms/index.ts';
+// Native histograms as Prometheus's test scripts write them: `{{schema:1 count:5 sum:18.4 buckets:[1 2 2]}}`. A missing field is 0.
+import { type Buckets, type HistogramSamples, checkHistogram, encodeHistogram } from '../../model/index.ts';
+import { addHistograms, type FloatHistogram, subtractHistograms } from '../histograms/index.ts';
 
 /** A histogram in a script. `hasHint`: the script says what is known of resets, and expects that of a result. */
 export interface ScriptHistogram {

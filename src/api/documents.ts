@@ -1,0 +1,84 @@
+// /api/v1/documents: lists, shows and changes cluster documents.
+import * as z from 'zod';
+import { mib, TimbalaError, utf8Text } from '../base/index.ts';
+import type { ClusterDocument } from '../documents/index.ts';
+import type { HttpHandler, HttpRequest } from '../ports/index.ts';
+import { ApiError, successAnswer } from './errors.ts';
+import { Parameters } from './parameters.ts';
+
+/** All of it takes effect, or nothing. */
+export interface DocumentsWish {
+  /** An empty text removes a document. A name may end with the slash after the namespace. */
+  readonly documents: readonly { readonly name: string; readonly text: string }[];
+  /** Namespaces whose other groups are removed. `all`: every one that does not come from a file. */
+  readonly replaces?: readonly string[] | 'all';
+  /** True: only says what would change. */
+  readonly isTrial?: boolean;
+}
+
+/** Names of documents. */
+export interface DocumentsChanged {
+  readonly added: readonly string[];
+  readonly changed: readonly string[];
+  readonly removed: readonly string[];
+}
+
+export interface DocumentControl {
+  /** Those that are not removed, sorted by name. */
+  present(): readonly ClusterDocument[];
+  /** Resolves when the change is durable. */
+  change(wish: DocumentsWish): Promise<DocumentsChanged>;
+}
+
+const wishBytesMax = 30 * mib;
+
+const noDocument = (name: string): TimbalaError =>
+  new TimbalaError('DOCUMENT_NOT_FOUND', `there is no document ${name}; timbala config list shows those that exist`);
+
+export function documentsHandler(control: DocumentControl): HttpHandler {
+  const shown = ({ name, version, isFromFile, text }: ClusterDocument): object => ({
+    name,
+    version,
+    isFromFile,
+    sizeBytes: Buffer.byteLength(text),
+  });
+  return ({ queryText }) => {
+    const name = new Parameters(queryText).get('name');
+    if (name === '') return successAnswer(control.present().map(shown));
+    const document = control.present().find((each) => each.name === name);
+    if (!document) throw noDocument(name);
+    return successAnswer({ ...shown(document), text: document.text });
+  };
+}
+
+export const notUnderstood = (what: string): ApiError =>
+  new ApiError('bad_data', `REQUEST_NOT_UNDERSTOOD: ${what}; nothing was changed`);
+
+/** The body of a request that changes something, and has no parameters. */
+export async function readChangeText(request: HttpRequest, bytesMax: number): Promise<string> {
+  if (request.queryText !== '') throw notUnderstood('unknown parameter in the URL; this route has none');
+  const body = await request.readBody(bytesMax, (length) => new Uint8Array(length));
+  try {
+    return utf8Text(body).replace(/^\ufeff/, '');
+  } catch {
+    throw notUnderstood('the body is not valid UTF-8');
+  }
+}
+
+export function changeDocumentsHandler(control: DocumentControl): HttpHandler {
+  return async (request) => {
+    const text = await readChangeText(request, wishBytesMax);
+    const shape = z.strictObject({
+      documents: z.array(z.strictObject({ name: z.string(), text: z.string() })),
+      replaces: z.exactOptional(z.union([z.array(z.string()), z.literal('all')])),
+      isTrial: z.exactOptional(z.boolean()),
+    });
+    let wish: DocumentsWish;
+    try {
+      wish = shape.parse(JSON.parse(text));
+    } catch {
+      throw notUnderstood('expected JSON such as {"documents":[{"name":"global","text":"evaluation_interval: 30s"}]}');
+    }
+    return successAnswer(await control.change(wish));
+  };
+}

@@ -1,0 +1,36 @@
+// Requests of commands to the JSON API of a running node.
+import { receivedCode, TimbalaError } from '../base/index.ts';
+import { requestHttp } from '../node/index.ts';
+import { answerFailure, type AskedNode, connectionFailure, errorText, failureText } from './asked-node.ts';
+
+/**
+ * Returns `data` of the answer. With a `body` it is a POST, which needs `role`. Throws CLUSTER_NOT_REACHED, and the errors of the node with
+ * their codes.
+ */
+export async function askApi<Data>(
+  node: AskedNode,
+  path: string,
+  body?: URLSearchParams | object,
+  role = 'read',
+): Promise<Data> {
+  const isForm = body instanceof URLSearchParams;
+  const posted = body && {
+    method: 'POST',
+    headers: { ...node.headers, 'content-type': isForm ? 'application/x-www-form-urlencoded' : 'application/json' },
+    body: Buffer.from(isForm ? body.toString() : JSON.stringify(body)),
+  };
+  const notReached = (text: string): TimbalaError => new TimbalaError('CLUSTER_NOT_REACHED', `${node.url}: ${text}`);
+  const { status, text } = await requestHttp(`${node.url}/api/v1/${path}`, posted ?? { headers: node.headers })
+    .then(async (response) => ({ status: response.status, text: await response.text() }))
+    .catch((error: unknown) => {
+      throw notReached(failureText(node, connectionFailure(error)));
+    });
+  if (status === 204) return undefined as Data;
+  if (status === 200 && text.startsWith('{"status":"success"')) return (JSON.parse(text) as { data: Data }).data;
+  const [, code, rest = ''] = /^([A-Z]+(?:_[A-Z]+)+): (.*)$/s.exec(errorText(text)) ?? [];
+  if (code !== undefined && status !== 401 && code !== 'ROLE_MISSING') throw new TimbalaError(receivedCode(code), rest);
+  if (status === 404) throw notReached('404; name a node of release 0.3.0 or later');
+  throw notReached(
+    failureText(node, answerFailure(node, status, status === 200 ? 'is not the answer of a node' : text, role)),
+  );
+}

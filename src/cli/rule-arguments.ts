@@ -1,0 +1,118 @@
+// Options of `timbala rules` and `timbala config`.
+import { TimbalaError } from '../base/index.ts';
+import {
+  commandHelp,
+  CommandOptions,
+  httpAddressOption,
+  httpAddressVariable,
+  type OptionTable,
+} from './command-options.ts';
+import { timeOption } from './time-option.ts';
+
+interface ActionSyntax {
+  /** What follows the action's name. With dots at its end, the last one may be repeated. */
+  readonly words: string;
+  readonly summary: string;
+  readonly about: string;
+  readonly options: OptionTable;
+}
+
+const asking = { 'http-addr': httpAddressOption };
+const documentNames = 'NAME is global, or rules/default/NAMESPACE/GROUP with each piece percent-encoded.';
+
+const actions = {
+  'rules check': {
+    words: 'FILE…',
+    summary: 'finds mistakes in rule files and PrometheusRule objects',
+    about: 'Needs no node.',
+    options: {},
+  },
+  'rules test': {
+    words: 'FILE…',
+    summary: 'runs unit tests in the format of promtool test rules',
+    about: 'Needs no node.',
+    options: { run: ['REGEX', 'only the tests whose name has a match'] },
+  },
+  'rules sync': {
+    words: 'FILE…',
+    summary: 'makes the rules of a cluster those of these files',
+    about:
+      "Each file replaces its namespace, and all of them take effect together. The namespace is the file's key namespace, or\n" +
+      'NAMESPACE/NAME of a PrometheusRule, or else the path as it is written here.',
+    options: {
+      prune: ['', 'also removes all other namespaces, except those of --config-file'],
+      'dry-run': ['', 'only shows what would change'],
+      ...asking,
+    },
+  },
+  'rules backfill': {
+    words: 'RULE…',
+    summary: 'gives recording rules of a cluster their history',
+    about:
+      'Takes the rules in this order, so name first those that others build on. It only adds what is missing, and can be repeated.',
+    options: {
+      start: ['TIME', 'the first time, such as 2024-01-31T13:00:00Z or 2024-01-31 (UTC); required'],
+      end: ['TIME', 'the last time, in the same form; by default five minutes ago'],
+      replace: ['', 'first deletes the metric in this range. Shows what that would remove, and needs --yes to do it'],
+      yes: ['', 'confirms --replace'],
+      ...asking,
+    },
+  },
+  'config list': { words: '', summary: 'lists the documents', about: '', options: asking },
+  'config get': { words: 'NAME', summary: 'prints a document', about: documentNames, options: asking },
+  'config set': {
+    words: 'NAME FILE',
+    summary: 'adds or replaces a document',
+    about: `${documentNames} FILE may be - for standard input.`,
+    options: asking,
+  },
+  'config remove': { words: 'NAME', summary: 'removes a document', about: documentNames, options: asking },
+} satisfies Readonly<Record<string, ActionSyntax>>;
+
+export type RuleAction = keyof typeof actions;
+
+export interface RuleCommand {
+  readonly kind: 'rules';
+  readonly action: RuleAction;
+  readonly words: readonly string[];
+  readonly options: CommandOptions;
+  readonly httpAddress: string;
+  readonly startMs: number | undefined;
+  readonly endMs: number | undefined;
+}
+
+/** Throws COMMAND_INVALID. */
+export function parseRuleCommand(
+  command: 'rules' | 'config',
+  [first = '', ...rest]: readonly string[],
+  environment: Readonly<Record<string, string | undefined>>,
+): RuleCommand | { readonly kind: 'help'; readonly text: string } {
+  const own = (Object.keys(actions) as RuleAction[]).filter((name) => name.startsWith(command));
+  const action = own.find((name) => name === `${command} ${first}`);
+  if (!action) {
+    const rows = own
+      .map((name) => `  ${`timbala ${name} ${actions[name].words}`.padEnd(32)}${actions[name].summary}\n`)
+      .join('');
+    const text = `Usage\n${rows}\ntimbala help ${command} ACTION explains an action and its options. See docs/operating/rules.md.\n`;
+    if (['help', '--help', '-h'].includes(first)) return { kind: 'help', text };
+    throw new TimbalaError('COMMAND_INVALID', `${command} ${first}; expected one of\n${rows.trimEnd()}`);
+  }
+  const { words, summary, about, options: table }: ActionSyntax = actions[action];
+  const usage = `timbala ${action} ${words} [options]`.replace('  ', ' ');
+  const options = new CommandOptions(rest, table, usage);
+  if (options.isHelpWanted) {
+    return {
+      kind: 'help',
+      text: commandHelp(usage, `${summary.charAt(0).toUpperCase()}${summary.slice(1)}. ${about}`.trim(), table),
+    };
+  }
+  const [wantedCount, givenCount] = [words.split(' ').filter(Boolean).length, options.words.length];
+  if (givenCount < wantedCount) throw options.refuse(`${words} is missing`);
+  if (givenCount > wantedCount && !words.endsWith('…'))
+    throw options.refuse(`${options.words[wantedCount]} is one argument too many`);
+  const [startMs, endMs] = [timeOption(options, 'start'), timeOption(options, 'end')];
+  if (action === 'rules backfill' && startMs === undefined) throw options.refuse('--start is missing');
+  if ((endMs ?? Infinity) < (startMs ?? -Infinity)) throw options.refuse('--end is before --start');
+  const httpAddress = options.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
+  return { kind: 'rules', action, words: options.words, options, httpAddress, startMs, endMs };
+}

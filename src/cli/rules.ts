@@ -1,0 +1,123 @@
+// `timbala rules` and `timbala config`.
+import { dirname, resolve } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
+import { errorMessage, TimbalaError } from '../base/index.ts';
+import { type DocumentChange, groupOfName } from '../documents/index.ts';
+import { compileRegex } from '../model/index.ts';
+import { findFiles, readText } from '../node/index.ts';
+import { changeOf, parseRuleFile } from '../rules/index.ts';
+import { runUnitTests } from '../rules/unit/index.ts';
+import { askApi } from './ask-api.ts';
+import { nodeAt } from './asked-node.ts';
+import { count, type ProgressPorts } from './progress.ts';
+import type { RuleAction, RuleCommand } from './rule-arguments.ts';
+import { backfill } from './rules-backfill.ts';
+
+type Ports = ProgressPorts & { readonly print: (text: string) => void };
+
+const read = (path: string): string => readText(path, 'FILE_UNREADABLE');
+const readRules = (path: string): ReturnType<typeof parseRuleFile> =>
+  parseRuleFile(read(path), path, (given) => given || path.replace(/^\.\//, ''));
+
+async function check({ words }: RuleCommand, { print, tell }: Ports): Promise<void> {
+  let wrongCount = 0;
+  for (const path of words) {
+    try {
+      const { groups } = readRules(path);
+      print(
+        `${path}: ${count(groups.flatMap(({ rules }) => rules).length, 'rule')} in ${count(groups.length, 'group')}\n`,
+      );
+    } catch (error) {
+      tell(`${errorMessage(error)}\n`);
+      wrongCount++;
+    }
+  }
+  if (wrongCount > 0)
+    throw new TimbalaError('RULES_INVALID', `${wrongCount} of ${count(words.length, 'file')} can't be used`);
+}
+
+async function test({ words, options }: RuleCommand, { print, clock }: Ports): Promise<void> {
+  const chosen = compileRegex(options.all('run').join('|'));
+  let failedCount = 0;
+  for (const path of words) {
+    const folder = dirname(path);
+    const files = {
+      readText: read,
+      findFiles: (pattern: string) => findFiles(pattern, folder).map((found) => resolve(folder, found)),
+    };
+    const failures = await runUnitTests(path, files, clock, (name) => chosen.matcher(name).find()).catch(
+      (error: unknown) => [errorMessage(error)],
+    );
+    print(
+      `${path}: ${failures.length > 0 ? 'FAILED' : 'SUCCESS'}\n${failures.map((failure) => `${failure}\n`).join('')}`,
+    );
+    failedCount += Number(failures.length > 0);
+  }
+  if (failedCount > 0)
+    throw new TimbalaError('RULES_TEST_FAILED', `${failedCount} of ${count(words.length, 'file')} failed`);
+}
+
+async function change(
+  { httpAddress }: RuleCommand,
+  { print }: Ports,
+  wish: { readonly isTrial?: boolean } & Record<string, unknown>,
+): Promise<void> {
+  const result = await askApi<Record<string, readonly string[]>>(nodeAt(httpAddress), 'documents', wish, 'rules');
+  const lines = Object.entries(result).flatMap(([verb, names]) =>
+    names.map((name) => `${wish.isTrial ? 'would be ' : ''}${verb}  ${name}\n`),
+  );
+  print(lines.join('') || 'Nothing was changed: the cluster has this already.\n');
+}
+
+async function sync(command: RuleCommand, ports: Ports): Promise<void> {
+  const { words, options } = command;
+  const files = [...new Set(words)].map(readRules);
+  const documents = files
+    .flatMap(({ groups }) => groups.map((group) => changeOf(group, false)))
+    .map(({ name, text }) => ({ name, text }));
+  const twice = documents.find(({ name }, index) => documents.findIndex((other) => other.name === name) < index);
+  if (twice)
+    throw new TimbalaError(
+      'RULES_INVALID',
+      `two files have the group ${JSON.stringify(groupOfName(twice.name)?.group)} in one namespace`,
+    );
+  const replaces = options.has('prune') ? 'all' : files.flatMap(({ namespaces }) => namespaces);
+  await change(command, ports, { documents, replaces, isTrial: options.has('dry-run') });
+}
+
+const documentOf = ({ httpAddress, words: [name = ''] }: RuleCommand): Promise<DocumentChange> =>
+  askApi(nodeAt(httpAddress), `documents?${new URLSearchParams({ name: name || '-' })}`);
+
+const actions: Readonly<Record<RuleAction, (command: RuleCommand, ports: Ports) => Promise<unknown>>> = {
+  'rules check': check,
+  'rules test': test,
+  'rules sync': sync,
+  'rules backfill': backfill,
+  async 'config list'({ httpAddress }, { print }) {
+    const all = await askApi<{ name: string; version: number; isFromFile: boolean }[]>(
+      nodeAt(httpAddress),
+      'documents',
+    );
+    const width = Math.max(0, ...all.map(({ name }) => name.length));
+    const rows = all.map(
+      ({ name, version, isFromFile }) =>
+        `${name.padEnd(width)}  version ${version}${isFromFile ? ', from --config-file' : ''}\n`,
+    );
+    print(rows.join('') || 'There are no documents.\n');
+  },
+  'config get': async (command, { print }) => print((await documentOf(command)).text),
+  async 'config set'(command, ports) {
+    const [name, path = ''] = command.words;
+    const text = path === '-' ? await textOf(process.stdin) : read(path);
+    // The usual cause is a command before the pipe that has failed.
+    if (text.trim() === '')
+      throw new TimbalaError('DOCUMENT_INVALID', `${path} is empty; to remove a document, use timbala config remove`);
+    await change(command, ports, { documents: [{ name, text }] });
+  },
+  'config remove': async (command, ports) =>
+    change(command, ports, { documents: [{ name: (await documentOf(command)).name, text: '' }] }),
+};
+
+export async function runRuleCommand(command: RuleCommand, ports: Ports): Promise<void> {
+  await actions[command.action](command, ports);
+}

@@ -1,0 +1,81 @@
+// What rules need from a node. They know no thread, no disk and no route, so the simulator and `timbala rules test` run the same code.
+import type { Labels } from '../model/index.ts';
+import type { Clock, Log } from '../ports/index.ts';
+import type { FloatHistogram } from '../promql/index.ts';
+
+export interface RuleSample {
+  readonly labels: Labels;
+  readonly timeMs: number;
+  /** 0 for a histogram. */
+  readonly value: number;
+  readonly histogram?: FloatHistogram | undefined;
+  /** True for a stale marker. Only written samples are. */
+  readonly isStale?: boolean;
+}
+
+export interface RuleQuery {
+  readonly text: string;
+  readonly timeMs: number;
+  /** Evaluates it at every step from `timeMs` to this time. */
+  readonly until?: { readonly endMs: number; readonly stepMs: number };
+}
+
+export interface RuleResult {
+  /** Those of one series are together, and in time order. */
+  readonly samples: readonly RuleSample[];
+  /** True if samples may be missing, although most members were heard. */
+  readonly isDoubtful: boolean;
+}
+
+/** The samples in a closed range of the series that have these labels, and maybe others. */
+export interface SampleSearch {
+  readonly labels: Labels;
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** Each method rejects if the node can't do it now, so that another node or a later attempt may do better. */
+export interface RuleStorage {
+  /** For each query its result, or the error that it would have on every node. */
+  query(queries: readonly RuleQuery[]): Promise<(RuleResult | Error)[]>;
+  /** Leaves out stale markers. */
+  read(searches: readonly SampleSearch[]): Promise<(readonly RuleSample[])[]>;
+  /** Resolves when the samples are durable. If some are invalid, the others are stored, and it resolves to the reason. */
+  append(samples: readonly RuleSample[]): Promise<string | undefined>;
+}
+
+/** An alert as Alertmanager gets it. */
+export interface AlertNotice {
+  readonly labels: Labels;
+  readonly annotations: TextPairs;
+  readonly startsAtMs: number;
+  readonly endsAtMs: number;
+  readonly generatorUrl: string;
+}
+
+/** Names and values, sorted by name. Unlike Labels, they may have empty values. */
+export type TextPairs = readonly (readonly [name: string, value: string])[];
+
+/** `nowhere`: this node has no Alertmanagers. */
+export type Delivery = 'taken' | 'failed' | 'nowhere';
+
+/** This node's place among the nodes that may evaluate a group. */
+export interface Duty {
+  /** 0 evaluates; the others step in. */
+  readonly rank: number;
+  /** By rank. */
+  readonly areDead: readonly boolean[];
+}
+
+export interface EvaluationPorts {
+  readonly storage: RuleStorage;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+export interface RulePorts extends EvaluationPorts {
+  /** Undefined: this node must not evaluate the groups of this partition now. */
+  duty(partition: number): Promise<Duty | undefined>;
+  /** Resolves as soon as one Alertmanager has all of them, and after `patienceMs` at the latest. */
+  notify(notices: readonly AlertNotice[], patienceMs: number): Promise<Delivery>;
+}

@@ -1,0 +1,10 @@
+export { Notifier } from './alertmanager/notifier.ts';
+export type { AlertQueue } from './alertmanager/queue.ts';
+export { backfill } from './backfill.ts';
+export type * from './contracts.ts';
+export { markName, sinceName, slotName } from './definitions.ts';
+export { type DocumentText, RuleManager } from './manager.ts';
+export { groupReport } from './report.ts';
+export { notAVector } from './results.ts';
+export { changeOf, parseGroup, parseRuleFile } from './rule-file.ts';
+export type { GroupRunner } from './runner.ts';

@@ -1,0 +1,187 @@
+// Reads rules: Prometheus's rule files, PrometheusRule objects of Kubernetes, and the documents of a cluster. An error names the file,
+// the line and the rule. The document of a group is printed again, so it does not depend on comments or indentation.
+import { stringify } from 'yaml';
+import * as z from 'zod';
+import { errorMessage, hashText } from '../base/index.ts';
+import { type DocumentChange, groupDocumentName } from '../documents/index.ts';
+import { ConfigFile, list, section, wholeNumber } from '../documents/yaml/index.ts';
+import { compareUtf8, metricNameLabel } from '../model/index.ts';
+import { formatDuration } from '../promql/numbers/index.ts';
+import { expressionToString, parseExpression, selectorsOf } from '../promql/parse/index.ts';
+import type { TextPairs } from './contracts.ts';
+import { type GroupDefinition, markName, recordedNamesOf, type Rule, sinceName, slotName } from './definitions.ts';
+import { duration, interval, namedTexts } from './settings/index.ts';
+import { AlertTemplate } from './template/index.ts';
+
+const text = z.string('expected a text; put it in quotes if it begins with { or [').default('');
+const labels = namedTexts.refine(
+  (pairs) => pairs.every(([name]) => name !== metricNameLabel),
+  `${metricNameLabel} can't be set here`,
+);
+
+const ruleShape = section({
+  record: text,
+  alert: text,
+  expr: text,
+  for: duration.default(0),
+  keep_firing_for: duration.default(0),
+  labels,
+  annotations: namedTexts,
+});
+const groupShape = section({
+  name: text,
+  interval,
+  query_offset: duration.optional(),
+  limit: wholeNumber.default(0),
+  labels,
+  rules: list(ruleShape),
+  /** Of Thanos, and without effect. PrometheusRule objects may have it. */
+  partial_response_strategy: text,
+});
+/** `namespace` is mimirtool's. */
+const fileShape = section({ namespace: text, groups: list(z.unknown()) });
+const objectShape = z.looseObject({
+  kind: text,
+  metadata: z.looseObject({ name: text, namespace: text }).optional(),
+  items: list(z.unknown()),
+});
+
+/** A single group, as a document or Mimir's API has it. `place`: its name in errors. Throws RULES_INVALID, like all functions here. */
+export const parseGroup = (yaml: string, place: string, namespace: string): GroupDefinition =>
+  groupAt(new ConfigFile(yaml, place, 'RULES_INVALID'), [], namespace);
+
+/** The groups of a file, and its namespaces, even those without a group. `namespaceOf` gets the one that the file names, or nothing. */
+export function parseRuleFile(
+  yaml: string,
+  path: string,
+  namespaceOf: (given: string) => string,
+): { readonly groups: GroupDefinition[]; readonly namespaces: string[] } {
+  const groups = new Map<string, GroupDefinition>();
+  const namespaces = new Set<string>();
+  const read = (file: ConfigFile, at: readonly string[]): void => {
+    const { kind, metadata, items } = file.parse(objectShape, at);
+    if (kind.endsWith('List')) return items.forEach((_, index) => read(file, [...at, 'items', String(index)]));
+    if (kind !== '' && kind !== 'PrometheusRule')
+      throw file.mistake([...at, 'kind'], `expected PrometheusRule, not ${kind}`);
+    const start = kind === '' ? at : [...at, 'spec'];
+    const content = file.parse(fileShape, start);
+    const namespace = namespaceOf(content.namespace || [metadata?.namespace, metadata?.name].filter(Boolean).join('/'));
+    namespaces.add(namespace);
+    for (const index of content.groups.keys()) {
+      const place = [...start, 'groups', String(index)];
+      const group = groupAt(file, place, namespace);
+      if (groups.has(groupDocumentName(group)))
+        throw file.mistake(place, 'the file has another group of this name', subjectOf(file, place, []));
+      groups.set(groupDocumentName(group), group);
+    }
+  };
+  let linesCount = 0;
+  // Each document gets empty lines for those before it, so that errors name the line of the file.
+  for (const part of yaml.split(/(?<=\n)(?=---(?:\s|$))/)) {
+    const file = new ConfigFile('\n'.repeat(linesCount) + part, path, 'RULES_INVALID');
+    if (file.content) read(file, []);
+    linesCount += part.split('\n').length - 1;
+  }
+  return { groups: [...groups.values()], namespaces: namespaces.size > 0 ? [...namespaces] : [namespaceOf('')] };
+}
+
+export const changeOf = (group: GroupDefinition, isFromFile: boolean): DocumentChange => ({
+  name: groupDocumentName(group),
+  text: group.text,
+  isFromFile,
+  recordedNames: recordedNamesOf(group),
+});
+
+/** Such as `group "node", rule 3 "DiskFull", expr`. `within`: the names that lead from the group to the entry. */
+function subjectOf(file: ConfigFile, at: readonly string[], within: readonly string[]): string {
+  const nameAt = (...names: string[]): string => {
+    const name = file.valueAt([...at, ...names]);
+    return typeof name === 'string' && name !== '' ? ` ${JSON.stringify(name)}` : '';
+  };
+  const [first, index = '', ...rest] = within;
+  const isRule = first === 'rules' && index !== '';
+  const rule = isRule && `rule ${Number(index) + 1}${nameAt(first, index, 'alert') || nameAt(first, index, 'record')}`;
+  return [`group${nameAt('name')}`, rule, (isRule ? rest : within).join('.')].filter(Boolean).join(', ');
+}
+
+const sorted = (pairs: TextPairs): TextPairs => [...new Map(pairs)].sort(([a], [b]) => compareUtf8(a, b));
+
+type Refuse = (what: string, ...within: string[]) => never;
+
+function groupAt(file: ConfigFile, at: readonly string[], namespace: string): GroupDefinition {
+  const given = file.parse(groupShape, at, (names) => subjectOf(file, at, names.slice(at.length)));
+  const refuse: Refuse = (what, ...within) => {
+    throw file.mistake([...at, ...within], what, subjectOf(file, at, within));
+  };
+  if (given.name === '') refuse('it needs a name');
+  const equalsCounts = new Map<string, number>();
+  const rules = given.rules.map((rule, index) => {
+    const all = sorted([...given.labels, ...rule.labels]);
+    const identity = JSON.stringify([namespace, given.name, rule.record, rule.alert, all]);
+    const position = equalsCounts.get(identity) ?? 0;
+    equalsCounts.set(identity, position + 1);
+    const id = hashText(`${identity}${position}`).slice(0, 16);
+    return ruleOf(rule, id, all, (what, ...within) => refuse(what, 'rules', String(index), ...within));
+  });
+  const { name: group, interval: intervalMs, query_offset: queryOffsetMs, limit } = given;
+  return { namespace, group, intervalMs: intervalMs || undefined, queryOffsetMs, limit, rules, text: printed(given) };
+}
+
+function ruleOf(given: z.output<typeof ruleShape>, id: string, all: TextPairs, refuse: Refuse): Rule {
+  const { record, alert, expr, annotations } = given;
+  if ((record === '') === (alert === '')) refuse('it needs either record or alert');
+  if (expr.trim() === '') refuse('it needs an expr');
+  const attempt = <Result>(work: () => Result, ...within: string[]): Result => {
+    try {
+      return work();
+    } catch (error) {
+      return refuse(errorMessage(error).replace(/^[A-Z_]+: /, ''), ...within);
+    }
+  };
+  const parsed = attempt(() => parseExpression(expr), 'expr');
+  const expression = expressionToString(parsed);
+  const readsMore =
+    expression.includes('info(') || [...all, ...annotations].some(([, value]) => /\{\{[^]*\bquery\b/.test(value));
+  const selectors = readsMore ? [[]] : selectorsOf(parsed).map(({ matchers }) => matchers);
+  const base = { id, name: record || alert, expression, labels: all, selectors };
+  if (record !== '') {
+    const unfit = { for: given.for, keep_firing_for: given.keep_firing_for, annotations: annotations.length };
+    for (const [field, value] of Object.entries(unfit)) if (value > 0) refuse('only an alert can have this', field);
+    if (/[{}]/.test(record)) refuse('a name has no braces; labels belong into expr or labels', 'record');
+    if ([slotName, markName, sinceName].some((name) => name === record)) refuse('this name is reserved', 'record');
+    return { ...base, kind: 'recording' };
+  }
+  const templatesOf = (pairs: TextPairs, field: string): [string, AlertTemplate][] =>
+    pairs.map(([name, value]) => [name, attempt(() => new AlertTemplate(value), field, name)]);
+  return {
+    ...base,
+    kind: 'alerting',
+    forMs: given.for,
+    keepFiringForMs: given.keep_firing_for,
+    labelTemplates: templatesOf(all, 'labels'),
+    annotationTemplates: templatesOf(sorted(annotations), 'annotations'),
+  };
+}
+
+/** Leaves out what is not set. */
+function printed(group: z.output<typeof groupShape>): string {
+  const time = (ms: number): string | undefined => (ms > 0 ? formatDuration(ms) : undefined);
+  const map = (pairs: TextPairs): Map<string, string> | undefined =>
+    pairs.length > 0 ? new Map(sorted(pairs)) : undefined;
+  const rules = group.rules.map((rule) => ({
+    [rule.record ? 'record' : 'alert']: rule.record || rule.alert,
+    expr: rule.expr,
+    for: time(rule.for),
+    keep_firing_for: time(rule.keep_firing_for),
+    labels: map(rule.labels),
+    annotations: map(rule.annotations),
+  }));
+  const offset = group.query_offset === undefined ? undefined : formatDuration(group.query_offset);
+  const head = {
+    name: group.name,
+    interval: time(group.interval),
+    query_offset: offset,
+    limit: group.limit || undefined,
+  };
+  return stringify({ ...head, labels: map(group.labels), rules }, { lineWidth: 0 });
+}

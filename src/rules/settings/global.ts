@@ -1,0 +1,59 @@
+// The settings that all groups share: the section `global` of a configuration file, and the document of that name.
+import { stringify } from 'yaml';
+import * as z from 'zod';
+import { errorMessage, minuteMs, secondMs } from '../../base/index.ts';
+import { ConfigFile, section, textMap } from '../../documents/yaml/index.ts';
+import { Labels } from '../../model/index.ts';
+import { formatDuration, parseDuration } from '../../promql/numbers/index.ts';
+import type { GlobalSettings } from '../definitions.ts';
+
+export const duration = z.string('expected a time such as 30s or 5m').transform((text, context) => {
+  try {
+    return parseDuration(text || '0');
+  } catch (error) {
+    context.addIssue(`${errorMessage(error)}; expected a time such as 30s or 5m`);
+    return z.NEVER;
+  }
+});
+/** 0: not set. */
+export const interval = duration.refine((ms) => ms === 0 || ms >= secondMs, 'expected at least 1s').default(0);
+export const namedTexts = textMap.refine((pairs) => pairs.every(([name]) => name !== ''), 'a name is empty');
+
+const shape = { evaluation_interval: interval, rule_query_offset: duration.optional(), external_labels: namedTexts };
+
+/** The offset is for remote write, which arrives late. */
+export const usualGlobal: GlobalSettings = {
+  intervalMs: minuteMs,
+  queryOffsetMs: 30 * secondMs,
+  externalLabels: Labels.empty,
+};
+
+/** Reads the document. `place`: what errors call it. Throws RULES_INVALID. */
+export function parseGlobal(yaml: string, place: string): GlobalSettings {
+  const given = new ConfigFile(yaml, place, 'RULES_INVALID').parse(section(shape));
+  return {
+    intervalMs: given.evaluation_interval || usualGlobal.intervalMs,
+    queryOffsetMs: given.rule_query_offset ?? usualGlobal.queryOffsetMs,
+    externalLabels: Labels.of(given.external_labels),
+  };
+}
+
+/**
+ * The document for the section of a configuration file, without the settings for scraping. Empty if nothing is left. As in Prometheus,
+ * external labels may name environment variables.
+ */
+export function globalAt(file: ConfigFile, variable: (name: string) => string | undefined): string {
+  const given = file.parse(z.looseObject(shape, 'expected settings such as evaluation_interval'), ['global']);
+  const expanded = (value: string): string =>
+    value.replaceAll(/\$(?:\$|\{(\w+)\}|(\w+))/g, (_all, braced?: string, bare?: string) => {
+      const name = braced ?? bare;
+      return name === undefined ? '$' : (variable(name) ?? '');
+    });
+  const labels = Labels.of(given.external_labels.map(([name, value]) => [name, expanded(value)] as const));
+  const document = {
+    ...(given.evaluation_interval > 0 && { evaluation_interval: formatDuration(given.evaluation_interval) }),
+    ...(given.rule_query_offset !== undefined && { rule_query_offset: formatDuration(given.rule_query_offset) }),
+    ...(labels.size > 0 && { external_labels: new Map(labels.entries()) }),
+  };
+  return Object.keys(document).length === 0 ? '' : stringify(document, { lineWidth: 0 });
+}

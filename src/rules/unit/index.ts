@@ -1,0 +1,1 @@
+export { runUnitTests, type UnitTestFiles } from './run.ts';

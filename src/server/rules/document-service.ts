@@ -1,0 +1,176 @@
+// The three ways in which cluster documents change at a node: by the API, by its configuration file, and by a restore.
+import type { DocumentControl, DocumentsChanged, DocumentsWish, Problem } from '../../api/index.ts';
+import { errorMessage, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
+import {
+  type ClusterDocument,
+  decodeDocuments,
+  type DocumentChange,
+  type DocumentSet,
+  type DocumentSpread,
+  encodeDocuments,
+  type FileDocuments,
+  FilePublisher,
+  groupOfName,
+} from '../../documents/index.ts';
+import type { Clock, Log, Timer } from '../../ports/index.ts';
+
+const retryMs = secondMs;
+/** A rollout takes this long. */
+const differenceMsMax = 10 * minuteMs;
+
+export interface DocumentServiceOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly documents: DocumentSet;
+  /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
+  readonly others: (() => DocumentSpread & { levelAll(): Promise<boolean> }) | undefined;
+  check(documents: DocumentsWish['documents']): Promise<DocumentChange[]>;
+}
+
+/** What the API must not change if it comes from a file: a namespace, or `global`. */
+const unitOf = (name: string): string => {
+  const namespace = groupOfName(name)?.namespace;
+  return namespace === undefined ? name : unitOfNamespace(namespace);
+};
+const unitOfNamespace = (namespace: string): string => `the namespace ${JSON.stringify(namespace)}`;
+
+export class DocumentService implements DocumentControl {
+  readonly own: DocumentSet;
+  readonly #options: DocumentServiceOptions;
+  readonly #publisher: FilePublisher;
+  #files: FileDocuments = { global: undefined, rules: undefined };
+  /** Why the files are not published yet. Empty if they are. */
+  #hindrance = '';
+  #differsSinceMs: number | undefined;
+  #retry: Timer | undefined;
+  #state: 'starting' | 'running' | 'closed' = 'starting';
+
+  constructor(options: DocumentServiceOptions) {
+    this.own = options.documents;
+    this.#options = options;
+    this.#publisher = new FilePublisher(this.own, options.others === undefined);
+    this.own.onChange(() => this.#compareFiles());
+  }
+
+  /** Gets the news of the other members, and publishes the files. Never rejects. */
+  async start(): Promise<void> {
+    if (this.#state !== 'starting') return;
+    this.#state = 'running';
+    if (!this.own.isEmpty) await this.#options.others?.().levelAll();
+    await this.#publish();
+  }
+
+  close(): void {
+    this.#state = 'closed';
+    this.#retry?.cancel();
+  }
+
+  #spread(change: () => Promise<void>): Promise<void> {
+    return this.#options.others ? this.#options.others().spread(change) : change();
+  }
+
+  /** Never rejects: files that can't be published now are tried again. */
+  setFiles(files: FileDocuments): Promise<void> {
+    this.#files = files;
+    return this.#publish();
+  }
+
+  async #publish(): Promise<void> {
+    const { clock, log } = this.#options;
+    this.#retry?.cancel();
+    if (this.#state !== 'running') return;
+    const files = this.#files;
+    // Newer files must not be overtaken by an attempt with older ones.
+    const spread = (change: () => Promise<void>): Promise<void> =>
+      this.#spread(async () => (files === this.#files ? change() : undefined));
+    try {
+      await this.#publisher.publish(files, { spread });
+      this.#hindrance = '';
+    } catch (error) {
+      if (this.#hindrance === '') log.warn('rules-not-published', { reason: errorMessage(error) });
+      this.#hindrance = errorMessage(error);
+      this.#retry = clock.setTimer(retryMs, () => void this.#publish());
+    }
+    this.#compareFiles();
+  }
+
+  #compareFiles(): void {
+    this.#differsSinceMs = this.#publisher.differs(this.#files)
+      ? (this.#differsSinceMs ?? this.#options.clock.monotonicMs())
+      : undefined;
+  }
+
+  problems(): Problem[] {
+    if (this.#hindrance !== '') {
+      const what = `The rule files of this node are not in force yet: ${this.#hindrance}.`;
+      return [{ level: 'warning', what, remedy: 'Remove the cause. The node tries again by itself.' }];
+    }
+    if (this.#options.clock.monotonicMs() - (this.#differsSinceMs ?? Infinity) < differenceMsMax) return [];
+    const remedy = 'Give all members the same files. Those of the member that saw a change last are in force.';
+    return [
+      {
+        level: 'warning',
+        what: 'The rule files of this node differ from the rules that the cluster evaluates.',
+        remedy,
+      },
+    ];
+  }
+
+  present(): ClusterDocument[] {
+    return this.own.present;
+  }
+
+  async change({ documents, replaces = [], isTrial }: DocumentsWish): Promise<DocumentsChanged> {
+    const wanted = await this.#options.check(documents);
+    const result = { added: [] as string[], changed: [] as string[], removed: [] as string[] };
+    const plan = (): DocumentChange[] => {
+      const changes = this.#changesFor(wanted, replaces);
+      for (const { name, text } of changes) {
+        const before = this.own.get(name)?.text ?? '';
+        if (text !== before) result[text === '' ? 'removed' : before === '' ? 'added' : 'changed'].push(name);
+      }
+      return changes;
+    };
+    if (isTrial) plan();
+    else await this.#spread(() => this.own.change(plan));
+    return result;
+  }
+
+  /** Throws DOCUMENT_FROM_FILE. */
+  #changesFor(wanted: readonly DocumentChange[], replaces: readonly string[] | 'all'): DocumentChange[] {
+    const { present } = this.own;
+    const ofFiles = new Set(present.filter(({ isFromFile }) => isFromFile).map(({ name }) => unitOf(name)));
+    const names = new Set(wanted.map(({ name }) => name));
+    if (names.size < wanted.length)
+      throw new TimbalaError('DOCUMENT_INVALID', 'a document is named twice; nothing was changed');
+    const replaced = new Set(replaces === 'all' ? [] : replaces.map(unitOfNamespace));
+    const taken = [...wanted.map(({ name }) => unitOf(name)), ...replaced].find((unit) => ofFiles.has(unit));
+    if (taken !== undefined) {
+      const remedy = 'Change it there. To remove all such rules, set rule_files: [] in that file';
+      throw new TimbalaError('DOCUMENT_FROM_FILE', `${taken} comes from --config-file; nothing was changed. ${remedy}`);
+    }
+    const isReplaced = ({ name, isFromFile }: ClusterDocument): boolean =>
+      !names.has(name) &&
+      !isFromFile &&
+      (replaces === 'all' ? groupOfName(name) !== undefined : replaced.has(unitOf(name)));
+    return [...wanted, ...present.filter(isReplaced).map((document) => ({ ...document, text: '' }))];
+  }
+
+  /** For a backup. Empty if there are no documents. */
+  async saved(): Promise<Uint8Array> {
+    await this.#options.others?.().levelAll();
+    return this.own.isEmpty ? new Uint8Array() : encodeDocuments(this.own.all);
+  }
+
+  /** Adds the documents that the cluster has never had. Those from files stay out if it has files of its own. Returns their number. */
+  async restore(saved: Uint8Array): Promise<number> {
+    const all = decodeDocuments(saved);
+    let added: ClusterDocument[] = [];
+    await this.#spread(async () => {
+      const hasFiles = this.own.all.some(({ isFromFile }) => isFromFile);
+      added = all.filter(({ name, isFromFile }) => !this.own.get(name) && !(isFromFile && hasFiles));
+      await this.own.merge(added);
+    });
+    return added.filter(({ text }) => text !== '').length;
+  }
+}

@@ -1,0 +1,39 @@
+// The messages between the main thread and the rules worker.
+import type { BackfillCall, BackfillPart } from '../../api/index.ts';
+import type { DocumentChange } from '../../documents/index.ts';
+import type { DocumentText, Duty } from '../../rules/index.ts';
+import type { AlertingSettings } from '../../rules/settings/index.ts';
+import type { RuleFileText } from '../config-files/node-file.ts';
+import type { MetricFamily } from '../metrics/registry.ts';
+import type { TypedQuery, TypedResult } from '../query/typed-query.ts';
+
+export interface RulesState {
+  /** All that are not removed. */
+  readonly documents: readonly DocumentText[];
+  readonly alerting: AlertingSettings | undefined;
+  readonly externalUrl: string;
+}
+
+/** Calls that the worker serves. */
+export type RulesHandlers = {
+  readonly follow: (state: RulesState) => void;
+  /** Both throw RULES_INVALID. `check` also throws DOCUMENT_INVALID. */
+  readonly readFiles: (files: readonly RuleFileText[]) => DocumentChange[];
+  readonly check: (documents: readonly DocumentText[]) => DocumentChange[];
+  /** A RuleReport as JSON. `isForPeer` leaves out the groups that this node has not evaluated. */
+  readonly report: (argument: { readonly isForPeer: boolean }) => string;
+  readonly metrics: () => MetricFamily[];
+  /** What is wrong on this node, as sentences. */
+  readonly troubles: () => string[];
+  readonly backfill: (call: BackfillCall) => Promise<BackfillPart>;
+  readonly stop: () => void;
+};
+
+/** Calls that the main thread serves for the worker. */
+export type RulesListener = {
+  /** May answer only the first queries. */
+  readonly query: (queries: readonly TypedQuery[]) => Promise<TypedResult[]>;
+  /** Stores a body of remote write. Resolves to the reason if samples were refused. */
+  readonly append: (body: Uint8Array) => Promise<string | undefined>;
+  readonly duty: (partition: number) => Duty | undefined;
+};

@@ -1,0 +1,120 @@
+// The rules worker: reads and checks rules, runs their groups, expands templates, and talks to Alertmanagers. Query workers evaluate the
+// expressions.
+import { type Channel } from '../../ports/index.ts';
+import type { BackfillCall, BackfillPart, RuleReport } from '../../api/index.ts';
+import { RpcPeer, TimbalaError } from '../../base/index.ts';
+import { type DocumentChange, globalName, groupDocumentName, groupOfName } from '../../documents/index.ts';
+import {
+  backfill,
+  changeOf,
+  type DocumentText,
+  groupReport,
+  Notifier,
+  parseGroup,
+  parseRuleFile,
+  RuleManager,
+  type RuleStorage,
+} from '../../rules/index.ts';
+import { parseGlobal } from '../../rules/settings/index.ts';
+import type { RoleContext, ThreadPorts } from '../role.ts';
+import { ruleFamilies } from './metrics.ts';
+import type { RulesHandlers, RulesListener } from './protocol.ts';
+import { WorkerStorage } from './worker-storage.ts';
+
+export async function startRulesRole({ ports, channel }: RoleContext): Promise<void> {
+  void new RulesRole(channel, ports);
+}
+
+class RulesRole {
+  readonly #notifier: Notifier;
+  readonly #storage: RuleStorage;
+  readonly #manager: RuleManager;
+  readonly #handlers: RulesHandlers = {
+    follow: ({ documents, alerting, externalUrl }) => {
+      this.#notifier.configure(alerting ?? { relabeling: [], alertmanagers: [] });
+      this.#manager.follow(documents, externalUrl);
+    },
+    readFiles: (files) =>
+      files.flatMap(({ text, path, namespace }) =>
+        parseRuleFile(text, path, () => namespace).groups.map((group) => changeOf(group, true)),
+      ),
+    check: (documents) => documents.map(checked),
+    report: ({ isForPeer }) => JSON.stringify(this.#report(isForPeer)),
+    metrics: () => ruleFamilies([...this.#manager.runners.values()], this.#notifier.queues),
+    troubles: () => [
+      ...this.#manager.mistakes.map((mistake) => `A document can't be read: ${mistake}.`),
+      ...this.#notifier.queues.flatMap(({ url, failure }) =>
+        failure === '' ? [] : `Alerts do not reach ${url}: ${failure}.`,
+      ),
+    ],
+    backfill: (call) => backfillPart(this.#manager, call, this.#storage),
+    stop: () => {
+      this.#manager.stop();
+      this.#notifier.stop();
+    },
+  };
+
+  constructor(channel: Channel, ports: ThreadPorts) {
+    const { clock, log } = ports;
+    const notifier = new Notifier(ports);
+    const main = new RpcPeer<RulesListener>(channel, this.#handlers);
+    this.#notifier = notifier;
+    this.#storage = new WorkerStorage(main);
+    this.#manager = new RuleManager({
+      storage: this.#storage,
+      clock,
+      log,
+      duty: (partition) => main.call('duty', partition),
+      notify: (notices, patienceMs) => notifier.notify(notices, patienceMs),
+    });
+  }
+
+  #report(isForPeer: boolean): RuleReport {
+    const runners = [...this.#manager.runners].filter(([, { last }]) => last !== undefined || !isForPeer).sort(byName);
+    const { queues, droppedUrls: dropped } = this.#notifier;
+    return { groups: runners.map(([, runner]) => groupReport(runner)), active: queues.map(({ url }) => url), dropped };
+  }
+}
+
+const byName = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => (a < b ? -1 : 1);
+
+function checked({ name, text }: DocumentText): DocumentChange {
+  const plain = { name, text: text.trim() === '' ? '' : text, isFromFile: false, recordedNames: [] };
+  // If the name ends after the namespace, the text says which group it is.
+  const isOpen = name.endsWith('/') && plain.text !== '';
+  const place = groupOfName(isOpen ? `${name}any` : name);
+  if (name !== globalName && !place) {
+    const expected = 'expected global, or rules/default/NAMESPACE/GROUP with each piece percent-encoded';
+    throw new TimbalaError('DOCUMENT_INVALID', `no document can have the name ${JSON.stringify(name)}; ${expected}`);
+  }
+  if (plain.text === '') return plain;
+  if (!place) {
+    parseGlobal(text, name);
+    return plain;
+  }
+  const group = parseGroup(text, name, place.namespace);
+  if (isOpen || group.group === place.group) return changeOf(group, false);
+  throw new TimbalaError(
+    'DOCUMENT_INVALID',
+    `the group ${JSON.stringify(group.group)} belongs into ${groupDocumentName(group)}, not ${name}`,
+  );
+}
+
+async function backfillPart(
+  manager: RuleManager,
+  { rule: name, position, startMs, endMs }: BackfillCall,
+  storage: RuleStorage,
+): Promise<BackfillPart> {
+  const found = [...manager.runners]
+    .sort(byName)
+    .flatMap(([, { group }]) =>
+      group.rules.flatMap((rule) => (rule.kind === 'recording' && rule.name === name ? { group, rule } : [])),
+    );
+  const chosen = found[position];
+  if (!chosen)
+    throw new TimbalaError(
+      'RULE_NOT_FOUND',
+      `no recording rule has the name ${JSON.stringify(name)}; add the rule first`,
+    );
+  return { ...(await backfill(chosen.group, chosen.rule, startMs, endMs, storage)), rulesCount: found.length };
+}

@@ -1,0 +1,158 @@
+// The main thread's side of rules. It gives the rules worker the documents and the Alertmanagers, and serves its queries and writes. The
+// worker runs only while there are groups or Alertmanagers. If it dies, another one goes on from the stored state.
+import type { BackfillCall, BackfillPart, GatheredReports, Problem } from '../../api/index.ts';
+import { minuteMs, present, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
+import { type DocumentSet, globalName, groupOfName } from '../../documents/index.ts';
+import type { Clock, Log, Workers } from '../../ports/index.ts';
+import type { ClusterMember } from '../cluster/member.ts';
+import type { NodeFile } from '../config-files/node-file.ts';
+import type { MetricFamily } from '../metrics/registry.ts';
+import { OnDemandWorker } from '../on-demand-worker.ts';
+import type { QueryPool } from '../query/pool.ts';
+import type { StorageStart } from '../role.ts';
+import type { BodyQueue } from '../write/body-queue.ts';
+import { DocumentService } from './document-service.ts';
+import type { RulesHandlers, RulesListener } from './protocol.ts';
+
+export interface RuleServiceOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly workers: Workers;
+  readonly logLevel: StorageStart['logLevel'];
+  readonly documents: DocumentSet;
+  readonly queries: QueryPool;
+  readonly queue: BodyQueue;
+  /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
+  readonly member: (() => ClusterMember) | undefined;
+}
+
+const respawnDelayMs = secondMs;
+const noReport = '{"groups":[],"active":[],"dropped":[]}';
+
+export class RuleService {
+  readonly documents: DocumentService;
+  readonly #options: RuleServiceOptions;
+  readonly #worker: OnDemandWorker<RulesHandlers>;
+  #alerting: NodeFile['alerting'];
+  /** Undefined until the node is ready. */
+  #externalUrl: string | undefined;
+  /** True while the worker has groups or Alertmanagers. */
+  #isAtWork = false;
+  #isClosed = false;
+
+  constructor(options: RuleServiceOptions) {
+    const { clock, log, workers, logLevel, documents, queries, queue, member } = options;
+    this.#options = options;
+    const listener: RulesListener = {
+      query: (all) => queries.evaluate(all),
+      append: (body) => queue.append(body),
+      duty: (partition) => (member ? member().forRules.rules.dutyOf(partition) : { rank: 0, areDead: [false] }),
+    };
+    this.#worker = new OnDemandWorker({
+      name: 'rules worker',
+      clock,
+      idleMsMax: minuteMs,
+      start: () => ({ worker: workers.spawn('rules', { logLevel }), listener }),
+      onDeath: (error) => {
+        log.error('rules-worker-died', { error });
+        clock.setTimer(respawnDelayMs, () => this.#follow());
+      },
+    });
+    this.documents = new DocumentService({
+      ...options,
+      others: member && (() => present(member().forRules.documents, 'the exchange of documents')),
+      check: (all) => this.#worker.use((peer) => peer.call('check', all)),
+    });
+    documents.onChange(() => this.#follow());
+  }
+
+  /** To be called when the node is ready. Never rejects. */
+  async start(externalUrl: string): Promise<void> {
+    await this.documents.start();
+    this.#externalUrl = externalUrl;
+    this.#follow();
+  }
+
+  /** Throws RULES_INVALID, and then changes nothing. */
+  async applyFile({ global, ruleFiles, alerting }: NodeFile): Promise<void> {
+    const rules = ruleFiles?.length
+      ? await this.#worker.use((peer) => peer.call('readFiles', ruleFiles))
+      : ruleFiles && [];
+    const settings = global ? [{ name: globalName, text: global, isFromFile: true, recordedNames: [] }] : [];
+    this.#alerting = alerting;
+    this.#follow();
+    await this.documents.setFiles({ global: global === undefined ? undefined : settings, rules });
+  }
+
+  get #hasWork(): boolean {
+    return (
+      Boolean(this.#alerting?.alertmanagers.length) || this.documents.present().some(({ name }) => groupOfName(name))
+    );
+  }
+
+  #follow(): void {
+    const externalUrl = this.#externalUrl;
+    const hasWork = this.#hasWork;
+    if (externalUrl === undefined || this.#isClosed || (!hasWork && !this.#isAtWork)) return;
+    this.#isAtWork = hasWork;
+    const documents = this.documents.present().map(({ name, text }) => ({ name, text }));
+    this.#worker.peer().notify('follow', { documents, alerting: this.#alerting, externalUrl });
+    if (hasWork) this.#worker.hold(this);
+    else this.#worker.letGo(this);
+  }
+
+  /** Asks the worker, if it has anything to tell. */
+  async #ask<Result>(otherwise: Result, ask: (peer: RpcPeer<RulesHandlers>) => Promise<Result>): Promise<Result> {
+    return this.#isAtWork ? this.#worker.use(ask) : otherwise;
+  }
+
+  #demandStarted(): void {
+    if (this.#externalUrl === undefined && this.#hasWork)
+      throw new TimbalaError('RULES_UNAVAILABLE', 'this node is starting; ask again');
+  }
+
+  async reportForPeer(): Promise<Uint8Array> {
+    return Buffer.from(await this.#ask(noReport, (peer) => peer.call('report', { isForPeer: true })));
+  }
+
+  async gatherReports(): Promise<GatheredReports> {
+    this.#demandStarted();
+    const member = this.#externalUrl === undefined ? undefined : this.#options.member?.();
+    const [json, others = []] = await Promise.all([
+      this.#ask(noReport, (peer) => peer.call('report', { isForPeer: false })),
+      member?.forRules.rules.gather(),
+    ]);
+    const heard = others.flatMap(([node, report]) => (report ? { node, json: utf8Text(report) } : []));
+    const unheard = this.#isAtWork ? others.filter(([, report]) => !report) : [];
+    return {
+      reports: [{ node: member?.name ?? '', json }, ...heard],
+      warnings: unheard.map(([node]) => `not heard: ${node}; its latest evaluations may be missing`),
+    };
+  }
+
+  metrics(): Promise<MetricFamily[]> {
+    return this.#ask([], (peer) => peer.call('metrics', undefined));
+  }
+
+  async problems(): Promise<Problem[]> {
+    const troubles = await this.#ask([], (peer) => peer.call('troubles', undefined)).catch(() => [
+      'The rules worker has ended.',
+    ]);
+    const remedy = 'Remove the cause; the log has more. The node tries again by itself.';
+    return [...this.documents.problems(), ...troubles.map((what) => ({ level: 'warning' as const, what, remedy }))];
+  }
+
+  backfill(call: BackfillCall): Promise<BackfillPart> {
+    this.#demandStarted();
+    return this.#worker.use((peer) => peer.call('backfill', call));
+  }
+
+  /** A slot that is under way is left to the next owner, or to the next start. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.documents.close();
+    if (this.#isAtWork) this.#worker.peer().notify('stop', undefined);
+    this.#isAtWork = false;
+    await this.#worker.close();
+  }
+}

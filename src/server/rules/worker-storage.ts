@@ -1,0 +1,55 @@
+// The node's storage as the rules worker reaches it: through the main thread's query workers and its queue of writes.
+import { type RpcPeer, TimbalaError } from '../../base/index.ts';
+import {
+  notAVector,
+  type RuleQuery,
+  type RuleResult,
+  type RuleSample,
+  type RuleStorage,
+  type SampleSearch,
+} from '../../rules/index.ts';
+import { type TypedResult, unpackSamples } from '../query/typed-query.ts';
+import { BodyEncoder } from '../write/typed-append.ts';
+import type { RulesListener } from './protocol.ts';
+
+export class WorkerStorage implements RuleStorage {
+  readonly #main: RpcPeer<RulesListener>;
+  readonly #encoder = new BodyEncoder();
+
+  constructor(main: RpcPeer<RulesListener>) {
+    this.#main = main;
+  }
+
+  async #results(queries: readonly RuleQuery[]): Promise<TypedResult[]> {
+    const results: TypedResult[] = [];
+    while (results.length < queries.length)
+      results.push(...(await this.#main.call('query', queries.slice(results.length))));
+    return results;
+  }
+
+  async query(queries: readonly RuleQuery[]): Promise<(RuleResult | Error)[]> {
+    return (await this.#results(queries)).map((result, index) => {
+      if ('error' in result) return new Error(result.error);
+      const isSuited = result.kind === 'vector' || result.kind === 'scalar' || queries[index]?.until;
+      return isSuited ? { samples: unpackSamples(result), isDoubtful: result.isDoubtful } : notAVector();
+    });
+  }
+
+  async read(searches: readonly SampleSearch[]): Promise<RuleSample[][]> {
+    const queries = searches.map(({ labels, fromMs, toMs }) => ({
+      text: `${labels.toString()}[${Math.max(1, toMs - fromMs + 1)}ms]`,
+      timeMs: toMs,
+    }));
+    return (await this.#results(queries)).map((result) => {
+      if ('error' in result)
+        throw new TimbalaError('RULES_UNAVAILABLE', `the stored state can't be read: ${result.error}`);
+      return unpackSamples(result);
+    });
+  }
+
+  async append(samples: readonly RuleSample[]): Promise<string | undefined> {
+    let refusal: string | undefined;
+    for (const body of this.#encoder.encode(samples)) refusal = (await this.#main.call('append', body)) ?? refusal;
+    return refusal;
+  }
+}
