@@ -14,6 +14,7 @@ export const pages: readonly Page[] = [
   { path: 'query', title: 'Query', load: () => import('./pages/query/index.tsx') },
   { path: 'metrics-explorer', title: 'Metrics', load: async () => ({ default: (await later()).Metrics }) },
   { path: 'cardinality', title: 'Cardinality', load: async () => ({ default: (await later()).Cardinality }) },
+  { path: 'rules', title: 'Rules', load: async () => ({ default: (await later()).Rules }) },
   { path: 'cluster', title: 'Cluster', load: async () => ({ default: (await later()).Cluster }) },
   { path: 'storage', title: 'Storage', load: async () => ({ default: (await later()).Storage }) },
   { path: 'queries', title: 'Queries', load: async () => ({ default: (await later()).Queries }) },

@@ -1,0 +1,52 @@
+// The page Rules: states, errors, texts of users, and the last week.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { dayMs, minuteMs } from '../../src/base/index.ts';
+import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { quickGroup, Scratch } from '../rules/support.ts';
+import { startTimbala } from '../support/servers.ts';
+import { openBrowser, WatchedPage } from './watched-page.ts';
+
+const scratch = new Scratch();
+
+test('the page Rules shows alerts and errors, and what an alert would have done last week', async (t) => {
+  const browser = await openBrowser();
+  if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
+  t.after(() => browser.close());
+  const node = await startTimbala({ directory: scratch.directory });
+  t.after(() => node.kill());
+  const site = await WatchedPage.open(browser, `${node.url}/rules`);
+  const { page } = site;
+  await page.getByText('There are no rules').waitFor();
+
+  const host = '<img src=x onerror=alert(1)>';
+  const agesMs = [5 * dayMs, 2 * dayMs, 3 * minuteMs];
+  await postWrite(
+    node.url,
+    writeBody(agesMs.map((ageMs) => oneSample({ __name__: 'disk_used', host }, Date.now() - ageMs, 0.97))),
+  );
+  const annotations = { summary: '{{ $labels.host }} is {{ $value | humanizePercentage }} full' };
+  const rules = [
+    { alert: 'DiskFull', expr: 'disk_used > 0.9', labels: { severity: 'page' }, annotations },
+    { alert: 'DiskFilling', expr: 'disk_used > 0.5', for: '1h' },
+    { record: 'disk:used:max', expr: 'max(disk_used)' },
+    { record: 'disk:broken', expr: 'vector(1) + on() {__name__=~"disk.*"}' },
+  ];
+  const answer = await fetch(`${node.url}/config/v1/rules/storage`, {
+    method: 'POST',
+    body: JSON.stringify(quickGroup(rules, 'disks')),
+  });
+  assert.equal(answer.status, 202, await answer.text());
+  await page.getByText('Alerts are sent nowhere').waitFor();
+  for (const name of ['1 firing', '1 pending', '1 failing']) await page.getByRole('button', { name }).waitFor();
+  for (const name of ['DiskFull', 'disk:broken']) await page.getByText(name, { exact: true }).click();
+  await page.getByText(`${host} is 97% full`).waitFor();
+  await page.getByText(/found duplicate series/).waitFor();
+  await page.getByRole('button', { name: 'What would it have done last week?' }).click();
+  await page.getByText(/would have fired 3 times/).waitFor();
+  await site.takeScreenshots('rules');
+
+  await page.getByRole('button', { name: '1 pending' }).click();
+  assert.deepEqual(await page.locator('summary bdi').allTextContents(), ['DiskFilling']);
+  await site.close();
+});

@@ -1,0 +1,98 @@
+// What an alerting rule would have done in the last week, by one range query of its expression.
+import type { ShownAlertingRule } from '../../../src/api/rule-pages.ts';
+import { useLoaded } from '../../base/loaded.ts';
+import { askByForm, nodeNowMs } from '../../base/node-api.ts';
+import { type Labels, type QueryData, selectorOf, seriesOf } from '../../base/series.ts';
+import { zone } from '../../base/settings.ts';
+import { formatDuration, formatTime } from '../../base/time.ts';
+import { Annotations, FailureNotice } from '../../parts/notice.tsx';
+import { SeriesName } from '../../parts/series-name.tsx';
+import { type Column, Table } from '../../parts/table.tsx';
+import { type Episode, episodesOf } from './episodes.ts';
+
+const weekS = 7 * 86_400;
+/** A week in shorter steps has more points than a query may have. */
+const stepSMin = 60;
+const seriesMax = 200;
+
+interface Row {
+  readonly labels: Labels;
+  readonly episodes: readonly Episode[];
+}
+
+const firedS = ({ episodes }: Row): number => episodes.reduce((sum, { fromS, toS }) => sum + toS - fromS, 0);
+
+async function load(rule: ShownAlertingRule, stepS: number, signal: AbortSignal) {
+  const endS = Math.floor(nodeNowMs() / 1000 / stepS) * stepS;
+  const range = { query: rule.query, start: endS - weekS, end: endS, step: stepS, limit: seriesMax };
+  const { data, warnings } = await askByForm<QueryData>('query_range', range, signal);
+  const timing = { stepS, forS: rule.duration, keepFiringForS: rule.keepFiringFor };
+  const rows = seriesOf(data).map(({ metric: labels, values = [], histograms = [] }): Row => {
+    const timesS = [...values, ...histograms].map(([timeS]) => timeS).sort((a, b) => a - b);
+    return { labels, episodes: episodesOf(timesS, timing) };
+  });
+  return { rows: rows.filter(({ episodes }) => episodes.length > 0), startS: range.start, warnings };
+}
+
+function Timeline({ episodes, startS }: { readonly episodes: readonly Episode[]; readonly startS: number }) {
+  const share = (lengthS: number): string => `${(100 * lengthS) / weekS}%`;
+  return (
+    <div class="rules-timeline">
+      {episodes.map(({ fromS, toS }) => (
+        <span
+          key={fromS}
+          style={{ left: share(fromS - startS), width: share(toS - fromS) }}
+          title={`${formatTime(fromS * 1000, zone.value)}, for ${formatDuration(toS - fromS)}`}
+        />
+      ))}
+    </div>
+  );
+}
+
+export function LastWeek({ rule, intervalS }: { readonly rule: ShownAlertingRule; readonly intervalS: number }) {
+  const stepS = Math.max(stepSMin, Math.ceil(intervalS));
+  const { value, error } = useLoaded(JSON.stringify([rule.query, rule.duration, rule.keepFiringFor, stepS]), (signal) =>
+    load(rule, stepS, signal),
+  );
+  if (error) return <FailureNotice failure={error} />;
+  if (!value) return <p class="quiet-text">Evaluating the last week…</p>;
+  const { rows, startS, warnings } = value;
+  const count = rows.reduce((sum, { episodes }) => sum + episodes.length, 0);
+  const columns: Column<Row>[] = [
+    { title: 'Series', cell: ({ labels }) => <SeriesName labels={labels} />, text: ({ labels }) => selectorOf(labels) },
+    {
+      title: 'The last seven days',
+      cell: ({ episodes }) => <Timeline episodes={episodes} startS={startS} />,
+      isExtra: true,
+    },
+    {
+      title: 'Times',
+      cell: ({ episodes }) => episodes.length,
+      compare: (a, b) => a.episodes.length - b.episodes.length,
+      isNumber: true,
+    },
+    {
+      title: 'In all',
+      cell: (row) => formatDuration(firedS(row)),
+      compare: (a, b) => firedS(a) - firedS(b),
+      isNumber: true,
+    },
+  ];
+  return (
+    <>
+      <Annotations warnings={warnings} infos={[]} />
+      <p>
+        {count === 0 ? 'It would not have fired' : `It would have fired ${count === 1 ? 'once' : `${count} times`}`} in
+        the last week, if evaluated every {formatDuration(stepS)}.
+      </p>
+      {count > 0 && (
+        <Table
+          label="Alerts of the last week"
+          columns={columns}
+          rows={rows}
+          rowKey={({ labels }) => selectorOf(labels)}
+        />
+      )}
+    </>
+  );
+}
