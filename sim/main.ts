@@ -2,13 +2,17 @@
 //   npm run sim -- SEED [SECONDS]     one seed, the same every time
 //   npm run sim -- seeds FIRST COUNT  many seeds: what was checked, and each violated promise
 //   npm run sim -- mutants [WORDS]    planted bugs, or those with these words in their names, and what shows each of them
+//   npm run sim -- rules FIRST COUNT  rules under faults, and changes of their documents
 //   npm run sim -- membership [SIZE…] gossip: how fast a death is found, and what it costs, by the size of the cluster
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
+import { changedUnderFaults } from './cluster/document-cases.ts';
 import { mutants } from './cluster/mutants.ts';
 import { addUp, catchMutant, runScenario, type Totals } from './cluster/run.ts';
 import { printMeasurements } from './membership.ts';
+import { catchRuleMutant, ruleMutants } from './rules/mutants.ts';
+import { runRuleScenario } from './rules/scenario.ts';
 
 const print = (line: string): boolean => process.stdout.write(`${line}\n`);
 
@@ -64,13 +68,34 @@ async function runSeeds(first: number, count: number): Promise<boolean> {
 
 async function runMutants(words: string): Promise<boolean> {
   let isEachCaught = true;
-  for (const [name, mutant] of Object.entries(mutants)) {
+  const searches = [
+    ...Object.entries(mutants).map(([name, mutant]) => ({ name, search: () => catchMutant(mutant, 80) })),
+    ...Object.entries(ruleMutants).map(([name, mutant]) => ({ name, search: () => catchRuleMutant(mutant, 200) })),
+  ];
+  for (const { name, search } of searches) {
     if (!name.includes(words)) continue;
-    const caught = await catchMutant(mutant, 80);
+    const caught = await search();
     isEachCaught &&= caught !== undefined;
     print(`${name.padEnd(46)} ${caught ?? 'NOT CAUGHT'}`);
   }
   return isEachCaught;
+}
+
+async function runRules(first: number, count: number): Promise<boolean> {
+  const totals: Totals = {};
+  let violatedCount = 0;
+  for (let seed = first; seed < first + count; seed++) {
+    const { violations, counts } = await runRuleScenario(seed);
+    // These run whole cluster nodes, and take much longer.
+    const ofDocuments = seed % 10 === 0 ? await changedUnderFaults(seed) : [];
+    const all = [...violations, ...ofDocuments.map(({ what }) => what)];
+    for (const [name, each] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + each;
+    for (const what of all.slice(0, 2)) print(`seed ${seed}: ${what}`);
+    violatedCount += Number(all.length > 0);
+  }
+  print(`${count} seeds, ${violatedCount} with a violated promise`);
+  for (const [name, total] of Object.entries(totals)) print(`${name.padEnd(16)} ${total}`);
+  return violatedCount === 0;
 }
 
 async function main([what = 'seeds', ...rest]: readonly string[]): Promise<boolean> {
@@ -80,6 +105,7 @@ async function main([what = 'seeds', ...rest]: readonly string[]): Promise<boole
     await printMeasurements(numbers);
     return true;
   }
+  if (what === 'rules') return runRules(numbers[0] ?? 1, numbers[1] ?? 100);
   if (what === 'seeds') return runSeeds(numbers[0] ?? 1, numbers[1] ?? 100);
   // run.ts turns stack traces off, but a single seed is run to find a bug.
   Error.stackTraceLimit = 10;
