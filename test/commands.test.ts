@@ -52,6 +52,12 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
       'timbala backup --to=/mnt/backups/timbala --take-over',
     ].map((beginning) => [beginning, ['test/commands-of-backups.test.ts', beginning]]),
   ),
+  ...Object.fromEntries(
+    ['timbala rules ', 'timbala config ', 'timbala --config-file=prometheus.yml'].map((beginning) => [
+      beginning,
+      ['test/rules/manual.test.ts', `command('${beginning}`],
+    ]),
+  ),
   'timbala backup --to=s3:': ['test/e2e/backups.long.test.ts', "command('timbala backup --to=s3:')"],
   'timbala import s3://': ['test/e2e/import-bucket.test.ts', "command('timbala import s3://')"],
   'vmagent -promscrape.config=vmagent.yaml': ['test/e2e/senders.test.ts', "page: 'vmagent.md'"],

@@ -22,6 +22,7 @@ import {
   wiped,
 } from './faults.ts';
 import type { MachineRoom } from './machines.ts';
+import { rulesEvaluated, rulesRefused, rulesSet } from './rule-steps.ts';
 import { type Cast, type Load, Stage } from './stage.ts';
 
 const smallDisk = 2;
@@ -50,15 +51,18 @@ function upgradeFrom(version: ReleaseVersion): Course {
       nothing(5 * secondMs, `all of ${version}`),
       upgraded(0),
       reading(formatsOf[version]),
+      rulesRefused(0),
       killed(1, 0),
       upgraded(1),
       upgraded(2),
       reading(Object.fromEntries(ownFormats)),
+      rulesSet(1),
       nothing(5 * secondMs, 'all of this version'),
       setBack(2, version),
       reading(formatsOf[version]),
       killed(0, 0),
       setBack(1, version),
+      rulesEvaluated(0),
       setBack(0, version),
     ],
   };

@@ -30,6 +30,14 @@ export interface ServerOptions {
   readonly port?: number;
   readonly extraArguments?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
+  /** The text of prometheus.yml, for Prometheus or a node. */
+  readonly config?: string;
+}
+
+function writeConfig({ directory, config = 'global: {}\n' }: ServerOptions): string {
+  const path = join(directory, 'prometheus.yml');
+  writeFileSync(path, config);
+  return path;
 }
 
 async function launchOptions(
@@ -61,6 +69,7 @@ export function timbalaLaunch(options: ServerOptions, checkout = repositoryRoot)
       address,
       '--retention',
       '100y',
+      ...(options.config ? [`--config-file=${writeConfig(options)}`] : []),
       ...(checkout === repositoryRoot ? Object.values(nextLanesOption()).map((count) => `--lanes=${count}`) : []),
     ],
     readyPath: '/-/ready',
@@ -74,19 +83,14 @@ export async function startTimbala(options: ServerOptions): Promise<ServerProces
 
 export interface PrometheusOptions extends ServerOptions {
   readonly binary: string;
-  /** prometheus.yml; by default nothing is scraped. */
-  readonly config?: string;
 }
 
 export function prometheusLaunch(options: PrometheusOptions): Promise<LaunchOptions> {
-  mkdirSync(options.directory, { recursive: true });
-  const configFile = join(options.directory, 'prometheus.yml');
-  writeFileSync(configFile, options.config ?? 'global: {}\n');
   return launchOptions(options, (address, dataDirectory) => ({
     name: 'prometheus',
     command: options.binary,
     commandArguments: [
-      `--config.file=${configFile}`,
+      `--config.file=${writeConfig(options)}`,
       `--storage.tsdb.path=${dataDirectory}`,
       '--storage.tsdb.retention.time=100y',
       `--web.listen-address=${address}`,

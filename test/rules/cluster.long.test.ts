@@ -1,0 +1,128 @@
+// Rules in a cluster of real processes, with a real Alertmanager. Each test continues the one before.
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { after, before, suite, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { oneSample, until } from '../../src/server/test-node.ts';
+import { timbala, urlOf, write } from '../e2e/backup-support.ts';
+import { LocalCluster, type LocalNode } from '../support/local-cluster.ts';
+import { PrometheusApi } from '../support/prometheus-api.ts';
+import { startTimbala } from '../support/servers.ts';
+import { startAlertmanager, type TestAlertmanager, withoutAlertmanager } from './alertmanager.ts';
+import { groupsAt, quickGroup, Scratch, valuesAt } from './support.ts';
+
+const scratch = new Scratch();
+const odd = '{{ query "up" }} "</b>\\ ü';
+
+suite('rules in five nodes', { skip: withoutAlertmanager }, () => {
+  let alertmanager: TestAlertmanager;
+  let cluster: LocalCluster;
+  const anyUrl = (): string => cluster.running[0]?.url ?? '';
+  const setLoad = (value: number): Promise<void> =>
+    write(anyUrl(), oneSample({ __name__: 'load', host: odd, secret: 'x' }, Date.now(), value));
+  const statuses = (): string => alertmanager.notified.map(({ status }) => status).join();
+  const configure = (entry: object): string =>
+    scratch.write('prometheus.yml', {
+      global: { external_labels: { site: 'north' } },
+      rule_files: ['rules.yml'],
+      alerting: { alert_relabel_configs: [{ action: 'labeldrop', regex: 'secret' }], alertmanagers: [entry] },
+    });
+
+  async function evaluating(): Promise<LocalNode | undefined> {
+    const name = (await groupsAt(anyUrl()))[0]?.node;
+    return cluster.running.find(({ gossipAddress }) => gossipAddress === name);
+  }
+
+  async function killEvaluating(): Promise<LocalNode> {
+    await until(async () => (await evaluating()) !== undefined, 'a running node evaluates');
+    const node = (await evaluating()) ?? assert.fail();
+    await node.kill();
+    return node;
+  }
+
+  before(async () => {
+    alertmanager = await startAlertmanager(scratch);
+    const rules = [
+      { record: 'clock', expr: 'time()' },
+      { alert: 'High', expr: 'load > 10', for: '2s', annotations: { summary: '{{ $labels.host }} has {{ $value }}' } },
+    ];
+    scratch.write('rules.yml', { groups: [quickGroup(rules)] });
+    const file = configure({ ...alertmanager.entry, basic_auth: { username: 'timbala', password: 'not this one' } });
+    cluster = await LocalCluster.start({
+      directory: scratch.directory,
+      nodesCount: 5,
+      extraArguments: [`--config-file=${file}`],
+    });
+  });
+
+  after(() => Promise.all([alertmanager.stop(), cluster.kill()]));
+
+  test('a wrong password is shown as a problem, and the alert arrives when the file is mended', async () => {
+    await setLoad(20);
+    const pages = async (): Promise<string> =>
+      JSON.stringify(await Promise.all(cluster.nodes.map(({ url }) => new PrometheusApi(url).get('status/node', {}))));
+    await until(async () => /Alerts do not reach https:.*401/.test(await pages()), 'the problem is shown');
+    assert.doesNotMatch(
+      (await pages()) + cluster.nodes.map((node) => node.process.logTail(1e6)).join(),
+      /not this one/,
+    );
+    configure(alertmanager.entry);
+    await until(() => statuses() !== '', 'Alertmanager notifies');
+    const [{ labels, annotations } = assert.fail()] = alertmanager.notified;
+    assert.deepEqual(
+      [labels, annotations],
+      [{ alertname: 'High', host: odd, site: 'north' }, { summary: `${odd} has 20` }],
+    );
+  });
+
+  test('one notification for the incident and one for its end, although two evaluating nodes are killed', async () => {
+    const since = await valuesAt(anyUrl(), 'ALERTS_FOR_STATE');
+    const first = await killEvaluating();
+    await until(async () => (await evaluating()) !== undefined, 'another node evaluates');
+    await sleep(4000);
+    assert.deepEqual([statuses(), await valuesAt(anyUrl(), 'ALERTS_FOR_STATE')], ['firing', since]);
+    await first.spawn();
+    await first.ready();
+    await until(async () => (await evaluating()) === first, 'the first node evaluates again');
+    await killEvaluating();
+    await setLoad(1);
+    await until(() => statuses() !== 'firing', 'Alertmanager notifies');
+    await sleep(4000);
+    assert.equal(statuses(), 'firing,resolved');
+    assert.equal(alertmanager.notified[1]?.annotations['summary'], `${odd} has 20`);
+  });
+
+  test('each slot has one result', async () => {
+    const [{ values } = assert.fail()] = await new PrometheusApi(anyUrl()).raw('clock[1h]', Date.now() - 2000);
+    const first = values[0]?.[0] ?? 0;
+    assert.ok(values.length > 15);
+    assert.deepEqual(
+      values,
+      values.map((_, index) => [first + index, String(first + index)]),
+    );
+  });
+
+  test('a node that was away gets the changes, and a backup has them', async () => {
+    const run = (...words: string[]): Promise<string> => timbala([...words, `--http-addr=${anyUrl()}`]);
+    await run(
+      'config',
+      'set',
+      'rules/default/api/g',
+      scratch.write('g.yml', quickGroup([{ record: 'later', expr: '7' }])),
+    );
+    const away = cluster.nodes.find(({ isRunning }) => !isRunning) ?? assert.fail();
+    await away.spawn();
+    await away.ready();
+    await until(async () => (await groupsAt(away.url)).length === 2, 'it has both groups');
+    const place = join(scratch.directory, 'backups');
+    await timbala(['backup', `--to=${place}`, `--http-addr=${urlOf(cluster)}`]);
+    const single = await startTimbala({ directory: join(scratch.directory, 'single') });
+    after(() => single.kill());
+    await timbala(['restore', `--from=${place}`, `--http-addr=${single.url}`]);
+    assert.equal(await timbala(['config', 'list', `--http-addr=${single.url}`]), await run('config', 'list'));
+    await until(
+      async () => (await groupsAt(single.url)).filter(({ rules }) => rules[0]?.health === 'ok').length === 2,
+      'it evaluates',
+    );
+  });
+});

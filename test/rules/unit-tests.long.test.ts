@@ -1,0 +1,62 @@
+// `timbala rules test` has the verdict of `promtool test rules`: on the tests of kubernetes-mixin, and on changed ones.
+import assert from 'node:assert/strict';
+import { globSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { test } from 'node:test';
+import { parse } from 'yaml';
+import { SeededRandom } from '../../src/base/index.ts';
+import { timbala } from '../e2e/backup-support.ts';
+import { promtool, Scratch, sharedRules, withoutPromtool, withoutSharedRules } from './support.ts';
+
+interface Case {
+  input_series: { values: string }[];
+  alert_rule_test?: { eval_time: string; exp_alerts?: { exp_annotations?: Record<string, string> }[] }[];
+  promql_expr_test?: { eval_time: string; exp_samples?: { value: number }[] }[];
+}
+
+const skip = withoutSharedRules || withoutPromtool;
+const folder = join(sharedRules, 'kubernetes-mixin', 'tests');
+const files = globSync(join(folder, '*.yaml')).sort();
+const scratch = new Scratch();
+
+test('the tests of kubernetes-mixin pass', { skip }, async () => {
+  assert.equal((await timbala(['rules', 'test', ...files])).match(/SUCCESS/g)?.length, 8);
+});
+
+const random = new SeededRandom(1);
+const pick = <Item>(items: readonly Item[] | undefined): Item | undefined => items?.[random.below(items.length)];
+const changes: readonly ((each: Case) => unknown)[] = [
+  (each) => each.input_series.splice(random.below(each.input_series.length), 1),
+  (each) => Object.assign(pick(each.input_series) ?? {}, { values: pick(['0x30', '1+1x20', '1 _ stale']) }),
+  (each) =>
+    Object.assign(pick(each.alert_rule_test ?? each.promql_expr_test) ?? {}, { eval_time: `${random.below(20)}m30s` }),
+  (each) => Object.assign(pick(pick(each.alert_rule_test)?.exp_alerts)?.exp_annotations ?? {}, { summary: 'other' }),
+  (each) => Object.assign(pick(pick(each.promql_expr_test)?.exp_samples) ?? {}, { value: 42 }),
+  (each) => pick(each.alert_rule_test)?.exp_alerts?.pop(),
+];
+
+test('changed tests fail exactly if they fail with promtool', { skip }, async () => {
+  const changed = files.flatMap((path) => {
+    const file = parse(readFileSync(path, 'utf8')) as { rule_files: string[]; tests: Case[] };
+    // Tests over many hours take seconds each.
+    const short = file.tests.filter((each) => !/"eval_time":"(?:\d+[hd]|\d{3,}m)/.test(JSON.stringify(each)));
+    return (short.length > 0 ? [...changes, ...changes] : []).map((change, index) => {
+      const each = structuredClone(pick(short) as Case);
+      change(each);
+      return scratch.write(`${index}-${basename(path)}`, {
+        ...file,
+        rule_files: file.rule_files.map((name) => join(folder, name)),
+        tests: [each],
+      });
+    });
+  });
+  const ours = await timbala(['rules', 'test', ...changed], 1);
+  const verdicts = { SUCCESS: 0, FAILED: 0 };
+  for (const path of changed) {
+    const { isSuccess, output } = await promtool('test', 'rules', path);
+    const verdict = isSuccess ? 'SUCCESS' : 'FAILED';
+    assert.ok(ours.includes(`${path}: ${verdict}`), `${readFileSync(path, 'utf8')}\n${output}`);
+    verdicts[verdict]++;
+  }
+  assert.ok(verdicts.FAILED >= 20 && verdicts.SUCCESS >= 20, JSON.stringify(verdicts));
+});
