@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'undici';
 import { hourMs, secondMs } from '../src/base/index.ts';
 import type { ServerProcess } from '../test/support/processes.ts';
-import { loadDefaults } from './load/generator.ts';
+import { loadDefaults, type LoadOptions } from './load/generator.ts';
 import { quantile, send } from './load/sender.ts';
 import { withSteadyLoad } from './load/steady-thread.ts';
 import { seriesPerTarget } from './load/target.ts';
@@ -29,7 +29,7 @@ const liveSeriesCount = 100_000;
 const requestsPerSecond = 50;
 const phaseMs = 8 * secondMs;
 const quietTimeoutMs = 60 * secondMs;
-const dashboardsCount = 8;
+export const dashboardsCount = 8;
 /** As many as browsers open to one server. */
 const connectionsPerDashboard = 6;
 
@@ -51,13 +51,18 @@ async function isAnswered(pool: Pool, path: string): Promise<boolean> {
 }
 
 /** Each of the dashboards asks for its panels at once, and again when it has all of them. */
-async function lookAtDashboards(url: string, count: number): Promise<number[]> {
+export async function lookAtDashboards(
+  url: string,
+  count: number,
+  endMs = loadEndMs,
+  durationMs = phaseMs,
+): Promise<number[]> {
   const latenciesMs: number[] = [];
-  const deadlineMs = performance.now() + phaseMs;
+  const deadlineMs = performance.now() + durationMs;
   const look = async (): Promise<void> => {
     const pool = new Pool(url, { connections: connectionsPerDashboard, headersTimeout: 0, bodyTimeout: 0 });
     const ask = async (text: string): Promise<void> => {
-      const path = pathOf({ text, rangeMs: historyMs, stepMs: 60 * secondMs }, loadEndMs);
+      const path = pathOf({ text, rangeMs: historyMs, stepMs: 60 * secondMs }, endMs);
       const askedMs = performance.now();
       while (!(await isAnswered(pool, path))) progress('Q2: a panel was refused, and is asked for again');
       latenciesMs.push(performance.now() - askedMs);
@@ -69,11 +74,11 @@ async function lookAtDashboards(url: string, count: number): Promise<number[]> {
   return latenciesMs.sort((left, right) => left - right);
 }
 
-async function measure(options: BenchOptions, peer: Peer, server: ServerProcess, into: Measurements): Promise<void> {
-  const add = (what: string, unit: string, value: number): void => into.add(what, unit, peer.name, value);
+/** The scrapes of 100,000 series from now on. */
+export function liveLoad(options: BenchOptions): { readonly load: LoadOptions; readonly requestsPerSecond: number } {
   const targetsCount = scaled(liveSeriesCount / seriesPerTarget, options.scale);
   const samplesPerSecond = (targetsCount * seriesPerTarget * secondMs) / scrapeIntervalMs;
-  const live = {
+  const load = {
     ...loadDefaults,
     seed: options.seed,
     labelPadding: options.labelPadding,
@@ -83,7 +88,12 @@ async function measure(options: BenchOptions, peer: Peer, server: ServerProcess,
     startMs: Date.now(),
     durationMs: hourMs,
   };
-  const retriesCount = await withSteadyLoad({ url: server.url, load: live, requestsPerSecond }, async (look) => {
+  return { load, requestsPerSecond };
+}
+
+async function measure(options: BenchOptions, peer: Peer, server: ServerProcess, into: Measurements): Promise<void> {
+  const add = (what: string, unit: string, value: number): void => into.add(what, unit, peer.name, value);
+  const retriesCount = await withSteadyLoad({ url: server.url, ...liveLoad(options) }, async (look) => {
     // In the first scrape, all series are new. Meanwhile the server warms up for queries.
     await Promise.all([sleep(scrapeIntervalMs), lookAtDashboards(server.url, 1)]);
     await look();

@@ -22,13 +22,14 @@ import { benchReplay } from './replay.ts';
 import { benchMemory } from './memory.ts';
 import { benchMerges } from './merges.ts';
 import { machine, ratioTable, type Row } from './report.ts';
+import { benchRules } from './rules.ts';
 import type { BenchOptions } from './run.ts';
 import { benchStorage } from './storage.ts';
 import { findStores } from './stores.ts';
 import { targetsTable } from './targets.ts';
 import { benchYears } from './years.ts';
 
-const usage = `usage: npm run bench -- ingest|query|histograms|busy|growth|long|years|storage|replay|all [options]
+const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|growth|long|years|storage|replay|all [options]
        npm run bench -- cluster|cluster-growth|fill|import|backup|merges|cores [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
@@ -97,6 +98,7 @@ const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Ro
   ingest: async (options) => (await benchIngest(options, new RegExp(flags.scenario, 'i'))).rows(),
   query: (options) => benchQueryLatency(options, new RegExp(flags.scenario, 'i')),
   busy: async (options) => (await benchBusyServer(options)).rows(),
+  rules: async (options) => (await benchRules(options)).rows(),
   histograms: async (options) => (await benchHistograms(options, new RegExp(flags.scenario, 'i'))).rows(),
   growth: async (options) => (await benchGrowth(options)).rows(),
   long: (options) => benchLongRanges(options, new RegExp(flags.scenario, 'i')),

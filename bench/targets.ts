@@ -35,6 +35,8 @@ const targets = [
   target('C2', /^C2 .*geometric mean$/, ['≤', 0.5, vm]),
   target('C3', /^C3 .*(?:write, 64 connections: CPU of main|query, 64 connections: CPU of all)/, ['≤', 0.6, before]),
   target('L1', /^L1 write latency, p99, beside [\w ]+$/, ['≤', 1, vm], ['≤', 1, prometheus]),
+  target('A1', /^A1 CPU time/, ['≤', 1, prometheus]),
+  target('A1', /^A1 slots missed/, ['≤', 0]),
   target('G1', /^G1 /, ['≤', 1.1]),
   target('M1', /^I2 .*at rest before$/, ['≤', 130]),
   target('M1', /^M1 CPU time/, ['≤', 0.45, before]),
