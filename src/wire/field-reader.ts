@@ -1,8 +1,8 @@
 // Reads a protobuf message field by field, without copying it. Every length is checked: if it exceeds the message, the
 // reader throws WIRE_CORRUPT.
 import { signed, TimbalaError } from '../base/index.ts';
+import { wireTypes } from './field-writer.ts';
 
-const wireTypes = { varint: 0, eightBytes: 1, bytes: 2, fourBytes: 5 } as const;
 const varintBytesMax = 10;
 const high = 2 ** 32;
 const nanosecondsPerMs = 1_000_000;

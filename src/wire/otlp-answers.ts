@@ -1,7 +1,7 @@
 // Answers to OTLP requests over HTTP. Answers and errors are OTLP messages in the encoding of the request
 // (opentelemetry-proto/docs/specification.md, "OTLP/HTTP Response").
 import { ByteWriter } from '../base/index.ts';
-import { writeText } from './write-request-builder.ts';
+import { writeBytes, writeInteger } from './field-writer.ts';
 
 export type OtlpEncoding = 'protobuf' | 'json';
 
@@ -20,11 +20,10 @@ export function otlpEncodingOf(contentType: string | undefined): OtlpEncoding | 
 
 export const otlpContentType = (encoding: OtlpEncoding): string => mediaTypes[encoding];
 
-// Protobuf tags: field number << 3 | wire type.
-const partialSuccessTag = 0x0a;
-const rejectedTag = 0x08;
-const errorTag = 0x12;
-const statusMessageTag = 0x12;
+const partialSuccessField = 1;
+const rejectedField = 1;
+const errorField = 2;
+const statusMessageField = 2;
 
 /** Reasons to refuse data points during the translation. */
 export const otlpRefusalReasons = ['OTLP_TEMPORALITY', 'OTLP_NAME', 'HISTOGRAM_INVALID'] as const;
@@ -50,10 +49,9 @@ export function encodeOtlpResponse(
   const response = new ByteWriter();
   if (partialSuccess) {
     const message = new ByteWriter();
-    message.u8(rejectedTag);
-    message.uvarint(partialSuccess.rejectedDataPoints);
-    writeText(message, errorTag, partialSuccess.errorMessage);
-    writeText(response, partialSuccessTag, message.view());
+    writeInteger(message, rejectedField, partialSuccess.rejectedDataPoints);
+    writeBytes(message, errorField, partialSuccess.errorMessage);
+    writeBytes(response, partialSuccessField, message.view());
   }
   return response.copy();
 }
@@ -62,6 +60,6 @@ export function encodeOtlpResponse(
 export function encodeOtlpError(encoding: OtlpEncoding, message: string): string | Uint8Array {
   if (encoding === 'json') return JSON.stringify({ message });
   const status = new ByteWriter();
-  writeText(status, statusMessageTag, message);
+  writeBytes(status, statusMessageField, message);
   return status.copy();
 }

@@ -1,12 +1,11 @@
 // Encodes requests of remote read (prometheus/prompb/remote.proto). streamed-chunks.ts reads the answers.
 import { ByteWriter } from '../base/index.ts';
 import { answerTypes, type ReadAnswerType, type ReadQuery } from './remote-read.ts';
-import { writeInt64, writeText } from './write-request-builder.ts';
+import { writeBytes, writeInteger } from './field-writer.ts';
 
-// Protobuf tags: field number << 3 | wire type.
-const requestTag = { query: 0x0a, answerType: 0x10 };
-const queryTag = { start: 0x08, end: 0x10, matcher: 0x1a };
-const matcherTag = { type: 0x08, name: 0x12, value: 0x1a };
+const requestField = { query: 1, answerType: 2 };
+const queryField = { start: 1, end: 2, matcher: 3 };
+const matcherField = { type: 1, name: 2, value: 3 };
 const operators = ['=', '!=', '=~', '!~'] as const;
 
 /** Returns a protobuf message, not compressed. */
@@ -19,22 +18,17 @@ export function encodeReadRequest(
   const matcher = new ByteWriter();
   for (const { startMs, endMs, matchers } of queries) {
     query.clear();
-    writeInteger(query, queryTag.start, startMs);
-    writeInteger(query, queryTag.end, endMs);
+    writeInteger(query, queryField.start, startMs);
+    writeInteger(query, queryField.end, endMs);
     for (const { name, operator, value } of matchers) {
       matcher.clear();
-      writeInteger(matcher, matcherTag.type, operators.indexOf(operator));
-      writeText(matcher, matcherTag.name, name);
-      writeText(matcher, matcherTag.value, value);
-      writeText(query, queryTag.matcher, matcher.view());
+      writeInteger(matcher, matcherField.type, operators.indexOf(operator));
+      writeBytes(matcher, matcherField.name, name);
+      writeBytes(matcher, matcherField.value, value);
+      writeBytes(query, queryField.matcher, matcher.view());
     }
-    writeText(request, requestTag.query, query.view());
+    writeBytes(request, requestField.query, query.view());
   }
-  writeInteger(request, requestTag.answerType, answerTypes.indexOf(answerType));
+  writeInteger(request, requestField.answerType, answerTypes.indexOf(answerType));
   return request.copy();
-}
-
-function writeInteger(target: ByteWriter, tag: number, value: number): void {
-  target.u8(tag);
-  writeInt64(target, value);
 }

@@ -2,6 +2,7 @@
 // query has the form of a write request, so WriteRequestBuilder makes it. streamed-chunks.ts makes answers with chunks.
 import { ByteWriter, TimbalaError, utf8Text } from '../base/index.ts';
 import { FieldReader } from './field-reader.ts';
+import { writeBytes } from './field-writer.ts';
 
 export interface ReadMatcher {
   readonly name: string;
@@ -27,7 +28,7 @@ export type ReadAnswerType = 'samples' | 'chunks';
 const operators = ['=', '!=', '=~', '!~'] as const;
 /** Indexes are the values of the enum: SAMPLES and STREAMED_XOR_CHUNKS. */
 export const answerTypes: readonly ReadAnswerType[] = ['samples', 'chunks'];
-const resultTag = 0x0a;
+const resultField = 1;
 
 /** `message` is not compressed. Throws WIRE_CORRUPT. */
 export function decodeReadRequest(message: Uint8Array): RemoteReadRequest {
@@ -77,9 +78,7 @@ function decodeMatcher(reader: FieldReader): ReadMatcher {
 export function encodeReadResponse(results: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   const response = new ByteWriter(results.reduce((sum, { length }) => sum + length + 16, 0));
   for (const result of results) {
-    response.u8(resultTag);
-    response.uvarint(result.length);
-    response.bytes(result);
+    writeBytes(response, resultField, result);
   }
   return response.copy();
 }

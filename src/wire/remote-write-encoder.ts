@@ -2,7 +2,8 @@
 // metrics and for tests.
 import { ByteWriter } from '../base/index.ts';
 import { metadataTypes, type MetricMetadata } from '../wasm/index.ts';
-import { encodeLabelFields, WriteRequestBuilder, writeText } from './write-request-builder.ts';
+import { encodeLabelFields, WriteRequestBuilder } from './write-request-builder.ts';
+import { writeBytes, writeInteger } from './field-writer.ts';
 
 /** Samples of one series. */
 export interface WriteSeries {
@@ -13,8 +14,7 @@ export interface WriteSeries {
   readonly values: Float64Array;
 }
 
-// Protobuf tags: field number << 3 | wire type.
-const tag = { requestMetadata: 0x1a, type: 0x08, metric: 0x12, help: 0x22, unit: 0x2a } as const;
+const fields = { requestMetadata: 3, type: 1, metric: 2, help: 4, unit: 5 } as const;
 
 /** Returns the protobuf message, not compressed. Use `wrapSnappy` to make a request body. */
 export function encodeWriteRequest(
@@ -36,12 +36,11 @@ function writeMetadata(request: ByteWriter, metadata: Iterable<MetricMetadata>):
   const message = new ByteWriter(1024);
   for (const entry of metadata) {
     message.clear();
-    message.u8(tag.type);
-    message.uvarint(Math.max(0, metadataTypes.indexOf(entry.type)));
-    writeText(message, tag.metric, entry.metric);
-    writeText(message, tag.help, entry.help);
-    writeText(message, tag.unit, entry.unit);
-    writeText(request, tag.requestMetadata, message.view());
+    writeInteger(message, fields.type, Math.max(0, metadataTypes.indexOf(entry.type)));
+    writeBytes(message, fields.metric, entry.metric);
+    writeBytes(message, fields.help, entry.help);
+    writeBytes(message, fields.unit, entry.unit);
+    writeBytes(request, fields.requestMetadata, message.view());
   }
 }
 

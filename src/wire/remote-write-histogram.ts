@@ -1,23 +1,23 @@
 // Encodes a native histogram for remote write 1.0 and 2.0: the message Histogram of prometheus/prompb/types.proto.
 import { ByteWriter } from '../base/index.ts';
 import type { Buckets, NativeHistogram } from '../model/index.ts';
-import { writeInt64 } from './write-request-builder.ts';
+import { tagOf, writeBytes, writeDouble, writeInteger, writeZigzag } from './field-writer.ts';
 
-// Protobuf tags: field number << 3 | wire type. Integer and float counts have separate fields.
-const tags = {
-  sum: 0x19,
-  schema: 0x20,
-  zeroThreshold: 0x29,
-  resetHint: 0x70,
-  timestamp: 0x78,
-  customBounds: [0x82, 0x01],
-  start: [0x88, 0x01],
+// Numbers of the fields. Integer and float counts have separate fields.
+const fields = {
+  sum: 3,
+  schema: 4,
+  zeroThreshold: 5,
+  resetHint: 14,
+  timestamp: 15,
+  customBounds: 16,
+  start: 17,
 };
-const integerTags = { count: 0x08, zeroCount: 0x30 };
-const floatTags = { count: 0x11, zeroCount: 0x39 };
-const negativeTags = { spans: 0x42, deltas: 0x4a, counts: 0x52 };
-const positiveTags = { spans: 0x5a, deltas: 0x62, counts: 0x6a };
-const spanTags = { offset: 0x08, length: 0x10 };
+const integerFields = { count: 1, zeroCount: 6 };
+const floatFields = { count: 2, zeroCount: 7 };
+const negativeFields = { spans: 8, deltas: 9, counts: 10 };
+const positiveFields = { spans: 11, deltas: 12, counts: 13 };
+const spanFields = { offset: 1, length: 2 };
 
 /** Values of ResetHint. 0 is "unknown". */
 const resetHints = { reset: 1, gauge: 3 };
@@ -30,35 +30,28 @@ export function encodeHistogramMessage(
 ): Uint8Array<ArrayBuffer> {
   const { hasFloatCounts, customBounds } = histogram;
   const message = new ByteWriter();
-  const writeCount = (tag: keyof typeof integerTags, count: number): void => {
-    message.u8((hasFloatCounts ? floatTags : integerTags)[tag]);
-    if (hasFloatCounts) message.f64(count);
-    else message.uvarint(count);
+  const writeCount = (name: keyof typeof integerFields, count: number): void => {
+    if (hasFloatCounts) writeDouble(message, floatFields[name], count);
+    else writeInteger(message, integerFields[name], count);
   };
   writeCount('count', histogram.count);
-  message.u8(tags.sum);
-  message.f64(histogram.sum);
-  message.u8(tags.schema);
-  message.varint(histogram.schema);
-  message.u8(tags.zeroThreshold);
-  message.f64(histogram.zeroThreshold);
+  writeDouble(message, fields.sum, histogram.sum);
+  writeZigzag(message, fields.schema, histogram.schema);
+  writeDouble(message, fields.zeroThreshold, histogram.zeroThreshold);
   writeCount('zeroCount', histogram.zeroCount);
-  writeBuckets(message, negativeTags, histogram.negative, hasFloatCounts);
-  writeBuckets(message, positiveTags, histogram.positive, hasFloatCounts);
+  writeBuckets(message, negativeFields, histogram.negative, hasFloatCounts);
+  writeBuckets(message, positiveFields, histogram.positive, hasFloatCounts);
   if (histogram.isReset || histogram.isGauge) {
-    message.u8(tags.resetHint);
-    message.uvarint(histogram.isGauge ? resetHints.gauge : resetHints.reset);
+    writeInteger(message, fields.resetHint, histogram.isGauge ? resetHints.gauge : resetHints.reset);
   }
-  message.u8(tags.timestamp);
-  writeInt64(message, timestampMs);
+  writeInteger(message, fields.timestamp, timestampMs);
   if (customBounds.length > 0) {
-    for (const byte of tags.customBounds) message.u8(byte);
+    message.uvarint(tagOf(fields.customBounds, 'bytes'));
     message.uvarint(8 * customBounds.length);
     for (const bound of customBounds) message.f64(bound);
   }
   if (startMs !== 0) {
-    for (const byte of tags.start) message.u8(byte);
-    writeInt64(message, startMs);
+    writeInteger(message, fields.start, startMs);
   }
   return message.copy();
 }
@@ -66,12 +59,12 @@ export function encodeHistogramMessage(
 /** Integer counts are written as differences from the previous bucket. */
 function writeBuckets(
   message: ByteWriter,
-  fieldTags: typeof positiveTags,
+  numbers: typeof positiveFields,
   { indexes, counts }: Buckets,
   hasFloatCounts: boolean,
 ): void {
   if (indexes.length === 0) return;
-  writeSpans(message, fieldTags.spans, indexes);
+  writeSpans(message, numbers.spans, indexes);
   const values = new ByteWriter(8 * counts.length);
   let previous = 0;
   for (const count of counts) {
@@ -79,28 +72,22 @@ function writeBuckets(
     else values.varint(count - previous);
     previous = count;
   }
-  message.u8(hasFloatCounts ? fieldTags.counts : fieldTags.deltas);
-  message.uvarint(values.length);
-  message.bytes(values.view());
+  writeBytes(message, hasFloatCounts ? numbers.counts : numbers.deltas, values.view());
 }
 
 /**
  * Writes one span for each run of consecutive indexes. Prometheus's protobuf exposition format has the same message.
  */
-export function writeSpans(message: ByteWriter, tag: number, indexes: readonly number[]): void {
+export function writeSpans(message: ByteWriter, field: number, indexes: readonly number[]): void {
   const span = new ByteWriter(16);
   let next = 0;
   for (let first = 0, end = 0; first < indexes.length; first = end) {
     const start = indexes[first] as number;
     while (end < indexes.length && indexes[end] === start + end - first) end++;
     span.clear();
-    span.u8(spanTags.offset);
-    span.varint(start - next);
-    span.u8(spanTags.length);
-    span.uvarint(end - first);
-    message.u8(tag);
-    message.uvarint(span.length);
-    message.bytes(span.view());
+    writeZigzag(span, spanFields.offset, start - next);
+    writeInteger(span, spanFields.length, end - first);
+    writeBytes(message, field, span.view());
     next = start + end - first;
   }
 }

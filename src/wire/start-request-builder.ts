@@ -2,17 +2,17 @@
 // symbols of its own: it comes with many samples, so a search for equal strings would gain little.
 import { ByteReader, ByteWriter } from '../base/index.ts';
 import type { SampleBuffer } from '../model/index.ts';
-import { writeInt64, writeText } from './write-request-builder.ts';
+import { writeBytes, writeHalves, writeInteger } from './field-writer.ts';
 
-// Protobuf tags of io.prometheus.write.v2.Request: field number << 3 | wire type.
-const symbolTag = 0x22;
-const seriesTag = 0x2a;
-const referencesTag = 0x0a;
-const sampleTag = 0x12;
-const histogramTag = 0x1a;
-const valueTag = 0x09;
-const timestampTag = 0x10;
-const startTag = 0x18;
+// Numbers of the fields of io.prometheus.write.v2.Request.
+const symbolField = 4;
+const seriesField = 5;
+const referencesField = 1;
+const sampleField = 2;
+const histogramField = 3;
+const valueField = 1;
+const timestampField = 2;
+const startField = 3;
 
 /** `startsMs` may end early. A missing start timestamp or 0 means unknown. */
 export type FloatColumns = Pick<SampleBuffer, 'timestampsMs' | 'valueHalves' | 'startsMs'>;
@@ -34,24 +34,20 @@ export class StartRequestBuilder {
     const [message, sample] = [this.#begin(labelFields), this.#field];
     for (let i = first; i < end; i++) {
       sample.clear();
-      sample.u8(valueTag);
-      sample.u32(floats.valueHalves[2 * i] as number);
-      sample.u32(floats.valueHalves[2 * i + 1] as number);
-      sample.u8(timestampTag);
-      writeInt64(sample, floats.timestampsMs[i] as number);
-      sample.u8(startTag);
-      writeInt64(sample, floats.startsMs?.[i] ?? 0);
-      writeText(message, sampleTag, sample.view());
+      writeHalves(sample, valueField, floats.valueHalves[2 * i] as number, floats.valueHalves[2 * i + 1] as number);
+      writeInteger(sample, timestampField, floats.timestampsMs[i] as number);
+      writeInteger(sample, startField, floats.startsMs?.[i] ?? 0);
+      writeBytes(message, sampleField, sample.view());
     }
-    writeText(this.#series, seriesTag, message.view());
+    writeBytes(this.#series, seriesField, message.view());
     this.samplesCount += end - first;
   }
 
   /** `histograms`: from `encodeHistogramMessage`. */
   addHistograms(labelFields: Uint8Array, histograms: readonly Uint8Array[]): void {
     const message = this.#begin(labelFields);
-    for (const histogram of histograms) writeText(message, histogramTag, histogram);
-    writeText(this.#series, seriesTag, message.view());
+    for (const histogram of histograms) writeBytes(message, histogramField, histogram);
+    writeBytes(this.#series, seriesField, message.view());
     this.samplesCount += histograms.length;
   }
 
@@ -68,7 +64,7 @@ export class StartRequestBuilder {
   #begin(labelFields: Uint8Array): ByteWriter {
     if (this.#symbolsCount === 0) {
       this.#symbols.clear();
-      writeText(this.#symbols, symbolTag, '');
+      writeBytes(this.#symbols, symbolField, '');
       this.#symbolsCount++;
     }
     const references = this.#field;
@@ -79,12 +75,12 @@ export class StartRequestBuilder {
       reader.uvarint();
       for (let i = 0; i < 2; i++) {
         reader.u8();
-        writeText(this.#symbols, symbolTag, reader.bytes(reader.uvarint()));
+        writeBytes(this.#symbols, symbolField, reader.bytes(reader.uvarint()));
         references.uvarint(this.#symbolsCount++);
       }
     }
     this.#message.clear();
-    writeText(this.#message, referencesTag, references.view());
+    writeBytes(this.#message, referencesField, references.view());
     return this.#message;
   }
 }

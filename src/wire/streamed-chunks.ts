@@ -4,16 +4,16 @@ import { ByteReader, ByteWriter, mib, TimbalaError } from '../base/index.ts';
 import { crc32c } from './crc32c.ts';
 import type { PrometheusChunk } from './prometheus-chunks/index.ts';
 import { FieldReader } from './field-reader.ts';
+import { tagOf, writeBytes, writeInteger } from './field-writer.ts';
 
-// Protobuf tags: field number << 3 | wire type.
-const tag = {
-  series: 0x0a,
-  queryIndex: 0x10,
-  chunk: 0x12,
-  minTime: 0x08,
-  maxTime: 0x10,
-  encoding: 0x18,
-  data: 0x22,
+const fields = {
+  series: 1,
+  queryIndex: 2,
+  chunk: 2,
+  minTime: 1,
+  maxTime: 2,
+  encoding: 3,
+  data: 4,
 } as const;
 /** Prometheus refuses larger frames, too. */
 const frameBytesMax = 50_000_000;
@@ -48,28 +48,20 @@ export class ChunkFrameWriter {
   add({ encoding, minTimeMs, maxTimeMs, data }: PrometheusChunk): void {
     const chunk = this.#chunk;
     chunk.clear();
-    chunk.u8(tag.minTime);
-    writeInt64(chunk, minTimeMs);
-    chunk.u8(tag.maxTime);
-    writeInt64(chunk, maxTimeMs);
-    chunk.u8(tag.encoding);
-    chunk.uvarint(encoding);
-    chunk.u8(tag.data);
-    chunk.uvarint(data.length);
-    chunk.bytes(data);
-    this.#series.u8(tag.chunk);
-    this.#series.uvarint(chunk.length);
-    this.#series.bytes(chunk.view());
+    writeInteger(chunk, fields.minTime, minTimeMs);
+    writeInteger(chunk, fields.maxTime, maxTimeMs);
+    writeInteger(chunk, fields.encoding, encoding);
+    writeBytes(chunk, fields.data, data);
+    writeBytes(this.#series, fields.chunk, chunk.view());
   }
 
   finish(): void {
     const head = new ByteWriter(16);
-    head.u8(tag.series);
+    head.uvarint(tagOf(fields.series, 'bytes'));
     head.uvarint(this.#series.length);
     const tail = new ByteWriter(16);
     if (this.#queryIndex > 0) {
-      tail.u8(tag.queryIndex);
-      tail.uvarint(this.#queryIndex);
+      writeInteger(tail, fields.queryIndex, this.#queryIndex);
     }
     const frames = this.#frames;
     frames.uvarint(head.length + this.#series.length + tail.length);
@@ -88,14 +80,6 @@ export class ChunkFrameWriter {
     this.#frames.clear();
     return frames;
   }
-}
-
-/** A negative int64 takes ten bytes. */
-function writeInt64(writer: ByteWriter, value: number): void {
-  if (value >= 0) return writer.uvarint(value);
-  let rest = BigInt.asUintN(64, BigInt(value));
-  for (; rest >= 128n; rest >>= 7n) writer.u8(Number(rest & 127n) | 128);
-  writer.u8(Number(rest));
 }
 
 /** The content of one frame. A series may continue in the next one. */

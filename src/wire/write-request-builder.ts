@@ -1,19 +1,17 @@
 // Builds remote write 1.0 requests for programs that send many samples. The caller encodes the labels of a series once;
 // after that, a sample costs one copy. Values are copied as bits, because a number may lose the bits of a stale marker.
 import { ByteWriter } from '../base/index.ts';
+import { tagOf, writeBytes, writeDouble, writeInteger } from './field-writer.ts';
 
-// Protobuf tags of prometheus.WriteRequest: field number << 3 | wire type.
-const timeSeriesTag = 0x0a;
-const labelTag = 0x0a;
-const labelNameTag = 0x0a;
-const labelValueTag = 0x12;
-const sampleTag = 0x12;
-const exemplarTag = 0x1a;
-const histogramTag = 0x22;
-const sampleValueTag = 0x09;
-const sampleTimestampTag = 0x10;
-const exemplarValueTag = 0x11;
-const exemplarTimestampTag = 0x18;
+// Fields of prometheus.WriteRequest. The builder writes its tags into a buffer itself, because it is the hot path of an import.
+const seriesFields = { label: 1, exemplar: 3 };
+const pairFields = { name: 1, value: 2 };
+const exemplarFields = { value: 2, timestamp: 3 };
+const timeSeriesTag = tagOf(1, 'bytes');
+const sampleTag = tagOf(2, 'bytes');
+const histogramTag = tagOf(4, 'bytes');
+const sampleValueTag = tagOf(1, 'eightBytes');
+const sampleTimestampTag = tagOf(2, 'varint');
 
 /** A negative int64 is written as a varint of its 64-bit two's complement. */
 const negativeVarintBytes = 10;
@@ -51,9 +49,9 @@ export function encodeLabelFields(
   const label = new ByteWriter();
   for (const [name, value] of labels) {
     label.clear();
-    writeText(label, labelNameTag, name);
-    writeText(label, labelValueTag, value);
-    writeText(fields, labelTag, label.view());
+    writeBytes(label, pairFields.name, name);
+    writeBytes(label, pairFields.value, value);
+    writeBytes(fields, seriesFields.label, label.view());
   }
   return fields.copy();
 }
@@ -66,27 +64,9 @@ export function encodeExemplarMessage(
 ): Uint8Array<ArrayBuffer> {
   const message = new ByteWriter();
   message.bytes(encodeLabelFields(labels));
-  message.u8(exemplarValueTag);
-  message.f64(value);
-  message.u8(exemplarTimestampTag);
-  writeInt64(message, timestampMs);
+  writeDouble(message, exemplarFields.value, value);
+  writeInteger(message, exemplarFields.timestamp, timestampMs);
   return message.copy();
-}
-
-/** Writes the value of an int64 field, which may be negative. */
-export function writeInt64(target: ByteWriter, value: number): void {
-  if (value >= 0) return target.uvarint(value);
-  const bytes = new Uint8Array(negativeVarintBytes);
-  writeVarint(bytes, 0, value);
-  target.bytes(bytes);
-}
-
-/** Writes a field with a string, bytes or a message, which have the same form. Bytes of a string must be UTF-8. */
-export function writeText(target: ByteWriter, fieldTag: number, text: string | Uint8Array): void {
-  target.u8(fieldTag);
-  if (typeof text === 'string') return target.string(text);
-  target.uvarint(text.length);
-  target.bytes(text);
 }
 
 /** Proto3 leaves out zeros. The value −0 is not zero, because its bits differ. */
@@ -172,7 +152,7 @@ export class WriteRequestBuilder {
   addExemplar(labelFields: Uint8Array, message: Uint8Array): void {
     const series = new ByteWriter(labelFields.length + message.length + 8);
     series.bytes(labelFields);
-    writeText(series, exemplarTag, message);
+    writeBytes(series, seriesFields.exemplar, message);
     this.#reserve(series.length + 16);
     const bytes = this.#bytes;
     bytes[this.#length++] = timeSeriesTag;

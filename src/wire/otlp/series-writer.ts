@@ -6,9 +6,9 @@ import { metricNameLabel, type NativeHistogram, staleMarkerHigh, staleMarkerLow 
 import { metadataTypes, type MetricMetadata } from '../../wasm/index.ts';
 import { encodeHistogramMessage } from '../remote-write-histogram.ts';
 import { wrapSnappy } from '../snappy.ts';
-import { writeText } from '../write-request-builder.ts';
 import type { OtlpExemplar } from './exemplars.ts';
 import type { PointLabels } from './series-labels.ts';
+import { writeBytes, writeDouble, writeHalves, writeInteger } from '../field-writer.ts';
 
 /** A body ends when the labels of its series, written out, exceed this size: the store writes them out. */
 const labelBytesMax = 2 * mib;
@@ -18,22 +18,21 @@ const labelBytesMax = 2 * mib;
  */
 const seriesCountMax = 4096;
 
-// Protobuf tags: field number << 3 | wire type.
-const symbolTag = 0x22;
-const seriesTag = 0x2a;
-const referencesTag = 0x0a;
-const sampleTag = 0x12;
-const histogramTag = 0x1a;
-const exemplarTag = 0x22;
-const metadataTag = 0x2a;
-const valueTag = 0x09;
-const timestampTag = 0x10;
-const startTag = 0x18;
-const exemplarValueTag = 0x11;
-const exemplarTimestampTag = 0x18;
-const typeTag = 0x08;
-const helpTag = 0x18;
-const unitTag = 0x20;
+const symbolField = 4;
+const seriesField = 5;
+const referencesField = 1;
+const sampleField = 2;
+const histogramField = 3;
+const exemplarField = 4;
+const metadataField = 5;
+const valueField = 1;
+const timestampField = 2;
+const startField = 3;
+const exemplarValueField = 2;
+const exemplarTimestampField = 3;
+const typeField = 1;
+const helpField = 3;
+const unitField = 4;
 
 /** A label that only some series of a data point have. */
 export type OwnLabel = readonly [name: string, value: string];
@@ -91,26 +90,19 @@ export class SeriesWriter {
   ): void {
     const sample = this.#sample;
     sample.clear();
-    sample.u8(valueTag);
-    if (value === undefined) {
-      sample.u32(staleMarkerLow);
-      sample.u32(staleMarkerHigh);
-    } else {
-      sample.f64(value);
-    }
-    sample.u8(timestampTag);
-    sample.uvarint(timeMs);
+    if (value === undefined) writeHalves(sample, valueField, staleMarkerLow, staleMarkerHigh);
+    else writeDouble(sample, valueField, value);
+    writeInteger(sample, timestampField, timeMs);
     // A stale marker has no observations, and therefore neither a start nor exemplars.
     if (value !== undefined && this.#startMs > 0) {
-      sample.u8(startTag);
-      sample.uvarint(this.#startMs);
+      writeInteger(sample, startField, this.#startMs);
     }
-    this.#add(name, own, sampleTag, sample.view(), value === undefined ? noExemplars : exemplars);
+    this.#add(name, own, sampleField, sample.view(), value === undefined ? noExemplars : exemplars);
   }
 
   addHistogram(name: string, timeMs: number, histogram: NativeHistogram, exemplars: readonly OtlpExemplar[]): void {
     const message = encodeHistogramMessage(histogram, timeMs, this.#startMs);
-    this.#add(name, undefined, histogramTag, message, exemplars);
+    this.#add(name, undefined, histogramField, message, exemplars);
   }
 
   /** Returns all added series as bodies of requests. */
@@ -122,7 +114,7 @@ export class SeriesWriter {
   #add(
     name: string,
     own: OwnLabel | undefined,
-    tag: number,
+    field: number,
     value: Uint8Array,
     exemplars: readonly OtlpExemplar[],
   ): void {
@@ -135,11 +127,11 @@ export class SeriesWriter {
     for (const text of own ?? []) labels.uvarint(this.#numberOf(text));
     const message = this.#message;
     message.clear();
-    writeText(message, referencesTag, labels.view());
-    writeText(message, tag, value);
-    for (const exemplar of exemplars) writeText(message, exemplarTag, this.#encodeExemplar(exemplar));
-    writeText(message, metadataTag, (this.#metadataMessage ??= this.#encodeMetadata()));
-    writeText(this.#series, seriesTag, message.view());
+    writeBytes(message, referencesField, labels.view());
+    writeBytes(message, field, value);
+    for (const exemplar of exemplars) writeBytes(message, exemplarField, this.#encodeExemplar(exemplar));
+    writeBytes(message, metadataField, (this.#metadataMessage ??= this.#encodeMetadata()));
+    writeBytes(this.#series, seriesField, message.view());
     this.#labelBytes += common.sizeBytes + name.length;
     this.#seriesCount++;
     if (this.#labelBytes > labelBytesMax || this.#seriesCount === seriesCountMax) this.#cut();
@@ -152,11 +144,9 @@ export class SeriesWriter {
       references.uvarint(this.#numberOf(label.value));
     }
     const message = new ByteWriter();
-    writeText(message, referencesTag, references.view());
-    message.u8(exemplarValueTag);
-    message.f64(value);
-    message.u8(exemplarTimestampTag);
-    message.uvarint(timeMs);
+    writeBytes(message, referencesField, references.view());
+    writeDouble(message, exemplarValueField, value);
+    writeInteger(message, exemplarTimestampField, timeMs);
     return message.view();
   }
 
@@ -174,12 +164,9 @@ export class SeriesWriter {
   #encodeMetadata(): Uint8Array {
     const { type, help, unit } = this.#metadata;
     const message = new ByteWriter(16);
-    message.u8(typeTag);
-    message.uvarint(Math.max(0, metadataTypes.indexOf(type)));
-    message.u8(helpTag);
-    message.uvarint(this.#numberOf(help));
-    message.u8(unitTag);
-    message.uvarint(this.#numberOf(unit));
+    writeInteger(message, typeField, Math.max(0, metadataTypes.indexOf(type)));
+    writeInteger(message, helpField, this.#numberOf(help));
+    writeInteger(message, unitField, this.#numberOf(unit));
     return message.view();
   }
 
@@ -189,7 +176,7 @@ export class SeriesWriter {
     if (known !== undefined) return known;
     const number = this.#symbolNumbers.size;
     this.#symbolNumbers.set(text, number);
-    writeText(this.#symbols, symbolTag, text);
+    writeBytes(this.#symbols, symbolField, text);
     return number;
   }
 
