@@ -135,11 +135,14 @@ function* fileProblems(file) {
 
 /** The imports of each file of the product and of the simulator within this repository. Tests are left out. */
 function ownImports(files) {
-  const own = files.filter((file) => /^(?:src|ui|sim)\//.test(file) && !isTestFile(file));
+  const own = files.filter((file) => /^(?:src|ui|sim|kernels)\//.test(file) && !isTestFile(file));
   const importsOf = (file) =>
     Array.from(
       readFileSync(join(root, file), 'utf8').matchAll(/^(?:import|export)(\s+type)?\s[^;]*?from '(\.[^']+)'/gm),
-      ([, type, path]) => ({ target: normalize(join(dirname(file), path)), isType: type !== undefined }),
+      ([, type, path]) => ({
+        target: normalize(join(dirname(file), file.startsWith('kernels/') ? `${path}.ts` : path)),
+        isType: type !== undefined,
+      }),
     );
   return new Map(own.map((file) => [file, importsOf(file)]));
 }

@@ -5,8 +5,17 @@
 // Any thread can read a generation in place: a frozen one completely, an active one as far as an outline of the writer covers it
 // (image.ts).
 import { ensureExtents, dropExtents, takeExtent } from './memory';
-import { EXTENT_BITS, EXTENT_BYTES, EXTENT_NEXT, EXTENT_SLACK_BYTES, GENERATION_BYTES, GENERATIONS, SLOTS_COUNT } from './layout';
-import { CHUNK_BYTES, RUN_BYTES } from './run';
+import {
+  CHUNK_BYTES,
+  EXTENT_BITS,
+  EXTENT_BYTES,
+  EXTENT_NEXT,
+  EXTENT_SLACK_BYTES,
+  GENERATION_BYTES,
+  GENERATIONS,
+  RUN_BYTES,
+  SLOTS_COUNT,
+} from './layout';
 
 // Fields of a generation.
 export const GENERATION_STATE: usize = 0;

@@ -14,8 +14,8 @@ import { copyShort } from './bytes';
 import { STATE_EXTRA, stateOf } from './generation';
 import { BUFFER_COUNT, BUFFER_SAMPLES, EXTRA_BUFFER, EXTRA_NEXT, SAMPLE_BYTES } from './series';
 import { sortColumns, STALE_MARKER } from './merge';
+import { CHUNK_BYTES } from './layout';
 import {
-  CHUNK_BYTES,
   CHUNK_COUNT,
   CHUNK_LAST_OFFSET,
   CHUNK_SLAB,

@@ -86,3 +86,7 @@ export const EXTENT_NEXT: usize = 59392;
 /** Input of the writer: 16 bytes of fingerprint, followed by canonical label bytes. */
 export const INPUT: usize = 124928;
 export const LABEL_BYTES_MAX: u32 = 131072;
+
+/** Sizes of a run and of the first slab of a chunk. run.ts has their fields. */
+export const RUN_BYTES: usize = 48;
+export const CHUNK_BYTES: u32 = 48;

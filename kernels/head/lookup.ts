@@ -16,8 +16,10 @@ import {
   seriesAt,
   symbolLength,
   symbolText,
-} from './registry';
-import { ABSENT, findShared, PAIRS, SYMBOLS } from './table';
+  PAIRS,
+  SYMBOLS,
+} from './entries';
+import { ABSENT, findShared } from './table';
 
 /** The symbol with this text, or 0. */
 export function findSymbol(text: usize, length: u32): u32 {

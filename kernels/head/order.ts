@@ -18,7 +18,7 @@ import {
   seriesAt,
   symbolLength,
   symbolText,
-} from './registry';
+} from './entries';
 
 export const ENTRY_BYTES: u32 = 16;
 export const ENTRY_ID: usize = 8;

@@ -20,7 +20,7 @@ import {
   SERIES_LABELS_COUNT,
   SERIES_PAIRS,
   seriesAt,
-} from './registry';
+} from './entries';
 
 const SLAB_SIZE: usize = 4;
 const SLAB_USED: usize = 6;

@@ -3,7 +3,7 @@
 // fingerprints with which a peer's references are checked. Samples are only read for their windows.
 import { Batch } from './batch';
 import { REF_REJECTED } from './layout';
-import { seriesAt } from './registry';
+import { seriesAt } from './entries';
 import { WINDOW_MS } from './run';
 
 /** The partition is the first two bytes of the fingerprint, little-endian (docs/formats/labels.md). */

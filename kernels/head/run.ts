@@ -5,6 +5,7 @@
 //          and last offset are written when the chunk is closed; while it is open, the run has them.
 // slab     {next slab u32, stream}: more bytes of a chunk's stream; its size depends on the size of the chunk before it
 import { allocate, GENERATION_SLAB_MAX } from './generation';
+import { CHUNK_BYTES } from './layout';
 
 /** A new chunk begins at every multiple of this time since the epoch. */
 export const WINDOW_MS: i64 = 7200000;
@@ -30,7 +31,6 @@ const RUN_LEADING: usize = 44;
 const RUN_LENGTH: usize = 45;
 /** Size of the open chunk's slabs / 16, including the chunk's header. */
 const RUN_SIZE: usize = 46;
-export const RUN_BYTES: usize = 48;
 
 // Fields of a chunk.
 export const CHUNK_WINDOW: usize = 4;
@@ -39,7 +39,6 @@ export const CHUNK_STREAM_BYTES: usize = 10;
 export const CHUNK_LAST_OFFSET: usize = 12;
 export const CHUNK_SLAB: usize = 16;
 export const CHUNK_STREAM: usize = 20;
-export const CHUNK_BYTES: u32 = 48;
 export const SLAB_STREAM: u32 = 4;
 export const SLAB_BYTES_MAX: u32 = 512;
 

@@ -4,7 +4,7 @@
 //
 // entry  as in order.ts: the id is that of a pair, and the last four bytes are the reference
 import { BY_NAME, BY_VALUE, ENTRY_ID, entryAt, sortGroup, swap } from './order';
-import { PAIR_NAME, pairAt, SERIES_LABELS_COUNT, SERIES_PAIRS, seriesAt } from './registry';
+import { PAIR_NAME, pairAt, SERIES_LABELS_COUNT, SERIES_PAIRS, seriesAt } from './entries';
 
 const ENTRY_REF: usize = 12;
 

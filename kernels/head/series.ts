@@ -25,9 +25,9 @@ import {
   stateEntry,
   stateOf,
 } from './generation';
-import { REF_REJECTED, SERIES_COUNT } from './layout';
+import { CHUNK_BYTES, REF_REJECTED, RUN_BYTES, SERIES_COUNT } from './layout';
 import { compareValues } from './merge';
-import { appendToRun, beginChunk, CHUNK_BYTES, nextByte, RUN_BYTES, RUN_CHUNK, RUN_LAST, RUN_VALUE } from './run';
+import { appendToRun, beginChunk, nextByte, RUN_CHUNK, RUN_LAST, RUN_VALUE } from './run';
 
 export const EXTRA_NEXT: usize = RUN_BYTES;
 export const EXTRA_BUFFER: usize = RUN_BYTES + 4;

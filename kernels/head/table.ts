@@ -8,11 +8,8 @@
 // before its tag. So a reader always finds valid ids, even during a change.
 import { takeRegistryExtent } from './memory';
 import { TABLE_BYTES, TABLE_PAGES, TABLE_PAGES_BYTES, TABLES } from './layout';
-import { hashOf, isKey, registryAllocate } from './registry';
+import { hashOf, isKey, registryAllocate } from './entries';
 
-export const SYMBOLS: u32 = 0;
-export const PAIRS: u32 = 1;
-export const SERIES: u32 = 2;
 export const TABLES_COUNT: u32 = 3;
 
 // Fields of a table.
@@ -66,7 +63,7 @@ export function createTables(): bool {
   return true;
 }
 
-/** The id with the key (a, b, c), or ABSENT. See `isKey` in registry.ts for the keys. */
+/** The id with the key (a, b, c), or ABSENT. See `isKey` in entries.ts for the keys. */
 export function find(kind: u32, hash: u64, a: usize, b: u32, c: usize): u32 {
   const wanted = i8x16.splat(<i8>tagOf(hash));
   let bucket = bucketOf(kind, <u32>hash);
