@@ -3,7 +3,7 @@
 // Kubernetes and others set variables with the same prefix.
 import { TimbalaError } from '../base/index.ts';
 import { type BackupCommand, backupCommandNames, parseBackupCommand } from './backup-arguments.ts';
-import { httpAddressVariable } from './command-options.ts';
+import { CommandOptions, httpAddressOption, httpAddressVariable, type OptionTable } from './command-options.ts';
 import { type ExportCommand, parseExportCommand } from './export-arguments.ts';
 import { type ClusterAction, clusterActions, clusterHelp, nodeHelp } from './help.ts';
 import { type ImportCommand, parseImportCommand } from './import-arguments.ts';
@@ -57,30 +57,17 @@ function parseClusterCommand(
   if (actionText === 'help' || argv.some(isHelpOption)) {
     return { kind: 'help', text: clusterHelp(clusterActions.find((each) => argv.includes(each))) };
   }
-  const words: string[] = [];
-  let httpAddress = environment[httpAddressVariable] || 'localhost:9080';
-  let isForced = false;
-  let waitText: string | undefined;
-  for (let argument = rest.shift(); argument !== undefined; argument = rest.shift()) {
-    const address = /^--http-addr(?:=(.*))?$/.exec(argument);
-    const wait = /^--wait(?:=(.*))?$/.exec(argument);
-    if (argument === '--force') isForced = true;
-    else if (wait) waitText = wait[1] ?? rest.shift() ?? '';
-    else if (address) httpAddress = address[1] ?? rest.shift() ?? '';
-    else words.push(argument);
-  }
   const action = clusterActions.find((each) => each === actionText);
-  const [node = ''] = words;
-  const wordsCount = action === 'remove' ? 1 : 0;
-  const isWrong = words.length !== wordsCount || node.startsWith('-') || httpAddress === '';
-  if (
-    !action ||
-    isWrong ||
-    (isForced && action !== 'decommission') ||
-    (waitText !== undefined && action !== 'may-stop')
-  ) {
-    throw new TimbalaError('COMMAND_INVALID', `${argv.join(' ')}; expected ${clusterUsage}`);
-  }
+  const table: OptionTable = {
+    'http-addr': httpAddressOption,
+    ...(action === 'decommission' && { force: ['', ''] }),
+    ...(action === 'may-stop' && { wait: ['TIME', ''] }),
+  };
+  const given = new CommandOptions(rest, table, clusterUsage);
+  if (!action || given.words.length !== Number(action === 'remove')) throw given.refuse(argv.join(' '));
+  const [node = ''] = given.words;
+  const httpAddress = given.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
+  const [isForced, waitText] = [given.has('force'), given.one('wait')];
   return {
     kind: 'cluster',
     action,
@@ -117,6 +104,7 @@ export function parseArguments(
     const value = environment[environmentName(name)];
     if (value !== undefined) given[name] = value;
   }
+  // parseArgs would take `-peers=a`, the spelling of Go's programs, for several short options.
   const rest = [...argv];
   for (let argument = rest.shift(); argument !== undefined; argument = rest.shift()) {
     if (isHelpOption(argument)) return { kind: 'help', text: nodeHelp() };

@@ -1,4 +1,5 @@
 // Parses the options of a command, and prints their help. One table defines both.
+import { parseArgs } from 'node:util';
 import { TimbalaError } from '../base/index.ts';
 
 /** By name: a placeholder for the value (empty for a switch), and the help text. */
@@ -25,27 +26,26 @@ export class CommandOptions {
   /** Throws COMMAND_INVALID. */
   constructor(argv: readonly string[], table: OptionTable, usage: string) {
     this.#usage = usage;
-    const words: string[] = [];
-    const rest = [...argv];
-    for (let argument = rest.shift(); argument !== undefined; argument = rest.shift()) {
-      const [, name, value] = /^--([a-z\d-]+)(?:=(.*))?$/s.exec(argument) ?? [];
-      const option = name === undefined || !Object.hasOwn(table, name) ? undefined : table[name];
-      if (name === undefined || !option) {
-        if (argument.startsWith('-') && argument !== '-' && argument !== '-h' && argument !== '--help') {
-          throw this.refuse(`${argument} is unknown`);
-        }
-        words.push(argument);
-        continue;
-      }
-      const isSwitch = option[0] === '';
-      const given = value ?? (isSwitch ? '' : rest.shift());
-      if (given === undefined || (isSwitch ? value !== undefined : given === '')) {
-        throw this.refuse(isSwitch ? `--${name} takes no value` : `--${name}=${option[0]} needs its value`);
-      }
-      this.#given.set(name, [...this.all(name), given]);
+    const options = Object.fromEntries(
+      Object.entries(table).map(([name, [placeholder]]) => [
+        name,
+        { type: placeholder === '' ? 'boolean' : 'string' } as const,
+      ]),
+    );
+    // The strict mode has errors without a remedy, and refuses values that begin with a minus.
+    const { tokens, positionals } = parseArgs({ args: [...argv], options, strict: false, tokens: true });
+    this.words = positionals;
+    for (const token of tokens) {
+      if (token.kind !== 'option') continue;
+      const { name, value, index } = token;
+      const isHelp = argv[index] === '--help' || argv[index] === '-h';
+      const [placeholder] = (Object.hasOwn(table, name) && table[name]) || [isHelp ? '' : undefined];
+      if (placeholder === undefined) throw this.refuse(`${argv[index]} is unknown`);
+      if (placeholder === '' && value !== undefined) throw this.refuse(`--${name} takes no value`);
+      if (placeholder !== '' && !value) throw this.refuse(`--${name}=${placeholder} needs its value`);
+      this.#given.set(name, [...this.all(name), value ?? '']);
     }
-    this.isHelpWanted = words.includes('-h') || words.includes('--help');
-    this.words = words;
+    this.isHelpWanted = this.has('help') || this.has('h');
   }
 
   refuse(what: string): TimbalaError {
