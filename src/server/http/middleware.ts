@@ -57,7 +57,7 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
   const { path, access } = route;
   const handler = answeringErrors(route.handler, (error) => guards.log.error('http-handler-failed', { path, error }));
   const methods = [...route.methods, 'OPTIONS'];
-  const up = '../../'.repeat(path.split('/').length - 2);
+  const up = '../'.repeat(path.split('/').length - 2);
   const answer = guards.metrics.instrument(path, async (request) => {
     const notLetIn = access === 'public' ? undefined : guards.gate?.refusal(request, access, logInPath(request, up));
     const refused = (notLetIn && (await notLetIn)) ?? refusal(request, access, guards);

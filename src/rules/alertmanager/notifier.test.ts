@@ -1,0 +1,151 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimWorld } from '../../../sim/world.ts';
+import { ConfigFile } from '../../documents/yaml/index.ts';
+import { Labels } from '../../model/index.ts';
+import { NodeHashes } from '../../node/index.ts';
+import type { DnsAddress, HttpClient } from '../../ports/index.ts';
+import { TestLog } from '../../server/test-node.ts';
+import { alertingAt } from '../settings/index.ts';
+import { Notifier } from './notifier.ts';
+
+const settingsOf = (alerting: object) =>
+  alertingAt(new ConfigFile(JSON.stringify({ alerting }), 'p.yml', 'CONFIG_FILE'), (path) => `text of ${path}\n`);
+const at = (...targets: string[]): object => ({ static_configs: [{ targets }] });
+
+/** Each Alertmanager answers with its port as the status, after a second. */
+function site(alerting: object) {
+  const world = new SimWorld(1);
+  const posts: { url: string; headers: unknown; labels: unknown[] }[] = [];
+  const dns: { addresses?: DnsAddress[] } = {};
+  const client: HttpClient = {
+    async post(url, _type, body, _timeoutMs, options) {
+      posts.push({
+        url,
+        headers: options?.headers,
+        labels: (JSON.parse(body) as { labels: unknown }[]).map(({ labels }) => labels),
+      });
+      await new Promise<void>((resolve) => void world.schedule(1000, resolve));
+      return { status: Number(new URL(url).port), headers: {}, body: '' };
+    },
+    lookUp: async () => dns.addresses ?? Promise.reject(new Error('no answer')),
+  };
+  const notifier = new Notifier({ clock: world.clock, log: new TestLog(), client, hashes: new NodeHashes() });
+  notifier.configure(settingsOf(alerting));
+  const pass = (ms: number): Promise<boolean> => world.runSettledUntil(() => false, ms);
+  const notify = async (...all: Record<string, string>[]): Promise<string> => {
+    const notices = all.map((labels) => ({
+      labels: Labels.of(labels),
+      annotations: [],
+      startsAtMs: 0,
+      endsAtMs: 1,
+      generatorUrl: '',
+    }));
+    return (await Promise.all([notifier.notify(notices, 5000), pass(60_000)]))[0];
+  };
+  return { notifier, posts, dns, notify, pass };
+}
+
+test('every Alertmanager gets every alert, and one that takes them is enough', async () => {
+  const secured = {
+    path_prefix: 'am/',
+    authorization: { credentials_file: 'token' },
+    http_headers: { 'X-Scope': { values: ['a', 'b'] } },
+  };
+  const { notify, posts } = site({ alertmanagers: [at('a:503'), { ...at('b:200'), ...secured }] });
+  assert.equal(await notify({ a: '1' }), 'taken');
+  assert.deepEqual(posts, [
+    { url: 'http://a:503/api/v2/alerts', headers: {}, labels: [{ a: '1' }] },
+    {
+      url: 'http://b:200/am/api/v2/alerts',
+      headers: { authorization: 'Bearer text of token', 'x-scope': 'a, b' },
+      labels: [{ a: '1' }],
+    },
+  ]);
+  const others = [[at('a:503', 'b:302')], [at('a:400')], []].map((alertmanagers) =>
+    site({ alertmanagers }).notify({ a: '1' }),
+  );
+  assert.deepEqual(await Promise.all(others), ['failed', 'taken', 'nowhere']);
+});
+
+test('alerts go 256 at a time, and a full queue drops the oldest', async () => {
+  const { notifier, notify, posts } = site({ alertmanagers: [at('a:200')] });
+  assert.equal(await notify(...Array.from({ length: 10_300 }, (_, index) => ({ n: String(index) }))), 'failed');
+  assert.deepEqual([posts[0]?.labels.length, posts[1]?.labels[0]], [256, { n: '300' }]);
+  assert.deepEqual(notifier.queues[0]?.counts, { sent: 10_256, failed: 0, dropped: 44 });
+});
+
+test('addresses follow DNS, and stay if it fails', async () => {
+  const { notifier, dns, notify, pass } = site({
+    alertmanagers: [{ dns_sd_configs: [{ names: ['am'], type: 'AAAA', port: 200 }] }],
+  });
+  assert.equal(await notify({ a: '1' }), 'failed');
+  dns.addresses = [{ host: '::1' }];
+  await pass(31_000);
+  delete dns.addresses;
+  await pass(31_000);
+  assert.deepEqual(
+    [await notify({ a: '1' }), notifier.queues.map(({ url }) => url)],
+    ['taken', ['http://[::1]:200/api/v2/alerts']],
+  );
+});
+
+test('each action of relabeling', async () => {
+  const given = { a: 'Foo', b: 'bar', c: 'bar' };
+  const cases: [step: object, expected: object | undefined][] = [
+    [
+      { source_labels: ['a', 'b'], regex: 'F(.*);(?P<x>.*)', target_label: 'to_$1', replacement: '${x}!' },
+      { ...given, to_oo: 'bar!' },
+    ],
+    [{ source_labels: ['a'], regex: 'F', target_label: 'b' }, given],
+    [
+      { target_label: 'b', replacement: '' },
+      { a: 'Foo', c: 'bar' },
+    ],
+    [{ source_labels: ['a'], action: 'keep', regex: 'oo' }, undefined],
+    [{ source_labels: ['a'], action: 'Drop', regex: 'F.*' }, undefined],
+    [{ source_labels: ['b'], action: 'keepequal', target_label: 'c' }, given],
+    [{ source_labels: ['b'], action: 'dropequal', target_label: 'c' }, undefined],
+    [
+      { action: 'labelkeep', regex: 'a|b' },
+      { a: 'Foo', b: 'bar' },
+    ],
+    [
+      { action: 'labelmap', regex: '(a)', replacement: 'x$1' },
+      { ...given, xa: 'Foo' },
+    ],
+    [
+      { source_labels: ['a'], action: 'lowercase', target_label: 'b' },
+      { ...given, b: 'foo' },
+    ],
+    [
+      { source_labels: ['a'], action: 'uppercase', target_label: 'b' },
+      { ...given, b: 'FOO' },
+    ],
+    // The last eight bytes of the MD5 of "bar" are 0x5b56f6524f2d51f2.
+    [
+      { source_labels: ['b'], action: 'hashmod', modulus: 1000, target_label: 'b' },
+      { ...given, b: '922' },
+    ],
+  ];
+  for (const [step, expected] of cases) {
+    const { notify, posts } = site({ alert_relabel_configs: [step], alertmanagers: [at('a:200')] });
+    assert.deepEqual([await notify(given), posts[0]?.labels[0]], ['taken', expected], JSON.stringify(step));
+  }
+});
+
+test('a setting that would have no effect, or would break a request, is refused without showing secrets', () => {
+  const wrong: [entry: object, expected: RegExp][] = [
+    [{ kubernetes_sd_configs: [] }, /kubernetes_sd_configs/],
+    [at('http://a:1'), /HOST:PORT/],
+    [{ basic_auth: { username: 'a' }, bearer_token: 'secret' }, /only one of/],
+    [{ bearer_token: 'secret\r\nHost: b' }, /no header can carry/],
+    [{ tls_config: { cert_file: 'a' } }, /needs its key/],
+  ];
+  for (const [entry, expected] of wrong) {
+    assert.throws(
+      () => settingsOf({ alertmanagers: [entry] }),
+      ({ message }: Error) => expected.test(message) && !message.includes('secret'),
+    );
+  }
+});
