@@ -58,6 +58,12 @@ const actions = {
       ...asking,
     },
   },
+  'config check': {
+    words: 'FILE',
+    summary: 'finds mistakes in a file for --config-file, and in its rule files',
+    about: 'Needs no node.',
+    options: {},
+  },
   'config list': { words: '', summary: 'lists the documents', about: '', options: asking },
   'config get': { words: 'NAME', summary: 'prints a document', about: documentNames, options: asking },
   'config set': {
@@ -95,7 +101,7 @@ export function parseRuleCommand(
       .join('');
     const text = `Usage\n${rows}\ntimbala help ${command} ACTION explains an action and its options. See docs/operating/rules.md.\n`;
     if (['help', '--help', '-h'].includes(first)) return { kind: 'help', text };
-    throw new TimbalaError('COMMAND_INVALID', `${command} ${first}; expected one of\n${rows.trimEnd()}`);
+    throw new TimbalaError('COMMAND_INVALID', `${`${command} ${first}`.trim()}; expected one of\n${rows.trimEnd()}`);
   }
   const { words, summary, about, options: table }: ActionSyntax = actions[action];
   const usage = `timbala ${action} ${words} [options]`.replace('  ', ' ');

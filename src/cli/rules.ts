@@ -7,6 +7,7 @@ import { compileRegex } from '../model/index.ts';
 import { findFiles, readText } from '../node/index.ts';
 import { changeOf, parseRuleFile } from '../rules/index.ts';
 import { runUnitTests } from '../rules/unit/index.ts';
+import { loadNodeFile } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
 import { nodeAt } from './asked-node.ts';
 import { count, type ProgressPorts } from './progress.ts';
@@ -19,7 +20,7 @@ const read = (path: string): string => readText(path, 'FILE_UNREADABLE');
 const readRules = (path: string): ReturnType<typeof parseRuleFile> =>
   parseRuleFile(read(path), path, (given) => given || path.replace(/^\.\//, ''));
 
-async function check({ words }: RuleCommand, { print, tell }: Ports): Promise<void> {
+async function check({ words }: Pick<RuleCommand, 'words'>, { print, tell }: Ports): Promise<void> {
   let wrongCount = 0;
   for (const path of words) {
     try {
@@ -34,6 +35,19 @@ async function check({ words }: RuleCommand, { print, tell }: Ports): Promise<vo
   }
   if (wrongCount > 0)
     throw new TimbalaError('RULES_INVALID', `${wrongCount} of ${count(words.length, 'file')} can't be used`);
+}
+
+async function checkConfig({ words: [path = ''] }: RuleCommand, ports: Ports): Promise<void> {
+  const { parseNodeFile } = await loadNodeFile();
+  const { ruleFiles = [], ignored } = parseNodeFile(path, {
+    readText: read,
+    findFiles,
+    variable: (name) => process.env[name],
+  });
+  ports.print(
+    `${path}: ${count(ruleFiles.length, 'rule file')}${ignored.length > 0 ? `; ignored: ${ignored.join(', ')}` : ''}\n`,
+  );
+  await check({ words: ruleFiles.map((file) => file.path) }, ports);
 }
 
 async function test({ words, options }: RuleCommand, { print, clock }: Ports): Promise<void> {
@@ -71,6 +85,10 @@ async function change(
 
 async function sync(command: RuleCommand, ports: Ports): Promise<void> {
   const { words, options } = command;
+  // The usual cause is a command that should have written it, and has failed.
+  const blank = words.find((path) => read(path).trim() === '');
+  if (blank)
+    throw new TimbalaError('RULES_INVALID', `${blank} is empty; to remove its rules, write groups: [] into it`);
   const files = [...new Set(words)].map(readRules);
   const documents = files
     .flatMap(({ groups }) => groups.map((group) => changeOf(group, false)))
@@ -93,6 +111,7 @@ const actions: Readonly<Record<RuleAction, (command: RuleCommand, ports: Ports) 
   'rules test': test,
   'rules sync': sync,
   'rules backfill': backfill,
+  'config check': checkConfig,
   async 'config list'({ httpAddress }, { print }) {
     const all = await askApi<{ name: string; version: number; isFromFile: boolean }[]>(
       nodeAt(httpAddress),

@@ -13,3 +13,6 @@ export {
   parseDurationMs,
 } from './options.ts';
 export type { StorageStart, ThreadPorts } from './role.ts';
+
+/** A node without a configuration file does not load this code. */
+export const loadNodeFile = () => import('./config-files/node-file.ts');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { oneSample, until } from '../../src/server/test-node.ts';
-import { timbala, urlOf, write } from '../e2e/backup-support.ts';
+import { post, timbala, urlOf, write } from '../e2e/backup-support.ts';
 import { LocalCluster, type LocalNode } from '../support/local-cluster.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { startTimbala } from '../support/servers.ts';
@@ -90,6 +90,21 @@ suite('rules in five nodes', { skip: withoutAlertmanager }, () => {
     await sleep(4000);
     assert.equal(statuses(), 'firing,resolved');
     assert.equal(alertmanager.notified[1]?.annotations['summary'], `${odd} has 20`);
+  });
+
+  test('with two nodes away and during a delete, rules go on, and an alert that lacks its result stays', async () => {
+    await setLoad(30);
+    await until(() => statuses() === 'firing,resolved,firing', 'Alertmanager notifies');
+    const second = await killEvaluating();
+    await post(anyUrl(), '/api/v1/admin/tsdb/delete_series?match[]=load');
+    const sinceSeconds = Date.now() / 1000 + 5;
+    await until(
+      async () => ((await valuesAt(anyUrl(), 'timestamp(ALERTS)'))[0] ?? 0) > sinceSeconds,
+      'a third node evaluates',
+    );
+    assert.equal(statuses(), 'firing,resolved,firing');
+    await second.spawn();
+    await second.ready();
   });
 
   test('each slot has one result', async () => {

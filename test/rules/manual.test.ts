@@ -28,7 +28,7 @@ test('the manual of rules is true', async () => {
     `{rule_files: [team.yml], tests: [{input_series: [{series: sales, values: "3"}], promql_expr_test: [${expected}]}]}`,
   );
 
-  assert.match(await shell.run(command('timbala rules check')), /rules\/node.yml: 1 rule in 1 group/);
+  assert.match(await shell.run(command('timbala config check')), /1 rule file\n.*rules\/node.yml: 1 rule in 1 group/);
   const variables = { TIMBALA_DATA_DIRECTORY: join(shell.directory, 'data'), TIMBALA_RETENTION: '100y' };
   const url = await shell.start(
     command('timbala --config-file=prometheus.yml'),
@@ -46,6 +46,7 @@ test('the manual of rules is true', async () => {
     /^global .*from --config-file\n.*node .*\n.*shop +version 1\n/m,
   );
   assert.match(await ask(command('timbala config get')), /expr: sum\(sales\)/);
+  assert.match(await shell.run(command('timbala rules check')), /team.yml: 1 rule/);
   assert.match(await shell.run(command('timbala rules test')), /SUCCESS/);
   await postWrite(url, writeBody([oneSample({ __name__: 'sales' }, Date.parse('2024-01-31T13:00:00Z'), 3)]));
   assert.match(await ask(command('timbala rules backfill')), /stored 10 samples/);

@@ -240,6 +240,7 @@ test('commands: sync, config, and a backfill that can be repeated and replaced',
   const name = 'rules/default/shop%2Fsums/g';
   assert.equal(await run(`rules sync ${file(1)} --dry-run`), `would be added  ${name}\n`);
   assert.equal(await run(`rules sync ${file(1)}`), `added  ${name}\n`);
+  assert.match(await run(`rules sync ${scratch.write('empty.yml', '')} --prune`, 1), /is empty/);
   assert.match(await run(`config get ${name}`), /expr: 1 \* sum\(sales\)/);
   const fill = `rules backfill total --start=${new Date(startMs).toISOString()} --end=${new Date(startMs + hourMs - 1).toISOString()}`;
   assert.match(await run(fill), /total: stored 60 samples/);

@@ -5,7 +5,7 @@ import * as z from 'zod';
 export const section = <Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> =>
   z.strictObject(shape, {
     error: (issue) =>
-      `${issue.code === 'unrecognized_keys' ? `${issue.keys.join(', ')} is unknown; ` : ''}expected ${Object.keys(shape).join(', ')}`,
+      `${issue.code === 'unrecognized_keys' ? `${issue.keys[0]} is unknown; ` : ''}expected ${Object.keys(shape).join(', ')}`,
   });
 
 export const list = <Item>(item: z.ZodType<Item>): z.ZodType<Item[]> =>
