@@ -32,14 +32,14 @@ export function importTextHandler(dependencies: TranslatingDependencies<TextBody
         translating?.end();
         return writeAll(queue, bodies, request.span);
       });
-      observer.skipped(rejections);
+      observer.skipped(request, rejections);
       const skipped = rejections.filter(concernsSamples);
       // Clients of a Pushgateway take 204 for a failure.
       return skipped.length > 0 ? skippedAnswer(skipped) : { status: inPath.length > 0 ? 200 : 204, headers: {} };
     } catch (error) {
       const code = codeOf(error);
       const status = statusByCode[code] ?? 500;
-      observer.refused(code, status, errorMessage(error));
+      observer.refused(request, code, status, errorMessage(error));
       const retryAfter = status === 503 ? { 'retry-after': String(limits.retryAfterSeconds) } : {};
       return textAnswer(status, errorMessage(error), retryAfter);
     } finally {

@@ -19,7 +19,7 @@ export {
   summarizeSender,
 } from './query-summary.ts';
 export { answeringErrors, ApiError, errorAnswer, type ErrorType, successAnswer, toApiError } from './errors.ts';
-export { type LogInControl, logInHandler, logOutHandler, noLogIn, userHandler, userOf } from './log-in.ts';
+export { type LogInControl, logInHandler, logOutHandler, noLogIn, userHandler } from './log-in.ts';
 export { importTextHandler, type TextBody } from './import-text.ts';
 export { type OtlpBody, otlpHandler } from './otlp.ts';
 export type { TranslatedWrites, WriteTranslator } from './translated-writes.ts';

@@ -100,11 +100,6 @@ export function logOutHandler(control: LogInControl): HttpHandler {
   };
 }
 
-/** Name of the user. Empty if there is no log-in. */
-export async function userOf(request: HttpRequest, control: LogInControl): Promise<string> {
-  return control.isOn() ? ((await control.identify(request))?.name ?? '') : '';
-}
-
 export function userHandler(control: LogInControl): HttpHandler {
   return async (request): Promise<HttpAnswer> => {
     const who = control.isOn() ? await control.identify(request) : undefined;

@@ -1,7 +1,7 @@
 // POST /api/v1/otlp/v1/metrics: OTLP over HTTP. A worker translates the request to remote write, whose bodies are then
 // stored like all writes. Rejected data points are reported as `partial_success`, and the others are stored.
 import { codeOf, errorMessage } from '../base/index.ts';
-import type { HttpAnswer, HttpHandler } from '../ports/index.ts';
+import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { WriteRejection } from '../storage/index.ts';
 import {
   encodeOtlpError,
@@ -20,8 +20,14 @@ export interface OtlpBody extends WriteBody {
 }
 
 export function otlpHandler({ queue, translator, limits, observer }: TranslatingDependencies<OtlpBody>): HttpHandler {
-  const refuse = (encoding: OtlpEncoding, code: string, status: number, message: string): HttpAnswer => {
-    observer.refused(code, status, message);
+  const refuse = (
+    request: HttpRequest,
+    encoding: OtlpEncoding,
+    code: string,
+    status: number,
+    message: string,
+  ): HttpAnswer => {
+    observer.refused(request, code, status, message);
     const retryAfter = status === 503 ? { 'retry-after': String(limits.retryAfterSeconds) } : {};
     const headers = { 'content-type': otlpContentType(encoding), ...retryAfter };
     return { status, headers, body: encodeOtlpError(encoding, message) };
@@ -31,7 +37,8 @@ export function otlpHandler({ queue, translator, limits, observer }: Translating
     const encoding = otlpEncodingOf(request.header('content-type'));
     const compression = request.header('content-encoding')?.trim().toLowerCase() ?? '';
     const unsupported = unsupportedText(request.header('content-type'), encoding, compression);
-    if (!encoding || unsupported) return refuse(encoding ?? 'json', 'WRITE_TYPE_UNSUPPORTED', 415, unsupported);
+    if (!encoding || unsupported)
+      return refuse(request, encoding ?? 'json', 'WRITE_TYPE_UNSUPPORTED', 415, unsupported);
     let buffer: SharedArrayBuffer | undefined;
     try {
       const body = await request.readBody(limits.bodyBytesMax, (lengthBytes) => {
@@ -43,7 +50,7 @@ export function otlpHandler({ queue, translator, limits, observer }: Translating
       const partialSuccess = await translator.translate(sent, async ({ bodies, pointsCount, refusals }) => {
         translating?.end();
         const rejections = await writeAll(queue, bodies, request.span);
-        observer.skipped([...refusals, ...rejections]);
+        observer.skipped(request, [...refusals, ...rejections]);
         return partialSuccessOf(pointsCount, refusals, rejections.filter(concernsSamples));
       });
       const headers = { 'content-type': otlpContentType(encoding) };
@@ -51,7 +58,7 @@ export function otlpHandler({ queue, translator, limits, observer }: Translating
     } catch (error) {
       const code = codeOf(error);
       // Senders drop a request after 500, and repeat it after 503.
-      return refuse(encoding, code, statusByCode[code] ?? 503, errorMessage(error));
+      return refuse(request, encoding, code, statusByCode[code] ?? 503, errorMessage(error));
     } finally {
       if (buffer) queue.giveBuffer(buffer);
     }

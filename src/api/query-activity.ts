@@ -2,7 +2,6 @@
 // fields are those of Prometheus's `stats` and query log, if these have them.
 import type { HttpHandler } from '../ports/index.ts';
 import { ApiError } from './errors.ts';
-import { type LogInControl, userOf } from './log-in.ts';
 import { readChangeParameters } from './parameters.ts';
 import { type QuerySender, type QuerySubject, type QueryTimes, summarizeSender } from './query-summary.ts';
 
@@ -67,11 +66,11 @@ export interface QueryActivity {
 }
 
 /** Answers at once. The client of the query gets an error, which says that the query was cancelled. */
-export function endQueryHandler(activity: QueryActivity, control: LogInControl): HttpHandler {
+export function endQueryHandler(activity: QueryActivity): HttpHandler {
   return async (request) => {
     const id = (await readChangeParameters(request, { once: ['id'] })).get('id');
     if (id === '') throw new ApiError('bad_data', `the parameter id is missing: that of a query in ${activePath}`);
-    if (!activity.end(id, summarizeSender(request, await userOf(request, control)))) {
+    if (!activity.end(id, summarizeSender(request))) {
       const what = `QUERY_UNKNOWN: this node answers no query with the id ${JSON.stringify(id.slice(0, 100))}`;
       throw new ApiError('not_found', `${what}; it may have ended by itself, and ${activePath} lists those that run`);
     }

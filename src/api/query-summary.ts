@@ -78,8 +78,10 @@ export function summarizeQuery(
   };
 }
 
-/** `user`: from userOf. */
-export function summarizeSender(request: Pick<HttpRequest, 'clientAddress' | 'header'>, user: string): QuerySender {
+export function summarizeSender(
+  request: Pick<HttpRequest, 'clientAddress' | 'header' | 'user'>,
+  user = request.user ?? '',
+): QuerySender {
   const headers = senderHeaders.flatMap((name) => {
     const text = short(request.header(name.toLowerCase()) ?? '');
     return text === '' ? [] : [[name, text]];

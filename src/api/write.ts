@@ -1,7 +1,7 @@
 // POST /api/v1/write: remote write 1.0 and 2.0. Requests with invalid headers are refused before their body is read.
 // The body is read into a shared buffer and passed on without decoding. 204 means that all valid samples are on disk.
 import { codeOf, type ErrorCode, errorMessage, type Span } from '../base/index.ts';
-import type { HttpAnswer, HttpHandler } from '../ports/index.ts';
+import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { WriteOutcome, WriteRejection, WrittenCounts } from '../storage/index.ts';
 import { readWriteHeaders, type WriteVersion } from '../wire/index.ts';
 
@@ -33,9 +33,9 @@ export interface WriteLimits {
 /** Receives what was rejected, for logs and metrics. */
 export interface WriteObserver {
   /** Rejected samples of a request whose other samples are stored. */
-  skipped(rejections: readonly WriteRejection[]): void;
+  skipped(request: HttpRequest, rejections: readonly WriteRejection[]): void;
   /** A request that was refused as a whole, with the code and the HTTP status of its answer. */
-  refused(code: string, status: number, message: string): void;
+  refused(request: HttpRequest, code: string, status: number, message: string): void;
 }
 
 /** Number of skipped samples of a request. The log and the metrics have the reasons. */
@@ -73,9 +73,9 @@ export const statusByCode: Readonly<Partial<Record<ErrorCode, number>>> = {
 };
 
 export function writeHandler(queue: WriteQueue, limits: WriteLimits, observer: WriteObserver): HttpHandler {
-  const refuse = (code: ErrorCode, message: string, version: WriteVersion): HttpAnswer => {
+  const refuse = (request: HttpRequest, code: ErrorCode, message: string, version: WriteVersion): HttpAnswer => {
     const status = statusByCode[code] ?? 500;
-    observer.refused(code, status, message);
+    observer.refused(request, code, status, message);
     const retryAfter = status === 503 ? { 'retry-after': String(limits.retryAfterSeconds) } : {};
     return textAnswer(status, message, { ...retryAfter, ...writtenHeaders(version) });
   };
@@ -83,7 +83,7 @@ export function writeHandler(queue: WriteQueue, limits: WriteLimits, observer: W
   return async (request) => {
     const { version, refusal } = readWriteHeaders(request.header('content-type'), request.header('content-encoding'));
     if (refusal) {
-      observer.refused('WRITE_TYPE_UNSUPPORTED', refusal.statusCode, refusal.message);
+      observer.refused(request, 'WRITE_TYPE_UNSUPPORTED', refusal.statusCode, refusal.message);
       return textAnswer(refusal.statusCode, refusal.message, writtenHeaders(version));
     }
     let buffer: SharedArrayBuffer | undefined;
@@ -93,11 +93,11 @@ export function writeHandler(queue: WriteQueue, limits: WriteLimits, observer: W
         return new Uint8Array(buffer, 0, lengthBytes);
       });
       const result = await queue.write({ buffer: body.buffer, lengthBytes: body.length, version }, request.span);
-      if ('errorCode' in result) return refuse(result.errorCode, result.errorMessage, version);
-      observer.skipped(result.outcome.rejections);
+      if ('errorCode' in result) return refuse(request, result.errorCode, result.errorMessage, version);
+      observer.skipped(request, result.outcome.rejections);
       return answerOutcome(result.outcome, version);
     } catch (error) {
-      return refuse(codeOf(error) in statusByCode ? codeOf(error) : 'INTERNAL', errorMessage(error), version);
+      return refuse(request, codeOf(error) in statusByCode ? codeOf(error) : 'INTERNAL', errorMessage(error), version);
     } finally {
       if (buffer) queue.giveBuffer(buffer);
     }

@@ -27,6 +27,8 @@ export interface HttpRequest {
   readonly contentLength: number | undefined;
   /** IP address of the other end of the connection, which may be a proxy. Empty if unknown. */
   readonly clientAddress: string;
+  /** The name of the user or token. Empty or undefined without a log-in. */
+  readonly user?: string;
   /** Span of this request, if it is traced. */
   readonly span?: Span | undefined;
   /** `name` is in lower case. */

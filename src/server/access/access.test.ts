@@ -8,7 +8,7 @@ import { suite, test } from 'node:test';
 import { hashSync } from 'bcryptjs';
 import { Agent, request } from 'undici';
 import { hasOpenssl, signsNobody, TestCertificates } from '../../node/test-certificates.ts';
-import { startTestNode, type TestNode, until } from '../test-node.ts';
+import { oneSample, postWrite, startTestNode, type TestNode, until, writeBody, writeHeaders } from '../test-node.ts';
 
 /** The lowest cost that bcrypt allows, to be fast. */
 const hashOf = (password: string): string => hashSync(password, 4);
@@ -82,6 +82,26 @@ test('each user may do what the file allows, and others can only read the health
     const asked = await request(url + query);
     assert.match(String(asked.headers['www-authenticate']), /^Basic /);
     assert.match(await asked.body.text(), /LOG_IN_NEEDED/);
+  });
+});
+
+test('the log names the sender of skipped samples and of refused writes', async () => {
+  await withNode(users, async ({ url, log }) => {
+    const headers = { ...writeHeaders, 'x-forwarded-for': '192.0.2.7' };
+    await postWrite(url, writeBody([oneSample({ nameless: 'x' }, Date.now(), 1)]), {
+      ...headers,
+      authorization: 'Bearer token-1',
+    });
+    for (const path of [write, '/api/v1/otlp/v1/metrics', '/api/v1/import/prometheus']) {
+      const type = path.includes('otlp') && { 'content-type': 'other' };
+      const sent = { ...(path === write && headers), ...type, ...basic('prometheus', 'ä: samples') };
+      await fetch(url + path, { method: 'POST', headers: sent, body: '{' });
+    }
+    assert.deepEqual(
+      log.lines.map(({ event, fields }) => `${event} ${String(fields['user'])} ${String(fields['clientIP'])}`),
+      ['samples-skipped ci 127.0.0.1', ...Array.from({ length: 3 }, () => 'write-refused prometheus 127.0.0.1')],
+    );
+    assert.partialDeepStrictEqual(log.lines[0]?.fields, { headers: { 'X-Forwarded-For': '192.0.2.7' } });
   });
 });
 

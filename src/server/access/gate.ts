@@ -25,6 +25,13 @@ const allRoles: readonly Role[] = ['admin'];
 const rememberedMax = 1000;
 const sessionCookie = 'timbala-session';
 
+export interface Admission {
+  /** The name of the user or token, if the request has a valid log-in. */
+  readonly user?: string;
+  /** Undefined: the request may go on. */
+  readonly refusal?: HttpAnswer;
+}
+
 export class Gate {
   readonly #clock: Clock;
   readonly #hashes: Hashes;
@@ -66,23 +73,24 @@ export class Gate {
     return hasLogIn(this.#config);
   }
 
-  /**
-   * Returns the answer for a refused request; undefined: the request may go on. `logInPath`: relative URL of the log-in
-   * page.
-   */
-  async refusal(request: HttpRequest, needed: Role, logInPath: string): Promise<HttpAnswer | undefined> {
-    if (this.#limiter && !this.#limiter.take()) return tooOften(needed);
-    if (!this.isLogInOn) return undefined;
+  /** `logInPath`: relative URL of the log-in page. */
+  async admit(request: HttpRequest, needed: Role, logInPath: string): Promise<Admission> {
+    if (this.#limiter && !this.#limiter.take()) return { refusal: tooOften(needed) };
+    if (!this.isLogInOn) return {};
     let who: Identity | undefined;
     try {
       who = await this.identify(request);
     } catch (error) {
-      return errorAnswer(toApiError(error));
+      return { refusal: errorAnswer(toApiError(error)) };
     }
-    if (!who) return logInNeeded(request, logInPath);
-    if (who.roles.includes(needed) || who.roles.includes('admin')) return undefined;
-    const what = `ROLE_MISSING: ${JSON.stringify(who.name)} may not ${needed === 'rules' ? 'change rules' : needed} here`;
-    return errorAnswer(new ApiError('forbidden', `${what}; see timbala.roles in the web configuration file`));
+    if (!who) return { refusal: logInNeeded(request, logInPath) };
+    const { name: user, roles } = who;
+    if (roles.includes(needed) || roles.includes('admin')) return { user };
+    const what = `ROLE_MISSING: ${JSON.stringify(user)} may not ${needed === 'rules' ? 'change rules' : needed} here`;
+    return {
+      user,
+      refusal: errorAnswer(new ApiError('forbidden', `${what}; see timbala.roles in the web configuration file`)),
+    };
   }
 
   /**

@@ -76,7 +76,7 @@ test('if waiting writes use up their memory, a write is refused before its body 
   const held = rooms.writeRoom.enter(0);
   held.take(writeQueueBytesMax);
   const codes: string[] = [];
-  const observer = { skipped: () => {}, refused: (code: string) => void codes.push(code) };
+  const observer = { skipped: () => {}, refused: (_request: unknown, code: string) => void codes.push(code) };
   const limits = { bodyBytesMax: mib, retryAfterSeconds: 1 };
   const write = answerOf('write', writeHandler({} as WriteQueue, limits, observer), rooms);
   const request = post(1000, writeHeaders);

@@ -59,13 +59,14 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
   const methods = [...route.methods, 'OPTIONS'];
   const up = '../'.repeat(path.split('/').length - 2);
   const answer = guards.metrics.instrument(path, async (request) => {
-    const notLetIn = access === 'public' ? undefined : guards.gate?.refusal(request, access, logInPath(request, up));
-    const refused = (notLetIn && (await notLetIn)) ?? refusal(request, access, guards);
-    if (isAdministration(access)) return audited(request, { ...route, handler }, refused, guards);
+    const admitting = access === 'public' ? undefined : guards.gate?.admit(request, access, logInPath(request, up));
+    const { user = '', refusal: notLetIn } = admitting ? await admitting : {};
+    const refused = notLetIn ?? refusal(request, access, guards);
+    if (isAdministration(access)) return audited(request, user, { ...route, handler }, refused, guards);
     if (refused) return refused;
     const followed = route.isFollowed ? guards.traces.follow(request, path, access === 'write') : undefined;
     const room = access === 'write' ? guards.writeRoom : guards.formRoom;
-    const roomed = new RoomedRequest(request, room, followed?.span);
+    const roomed = new RoomedRequest(request, user, room, followed?.span);
     let status = 500;
     try {
       const given = await handler(roomed);
@@ -101,16 +102,14 @@ function isBetterElsewhere(access: Access, { status }: HttpAnswer, guards: Guard
 /** `refused`: the answer for a request that must not reach the handler. */
 async function audited(
   request: HttpRequest,
+  user: string,
   { handler, bodyType }: NodeRoute,
   refused: HttpAnswer | undefined,
-  { audit, gate, formRoom }: Guards,
+  { audit, formRoom }: Guards,
 ): Promise<HttpAnswer> {
   const hasBinaryBody = bodyType !== undefined;
-  // Only these answers follow a check of the password. Another check would get around the rate limit.
-  const isIdentified = gate?.isLogInOn && (!refused || refused.status === 403);
-  const user = (isIdentified ? await gate.identify(request) : undefined)?.name ?? '';
   const entry = refused ? undefined : audit.open(request, user);
-  const roomed = new RoomedRequest(request, formRoom, undefined, (body) =>
+  const roomed = new RoomedRequest(request, user, formRoom, undefined, (body) =>
     entry?.start(hasBinaryBody ? undefined : body),
   );
   let given = refused;
@@ -144,13 +143,20 @@ class RoomedRequest implements HttpRequest {
   readonly queryText: string;
   readonly contentLength: number | undefined;
   readonly clientAddress: string;
+  readonly user: string;
   readonly span: Span | undefined;
   readonly #request: HttpRequest;
   readonly #room: BodyRoom;
   readonly #onBody: ((body: Uint8Array) => void) | undefined;
   #held: HeldBody | undefined;
 
-  constructor(request: HttpRequest, room: BodyRoom, span: Span | undefined, onBody?: (body: Uint8Array) => void) {
+  constructor(
+    request: HttpRequest,
+    user: string,
+    room: BodyRoom,
+    span: Span | undefined,
+    onBody?: (body: Uint8Array) => void,
+  ) {
     ({
       method: this.method,
       path: this.path,
@@ -159,6 +165,7 @@ class RoomedRequest implements HttpRequest {
       contentLength: this.contentLength,
       clientAddress: this.clientAddress,
     } = request);
+    this.user = user;
     this.span = span;
     this.#request = request;
     this.#room = room;

@@ -1,12 +1,5 @@
 // The routes that query workers answer, and those that show and end queries.
-import {
-  endQueryHandler,
-  type LogInControl,
-  type QueryEndpoint,
-  readRemoteReadTexts,
-  statusHandler,
-  userOf,
-} from '../../api/index.ts';
+import { endQueryHandler, type QueryEndpoint, readRemoteReadTexts, statusHandler } from '../../api/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
 import { noAnswer, type NodeRoute, plainAnswer, protobufType, route, type RouteDetails } from '../route.ts';
 import type { QueryPool } from './pool.ts';
@@ -14,7 +7,6 @@ import type { QueryPool } from './pool.ts';
 export interface QueryRouteDependencies {
   readonly queries: QueryPool;
   readonly queryActivity: QueryPool['watched'];
-  readonly logIn: LogInControl;
 }
 
 type QueryRoute = readonly [request: string, endpoint: QueryEndpoint, text: string, parameters: string, RouteDetails?];
@@ -92,10 +84,10 @@ const answeredByWorkers: readonly QueryRoute[] = [
   ],
 ];
 
-export function queryRoutes({ queries, queryActivity, logIn }: QueryRouteDependencies): NodeRoute[] {
+export function queryRoutes({ queries, queryActivity }: QueryRouteDependencies): NodeRoute[] {
   const handlerOf = (endpoint: QueryEndpoint): HttpHandler => {
     const readTexts = endpoint === 'remote_read' ? readRemoteReadTexts : undefined;
-    return async (request) => queries.answer(request, endpoint, await userOf(request, logIn), readTexts);
+    return (request) => queries.answer(request, endpoint, request.user ?? '', readTexts);
   };
   const active = statusHandler(async () => queryActivity.active());
   const top = statusHandler(async () => queryActivity.top());
@@ -105,7 +97,7 @@ export function queryRoutes({ queries, queryActivity, logIn }: QueryRouteDepende
     ),
     route('read', 'GET /api/v1/status/active_queries', 'Running and waiting queries', active),
     route('read', 'GET /api/v1/status/top_queries', 'The slowest queries of the last hour', top),
-    route('admin', 'POST /api/v1/admin/queries/end', 'Ends a query', endQueryHandler(queryActivity, logIn), {
+    route('admin', 'POST /api/v1/admin/queries/end', 'Ends a query', endQueryHandler(queryActivity), {
       parameters: 'id',
       ...noAnswer,
     }),

@@ -1,9 +1,9 @@
 // Reports rejected samples to the operator. A sender gets 204 if the valid samples of its request are stored, so it
-// does not report the skipped ones. They are counted by reason and logged with an example, at most one line a minute
-// for each reason.
-import type { WriteObserver } from '../../api/index.ts';
+// does not report the skipped ones. They are counted by reason and logged with an example and its sender, at most one
+// line a minute for each reason.
+import { summarizeSender, type WriteObserver } from '../../api/index.ts';
 import { minuteMs } from '../../base/index.ts';
-import type { Clock, Log } from '../../ports/index.ts';
+import type { Clock, HttpRequest, Log } from '../../ports/index.ts';
 import type { WriteRejection } from '../../storage/index.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 
@@ -32,19 +32,21 @@ export class WriteReport implements WriteObserver {
     this.#metrics = metrics;
   }
 
-  skipped(rejections: readonly WriteRejection[]): void {
+  skipped(request: HttpRequest, rejections: readonly WriteRejection[]): void {
     for (const { reason, text, samplesCount } of rejections) {
       this.#metrics.countRejectedSamples(reason, samplesCount);
       this.#line(reason, samplesCount, (count) =>
-        this.#log.warn('samples-skipped', { reason, samplesCount: count, example: text }),
+        this.#log.warn('samples-skipped', { reason, samplesCount: count, example: text, ...summarizeSender(request) }),
       );
     }
   }
 
-  refused(code: string, status: number, message: string): void {
+  refused(request: HttpRequest, code: string, status: number, message: string): void {
     this.#metrics.countWriteRefusal(code);
     if (status === transientStatus && code !== defectCode) return;
-    this.#line(code, 1, (count) => this.#log.warn('write-refused', { code, requestsCount: count, reason: message }));
+    this.#line(code, 1, (count) =>
+      this.#log.warn('write-refused', { code, requestsCount: count, reason: message, ...summarizeSender(request) }),
+    );
   }
 
   /** Logs `what` at most once a minute. The next line includes the count of the minute before. */
