@@ -32,7 +32,7 @@ const patterns = [
 ];
 
 /** The documents whose words are not checked yet. */
-const unchecked = new Set(['docs/architecture.md', 'docs/benchmarks.md']);
+const unchecked = new Set(['docs/architecture.md']);
 
 /** The modules whose comments are checked, too. */
 const checkedModules = [
