@@ -71,7 +71,7 @@ test('without a bundler, a checkout runs its sources and says so', async (contex
   const { folder, run, built } = checkout(context);
   rmSync(join(folder, 'node_modules'));
   const { stdout, stderr } = await run();
-  assert.match(stdout, /at inner .*first\.ts/);
+  assert.match(stdout, /at inner .*first-role\.ts/);
   assert.match(stderr, /PROGRAM_NOT_BUILT: .*esbuild/);
   assert.deepEqual(built(), ['compile-cache']);
 });

@@ -1,5 +1,5 @@
 // Planted bugs in the evaluation of rules. The simulator must catch each. That of old rule files is among sim/cluster/mutants.ts.
-import { markName, type RuleSample, sinceName } from '../../src/rules/index.ts';
+import { markName, type RuleSample, sinceName, slotName } from '../../src/rules/index.ts';
 import { intervalMs } from './incidents.ts';
 import { runRuleScenario } from './scenario.ts';
 import type { RulePlant } from './site.ts';
@@ -9,14 +9,16 @@ const isMark = ({ labels }: Pick<RuleSample, 'labels'>): boolean => labels.metri
 export const ruleMutants: Readonly<Record<string, RulePlant>> = {
   'a mark before its results': {
     storage: (storage) => {
-      let withheld: readonly RuleSample[] = [];
+      const withheld: RuleSample[] = [];
       return {
         ...storage,
         async append(samples) {
-          const isState = samples.some(({ labels }) => labels.metricName === sinceName);
-          if (isState) withheld = samples.filter(({ labels }) => labels.metricName === sinceName);
-          await storage.append(samples.filter((sample) => !withheld.includes(sample)));
-          return samples.some(isMark) ? storage.append(withheld) : undefined;
+          const isState = ({ labels }: RuleSample): boolean => labels.metricName === sinceName;
+          withheld.push(...samples.filter(isState));
+          // They are written last, before the slot is called done.
+          if (samples.some(({ labels, value }) => labels.metricName === slotName && value > 0))
+            await storage.append(withheld.splice(0));
+          return storage.append(samples.filter((sample) => !isState(sample)));
         },
       };
     },

@@ -16,6 +16,7 @@ const allFormats = {
   pieces: 1,
   census: 1,
   early: 1,
+  documents: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

@@ -24,7 +24,10 @@ const calls: readonly (readonly [call: string, data: readonly string[]])[] = [
   ['rules?type=alert&group_limit=10', ['groups']],
   ['scrape_pools', ['scrapePools']],
   ['series?match[]=up&start=1&end=2&limit=10', []],
-  ['status/buildinfo', ['branch', 'buildDate', 'buildUser', 'goVersion', 'revision', 'timbalaVersion', 'version']],
+  [
+    'status/buildinfo',
+    ['branch', 'buildDate', 'buildUser', 'features', 'goVersion', 'revision', 'timbalaVersion', 'version'],
+  ],
   ['status/config', ['yaml']],
   ['status/flags', []],
   [

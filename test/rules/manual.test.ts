@@ -36,7 +36,7 @@ test('the manual of rules is true', async () => {
     variables,
   );
   const ask = (line: string): Promise<string> => shell.run(line, { 'node-1:9080': new URL(url).host });
-  await until(async () => (await groupsAt(url).catch(() => []))[0]?.interval === 30, 'the group runs');
+  await until(async () => (await groupsAt(url))[0]?.interval === 30, 'the group runs');
   const { data } = await new PrometheusApi(url).get<{ activeAlertmanagers: unknown }>('alertmanagers', {});
   assert.deepEqual(data?.activeAlertmanagers, [{ url: 'http://127.0.0.1:1/api/v2/alerts' }]);
 

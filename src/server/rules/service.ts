@@ -38,6 +38,7 @@ export class RuleService {
   #externalUrl: string | undefined;
   /** True while the worker has groups or Alertmanagers. */
   #isAtWork = false;
+  #starting: Promise<void> | undefined;
   #isClosed = false;
 
   constructor(options: RuleServiceOptions) {
@@ -68,9 +69,11 @@ export class RuleService {
 
   /** To be called when the node is ready. Never rejects. */
   async start(externalUrl: string): Promise<void> {
-    await this.documents.start();
-    this.#externalUrl = externalUrl;
-    this.#follow();
+    this.#starting = this.documents.start().then(() => {
+      this.#externalUrl = externalUrl;
+      this.#follow();
+    });
+    await this.#starting;
   }
 
   /** Throws RULES_INVALID, and then changes nothing. */
@@ -106,7 +109,9 @@ export class RuleService {
     return this.#isAtWork ? this.#worker.use(ask) : otherwise;
   }
 
-  #demandStarted(): void {
+  /** A node that says that it is ready may still be fetching documents. */
+  async #demandStarted(): Promise<void> {
+    await this.#starting;
     if (this.#externalUrl === undefined && this.#hasWork)
       throw new TimbalaError('RULES_UNAVAILABLE', 'this node is starting; ask again');
   }
@@ -116,7 +121,7 @@ export class RuleService {
   }
 
   async gatherReports(): Promise<GatheredReports> {
-    this.#demandStarted();
+    await this.#demandStarted();
     const member = this.#externalUrl === undefined ? undefined : this.#options.member?.();
     const [json, others = []] = await Promise.all([
       this.#ask(noReport, (peer) => peer.call('report', { isForPeer: false })),
@@ -142,8 +147,8 @@ export class RuleService {
     return [...this.documents.problems(), ...troubles.map((what) => ({ level: 'warning' as const, what, remedy }))];
   }
 
-  backfill(call: BackfillCall): Promise<BackfillPart> {
-    this.#demandStarted();
+  async backfill(call: BackfillCall): Promise<BackfillPart> {
+    await this.#demandStarted();
     return this.#worker.use((peer) => peer.call('backfill', call));
   }
 
