@@ -1,5 +1,5 @@
 // Limits the number of queries that are evaluated at the same time. Others wait in order, at most for the timeout of a
-// query. Those of rules go first, in at most half of the places.
+// query. Those of rules have half as many places of their own, so they never wait for a client's query.
 import { ApiError } from '../../api/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import { queriesWaitingMax, queryTimeoutMs } from '../limits.ts';
@@ -22,7 +22,7 @@ export class QueryGate {
   }
 
   get activeCount(): number {
-    return this.#activeCount;
+    return this.#activeCount + this.#rulesCount;
   }
 
   get waitingCount(): number {
@@ -40,35 +40,24 @@ export class QueryGate {
     return () => {
       if (!isInside) return;
       isInside = false;
-      this.#activeCount--;
-      this.#admit();
+      // The place goes directly to the next query, so that no other can take it in between.
+      const [next] = this.#waiting;
+      if (next) next.admit();
+      else this.#activeCount--;
     };
   }
 
   /** Runs `work` in a place, for which it waits without a limit. */
   async forRules<Result>(work: () => Promise<Result>): Promise<Result> {
-    await new Promise<void>((resolve) => {
-      this.#waitingRules.push(resolve);
-      this.#admit();
-    });
+    if (this.#rulesCount < Math.max(1, this.#activeMax >> 1)) this.#rulesCount++;
+    else await new Promise<void>((resolve) => void this.#waitingRules.push(resolve));
     try {
       return await work();
     } finally {
-      this.#rulesCount--;
-      this.#activeCount--;
-      this.#admit();
+      const next = this.#waitingRules.shift();
+      if (next) next();
+      else this.#rulesCount--;
     }
-  }
-
-  /** Gives a free place directly to the next query, so that no other can take it in between. */
-  #admit(): void {
-    if (this.#activeCount >= this.#activeMax) return;
-    const admitRule = this.#rulesCount < Math.max(1, this.#activeMax >> 1) ? this.#waitingRules.shift() : undefined;
-    const admit = admitRule ?? this.#waiting.values().next().value?.admit;
-    if (!admit) return;
-    this.#activeCount++;
-    this.#rulesCount += Number(admit === admitRule);
-    admit();
   }
 
   #wait(cancelled: Promise<void>): Promise<void> {

@@ -28,6 +28,7 @@ class ScriptedWorker {
   readonly calls: { readonly call: QueryCall; answer(head: Partial<AnswerHead>): void }[] = [];
   readonly chunks: string[] = [];
   readonly dropped: number[] = [];
+  rulesCount = 0;
   readonly end: (reason: unknown) => void;
   readonly handle: WorkerHandle;
   readonly whenOpened: Promise<void>;
@@ -54,6 +55,7 @@ class ScriptedWorker {
         const text = this.chunks.shift() ?? '';
         return { chunk: chunk(text), isLast: this.chunks.length === 0 };
       },
+      evaluate: () => [{ error: String(++this.rulesCount) }],
       drop: ({ id }: { id: number }) => this.dropped.push(id),
     });
   }
@@ -218,6 +220,28 @@ test('queries over the limit wait in order, and one whose client disconnects lea
   assert.equal((await waiting).status, 200);
   await Promise.all(running);
   assert.equal(pool.activeCount, 0);
+});
+
+test('rules wait neither for a place nor for a worker that clients keep busy, and no client gets theirs', async () => {
+  const { pool, workers } = newPool();
+  const evaluate = (): Promise<unknown> => pool.evaluate([{ text: '1', timeMs: 0 }]);
+  await evaluate();
+  assert.equal(workers.all.length, 1);
+  const answers: Promise<unknown>[] = [];
+  while (answers.length <= queriesActiveMax) {
+    answers.push(pool.answer(request(), 'query'));
+    await settle();
+  }
+  await Promise.all(Array.from({ length: queriesActiveMax }, evaluate));
+  const answerAll = (): void => workers.all.forEach(({ calls }) => calls.forEach(({ answer }) => answer({})));
+  answerAll();
+  await settle();
+  answerAll();
+  await Promise.all(answers);
+  assert.deepEqual(
+    [workers.all.map(({ rulesCount }) => rulesCount), workers.all[2]?.calls, pool.activeCount],
+    [[1, 0, queriesActiveMax], [], 0],
+  );
 });
 
 test('if the first worker is busy, a second one starts and gets the next query', async () => {

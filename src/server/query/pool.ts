@@ -2,7 +2,7 @@
 // that disconnects cancels its query. If a worker dies, only its own queries fail, and a new worker replaces it.
 // Further workers start when queries need them, and end after an hour without one. The oldest stays.
 import { type ApiCall, ApiError, errorAnswer, readParameterTexts, toApiError } from '../../api/index.ts';
-import { errorMessage, RpcPeer, secondMs, type Span, type Transferred } from '../../base/index.ts';
+import { errorMessage, mib, RpcPeer, secondMs, type Span, type Transferred } from '../../base/index.ts';
 import { type ClusterReads, ReadService } from '../../distributed/index.ts';
 import type { Clock, HttpAnswer, HttpRequest, Log, Timer, WorkerHandle, Workers } from '../../ports/index.ts';
 import { chooseEncoding } from './answer-encoder.ts';
@@ -25,7 +25,11 @@ interface QueryWorker {
   /** True when the worker serves calls. */
   isOpen: boolean;
   /** Calls that the worker is evaluating. */
+  /** True: clients' queries do not go there. */
+  readonly isForRules: boolean;
   activeCount: number;
+  /** The calls of rules among them. */
+  rulesCount: number;
   /** Answers that clients are still reading. */
   answersCount: number;
   /** When it last finished a call, by the monotonic clock. */
@@ -50,6 +54,8 @@ type LoggedCall = Pick<QueryCall, 'id' | 'endpoint' | 'parameterTexts'>;
 
 // Delay before a worker is replaced: a worker that dies at once would probably die again.
 const respawnDelayMs = secondMs;
+/** A node with less memory for all its queries can't spare a further worker for rules. */
+const queriesBytesForRulesMin = 512 * mib;
 
 export class QueryPool {
   readonly watched: WatchedQueries;
@@ -89,7 +95,7 @@ export class QueryPool {
     return this.#gate.waitingCount;
   }
 
-  #spawn(): void {
+  #spawn(isForRules = false): QueryWorker {
     const { workers, start, ingester, compactor } = this.#options;
     const id = this.#nextWorkerId++;
     const [ingesterEnd, readerOfIngester] = workers.createChannel();
@@ -113,7 +119,9 @@ export class QueryPool {
       peer,
       endReads,
       isOpen: false,
+      isForRules,
       activeCount: 0,
+      rulesCount: 0,
       answersCount: 0,
       usedMs: this.#options.clock.monotonicMs(),
       death: undefined,
@@ -125,11 +133,16 @@ export class QueryPool {
     peer.call('opened', undefined).then(open, () => undefined); // if the worker dies first, its end is handled below
     void handle.ended.then((reason) => this.#bury(worker, reason));
     if (this.#workers.size > 1) this.#endWhenIdle(worker);
+    return worker;
+  }
+
+  get #forClients(): QueryWorker[] {
+    return [...this.#workers].filter(({ isForRules }) => !isForRules);
   }
 
   #endWhenIdle(worker: QueryWorker): void {
     const { clock } = this.#options;
-    const [oldest] = this.#workers;
+    const [oldest] = this.#forClients;
     if (worker === oldest || !this.#workers.has(worker)) return;
     const idleMs = worker.activeCount + worker.answersCount > 0 ? 0 : clock.monotonicMs() - worker.usedMs;
     if (idleMs < threadIdleMsMax) return void clock.setTimer(threadIdleMsMax - idleMs, () => this.#endWhenIdle(worker));
@@ -155,7 +168,7 @@ export class QueryPool {
     log.error('query-worker-died', { workerId: worker.id, queriesLostCount, error: reason });
     this.respawnsCount++;
     clock.setTimer(respawnDelayMs, () => {
-      if (!this.#isClosed && this.#workers.size === 0) this.#spawn();
+      if (!this.#isClosed && this.#forClients.length === 0) this.#spawn();
     });
   }
 
@@ -252,8 +265,9 @@ export class QueryPool {
 
   async #evaluate(queries: readonly TypedQuery[]): Promise<TypedResult[]> {
     const call = { id: this.#nextCallId++, queries, queuedMs: 0, progress: new QueryProgress().memory };
-    const worker = this.#leastBusy();
+    const worker = this.#bestForRules();
     worker.activeCount++;
+    worker.rulesCount++;
     const stuck = this.#watchStuck(
       worker,
       { ...call, endpoint: 'rules', parameterTexts: queries.map(({ text }) => text) },
@@ -265,15 +279,27 @@ export class QueryPool {
       throw worker.death === undefined ? error : deathError(worker.death);
     } finally {
       worker.activeCount--;
+      worker.rulesCount--;
       worker.usedMs = this.#options.clock.monotonicMs();
       stuck.cancel();
     }
   }
 
+  /** A worker finishes one query before it begins the next. So rules get a further one when clients keep all others busy. */
+  #bestForRules(): QueryWorker {
+    const usual = this.#leastBusy();
+    const own = [...this.#workers].find(({ isForRules }) => isForRules);
+    const hasClients = usual.activeCount > usual.rulesCount;
+    if (own) return hasClients || own.activeCount <= usual.activeCount ? own : usual;
+    const { queryWorkersMax, queryMemoryBytesMax } = this.#options.start.memory;
+    const hasRoom = queryWorkersMax * queryMemoryBytesMax >= queriesBytesForRulesMin;
+    return hasClients && hasRoom && !this.#isClosed ? this.#spawn(true) : usual;
+  }
+
   /** Idle workers that could help. If there are none, this starts another worker for later calls. */
   #idleBeside(worker: QueryWorker): QueryWorker[] {
     if (this.#gate.waitingCount > 0) return [];
-    const idle = [...this.#workers].filter((each) => each !== worker && each.isOpen && each.activeCount === 0);
+    const idle = this.#forClients.filter((each) => each !== worker && each.isOpen && each.activeCount === 0);
     if (idle.length === 0) this.#spawnIfRoom();
     return idle;
   }
@@ -339,7 +365,7 @@ export class QueryPool {
 
   #leastBusy(): QueryWorker {
     let chosen: QueryWorker | undefined;
-    for (const worker of this.#workers) {
+    for (const worker of this.#forClients) {
       const isBetter = chosen?.isOpen === worker.isOpen ? worker.activeCount < chosen.activeCount : worker.isOpen;
       if (chosen === undefined || isBetter) chosen = worker;
     }
@@ -350,7 +376,7 @@ export class QueryPool {
   }
 
   #spawnIfRoom(): void {
-    if (this.#workers.size < this.#options.start.memory.queryWorkersMax) this.#spawn();
+    if (this.#forClients.length < this.#options.start.memory.queryWorkersMax) this.#spawn();
   }
 
   async close(): Promise<void> {
