@@ -4,7 +4,13 @@ import type { ClientOptions, DnsAddress, HttpClient, HttpClientAnswer } from '..
 
 const bodyLengthMax = 64 * kib;
 
-/** Loads Node's modules when they are first needed: most threads send nothing. */
+/** Node's HTTP costs each thread that loads it over 2 MB, and most threads send nothing. */
+const loadRequests = () => import('./http-request.ts');
+
+/** As in http-request.ts. */
+export const requestHttp: Awaited<ReturnType<typeof loadRequests>>['requestHttp'] = async (...all) =>
+  (await loadRequests()).requestHttp(...all);
+
 export class NodeHttpClient implements HttpClient {
   async post(
     url: string,
@@ -14,7 +20,7 @@ export class NodeHttpClient implements HttpClient {
     options: ClientOptions = {},
   ): Promise<HttpClientAnswer> {
     try {
-      const { sendHttp } = await import('./http-request.ts');
+      const { sendHttp } = await loadRequests();
       const headers = { ...options.headers, 'content-type': contentType };
       const request = {
         ...options.tls,
