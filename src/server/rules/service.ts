@@ -68,12 +68,14 @@ export class RuleService {
   }
 
   /** To be called when the node is ready. Never rejects. */
-  async start(externalUrl: string): Promise<void> {
-    this.#starting = this.documents.start().then(() => {
-      this.#externalUrl = externalUrl;
-      this.#follow();
-    });
-    await this.#starting;
+  start(externalUrl: string): Promise<void> {
+    return (this.#starting = this.#start(externalUrl));
+  }
+
+  async #start(externalUrl: string): Promise<void> {
+    await this.documents.start();
+    this.#externalUrl = externalUrl;
+    this.#follow();
   }
 
   /** Throws RULES_INVALID, and then changes nothing. */
