@@ -2,7 +2,7 @@
 // the records that replay needs to the WAL's next group. All this is synchronous; the caller then waits for the sync.
 //
 // Buffers: columns are copied from the wire kernel's memory to the head kernel's, and none is kept.
-import { decodeLabels, type Labels, type SampleOrigin } from '../../model/index.ts';
+import { decodeLabels, type SampleOrigin } from '../../model/index.ts';
 import { badLabels, rejectedRef, type SampleBatch, type SeriesBody, type WireBatch } from '../../wasm/index.ts';
 import type { StoragePorts, WriteOutcome, WriteRejection, WrittenCounts } from '../contracts.ts';
 import type { Generation, LiveHead } from '../head/generations.ts';
@@ -10,12 +10,13 @@ import { frameTypes } from '../log/frame.ts';
 import type { LogWriter } from '../log/log-writer.ts';
 import { joinSampleRecord } from '../log/sample-record.ts';
 import { SeriesRecordWriter } from '../log/series-record.ts';
-import { isDeleted, type TombstoneIndex } from '../tombstones.ts';
+import type { TombstoneIndex } from '../tombstones.ts';
 import { Companions, bodiesOf } from './companions.ts';
 import { Conflicts } from './conflicts.ts';
 import type { Decoder } from './decoder.ts';
 import { takeExemplars } from './exemplars.ts';
 import type { SentRequest } from './front.ts';
+import { withoutDeleted } from './hidden-samples.ts';
 import { encodeHistograms } from './histograms.ts';
 
 /** The part of a request that can be stored. */
@@ -244,48 +245,4 @@ function* slicesOf(columns: SampleBatch): Generator<SampleBatch> {
     if (samplesEnd[row] === to) row++;
     from = to;
   }
-}
-
-/** The columns without samples in deleted ranges. Deletes are rare, so this copies only if there is something to leave out. */
-export function withoutDeleted(
-  columns: SampleBatch,
-  { reader }: LiveHead,
-  tombstones: TombstoneIndex,
-): { readonly kept: SampleBatch; readonly droppedCount: number; readonly firstDropped: string | undefined } {
-  const { refs, samplesEnd, timestampsMs, valueBits } = columns;
-  const [minMs, maxMs] = [BigInt(tombstones.minMs), BigInt(tombstones.maxMs)];
-  // Most new samples are newer than all deleted ranges.
-  if (!timestampsMs.some((timestampMs) => timestampMs >= minMs && timestampMs <= maxMs)) {
-    return { kept: columns, droppedCount: 0, firstDropped: undefined };
-  }
-  const kept: number[] = [];
-  const keptEnd = new Uint32Array(refs.length);
-  let firstDropped: string | undefined;
-  let first = 0;
-  for (let row = 0; row < refs.length; row++) {
-    const ref = refs[row] as number;
-    const end = samplesEnd[row] as number;
-    const labels = (): Labels => decodeLabels(reader.labelBytes(ref));
-    const intervals = ref < rejectedRef ? tombstones.intervals(reader.fingerprint(ref), labels) : [];
-    for (let i = first; i < end; i++) {
-      const timestampMs = Number(timestampsMs[i]);
-      if (isDeleted(timestampMs, intervals)) {
-        firstDropped ??= `series ${labels()}: the sample at ${timestampMs} is in a deleted range`;
-      } else kept.push(i);
-    }
-    keptEnd[row] = kept.length;
-    first = end;
-  }
-  if (firstDropped === undefined) return { kept: columns, droppedCount: 0, firstDropped };
-  const keptTimestampsMs = new BigInt64Array(kept.length);
-  const keptBits = new BigUint64Array(kept.length);
-  for (const [at, index] of kept.entries()) {
-    keptTimestampsMs[at] = timestampsMs[index] as bigint;
-    keptBits[at] = valueBits[index] as bigint;
-  }
-  return {
-    kept: { refs: refs.slice(), samplesEnd: keptEnd, timestampsMs: keptTimestampsMs, valueBits: keptBits },
-    droppedCount: timestampsMs.length - kept.length,
-    firstDropped,
-  };
 }

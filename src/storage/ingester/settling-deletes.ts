@@ -11,7 +11,7 @@ import type { SampleBatch } from '../../wasm/index.ts';
 import type { AppliedDeletes } from '../contracts.ts';
 import type { LiveHead } from '../head/generations.ts';
 import { TombstoneIndex } from '../tombstones.ts';
-import { withoutDeleted } from './ingest.ts';
+import { withoutDeleted } from './hidden-samples.ts';
 
 export interface SettlingHost {
   readonly log: Log;
