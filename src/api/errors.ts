@@ -75,6 +75,7 @@ const typeByCode: Readonly<Partial<Record<ErrorCode, ErrorType>>> = {
   RESTORE_DELETES_CHANGED: 'execution',
   RESTORE_UNSETTLED: 'unavailable',
   RULES_INVALID: 'bad_data',
+  LIMITS_INVALID: 'bad_data',
   RULES_UNAVAILABLE: 'unavailable',
   RULE_FAILED: 'execution',
   RULE_NOT_FOUND: 'not_found',

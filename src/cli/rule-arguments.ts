@@ -18,7 +18,7 @@ interface ActionSyntax {
 }
 
 const asking = { 'http-addr': httpAddressOption };
-const documentNames = 'NAME is global, or rules/default/NAMESPACE/GROUP with each piece percent-encoded.';
+const documentNames = 'NAME is global, limits, or rules/default/NAMESPACE/GROUP with each piece percent-encoded.';
 
 const actions = {
   'rules check': {

@@ -1,16 +1,17 @@
-// Turns the configuration file of a node into documents. It has two *sections*, which are published independently: `global`, and the
-// groups of `rule_files`.
+// Turns the configuration file of a node into documents. It has three *sections*, which are published independently: `global`,
+// `limits`, and the groups of `rule_files`.
 //
 // A member publishes a section only if it differs from what this member saw last. So a restart with old files during a rollout changes
 // nothing. A member that has never seen the section publishes it only if no other has.
 import { hashText } from '../base/index.ts';
 import type { DocumentChange } from './document.ts';
 import type { DocumentSet } from './document-set.ts';
-import { globalName, groupOfName } from './names.ts';
+import { globalName, groupOfName, limitsName } from './names.ts';
 
 /** By section. Undefined: the file does not have the section, and nothing of it is removed. */
 export interface FileDocuments {
   readonly global: readonly DocumentChange[] | undefined;
+  readonly limits?: readonly DocumentChange[] | undefined;
   readonly rules: readonly DocumentChange[] | undefined;
 }
 
@@ -22,8 +23,8 @@ export interface DocumentSpread {
   spread(change: () => Promise<void>): Promise<void>;
 }
 
-const sections = ['global', 'rules'] as const;
-const sectionOf = (name: string): Section => (name === globalName ? 'global' : 'rules');
+const sections = ['global', 'limits', 'rules'] as const;
+const sectionOf = (name: string): Section => (name === globalName || name === limitsName ? name : 'rules');
 const hashOf = (documents: readonly DocumentChange[]): string =>
   hashText(JSON.stringify(documents.map(({ name, text }) => `${name} ${text}`).sort()));
 

@@ -9,4 +9,4 @@ export {
 } from './document.ts';
 export { DocumentSet, type DocumentsPlan, writtenNamesIn } from './document-set.ts';
 export { FilePublisher, type FileDocuments, type DocumentSpread } from './file-publisher.ts';
-export { globalName, groupDocumentName, groupOfName, type GroupPlace, ruleSeriesNames } from './names.ts';
+export { globalName, groupDocumentName, groupOfName, type GroupPlace, limitsName, ruleSeriesNames } from './names.ts';

@@ -1,6 +1,7 @@
-// The names of documents: `global`, and `rules/TENANT/NAMESPACE/GROUP` with each piece percent-encoded.
+// The names of documents: `global`, `limits`, and `rules/TENANT/NAMESPACE/GROUP` with each piece percent-encoded.
 
 export const globalName = 'global';
+export const limitsName = 'limits';
 const tenant = 'default';
 
 /** Where a group of rules belongs. The namespace of a rule file is its path. */

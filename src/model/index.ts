@@ -53,4 +53,15 @@ export {
   staleMarkerHigh,
   staleMarkerLow,
 } from './samples.ts';
+export {
+  defaultTenant,
+  hasTenant,
+  isTenantName,
+  storedTenant,
+  tenantLabel,
+  tenantMatcher,
+  tenantNameExpected,
+  tenantOf,
+  type Tenants,
+} from './tenants.ts';
 export { TimestampKeys } from './timestamp-keys.ts';

@@ -32,6 +32,7 @@ import { IngesterClient } from './write/ingester-client.ts';
 import type { CompactorHandlers, CompactorEvents, IngesterHandlers } from './storage/ingester-protocol.ts';
 import { IngesterThreads } from './storage/ingester-threads.ts';
 import { closeGraceMs, compactorCloseMs } from './limits.ts';
+import { FollowedLimits } from './limits/followed-limits.ts';
 import { planMemory } from './memory-plan.ts';
 import { optionFlags } from './options.ts';
 import { QueryPool } from './query/pool.ts';
@@ -141,6 +142,7 @@ class Node implements StartedNode {
   readonly #selfScrape: SelfScrape;
   readonly #backups: BackupDoor;
   readonly #rules: RuleService;
+  readonly #limits: FollowedLimits;
   readonly ready: Promise<ReplayReport>;
   readonly failed: Promise<never>;
   #ownBackups: OwnBackups | undefined;
@@ -217,6 +219,7 @@ class Node implements StartedNode {
         suspectOwn: () => this.#joinedMember().suspectOwn(),
       },
     });
+    this.#limits = new FollowedLimits(documents, log);
     this.#rules = new RuleService({
       ...ports,
       documents,
@@ -391,6 +394,7 @@ class Node implements StartedNode {
       nameInCluster: () => this.#member?.name,
     });
     this.#front = front;
+    await this.#limits.opened;
     await this.#followConfigFile();
     await this.#openMember();
     // Both answer once they have opened their files. If they can't, the node must not open its port.

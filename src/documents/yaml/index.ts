@@ -1,2 +1,2 @@
 export { ConfigFile } from './config-file.ts';
-export { flag, list, section, textMap, wholeNumber } from './shapes.ts';
+export { flag, list, mapOf, section, textMap, wholeNumber } from './shapes.ts';

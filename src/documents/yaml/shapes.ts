@@ -13,17 +13,22 @@ export const list = <Item>(item: z.ZodType<Item>): z.ZodType<Item[]> =>
 
 const namesExpected = 'expected lines such as name: value';
 
-/** Names and texts. They are pairs, because an object would lose the name `__proto__`. */
-export const textMap: z.ZodType<[string, string][]> = z
-  .preprocess(
-    (given) =>
-      typeof given === 'object' && given !== null && !Array.isArray(given)
-        ? new Map(Object.entries(given))
-        : given || new Map(),
-    z.map(z.string(), z.string('expected a text; put it in quotes if it begins with { or ['), namesExpected),
-  )
-  .transform((map) => [...map])
-  .default([]);
+/** A Map, because an object would lose the name `__proto__`. */
+export const mapOf = <Value>(name: z.ZodType<string>, value: z.ZodType<Value>): z.ZodType<Map<string, Value>> =>
+  z
+    .preprocess(
+      (given) =>
+        typeof given === 'object' && given !== null && !Array.isArray(given)
+          ? new Map(Object.entries(given))
+          : given || new Map(),
+      z.map(name, value, namesExpected),
+    )
+    .default(() => new Map());
+
+export const textMap: z.ZodType<[string, string][]> = mapOf(
+  z.string(),
+  z.string('expected a text; put it in quotes if it begins with { or ['),
+).transform((map) => [...map]);
 
 export const wholeNumber = z
   .string('expected a whole number')

@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { type BackupSettings, usualKeepRule } from '../../backup/index.ts';
 import { type ErrorCode, hasCode, hourMs, minuteMs } from '../../base/index.ts';
+import { limitsAt } from '../../limits/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
 import { type AlertingSettings, alertingAt, globalAt } from '../../rules/settings/index.ts';
 import { parseDurationMs } from '../options.ts';
@@ -16,8 +17,10 @@ export interface RuleFileText {
 }
 
 export interface NodeFile {
-  /** The document `global`; empty if nothing is set. Each of these three is undefined if the file lacks its section. */
+  /** The document `global`; empty if nothing is set. Each of these four is undefined if the file lacks its section. */
   readonly global: string | undefined;
+  /** The document `limits`, in the same way. */
+  readonly limits: string | undefined;
   readonly ruleFiles: readonly RuleFileText[] | undefined;
   readonly alerting: AlertingSettings | undefined;
   /** Undefined: this node makes no backups. */
@@ -44,7 +47,7 @@ const backupSection = section({
   keep: section({ all: duration.optional(), daily: duration.optional(), monthly: duration.optional() }).optional(),
 });
 const fileSchema = z.looseObject(
-  { timbala: section({ backup: backupSection.nullish() }).nullish() },
+  { timbala: section({ backup: backupSection.nullish(), limits: z.unknown().optional() }).nullish() },
   'expected sections such as timbala:',
 );
 
@@ -64,8 +67,9 @@ export function parseNodeFile(path: string, { readText, findFiles, variable }: F
     throw file.mistake(issue?.path.map(String) ?? [], issue?.message ?? 'invalid');
   }
   const { timbala, global, rule_files: patterns, alerting, ...others } = parsed.data;
-  // Ignoring this would leave an operator without the backups that the file seems to ask for.
-  if ('backup' in others) throw file.mistake(['backup'], 'belongs below timbala:');
+  // Ignoring this would leave an operator without what the file seems to ask for.
+  const misplaced = ['backup', 'limits'].find((name) => name in others);
+  if (misplaced) throw file.mistake([misplaced], 'belongs below timbala:');
   const backup = timbala?.backup;
   const named = file.parse(z.looseObject({ rule_files: list(text) })).rule_files;
   const namespaces = new Set(named.flatMap((pattern) => findFiles(pattern, beside(path, '.'))));
@@ -75,6 +79,7 @@ export function parseNodeFile(path: string, { readText, findFiles, variable }: F
   });
   return {
     global: global === undefined && patterns === undefined ? undefined : globalAt(file, variable),
+    limits: timbala?.limits === undefined ? undefined : limitsAt(file, ['timbala', 'limits']),
     ruleFiles: patterns === undefined ? undefined : ruleFiles,
     alerting: alerting === undefined ? undefined : alertingAt(file, (other) => readText(beside(path, other))),
     backup: backup ? settingsOf(backup, path) : undefined,

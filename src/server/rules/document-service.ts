@@ -11,6 +11,7 @@ import {
   type FileDocuments,
   FilePublisher,
   groupOfName,
+  limitsName,
 } from '../../documents/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
 
@@ -27,7 +28,7 @@ export interface DocumentServiceOptions {
   check(documents: DocumentsWish['documents']): Promise<DocumentChange[]>;
 }
 
-/** What the API must not change if it comes from a file: a namespace, or `global`. */
+/** What the API must not change if it comes from a file: a namespace, `global` or `limits`. */
 const unitOf = (name: string): string => {
   const namespace = groupOfName(name)?.namespace;
   return namespace === undefined ? name : unitOfNamespace(namespace);
@@ -146,7 +147,7 @@ export class DocumentService implements DocumentControl {
     const replaced = new Set(replaces === 'all' ? [] : replaces.map(unitOfNamespace));
     const taken = [...wanted.map(({ name }) => unitOf(name)), ...replaced].find((unit) => ofFiles.has(unit));
     if (taken !== undefined) {
-      const remedy = 'Change it there. To remove all such rules, set rule_files: [] in that file';
+      const remedy = `Change it there${taken === limitsName ? '' : '. To remove all such rules, set rule_files: [] in that file'}`;
       throw new TimbalaError('DOCUMENT_FROM_FILE', `${taken} comes from --config-file; nothing was changed. ${remedy}`);
     }
     const isReplaced = ({ name, isFromFile }: ClusterDocument): boolean =>

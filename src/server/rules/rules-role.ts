@@ -3,7 +3,8 @@
 import { type Channel } from '../../ports/index.ts';
 import type { BackfillCall, BackfillPart, RuleReport } from '../../api/index.ts';
 import { RpcPeer, TimbalaError } from '../../base/index.ts';
-import { type DocumentChange, globalName, groupDocumentName, groupOfName } from '../../documents/index.ts';
+import { type DocumentChange, globalName, groupDocumentName, groupOfName, limitsName } from '../../documents/index.ts';
+import { parseLimits } from '../../limits/index.ts';
 import {
   backfill,
   changeOf,
@@ -83,13 +84,13 @@ function checked({ name, text }: DocumentText): DocumentChange {
   // If the name ends after the namespace, the text says which group it is.
   const isOpen = name.endsWith('/') && plain.text !== '';
   const place = groupOfName(isOpen ? `${name}any` : name);
-  if (name !== globalName && !place) {
-    const expected = 'expected global, or rules/default/NAMESPACE/GROUP with each piece percent-encoded';
+  if (name !== globalName && name !== limitsName && !place) {
+    const expected = 'expected global, limits, or rules/default/NAMESPACE/GROUP with each piece percent-encoded';
     throw new TimbalaError('DOCUMENT_INVALID', `no document can have the name ${JSON.stringify(name)}; ${expected}`);
   }
   if (plain.text === '') return plain;
   if (!place) {
-    parseGlobal(text, name);
+    (name === limitsName ? parseLimits : parseGlobal)(text, name);
     return plain;
   }
   const group = parseGroup(text, name, place.namespace);

@@ -2,7 +2,7 @@
 // worker runs only while there are groups or Alertmanagers. If it dies, another one goes on from the stored state.
 import type { BackfillCall, BackfillPart, GatheredReports, Problem } from '../../api/index.ts';
 import { minuteMs, present, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
-import { type DocumentSet, globalName, groupOfName } from '../../documents/index.ts';
+import { type DocumentChange, type DocumentSet, globalName, groupOfName, limitsName } from '../../documents/index.ts';
 import type { Clock, Log, Workers } from '../../ports/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
 import type { NodeFile } from '../config-files/node-file.ts';
@@ -28,6 +28,11 @@ export interface RuleServiceOptions {
 
 const respawnDelayMs = secondMs;
 const noReport = '{"groups":[],"active":[],"dropped":[]}';
+
+function sectionOf(name: string, text: string | undefined): DocumentChange[] | undefined {
+  if (text === undefined) return undefined;
+  return text === '' ? [] : [{ name, text, isFromFile: true, recordedNames: [] }];
+}
 
 export class RuleService {
   readonly documents: DocumentService;
@@ -79,14 +84,17 @@ export class RuleService {
   }
 
   /** Throws RULES_INVALID, and then changes nothing. */
-  async applyFile({ global, ruleFiles, alerting }: NodeFile): Promise<void> {
+  async applyFile({ global, limits, ruleFiles, alerting }: NodeFile): Promise<void> {
     const rules = ruleFiles?.length
       ? await this.#worker.use((peer) => peer.call('readFiles', ruleFiles))
       : ruleFiles && [];
-    const settings = global ? [{ name: globalName, text: global, isFromFile: true, recordedNames: [] }] : [];
     this.#alerting = alerting;
     this.#follow();
-    await this.documents.setFiles({ global: global === undefined ? undefined : settings, rules });
+    await this.documents.setFiles({
+      global: sectionOf(globalName, global),
+      limits: sectionOf(limitsName, limits),
+      rules,
+    });
   }
 
   get #hasWork(): boolean {

@@ -1,0 +1,46 @@
+// The document `limits` as the node applies it. Its parser is loaded only if there is such a document.
+import { errorMessage } from '../../base/index.ts';
+import { type DocumentSet, limitsName } from '../../documents/index.ts';
+import type { Limits } from '../../limits/index.ts';
+import type { Log } from '../../ports/index.ts';
+
+export class FollowedLimits {
+  /** Resolves when the document that the node had at its start is read. */
+  readonly opened: Promise<void>;
+  readonly #documents: DocumentSet;
+  readonly #log: Log;
+  readonly #listeners: ((limits: Limits | undefined) => void)[] = [];
+  #text = '';
+  #current: Limits | undefined;
+
+  constructor(documents: DocumentSet, log: Log) {
+    this.#documents = documents;
+    this.#log = log;
+    documents.onChange(() => void this.#read());
+    this.opened = this.#read();
+  }
+
+  /** Undefined: there is no document. */
+  get current(): Limits | undefined {
+    return this.#current;
+  }
+
+  onChange(listener: (limits: Limits | undefined) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  async #read(): Promise<void> {
+    const text = this.#documents.get(limitsName)?.text ?? '';
+    if (text === this.#text) return;
+    this.#text = text;
+    const { parseLimits } = await import('../../limits/index.ts');
+    if (text !== this.#text) return;
+    try {
+      this.#current = text === '' ? undefined : parseLimits(text, limitsName);
+    } catch (error) {
+      // A later version has accepted it. The earlier limits stay.
+      return this.#log.error('limits-not-read', { reason: errorMessage(error) });
+    }
+    for (const listener of this.#listeners) listener(this.#current);
+  }
+}
