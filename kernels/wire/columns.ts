@@ -13,6 +13,7 @@ import { fieldContent, fieldNumber, fieldWireType, readField, readVarint, wireFi
 import { hashHigh, hashLow } from './raw-hash.ts';
 import { outOfBoundsFuture, outOfBoundsOld, reject } from './rejections.ts';
 import { statusOk, statusProtobufCorrupt, statusSamplesTooMany } from './status.ts';
+import { saltHigh, saltLow } from './tenant.ts';
 
 // A row: start and end of the series' message, start and end of its labels, and the raw hash. The end of the labels is 0 if they are not
 // contiguous or too long to hash.
@@ -78,8 +79,8 @@ export function addRow(message: usize, messageEnd: usize, labels: usize, labelsE
   store<u32>(row, labels, rowLabels);
   store<u32>(row, labelsEnd, rowLabelsEnd);
   if (labelsEnd != 0) {
-    store<u64>(row, hashLow, rowHash);
-    store<u64>(row, hashHigh, rowHash + 8);
+    store<u64>(row, hashLow ^ saltLow, rowHash);
+    store<u64>(row, hashHigh ^ saltHigh, rowHash + 8);
   }
   store<u32>(samplesEndAddress + (<usize>rowsCount << 2), samplesCount);
   rowsCount++;

@@ -7,6 +7,7 @@ import { bodyAddress, headerDecompressedBytes, headerErrorOffset, initializeLayo
 import { readRequest, setNewSeriesReference } from './request.ts';
 import { decompress, readSnappyLength, snappyPosition } from './snappy.ts';
 import { statusDecompressedTooLarge, statusSnappyCorrupt } from './status.ts';
+import { setTenant } from './tenant.ts';
 
 export { insertListed, listAddress, listPages, listPlaces, pageAfterList, takeNotedEntries } from './handover';
 
@@ -18,10 +19,11 @@ export function initialize(bodyBytesMax: u32, decompressedBytesMax: u32, cacheBy
 
 /**
  * Decodes the request in the body buffer. Times are whole milliseconds or infinite, passed as f64 for JavaScript. `version` is 2 for remote
- * write 2.0, otherwise 1.0 is used.
+ * write 2.0, otherwise 1.0 is used. `tenantBytes`: the length of the name at tenantAddress.
  */
-export function decode(bodyBytes: u32, minMs: f64, maxMs: f64, version: u32): i32 {
+export function decode(bodyBytes: u32, minMs: f64, maxMs: f64, version: u32, tenantBytes: u32): i32 {
   takeNotedEntries();
+  setTenant(tenantBytes);
   const bodyEnd = bodyAddress + bodyBytes;
   const length = readSnappyLength(bodyAddress, bodyEnd);
   if (length < 0) {

@@ -38,6 +38,10 @@ export const headerEnd: usize = 1140;
 export const rejectionsAddress: usize = 2048;
 /** 32 bytes of ones, then 32 of zeros. Loading at offset 32 − n gives a mask for the first n bytes. */
 export const maskTableAddress: usize = 2560;
+/** The name of the request's tenant, 64 bytes at most; src/wasm/wire.ts writes it. Then its salt, and the name of its label (tenant.ts). */
+export const tenantAddress: usize = 3072;
+export const tenantSaltAddress: usize = 3136;
+export const tenantLabelAddress: usize = 3152;
 /** Independent keys of the raw hash (raw-hash.ts): one for label bytes and symbols, one for references to symbols. */
 export const hashKeyAddress: usize = 4096;
 const rawHashKeyBytes: u32 = 4448;
@@ -170,8 +174,8 @@ export function initializeLayout(bodyBytesMax: u32, decompressedBytesMax: u32): 
   exemplarsAddress = take(<u64>exemplarsCountMax * exemplarBytes);
   symbolsAddress = take(<u64>symbolsCountMax * 8);
   symbolHashesAddress = take(<u64>symbolsCountMax * 16);
-  // Canonical labels are never longer than the fields from which they were read. In remote write 2.0, series share their texts, so
-  // request.ts limits the total.
+  // Canonical labels are never longer than the fields from which they were read. In remote write 2.0, series share their texts, and a
+  // tenant adds a label; then request.ts limits the total.
   canonicalAddress = take(decompressedBytesMax);
   convertedAddress = take(decompressedBytesMax);
   cacheAddress = <usize>nextAddress;

@@ -4,6 +4,7 @@ import { addMetadata, latestMs } from './columns.ts';
 import { knownMetadataAddress, knownMetadataCount } from './layout.ts';
 import { fieldContent, fieldNumber, fieldWireType, readField, readVarint, varintEnd, wireVarint } from './protobuf.ts';
 import { metricNameSymbol, noSymbol, symbolHashAt, symbolsCount } from './symbols.ts';
+import { saltLow } from './tenant.ts';
 
 const minuteMs: i64 = 60000;
 
@@ -51,7 +52,7 @@ export function noteMetadata(
   const metric = findMetricName(references, referencesEnd);
   if (metric >= symbolsCount) return;
   // If two hashes happen to be equal, the metadata of one metric is handed out a minute later.
-  const hash = mix(metric) + 3 * mix(<u32>help) + 5 * mix(<u32>unit) + 7 * type;
+  const hash = mix(metric) + 3 * mix(<u32>help) + 5 * mix(<u32>unit) + 7 * type + saltLow;
   const known = knownMetadataAddress + <usize>((<u32>(hash >> 32) & (knownMetadataCount - 1)) << 3);
   if (load<u64>(known) == hash) return;
   store<u64>(known, hash);

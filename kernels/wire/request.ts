@@ -14,8 +14,11 @@ import {
   referencesAddress, rowBytes, rowsAddress,
 } from './layout.ts';
 import { clearRejections } from './rejections.ts';
-import { beginCanonical, beginLabels, canonicalBytes, canonicalStart, finishLabels, labelsBytes } from './series-labels.ts';
+import {
+  beginCanonical, beginLabels, canonicalBytes, canonicalStart, finishLabels, labelsBytes, tenantLabelBytes,
+} from './series-labels.ts';
 import { statusGuessedWrong, statusLabelsTooLong, statusOk } from './status.ts';
+import { tenantBytes } from './tenant.ts';
 import { readLabels, walkRequest } from './version-1.ts';
 import { readReferences, walkSymbolizedRequest } from './version-2.ts';
 
@@ -111,8 +114,8 @@ function registerRow(index: u32, isGuessing: bool): i32 {
   const isWellFormed = isSymbolized ? readReferences(labels, labelsEnd, isHashed) : readLabels(labels, labelsEnd, isHashed);
   if (!isWellFormed) return isGuessing ? statusGuessedWrong : corrupt(message);
   // Series of 2.0 share their texts. So the labels of a short request could be very long when written in full, and take as long to process.
-  newLabelsBytes += labelsBytes;
-  if (isSymbolized && newLabelsBytes > rawBytesMax) return statusLabelsTooLong;
+  newLabelsBytes += labelsBytes + tenantLabelBytes();
+  if ((isSymbolized || tenantBytes > 0) && newLabelsBytes > rawBytesMax) return statusLabelsTooLong;
   const samplesCount = samplesEndOf(index) - (index == 0 ? 0 : samplesEndOf(index - 1)) + histogramsOf(index);
   finishLabels(message, messageEnd, samplesCount, record + 16);
   if (canonicalBytes == 0) {

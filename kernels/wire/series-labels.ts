@@ -7,12 +7,13 @@ import { compareBytes } from '../common/bytes.ts';
 import { sipHash128 } from '../common/siphash.ts';
 import {
   canonicalAddress, labelNameBytesMax, labelsCountMax, labelSortAddress, labelTableAddress,
-  labelValueBytesMax, seriesLabelBytesMax,
+  labelValueBytesMax, seriesLabelBytesMax, tenantAddress, tenantLabelAddress,
 } from './layout.ts';
 import {
   labelNameDuplicate, labelNameEmpty, labelNameInvalid, labelNameTooLong, labelReserved, labelsTooLong, labelsTooMany,
   labelValueInvalid, labelValueTooLong, metricNameMissing, reject,
 } from './rejections.ts';
+import { tenantBytes } from './tenant.ts';
 
 // The key for fingerprints of series, "timbala.series.1". It is part of the formats and must never change.
 const fingerprintKey0: u64 = 0x2e616c61626d6974;
@@ -60,6 +61,7 @@ export function beginLabels(): void {
  */
 export function finishLabels(message: usize, messageEnd: usize, samplesCount: u32, fingerprintTarget: usize): void {
   if (refusal == notRefused) checkNames();
+  if (refusal == notRefused && tenantBytes > 0) insertTenant();
   if (refusal == notRefused) writeCanonical();
   if (refusal != notRefused) {
     reject(refusal, samplesCount, message, messageEnd, refusedName, refusedNameBytes, 0);
@@ -109,9 +111,10 @@ function compareNames(left: usize, right: usize): i32 {
 
 /** "__name__" as a little-endian word. */
 export const metricNameWord: u64 = 0x5f5f656d616e5f5f;
-// "__tenant__" as a word and the remaining bytes. This label is reserved to separate tenants in the future, so no sender may use it.
+// "__tenant__" as a word and the remaining bytes. No sender may use this label.
 const tenantWord: u64 = 0x746e616e65745f5f;
 const tenantRest: u16 = 0x5f5f;
+const tenantNameBytes: u32 = 10;
 // "__value_kind__", the label of companion series, as its first and its last eight bytes.
 const kindWord: u64 = 0x5f65756c61765f5f;
 const kindRest: u64 = 0x5f5f646e696b5f65;
@@ -134,8 +137,26 @@ function checkNames(): void {
 }
 
 function isReserved(name: usize, bytes: u32): bool {
-  if (bytes == 10) return load<u64>(name) == tenantWord && load<u16>(name, 8) == tenantRest;
+  if (bytes == tenantNameBytes) return load<u64>(name) == tenantWord && load<u16>(name, 8) == tenantRest;
   return bytes == 14 && load<u64>(name) == kindWord && load<u64>(name, 6) == kindRest;
+}
+
+/** What the label of the tenant adds to the canonical form. */
+export function tenantLabelBytes(): u32 {
+  return tenantBytes == 0 ? 0 : tenantNameBytes + tenantBytes + 2;
+}
+
+/** Adds the label of the tenant to the sorted table. It counts for the limits like any other. */
+function insertTenant(): void {
+  store<u64>(tenantLabelAddress, tenantWord);
+  store<u16>(tenantLabelAddress, tenantRest, 8);
+  addLabel(tenantLabelAddress, tenantNameBytes, true, tenantAddress, tenantBytes, true);
+  let entry = labelTableAddress + <usize>(labelsCount - 1) * entryBytes;
+  for (; entry > labelTableAddress && compareNames(entry - entryBytes, entry) > 0; entry -= entryBytes) {
+    const tenant = v128.load(entry);
+    v128.store(entry, v128.load(entry - entryBytes));
+    v128.store(entry - entryBytes, tenant);
+  }
 }
 
 /** A bottom-up merge sort. It needs few comparisons for any order, because the sender chooses the order. */

@@ -30,7 +30,7 @@ export function importTextHandler(dependencies: TranslatingDependencies<TextBody
       const translating = request.span?.begin('translate');
       const rejections = await translator.translate(sent, ({ bodies }) => {
         translating?.end();
-        return writeAll(queue, bodies, request.span);
+        return writeAll(queue, bodies, request);
       });
       observer.skipped(request, rejections);
       const skipped = rejections.filter(concernsSamples);

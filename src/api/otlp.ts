@@ -49,7 +49,7 @@ export function otlpHandler({ queue, translator, limits, observer }: Translating
       const translating = request.span?.begin('translate');
       const partialSuccess = await translator.translate(sent, async ({ bodies, pointsCount, refusals }) => {
         translating?.end();
-        const rejections = await writeAll(queue, bodies, request.span);
+        const rejections = await writeAll(queue, bodies, request);
         observer.skipped(request, [...refusals, ...rejections]);
         return partialSuccessOf(pointsCount, refusals, rejections.filter(concernsSamples));
       });

@@ -1,5 +1,6 @@
 // What the routes share whose requests a worker translates to remote write: OTLP, and the text format.
-import { type Span, TimbalaError } from '../base/index.ts';
+import { TimbalaError } from '../base/index.ts';
+import type { HttpRequest } from '../ports/index.ts';
 import type { WriteRejection } from '../storage/index.ts';
 import type { WriteBody, WriteLimits, WriteObserver, WriteQueue } from './write.ts';
 
@@ -31,11 +32,11 @@ export interface TranslatingDependencies<Body> {
 export async function writeAll(
   queue: WriteQueue,
   bodies: readonly WriteBody[],
-  span: Span | undefined,
+  { span, tenant }: Pick<HttpRequest, 'span' | 'tenant'>,
 ): Promise<WriteRejection[]> {
   const byReason = new Map<string, WriteRejection>();
   for (const [index, body] of bodies.entries()) {
-    const result = await queue.write(body, span);
+    const result = await queue.write({ ...body, tenant }, span);
     if ('errorCode' in result) {
       const { errorCode, errorMessage: message } = result;
       const reason = message.replace(`${errorCode}: `, '');

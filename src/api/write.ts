@@ -10,6 +10,8 @@ export interface WriteBody {
   readonly lengthBytes: number;
   /** Version of remote write; default: 1. */
   readonly version?: WriteVersion;
+  /** Default: `default`. */
+  readonly tenant?: string | undefined;
 }
 
 export type WriteResult =
@@ -92,7 +94,8 @@ export function writeHandler(queue: WriteQueue, limits: WriteLimits, observer: W
         buffer = queue.takeBuffer(lengthBytes);
         return new Uint8Array(buffer, 0, lengthBytes);
       });
-      const result = await queue.write({ buffer: body.buffer, lengthBytes: body.length, version }, request.span);
+      const { span, tenant } = request;
+      const result = await queue.write({ buffer: body.buffer, lengthBytes: body.length, version, tenant }, span);
       if ('errorCode' in result) return refuse(request, result.errorCode, result.errorMessage, version);
       observer.skipped(request, result.outcome.rejections);
       return answerOutcome(result.outcome, version);

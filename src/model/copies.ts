@@ -59,6 +59,8 @@ export interface WriteTerms {
   readonly clockBehindMs?: number;
   /** Version of remote write. Default: 1. */
   readonly version?: 1 | 2;
+  /** Default: `default`. */
+  readonly tenant?: string;
   /**
    * False if some members of the cluster can not read histograms and exemplars. These are then refused, and start
    * timestamps are left out.

@@ -29,6 +29,10 @@ export interface HttpRequest {
   readonly clientAddress: string;
   /** The name of the user or token. Empty or undefined without a log-in. */
   readonly user?: string;
+  /** Whose data it may see or change. Undefined while tenants are off. */
+  readonly tenants?: readonly string[] | 'all' | undefined;
+  /** The tenant, if it has exactly one. Undefined in a request that changes data means `default`. */
+  readonly tenant?: string | undefined;
   /** Span of this request, if it is traced. */
   readonly span?: Span | undefined;
   /** `name` is in lower case. */

@@ -120,6 +120,8 @@ export interface WireBatch extends SampleBatch {
 // The kernel's header at headerAddress, as indexes of words (kernels/wire/layout.ts).
 const headerAddress = 1024;
 const headerWordsCount = 29;
+const tenantAddress = 3072;
+const tenantBytesMax = 64;
 const word = {
   rowsCount: 0,
   samplesCount: 1,
@@ -182,6 +184,7 @@ const status = {
   labelsTooLong: 5,
 } as const;
 
+const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** Must equal `initialMemory` in scripts/build-kernels.mjs. The kernel grows its memory when it starts. */
@@ -189,7 +192,7 @@ const initialPages = 64;
 
 interface WireExports {
   initialize(bodyBytesMax: number, decompressedBytesMax: number, cacheBytesMax: number): number;
-  decode(bodyBytes: number, minMs: number, maxMs: number, version: number): number;
+  decode(bodyBytes: number, minMs: number, maxMs: number, version: number, tenantBytes: number): number;
   setReference(index: number, reference: number): void;
   clearReferences(): void;
   // These are in kernels/wire/handover.ts.
@@ -237,12 +240,16 @@ export class WireKernel {
    * Decodes the body in `bodyBuffer(bodyBytes)`. Samples before `minMs` or after `maxMs` are left out and reported. The
    * batch is valid until the next call. Throws WIRE_CORRUPT (repeating the request can't help), WIRE_TOO_LARGE, or
    * WIRE_KERNEL_FAILED (a defect of the kernel: the instance was replaced, and nothing of the request was accepted).
+   * `tenant` becomes the value of the label `__tenant__`.
    */
-  decode(bodyBytes: number, minMs: number, maxMs: number, version: WriteVersion = 1): WireBatch {
+  decode(bodyBytes: number, minMs: number, maxMs: number, version: WriteVersion = 1, tenant = ''): WireBatch {
     assert(bodyBytes <= this.limits.bodyBytesMax, 'the body fits into its buffer');
+    assert(tenant.length <= tenantBytesMax, 'the name of the tenant fits into its buffer');
+    if (tenant !== '')
+      textEncoder.encodeInto(tenant, new Uint8Array(this.#memory.buffer, tenantAddress, tenantBytesMax));
     let result: number;
     try {
-      result = this.#exports.decode(bodyBytes, minMs, maxMs, version);
+      result = this.#exports.decode(bodyBytes, minMs, maxMs, version, tenant.length);
     } catch (cause) {
       this.#rebuild();
       throw new TimbalaError(

@@ -1,5 +1,6 @@
 // This node as a member of its cluster. It opens the node's store, connections and gossip, and runs the cluster's
 // protocols over them. It looks for the cluster until it finds one. Until then, every request gets CLUSTER_NOT_JOINED.
+import { defaultTenant } from '../../model/index.ts';
 import { type DocumentSet } from '../../documents/index.ts';
 import { errorMessage, hasCode, partitionsCount, type Span, TimbalaError } from '../../base/index.ts';
 import {
@@ -310,12 +311,13 @@ export class ClusterMember {
     body: Uint8Array,
     span?: Span,
     version: WriteVersion = 1,
+    tenant = defaultTenant,
   ): Promise<Omit<WriteOutcome, 'duplicatesCount'>> {
     const node = this.#joinedNode();
     const { clocks, clusterState, takenFromMs } = node.state;
     const decoding = span?.begin('decode');
     const { takesCompanions } = node;
-    const taken = { fromMs: takenFromMs, clockBehindMs: clocks.behindMs, version, takesCompanions };
+    const taken = { fromMs: takenFromMs, clockBehindMs: clocks.behindMs, version, tenant, takesCompanions };
     const decoded = await this.#opened.store.decode(body, taken);
     decoding?.end();
     const isEarly = decoded.rejections.some(({ reason }) => reason === 'OUT_OF_BOUNDS_FUTURE');

@@ -15,10 +15,10 @@ export class ClusterWriteQueue extends BodyQueue {
     this.#joinedMember = joinedMember;
   }
 
-  async write({ buffer, lengthBytes, version }: WriteBody, span?: Span): Promise<WriteResult> {
+  async write({ buffer, lengthBytes, version, tenant }: WriteBody, span?: Span): Promise<WriteResult> {
     try {
       const body = new Uint8Array(buffer, 0, lengthBytes);
-      const { samplesCount, rejections, written } = await this.#joinedMember().write(body, span, version);
+      const { samplesCount, rejections, written } = await this.#joinedMember().write(body, span, version, tenant);
       // Only the owners know which samples they had already, and the coordinator does not ask them.
       return { outcome: { samplesCount, duplicatesCount: 0, rejections, written } };
     } catch (error) {

@@ -51,9 +51,9 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     void watchLosses(ingester, storage, role.fail);
   }
 
-  const writeOne = async ([buffer, lengthBytes, version]: BodyMessage): Promise<ResultMessage> => {
+  const writeOne = async ([buffer, lengthBytes, version, tenant]: BodyMessage): Promise<ResultMessage> => {
     try {
-      return packResult({ outcome: await ingester.write(new Uint8Array(buffer, 0, lengthBytes), version) });
+      return packResult({ outcome: await ingester.write(new Uint8Array(buffer, 0, lengthBytes), version, tenant) });
     } catch (error) {
       const errorCode = codeOf(error);
       return { errorCode, errorMessage: errorMessage(error) };

@@ -1,13 +1,18 @@
 // Writes and their results, as they cross threads. Tuples are cheaper to clone than objects, whose keys are sent and looked up each time.
 import type { WriteBody, WriteResult } from '../../api/index.ts';
 
-export type BodyMessage = readonly [buffer: SharedArrayBuffer, lengthBytes: number, version: WriteBody['version']];
+export type BodyMessage = readonly [
+  buffer: SharedArrayBuffer,
+  lengthBytes: number,
+  version: WriteBody['version'],
+  tenant: WriteBody['tenant'],
+];
 
 /** The usual result is only a number: so many samples were stored, and there is nothing else to report. */
 export type ResultMessage = number | WriteResult;
 
-export function packBody({ buffer, lengthBytes, version }: WriteBody): BodyMessage {
-  return [buffer, lengthBytes, version];
+export function packBody({ buffer, lengthBytes, version, tenant }: WriteBody): BodyMessage {
+  return [buffer, lengthBytes, version, tenant];
 }
 
 export function packResult(result: WriteResult): ResultMessage {

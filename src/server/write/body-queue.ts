@@ -19,13 +19,13 @@ export abstract class BodyQueue implements WriteQueue {
   abstract write(body: WriteBody, span?: Span): Promise<WriteResult>;
 
   /** Stores a body of remote write that the node has made itself. Resolves to the reason if samples were refused. */
-  async append(body: Uint8Array): Promise<string | undefined> {
+  async append(body: Uint8Array, tenant?: string): Promise<string | undefined> {
     const held = this.room.enter(body.length);
     const buffer = this.takeBuffer(body.length);
     try {
       held.take(body.length);
       new Uint8Array(buffer).set(body);
-      const result = await this.write({ buffer, lengthBytes: body.length });
+      const result = await this.write({ buffer, lengthBytes: body.length, tenant });
       if ('errorCode' in result)
         throw new TimbalaError(result.errorCode, result.errorMessage.replace(`${result.errorCode}: `, ''));
       const [first] = result.outcome.rejections;

@@ -17,7 +17,13 @@ import { HeldFronts } from './test-fronts.ts';
 function requestOf(metric: string, count = 300): SentRequest {
   const metadata = { type: 1, help: `About ${metric}.`, unit: '' };
   const series = Array.from({ length: count }, (_, i) => ({ ...oneSample('__name__', metric, 'i', `${i}`), metadata }));
-  return { body: wrapSnappy(encodeSymbolizedRequest(series)), minMs: -Infinity, maxMs: Infinity, version: 2 };
+  return {
+    body: wrapSnappy(encodeSymbolizedRequest(series)),
+    minMs: -Infinity,
+    maxMs: Infinity,
+    version: 2,
+    tenant: 'default',
+  };
 }
 
 function open() {

@@ -3,6 +3,7 @@
 // - Requests are stored in the order of their arrival, whichever thread decodes them.
 // - A front's batch is used only if the head has not been replaced since its job was sent. Otherwise, and whenever a front gives no batch,
 //   the ingester decodes the body itself.
+import { storedTenant } from '../../model/index.ts';
 import { discard } from '../../base/index.ts';
 import { type MetricMetadata, type WireBatch, WireKernel } from '../../wasm/index.ts';
 import type { BusyShare } from './busy-share.ts';
@@ -29,7 +30,7 @@ interface Job {
 export class Decoder {
   readonly #wire: WireKernel;
   readonly #pool: FrontPool | undefined;
-  readonly #keepMetadata: (entries: readonly MetricMetadata[]) => void;
+  readonly #keepMetadata: (entries: readonly MetricMetadata[], tenant: string) => void;
   readonly #turns: Turn[] = [];
   /** Those of the turns that wait for a free front. */
   readonly #unsent: Turn[] = [];
@@ -41,7 +42,7 @@ export class Decoder {
   constructor(
     { modules, random, clock, log, limits, fronts }: Omit<IngesterOptions, 'disk' | 'compactor' | 'onFatal'>,
     load: Pick<BusyShare, 'share'>,
-    keepMetadata: (entries: readonly MetricMetadata[]) => void,
+    keepMetadata: (entries: readonly MetricMetadata[], tenant: string) => void,
   ) {
     const wire = new WireKernel(modules.wire, random, limits?.wire);
     this.#wire = wire;
@@ -72,11 +73,11 @@ export class Decoder {
   }
 
   /** The batch is valid until the next call. Throws WIRE_CORRUPT, WIRE_TOO_LARGE. */
-  decode({ body, minMs, maxMs, version }: SentRequest): WireBatch {
+  decode({ body, minMs, maxMs, version, tenant }: SentRequest): WireBatch {
     if (this.#prepared?.body === body) return this.#prepared.batch;
     this.#wire.bodyBuffer(body.length).set(body);
-    const batch = this.#wire.decode(body.length, minMs, maxMs, version);
-    this.#keepMetadata(batch.metadata);
+    const batch = this.#wire.decode(body.length, minMs, maxMs, version, storedTenant(tenant));
+    this.#keepMetadata(batch.metadata, tenant);
     return batch;
   }
 
@@ -116,7 +117,7 @@ export class Decoder {
     if (!request || !job?.batch) return;
     const batch = this.#wire.adoptBatch(job.batch, request.version);
     discard(job.batch);
-    this.#keepMetadata(batch.metadata);
+    this.#keepMetadata(batch.metadata, request.tenant);
     if (job.headsCount === this.#headsCount) this.#prepared = { body: request.body, batch };
   }
 

@@ -86,13 +86,13 @@ export class FrontPool {
   }
 
   /** Resolves with a copy of the batch, or with undefined if the request is invalid or the front has ended. */
-  async decode(front: Front, { body, minMs, maxMs, version }: SentRequest): Promise<Uint8Array | undefined> {
+  async decode(front: Front, { body, minMs, maxMs, version, tenant }: SentRequest): Promise<Uint8Array | undefined> {
     // At the end of the set, so that fronts with equally few jobs take turns.
     this.#fronts.delete(front);
     this.#fronts.add(front);
     try {
       const news = front.news.splice(0);
-      const [batch, share] = await front.peer.call('decode', [body, minMs, maxMs, version, news]);
+      const [batch, share] = await front.peer.call('decode', [body, minMs, maxMs, version, tenant, news]);
       this.#wereNeeded ||= share * this.#fronts.size >= keepShareMin;
       return batch;
     } catch (error) {

@@ -1,6 +1,7 @@
 // A front: a thread that decodes writes for the ingester, with a wire kernel of its own (decoder.ts). It stores nothing, so nothing is lost
 // if it ends. Its cache has only the references that the ingester has sent, and it handles messages in their order. So a batch has
 // references of the head that was the present one when its job was sent.
+import { storedTenant } from '../../model/index.ts';
 import { present, RpcPeer, type Served, Transferred } from '../../base/index.ts';
 import type { Channel, Clock } from '../../ports/index.ts';
 import { WireKernel, type WriteVersion } from '../../wasm/index.ts';
@@ -12,13 +13,14 @@ export interface SentRequest {
   readonly minMs: number;
   readonly maxMs: number;
   readonly version: WriteVersion;
+  readonly tenant: string;
 }
 
 /** Entries of the cache, in pieces. */
 type News = readonly Uint8Array[];
 
 // Tuples are cheaper to clone than objects.
-type Job = readonly [body: Uint8Array, minMs: number, maxMs: number, version: WriteVersion, news: News];
+type Job = readonly [body: Uint8Array, minMs: number, maxMs: number, version: WriteVersion, tenant: string, news: News];
 /** `batch` is undefined if the request is invalid. The ingester then decodes it itself, and so finds the error. */
 type Answer = readonly [batch: Uint8Array | undefined, busyShare: number];
 
@@ -35,11 +37,11 @@ export function serveFront(ingester: Channel, module: WebAssembly.Module, clock:
   let opened: WireKernel | undefined;
   const wire = (): WireKernel => present(opened, 'kernel of a front');
   const learn = (news: News): void => news.forEach((entries) => wire().addEntries(entries));
-  const decode = ([body, minMs, maxMs, version, news]: Job): Uint8Array | undefined => {
+  const decode = ([body, minMs, maxMs, version, tenant, news]: Job): Uint8Array | undefined => {
     learn(news);
     try {
       wire().bodyBuffer(body.length).set(body);
-      wire().decode(body.length, minMs, maxMs, version);
+      wire().decode(body.length, minMs, maxMs, version, storedTenant(tenant));
     } catch {
       return undefined;
     }

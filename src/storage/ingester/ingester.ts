@@ -3,7 +3,7 @@
 // - A write resolves only when its samples are on disk.
 // - Generations are flushed in order, so one number says which part of the WAL is still needed.
 // - If a write to the WAL fails, its samples stay in the head. Queries may show them although they were never acknowledged.
-import type { WriteTerms } from '../../model/index.ts';
+import { defaultTenant, type WriteTerms } from '../../model/index.ts';
 import { type ErrorCode, hasCode, RpcPeer, secondMs, type Served, TimbalaError } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
 import type { WireBatch, WriteVersion } from '../../wasm/index.ts';
@@ -117,7 +117,9 @@ export class Ingester {
     this.#policy = policy;
     this.#tombstones = unsettledIndex(policy.tombstones);
     this.#load = new BusyShare(options.clock);
-    this.#decoder = new Decoder(options, this.#load, (entries) => this.metadata.add(entries, options.clock.nowMs()));
+    this.#decoder = new Decoder(options, this.#load, (entries, tenant) =>
+      this.metadata.add(entries, options.clock.nowMs(), tenant),
+    );
     this.metadata = new MetadataStore(this.#limits);
     const { disk, clock, random } = options;
     // A crash may have left the newest segment without its header.
@@ -192,9 +194,9 @@ export class Ingester {
    * Stores a compressed remote-write request and resolves when its samples are on disk. Until then, the body must not change. Throws
    * LANE_BUSY, LOG_FAILED and DISK_FULL (nothing was acknowledged; the client should send it again later), WIRE_CORRUPT, WIRE_TOO_LARGE.
    */
-  async write(body: Uint8Array, version: WriteVersion = 1): Promise<WriteOutcome> {
+  async write(body: Uint8Array, version: WriteVersion = 1, tenant = defaultTenant): Promise<WriteOutcome> {
     this.#totals.requests++;
-    const terms = { fromMs: horizonOf(this.#policy, this.#options.clock.nowMs()), version };
+    const terms = { fromMs: horizonOf(this.#policy, this.#options.clock.nowMs()), version, tenant };
     const outcome = await this.#inTurn(body, terms, () => this.#store(body, terms));
     await this.#log.commit();
     this.#totals.samples += outcome.samplesCount;
@@ -226,9 +228,10 @@ export class Ingester {
     });
   }
 
-  #requestOf(body: Uint8Array, { fromMs = -Infinity, clockBehindMs = 0, version = 1 }: WriteTerms): SentRequest {
+  #requestOf(body: Uint8Array, terms: WriteTerms): SentRequest {
+    const { fromMs = -Infinity, clockBehindMs = 0, version = 1, tenant = defaultTenant } = terms;
     const maxMs = this.#options.clock.nowMs() + this.#limits.futureMs + clockBehindMs;
-    return { body, minMs: Math.max(fromMs, Number.MIN_SAFE_INTEGER), maxMs, version };
+    return { body, minMs: Math.max(fromMs, Number.MIN_SAFE_INTEGER), maxMs, version, tenant };
   }
 
   #decode(body: Uint8Array, terms: WriteTerms): WireBatch {

@@ -1,15 +1,24 @@
-// Keeps one type, help and unit for each metric family, from clients and from other members (docs/formats/metadata.md). Stores that have
-// merged each other's entries are equal, in whatever order they did so. Number and size of the entries are limited: beyond that, those
-// that were sent longest ago are removed.
+// Keeps one type, help and unit for each metric family of each tenant, from clients and from other members (docs/formats/metadata.md).
+// Stores that have merged each other's entries are equal, in whatever order they did so. Number and size of the entries are limited: beyond
+// that, those that were sent longest ago are removed.
 //
 // Clients repeat their metadata every minute. That changes an entry only once an hour, even if two of them disagree, so that the file and
 // the other members have little to do.
 import { crc32 } from 'node:zlib';
 import { ByteWriter, hourMs, mib } from '../../base/index.ts';
-import { compareUtf8 } from '../../model/index.ts';
+import { compareUtf8, defaultTenant, hasTenant, type Tenants } from '../../model/index.ts';
 import type { MetricMetadata } from '../../wasm/index.ts';
 import type { MetadataPage } from '../contracts.ts';
-import { decodeEntries, encodeEntries, type MetadataEntry, writeEntry } from './metadata-entries.ts';
+import {
+  decodeEntries,
+  encodeEntries,
+  keyOf,
+  type MetadataEntry,
+  metricOfKey,
+  tenantMark,
+  tenantOfKey,
+  writeEntry,
+} from './metadata-entries.ts';
 
 /** Longer texts are cut; a help text is a sentence or two. */
 const textLengthMax = 4096;
@@ -64,10 +73,11 @@ export class MetadataStore {
   }
 
   /** Adds the metadata of a write request. */
-  add(sent: readonly MetricMetadata[], nowMs: number): void {
-    for (const { metric, type, help, unit } of sent) {
-      // No series has such a long name.
-      if (metric.length > textLengthMax) continue;
+  add(sent: readonly MetricMetadata[], nowMs: number, tenant = defaultTenant): void {
+    for (const { metric: name, type, help, unit } of sent) {
+      // No series has such a long name. The other could pass for that of another tenant.
+      if (name.length > textLengthMax || name.startsWith(tenantMark)) continue;
+      const metric = keyOf(tenant, name);
       this.#addOne({ metric, type, help: shortened(help), unit: shortened(unit), sentMs: Math.floor(nowMs) });
     }
     this.#trim();
@@ -167,19 +177,36 @@ export class MetadataStore {
     return { entries: encodeEntries({ entries, isIncomplete: this.#isIncomplete }), nextGroup };
   }
 
-  /** The known entries of these metrics. */
-  of(metrics: readonly string[]): MetricMetadata[] {
-    return metrics.flatMap((metric) => this.#byMetric.get(metric) ?? []).map(shown);
+  /** The known entries of these metrics. If several tenants have one, that of any of them. */
+  of(metrics: readonly string[], tenants: Tenants = [defaultTenant]): MetricMetadata[] {
+    const wanted = new Set(metrics);
+    const found =
+      tenants === 'all'
+        ? this.page(undefined, tenants).entries.filter(({ metric }) => wanted.has(metric))
+        : tenants
+            .flatMap((tenant) => metrics.flatMap((metric) => this.#byMetric.get(keyOf(tenant, metric)) ?? []))
+            .map(shown);
+    return oneForEachMetric(found);
   }
 
   /** The entry of one metric, or all entries by name. */
-  page(metric?: string): MetadataPage {
-    const entries = metric === undefined ? [...this.#byMetric.values()].sort(byName).map(shown) : this.of([metric]);
+  page(metric?: string, tenants: Tenants = [defaultTenant]): MetadataPage {
+    const all = (): MetricMetadata[] =>
+      [...this.#byMetric.values()].filter((kept) => hasTenant(tenants, tenantOfKey(kept.metric))).map(shown);
+    const entries = metric === undefined ? oneForEachMetric(all()).sort(byName) : this.of([metric], tenants);
     return { entries, isIncomplete: this.#isIncomplete && (metric === undefined || entries.length === 0) };
   }
 }
 
-const shown = ({ metric, type, help, unit }: MetricMetadata): MetricMetadata => ({ metric, type, help, unit });
+const shown = ({ metric, type, help, unit }: MetricMetadata): MetricMetadata => ({
+  metric: metricOfKey(metric),
+  type,
+  help,
+  unit,
+});
+const oneForEachMetric = (entries: readonly MetricMetadata[]): MetricMetadata[] => [
+  ...new Map(entries.map((entry) => [entry.metric, entry])).values(),
+];
 const byName = (a: MetricMetadata, b: MetricMetadata): number => compareUtf8(a.metric, b.metric);
 const textsOf = ({ type, help, unit }: MetricMetadata): string => `${type}\0${help}\0${unit}`;
 const isBlank = ({ type, help, unit }: MetricMetadata): boolean => type === 'unknown' && help === '' && unit === '';
