@@ -1,6 +1,7 @@
 // Simulated clusters from the command line:
 //   npm run sim -- SEED [SECONDS]     one seed, the same every time
 //   npm run sim -- seeds FIRST COUNT  many seeds: what was checked, and each violated promise
+//   npm run sim -- retention FIRST COUNT  the same, while retention by selector changes
 //   npm run sim -- mutants [WORDS]    planted bugs, or those with these words in their names, and what shows each of them
 //   npm run sim -- rules FIRST COUNT  rules under faults, and changes of their documents
 //   npm run sim -- membership [SIZE…] gossip: how fast a death is found, and what it costs, by the size of the cluster
@@ -10,6 +11,7 @@ import { isMainThread, parentPort, Worker, workerData } from 'node:worker_thread
 import { changedUnderFaults } from './cluster/document-cases.ts';
 import { mutants } from './cluster/mutants.ts';
 import { addUp, catchMutant, runScenario, type Totals } from './cluster/run.ts';
+import type { ScenarioOptions } from './cluster/scenario.ts';
 import { printMeasurements } from './membership.ts';
 import { catchRuleMutant, ruleMutants } from './rules/mutants.ts';
 import { runRuleScenario } from './rules/scenario.ts';
@@ -25,12 +27,12 @@ interface Chunk {
   readonly lines: readonly string[];
 }
 
-async function runChunk(first: number, count: number): Promise<Chunk> {
+async function runChunk(first: number, count: number, options: ScenarioOptions): Promise<Chunk> {
   const totals: Totals = {};
   const lines: string[] = [];
   let violatedCount = 0;
   for (let seed = first; seed < first + count; seed++) {
-    const outcome = await runScenario(seed);
+    const outcome = await runScenario(seed, options);
     addUp(totals, outcome);
     if (outcome.violations.length === 0) continue;
     violatedCount++;
@@ -42,7 +44,7 @@ async function runChunk(first: number, count: number): Promise<Chunk> {
 }
 
 /** Runs the chunks on all processors. */
-async function runSeeds(first: number, count: number): Promise<boolean> {
+async function runSeeds(first: number, count: number, options: ScenarioOptions = {}): Promise<boolean> {
   const totals: Totals = {};
   let [violatedCount, doneCount] = [0, 0];
   const starts = Array.from(
@@ -52,7 +54,7 @@ async function runSeeds(first: number, count: number): Promise<boolean> {
   const work = async (): Promise<void> => {
     for (let start = starts.pop(); start !== undefined; start = starts.pop()) {
       const size = Math.min(chunkSeeds, first + count - start);
-      const worker = new Worker(new URL(import.meta.url), { workerData: [start, size] });
+      const worker = new Worker(new URL(import.meta.url), { workerData: [start, size, options] });
       const [chunk] = (await once(worker, 'message')) as [Chunk];
       for (const line of chunk.lines) print(line);
       for (const [name, total] of Object.entries(chunk.totals)) totals[name] = (totals[name] ?? 0) + total;
@@ -107,6 +109,8 @@ async function main([what = 'seeds', ...rest]: readonly string[]): Promise<boole
   }
   if (what === 'rules') return runRules(numbers[0] ?? 1, numbers[1] ?? 100);
   if (what === 'seeds') return runSeeds(numbers[0] ?? 1, numbers[1] ?? 100);
+  if (what === 'retention')
+    return runSeeds(numbers[0] ?? 1, numbers[1] ?? 100, { changesEntries: true, durationMs: 20_000 });
   // run.ts turns stack traces off, but a single seed is run to find a bug.
   Error.stackTraceLimit = 10;
   const outcome = await runScenario(Number(what), { durationMs: (numbers[0] ?? 40) * 1000 });
@@ -115,4 +119,4 @@ async function main([what = 'seeds', ...rest]: readonly string[]): Promise<boole
 }
 
 if (isMainThread) process.exitCode = (await main(process.argv.slice(2))) ? 0 : 1;
-else parentPort?.postMessage(await runChunk(...(workerData as [number, number])));
+else parentPort?.postMessage(await runChunk(...(workerData as Parameters<typeof runChunk>)));

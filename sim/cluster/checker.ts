@@ -2,6 +2,7 @@
 // acknowledgement with its time, and every delete. An answer is judged by what had been acknowledged when the query was sent.
 import { minuteMs } from '../../src/base/index.ts';
 import type { Sample } from './data.ts';
+import type { Expiry } from './horizon-checker.ts';
 
 /** A client's write. Its samples may count as newer than a delete until `endMs`, when the coordinator has answered or crashed. */
 export interface Attempt {
@@ -42,6 +43,8 @@ export type BrokenPromise =
   | 'twice'
   | 'undeleted'
   | 'pulled-back'
+  | 'expired'
+  | 'removed-early'
   | 'intruded'
   | 'too-few'
   | 'documents'
@@ -210,7 +213,7 @@ export class Checker {
     askedMs: number,
     nowMs: number,
     by: string,
-    isAtRest = false,
+    { isAtRest = false, expiry }: { readonly isAtRest?: boolean; readonly expiry?: Expiry | undefined } = {},
   ): void {
     this.readsChecked++;
     const found = new Map<string, Sample>();
@@ -219,10 +222,13 @@ export class Checker {
       const other = found.get(key);
       if (!other || sample.value > other.value) found.set(key, sample);
       if (!this.#sent.has(`${key}=${sample.value}`)) this.#fail('phantom', nowMs, `${key}=${sample.value} at ${by}`);
+      if (expiry?.mustHide(sample)) this.#fail('expired', nowMs, `${key}=${sample.value} at ${by}`);
       if (this.#isHidden(sample, askedMs)) this.#fail('undeleted', nowMs, `${key}=${sample.value} at ${by}`);
     }
     for (const [key, acked] of this.#acked) {
-      const owed = acked.filter((each) => this.#isOwed(each, { fromMs, toMs, askedMs, nowMs, isAtRest }));
+      const owed = acked.filter(
+        (each) => this.#isOwed(each, { fromMs, toMs, askedMs, nowMs, isAtRest }) && !expiry?.mayLack(each.sample),
+      );
       const [first] = owed;
       if (!first) continue;
       this.samplesChecked++;

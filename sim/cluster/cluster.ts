@@ -23,6 +23,7 @@ import {
   seriesCount,
 } from './data.ts';
 import type { ClusterLinks } from './framed-links.ts';
+import { HorizonChecker } from './horizon-checker.ts';
 import { isOpen, noteKnownDeletes } from './known-deletes.ts';
 import { ClusterNetwork } from './links.ts';
 import { ModelDisk } from './model-disk.ts';
@@ -58,6 +59,7 @@ export class SimCluster {
   readonly world: SimWorld;
   readonly network: ClusterLinks;
   readonly checker = new Checker((ms) => startMs + ms);
+  readonly horizons = new HorizonChecker((ms) => startMs + ms);
   readonly machines = new Map<NodeName, Machine>();
   readonly random: SeededRandom;
   /** Some nodes have no room for samples before this time, so these may be gone. */
@@ -152,6 +154,10 @@ export class SimCluster {
     store.onAbandoned = () => this.world.schedule(0, () => this.#startAsAnother(name, store, peers));
     store.onCopied = (sample) => this.#copied(sample, name);
     store.onRemovable = (beforeMs) => this.checker.removed(beforeMs);
+    store.horizons.onSet = (retention) => {
+      const broken = this.horizons.applied(retention, this.world.nowMs);
+      if (broken) this.checker.fail('removed-early', this.world.nowMs, `${broken} at ${name}`);
+    };
   }
 
   /** A decision of one node is a decision of the cluster, though the other nodes learn of it later. */
@@ -329,6 +335,7 @@ export class SimCluster {
     process.attempts.add(attempt);
     try {
       const { takesCompanions, state } = node;
+      const { version } = state.clusterState.selectorRetention;
       if (!takesCompanions && this.#storingHistograms.has(state.store.id)) {
         this.checker.fail('skipped', this.world.nowMs, `${state.name} no longer takes histograms`);
       }
@@ -342,6 +349,7 @@ export class SimCluster {
       if (decoded.samples.some(isHistogram)) this.#storingHistograms.add(state.store.id);
       this.world.trace(`acked ${decoded.samples.length}`);
       attempt.endMs = this.world.nowMs;
+      this.horizons.acked(decoded.samples, version);
       this.checker.acked(decoded.samples, attempt.sentMs, attempt.endMs);
     } catch {
       attempt.endMs = Math.min(attempt.endMs, this.world.nowMs);
@@ -365,6 +373,7 @@ export class SimCluster {
 
   async #readAlone(node: ClusterNode): Promise<void> {
     const askedMs = this.world.nowMs;
+    const { version } = node.state.clusterState.selectorRetention;
     let { fromMs, toMs } = { fromMs: startMs - 4 * windowMs, toMs: startMs + hourMs };
     const selection = { fromMs, toMs, wanted: new Uint8Array(0) };
     const reach = {
@@ -393,6 +402,7 @@ export class SimCluster {
         askedMs,
         this.world.nowMs,
         by,
+        { expiry: this.horizons.expiryFrom(version) },
       );
     } catch {
       // Single owners can't serve this query, or the cluster is changing.
@@ -401,6 +411,7 @@ export class SimCluster {
 
   async readAt(node: ClusterNode, isOracle: boolean, mustBeComplete = false): Promise<void> {
     const askedMs = this.world.nowMs;
+    const { version } = node.state.clusterState.selectorRetention;
     const isWhole = mustBeComplete || this.random.below(3) > 0;
     const fromMs = isWhole ? startMs - 4 * windowMs : startMs - this.random.below(300) * minuteMs;
     const toMs = isWhole ? startMs + hourMs : fromMs + this.random.below(300) * minuteMs;
@@ -411,7 +422,8 @@ export class SimCluster {
       this.world.trace(`read ${answer.length} ${warnings.length}`);
       if (warnings.length === 0) {
         const by = `${node.state.name} from ${frames.map(({ from }) => from).join(' ')}`;
-        this.checker.answered(answer, fromMs, toMs, askedMs, this.world.nowMs, by, mustBeComplete);
+        const terms = { isAtRest: mustBeComplete, expiry: this.horizons.expiryFrom(version) };
+        this.checker.answered(answer, fromMs, toMs, askedMs, this.world.nowMs, by, terms);
       } else this.checker.readsWarned++;
       if (mustBeComplete && warnings.length > 0) {
         this.checker.fail('warned', this.world.nowMs, `${node.state.name}: ${warnings.join('; ')}`);

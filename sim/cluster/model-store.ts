@@ -1,16 +1,17 @@
 // A model of a node's storage with exact durability: synced samples survive a crash, and each other append survives or is lost.
 // It keeps the contract of `LocalStore`, but has no parts and no kernels. `StoreBugs` plants bugs of storage.
-import type {
-  Digest,
-  Extent,
-  PastRetention,
-  ReadSegment,
-  SampleOrigin,
-  WriteTerms,
-  WindowDigest,
-  WriteGroups,
-  ReceivedSamples,
-  SamplesPayload,
+import {
+  type Digest,
+  type Extent,
+  type PastRetention,
+  type ReadSegment,
+  type ReceivedSamples,
+  type SampleOrigin,
+  type SamplesPayload,
+  type SelectorRetention,
+  type WindowDigest,
+  type WriteGroups,
+  type WriteTerms,
 } from '../../src/model/index.ts';
 import { hourMs, TimbalaError, windowMs } from '../../src/base/index.ts';
 import {
@@ -35,10 +36,11 @@ import {
   rangeBitsOf,
   type Sample,
 } from './data.ts';
+import { type HorizonBugs, ModelHorizons } from './model-horizons.ts';
 import { ModelPieces, type PieceBugs } from './model-pieces.ts';
 import type { ModelDisk } from './model-disk.ts';
 
-export interface StoreBugs extends PieceBugs {
+export interface StoreBugs extends PieceBugs, HorizonBugs {
   readonly acksBeforeSync?: boolean;
   readonly acksDuplicatesBeforeSync?: boolean;
   /** Samples that the store has already, written or copied, are not reported. So their cells get no marks. */
@@ -93,6 +95,7 @@ const storedLagMs = 4 * hourMs;
 export class ModelStore implements LocalStore {
   readonly disk: ModelDisk;
   readonly pieces: ModelPieces;
+  readonly horizons: ModelHorizons;
   isReady = false;
   isBusy = false;
   #onLogCut: (() => Uint8Array) | undefined;
@@ -132,6 +135,7 @@ export class ModelStore implements LocalStore {
     this.#world = world;
     this.#isAlive = isAlive;
     this.#bugs = bugs;
+    this.horizons = new ModelHorizons(bugs);
     if (bugs.forgetsSettled) disk.settledDeletes.clear();
     this.#replayMs = world.random.below(2) === 0 ? 0 : world.random.below(3000);
     this.dictionary = world.random.below(1_000_000);
@@ -239,7 +243,8 @@ export class ModelStore implements LocalStore {
   async decode(body: Uint8Array, terms: WriteTerms = {}): Promise<ModelWrite> {
     const { fromMs = Number.NEGATIVE_INFINITY, takesCompanions = true } = terms;
     const all = decodeSamples(body);
-    const samples = all.filter((sample) => sample.timestampMs >= fromMs && (takesCompanions || !isHistogram(sample)));
+    const inTime = all.filter((sample) => sample.timestampMs >= fromMs && !this.horizons.isRefused(sample));
+    const samples = inTime.filter((sample) => takesCompanions || !isHistogram(sample));
     const groupOf = this.#groupOf;
     const group = ({ series }: Sample): number => groupOf[partitionOf(series)] ?? 0;
     const within = (groups: ReadonlySet<number>): Sample[] => samples.filter((sample) => groups.has(group(sample)));
@@ -341,6 +346,7 @@ export class ModelStore implements LocalStore {
     if (!this.#onLogCut || !this.isReady) return;
     this.disk.states.set('marks', this.#onLogCut());
     this.disk.logCells.clear();
+    this.#forget((sample) => this.horizons.isMergedAway(sample));
     const { byTimeMs } = this.#told.at(-1)?.past ?? { byTimeMs: Number.NEGATIVE_INFINITY };
     if (this.#bugs.cutsAtToldRetention) this.#forget(({ timestampMs }) => timestampMs < byTimeMs);
   }
@@ -368,8 +374,8 @@ export class ModelStore implements LocalStore {
   /** A filter for many samples. It is valid until a delete is applied or settled. */
   #visibility(): (sample: Sample) => boolean {
     const unsettled = this.#unsettled;
-    if (this.#bugs.forgetsDeletes || unsettled.length === 0) return () => true;
-    return (sample) => !this.#isDeleted(sample, unsettled);
+    if (this.#bugs.forgetsDeletes || unsettled.length === 0) return (sample) => this.horizons.isCopied(sample);
+    return (sample) => this.horizons.isCopied(sample) && !this.#isDeleted(sample, unsettled);
   }
 
   #synced({ partitions, startMs, endMs, range }: Extent): Sample[] {
@@ -444,7 +450,7 @@ export class ModelStore implements LocalStore {
         });
       const isVisible = this.#visibility();
       const all = [...this.disk.samples.values(), ...this.#pending.flatMap(({ samples }) => samples)];
-      return all.filter((sample) => isAsked(sample) && isVisible(sample));
+      return all.filter((sample) => isAsked(sample) && isVisible(sample) && this.horizons.isRead(sample));
     });
     for (let at = 0; at < asked.length; at += samplesPerFrame) {
       yield encodeSamples(asked.slice(at, at + samplesPerFrame));
@@ -507,6 +513,10 @@ export class ModelStore implements LocalStore {
   #forget(isForgotten: (sample: Sample) => boolean): void {
     for (const [key, sample] of this.disk.samples) if (isForgotten(sample)) this.disk.samples.delete(key);
     for (const pending of this.#pending) pending.samples = pending.samples.filter((sample) => !isForgotten(sample));
+  }
+
+  async setHorizons(retention: SelectorRetention): Promise<void> {
+    this.horizons.set(retention);
   }
 
   async applyDeletes(deletes: readonly DeleteRequest[]): Promise<void> {

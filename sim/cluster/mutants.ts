@@ -20,6 +20,7 @@ import {
 } from './cases.ts';
 import { restartedWithOldFiles } from './document-cases.ts';
 import { deletedBeforeFill, deletedWhileFilled, filledFromDamagedDisks } from './fill-cases.ts';
+import { relaxedWhileAway, undoneAfterGrowth, undoneInMinority, withHorizonsOutsideTopology } from './horizon-cases.ts';
 import {
   clonedWhileRunning,
   foundedByUnlisted,
@@ -69,6 +70,8 @@ export interface Mutant extends Plant {
   readonly case?: Case;
   /** Where the search begins: a seed that has shown the bug. After a change of the code, a later seed may be the first. */
   readonly firstSeed?: number;
+  /** Its random events include changes of retention by selector. */
+  readonly changesEntries?: boolean;
 }
 
 export const mutants: Readonly<Record<string, Mutant>> = {
@@ -140,4 +143,12 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'a piece that nobody checks': { case: filledFromDamagedDisks, store: { trustsPieces: true } },
   'old rule files published at a restart': { case: restartedWithOldFiles, publishesAlways: true },
   'a wait for pieces without an end': { case: filledFromDamagedDisks, decisions: { waitsForPieces: () => true } },
+  'a horizon outside the topology': { case: withHorizonsOutsideTopology(relaxedWhileAway) },
+  'a horizon moved without two members': {
+    case: undoneInMinority,
+    decisions: { mayMoveHorizons: (missedCount, _lostCount, membersCount) => 2 * missedCount < membersCount },
+  },
+  'a horizon that reads ignore': { changesEntries: true, store: { readsHidden: true } },
+  'a horizon that merges apply too early': { changesEntries: true, store: { mergesHiddenAway: true } },
+  'a horizon that repair applies too early': { case: undoneAfterGrowth, store: { copiesNoHidden: true } },
 };

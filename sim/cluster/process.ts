@@ -1,5 +1,5 @@
 // One run of the program on a simulated machine: its store, connections and clock, and its search for a cluster.
-import { DocumentSet } from '../../src/documents/index.ts';
+import { DocumentSet, limitsName } from '../../src/documents/index.ts';
 import { hasCode, TimbalaError } from '../../src/base/index.ts';
 import {
   ClusterNode,
@@ -14,12 +14,14 @@ import {
   Placement,
   type PlanInput,
 } from '../../src/cluster/index.ts';
+import type { WantedRetention } from '../../src/model/index.ts';
 import type { Clock, Log } from '../../src/ports/index.ts';
 import { SimRandom } from '../random.ts';
 import type { SimWorld } from '../world.ts';
 import type { Attempt } from './checker.ts';
 import { partitionsCount } from './data.ts';
 import type { ClusterLinks } from './framed-links.ts';
+import { entriesOf, simRestMs } from './horizon-checker.ts';
 import type { Endpoint } from './links.ts';
 import type { ModelDisk } from './model-disk.ts';
 import { ModelStore, type StoreBugs } from './model-store.ts';
@@ -28,6 +30,7 @@ import { ModelStore, type StoreBugs } from './model-store.ts';
 export interface Plant {
   readonly decisions?: Partial<Decisions>;
   readonly store?: StoreBugs;
+  readonly timing?: Partial<ClusterTiming>;
   readonly keepsDictionaries?: boolean;
   /** Creates another network than that of links.ts. */
   readonly network?: (world: SimWorld) => ClusterLinks;
@@ -62,6 +65,9 @@ export const simTiming: Partial<ClusterTiming> = {
   windowGraceMs: 5000,
   lateWritePauseMs: 200,
   lateWritePauseMsMax: 1500,
+  horizonRestMs: simRestMs,
+  horizonStepMs: 1000,
+  horizonPatienceMs: 700,
 };
 
 const silent: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {}, child: () => silent };
@@ -155,12 +161,22 @@ export class Process {
       setTimer: (delayMs, callback) => world.schedule(delayMs, () => this.endpoint.isAlive && callback()),
     };
     const options = { name, address, zone: '', weight: 1000, peers, retention, partitionsCount, place };
-    const planted = { decisions: { ...decisions, ...plant.decisions }, timing: { ...simTiming, ...launch.timing } };
+    const planted = {
+      decisions: { ...decisions, ...plant.decisions },
+      timing: { ...simTiming, ...plant.timing, ...launch.timing },
+    };
     const ports = { store, links, clock, random: new SimRandom(launch.seed), log: silent, onClusterState, toldFormats };
+    const wantedRetention = (): WantedRetention => {
+      const { version = 0, text = '' } = this.documents.get(limitsName) ?? {};
+      return { documentVersion: version, entries: entriesOf(text) };
+    };
     const look = async (): Promise<void> => {
       if (launch.replaysFirst) await store.ready();
       try {
-        this.node = await ClusterNode.start({ ...options, ...planted }, { ...ports, documents: this.documents });
+        this.node = await ClusterNode.start(
+          { ...options, ...planted },
+          { ...ports, documents: this.documents, wantedRetention },
+        );
       } catch (error) {
         this.failure = error;
         if (!hasCode(error, 'CLUSTER_CLONE')) clock.setTimer(500, () => void look());

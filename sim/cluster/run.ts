@@ -23,7 +23,7 @@ export async function catchMutant(mutant: Mutant, seedsMax: number): Promise<str
   for (let seed = firstSeed; seed < firstSeed + seedsMax; seed++) {
     const violations = mutant.case
       ? await mutant.case(seed, mutant)
-      : (await runScenario(seed, { plant: mutant })).violations;
+      : (await runScenario(seed, { plant: mutant, changesEntries: mutant.changesEntries })).violations;
     const [first] = violations;
     if (first) return `seed ${seed}: ${first.promise}: ${first.what}`;
   }

@@ -6,12 +6,15 @@ import { type ClusterCounters, type ClusterNode, windowStartOf } from '../../src
 import type { Violation } from './checker.ts';
 import { SimCluster } from './cluster.ts';
 import { seriesCount } from './data.ts';
+import { changeSomeEntry, demandInForce } from './horizon-cases.ts';
 import { deletesMax, Operator, type Site } from './operator.ts';
 import type { Plant } from './process.ts';
 
 export interface ScenarioOptions {
   readonly durationMs?: number;
   readonly plant?: Plant;
+  /** An operator also changes retention by selector, and stores give up its samples soon. */
+  readonly changesEntries?: boolean | undefined;
 }
 
 export interface Outcome {
@@ -98,7 +101,7 @@ class Scenario implements Site {
     this.#cluster.world.trace(what);
   }
 
-  async run(): Promise<void> {
+  async run(changesEntries: boolean): Promise<void> {
     const { world, random, network, checker } = this.#cluster;
     const isFounded = await world.runSettledUntil(() => this.#cluster.actives.length > 0, minuteMs);
     if (!isFounded) checker.fail('not-healed', world.nowMs, 'no cluster was founded');
@@ -115,6 +118,10 @@ class Scenario implements Site {
     this.#repeat(200 + random.below(400), () => this.#correct());
     this.#repeat(500 + random.below(1500), () => this.#disturbFill());
     if (random.below(2) === 0) this.#repeat(1000 + random.below(9000), () => this.#retain());
+    if (changesEntries) {
+      this.#repeat(1500 + random.below(5000), () => this.count(changeSomeEntry(this.#cluster) ?? 'entry not changed'));
+      this.#repeat(500, () => this.#cluster.some(this.#cluster.machines.values())?.process?.store.flush());
+    }
     const operator = new Operator(this.#cluster, this);
     if (random.below(3) > 0) this.#repeat(1000 + random.below(3000), () => operator.act());
     const isSplit = await world.runSettledUntil(
@@ -125,7 +132,7 @@ class Scenario implements Site {
       checker.fail('not-healed', world.nowMs, 'two clusters were founded');
     this.#isOver = true;
     operator.leave();
-    await this.#heal();
+    await this.#heal(changesEntries);
   }
 
   #repeat(meanMs: number, act: () => void): void {
@@ -313,7 +320,7 @@ class Scenario implements Site {
   }
 
   /** Ends all faults. The remaining nodes must then repair the cluster. */
-  async #heal(): Promise<void> {
+  async #heal(changesEntries: boolean): Promise<void> {
     const cluster = this.#cluster;
     const { world, network, checker } = cluster;
     if (checker.violations.length > 0) return;
@@ -345,6 +352,7 @@ class Scenario implements Site {
       const why = cluster.unhealed();
       if (why !== undefined) checker.fail(why.startsWith('owners') ? 'unequal' : 'not-healed', world.nowMs, why);
     }
+    if (changesEntries) await demandInForce(cluster);
     for (const node of cluster.actives) await this.#readWhole(node);
   }
 
@@ -364,7 +372,7 @@ class Scenario implements Site {
 export async function runScenario(seed: number, options: ScenarioOptions = {}): Promise<Outcome> {
   const cluster = new SimCluster(seed, options.plant);
   const scenario = new Scenario(cluster, options.durationMs ?? 40 * secondMs);
-  await scenario.run();
+  await scenario.run(options.changesEntries ?? false);
   for (const node of cluster.nodes) node.stop();
   const { checker, world, network } = cluster;
   const filled = (counter: keyof ClusterCounters['fill']): number =>
@@ -386,6 +394,6 @@ export async function runScenario(seed: number, options: ScenarioOptions = {}): 
     pieceSamples: filled('pieceSamplesStored'),
     piecesFailed: filled('piecesFailed'),
     framesCount: network.framesCount,
-    counts: scenario.counts,
+    counts: options.changesEntries ? { ...scenario.counts, ...cluster.horizons.counts } : scenario.counts,
   };
 }

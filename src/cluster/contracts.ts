@@ -3,22 +3,23 @@
 //
 // docs/cluster.md defines partition, window, cell, store and node.
 import { partitionsCount, windowMs } from '../base/index.ts';
-import type {
-  CheckedPiece,
-  Digest,
-  Extent,
-  FingerprintRange,
-  PastRetention,
-  PieceChunk,
-  PieceExtent,
-  ReadSegment,
-  ReceivedSamples,
-  SampleOrigin,
-  SamplesPayload,
-  StoredWindow,
-  WindowDigest,
-  WriteGroups,
-  WriteTerms,
+import {
+  type CheckedPiece,
+  type Digest,
+  type Extent,
+  type FingerprintRange,
+  type PastRetention,
+  type PieceChunk,
+  type PieceExtent,
+  type ReadSegment,
+  type ReceivedSamples,
+  type SampleOrigin,
+  type SamplesPayload,
+  type SelectorRetention,
+  type StoredWindow,
+  type WindowDigest,
+  type WriteGroups,
+  type WriteTerms,
 } from '../model/index.ts';
 
 /** A node's name: unique in the cluster, kept for ever. */
@@ -207,6 +208,11 @@ export interface LocalStore {
    * in force.
    */
   dropBefore(past: PastRetention, deletes: readonly DeleteRequest[]): Promise<void>;
+  /**
+   * Applies retention by selector, until the next call or the next start. Reads and decoding leave out what is hidden. Digests, scans
+   * and pieces leave out only what is removed. That may go from the disk at any time, but not after a call that lets it count again.
+   */
+  setHorizons(retention: SelectorRetention): Promise<void>;
   /**
    * Hides what these deletes match, from now on and after every restart. They must be all that are in force, not only new ones.
    * A missing one is not taken back, because the caller may not have heard of it yet. A delete is forgotten when all that it

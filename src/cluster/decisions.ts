@@ -101,6 +101,11 @@ export const decisions = {
     return Math.min(horizonMs, removableMs);
   },
 
+  /** Whether a node that has heard all but these members knows every acknowledged document, and no other side of a split does. */
+  mayMoveHorizons(missedCount: number, lostStoresCount: number, membersCount: number): boolean {
+    return missedCount + lostStoresCount <= leftOutMax && 2 * missedCount < membersCount;
+  },
+
   /** Whether this node's clock may decide what is expired. Until a peer was heard, there is nothing to compare it with. */
   isClockTrusted(offsetsMs: readonly number[], othersCount: number): boolean {
     if (offsetsMs.length === 0 && othersCount > 0) return false;

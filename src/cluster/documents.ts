@@ -117,11 +117,16 @@ export class DocumentExchange implements DocumentSpread {
     }
   }
 
-  /** Exchanges documents with all members that respond. Returns whether two active ones, or the only one, have this node's. */
+  /** Exchanges documents with all members that respond. Returns those, and this node. */
+  async levelWithAll(): Promise<ReadonlySet<OwnerToken>> {
+    const tokens = await Promise.all(this.#others(true).map((peer) => this.#level(peer)));
+    return new Set([this.#context.state.selfToken, ...tokens.flatMap((token) => token ?? [])]);
+  }
+
+  /** The same. Returns whether two active members, or the only one, have this node's documents. */
   async levelAll(): Promise<boolean> {
     const { state } = this.#context;
-    const tokens = await Promise.all(this.#others(true).map((peer) => this.#level(peer)));
-    const storedBy = new Set([state.selfToken, ...tokens.flatMap((token) => token ?? [])]);
+    const storedBy = await this.levelWithAll();
     return state.decisions.isDeleteStored(state.clusterState, storedBy);
   }
 

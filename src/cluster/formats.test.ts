@@ -17,6 +17,7 @@ const allFormats = {
   census: 1,
   early: 1,
   documents: 1,
+  horizons: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

@@ -22,7 +22,7 @@ export type Formats = ReadonlyMap<string, number>;
  * again; `report`: what members report for operators; `spans`: how a question was processed; `histograms`: samples that
  * represent histograms; `metadata`: type, help and unit of metrics; `pieces`: finished parts that fill a node;
  * `census`: aggregations of pairs and histograms at their owners; `early`: reads that are sent before the marks are confirmed;
- * `documents`: cluster documents, and reports of rules.
+ * `documents`: cluster documents, and reports of rules; `horizons`: retention by selector.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -36,6 +36,7 @@ const additions: readonly (readonly string[])[] = [
   ['census'],
   ['early'],
   ['documents'],
+  ['horizons'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

@@ -1,6 +1,7 @@
 // What a node keeps across restarts: the cluster state with its topology, the dirty marks, and which partitions it has. Each
 // change of the cluster state is saved first. Then it takes effect in one step, together with the marks that follow from it.
-import type { PastRetention } from '../model/index.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { isRelaxed, noSelectorRetention, type PastRetention } from '../model/index.ts';
 import { errorMessage, TimbalaError, windowMs } from '../base/index.ts';
 import type { Clock, Log } from '../ports/index.ts';
 import { Clocks } from './clocks.ts';
@@ -68,6 +69,7 @@ export class NodeState {
   #dropEnd = Promise.withResolvers<void>();
   #startPosition: number | undefined;
   #isAbandoned = false;
+  #toldHorizons = noSelectorRetention;
   readonly #place: Place;
   readonly #partitionsCount: number;
   readonly #onClusterState: (clusterState: ClusterState) => void;
@@ -114,6 +116,7 @@ export class NodeState {
     }
     await this.store.applyDeletes(this.#clusterState.deletes);
     if (this.#clusterState.settlesDeletes) this.store.settleDeletes();
+    await this.#tellHorizons(this.#clusterState);
     this.#noteLostStores();
   }
 
@@ -362,11 +365,23 @@ export class NodeState {
     // The samples must be hidden before other nodes see the new hash, because they rely on it.
     const known = new Set(this.#clusterState.deletes.map(({ id }) => id));
     if (next.deletes.some(({ id }) => !known.has(id))) await this.store.applyDeletes(next.deletes);
-    await this.store.saveState('record', next.encode());
+    await this.#tellHorizons(next);
+    try {
+      await this.store.saveState('record', next.encode());
+    } catch (error) {
+      await this.#tellHorizons(this.#clusterState);
+      throw error;
+    }
     if (this.diskTrouble) this.log.info('cluster-state-saved');
     this.diskTrouble = undefined;
     this.#enforce(next);
     if (this.marks.count > 0) await this.store.saveState('marks', this.marks.encode(this.#topology.hash));
+  }
+
+  async #tellHorizons({ selectorRetention }: ClusterState): Promise<void> {
+    if (isDeepStrictEqual(selectorRetention, this.#toldHorizons)) return;
+    await this.store.setHorizons(selectorRetention);
+    this.#toldHorizons = selectorRetention;
   }
 
   /** Must not wait anywhere: an append sees either the old topology or the new one. */
@@ -387,7 +402,10 @@ export class NodeState {
     if (after.placement !== before.placement) this.#setGroups();
     if (hasOtherOwners) this.#markMoved(before, after);
     // Nodes that applied a shorter retention have dropped samples that others still have, and nothing has compared those since.
-    if (!next.hasRetentionOf(clusterState)) for (const partition of this.held) this.marks.markPartition(partition);
+    const [had, has] = [clusterState.selectorRetention, next.selectorRetention];
+    if (!next.hasRetentionOf(clusterState) || had.relaxedCount !== has.relaxedCount || isRelaxed(had, has)) {
+      for (const partition of this.held) this.marks.markPartition(partition);
+    }
     this.#noteLostStores();
   }
 

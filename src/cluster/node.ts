@@ -13,6 +13,7 @@ import { Exchange } from './exchange.ts';
 import { createFillCounters, type FillCounters, FilledPartitions, Filler } from './fill/index.ts';
 import { commonFormats, editionOf, type ToldFormats } from './formats.ts';
 import { Greeter } from './hello.ts';
+import { HorizonKeeper } from './horizons.ts';
 import { MetadataPuller } from './metric-metadata.ts';
 import { type ClusterNodeOptions, type ClusterPorts, decisionsOf, timingOf } from './options.ts';
 import {
@@ -57,6 +58,7 @@ export class ClusterNode {
   readonly filler: Filler;
   readonly backups: MemberForBackups;
   readonly documents: DocumentExchange | undefined;
+  readonly horizons: HorizonKeeper | undefined;
   readonly rules: MemberForRules;
   readonly repairer: Repairer;
   readonly dropper: Dropper;
@@ -135,6 +137,8 @@ export class ClusterNode {
       );
     const told = { ...context, toldFormats: this.#toldFormats, isAlive: this.#isAlive, random: () => random.float() };
     this.documents = ports.documents && new DocumentExchange(told, ports.documents);
+    const { wantedRetention } = ports;
+    this.horizons = this.documents && wantedRetention && new HorizonKeeper(told, this.documents, wantedRetention);
     this.rules = new MemberForRules(told);
     this.#vitals = ports.vitals ?? (() => undefined);
     this.#reports = new Reports(this.state, this.#exchange, this.#toldFormats, timing.askDeadlineMs, () =>
@@ -220,6 +224,7 @@ export class ClusterNode {
     this.dropper.stop();
     this.#metadata?.stop();
     this.documents?.stop();
+    this.horizons?.stop();
   }
 
   #tick(): void {

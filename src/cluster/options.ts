@@ -5,6 +5,7 @@ import type { LocalStore, NodeName, PeerLinks } from './contracts.ts';
 import { type Decisions, decisions } from './decisions.ts';
 import type { ToldFormats } from './formats.ts';
 import type { ClusterState } from './cluster-state/index.ts';
+import type { WantedNow } from './horizons.ts';
 import type { LocalMetadata } from './metric-metadata.ts';
 import type { MemberVitals } from './outlook/index.ts';
 import type { Liveness } from './status.ts';
@@ -49,6 +50,8 @@ export interface ClusterPorts {
   readonly metricMetadata?: LocalMetadata;
   /** Left out: the node does not exchange cluster documents. */
   readonly documents?: DocumentSet;
+  /** The entries of retention by selector in those documents. Left out: the node does not move horizons. */
+  readonly wantedRetention?: WantedNow;
   /** Called with the cluster state at the start, and with every one that takes effect. */
   readonly onClusterState?: (clusterState: ClusterState) => void;
 }

@@ -1,5 +1,6 @@
 // All timeouts and intervals of the protocols. The values are those of production.
 import { dayMs, kib, minuteMs, secondMs } from '../base/index.ts';
+import { horizonTiming } from '../model/index.ts';
 
 export const defaultClusterTiming = {
   /** Deadline of a client's write. */
@@ -58,6 +59,9 @@ export const defaultClusterTiming = {
   lateWritePauseMs: 5 * secondMs,
   /** …or after this time, if they keep coming. */
   lateWritePauseMsMax: minuteMs,
+  ...horizonTiming,
+  /** If a member does not move the horizons of retention by selector within this time, the next one in order does. */
+  horizonPatienceMs: 5 * secondMs,
 };
 
 export type ClusterTiming = typeof defaultClusterTiming;

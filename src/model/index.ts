@@ -65,3 +65,18 @@ export {
   type Tenants,
 } from './tenants.ts';
 export { TimestampKeys } from './timestamp-keys.ts';
+export {
+  areInForce,
+  decodeRetention,
+  encodeRetention,
+  type EntryInForce,
+  hiddenBeforeMsOf,
+  horizonTiming,
+  isRelaxed,
+  type KeepEntry,
+  nextRetention,
+  noHorizonMs,
+  noSelectorRetention,
+  type SelectorRetention,
+  type WantedRetention,
+} from './selector-retention.ts';

@@ -2,7 +2,7 @@
 // (decoding, WAL, head) in the ingester worker, the compactor (MANIFEST, parts) in the compactor worker, and a reader in each query worker.
 // They call each other with base/rpc.ts over channels. The server creates the channels: one between ingester and compactor, and for each
 // reader one to the ingester and one to the compactor.
-import type { SamplesPayload } from '../model/index.ts';
+import { type EntryInForce, type SamplesPayload } from '../model/index.ts';
 import type { Clock, Disk, Log, Random } from '../ports/index.ts';
 import type { Tombstone } from './manifest/manifest-edit.ts';
 import { type MetricMetadata, rejectionReasons } from '../wasm/index.ts';
@@ -217,6 +217,10 @@ export interface CompactorReport {
   readonly status: CompactorStatus;
   readonly usage: StoreUsage;
   readonly work: CompactorWork | undefined;
+  /** Retention by selector. `restEndMs`: the samples that rest now are not given up before this time. */
+  readonly horizons: { readonly entries: readonly EntryInForce[]; readonly restEndMs: number };
+  /** Senders have stored no sample after this time. Infinite if that is unknown. */
+  readonly storedUntilMs: number;
 }
 
 export interface CardinalityRow {

@@ -1,18 +1,21 @@
 // The calls between ingester, compactor and readers, over base/rpc.ts. All three come from the same build, and none of this is written to
 // disk, so these types may change in any version.
-import type { SamplesPayload } from '../model/index.ts';
+import { type EntryInForce, type SamplesPayload } from '../model/index.ts';
 import type { AppliedDeletes, RequestedDelete } from './contracts.ts';
 import type { PartEntry, PartitionDrop, Tombstone } from './manifest/manifest-edit.ts';
 import type { AgeLimit } from './retention/retention.ts';
 
 /** What is deleted or past retention. The ingester refuses such samples, and readers leave them out. */
 export interface Policy extends AgeLimit {
+  /** Of the catalog. */
+  readonly version: number;
   readonly tombstones: readonly Tombstone[];
+  /** The entries of retention by selector. */
+  readonly horizons: readonly EntryInForce[];
 }
 
 /** One version of the list of parts. The compactor keeps the files of a version's parts until no reader uses that version. */
 export interface Catalog extends Policy {
-  readonly version: number;
   readonly parts: readonly PartEntry[];
   readonly drops: readonly PartitionDrop[];
 }

@@ -7,18 +7,16 @@
 // that arrive later are new and stay. A single node settles at once (ingester/standalone-deletes.ts). In a cluster, the protocols decide
 // when (ingester/settling-deletes.ts).
 //
+// Retention by selector uses tombstones that exist only in memory (retention/horizons.ts).
+//
 // Drops of partitions are a separate mechanism: they hide what a part held of a partition before the drop.
 import { holdsPartition, partitionsBytes } from '../base/index.ts';
 import type { Labels, Matcher, SampleBuffer } from '../model/index.ts';
 import type { PartEntry, PartitionDrop, Tombstone } from './manifest/manifest-edit.ts';
 import type { TimeInterval } from './part/index.ts';
-import { decodeSelectors, encodeSelectors, isSelected } from './selectors.ts';
+import { decodeSelectors, encodeSelectors, SelectorTable } from './selectors.ts';
 
 const none: readonly TimeInterval[] = [];
-
-interface Rule extends TimeInterval {
-  readonly selectors: readonly (readonly Matcher[])[];
-}
 
 /** Prefix of a settled rule's id. Earlier releases treat such a rule like any other. */
 const settledPrefix = 'settled:';
@@ -51,7 +49,7 @@ export const unsettledIndex = (tombstones: Iterable<Tombstone>): TombstoneIndex 
 export class TombstoneIndex {
   /** By fingerprint, with its bytes as a string. */
   readonly #intervals = new Map<string, TimeInterval[]>();
-  readonly #rules: Rule[] = [];
+  readonly #rules = new SelectorTable<TimeInterval>();
   /** No tombstone reaches outside this range. */
   readonly minMs: number;
   readonly maxMs: number;
@@ -64,7 +62,7 @@ export class TombstoneIndex {
       const { startMs, endMs, fingerprints, rule } = tombstone;
       minMs = Math.min(minMs, startMs);
       maxMs = Math.max(maxMs, endMs);
-      if (rule) this.#rules.push({ startMs, endMs, selectors: decode(tombstone) });
+      if (rule) for (const matchers of decode(tombstone)) this.#rules.add(matchers, { startMs, endMs });
       for (let at = 0; at < fingerprints.length; at += 16) {
         const key = fingerprintKey(fingerprints.subarray(at, at + 16));
         const intervals = this.#intervals.get(key);
@@ -77,16 +75,15 @@ export class TombstoneIndex {
   }
 
   get isEmpty(): boolean {
-    return this.#intervals.size === 0 && this.#rules.length === 0;
+    return this.#intervals.size === 0 && this.#rules.isEmpty;
   }
 
   /** `labels` is only called if there are rules to match. */
   intervals(fingerprint: Uint8Array, labels: () => Labels): readonly TimeInterval[] {
     if (this.isEmpty) return none;
     const known = this.#intervals.get(fingerprintKey(fingerprint)) ?? none;
-    if (this.#rules.length === 0) return known;
-    const own = labels();
-    const ruled = this.#rules.filter(({ selectors }) => isSelected(selectors, own));
+    if (this.#rules.isEmpty) return known;
+    const ruled = this.#rules.find(labels());
     return ruled.length === 0 ? known : [...known, ...ruled];
   }
 }

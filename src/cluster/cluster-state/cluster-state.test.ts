@@ -212,8 +212,8 @@ test('cluster states with different unknown fields are merged, with the newer va
 
 test('a cluster state that only a later version understands is refused, also if this version could decode it', () => {
   const clusterState = empty.with(member('a'));
-  const needsTwo = extended(clusterState, new Map([[1, { version: 1, content: Uint8Array.of(2) }]]));
-  assert.throws(() => ClusterState.decode(needsTwo), /RECORD_VERSION: .*version 2.*start the newer program/);
+  const needsThree = extended(clusterState, new Map([[1, { version: 1, content: Uint8Array.of(3) }]]));
+  assert.throws(() => ClusterState.decode(needsThree), /RECORD_VERSION: .*version 3.*start the newer program/);
   assert.equal(ClusterState.received(clusterState.encode(), { hash: clusterState.hash }).hash, clusterState.hash);
   assert.equal(
     ClusterState.received(clusterState.encode(), { topologyHash: clusterState.topologyHash }).hash,

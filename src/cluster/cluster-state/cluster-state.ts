@@ -7,6 +7,7 @@
 //   wins.
 // - `hash` identifies a cluster state; `topologyHash` only the part on which placement, reads and confirmations depend.
 import { ByteReader, ByteWriter, hashBytes, TimbalaError } from '../../base/index.ts';
+import { decodeRetention, encodeRetention, noSelectorRetention, type SelectorRetention } from '../../model/index.ts';
 import { decode, encode, type Encoded, extensible, lengthened, list, struct, text, uvarint, word } from '../codec.ts';
 import type { DeleteRequest, NodeName, StateHash, StoreId } from '../contracts.ts';
 import { deleteCodec } from './entry-fields.ts';
@@ -56,11 +57,13 @@ const memberCodec = lengthened(
 
 export type Member = Encoded<typeof memberCodec>;
 
-const clusterStateVersion = 1;
+/** Version 2 has fields that a node must not ignore. A cluster state needs it from the moment when one of them is set. */
+const clusterStateVersion = 2;
 const neededVersionField = 1;
 const settlesDeletesField = 2;
 const editionInUseField = 3;
 const originField = 4;
+const selectorRetentionField = 5;
 
 const originCodec = struct({ clusterId: text, membersCount: uvarint });
 
@@ -98,6 +101,7 @@ export class ClusterState {
   readonly #members: ReadonlyMap<NodeName, Member>;
   #encoded: Uint8Array | undefined;
   #extensions: Extensions | undefined;
+  #selectorRetention: SelectorRetention | undefined;
   #hash: StateHash | undefined;
   #topologyHash: StateHash | undefined;
   #deletesHash: StateHash | undefined;
@@ -184,6 +188,10 @@ export class ClusterState {
     }
     for (const { id } of this.#fields.deletes) writer.string(id);
     retentionCodec.write(writer, this.#fields.retention);
+    // Only what digests depend on. The other horizons move every hour, and a new topology interrupts repair and backups.
+    const { version, relaxedCount, entries } = this.selectorRetention;
+    if (version > 0) writer.uvarint(relaxedCount);
+    for (const { selector, removedBeforeMs } of entries) writer.string(`${removedBeforeMs} ${selector}`);
     return writer.view();
   }
 
@@ -236,12 +244,27 @@ export class ClusterState {
     return new ClusterState({ ...this.#fields, clusterId, members: [] }).#withField(originField, version, origin);
   }
 
+  get selectorRetention(): SelectorRetention {
+    const field = this.#field(selectorRetentionField);
+    return (this.#selectorRetention ??= field ? decodeRetention(field.content) : noSelectorRetention);
+  }
+
+  withSelectorRetention(retention: SelectorRetention): ClusterState {
+    return this.#needingOwnVersion().#withField(selectorRetentionField, retention.version, encodeRetention(retention));
+  }
+
+  /** The cluster state that earlier releases refuse. This can't be undone. */
+  #needingOwnVersion(): ClusterState {
+    if (neededVersion(this.#fields.rest) === clusterStateVersion) return this;
+    return this.#withField(neededVersionField, clusterStateVersion, encode(uvarint, clusterStateVersion));
+  }
+
   #field(number: number): Extension | undefined {
     this.#extensions ??= decodeExtensions(this.#fields.rest);
     return this.#extensions.get(number);
   }
 
-  #withField(number: number, version: number, content = new Uint8Array(0)): ClusterState {
+  #withField(number: number, version: number, content: Uint8Array = new Uint8Array(0)): ClusterState {
     const { rest } = this.#fields;
     const fields = new Map(decodeExtensions(rest)).set(number, { version, content });
     return new ClusterState({ ...this.#fields, rest: encodeExtensions(fields, rest.length + 1) });

@@ -1,17 +1,18 @@
 // Connects the replica store with the ingester, the compactor and the reader in their threads. Each has one channel.
 // The order of messages matters: the ingester posts its answers to appends before it asks for dirty marks.
-import type {
-  Digest,
-  Extent,
-  PastRetention,
-  ReadSegment,
-  ReceivedSamples,
-  SampleOrigin,
-  SamplesPayload,
-  StoredWindow,
-  WindowDigest,
-  WriteGroups,
-  WriteTerms,
+import {
+  type Digest,
+  type Extent,
+  type PastRetention,
+  type ReadSegment,
+  type ReceivedSamples,
+  type SampleOrigin,
+  type SamplesPayload,
+  type SelectorRetention,
+  type StoredWindow,
+  type WindowDigest,
+  type WriteGroups,
+  type WriteTerms,
 } from '../../model/index.ts';
 import { type ErrorCode, RpcPeer, type Served, Transferred } from '../../base/index.ts';
 import type { ReadSelection } from '../../cluster/index.ts';
@@ -58,6 +59,7 @@ type MarksMethods = { readonly marksForLogCut: (argument: Record<string, never>)
 type CompactorMethods = {
   readonly dropBefore: (argument: { readonly past: PastRetention; readonly rules: readonly RequestedDelete[] }) => void;
   readonly applyDeletes: (rules: readonly RequestedDelete[]) => Promise<AppliedDeletes>;
+  readonly setHorizons: (retention: SelectorRetention) => void;
   readonly windows: (argument: Record<string, never>) => StoredWindow[];
   readonly catalogVersion: (argument: Record<string, never>) => number;
   readonly tombstoneSeq: (deleteIds: readonly string[]) => number;
@@ -168,6 +170,7 @@ export function serveReplicaCompactor(channel: Channel, compactor: ReplicaCompac
   const handlers: Served<CompactorMethods> = {
     dropBefore: ({ past, rules }) => compactor.dropBefore(past, rules),
     applyDeletes: (rules) => compactor.applyDeletes(rules),
+    setHorizons: (retention) => compactor.setHorizons(retention),
     windows: () => compactor.pieces.windows(),
     catalogVersion: () => compactor.pieces.catalogVersion(),
     tombstoneSeq: (deleteIds) => compactor.pieces.tombstoneSeq(deleteIds),
@@ -194,6 +197,7 @@ export function connectReplicaCompactor(channel: Channel): ReplicaCompactor {
   return {
     dropBefore: (past, rules) => peer.call('dropBefore', { past, rules }),
     applyDeletes: (rules) => peer.call('applyDeletes', rules),
+    setHorizons: (retention) => peer.call('setHorizons', retention),
     pieces: {
       windows: () => peer.call('windows', {}),
       catalogVersion: () => peer.call('catalogVersion', {}),

@@ -1,17 +1,18 @@
 // A node's storage in the form that replication needs: implements LocalStore of cluster/contracts.ts. It runs in the
 // thread of the protocols. The ingester, the compactor and the reader may run in other threads, behind objects that
 // call them. Refusals become STORE_BUSY and STORE_FULL; other errors are passed on unchanged.
-import type {
-  Digest,
-  Extent,
-  PastRetention,
-  ReadSegment,
-  SampleOrigin,
-  WriteTerms,
-  WindowDigest,
-  WriteGroups,
-  ReceivedSamples,
-  SamplesPayload,
+import {
+  type Digest,
+  type Extent,
+  type PastRetention,
+  type ReadSegment,
+  type ReceivedSamples,
+  type SampleOrigin,
+  type SamplesPayload,
+  type SelectorRetention,
+  type WindowDigest,
+  type WriteGroups,
+  type WriteTerms,
 } from '../../model/index.ts';
 import { type ErrorCode, hasCode, TimbalaError } from '../../base/index.ts';
 import type { DeleteRequest, LocalStore, PieceStore, ReadSelection } from '../../cluster/index.ts';
@@ -54,6 +55,7 @@ export interface ReplicaCompactor {
   readonly pieces: ReplicaPieceCommits;
   dropBefore(past: PastRetention, rules: readonly RequestedDelete[]): Promise<void>;
   applyDeletes(rules: readonly RequestedDelete[]): Promise<AppliedDeletes>;
+  setHorizons(retention: SelectorRetention): Promise<void>;
   attach(listener: CompactorListener): void;
 }
 
@@ -272,6 +274,10 @@ export class ReplicaStore implements LocalStore {
 
   dropBefore(past: PastRetention, deletes: readonly DeleteRequest[]): Promise<void> {
     return this.#options.compactor.dropBefore(past, rulesOf(deletes));
+  }
+
+  setHorizons(retention: SelectorRetention): Promise<void> {
+    return this.#options.compactor.setHorizons(retention);
   }
 
   async applyDeletes(deletes: readonly DeleteRequest[]): Promise<void> {

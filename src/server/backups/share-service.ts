@@ -163,7 +163,8 @@ export class ShareService {
     }
     if (!areDeletesSettled) throw new TimbalaError('SPAN_LOST', 'a delete is on its way');
     const { startMs, endMs, withOwnMetrics } = choice;
-    const leftOut = choice.skippedDeletes.map((each) => ({ ...each, selectors: encodeSelectors(each.selectors) }));
+    const skipped = choice.skippedDeletes.map((each) => ({ ...each, selectors: encodeSelectors(each.selectors) }));
+    const leftOut = [...skipped, ...(await this.#surveyStore()).expired];
     const sieve = { startMs, endMs, withOwnMetrics, leftOut, selectors: encodeSelectors(choice.selectors) };
     this.#options.member?.().demandUnchanged(span.topology);
     const extent = extentOf(span, this.#owned());

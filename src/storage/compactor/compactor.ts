@@ -7,7 +7,7 @@
 //
 // All other work goes on during a merge. It can take hours, while writes wait for flushes, and the cluster state waits for deletes and
 // retention.
-import type { PastRetention } from '../../model/index.ts';
+import { type PastRetention, type SelectorRetention, type WantedRetention } from '../../model/index.ts';
 import { RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
@@ -35,6 +35,7 @@ import { CorrectionWork } from './correction-work.ts';
 import { DeleteWork } from './delete-work.ts';
 import { Expiry } from './expiry.ts';
 import { refuseNewerFormats } from './format-check.ts';
+import { HorizonWork } from './horizon-work.ts';
 import { type CompactorMemory, compactorMemoryUsual, MergeChoice } from './merge-choice.ts';
 import { answerCalls, runWithPauses } from './merge-pauses.ts';
 import { MergeWork } from './merge-work.ts';
@@ -87,6 +88,7 @@ export class Compactor {
   readonly #ingesters: readonly RpcPeer<IngesterForCompactor>[];
   readonly #drops: PartitionDrops;
   readonly #expiry: Expiry;
+  readonly #horizons: HorizonWork;
   readonly #checks: PartChecks;
   readonly #deletes: DeleteWork;
   /** Only members of a cluster compare digests. */
@@ -139,6 +141,7 @@ export class Compactor {
     this.#drops = new PartitionDrops(options.disk, kernel, manifest.state);
     const installedMs = (id: number): number | undefined => this.#files.installedMs(id);
     this.#expiry = new Expiry({ ...options, installedMs }, manifest.state, kernel);
+    this.#horizons = new HorizonWork({ ...options, kernel });
     this.#catalog = new CatalogVersions(options.disk, options.log, this.#catalogContent());
     this.#ingesters = options.ingesters.map((channel) => this.#serveIngester(channel));
     this.#checks = new PartChecks({
@@ -159,6 +162,7 @@ export class Compactor {
       commit,
       state: manifest.state,
       expiry: this.#expiry,
+      horizons: this.#horizons,
       checks: this.#checks,
     };
     this.#deletes = new DeleteWork(shared);
@@ -218,6 +222,7 @@ export class Compactor {
       parts: sorted,
       tombstones: [...tombstones.values()],
       drops: [...drops.values()],
+      horizons: this.#horizons.current.entries,
     };
   }
 
@@ -278,11 +283,13 @@ export class Compactor {
 
   /** Applies retention, then runs one round of merges. Returns true after a merge, because there may be more to do. */
   async #maintain(eager: boolean): Promise<boolean> {
+    await this.#advanceHorizons();
     this.#applyRetention();
     if (!this.#flushing) this.#renewReserve();
     this.#tellReach();
     this.#tidyDrops();
     await runWithPauses(this.#options.clock, this.#deletes.survey());
+    await runWithPauses(this.#options.clock, this.#horizons.survey(this.#checks));
     const plans = this.#choice.next(eager, this.#writers.mergesMax);
     await this.#merges.run(plans);
     // An eager run merges first, which leaves less to correct.
@@ -358,6 +365,29 @@ export class Compactor {
     if (remove.length === 0) return;
     const horizonMs = sizeHorizonMs ?? this.#expiry.horizonMs;
     this.#options.log.info('retention-applied', { parts: remove, horizonMs, bySize: sizeHorizonMs !== undefined });
+  }
+
+  /** Takes the cluster's retention by selector. Resolves when all later reads and writes apply it. */
+  async setHorizons(retention: SelectorRetention): Promise<void> {
+    await this.#whileOpen(() => this.#horizons.set(retention));
+    await this.#publishHorizons();
+  }
+
+  /** Takes the entries of a single node's retention by selector. Resolves like `setHorizons`. */
+  async wantRetention(wanted: WantedRetention): Promise<void> {
+    await this.#whileOpen(() => this.#horizons.want(wanted));
+    await this.#advanceHorizons();
+  }
+
+  async #advanceHorizons(): Promise<void> {
+    const presentMs = Math.min(this.#options.clock.nowMs(), this.#expiry.limit.storedUntilMs);
+    if (this.#horizons.advance(presentMs)) await this.#publishHorizons();
+  }
+
+  /** A reader that has not got this catalog yet learns of it from the ingester, and waits for it. */
+  async #publishHorizons(): Promise<void> {
+    this.#catalog.publish(this.#catalogContent(), []);
+    await Promise.all(this.#ingesters.map((ingester) => ingester.call('policy', this.#catalog.current)));
   }
 
   /** Connects the protocols of the cluster. */
@@ -455,7 +485,13 @@ export class Compactor {
   report(): CompactorReport {
     const { version } = this.#catalog.current;
     if (this.#usage?.version !== version) this.#usage = { version, usage: storeUsage(this.#manifest.state) };
-    return { status: this.status(), usage: this.#usage.usage, work: this.#work.current };
+    return {
+      status: this.status(),
+      usage: this.#usage.usage,
+      work: this.#work.current,
+      horizons: { entries: this.#horizons.current.entries, restEndMs: this.#horizons.restEndMs },
+      storedUntilMs: this.#expiry.limit.storedUntilMs,
+    };
   }
 
   /** `listener` is called before a part is written, regularly meanwhile, and afterwards. */

@@ -10,8 +10,10 @@ import { computeCorrection } from '../partitions/correction.ts';
 import { basisOf, CorrectionFiles, nameOf } from '../partitions/correction-files.ts';
 import { groupsOf, needsCorrection, type PartGroup } from '../partitions/part-groups.ts';
 import { Deletions } from '../reader/deletions.ts';
+import { tombstonesOfHorizons } from '../retention/horizons.ts';
 import { hasRoom } from '../space/reserve.ts';
 import { partPath } from './catalog.ts';
+import type { HorizonWork } from './horizon-work.ts';
 import type { PartChecks } from './part-checks.ts';
 import type { PartFiles } from './part-files.ts';
 
@@ -23,6 +25,7 @@ export interface CorrectionWorkOptions {
   readonly state: ManifestState;
   readonly files: PartFiles;
   readonly checks: PartChecks;
+  readonly horizons: HorizonWork;
   readonly onFatal: (error: unknown) => void;
   readonly isInterrupted?: () => boolean;
 }
@@ -48,8 +51,12 @@ export class CorrectionWork {
 
   /** Writes missing corrections, newest first, and removes outdated ones. `eager`: all of them, now. No merge may run meanwhile. */
   *update(eager: boolean): Steps<void> {
-    const { disk, clock, log, state, files, checks } = this.#options;
-    const deletions = new Deletions({ tombstones: [...state.tombstones.values()], drops: [...state.drops.values()] });
+    const { disk, clock, log, state, files, checks, horizons } = this.#options;
+    const removed = tombstonesOfHorizons(horizons.current.entries, 'removedBeforeMs');
+    const deletions = new Deletions({
+      tombstones: [...state.tombstones.values(), ...removed],
+      drops: [...state.drops.values()],
+    });
     const groups = groupsOf(state.parts.values()).filter((group) => needsCorrection(group, deletions));
     const names = new Set(groups.map(nameOf));
     for (const name of this.#done.keys()) if (!names.has(name)) this.#done.delete(name);

@@ -6,6 +6,7 @@ import { readSegmentHeader } from '../log/log-reader.ts';
 import { isNewerFormat } from '../newer-format.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { retentionStateName } from './expiry.ts';
+import { horizonsStateName } from './horizon-work.ts';
 
 /** Throws LOG_VERSION and STATE_VERSION. Ignores damage, which the readers of these files report. */
 export function refuseNewerFormats(disk: Disk): void {
@@ -14,7 +15,8 @@ export function refuseNewerFormats(disk: Disk): void {
   }
   const ofCluster = new StateFiles(disk, () => undefined);
   for (const name of ofCluster.names()) refuseNewerState(ofCluster, name);
-  refuseNewerState(new StateFiles(disk, () => undefined, '.'), retentionStateName);
+  const own = new StateFiles(disk, () => undefined, '.');
+  for (const name of [retentionStateName, horizonsStateName]) refuseNewerState(own, name);
 }
 
 function refuseNewerState(files: StateFiles, name: string): void {

@@ -8,6 +8,7 @@ import { getsRollups, isPartDamage, type LabelRange, labelRangeOf, readMeta } fr
 import { partPath } from './catalog.ts';
 import type { DeleteWork } from './delete-work.ts';
 import type { Expiry } from './expiry.ts';
+import type { HorizonWork } from './horizon-work.ts';
 import type { PartChecks } from './part-checks.ts';
 import type { JobMemory } from './part-jobs.ts';
 import type { PartitionDrops } from './partition-drops.ts';
@@ -34,6 +35,7 @@ export interface MergeChoiceOptions {
   readonly expiry: Expiry;
   readonly drops: PartitionDrops;
   readonly deletes: DeleteWork;
+  readonly horizons: HorizonWork;
   /** True for parts to which a restore will add more. */
   readonly isHeld: (part: PartEntry) => boolean;
 }
@@ -109,7 +111,8 @@ export class MergeChoice {
   }
 
   #hidesEnough(part: PartEntry, eager: boolean): boolean {
-    const { drops, deletes } = this.#options;
+    const { drops, deletes, horizons } = this.#options;
+    if (horizons.isOutlived(part)) return true;
     const share = drops.hiddenShare(part, eager) + deletes.hiddenShare(part);
     return eager ? share > 0 : share >= changedShareMin;
   }

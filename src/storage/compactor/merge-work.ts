@@ -3,7 +3,8 @@
 // Nothing removes the inputs of a running merge. Its result has the tombstone number of its beginning, so later deletes and drops apply to
 // it. All its parts name all inputs in meta.json, and a start deletes whatever a committed part names there. So a range cannot be committed
 // before the others unless it has inputs of its own: the planner then makes it a merge of its own.
-import type { Steps } from '../../base/index.ts';
+import { hasCode, type Steps, TimbalaError } from '../../base/index.ts';
+import { isRelaxed, type SelectorRetention } from '../../model/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { chooseCuts, probeParts, type RangeLimits } from '../compact/cuts.ts';
@@ -19,7 +20,9 @@ import {
   type Part,
   PartCaches,
 } from '../part/index.ts';
+import { tombstonesOfHorizons } from '../retention/horizons.ts';
 import { partPath } from './catalog.ts';
+import type { HorizonWork } from './horizon-work.ts';
 import { runWithPauses } from './merge-pauses.ts';
 import type { PartChecks } from './part-checks.ts';
 import type { JobMemory } from './part-jobs.ts';
@@ -35,6 +38,7 @@ export interface MergeWorkOptions {
   readonly memory: JobMemory & RangeLimits;
   readonly state: ManifestState;
   readonly checks: PartChecks;
+  readonly horizons: HorizonWork;
   readonly writers: Writers;
   readonly work: WorkUnderWay;
   readonly commit: (edit: ManifestEdit) => void;
@@ -62,7 +66,7 @@ export class MergeWork {
   }
 
   async #merge(plan: MergePlan): Promise<void> {
-    const { clock, log, checks, writers, work, commit } = this.#options;
+    const { clock, log, checks, writers, work, horizons, commit } = this.#options;
     const { inputs, window } = plan;
     const startMs = clock.monotonicMs();
     const remove = inputs.map(({ id }) => id);
@@ -73,21 +77,28 @@ export class MergeWork {
       samplesCount: samplesOf(inputs),
     });
     try {
-      const jobs = await runWithPauses(clock, this.#jobsOf(plan));
-      const parts = await writers.write(jobs, report.advance, (add) => commit({ add, remove }));
+      const applied = horizons.current;
+      const jobs = await runWithPauses(clock, this.#jobsOf(plan, applied));
+      const parts = await writers.write(jobs, report.advance, (add) => {
+        // Queries have shown these samples again, and repair and restores have counted on them.
+        if (isRelaxed(applied, horizons.current))
+          throw new TimbalaError('MERGE_OUTDATED', 'retention has become longer');
+        commit({ add, remove });
+      });
       this.mergesTotal++;
       const durationMs = Math.round(clock.monotonicMs() - startMs);
       const fields = { inputs: remove, output: parts[0]?.id, windowLevel: window.level, durationMs };
       const sizes = { outputsCount: parts.length, sizeBytes: sizeOf(parts), samplesCount: samplesOf(parts) };
       log.info('parts-merged', { ...fields, ...sizes });
     } catch (error) {
+      if (hasCode(error, 'MERGE_OUTDATED')) return;
       if (!isPartDamage(error)) throw error;
       // The checks will find the damaged part and exclude it, and other merges can go on.
       for (const id of remove) checks.suspect(id);
     }
   }
 
-  *#jobsOf({ inputs, window, bounds, keepsBounds }: MergePlan): Steps<MergeJob[]> {
+  *#jobsOf({ inputs, window, bounds, keepsBounds }: MergePlan, { entries }: SelectorRetention): Steps<MergeJob[]> {
     const { disk, kernel, memory, state } = this.#options;
     const caches = new PartCaches({ bytesMax: memory.mergeCacheBytesMax });
     const opened: Part[] = [];
@@ -101,7 +112,8 @@ export class MergeWork {
         ? offered
         : chooseCuts(yield* probeParts(opened, { ...memory, rangeSeriesMax }), offered);
       const { tombstoneSeq } = state;
-      const deleted = { tombstones: [...state.tombstones.values()], drops: [...state.drops.values()], tombstoneSeq };
+      const tombstones = [...state.tombstones.values(), ...tombstonesOfHorizons(entries, 'removedBeforeMs')];
+      const deleted = { tombstones, drops: [...state.drops.values()], tombstoneSeq };
       const shared = { kind: 'merge' as const, window, inputIds: inputs.map(({ id }) => id), hull, ...deleted };
       return [...cuts, undefined].map((through, index) => ({ ...shared, range: { after: cuts[index - 1], through } }));
     } finally {

@@ -11,6 +11,7 @@ import { documentsStateName, StateFiles } from '../state/state-files.ts';
 import { storeStateName } from '../state/store-identity.ts';
 import { partPath } from './catalog.ts';
 import { retentionStateName } from './expiry.ts';
+import { horizonsStateName } from './horizon-work.ts';
 
 export interface SnapshotPorts {
   readonly disk: Disk;
@@ -97,7 +98,7 @@ function linkFiles(disk: Disk, from: string, to: string): void {
  * the snapshot is a new store.
  */
 function linkStates(disk: Disk, target: string): void {
-  for (const name of [retentionStateName, metadataStateName, documentsStateName]) {
+  for (const name of [retentionStateName, horizonsStateName, metadataStateName, documentsStateName]) {
     if (disk.exists(name)) disk.link(name, `${target}/${name}`);
   }
   const ofCluster = new StateFiles(disk, () => undefined);

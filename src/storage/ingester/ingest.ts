@@ -10,13 +10,14 @@ import { frameTypes } from '../log/frame.ts';
 import type { LogWriter } from '../log/log-writer.ts';
 import { joinSampleRecord } from '../log/sample-record.ts';
 import { SeriesRecordWriter } from '../log/series-record.ts';
+import { Horizons } from '../retention/horizons.ts';
 import type { TombstoneIndex } from '../tombstones.ts';
 import { Companions, bodiesOf } from './companions.ts';
 import { Conflicts } from './conflicts.ts';
 import type { Decoder } from './decoder.ts';
 import { takeExemplars } from './exemplars.ts';
 import type { SentRequest } from './front.ts';
-import { withoutDeleted } from './hidden-samples.ts';
+import { type Sifted, withoutDeleted, withoutExpired } from './hidden-samples.ts';
 import { encodeHistograms } from './histograms.ts';
 
 /** The part of a request that can be stored. */
@@ -44,6 +45,8 @@ export interface StagedExtras {
 
 export class Ingest {
   readonly conflicts: Conflicts;
+  /** Samples that retention by selector hides are refused. */
+  horizons = new Horizons([], 'hiddenBeforeMs');
   readonly #decoder: Decoder;
   readonly #log: LogWriter;
   readonly #companions: Companions;
@@ -116,14 +119,16 @@ export class Ingest {
         const histogramsCount = Math.min(staleCount + histograms.length, samplesCount);
         return { samples: samplesCount - histogramsCount, histograms: histogramsCount, exemplars: exemplarsCount };
       };
-    if (tombstones.isEmpty || columns.timestampsMs.length === 0) {
-      return { columns, bodies, rejections, written: writtenOf(besideIn(columns)) };
-    }
-    const { kept, droppedCount, firstDropped } = withoutDeleted(columns, live, tombstones);
-    const besideCount = besideIn(kept);
-    const samplesCount = droppedCount - (besideIn(columns) - besideCount);
-    if (firstDropped && samplesCount > 0) rejections.push({ reason: 'DELETED', text: firstDropped, samplesCount });
-    return { columns: kept, bodies, rejections, firstDropped, written: writtenOf(besideCount) };
+    const refuse = (reason: string, before: SampleBatch, { kept, droppedCount, firstDropped: text }: Sifted): void => {
+      const samplesCount = text === undefined ? 0 : droppedCount - (besideIn(before) - besideIn(kept));
+      if (text !== undefined && samplesCount > 0) rejections.push({ reason, text, samplesCount });
+    };
+    const unexpired = withoutExpired(columns, live, this.horizons);
+    refuse('OUT_OF_BOUNDS_OLD', columns, unexpired);
+    const undeleted = withoutDeleted(unexpired.kept, live, tombstones);
+    refuse('DELETED', unexpired.kept, undeleted);
+    const { kept, firstDropped } = undeleted;
+    return { columns: kept, bodies, rejections, firstDropped, written: writtenOf(besideIn(kept)) };
   }
 
   #withExemplars(

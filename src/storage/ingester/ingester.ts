@@ -15,6 +15,7 @@ import { listSegments, type LogSegment, readSegmentHeader } from '../log/log-rea
 import { logFailure, LogWriter } from '../log/log-writer.ts';
 import { type MissingSegment, missingSegments } from '../log/segment-notes.ts';
 import type { CompactorForIngester, IngesterForCompactor, Policy } from '../protocol.ts';
+import { Horizons } from '../retention/horizons.ts';
 import { horizonOf } from '../retention/retention.ts';
 import { DiskRoom } from '../space/disk-room.ts';
 import { StateFiles } from '../state/state-files.ts';
@@ -147,6 +148,7 @@ export class Ingester {
       onGenerationFailed: (generation, error) => this.#active.recoverFromFailedWrite(generation, error),
     });
     this.#ingest = new Ingest(this.#decoder, this.#log, options);
+    this.#ingest.horizons = new Horizons(policy.horizons, 'hiddenBeforeMs');
     this.replication = this.#openReplication();
     this.state = new StateFiles(disk, options.onFatal);
     this.#flusher = this.#createFlusher();
@@ -187,6 +189,7 @@ export class Ingester {
   setPolicy(policy: Policy): void {
     this.#policy = policy;
     this.#tombstones = unsettledIndex(policy.tombstones);
+    this.#ingest.horizons = new Horizons(policy.horizons, 'hiddenBeforeMs');
     this.#deletes?.notice(policy.tombstones);
   }
 
@@ -432,7 +435,7 @@ export class Ingester {
       {
         generations: this.#generations,
         assertComplete: () => this.#assertReplayed(),
-        catalogVersionMin: () => this.#flusher.catalogVersionMin,
+        catalogVersionMin: () => Math.max(this.#flusher.catalogVersionMin, this.#policy.version),
         sync: () => this.#sync(),
         replication: this.replication,
       },

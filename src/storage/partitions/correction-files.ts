@@ -10,6 +10,7 @@ import type { Disk } from '../../ports/index.ts';
 import { encodeEdit, type PartEntry } from '../manifest/manifest-edit.ts';
 import type { Part } from '../part/index.ts';
 import type { Deletions } from '../reader/deletions.ts';
+import { horizonSeq } from '../retention/horizons.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { settled } from '../tombstones.ts';
 import type { DigestSums } from './correction.ts';
@@ -136,10 +137,12 @@ export function nameOf({ parts }: PartGroup): string {
 /**
  * The facts that a correction depends on, with the deletes up to `throughSeq`, in the encoding of MANIFEST. It stays the same if a delete
  * is settled, or if a part's number passes deletes that hide nothing. So each part gets the number of the first delete or drop that applies
- * to it, or 0.
+ * to it, or 0. It also stays the same if a horizon moves on that has passed the group.
  */
 export function basisOf(group: PartGroup, deletions: Deletions, throughSeq: number): Uint8Array {
-  const tombstones = deletesOf(group, deletions).filter(({ seq }) => seq <= throughSeq);
+  const tombstones = deletesOf(group, deletions)
+    .filter(({ seq }) => seq <= throughSeq)
+    .map((each) => (each.seq === horizonSeq ? { ...each, endMs: Math.min(each.endMs, group.endMs) } : each));
   const addDrops = partialDropsOf(group, deletions);
   const seqs = [...tombstones, ...addDrops].map(({ seq }) => seq).sort((a, b) => a - b);
   const add = group.parts.map((part) => ({ ...part, tombstoneSeq: seqs.find((seq) => seq > part.tombstoneSeq) ?? 0 }));

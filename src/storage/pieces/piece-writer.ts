@@ -81,7 +81,11 @@ export class PieceWriter {
   #isWhollyShown(part: PartEntry): boolean {
     const { startMs, fromMs, endMs } = this.#extent;
     const isInside = part.startMs >= startMs && part.endMs <= endMs && part.minTimeMs >= fromMs;
-    return isInside && this.#options.reader.deletions(this.#catalog).pending(part).length === 0;
+    const { reader } = this.#options;
+    const deletions = reader.deletions(this.#catalog);
+    const pending = deletions.pending(part);
+    // A horizon stays pending for a part that has been rewritten for it.
+    return isInside && (pending.length === 0 || deletions.hiddenIn(reader.part(part), pending).length === 0);
   }
 
   /** Writes the merged parts. `check` is called before each series, and may throw. Throws PART_CORRUPT and the disk's errors. */

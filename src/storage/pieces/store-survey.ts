@@ -6,9 +6,11 @@ import { DigestSums } from '../partitions/correction.ts';
 import { digestTotals } from '../partitions/digest-totals.ts';
 import type { Reader } from '../reader/reader.ts';
 import type { ReadControl } from '../reader/session.ts';
+import { tombstonesOfHorizons } from '../retention/horizons.ts';
 import { encodeSelectors } from '../selectors.ts';
 import { isSettled, deleteIdOf } from '../tombstones.ts';
 import { catalogWindows, storedWindows } from '../windows.ts';
+import type { PieceSieve } from './piece-sieve.ts';
 import { ownMetrics } from './piece-totals.ts';
 
 const unlimited: ReadControl = { check: () => undefined, addBytes: () => undefined };
@@ -20,6 +22,8 @@ export interface StoreSurvey {
   readonly horizonMs: number;
   readonly deletes: readonly RequestedDelete[];
   readonly areDeletesSettled: boolean;
+  /** What retention by selector has given up. */
+  readonly expired: PieceSieve['leftOut'];
 }
 
 export async function surveyStore(reader: Reader, nowMs: number): Promise<StoreSurvey> {
@@ -35,7 +39,10 @@ export async function surveyStore(reader: Reader, nowMs: number): Promise<StoreS
       startMs: each.startMs,
       endMs: each.endMs,
     }));
-    return { windows, headRanges, horizonMs, deletes, areDeletesSettled: catalog.tombstones.every(isSettled) };
+    const expired = tombstonesOfHorizons(catalog.horizons, 'removedBeforeMs').flatMap(({ startMs, endMs, rule }) =>
+      rule ? { startMs, endMs, selectors: rule.selectors } : [],
+    );
+    return { windows, headRanges, horizonMs, deletes, expired, areDeletesSettled: catalog.tombstones.every(isSettled) };
   } finally {
     session.close();
   }
@@ -49,7 +56,7 @@ export async function totalOfExtent(reader: Reader, extent: PieceExtent, of: 'al
     for (const digest of await digestTotals(reader, partitions, fromMs, endMs)) total.add(0, digest);
     return total.of(0);
   }
-  const session = reader.openSession();
+  const session = reader.openSession('removedBeforeMs');
   try {
     const wanted = new Set(partitions);
     const samples = new SampleBuffer();

@@ -25,6 +25,8 @@ interface SelectionOptions {
   readonly fingerprintOf: (series: number) => Uint8Array;
   /** Undefined: timestamps of the head get no key. */
   readonly keys?: TimestampKeys;
+  /** Retention by selector hides the samples of a series before this time. Undefined: none in the range. */
+  readonly horizonMsOf?: (series: number) => number;
 }
 
 /** The sources and buffers that all series of a selection share. Belongs to one thread. */
@@ -34,17 +36,19 @@ export class SelectionReader {
   readonly #range: TimeInterval;
   readonly #fingerprintOf: (series: number) => Uint8Array;
   readonly #keys: TimestampKeys | undefined;
+  readonly #horizonMsOf: SelectionOptions['horizonMsOf'];
   readonly #other = new SampleBuffer();
   readonly #scratch = new SampleBuffer();
   /** Undefined if no source has rollups. */
   readonly #uniter: RollupUniter | undefined;
 
-  constructor({ sources, places, range, fingerprintOf, keys }: SelectionOptions) {
+  constructor({ sources, places, range, fingerprintOf, keys, horizonMsOf }: SelectionOptions) {
     this.#sources = sources;
     this.#places = places;
     this.#range = range;
     this.#fingerprintOf = fingerprintOf;
     this.#keys = keys;
+    this.#horizonMsOf = horizonMsOf;
     this.#uniter = sources.some(({ readRollups }) => readRollups) ? new RollupUniter() : undefined;
   }
 
@@ -66,11 +70,12 @@ export class SelectionReader {
 
   /** `range` is clipped to the selection's range; both ends are inclusive. */
   read(series: number, into: SampleBuffer, range: TimeInterval = this.#range): void {
-    const startMs = Math.max(range.startMs, this.#range.startMs);
+    const startMs = Math.max(range.startMs, this.#range.startMs, this.#horizonMsOf?.(series) ?? -Infinity);
     const endMs = Math.min(range.endMs, this.#range.endMs);
     const { firstPlace, placeSource, placeIndex } = this.#places;
     into.clear();
     this.#other.countMax = into.countMax;
+    if (startMs > endMs) return;
     const fingerprint = (): Uint8Array => this.#fingerprintOf(series);
     const end = firstPlace[series + 1] as number;
     for (let place = firstPlace[series] as number; place < end; place++) {
@@ -84,10 +89,12 @@ export class SelectionReader {
   readRollups(series: number, into: Rollups, field: RollupField): void {
     const { firstPlace, placeSource, placeIndex } = this.#places;
     const sources: RollupSource[] = [];
+    const horizonMs = this.#horizonMsOf?.(series) ?? -Infinity;
+    const expired = horizonMs > this.#range.startMs ? [{ startMs: -Infinity, endMs: horizonMs - 1 }] : [];
     for (let place = firstPlace[series] as number; place < (firstPlace[series + 1] as number); place++) {
       const source = this.#sources[placeSource[place] as number] as Source;
       const index = placeIndex[place] as number;
-      const deleted = source.deletedIntervals(index, () => this.#fingerprintOf(series));
+      const deleted = [...source.deletedIntervals(index, () => this.#fingerprintOf(series)), ...expired];
       sources.push({
         extent: { startMs: source.minMs, endMs: source.maxMs },
         read: (samples, range) => {

@@ -10,6 +10,7 @@ import { HeadIndex } from '../head/head-postings.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { isPartDamage, openPart, type Part, PartCaches, type PartCachesOptions, partitionOf } from '../part/index.ts';
 import type { Catalog, HeadSnapshot, CompactorForReader, IngesterForReader, ReaderForCompactor } from '../protocol.ts';
+import { type HorizonKind, Horizons, tombstonesOfHorizons } from '../retention/horizons.ts';
 import { DamagedParts } from './damaged-parts.ts';
 import { Deletions } from './deletions.ts';
 import { PartitionIndex } from './partition-index.ts';
@@ -58,7 +59,8 @@ export class Reader {
   #waiting: { readonly version: number; resolve(): void }[] = [];
   #fingerprints = new WeakMap<Labels, Uint8Array>();
   readonly #seriesCounts = new WeakMap<Part, number>();
-  readonly #deletions = new WeakMap<Catalog, Deletions>();
+  readonly #deletions = new WeakMap<Catalog, Partial<Record<HorizonKind | 'none', Deletions>>>();
+  readonly #horizons = new WeakMap<Catalog, Partial<Record<HorizonKind, Horizons>>>();
   /** By part id; ids are never reused. */
   readonly #partitionsOfParts = new LRUCache<number, PartitionIndex>({
     maxSize: partitionsBytesMax,
@@ -95,15 +97,15 @@ export class Reader {
 
   /**
    * Opens a session. It takes its snapshot when it is first used. Close it after the query, because it keeps parts and generations from
-   * being removed.
+   * being removed. `horizon`: where retention by selector ends its selections. Partitions always include the samples that rest.
    */
-  openSession(): ReadSession {
-    return new ReadSession(this, this.#options.clock);
+  openSession(horizon: HorizonKind = 'hiddenBeforeMs'): ReadSession {
+    return new ReadSession(this, this.#options.clock, horizon);
   }
 
   /** Opens a session for a query, which leaves out damaged data and reports it in `ReadSession.warnings`. */
   openQuerySession(): ReadSession {
-    return new ReadSession(this, this.#options.clock, new DamagedParts());
+    return new ReadSession(this, this.#options.clock, 'hiddenBeforeMs', new DamagedParts());
   }
 
   setCatalog(catalog: Catalog): void {
@@ -199,14 +201,22 @@ export class Reader {
     return present(this.#heads.get(headId), 'head of the snapshot');
   }
 
-  /** The deletes and drops in a version of the catalog. */
-  deletions(catalog: Catalog): Deletions {
-    let deletions = this.#deletions.get(catalog);
-    if (!deletions) {
-      deletions = new Deletions(catalog);
-      this.#deletions.set(catalog, deletions);
-    }
-    return deletions;
+  /** The deletes and drops in a version of the catalog, and one of the horizons of retention by selector as further deletes. */
+  deletions(catalog: Catalog, horizon: HorizonKind | 'none' = 'removedBeforeMs'): Deletions {
+    const known = this.#deletions.get(catalog) ?? {};
+    this.#deletions.set(catalog, known);
+    const { tombstones, drops, horizons } = catalog;
+    const kind = horizons.length === 0 ? 'none' : horizon;
+    return (known[kind] ??= new Deletions({
+      tombstones: kind === 'none' ? tombstones : [...tombstones, ...tombstonesOfHorizons(horizons, kind)],
+      drops,
+    }));
+  }
+
+  horizons(catalog: Catalog, kind: HorizonKind): Horizons {
+    const known = this.#horizons.get(catalog) ?? {};
+    this.#horizons.set(catalog, known);
+    return (known[kind] ??= new Horizons(catalog.horizons, kind));
   }
 
   #fingerprint(labels: Labels): Uint8Array {

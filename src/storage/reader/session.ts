@@ -12,9 +12,10 @@ import { labelsBytesUsual, longTextBytes } from '../label-memory.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { isPartDamage, partitionOf, type TimeInterval } from '../part/index.ts';
 import type { Catalog, GenerationView, HeadSnapshot } from '../protocol.ts';
+import type { HorizonKind } from '../retention/horizons.ts';
 import { horizonOf } from '../retention/retention.ts';
 import type { DamagedParts } from './damaged-parts.ts';
-import type { DeletedIntervals } from './deletions.ts';
+import type { DeletedIntervals, Deletions } from './deletions.ts';
 import { lookUpInHead, lookUpInPart, type MemberLookup } from './member-lookup.ts';
 import { type MergedSeries, type ReplicaSeries, SelectionReader } from './merged-series.ts';
 import { Found, labelSets, texts } from './found-labels.ts';
@@ -68,11 +69,13 @@ interface LabelTexts {
   /** In order. */
   ofPart(shown: ShownLabels, matchers: readonly Matcher[] | undefined): string[];
   ofHead(head: HeadView, extent: HeadExtent): string[];
+  ofSeries(labels: Labels): string[];
 }
 
 export class ReadSession {
   readonly #reader: Reader;
   readonly #clock: Clock;
+  readonly #horizon: HorizonKind;
   #view: Promise<View> | undefined;
   #closed = false;
   /** Whether replicas have read samples of the head, which may not be on disk yet. */
@@ -81,7 +84,8 @@ export class ReadSession {
   readonly #damaged: DamagedParts | undefined;
 
   /** `damaged` collects damage, which is then left out of the answers. Without it, damage is an error. */
-  constructor(reader: Reader, clock: Clock, damaged?: DamagedParts) {
+  constructor(reader: Reader, clock: Clock, horizon: HorizonKind, damaged?: DamagedParts) {
+    this.#horizon = horizon;
     this.#reader = reader;
     this.#damaged = damaged;
     this.#clock = clock;
@@ -160,12 +164,17 @@ export class ReadSession {
     });
     const cached = this.#reader.lists.get(key, inHeads);
     const members = cached?.members ?? this.#orderedMembers({ ...rounded, matchers }, overlap, inHeads, control);
-    const sources = await this.#sources(view, overlap, members, control);
+    // The horizon of a series is looked up once, and not for each part as its deletes are.
+    const horizons = this.#reader.horizons(view.catalog, this.#horizon);
+    const sources = await this.#sources(view, this.#reader.deletions(view.catalog, 'none'), overlap, members, control);
     control.check();
     const list = cached?.list ?? this.#listSeries(key, sources, members, control);
     const fingerprintOf = (series: number): Uint8Array => this.#reader.fingerprint(list.labels[series] as Labels);
     const parts = { sources, places: list, range: { startMs, endMs }, fingerprintOf, keys: new TimestampKeys() };
-    return { series: new SelectionReader(parts).series(list) };
+    const horizonMsOf = (series: number): number => horizons.of(list.labels[series] as Labels);
+    return {
+      series: new SelectionReader(startMs < horizons.latestMs ? { ...parts, horizonMsOf } : parts).series(list),
+    };
   }
 
   /** For each part and each generation, the series in label order. Counts the usual memory of the longest list. */
@@ -226,7 +235,7 @@ export class ReadSession {
       members.push(this.#reader.partitionsOfHead(headId).members(partitions));
     }
     control.check();
-    const sources = await this.#sources(view, overlap, members, control);
+    const sources = await this.#sources(view, this.#reader.deletions(view.catalog), overlap, members, control);
     const list = uniteFingerprints(sources);
     const fingerprintOf = (series: number): Uint8Array => list.fingerprints[series] as Uint8Array;
     return new SelectionReader({ sources, places: list, range: { ...range, startMs }, fingerprintOf }).replicaSeries(
@@ -322,12 +331,12 @@ export class ReadSession {
 
   /** The sources in the order of `members`: first parts, then generations. */
   async #sources(
-    { snapshot, catalog }: View,
+    { snapshot }: View,
+    deletions: Deletions,
     { parts, generations }: Overlap,
     members: readonly Uint32Array<ArrayBufferLike>[],
     control: ReadControl,
   ): Promise<Source[]> {
-    const deletions = this.#reader.deletions(catalog);
     const sources: Source[] = parts.map((entry, i) => {
       const deleted = deletions.ofPart(entry);
       const damaged = this.#damaged;
@@ -414,7 +423,7 @@ export class ReadSession {
 
   /** A lookup for the members of the i-th list of `#findMembers`. */
   #lookUp({ catalog }: View, { parts, generations }: Overlap, i: number): MemberLookup {
-    const deletions = this.#reader.deletions(catalog);
+    const deletions = this.#reader.deletions(catalog, this.#horizon);
     const entry = parts[i];
     if (entry) return lookUpInPart(this.#reader.part(entry), deletions.ofPart(entry));
     const { headId, slot } = generations[i - parts.length] as GenerationView;
@@ -425,6 +434,7 @@ export class ReadSession {
     return this.#gather(request, control, {
       ofPart: (shown, matchers) => shown.names(matchers),
       ofHead: ({ index }, extent) => index.labelNames(request.selectors, extent),
+      ofSeries: (labels) => labels.entries().map(([name]) => name),
     });
   }
 
@@ -432,6 +442,7 @@ export class ReadSession {
     return this.#gather(request, control, {
       ofPart: (shown, matchers) => shown.values(name, matchers, request.limit),
       ofHead: ({ index }, extent) => index.labelValues(name, request.selectors, extent),
+      ofSeries: (labels) => labels.entries().flatMap(([own, value]) => (own === name ? value : [])),
     });
   }
 
@@ -449,17 +460,30 @@ export class ReadSession {
     from: LabelTexts,
   ): string[] {
     const found = new Found(texts, request.limit, control);
+    const deletions = this.#reader.deletions(catalog, this.#horizon);
     for (const entry of parts) {
       control.check();
-      const shown = new ShownLabels(this.#reader.part(entry), entry, this.#reader.deletions(catalog), request);
+      const shown = new ShownLabels(this.#reader.part(entry), entry, deletions, request);
       for (const matchers of request.selectors.length > 0 ? request.selectors : [undefined]) {
         for (const text of from.ofPart(shown, matchers)) found.add(text);
       }
     }
-    for (const headId of new Set(generations.map((generation) => generation.headId))) {
-      const ofHead = generations.filter((generation) => generation.headId === headId);
+    const { latestMs } = this.#reader.horizons(catalog, this.#horizon);
+    const byHiding = Map.groupBy(generations, ({ minMs }) => Math.max(minMs, request.startMs) < latestMs);
+    for (const [headId, ofHead] of Map.groupBy(byHiding.get(false) ?? [], (generation) => generation.headId)) {
       control.check();
       for (const text of from.ofHead(this.#reader.head(headId), headExtent(ofHead, request))) found.add(text);
+    }
+    // Only after a backfill does a head have samples that retention by selector hides. Each series is then looked at.
+    for (const generation of byHiding.get(true) ?? []) {
+      const head = this.#reader.head(generation.headId);
+      const lookUp = lookUpInHead(head, generation.slot, deletions.ofHead);
+      for (const matchers of request.selectors.length > 0 ? request.selectors : [[]]) {
+        for (const ref of head.index.select(matchers, headExtent([generation], request))) {
+          control.check();
+          if (!lookUp.isDeleted(ref, request)) for (const text of from.ofSeries(lookUp.labels(ref))) found.add(text);
+        }
+      }
     }
     return found.sorted();
   }
