@@ -39,7 +39,7 @@ export const importTable = {
   model: { modules: ['base'], types: [] },
   wasm: { modules: ['base'], types: [] },
   wire: { modules: ['base', 'model', 'wasm'], types: [] },
-  storage: { modules: ['base', 'ports', 'model', 'wasm'], types: [] },
+  storage: { modules: ['base', 'ports', 'model', 'wasm'], types: ['limits'] },
   promql: { modules: ['base', 'model'], types: [] },
   documents: { modules: ['base'], types: [] },
   limits: { modules: ['base', 'model', 'promql', 'documents'], types: [] },

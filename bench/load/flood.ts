@@ -99,19 +99,30 @@ function writeId(bytes: Uint8Array, number: number): void {
   }
 }
 
+export interface FloodSender {
+  /** The number of the first series. */
+  readonly first?: number;
+  readonly localAddress?: string;
+}
+
 /** Sends new series, with one sample each, and repeats what is refused for now. Throws where a body is refused for too long. */
-export async function sendFlood(url: string, flood: Flood, timestampMs: number): Promise<FloodReport> {
+export async function sendFlood(
+  url: string,
+  flood: Flood,
+  timestampMs: number,
+  { first = 0, ...socket }: FloodSender = {},
+): Promise<FloodReport> {
   const startedMs = performance.now();
   let next = 0;
   let refusalsCount = 0;
   const connection = async (): Promise<void> => {
-    const client = new Client(url, { pipelining: 1, headersTimeout: 0, bodyTimeout: 0 });
+    const client = new Client(url, { pipelining: 1, headersTimeout: 0, bodyTimeout: 0, ...socket });
     const body = new FloodBody(flood, timestampMs);
     try {
       while (next < flood.seriesCount) {
-        const first = next;
+        const bytes = body.withIds(first + next);
         next += flood.seriesPerBody;
-        refusalsCount += await sendUntilTaken(client, body.withIds(first));
+        refusalsCount += await sendUntilTaken(client, bytes);
       }
     } finally {
       await client.destroy();

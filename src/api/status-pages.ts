@@ -4,6 +4,39 @@ export interface Problem {
   readonly level: 'error' | 'warning';
   readonly what: string;
   readonly remedy: string;
+  /** Text for the operator to copy. */
+  readonly line?: string;
+}
+
+/** The series of a tenant, or of one of its metrics. */
+export interface SeriesStatus {
+  readonly tenant: string;
+  readonly activeCount: number;
+  readonly limit: number | undefined;
+  /** In the last hour: new series, and how often a series was refused. */
+  readonly gainedCount: number;
+  readonly refusedCount: number;
+}
+
+export interface MetricStatus extends SeriesStatus {
+  /** Empty for the metrics that are counted together, because there are too many names. */
+  readonly metric: string;
+  /** New series are refused. */
+  readonly isClosed: boolean;
+  readonly isFlood: boolean;
+  /** From a sample of its new series: the label with the most values, one series, and who sent most. A rule is no sender. */
+  readonly label: string | undefined;
+  readonly example: Readonly<Record<string, string>> | undefined;
+  readonly sender: { readonly user: string; readonly address: string } | undefined;
+}
+
+/** GET /api/v1/status/limits. */
+export interface LimitsPage {
+  /** False if there are more active series than a node can count. */
+  readonly isComplete: boolean;
+  readonly tenants: readonly SeriesStatus[];
+  readonly largest: readonly MetricStatus[];
+  readonly growing: readonly MetricStatus[];
 }
 
 export interface OptionStatus {

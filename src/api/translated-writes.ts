@@ -2,7 +2,7 @@
 import { TimbalaError } from '../base/index.ts';
 import type { HttpRequest } from '../ports/index.ts';
 import type { WriteRejection } from '../storage/index.ts';
-import type { WriteBody, WriteLimits, WriteObserver, WriteQueue } from './write.ts';
+import { senderOf, type WriteBody, type WriteLimits, type WriteObserver, type WriteQueue } from './write.ts';
 
 export interface TranslatedWrites {
   /** In the order in which they must be written. */
@@ -32,11 +32,11 @@ export interface TranslatingDependencies<Body> {
 export async function writeAll(
   queue: WriteQueue,
   bodies: readonly WriteBody[],
-  { span, tenant }: Pick<HttpRequest, 'span' | 'tenant'>,
+  request: Pick<HttpRequest, 'span' | 'tenant' | 'user' | 'clientAddress'>,
 ): Promise<WriteRejection[]> {
   const byReason = new Map<string, WriteRejection>();
   for (const [index, body] of bodies.entries()) {
-    const result = await queue.write({ ...body, tenant }, span);
+    const result = await queue.write({ ...body, tenant: request.tenant, sender: senderOf(request) }, request.span);
     if ('errorCode' in result) {
       const { errorCode, errorMessage: message } = result;
       const reason = message.replace(`${errorCode}: `, '');

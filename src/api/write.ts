@@ -1,6 +1,7 @@
 // POST /api/v1/write: remote write 1.0 and 2.0. Requests with invalid headers are refused before their body is read.
 // The body is read into a shared buffer and passed on without decoding. 204 means that all valid samples are on disk.
 import { codeOf, type ErrorCode, errorMessage, type Span } from '../base/index.ts';
+import type { WriteSender } from '../model/index.ts';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { WriteOutcome, WriteRejection, WrittenCounts } from '../storage/index.ts';
 import { readWriteHeaders, type WriteVersion } from '../wire/index.ts';
@@ -12,7 +13,14 @@ export interface WriteBody {
   readonly version?: WriteVersion;
   /** Default: `default`. */
   readonly tenant?: string | undefined;
+  /** Undefined: the node itself. */
+  readonly sender?: WriteSender | undefined;
 }
+
+export const senderOf = ({ user = '', clientAddress }: Pick<HttpRequest, 'user' | 'clientAddress'>): WriteSender => ({
+  user,
+  address: clientAddress,
+});
 
 export type WriteResult =
   | { readonly outcome: WriteOutcome }
@@ -95,7 +103,11 @@ export function writeHandler(queue: WriteQueue, limits: WriteLimits, observer: W
         return new Uint8Array(buffer, 0, lengthBytes);
       });
       const { span, tenant } = request;
-      const result = await queue.write({ buffer: body.buffer, lengthBytes: body.length, version, tenant }, span);
+      const sender = senderOf(request);
+      const result = await queue.write(
+        { buffer: body.buffer, lengthBytes: body.length, version, tenant, sender },
+        span,
+      );
       if ('errorCode' in result) return refuse(request, result.errorCode, result.errorMessage, version);
       observer.skipped(request, result.outcome.rejections);
       return answerOutcome(result.outcome, version);
@@ -107,9 +119,9 @@ export function writeHandler(queue: WriteQueue, limits: WriteLimits, observer: W
   };
 }
 
-/** A rejected exemplar does not make a request fail. */
+/** Neither a rejected exemplar nor a dropped series makes a request fail. */
 export function concernsSamples({ reason }: WriteRejection): boolean {
-  return !reason.startsWith('EXEMPLAR_');
+  return !reason.startsWith('EXEMPLAR_') && reason !== 'DROPPED';
 }
 
 /**

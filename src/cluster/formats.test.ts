@@ -18,6 +18,7 @@ const allFormats = {
   early: 1,
   documents: 1,
   horizons: 1,
+  limits: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

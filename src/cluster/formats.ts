@@ -22,7 +22,7 @@ export type Formats = ReadonlyMap<string, number>;
  * again; `report`: what members report for operators; `spans`: how a question was processed; `histograms`: samples that
  * represent histograms; `metadata`: type, help and unit of metrics; `pieces`: finished parts that fill a node;
  * `census`: aggregations of pairs and histograms at their owners; `early`: reads that are sent before the marks are confirmed;
- * `documents`: cluster documents, and reports of rules; `horizons`: retention by selector.
+ * `documents`: cluster documents, and reports of rules; `horizons`: retention by selector; `limits`: questions about active series.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -37,6 +37,7 @@ const additions: readonly (readonly string[])[] = [
   ['early'],
   ['documents'],
   ['horizons'],
+  ['limits'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

@@ -54,3 +54,4 @@ export type { PartitionOrder, Place } from './topology.ts';
 export type { MemberForBackups } from './backups.ts';
 export type { DocumentExchange } from './documents.ts';
 export type { MemberForRules } from './rules.ts';
+export type { MemberForLimits } from './active-series.ts';

@@ -2,6 +2,7 @@
 // Everything outside is a port, so that the simulator runs whole clusters in one thread.
 import { errorMessage, secondMs, type Span } from '../base/index.ts';
 import type { Random, Timer } from '../ports/index.ts';
+import { MemberForLimits } from './active-series.ts';
 import { MemberForBackups } from './backups.ts';
 import type { DecodedWrite, DeleteRequest, NodeName, ReadSelection } from './contracts.ts';
 import type { OwnerToken } from './decisions.ts';
@@ -60,6 +61,7 @@ export class ClusterNode {
   readonly documents: DocumentExchange | undefined;
   readonly horizons: HorizonKeeper | undefined;
   readonly rules: MemberForRules;
+  readonly limits: MemberForLimits | undefined;
   readonly repairer: Repairer;
   readonly dropper: Dropper;
   readonly #exchange: Exchange;
@@ -140,6 +142,7 @@ export class ClusterNode {
     const { wantedRetention } = ports;
     this.horizons = this.documents && wantedRetention && new HorizonKeeper(told, this.documents, wantedRetention);
     this.rules = new MemberForRules(told);
+    this.limits = ports.activeSeries && new MemberForLimits(told, ports.activeSeries);
     this.#vitals = ports.vitals ?? (() => undefined);
     this.#reports = new Reports(this.state, this.#exchange, this.#toldFormats, timing.askDeadlineMs, () =>
       this.#report(),
@@ -225,6 +228,7 @@ export class ClusterNode {
     this.#metadata?.stop();
     this.documents?.stop();
     this.horizons?.stop();
+    this.limits?.stop();
   }
 
   #tick(): void {

@@ -6,6 +6,7 @@ import { type Decisions, decisions } from './decisions.ts';
 import type { ToldFormats } from './formats.ts';
 import type { ClusterState } from './cluster-state/index.ts';
 import type { WantedNow } from './horizons.ts';
+import type { LocalActiveSeries } from './active-series.ts';
 import type { LocalMetadata } from './metric-metadata.ts';
 import type { MemberVitals } from './outlook/index.ts';
 import type { Liveness } from './status.ts';
@@ -48,6 +49,8 @@ export interface ClusterPorts {
   readonly vitals?: () => MemberVitals | undefined;
   /** Type, help and unit of metrics. Left out: the node does not exchange them. */
   readonly metricMetadata?: LocalMetadata;
+  /** Without it, the node takes no part in limits of series. */
+  readonly activeSeries?: LocalActiveSeries;
   /** Left out: the node does not exchange cluster documents. */
   readonly documents?: DocumentSet;
   /** The entries of retention by selector in those documents. Left out: the node does not move horizons. */

@@ -51,6 +51,12 @@ export interface WriteGroups {
   readonly others: readonly Uint8Array[];
 }
 
+/** The sender of a request. The user is empty without a log-in. */
+export interface WriteSender {
+  readonly user: string;
+  readonly address: string;
+}
+
 /** How to decode a client's request, and which samples to accept. */
 export interface WriteTerms {
   /** Older samples are past retention. Undefined: none are. */
@@ -61,6 +67,8 @@ export interface WriteTerms {
   readonly version?: 1 | 2;
   /** Default: `default`. */
   readonly tenant?: string;
+  /** Undefined: the node itself. */
+  readonly sender?: WriteSender | undefined;
   /**
    * False if some members of the cluster can not read histograms and exemplars. These are then refused, and start
    * timestamps are left out.

@@ -8,6 +8,7 @@ export type {
   ReceivedSamples,
   SampleOrigin,
   SamplesPayload,
+  WriteSender,
   WriteTerms,
   WindowDigest,
   WriteGroups,

@@ -29,10 +29,16 @@ import type { WatchedFile } from './config-files/watched-file.ts';
 import { HttpFront, type HttpFrontPorts } from './http/front.ts';
 import { CompactorReports } from './storage/compactor-reports.ts';
 import { IngesterClient } from './write/ingester-client.ts';
-import type { CompactorHandlers, CompactorEvents, IngesterHandlers } from './storage/ingester-protocol.ts';
+import type {
+  CompactorHandlers,
+  CompactorEvents,
+  IngesterHandlers,
+  IngesterQuestions,
+} from './storage/ingester-protocol.ts';
 import { IngesterThreads } from './storage/ingester-threads.ts';
 import { closeGraceMs, compactorCloseMs } from './limits.ts';
 import { FollowedLimits } from './limits/followed-limits.ts';
+import { questionsTo, SeriesService } from './limits/series-service.ts';
 import { planMemory } from './memory-plan.ts';
 import { optionFlags } from './options.ts';
 import { QueryPool } from './query/pool.ts';
@@ -143,6 +149,7 @@ class Node implements StartedNode {
   readonly #backups: BackupDoor;
   readonly #rules: RuleService;
   readonly #limits: FollowedLimits;
+  readonly #series: SeriesService;
   readonly ready: Promise<ReplayReport>;
   readonly failed: Promise<never>;
   #ownBackups: OwnBackups | undefined;
@@ -190,7 +197,8 @@ class Node implements StartedNode {
     this.#storageStart = start;
     const [ingesterEnd, compactorEnd] = workers.createChannel();
     const [threads, threadsEnd] = workers.createChannel();
-    this.#ingester = this.#spawn<IngesterHandlers>('ingester', { compactor: ingesterEnd, threads });
+    const questions = questionsTo(() => this.#member?.forLimits);
+    this.#ingester = this.#spawn<IngesterHandlers>('ingester', { compactor: ingesterEnd, threads }, questions);
     this.#ingesterThreads = new IngesterThreads(threadsEnd, workers, start);
     const listener: CompactorEvents = { working: (report) => this.#compactorReports.take(report) };
     const [pool, poolEnd] = workers.createChannel();
@@ -220,6 +228,7 @@ class Node implements StartedNode {
       },
     });
     this.#limits = new FollowedLimits(documents, log);
+    this.#series = new SeriesService(this.#ingester.peer, this.#limits, () => this.#member?.forLimits);
     this.#rules = new RuleService({
       ...ports,
       documents,
@@ -230,6 +239,7 @@ class Node implements StartedNode {
     });
     this.#reporter = new NodeReporter({
       rules: this.#rules,
+      series: this.#series,
       config,
       facts,
       clock,
@@ -273,7 +283,7 @@ class Node implements StartedNode {
   #spawn<Handlers extends IngesterHandlers | CompactorHandlers>(
     role: string,
     channels: Readonly<Record<string, Channel>>,
-    listener: CompactorEvents | undefined = undefined,
+    listener: CompactorEvents | IngesterQuestions,
   ): Actor<Handlers> {
     const { workers } = this.#ports;
     const [replica, roleEnd] = this.#config.cluster ? workers.createChannel() : [];
@@ -394,7 +404,7 @@ class Node implements StartedNode {
       nameInCluster: () => this.#member?.name,
     });
     this.#front = front;
-    await this.#limits.opened;
+    await this.#series.opened;
     await this.#followConfigFile();
     await this.#openMember();
     // Both answer once they have opened their files. If they can't, the node must not open its port.
@@ -420,6 +430,7 @@ class Node implements StartedNode {
       hindrance: () => this.#member?.diskTrouble,
       mayStop: mayStopCheck(clock, () => this.#member?.freshStatus() ?? this.#clusterStatus()),
       reporter: this.#reporter,
+      series: this.#series,
       documents: this.#rules.documents,
       backfill: (call) => this.#rules.backfill(call),
       cluster: {

@@ -47,6 +47,7 @@ const table: Readonly<Record<Access, readonly string[]>> = {
     '/api/v1/status/cluster',
     '/api/v1/status/config',
     '/api/v1/status/flags',
+    '/api/v1/status/limits',
     '/api/v1/status/node',
     '/api/v1/status/runtimeinfo',
     '/api/v1/status/self_metrics',

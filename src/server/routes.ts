@@ -3,6 +3,7 @@ import { type BackupRouteDependencies, backupRoutes } from './backups/routes.ts'
 import { type ClusterRouteDependencies, clusterRoutes } from './cluster/routes.ts';
 import { openApiHandler } from './http/openapi.ts';
 import { type PageRouteDependencies, pageRoutes } from './http/routes.ts';
+import { type LimitRouteDependencies, limitRoutes } from './limits/routes.ts';
 import { type QueryRouteDependencies, queryRoutes } from './query/routes.ts';
 import { type NodeRoute, route } from './route.ts';
 import { type RuleRouteDependencies, ruleRoutes } from './rules/routes.ts';
@@ -12,6 +13,7 @@ import { type WriteRouteDependencies, writeRoutes } from './write/routes.ts';
 
 export type RouteDependencies = BackupRouteDependencies &
   ClusterRouteDependencies &
+  LimitRouteDependencies &
   PageRouteDependencies &
   QueryRouteDependencies &
   RuleRouteDependencies &
@@ -24,6 +26,7 @@ const subjects = [
   queryRoutes,
   ruleRoutes,
   statusRoutes,
+  limitRoutes,
   storageRoutes,
   backupRoutes,
   clusterRoutes,

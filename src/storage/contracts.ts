@@ -28,6 +28,8 @@ export const writeRejectionReasons: readonly string[] = [
   ...rejectionReasons,
   'LABELS_INVALID',
   'DELETED',
+  'DROPPED',
+  'SERIES_LIMIT',
   'HISTOGRAM_INVALID',
   'HISTOGRAM_UNSUPPORTED',
   'EXEMPLAR_INVALID',

@@ -60,3 +60,13 @@ export { levelOfWindow } from './windows.ts';
 export { laneBytesMax } from './head/head-shape.ts';
 export { laneBytesMin, lanesMax } from '../wasm/index.ts';
 export { serveLanes } from './head/lane-threads.ts';
+export { ActiveSeriesFile } from './active-series/active-series-file.ts';
+export type { SeriesShare } from './active-series/counts-encoding.ts';
+export {
+  isFlood,
+  type MetricUse,
+  reportedMetricsCount,
+  type SeriesReport,
+  type SeriesTotals,
+  type SeriesUse,
+} from './active-series/series-report.ts';

@@ -24,8 +24,6 @@ export { type RefSet } from './head-ref-set.ts';
 export {
   defaultWireLimits,
   type SentExemplar,
-  type SentHistogram,
-  type ConvertedHistogram,
   type SentStarts,
   type WireBatch,
   WireKernel,
@@ -35,3 +33,4 @@ export {
 export { familyName, metadataTypes, type MetricMetadata } from './wire-metadata.ts';
 export { ProtobufReader } from './wire-protobuf.ts';
 export { labelLimits, type RejectionReason, rejectionReasons, type WireRejection } from './wire-rejections.ts';
+export type { ConvertedHistogram, SentHistogram } from './wire-histograms.ts';

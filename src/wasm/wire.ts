@@ -7,6 +7,13 @@ import { assert, mib, present, TimbalaError } from '../base/index.ts';
 import { rejectedRef } from './head-contract.ts';
 import type { SampleBatch } from './sample-batch.ts';
 import { type ParsedExemplar, parseExemplar } from './wire-exemplars.ts';
+import {
+  countHistograms,
+  histogramBytes,
+  type HistogramsOfRow,
+  readHistograms,
+  type SentHistogram,
+} from './wire-histograms.ts';
 import { type MetricMetadata, parseMetadata, parseSeriesMetadata } from './wire-metadata.ts';
 import { copyPlaces, restorePlaces } from './wire-places.ts';
 import { readRejections, type WireRejection } from './wire-rejections.ts';
@@ -37,24 +44,6 @@ export const defaultWireLimits: WireLimits = {
 /** Randomness for the key of the raw-hash cache, such as Random of src/ports. */
 export interface RandomBytes {
   fill(target: Uint8Array): void;
-}
-
-/** A native histogram as it is stored (docs/formats/histograms.md). */
-export interface ConvertedHistogram {
-  /** The canonical bytes, as a copy. */
-  readonly encoded: Uint8Array;
-  readonly standInBits: bigint;
-}
-
-/** A native histogram as the sender encoded it. */
-export interface SentHistogram {
-  /** Row of the series in the batch. */
-  readonly row: number;
-  readonly timestampMs: bigint;
-  /** The Histogram message as a view. Both versions of remote write have the same fields. */
-  readonly message: Uint8Array;
-  /** Undefined unless it is valid, has integer counts, and is in the form that senders usually write. */
-  readonly converted: ConvertedHistogram | undefined;
 }
 
 export interface SentExemplar extends ParsedExemplar {
@@ -101,6 +90,8 @@ export interface WireBatch extends SampleBatch {
    * `staleCount` is their number.
    */
   histograms(): { readonly sent: readonly SentHistogram[]; readonly staleCount: number };
+  /** For each row with histograms, also of a series without a reference: their number, and how many of them are stale markers. */
+  histogramsByRow(): ReadonlyMap<number, HistogramsOfRow>;
   /**
    * Number of start timestamps other than 0, for samples in range and for histograms. Only requests of 2.0 have them.
    */
@@ -161,12 +152,6 @@ const newSeriesLabelsOffset = 4;
 const newSeriesLabelsBytesOffset = 8;
 const newSeriesFingerprintOffset = 16;
 const fingerprintBytes = 16;
-// Record of a histogram: row, address of its message (0 for a stale marker), end of the message, length of
-// its canonical bytes (0 if it was not converted), timestamp, stand-in.
-const histogramBytes = 32;
-const histogramLengthOffset = 12;
-const histogramTimestampOffset = 16;
-const histogramStandInOffset = 24;
 // Record of a start timestamp: row, 4 unused bytes, timestamp, start timestamp.
 const startBytes = 24;
 // Record of an exemplar: row, address and end of its message.
@@ -510,32 +495,18 @@ class Batch implements WireBatch {
     });
   }
 
+  histogramsByRow(): ReadonlyMap<number, HistogramsOfRow> {
+    return countHistograms(this.#histogramRecords);
+  }
+
+  get #histogramRecords(): DataView {
+    return new DataView(this.#memory.buffer, this.word('histogramsAddress'), this.histogramsCount * histogramBytes);
+  }
+
   histograms(): { readonly sent: readonly SentHistogram[]; readonly staleCount: number } {
-    const { refs } = this;
-    const { buffer } = this.#memory;
-    const view = new DataView(buffer, this.word('histogramsAddress'), this.histogramsCount * histogramBytes);
-    const convertedAddress = this.word('convertedAddress');
-    const copied = buffer.slice(convertedAddress, convertedAddress + this.word('convertedBytes'));
-    const sent: SentHistogram[] = [];
-    let staleCount = 0;
-    for (let at = 0, copiedEnd = 0; at < view.byteLength; at += histogramBytes) {
-      const row = view.getUint32(at, true);
-      const length = view.getUint32(at + histogramLengthOffset, true);
-      copiedEnd += length;
-      if ((refs[row] as number) >= rejectedRef) continue;
-      const start = view.getUint32(at + 4, true);
-      if (start === 0) {
-        staleCount++;
-        continue;
-      }
-      const timestampMs = view.getBigInt64(at + histogramTimestampOffset, true);
-      const message = new Uint8Array(buffer, start, view.getUint32(at + 8, true) - start);
-      const standInBits = view.getBigUint64(at + histogramStandInOffset, true);
-      const converted =
-        length === 0 ? undefined : { encoded: new Uint8Array(copied, copiedEnd - length, length), standInBits };
-      sent.push({ row, timestampMs, message, converted });
-    }
-    return { sent, staleCount };
+    const converted = this.word('convertedAddress');
+    const copied = this.#memory.buffer.slice(converted, converted + this.word('convertedBytes'));
+    return readHistograms(this.#histogramRecords, this.refs, copied);
   }
 
   get rejections(): readonly WireRejection[] {

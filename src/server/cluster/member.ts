@@ -1,6 +1,6 @@
 // This node as a member of its cluster. It opens the node's store, connections and gossip, and runs the cluster's
 // protocols over them. It looks for the cluster until it finds one. Until then, every request gets CLUSTER_NOT_JOINED.
-import { defaultTenant } from '../../model/index.ts';
+import { defaultTenant, type WriteSender } from '../../model/index.ts';
 import { type DocumentSet } from '../../documents/index.ts';
 import { errorMessage, hasCode, partitionsCount, type Span, TimbalaError } from '../../base/index.ts';
 import {
@@ -17,6 +17,7 @@ import {
   type ReadStream,
   type ReadSelection,
   type MemberForBackups,
+  type MemberForLimits,
   type MemberVitals,
   whyAlone,
 } from '../../cluster/index.ts';
@@ -266,6 +267,12 @@ export class ClusterMember {
           difference: (request) => ingester.call('metadataDifference', request),
           merge: (entries) => ingester.call('mergeMetadata', entries),
         },
+        activeSeries: {
+          areActive: (keys) => ingester.call('areSeriesActive', keys),
+          share: (request) => ingester.call('seriesShare', request),
+          merge: (share) => ingester.call('mergeSeriesShare', share),
+          report: async (tenants) => JSON.stringify(await ingester.call('seriesReport', tenants)),
+        },
         onClusterState: (clusterState) => this.#onClusterState(clusterState),
       },
     );
@@ -312,12 +319,13 @@ export class ClusterMember {
     span?: Span,
     version: WriteVersion = 1,
     tenant = defaultTenant,
+    sender?: WriteSender,
   ): Promise<Omit<WriteOutcome, 'duplicatesCount'>> {
     const node = this.#joinedNode();
     const { clocks, clusterState, takenFromMs } = node.state;
     const decoding = span?.begin('decode');
     const { takesCompanions } = node;
-    const taken = { fromMs: takenFromMs, clockBehindMs: clocks.behindMs, version, tenant, takesCompanions };
+    const taken = { fromMs: takenFromMs, clockBehindMs: clocks.behindMs, version, tenant, sender, takesCompanions };
     const decoded = await this.#opened.store.decode(body, taken);
     decoding?.end();
     const isEarly = decoded.rejections.some(({ reason }) => reason === 'OUT_OF_BOUNDS_FUTURE');
@@ -368,6 +376,11 @@ export class ClusterMember {
   /** Throws CLUSTER_NOT_JOINED. */
   get forRules(): Pick<ClusterNode, 'documents' | 'rules'> {
     return this.#joinedNode();
+  }
+
+  /** Undefined until the cluster has been found. */
+  get forLimits(): MemberForLimits | undefined {
+    return this.#node?.limits;
   }
 
   /** Name of this node in the cluster. */

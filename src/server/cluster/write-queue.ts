@@ -15,10 +15,16 @@ export class ClusterWriteQueue extends BodyQueue {
     this.#joinedMember = joinedMember;
   }
 
-  async write({ buffer, lengthBytes, version, tenant }: WriteBody, span?: Span): Promise<WriteResult> {
+  async write({ buffer, lengthBytes, version, tenant, sender }: WriteBody, span?: Span): Promise<WriteResult> {
     try {
       const body = new Uint8Array(buffer, 0, lengthBytes);
-      const { samplesCount, rejections, written } = await this.#joinedMember().write(body, span, version, tenant);
+      const { samplesCount, rejections, written } = await this.#joinedMember().write(
+        body,
+        span,
+        version,
+        tenant,
+        sender,
+      );
       // Only the owners know which samples they had already, and the coordinator does not ask them.
       return { outcome: { samplesCount, duplicatesCount: 0, rejections, written } };
     } catch (error) {

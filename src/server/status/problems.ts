@@ -24,6 +24,7 @@ export interface ProblemSources {
   readonly openPort: OpenPort | undefined;
   readonly configMistake?: string;
   readonly ruleProblems?: readonly Problem[];
+  readonly limitProblems?: readonly Problem[];
 }
 
 /** Long enough to buy another disk. */
@@ -38,6 +39,7 @@ export function problemsOf(sources: ProblemSources): Problem[] {
     ...disk(sources),
     ...damage(sources),
     ...memory(sources),
+    ...(sources.limitProblems ?? []),
     ...backups(sources),
     ...sources.clusterEvents.flatMap(({ level, what, remedy }) =>
       level === 'info' ? [] : { level, what, remedy: remedy ?? 'See the page Cluster for the progress.' },

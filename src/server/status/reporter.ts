@@ -2,12 +2,14 @@
 import { type NodeStatusPage, prometheusVersion, type RuntimeInfo, type StorageStatusPage } from '../../api/index.ts';
 import type { ScheduleStatus } from '../../backup/index.ts';
 import type { RpcPeer } from '../../base/index.ts';
+import type { Tenants } from '../../model/index.ts';
 import type { Clock, ProcessUsage } from '../../ports/index.ts';
 import type { CompactorReport, IngesterStatus, ReplayReport } from '../../storage/index.ts';
 import type { BodyRoom } from '../body-room.ts';
 import type { ClusterMember } from '../cluster/member.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from '../config.ts';
 import type { OpenPort } from '../http/open-ports.ts';
+import type { SeriesService } from '../limits/series-service.ts';
 import type { MemoryPlan } from '../memory-plan.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
 import { type MetricFamily, single } from '../metrics/registry.ts';
@@ -43,6 +45,7 @@ export interface ReporterSources {
   readonly compactorReports: CompactorReports;
   readonly queries: QueryPool;
   readonly rules: RuleService;
+  readonly series: SeriesService;
   readonly writeRoom: BodyRoom;
   usage(): ProcessUsage;
   condition(): NodeCondition;
@@ -63,11 +66,12 @@ export class NodeReporter {
   /** Leaves out threads that do not answer: metrics must be available especially when something is wrong. */
   async collect(): Promise<MetricFamily[]> {
     const { clock, compactorReports, queries, writeRoom, usage, condition } = this.#sources;
-    const [cluster, ingester, compactor, ofRules] = await Promise.all([
+    const [cluster, ingester, compactor, ofRules, ofSeries] = await Promise.all([
       condition().member?.collect(),
       this.#ingesterStatus().catch(() => undefined),
       compactorReports.latest().catch((): CompactorReport | undefined => undefined),
       this.#sources.rules.metrics().catch(() => []),
+      this.#sources.series.metrics().catch(() => []),
     ]);
     const { isReady, replay, backups, configMistake } = condition();
     const collected = {
@@ -89,7 +93,7 @@ export class NodeReporter {
       this.#sources.config.configFile === undefined
         ? []
         : [single('timbala_config_valid', 'gauge', configHelp, Number(!configMistake))];
-    return [...this.metrics.families(collected), ...ofFile, ...ofRules];
+    return [...this.metrics.families(collected), ...ofSeries, ...ofFile, ...ofRules];
   }
 
   #ingesterStatus(): Promise<IngesterStatus> {
@@ -127,14 +131,15 @@ export class NodeReporter {
     });
   }
 
-  /** If a thread does not answer, the page shows this as a problem. */
-  async nodeStatus(): Promise<NodeStatusPage> {
+  /** If a thread does not answer, the page shows this as a problem. `tenants`: those whose metrics it may name. */
+  async nodeStatus(tenants: Tenants): Promise<NodeStatusPage> {
     const { config, facts, plan, startMs, clock, queries, writeRoom, usage, condition } = this.#sources;
-    const [storage, ingester, cluster, ruleProblems] = await Promise.all([
+    const [storage, ingester, cluster, ruleProblems, limitProblems] = await Promise.all([
       this.storageStatus().catch(() => undefined),
       this.#ingesterStatus().catch(() => undefined),
       condition().member?.status(),
       this.#sources.rules.problems(),
+      this.#sources.series.problems(tenants).catch(() => []),
     ]);
     const { isReady, member, replay, openPort, configMistake } = condition();
     const { version, runtimeVersion, hostName, processorsCount } = facts;
@@ -162,6 +167,7 @@ export class NodeReporter {
         openPort,
         configMistake,
         ruleProblems,
+        limitProblems,
       }),
       plan,
       residentBytes,

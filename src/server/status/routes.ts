@@ -41,7 +41,7 @@ export function statusRoutes(dependencies: StatusRouteDependencies): NodeRoute[]
   const features = featuresHandler(isAdminOn, () => import('../../promql/parse/index.ts'));
   const runtimeInfo = runtimeInfoHandler(() => reporter.runtimeInfo());
   const storage = statusHandler(() => reporter.storageStatus());
-  const node = statusHandler(() => reporter.nodeStatus());
+  const node: HttpHandler = async ({ tenants }) => successAnswer(await reporter.nodeStatus(tenants ?? 'all'));
   const metrics: HttpHandler = async () => ({
     status: 200,
     headers: { 'content-type': expositionContentType },

@@ -1,5 +1,7 @@
 // The calls of the main thread to the ingester and to the compactor. Bodies of writes lie in shared buffers that the
 // main thread owns. The ingester no longer reads a buffer after its answer.
+import type { Limits } from '../../limits/index.ts';
+import type { Tenants } from '../../model/index.ts';
 import type { Channel } from '../../ports/index.ts';
 import type {
   RequestedDelete,
@@ -8,6 +10,9 @@ import type {
   MetadataDifference,
   MetadataPage,
   ReplayReport,
+  SeriesReport,
+  SeriesShare,
+  SeriesTotals,
   StoreIdentity,
 } from '../../storage/index.ts';
 import type { BodyMessage, ResultMessage } from './write-messages.ts';
@@ -40,11 +45,28 @@ export type IngesterHandlers = {
   /** This and the next serve backups. The second saves the file at once, and throws METADATA_NOT_SAVED. */
   readonly allMetadata: (argument: undefined) => Uint8Array;
   readonly restoreMetadata: (entries: Uint8Array) => void;
+  /** `sparedNames`: metrics that are neither dropped nor refused if the node itself writes them. */
+  readonly setLimits: (argument: {
+    readonly limits: Limits | undefined;
+    readonly sparedNames: readonly string[];
+  }) => void;
+  readonly seriesReport: (tenants: Tenants) => SeriesReport;
+  readonly seriesTotals: (argument: undefined) => SeriesTotals;
+  /** This and the next two serve other members; see LocalActiveSeries. */
+  readonly areSeriesActive: (keys: Float64Array) => Uint8Array;
+  readonly seriesShare: (share: SeriesShare) => Uint8Array;
+  readonly mergeSeriesShare: (share: Uint8Array) => void;
   /** Writes the head to parts, and the metadata to its file. */
   readonly flush: (argument: undefined) => Promise<void>;
   /** Only on a single node. Resolves when the deletes are durable. */
   readonly delete: (rules: readonly RequestedDelete[]) => Promise<void>;
   readonly close: (argument: undefined) => Promise<void>;
+};
+
+/** What the ingester of a member asks the other members; see OtherOwners. */
+export type IngesterQuestions = {
+  readonly catchUp: (argument: undefined) => Promise<void>;
+  readonly askOwners: (keys: Float64Array) => Promise<Uint8Array>;
 };
 
 export type CompactorHandlers = {

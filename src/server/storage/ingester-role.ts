@@ -4,13 +4,14 @@
 import { codeOf, errorMessage, present, RpcPeer } from '../../base/index.ts';
 import { ingesterForReplica, serveReplicaIngester, watchLosses } from '../../distributed/index.ts';
 import {
+  ActiveSeriesFile,
   identifyStore,
   Ingester,
   MetadataFile,
   type ReplicationOptions,
   type StoreIdentity,
 } from '../../storage/index.ts';
-import type { IngesterHandlers } from './ingester-protocol.ts';
+import type { IngesterHandlers, IngesterQuestions } from './ingester-protocol.ts';
 import { threadStarter } from './ingester-threads.ts';
 import { type BodyMessage, packResult, type ResultMessage } from './write-messages.ts';
 import { ReaderConnections } from './readers.ts';
@@ -24,6 +25,10 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
   // The protocols ask for dirty marks through an object that exists only after the ingester has opened.
   const marks = Promise.withResolvers<() => Promise<Uint8Array>>();
   const replication: ReplicationOptions = { onLogCut: async () => (await marks.promise)() };
+  const owners = {
+    catchUp: (): Promise<void> => main.call('catchUp', undefined),
+    ask: (keys: Float64Array): Promise<Uint8Array> => main.call('askOwners', keys),
+  };
   const spawn = threadStarter(present(role.channels['threads'], 'channel for threads'), role.createChannel);
   const ingester = await Ingester.open({
     ...storage,
@@ -39,9 +44,11 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
       pendingBytesMax: memory.pendingBytesMax,
       wire: { cacheBytesMax: memory.seriesCacheBytesMax, decompressedBytesMax: memory.requestBytesMax },
     },
-    ...(replica ? { replication } : {}),
+    ...(replica ? { replication, owners } : {}),
   });
   const metadataFile = new MetadataFile(ingester.metadata, storage, role.fail);
+  const { activeSeries } = ingester;
+  const seriesFile = new ActiveSeriesFile(activeSeries, storage, role.fail);
   const readers = new ReaderConnections((channel) => ingester.serve(channel));
   let identity: StoreIdentity | undefined;
   if (replica) {
@@ -51,9 +58,19 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     void watchLosses(ingester, storage, role.fail);
   }
 
-  const writeOne = async ([buffer, lengthBytes, version, tenant]: BodyMessage): Promise<ResultMessage> => {
+  const writeOne = async ([
+    buffer,
+    lengthBytes,
+    version,
+    tenant,
+    user = '',
+    address,
+  ]: BodyMessage): Promise<ResultMessage> => {
+    const sender = address === undefined ? undefined : { user, address };
     try {
-      return packResult({ outcome: await ingester.write(new Uint8Array(buffer, 0, lengthBytes), version, tenant) });
+      return packResult({
+        outcome: await ingester.write(new Uint8Array(buffer, 0, lengthBytes), version, tenant, sender),
+      });
     } catch (error) {
       const errorCode = codeOf(error);
       return { errorCode, errorMessage: errorMessage(error) };
@@ -74,15 +91,24 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     mergeMetadata: (entries) => ingester.metadata.merge(entries),
     allMetadata: () => ingester.metadata.encode(),
     restoreMetadata: (entries) => metadataFile.restore(entries),
+    setLimits: ({ limits, sparedNames }) => {
+      activeSeries.setLimits(limits, sparedNames);
+      seriesFile.follow();
+    },
+    seriesReport: (tenants) => activeSeries.report(tenants),
+    seriesTotals: () => activeSeries.totals(),
+    areSeriesActive: (keys) => activeSeries.areActive(keys),
+    seriesShare: (share) => activeSeries.encode(share),
+    mergeSeriesShare: (share) => activeSeries.merge(share),
     flush: () => {
       metadataFile.save();
       return ingester.flushNow();
     },
     delete: (rules) => ingester.delete(rules),
-    close: () => {
+    close: async () => {
       metadataFile.close();
-      return ingester.close();
+      await Promise.all([seriesFile.close(), ingester.close()]);
     },
   };
-  void new RpcPeer(role.channel, handlers);
+  const main: RpcPeer<IngesterQuestions> = new RpcPeer(role.channel, handlers);
 }

@@ -6,13 +6,15 @@ export type BodyMessage = readonly [
   lengthBytes: number,
   version: WriteBody['version'],
   tenant: WriteBody['tenant'],
+  user: string | undefined,
+  address: string | undefined,
 ];
 
 /** The usual result is only a number: so many samples were stored, and there is nothing else to report. */
 export type ResultMessage = number | WriteResult;
 
-export function packBody({ buffer, lengthBytes, version, tenant }: WriteBody): BodyMessage {
-  return [buffer, lengthBytes, version, tenant];
+export function packBody({ buffer, lengthBytes, version, tenant, sender }: WriteBody): BodyMessage {
+  return [buffer, lengthBytes, version, tenant, sender?.user, sender?.address];
 }
 
 export function packResult(result: WriteResult): ResultMessage {

@@ -28,7 +28,7 @@ export abstract class BodyQueue implements WriteQueue {
       const result = await this.write({ buffer, lengthBytes: body.length, tenant });
       if ('errorCode' in result)
         throw new TimbalaError(result.errorCode, result.errorMessage.replace(`${result.errorCode}: `, ''));
-      const [first] = result.outcome.rejections;
+      const first = result.outcome.rejections.find(({ reason }) => reason !== 'DROPPED');
       return first && `${first.reason}: ${first.text}`;
     } finally {
       this.giveBuffer(buffer);

@@ -35,6 +35,8 @@ export class WriteReport implements WriteObserver {
   skipped(request: HttpRequest, rejections: readonly WriteRejection[]): void {
     for (const { reason, text, samplesCount } of rejections) {
       this.#metrics.countRejectedSamples(reason, samplesCount);
+      // The operator has asked for that.
+      if (reason === 'DROPPED') continue;
       this.#line(reason, samplesCount, (count) =>
         this.#log.warn('samples-skipped', { reason, samplesCount: count, example: text, ...summarizeSender(request) }),
       );

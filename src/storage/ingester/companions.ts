@@ -108,11 +108,17 @@ export class Companions {
     }
     const refs = this.#refsWith(ref, kind);
     if (refs[ref] === 0) {
-      this.#kernel ??= new PagesKernel(this.#pages);
-      const labels = encodeLabels(companionOf(decodeLabels(reader.labelBytes(ref)), kind));
-      refs[ref] = head.register(labels, this.#kernel.fingerprint(labels)) + 1;
+      const { labels, fingerprint } = this.identityOf(reader.labelBytes(ref), kind);
+      refs[ref] = head.register(labels, fingerprint) + 1;
     }
     return (refs[ref] as number) - 1;
+  }
+
+  /** The companion of the series with these label bytes. */
+  identityOf(series: Uint8Array, kind: ValueKind): { readonly labels: Uint8Array; readonly fingerprint: Uint8Array } {
+    this.#kernel ??= new PagesKernel(this.#pages);
+    const labels = encodeLabels(companionOf(decodeLabels(series), kind));
+    return { labels, fingerprint: this.#kernel.fingerprint(labels) };
   }
 
   #refsWith(ref: number, kind: ValueKind): Uint32Array {

@@ -81,7 +81,7 @@ export class Decoder {
     return batch;
   }
 
-  /** Removes all references from all caches, because the head that assigned them has been replaced. */
+  /** Removes all references from all caches, because their head has been replaced, or because all series must be examined again. */
   clearReferences(): void {
     this.#headsCount++;
     this.#prepared = undefined;

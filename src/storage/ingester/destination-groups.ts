@@ -22,6 +22,16 @@ export class DestinationGroups {
     return new DestinationGroups({ groupOf, own: new Uint8Array(partitionsBytes), others: [] });
   }
 
+  /** A bitmap of the partitions that this node stores. */
+  ownPartitions(): Uint8Array {
+    const bitmap = new Uint8Array(partitionsBytes);
+    for (let partition = 0; partition < partitionsCount; partition++) {
+      if (!holdsPartition(this.#own, this.groupOf[partition] as number)) continue;
+      bitmap[partition >> 3] = (bitmap[partition >> 3] as number) | (1 << (partition & 7));
+    }
+    return bitmap;
+  }
+
   /**
    * Divides the groups of a request: those that this node stores, and a list for each set of groups that other nodes get. No list is empty,
    * and none occurs twice. If a list equals `own`, it is the same array.

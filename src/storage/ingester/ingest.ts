@@ -1,9 +1,12 @@
-// Stores one write request in the head and the WAL: decodes it, registers new series, refuses deleted samples, appends the rest, and adds
-// the records that replay needs to the WAL's next group. All this is synchronous; the caller then waits for the sync.
+// Stores one write request in the head and the WAL: decodes it, registers the new series that limits allow, refuses deleted samples,
+// appends the rest, and adds the records that replay needs to the WAL's next group. All this is synchronous; the caller then waits for the
+// sync.
 //
 // Buffers: columns are copied from the wire kernel's memory to the head kernel's, and none is kept.
 import { decodeLabels, type SampleOrigin } from '../../model/index.ts';
 import { badLabels, rejectedRef, type SampleBatch, type SeriesBody, type WireBatch } from '../../wasm/index.ts';
+import type { ActiveSeries } from '../active-series/active-series.ts';
+import type { SeriesAdmission, AdmissionTerms } from '../active-series/admission.ts';
 import type { StoragePorts, WriteOutcome, WriteRejection, WrittenCounts } from '../contracts.ts';
 import type { Generation, LiveHead } from '../head/generations.ts';
 import { frameTypes } from '../log/frame.ts';
@@ -33,6 +36,17 @@ export interface TakenRequest {
   written(samplesCount: number): WrittenCounts;
 }
 
+export interface TakeTerms extends AdmissionTerms {
+  /** Default: true. */
+  readonly takesCompanions?: boolean;
+}
+
+/** What `drop` has taken out of a request. To its sender, that counts as written. */
+interface DroppedPart extends Pick<WrittenCounts, 'samples' | 'histograms'> {
+  readonly rows: ReadonlySet<number>;
+}
+
+const nothingDropped: DroppedPart = { samples: 0, histograms: 0, rows: new Set() };
 const samplesPerAppendMax = 65_536;
 
 /** What is appended together with a staged batch. */
@@ -49,14 +63,21 @@ export class Ingest {
   horizons = new Horizons([], 'hiddenBeforeMs');
   readonly #decoder: Decoder;
   readonly #log: LogWriter;
+  readonly #active: ActiveSeries;
   readonly #companions: Companions;
   readonly #series = new SeriesRecordWriter();
   /** The time bounds of the batch that was decoded last. */
   #bounds = { minMs: 0, maxMs: 0 };
 
-  constructor(decoder: Decoder, log: LogWriter, ports: Pick<StoragePorts, 'clock' | 'log' | 'modules'>) {
+  constructor(
+    decoder: Decoder,
+    log: LogWriter,
+    active: ActiveSeries,
+    ports: Pick<StoragePorts, 'clock' | 'log' | 'modules'>,
+  ) {
     this.#decoder = decoder;
     this.#log = log;
+    this.#active = active;
     this.#companions = new Companions(ports.modules.pages);
     this.conflicts = new Conflicts(ports.clock, ports.log);
   }
@@ -75,9 +96,10 @@ export class Ingest {
     batch: WireBatch,
     generation: Generation,
     tombstones: TombstoneIndex,
+    terms: TakeTerms,
     busy: (reason: string) => Error,
   ): WriteOutcome {
-    const { columns, bodies, rejections, written, firstDropped } = this.take(batch, generation.live, tombstones);
+    const { columns, bodies, rejections, written, firstDropped } = this.take(batch, generation.live, tombstones, terms);
     if (firstDropped)
       throw busy(`${firstDropped}, which accepts samples again when the delete has been written to parts`);
     let samplesCount = 0;
@@ -92,13 +114,14 @@ export class Ingest {
     return { samplesCount, duplicatesCount, rejections, written: written(samplesCount) };
   }
 
-  /** Registers the new series of the batch and leaves out deleted samples. Throws HEAD_MEMORY_FULL. */
-  take(batch: WireBatch, live: LiveHead, tombstones: TombstoneIndex, takesCompanions = true): TakenRequest {
+  /** Registers the new series of the batch and leaves out deleted samples. Throws HEAD_MEMORY_FULL, and Doubt. */
+  take(batch: WireBatch, live: LiveHead, tombstones: TombstoneIndex, terms: TakeTerms): TakenRequest {
+    const { takesCompanions = true } = terms;
     // A series that has only exemplars loses no samples if it is refused.
     const rejections: WriteRejection[] = batch.rejections
       .filter(({ samplesCount }) => samplesCount > 0)
       .map(({ reason, text, samplesCount }) => ({ reason, text, samplesCount }));
-    registerNew(batch, live, rejections);
+    const dropped = batch.newSeriesCount === 0 ? nothingDropped : this.#takeNew(batch, live, terms, rejections);
     const { columns: sent, histograms, staleCount } = this.#withHistograms(batch, live, rejections, takesCompanions);
     const hasStarts = batch.startsCount > 0 && takesCompanions;
     const started = hasStarts ? this.#companions.addStarts(sent, batch.starts(), batch.refs, live) : sent;
@@ -108,6 +131,7 @@ export class Ingest {
       live,
       rejections,
       takesCompanions,
+      dropped,
     );
     const bodies = exemplars.length === 0 ? histograms : [...histograms, ...exemplars];
     /** Start timestamps and exemplars are stored as samples too, but their sender does not count them as samples. */
@@ -117,7 +141,8 @@ export class Ingest {
       (storedCount: number): WrittenCounts => {
         const samplesCount = Math.max(0, storedCount - besideCount);
         const histogramsCount = Math.min(staleCount + histograms.length, samplesCount);
-        return { samples: samplesCount - histogramsCount, histograms: histogramsCount, exemplars: exemplarsCount };
+        const samples = samplesCount - histogramsCount + dropped.samples;
+        return { samples, histograms: histogramsCount + dropped.histograms, exemplars: exemplarsCount };
       };
     const refuse = (reason: string, before: SampleBatch, { kept, droppedCount, firstDropped: text }: Sifted): void => {
       const samplesCount = text === undefined ? 0 : droppedCount - (besideIn(before) - besideIn(kept));
@@ -131,18 +156,31 @@ export class Ingest {
     return { columns: kept, bodies, rejections, firstDropped, written: writtenOf(besideIn(kept)) };
   }
 
+  #takeNew(batch: WireBatch, live: LiveHead, terms: TakeTerms, rejections: WriteRejection[]): DroppedPart {
+    const ofHistograms = (labels: Uint8Array): Uint8Array =>
+      this.#companions.identityOf(labels, 'histogram').fingerprint;
+    const admission = this.#active.admission(batch, terms, ofHistograms);
+    const refs = registerNew(batch, live, admission, rejections);
+    // Otherwise a series may have been accepted for its companions alone, and is not counted yet.
+    if (!batch.hasMoreThanFloats) this.#active.noteAccepted(live, refs);
+    return { ...admission.finish(rejections), rows: admission.droppedRows };
+  }
+
   #withExemplars(
     columns: SampleBatch,
     batch: WireBatch,
     live: LiveHead,
     rejections: WriteRejection[],
     areReadByAll: boolean,
+    dropped: DroppedPart,
   ): ReturnType<Companions['addExemplars']> & { readonly exemplarsCount: number } {
     if (batch.exemplarsCount === 0) return { columns, exemplars: [], exemplarsCount: 0 };
     const describe = (ref: number): string => String(decodeLabels(live.reader.labelBytes(ref)));
     const terms = { refs: batch.refs, ...this.#bounds, areReadByAll, describe };
-    const { sets, exemplarsCount } = takeExemplars(batch.exemplars(), terms, rejections);
-    return { ...this.#companions.addExemplars(columns, sets, live), exemplarsCount };
+    const sent = batch.exemplars().filter(({ row }) => !dropped.rows.has(row));
+    const { sets, exemplarsCount } = takeExemplars(sent, terms, rejections);
+    const droppedCount = batch.exemplarsCount - sent.length;
+    return { ...this.#companions.addExemplars(columns, sets, live), exemplarsCount: exemplarsCount + droppedCount };
   }
 
   /** `staleCount`: the samples that mark the end of a histogram series. */
@@ -177,6 +215,8 @@ export class Ingest {
     if (bodies.length > 0) live.head.keepBodies(generation.slot, bodies);
     const { appended, duplicates, firstUsed, lateRows } = live.head.append(generation.slot);
     if (firstUsed.length > 0) this.#logSeries(live, firstUsed);
+    if (origin === 'written') this.#active.noteWritten(live);
+    else this.#active.noteCopied(live);
     const type = origin === 'written' ? frameTypes.samples : frameTypes.copiedSamples;
     if (appended + duplicates > 0) {
       this.#log.append(type, record ?? joinSampleRecord(live.head.encodeSamples(), bodies));
@@ -196,15 +236,29 @@ export class Ingest {
   }
 }
 
-function registerNew(batch: WireBatch, { head }: LiveHead, rejections: WriteRejection[]): void {
-  const { newSeriesCount } = batch;
-  if (newSeriesCount === 0) return;
+/** Returns the references of the series that it has registered. The rows of the others become rejected ones. */
+function registerNew(
+  batch: WireBatch,
+  { head }: LiveHead,
+  admission: SeriesAdmission,
+  rejections: WriteRejection[],
+): Uint32Array {
+  const { newSeriesCount, refs: refsOfRows } = batch;
+  const accepted: number[] = [];
   const refs = head.registerAll((add) => {
-    for (let i = 0; i < newSeriesCount; i++) add(batch.newSeriesLabels(i), batch.newSeriesFingerprint(i));
+    for (let i = 0; i < newSeriesCount; i++) {
+      const labels = batch.newSeriesLabels(i);
+      const fingerprint = batch.newSeriesFingerprint(i);
+      if (admission.accepts(i, labels, fingerprint)) {
+        accepted.push(i);
+        add(labels, fingerprint);
+      } else refsOfRows[batch.newSeriesRow(i)] = rejectedRef;
+    }
   });
-  for (let i = 0; i < newSeriesCount; i++) {
-    if (refs[i] !== rejectedRef) {
-      batch.setReference(i, refs[i] as number);
+  for (let at = 0; at < accepted.length; at++) {
+    const i = accepted[at] as number;
+    if (refs[at] !== rejectedRef) {
+      batch.setReference(i, refs[at] as number);
       continue;
     }
     const row = batch.newSeriesRow(i);
@@ -212,6 +266,7 @@ function registerNew(batch: WireBatch, { head }: LiveHead, rejections: WriteReje
     const samplesCount = (batch.samplesEnd[row] ?? 0) - (batch.samplesEnd[row - 1] ?? 0);
     rejections.push({ reason: 'LABELS_INVALID', text: String(badLabels()), samplesCount });
   }
+  return refs;
 }
 
 /** The number of samples in the rows from `first` on, without those of refused series. */

@@ -1,5 +1,6 @@
 // What an ingester is opened with.
 import type { Channel, WorkerHandle } from '../../ports/index.ts';
+import type { OtherOwners } from '../active-series/active-series.ts';
 import type { StoragePorts } from '../contracts.ts';
 import type { FrontOptions } from './front-pool.ts';
 import type { IngesterLimits } from './limits.ts';
@@ -17,6 +18,8 @@ export interface IngesterOptions extends StoragePorts {
   readonly fronts?: FrontOptions | undefined;
   /** Set if the node is a member of a cluster. */
   readonly replication?: ReplicationOptions;
+  /** The members that are asked before a limit refuses a series. */
+  readonly owners?: OtherOwners;
 }
 
 export interface ReplicationOptions {

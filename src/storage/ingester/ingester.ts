@@ -3,10 +3,11 @@
 // - A write resolves only when its samples are on disk.
 // - Generations are flushed in order, so one number says which part of the WAL is still needed.
 // - If a write to the WAL fails, its samples stay in the head. Queries may show them although they were never acknowledged.
-import { defaultTenant, type WriteTerms } from '../../model/index.ts';
+import { defaultTenant, type WriteSender, type WriteTerms } from '../../model/index.ts';
 import { type ErrorCode, hasCode, RpcPeer, secondMs, type Served, TimbalaError } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
 import type { WireBatch, WriteVersion } from '../../wasm/index.ts';
+import { ActiveSeries } from '../active-series/active-series.ts';
 import type { AppendedCells, RequestedDelete, IngesterStatus, ReplayReport, WriteOutcome } from '../contracts.ts';
 import { type Generation, Generations, type LiveHead } from '../head/generations.ts';
 import { LaneThreads } from '../head/lane-threads.ts';
@@ -60,6 +61,7 @@ export class Ingester {
   readonly #generations: Generations;
   /** Type, help and unit of metric families, as clients sent them. */
   readonly metadata: MetadataStore;
+  readonly activeSeries: ActiveSeries;
   #policy: Policy;
   #tombstones: TombstoneIndex;
   /** Undefined in a cluster, whose protocols decide when a delete is settled. */
@@ -122,7 +124,9 @@ export class Ingester {
       this.metadata.add(entries, options.clock.nowMs(), tenant),
     );
     this.metadata = new MetadataStore(this.#limits);
-    const { disk, clock, random } = options;
+    const { disk, clock, random, owners } = options;
+    const clearCaches = (): void => this.#decoder.clearReferences();
+    this.activeSeries = new ActiveSeries({ ...this.#limits, clock, owners, clearCaches });
     // A crash may have left the newest segment without its header.
     const hadLanes = listSegments(disk, ingester)
       .slice(-2)
@@ -147,7 +151,7 @@ export class Ingester {
       onFatal: options.onFatal,
       onGenerationFailed: (generation, error) => this.#active.recoverFromFailedWrite(generation, error),
     });
-    this.#ingest = new Ingest(this.#decoder, this.#log, options);
+    this.#ingest = new Ingest(this.#decoder, this.#log, this.activeSeries, options);
     this.#ingest.horizons = new Horizons(policy.horizons, 'hiddenBeforeMs');
     this.replication = this.#openReplication();
     this.state = new StateFiles(disk, options.onFatal);
@@ -165,7 +169,7 @@ export class Ingester {
       writer: this.#log,
       flusher: this.#flusher,
       lastNumber: Math.max(flushedGeneration, segments.at(-1)?.generation ?? 0),
-      onHeadReplaced: () => this.#decoder.clearReferences(),
+      onHeadReplaced: clearCaches,
     });
     try {
       this.#active.ensure();
@@ -197,9 +201,14 @@ export class Ingester {
    * Stores a compressed remote-write request and resolves when its samples are on disk. Until then, the body must not change. Throws
    * LANE_BUSY, LOG_FAILED and DISK_FULL (nothing was acknowledged; the client should send it again later), WIRE_CORRUPT, WIRE_TOO_LARGE.
    */
-  async write(body: Uint8Array, version: WriteVersion = 1, tenant = defaultTenant): Promise<WriteOutcome> {
+  async write(
+    body: Uint8Array,
+    version: WriteVersion = 1,
+    tenant = defaultTenant,
+    sender?: WriteSender,
+  ): Promise<WriteOutcome> {
     this.#totals.requests++;
-    const terms = { fromMs: horizonOf(this.#policy, this.#options.clock.nowMs()), version, tenant };
+    const terms = { fromMs: horizonOf(this.#policy, this.#options.clock.nowMs()), version, tenant, sender };
     const outcome = await this.#inTurn(body, terms, () => this.#store(body, terms));
     await this.#log.commit();
     this.#totals.samples += outcome.samplesCount;
@@ -218,7 +227,7 @@ export class Ingester {
       const before = head.stats();
       const batch = this.#decode(body, terms);
       try {
-        const outcome = this.#ingest.store(batch, active, this.#tombstones, (reason) => this.#busy(reason));
+        const outcome = this.#ingest.store(batch, active, this.#tombstones, terms, (reason) => this.#busy(reason));
         this.#active.samplesCount += outcome.samplesCount;
         return outcome;
       } catch (error) {
@@ -282,6 +291,7 @@ export class Ingester {
     const head = (): LiveHead => this.#generations.current;
     return new IngesterReplication({
       ingest: this.#ingest,
+      activeSeries: this.activeSeries,
       decode: (body, taken) => {
         this.#totals.requests++;
         return this.#decode(body, taken);
@@ -373,6 +383,7 @@ export class Ingester {
       },
       isFull: (generation) => isHeadFull(this.#limits, generation),
       isClosing: () => this.#closing,
+      onAppended: (live) => this.activeSeries.noteCopied(live),
       ...(this.#options.replication ? { onWritten: (cells: Float64Array) => this.#addReplayedCells(cells) } : {}),
     });
     this.#generations.isApartReserved = segments.length > 0;
@@ -427,6 +438,7 @@ export class Ingester {
     if (this.#closing) return;
     this.#active.freezeIfOld();
     this.#laneThreads?.tick();
+    this.activeSeries.tick();
   }
 
   /** Lets a reader in another thread read this ingester's head. Returns the function to call if the reader dies. */

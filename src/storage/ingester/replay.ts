@@ -9,7 +9,7 @@
 import { hasCode, TimbalaError } from '../../base/index.ts';
 import type { Clock, Disk } from '../../ports/index.ts';
 import type { DamageReport, ReplayReport } from '../contracts.ts';
-import type { Generation } from '../head/generations.ts';
+import type { Generation, LiveHead } from '../head/generations.ts';
 import { frameTypes, newestLogVersion } from '../log/frame.ts';
 import { GenerationReader, type LogFrame, type LogSegment, passOverUnbegun } from '../log/log-reader.ts';
 import { splitSampleRecord } from '../log/sample-record.ts';
@@ -36,6 +36,8 @@ export interface ReplayOptions {
   readonly flushPartly: (generation: Generation) => Promise<void>;
   readonly isFull: (generation: Generation) => boolean;
   readonly isClosing: () => boolean;
+  /** Called for each record of samples, while they are staged. */
+  readonly onAppended: (live: LiveHead) => void;
   /** Called for each record of samples that clients wrote, with its cells (Head.stagedCells). */
   readonly onWritten?: (cells: Float64Array) => void;
 }
@@ -157,6 +159,7 @@ export class Replay {
       if (type === frameTypes.samples) this.#options.onWritten?.(head.stagedCells());
       if (bodies.length > 0) head.keepBodies(target.slot, this.#series.translateBodies(bodies));
       const { appended, duplicates } = head.append(target.slot);
+      this.#options.onAppended(target.live);
       this.#samplesCount += appended + duplicates;
       this.#lostRowsCount += lostRowsCount;
     } else if (type !== frameTypes.end) {

@@ -19,6 +19,8 @@ import {
 } from '../../model/index.ts';
 import { assert, hasCode, mib, TimbalaError } from '../../base/index.ts';
 import { bodyBytesMax, rejectedRef, type SeriesBody, type WireBatch } from '../../wasm/index.ts';
+import type { ActiveSeries } from '../active-series/active-series.ts';
+import type { AdmissionTerms } from '../active-series/admission.ts';
 import type { AppendedCells, AppliedDeletes, DecodedRequest, GroupPayload, RegisteredSeries } from '../contracts.ts';
 import type { Generation, LiveHead } from '../head/generations.ts';
 import { joinSampleRecord, splitSampleRecord } from '../log/sample-record.ts';
@@ -37,6 +39,7 @@ import { SettlingDeletes, type SettlingHost } from './settling-deletes.ts';
 /** What this needs of its ingester. */
 export interface ReplicationHost extends SettlingHost {
   readonly ingest: Ingest;
+  readonly activeSeries: ActiveSeries;
   /** Decodes a request, and refuses samples outside the accepted time range. */
   decode(body: Uint8Array, taken: WriteTerms): WireBatch;
   /** Runs `store`, which decodes this body, when it is its turn, and again if it must wait until companions are allowed. */
@@ -104,6 +107,7 @@ export class IngesterReplication {
   setGroups(groups: WriteGroups): void {
     this.#destinations = new DestinationGroups(groups);
     this.#groupedHeadId = undefined;
+    this.#host.activeSeries.setOwn(this.#destinations.ownPartitions());
   }
 
   /**
@@ -111,7 +115,7 @@ export class IngesterReplication {
    * other nodes get; nodes that get the same share one. This also works if the own disk is too slow, since other nodes may store the
    * request without this one.
    */
-  decode(body: Uint8Array, taken: WriteTerms = {}): DecodedRequest {
+  decode(body: Uint8Array, taken: WriteTerms = {}, answers?: AdmissionTerms['answers']): DecodedRequest {
     if (this.#kept.isFull) {
       throw new TimbalaError('LANE_BUSY', 'too many requests wait for other nodes; nothing was stored, send it again');
     }
@@ -123,7 +127,7 @@ export class IngesterReplication {
         request,
         live,
         this.#tombstones,
-        taken.takesCompanions,
+        answers ? { ...taken, answers } : taken,
       );
       head.stageCopy(columns);
       head.markPassing();
@@ -142,9 +146,15 @@ export class IngesterReplication {
     });
   }
 
-  /** Like `decode`, but may wait for a front, and for permission to store companions. Until then, the body must not change. */
+  /**
+   * Like `decode`, but may wait for a front, for the owners of new series, and for permission to store companions. Until then, the body
+   * must not change.
+   */
   decodeWhenAllowed(body: Uint8Array, taken: WriteTerms = {}): DecodedRequest | Promise<DecodedRequest> {
-    return this.#host.inTurn(body, taken, () => this.decode(body, taken));
+    const host = this.#host;
+    return host.activeSeries.withAnswers((answers) =>
+      host.inTurn(body, taken, () => this.decode(body, taken, answers)),
+    );
   }
 
   #payloads(writeId: number, groups: Uint16Array, live: LiveHead): GroupPayload[] {

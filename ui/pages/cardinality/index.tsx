@@ -7,6 +7,7 @@ import { ask, nodeNowMs } from '../../base/node-api.ts';
 import { nameLabel, quoted, selectorOf, visible, withoutLabels } from '../../base/series.ts';
 import { formatDuration } from '../../base/time.ts';
 import { Annotations, FailureNotice } from '../../parts/notice.tsx';
+import { ActiveSeries } from './active-series.tsx';
 import { type CardinalityState, readAddress, writeAddress } from './address.ts';
 import { type Cardinality, changeText, counted, rounded } from './cardinality.ts';
 import { DeleteDialog } from './delete-dialog.tsx';
@@ -38,8 +39,10 @@ export default function CardinalityPage() {
     change({ filters: { ...filters, [name]: labelValue }, label: '' });
   return (
     <>
+      <h1>Cardinality</h1>
+      {!isNarrowed && <ActiveSeries />}
       <div class="cardinality-head">
-        <h1>Cardinality</h1>
+        <h2>Stored series</h2>
         <div class="range">
           <div class="joined" role="group" aria-label="Order">
             <button type="button" aria-pressed={sort === 'series'} onClick={() => change({ sort: 'series' })}>

@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask, nodeUrl } from '../../base/node-api.ts';
+import { TextToCopy } from '../../parts/text-to-copy.tsx';
 
 /** Of the node's own metrics. */
 const ownJob = 'timbala';
@@ -28,27 +29,12 @@ export function Connect({ asked }: { readonly asked: string }) {
     return isOnlyOwn;
   };
   const { value: isShown } = useLoaded(asked, look, hasOthers ? undefined : checkMs);
-  const [isCopied, setIsCopied] = useState(false);
   if (!isShown || hasOthers) return null;
-  const copy = (): void => {
-    navigator.clipboard.writeText(settings).then(
-      () => setIsCopied(true),
-      () => undefined,
-    );
-  };
   return (
     <section class="connect">
       <h2>Store your metrics here</h2>
       <p>So far this node has its own metrics only. Add this to the settings of a Prometheus, and reload it:</p>
-      <div class="connect-settings">
-        <pre>{settings}</pre>
-        {/* Browsers give the clipboard to HTTPS and to this machine only. */}
-        {isSecureContext && (
-          <button type="button" onClick={copy}>
-            {isCopied ? 'Copied' : 'Copy'}
-          </button>
-        )}
-      </div>
+      <TextToCopy text={settings} />
       <p>
         In Grafana, add a data source of the type <em>Prometheus</em> with the address{' '}
         <code>{nodeUrl.href.replace(/\/$/, '')}</code>.

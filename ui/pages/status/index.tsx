@@ -9,6 +9,7 @@ import { roughSpan } from '../../base/spans.ts';
 import { formatTime } from '../../base/time.ts';
 import { FailureNotice, Notice } from '../../parts/notice.tsx';
 import { Table } from '../../parts/table.tsx';
+import { TextToCopy } from '../../parts/text-to-copy.tsx';
 import type { NodeStatusPage, OptionStatus } from '../../../src/api/status-pages.ts';
 
 const refreshMs = 5_000;
@@ -58,9 +59,10 @@ function Problems({ status: { problems } }: { readonly status: NodeStatusPage })
   }
   return (
     <div class="status-problems">
-      {problems.map(({ level, what, remedy }) => (
+      {problems.map(({ level, what, remedy, line }) => (
         <Notice key={what} kind={level} title={what}>
           {remedy}
+          {line !== undefined && <TextToCopy text={line} />}
         </Notice>
       ))}
     </div>

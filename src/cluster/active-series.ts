@@ -1,0 +1,179 @@
+// What limits of series need from the other members (docs/formats/active-series.md): whether a series is active at its owners, the active
+// series of this node's partitions after a start or a change of owners, and each member's report. Only storage reads series and reports.
+// Members of earlier versions are not asked.
+import { errorMessage } from '../base/index.ts';
+import type { Tenants } from '../model/index.ts';
+import type { Timer } from '../ports/index.ts';
+import { bytes, type Encoded, list, optional, struct, text, uvarint } from './codec.ts';
+import type { NodeName } from './contracts.ts';
+import type { Question } from './exchange.ts';
+import { formatsOf } from './formats.ts';
+import type { SpreadContext } from './metric-metadata.ts';
+import { PartitionSet } from './partition-set.ts';
+import type { Liveness } from './status.ts';
+import type { PartitionOrder } from './topology.ts';
+
+const keysRequest = struct({ keys: list(uvarint) });
+const shareRequest = struct({ index: uvarint, count: uvarint, partitions: bytes });
+const reportRequest = struct({ tenants: optional(list(text)) });
+const bytesReply = struct({ content: bytes });
+const textReply = struct({ content: text });
+
+type ShareRequest = Encoded<typeof shareRequest>;
+type BytesReply = Encoded<typeof bytesReply>;
+
+const keysQuestion: Question<Encoded<typeof keysRequest>, BytesReply> = {
+  kind: 'write',
+  topic: 'series-active',
+  request: keysRequest,
+  reply: bytesReply,
+};
+const shareQuestion: Question<ShareRequest, BytesReply> = {
+  kind: 'compare',
+  topic: 'series-share',
+  request: shareRequest,
+  reply: bytesReply,
+};
+const reportQuestion: Question<Encoded<typeof reportRequest>, Encoded<typeof textReply>> = {
+  kind: 'read',
+  topic: 'series-report',
+  request: reportRequest,
+  reply: textReply,
+};
+
+/** A share of ten million series then has 5 MB. */
+const sharesCount = 16;
+const unanswered = 2;
+
+/** This node's active series. A key is a partition × 2³², plus 32 more bits of the fingerprint. */
+export interface LocalActiveSeries {
+  /** 1 or 0 for each key. */
+  areActive(keys: Float64Array): Promise<Uint8Array>;
+  share(request: ShareRequest): Promise<Uint8Array>;
+  merge(share: Uint8Array): Promise<void>;
+  report(tenants: Tenants): Promise<string>;
+}
+
+type Context = SpreadContext & { readonly isAlive: Liveness };
+
+export class MemberForLimits {
+  readonly #context: Context;
+  readonly #local: LocalActiveSeries;
+  /** By member: the placement for which its series were fetched, or are being fetched. */
+  readonly #fetched = new Map<NodeName, { readonly placement: PartitionOrder; readonly done: Promise<void> }>();
+  #timer: Timer | undefined;
+
+  /** Also answers other members. Runs until `stop`. */
+  constructor(context: Context, local: LocalActiveSeries) {
+    const { exchange } = context;
+    this.#context = context;
+    this.#local = local;
+    exchange.answer(keysQuestion, async ({ body }) => ({
+      body: { content: await local.areActive(Float64Array.from(body.keys)) },
+    }));
+    exchange.answer(shareQuestion, async ({ body }) => ({ body: { content: await local.share(body) } }));
+    exchange.answer(reportQuestion, async ({ body }) => ({
+      body: { content: await local.report(body.tenants ?? 'all') },
+    }));
+    this.#tick();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  #tick(): void {
+    const { state, timing } = this.#context;
+    this.#timer = state.clock.setTimer(timing.exchangeIntervalMs, () => {
+      this.#tick();
+      void this.#fetchAll();
+    });
+  }
+
+  /** The other active members, divided by whether their version counts series. */
+  #others(): Record<'able' | 'older', NodeName[]> {
+    const { state, toldFormats } = this.#context;
+    const others = state.clusterState.actives.filter(({ name }) => name !== state.name);
+    const able = others.filter((member) => formatsOf(member, state.name, toldFormats).has('limits'));
+    return {
+      able: able.map(({ name }) => name),
+      older: others.filter((each) => !able.includes(each)).map(({ name }) => name),
+    };
+  }
+
+  get #askable(): NodeName[] {
+    return this.#others().able.filter((name) => this.#context.isAlive(name) !== false);
+  }
+
+  /** The members that accept what limits would refuse. */
+  get olderMembers(): NodeName[] {
+    return this.#others().older;
+  }
+
+  /** Resolves when this node knows the series that became active while it was away, or when it has waited long enough. */
+  catchUp(): Promise<void> {
+    const { state, timing } = this.#context;
+    return new Promise((resolve) => {
+      const timer = state.clock.setTimer(timing.askDeadlineMs, resolve);
+      void this.#fetchAll().then(() => resolve(timer.cancel()));
+    });
+  }
+
+  async #fetchAll(): Promise<void> {
+    const { state } = this.#context;
+    const { placement } = state.topology;
+    if (state.ownedCount === 0) return;
+    for (const peer of this.#askable) {
+      if (this.#fetched.get(peer)?.placement !== placement)
+        this.#fetched.set(peer, { placement, done: this.#fetch(peer) });
+    }
+    await Promise.all(Array.from(this.#fetched.values(), ({ done }) => done));
+  }
+
+  async #fetch(peer: NodeName): Promise<void> {
+    const { state, exchange, timing } = this.#context;
+    const partitions = new PartitionSet(state.ownedPartitions()).toBitmap();
+    try {
+      for (let index = 0; index < sharesCount; index++) {
+        const { body } = await exchange.ask(
+          peer,
+          shareQuestion,
+          { index, count: sharesCount, partitions },
+          timing.copyDeadlineMs,
+        );
+        await this.#local.merge(body.content);
+      }
+    } catch (error) {
+      this.#fetched.delete(peer);
+      state.log.debug('active-series-not-fetched', { peer, reason: errorMessage(error) });
+    }
+  }
+
+  /** For each key: 1 if another owner has the series as active, 0 if none has, 2 if none has answered. */
+  async askOwners(keys: Float64Array): Promise<Uint8Array> {
+    const { state, exchange, timing } = this.#context;
+    const told = new Uint8Array(keys.length).fill(unanswered);
+    const ask = async (peer: NodeName): Promise<void> => {
+      const indexes = [...keys.keys()].filter((at) =>
+        state.topology.isOwner(peer, Math.floor((keys[at] as number) / 2 ** 32)),
+      );
+      if (indexes.length === 0) return;
+      const request = { keys: indexes.map((at) => keys[at] as number) };
+      const answer = await exchange.ask(peer, keysQuestion, request, timing.askDeadlineMs).catch(() => undefined);
+      if (!answer) return;
+      for (const [place, at] of indexes.entries()) if (told[at] !== 1) told[at] = answer.body.content[place] ?? 0;
+    };
+    await Promise.all(this.#askable.map(ask));
+    return told;
+  }
+
+  /** The reports of the other members that answer. */
+  async gather(visible: Tenants): Promise<string[]> {
+    const { exchange, timing } = this.#context;
+    const request = { tenants: visible === 'all' ? undefined : [...visible] };
+    const answers = await Promise.allSettled(
+      this.#askable.map((peer) => exchange.ask(peer, reportQuestion, request, timing.askDeadlineMs)),
+    );
+    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value.body.content : []));
+  }
+}

@@ -1,0 +1,54 @@
+// The problems of the page Status that concern series: floods, and limits that refuse.
+import type { LimitsPage, MetricStatus, Problem } from '../../api/index.ts';
+import { defaultTenant } from '../../model/index.ts';
+
+/** The page Cardinality has the others. */
+const metricsCountMax = 3;
+const suggestedLimitMin = 10_000;
+
+/** `olderMembers`: those that do not apply the limits that are set. */
+export function limitProblems({ growing }: LimitsPage, olderMembers: readonly string[]): Problem[] {
+  const ofMembers = olderMembers.map((name): Problem => ({
+    level: 'warning',
+    what: `${name} runs an earlier version, which neither drops nor limits what senders write to it.`,
+    remedy: 'Upgrade it, or let senders write to the other nodes.',
+  }));
+  return [...growing.flatMap(problemOf).slice(0, metricsCountMax), ...ofMembers];
+}
+
+function problemOf(status: MetricStatus): Problem[] {
+  const { metric, activeCount, gainedCount, refusedCount, limit, isClosed, isFlood } = status;
+  if (isClosed && refusedCount > 0) {
+    const what = `New series of ${subjectOf(status)} are refused at a limit; ${counted(activeCount)} are active.${causeOf(status)}`;
+    return [{ level: 'warning', what, remedy: 'Correct the sender, or raise the limit in the document limits.' }];
+  }
+  if (!isFlood || limit !== undefined) return [];
+  const what = `Within an hour, ${subjectOf(status)} gained ${counted(gainedCount)} series.${causeOf(status)}`;
+  if (metric === '')
+    return [{ level: 'warning', what, remedy: 'Correct the sender, or set series in the document limits.' }];
+  const remedy =
+    'Correct the sender. To refuse further series, add this line to the document limits (timbala config set limits):';
+  return [{ level: 'warning', what, remedy, line: lineFor(status) }];
+}
+
+const counted = (count: number): string => count.toLocaleString('en');
+
+function subjectOf({ metric, tenant }: MetricStatus): string {
+  const name = metric === '' ? 'metrics with very many names' : `the metric ${metric}`;
+  return tenant === defaultTenant ? name : `${name} of the tenant ${tenant}`;
+}
+
+function causeOf({ label, sender, example }: MetricStatus): string {
+  if (!example) return '';
+  const from = sender ? `${sender.user === '' ? '' : `${sender.user} at `}${sender.address}` : 'a rule';
+  return label === undefined
+    ? ` The sender is ${from}.`
+    : ` They differ in the label ${label}, and the sender is ${from}.`;
+}
+
+/** YAML that allows twice the series that the metric had before. JSON's strings are YAML too. */
+function lineFor({ tenant, metric, activeCount, gainedCount }: MetricStatus): string {
+  const limit = Math.max(suggestedLimitMin, Number((2 * (activeCount - gainedCount)).toPrecision(2)));
+  const metrics = `metrics: {${JSON.stringify(metric)}: ${limit}}`;
+  return tenant === defaultTenant ? metrics : `tenants: {${JSON.stringify(tenant)}: {${metrics}}}`;
+}

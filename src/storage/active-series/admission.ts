@@ -1,0 +1,166 @@
+// Decides for each series of a request that the head does not know by its bytes: it is accepted, dropped or refused. An accepted series
+// counts at once, so that a limit also holds within one request. The others take no memory in the head.
+//
+// A series that is active is always accepted. In a cluster it may be active without this node knowing, because its sender came from
+// another node. So a series is refused only after its owners were asked: the first pass over the request ends with `Doubt`.
+import { decodeLabels, tenantLabel, type WriteSender } from '../../model/index.ts';
+import type { WireBatch } from '../../wasm/index.ts';
+import type { WriteRejection, WrittenCounts } from '../contracts.ts';
+import type { Examples } from './examples.ts';
+import type { MetricCount, SeriesCounts } from './series-counts.ts';
+import type { SeriesName } from './series-name.ts';
+import type { ReachedLimit, SeriesRules } from './series-rules.ts';
+import { seriesKeyOf } from './active-table.ts';
+
+/** The owners of these series must be asked whether they are active. Then the request is decoded again. */
+export class Doubt extends Error {
+  readonly keys: readonly number[];
+
+  constructor(keys: readonly number[]) {
+    super('owners must be asked about new series');
+    this.keys = keys;
+  }
+}
+
+export interface AdmissionTerms {
+  /** Undefined: the node itself. */
+  readonly sender?: WriteSender | undefined;
+  /** For the series that their owners were asked about, whether they are active. Undefined: there is nobody to ask. */
+  readonly answers?: ReadonlyMap<number, boolean> | undefined;
+}
+
+export interface AdmissionContext {
+  readonly counts: SeriesCounts;
+  readonly rules: SeriesRules;
+  readonly examples: Examples;
+  readonly name: SeriesName;
+  /** Metrics that are neither dropped nor refused if the node itself writes them. */
+  readonly sparedNames: readonly string[];
+  onRefused(seriesCount: number): void;
+}
+
+interface Refused {
+  readonly index: number;
+  readonly metric: MetricCount;
+  readonly reached: ReachedLimit;
+}
+
+/** Computes the fingerprint of the companion that holds the histograms of a series. */
+export type HistogramFingerprint = (labels: Uint8Array) => Uint8Array;
+
+export class SeriesAdmission {
+  /** The rows of the dropped series. */
+  readonly droppedRows = new Set<number>();
+  readonly #context: AdmissionContext;
+  readonly #batch: WireBatch;
+  readonly #terms: AdmissionTerms;
+  readonly #histogramFingerprint: HistogramFingerprint;
+  /** By row: its histograms, and its stale markers of histograms, which are among the samples too. */
+  readonly #histograms: ReturnType<WireBatch['histogramsByRow']>;
+  readonly #refused: Refused[] = [];
+  readonly #doubted: number[] = [];
+
+  constructor(context: AdmissionContext, batch: WireBatch, terms: AdmissionTerms, ofHistograms: HistogramFingerprint) {
+    this.#context = context;
+    this.#batch = batch;
+    this.#terms = terms;
+    this.#histogramFingerprint = ofHistograms;
+    this.#histograms = batch.histogramsByRow();
+  }
+
+  /** `index`: among the new series of the batch. */
+  accepts(index: number, labels: Uint8Array, fingerprint: Uint8Array): boolean {
+    const { counts, rules, examples, sparedNames } = this.#context;
+    const { sender } = this.#terms;
+    const name = this.#context.name.read(labels);
+    const row = this.#batch.newSeriesRow(index);
+    const isSpared = sender === undefined && (!name.isCounted || sparedNames.includes(name.metric));
+    if (rules.hasDrops && !isSpared && rules.isDropped(name, labels)) {
+      this.droppedRows.add(row);
+      return false;
+    }
+    if (!name.isCounted) return true;
+    const hasHistograms = this.#histograms.has(row);
+    const key = seriesKeyOf(hasHistograms ? this.#histogramFingerprint(labels) : fingerprint);
+    if (counts.table.touch(key, 0)) return true;
+    const metric = counts.metricOf(name.tenant, name.metric);
+    const reached = isSpared ? undefined : rules.reachedBy(metric, counts);
+    const hasOnlyExemplars = !hasHistograms && this.#batch.exemplarsCount > 0 && this.#floatsCount(row) === 0;
+    if (reached) {
+      // Exemplars may belong to histograms, and histograms may continue floats.
+      const other = hasOnlyExemplars ? this.#histogramFingerprint(labels) : fingerprint;
+      if (!this.#isActive(hasOnlyExemplars || hasHistograms ? [key, seriesKeyOf(other)] : [key])) {
+        this.#refused.push({ index, metric, reached });
+        return false;
+      }
+    }
+    const isGain = reached === undefined;
+    if (!hasOnlyExemplars && counts.add(key, metric, 0, isGain) && isGain)
+      examples.offer(metric, labels, fingerprint, sender);
+    return true;
+  }
+
+  #isActive(keys: readonly number[]): boolean {
+    const { answers } = this.#terms;
+    if (keys.some((key) => answers?.get(key) === true || this.#context.counts.table.touch(key, 0))) return true;
+    if (answers) this.#doubted.push(...keys.filter((key) => !answers.has(key)));
+    return false;
+  }
+
+  #floatsCount(row: number): number {
+    const { samplesEnd } = this.#batch;
+    return (samplesEnd[row] as number) - (samplesEnd[row - 1] ?? 0);
+  }
+
+  /** Samples and histograms of some rows, as their sender counts them. */
+  #countsOf(rows: Iterable<number>): Pick<WrittenCounts, 'samples' | 'histograms'> {
+    let [samples, histograms] = [0, 0];
+    for (const row of rows) {
+      const ofRow = this.#histograms.get(row);
+      samples += this.#floatsCount(row) - (ofRow?.staleCount ?? 0);
+      histograms += ofRow?.count ?? 0;
+    }
+    return { samples, histograms };
+  }
+
+  /** Reports the series that were not accepted, and returns what was dropped. Throws Doubt. */
+  finish(rejections: WriteRejection[]): Pick<WrittenCounts, 'samples' | 'histograms'> {
+    if (this.#doubted.length > 0) throw new Doubt(this.#doubted);
+    this.#reportRefused(rejections);
+    const dropped = this.#countsOf(this.droppedRows);
+    const samplesCount = dropped.samples + dropped.histograms;
+    if (samplesCount > 0)
+      rejections.push({ reason: 'DROPPED', text: 'the document limits drops the series', samplesCount });
+    return dropped;
+  }
+
+  #reportRefused(rejections: WriteRejection[]): void {
+    const [first] = this.#refused;
+    if (!first) return;
+    const batch = this.#batch;
+    for (const { index, metric } of this.#refused) {
+      metric.note(0, 1);
+      this.#context.examples.offer(
+        metric,
+        batch.newSeriesLabels(index),
+        batch.newSeriesFingerprint(index),
+        this.#terms.sender,
+      );
+    }
+    this.#context.onRefused(this.#refused.length);
+    const { samples, histograms } = this.#countsOf(this.#refused.map(({ index }) => batch.newSeriesRow(index)));
+    // A series that has only exemplars loses no samples.
+    if (samples + histograms === 0) return;
+    rejections.push({ reason: 'SERIES_LIMIT', text: this.#describe(first), samplesCount: samples + histograms });
+  }
+
+  #describe({ index, metric, reached }: Refused): string {
+    const { rules } = this.#context;
+    const series = decodeLabels(this.#batch.newSeriesLabels(index)).without(tenantLabel);
+    const reason =
+      reached === 'metric'
+        ? `its metric has reached its limit of ${rules.limitOfMetric(metric)} active series`
+        : `the limit of ${rules.limitOfTenant(metric.tenant.name)} active series is reached`;
+    return `series ${series}: it is new, and ${reason}; send fewer series, or raise the limit in the document limits`;
+  }
+}

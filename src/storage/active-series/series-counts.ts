@@ -1,0 +1,205 @@
+// The active series of each tenant and metric, and what each metric has gained and been refused in the last hour.
+//
+// A node counts the series of its own partitions. A hash spreads series evenly, so `scale` makes that an estimate for the cluster. The
+// table also holds series of other partitions, which the node has accepted from clients or as hints.
+//
+// Memory is bounded. If the table is full, new series are not counted. If a tenant has too many names, further metrics are counted
+// together, under the empty name.
+import { holdsPartition, minuteMs, partitionsBytes, partitionsCount, present } from '../../base/index.ts';
+import { ageMax, metricIdMax, partitionOfKey, ActiveTable } from './active-table.ts';
+
+export const roundMs = 5 * minuteMs;
+const roundsPerHour = 12;
+/** Memory of a tenant or a metric without its name. */
+const recordBytes = 200;
+
+export class TenantCount {
+  readonly name: string;
+  readonly metrics = new Map<string, MetricCount>();
+  ownCount = 0;
+  /** The highest `pressure` among its metrics. */
+  pressureMax = 0;
+  namesBytes = 0;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+}
+
+export class MetricCount {
+  readonly id: number;
+  readonly tenant: TenantCount;
+  readonly name: string;
+  ownCount = 0;
+  /** New series in the last hour, as an estimate for the cluster. */
+  gainedCount = 0;
+  /** How often this node has refused a series in the last hour. */
+  refusedCount = 0;
+  /** The shares of the present round in these two. */
+  freshGainedCount = 0;
+  freshRefusedCount = 0;
+
+  constructor(id: number, tenant: TenantCount, name: string) {
+    this.id = id;
+    this.tenant = tenant;
+    this.name = name;
+  }
+
+  /** How fast it would grow without limits. */
+  get pressure(): number {
+    return this.gainedCount + this.refusedCount;
+  }
+
+  note(gainedCount: number, refusedCount: number): void {
+    this.gainedCount += gainedCount;
+    this.freshGainedCount += gainedCount;
+    this.refusedCount += refusedCount;
+    this.freshRefusedCount += refusedCount;
+    this.tenant.pressureMax = Math.max(this.tenant.pressureMax, this.pressure);
+  }
+}
+
+export interface CountsMemory {
+  readonly tableBytesMax: number;
+  readonly namesBytesMax: number;
+}
+
+export class SeriesCounts {
+  readonly table: ActiveTable;
+  readonly tenants = new Map<string, TenantCount>();
+  /** All partitions, divided by the own ones. */
+  scale = 1;
+  /** The number of rounds that have ended. */
+  round = 0;
+  /** The number of series that were ever added. */
+  addedCount = 0;
+  #own: Uint8Array = new Uint8Array(partitionsBytes).fill(0xff);
+  readonly #metrics: (MetricCount | undefined)[] = [undefined];
+  readonly #freeIds: number[] = [];
+  #freeNamesBytes: number;
+  /** For each earlier round of the last hour, the metrics that grew in it: id, gained, refused. */
+  readonly #journal: Float64Array[] = [];
+  #fullInRound = Number.NEGATIVE_INFINITY;
+
+  constructor({ tableBytesMax, namesBytesMax }: CountsMemory, salt: number) {
+    this.table = new ActiveTable(tableBytesMax, salt);
+    this.#freeNamesBytes = Math.min(namesBytesMax, (metricIdMax * recordBytes) / 4);
+  }
+
+  /** False if some active series are missing, because the table was full. */
+  get isComplete(): boolean {
+    return this.round - this.#fullInRound > ageMax;
+  }
+
+  activeCountOf({ ownCount }: TenantCount | MetricCount): number {
+    return Math.round(ownCount * this.scale);
+  }
+
+  isOwn(key: number): boolean {
+    return holdsPartition(this.#own, partitionOfKey(key));
+  }
+
+  /** `own`: a bitmap of partitions. */
+  setOwn(own: Uint8Array): void {
+    let ownCount = 0;
+    for (let partition = 0; partition < partitionsCount; partition++) if (holdsPartition(own, partition)) ownCount++;
+    this.#own = own;
+    this.scale = ownCount === 0 ? 0 : partitionsCount / ownCount;
+    this.#recount();
+  }
+
+  metricWithId(id: number): MetricCount {
+    return present(this.#metrics[id], 'metric');
+  }
+
+  /** Valid until the next `nextRound` or `setOwn`, which remove metrics without series and growth. */
+  metricOf(tenantName: string, name: string): MetricCount {
+    const tenant = this.tenants.get(tenantName) ?? this.#addTenant(tenantName);
+    const known = tenant.metrics.get(name);
+    if (known) return known;
+    // A tenant takes at most half of the room that the others leave.
+    if (name !== '' && tenant.namesBytes + bytesOf(name) > this.#freeNamesBytes) return this.metricOf(tenant.name, '');
+    const metric = new MetricCount(this.#freeIds.pop() ?? this.#metrics.length, tenant, name);
+    this.#metrics[metric.id] = metric;
+    tenant.metrics.set(name, metric);
+    tenant.namesBytes += bytesOf(name);
+    this.#freeNamesBytes -= bytesOf(name);
+    return metric;
+  }
+
+  #addTenant(wanted: string): TenantCount {
+    const name = this.#freeNamesBytes > 0 ? wanted : '';
+    const tenant = this.tenants.get(name) ?? new TenantCount(name);
+    if (!this.tenants.has(name)) this.#freeNamesBytes -= bytesOf(name);
+    this.tenants.set(name, tenant);
+    return tenant;
+  }
+
+  /** Adds a series that is not in the table. `isGain`: it is new to the cluster, not only to this node. Returns whether it counts. */
+  add(key: number, metric: MetricCount, age: number, isGain: boolean): boolean {
+    if (!this.table.add(key, metric.id, age)) {
+      this.#fullInRound = this.round;
+      return false;
+    }
+    this.addedCount++;
+    if (!this.isOwn(key)) return false;
+    metric.ownCount++;
+    metric.tenant.ownCount++;
+    if (isGain) metric.note(this.scale, 0);
+    return true;
+  }
+
+  /** Returns the number of series that are no longer active. */
+  nextRound(): number {
+    this.round++;
+    const fresh: number[] = [];
+    for (const metric of this.#metrics) {
+      if (!metric || metric.freshGainedCount + metric.freshRefusedCount === 0) continue;
+      fresh.push(metric.id, metric.freshGainedCount, metric.freshRefusedCount);
+      metric.freshGainedCount = metric.freshRefusedCount = 0;
+    }
+    this.#journal.push(Float64Array.from(fresh));
+    const past = this.#journal.length < roundsPerHour ? [] : present(this.#journal.shift(), 'round');
+    for (let at = 0; at < past.length; at += 3) {
+      const metric = this.metricWithId(past[at] as number);
+      const gainedCount = metric.gainedCount - (past[at + 1] as number);
+      // Estimates are fractions, whose rounding may leave a rest.
+      metric.gainedCount = gainedCount < 0.5 ? 0 : gainedCount;
+      metric.refusedCount -= past[at + 2] as number;
+    }
+    const endedCount = this.table.nextRound();
+    this.#recount();
+    return endedCount;
+  }
+
+  #recount(): void {
+    const ownCounts = new Uint32Array(this.#metrics.length);
+    const isUsed = new Uint8Array(this.#metrics.length);
+    this.table.visit((key, id) => {
+      isUsed[id] = 1;
+      if (this.isOwn(key)) ownCounts[id] = (ownCounts[id] as number) + 1;
+    });
+    for (const tenant of this.tenants.values()) {
+      tenant.ownCount = tenant.pressureMax = 0;
+      for (const metric of tenant.metrics.values()) {
+        metric.ownCount = ownCounts[metric.id] as number;
+        tenant.ownCount += metric.ownCount;
+        tenant.pressureMax = Math.max(tenant.pressureMax, metric.pressure);
+        if (isUsed[metric.id] === 0 && metric.pressure === 0) this.#remove(metric);
+      }
+      if (tenant.metrics.size > 0) continue;
+      this.tenants.delete(tenant.name);
+      this.#freeNamesBytes += bytesOf(tenant.name);
+    }
+  }
+
+  #remove({ id, tenant, name }: MetricCount): void {
+    this.#metrics[id] = undefined;
+    this.#freeIds.push(id);
+    tenant.metrics.delete(name);
+    tenant.namesBytes -= bytesOf(name);
+    this.#freeNamesBytes += bytesOf(name);
+  }
+}
+
+const bytesOf = (name: string): number => recordBytes + name.length;

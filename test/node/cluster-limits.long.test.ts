@@ -1,0 +1,44 @@
+// Limits in a cluster of five, whose nodes estimate the counts and whose senders move.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { TestCluster } from '../../src/server/test-cluster.ts';
+import { isReady, postWrite, until, writeBody } from '../../src/server/test-node.ts';
+import type { WriteSeries } from '../../src/wire/index.ts';
+import { countOf, dataOf, limitsOf, many, setLimits, write } from './limits-support.ts';
+
+test('five nodes hold a limit together, and accept an active series wherever it arrives, also with one away', async (t) => {
+  const cluster = new TestCluster([28_611, 28_613, 28_615, 28_617, 28_619]);
+  t.after(() => cluster.close());
+  await cluster.start();
+  await cluster.ready();
+  await until(
+    async () =>
+      (await dataOf<{ members: { state: string }[] }>(cluster.at(0), 'status/cluster')).members.every(
+        ({ state }) => state === 'active',
+      ),
+    'all are active',
+  );
+  await setLimits(cluster.nodes, 'series_per_metric: 2000', 2000);
+  await cluster.at(4).node.close();
+  const acceptedCount = await write(cluster.at(0), many('flood', 3000));
+  assert(Math.abs(acceptedCount - 2000) < 200, `${acceptedCount}`);
+  const active = (): WriteSeries[] => many('flood', 1500);
+  for (const index of [1, 2, 3]) {
+    await write(cluster.at(index), many('flood', 3000, 10_000 * index));
+    assert.equal(await write(cluster.at(index), active()), 1500);
+  }
+
+  // It has missed all these series, and gets the flood before repair has brought them.
+  await cluster.startAgain(4);
+  const flood = writeBody(many('flood', 3000, 50_000));
+  await until(async () => (await postWrite(cluster.at(4).url, flood)).ok, 'the node takes writes');
+  assert.equal(await write(cluster.at(4), active()), 1500);
+  await until(() => isReady(cluster.at(4)), 'it is ready');
+  const storedCount = await countOf(cluster.at(4), 'flood');
+  assert(storedCount < 2200, `${storedCount}`);
+  for (const node of cluster.nodes) {
+    const [{ metric, label, sender, isClosed, refusedCount } = assert.fail()] = (await limitsOf(node)).growing;
+    assert.deepEqual([metric, label, sender?.address, isClosed], ['flood', 'id', '127.0.0.1', true]);
+    assert.equal(refusedCount, 5 * 3000 - storedCount);
+  }
+});

@@ -1,0 +1,106 @@
+// Active series against their limits, and the metrics that grow fastest, each with the label that makes it grow and who sends it.
+import { useState } from 'preact/hooks';
+import type { LimitsPage, MetricStatus, SeriesStatus } from '../../../src/api/status-pages.ts';
+import { useLoaded } from '../../base/loaded.ts';
+import { ask } from '../../base/node-api.ts';
+import { visible } from '../../base/series.ts';
+import { FailureNotice } from '../../parts/notice.tsx';
+import { SeriesName } from '../../parts/series-name.tsx';
+import { type Column, Table } from '../../parts/table.tsx';
+
+const refreshMs = 10_000;
+const firstRowsCount = 3;
+
+const written = (count: number): string => count.toLocaleString('en');
+const useOf = ({ activeCount, limit }: SeriesStatus): string =>
+  limit === undefined ? written(activeCount) : `${written(activeCount)} of ${written(limit)}`;
+
+const tenantColumn: Column<SeriesStatus> = {
+  title: 'Tenant',
+  cell: ({ tenant }) => tenant,
+  text: ({ tenant }) => tenant,
+};
+const countColumns: Column<SeriesStatus>[] = [
+  { title: 'Active', cell: useOf, isNumber: true },
+  { title: 'New', cell: ({ gainedCount }) => written(gainedCount), isNumber: true, isExtra: true },
+  {
+    title: 'Refused',
+    cell: ({ refusedCount }) => (refusedCount > 0 ? written(refusedCount) : ''),
+    isNumber: true,
+    isExtra: true,
+  },
+];
+
+const metricColumns: Column<MetricStatus>[] = [
+  { title: 'Metric, by an example', cell: (status) => <Grower status={status} /> },
+  { title: 'Label', cell: ({ label = '' }) => <bdi class="series-name active-cause">{visible(label)}</bdi> },
+  {
+    title: 'Sender',
+    cell: ({ sender, example }) => (
+      <bdi class="active-cause">
+        {sender ? visible(`${sender.user} ${sender.address}`.trim()) : example && 'a rule'}
+      </bdi>
+    ),
+  },
+  ...countColumns,
+];
+
+function Grower({ status: { metric, example, isClosed, isFlood } }: { readonly status: MetricStatus }) {
+  return (
+    <>
+      {(isClosed || isFlood) && <span class="badge active-state">{isClosed ? 'at a limit' : 'floods'}</span>}
+      {metric === '' && 'Many names, such as '}
+      <SeriesName labels={example ?? { __name__: metric }} />
+    </>
+  );
+}
+
+export function ActiveSeries() {
+  const { value, error } = useLoaded(
+    '',
+    async (signal) => (await ask<LimitsPage>('status/limits', {}, signal)).data,
+    refreshMs,
+  );
+  const [isWhole, setIsWhole] = useState(false);
+  if (!value) return error ? <FailureNotice failure={error} /> : null;
+  const { tenants, growing, isComplete } = value;
+  const [first] = tenants;
+  if (!first) return null;
+  const hasSeveral = tenants.length > 1;
+  const shown = <Row,>(rows: readonly Row[]): readonly Row[] => (isWhole ? rows : rows.slice(0, firstRowsCount));
+  return (
+    <section class="active-series">
+      <h2>Active series</h2>
+      <p>
+        {!hasSeveral && <strong>{`${useOf(first)}${first.limit === undefined ? ', without a limit. ' : '. '}`}</strong>}
+        <span class="quiet-text">
+          These had a sample in the last 20 minutes. New and refused ones are those of the last hour.
+          {!isComplete && ' There are more than a node can count.'}
+        </span>
+      </p>
+      {hasSeveral && (
+        <Table
+          label="Tenants"
+          columns={[tenantColumn, ...countColumns]}
+          rows={shown(tenants)}
+          rowKey={({ tenant }) => tenant}
+        />
+      )}
+      {growing.length > 0 && (
+        <Table
+          label="Fastest growth"
+          columns={hasSeveral ? [tenantColumn, ...metricColumns] : metricColumns}
+          rows={shown(growing)}
+          rowKey={({ tenant, metric }) => `${tenant} ${metric}`}
+        />
+      )}
+      {Math.max(tenants.length, growing.length) > firstRowsCount && (
+        <p>
+          <button type="button" class="link" onClick={() => setIsWhole(!isWhole)}>
+            {isWhole ? 'Show fewer' : 'Show more'}
+          </button>
+        </p>
+      )}
+    </section>
+  );
+}
