@@ -9,12 +9,12 @@ const bytesMax = 64 * mib;
 function newRoom(): {
   room: BodyRoom;
   clock: SimClock;
-  arriving: (bytes: number) => { body: HeldBody; end: unknown[] };
+  arriving: (bytes: number, tenant?: string) => { body: HeldBody; end: unknown[] };
 } {
   const clock = new SimClock(0);
   const room = new BodyRoom(clock, bytesMax, () => new Error('full'));
-  const arriving = (bytes: number): { body: HeldBody; end: unknown[] } => {
-    const body = room.enter(bytes);
+  const arriving = (bytes: number, tenant?: string): { body: HeldBody; end: unknown[] } => {
+    const body = room.enter(bytes, tenant);
     const end: unknown[] = [];
     body.onAbandon((error) => end.push(error.message));
     body.take(bytes);
@@ -73,4 +73,33 @@ test('slow uploads are aborted to free memory, the largest first, but complete b
   // Releasing it again must not free its memory twice.
   large.body.release();
   assert.equal(room.heldBytes, 43 * mib);
+});
+
+test('tenants that send all they can end with equal shares, and leave room for one more', () => {
+  const { room, arriving } = newRoom();
+  const held = new Map<string, HeldBody[]>();
+  const fill = (tenant: string): number => {
+    const bodies = held.get(tenant) ?? [];
+    held.set(tenant, bodies);
+    assert.throws(() => {
+      for (;;) bodies.push(arriving(mib, tenant).body);
+    }, /full/);
+    return bodies.length;
+  };
+  assert.deepEqual(['a', 'b'].map(fill), [32, 21]);
+  for (const body of held.get('a')?.splice(0) ?? []) body.release();
+  assert.deepEqual(['a', 'c'].map(fill), [21, 16]);
+  arriving(5 * mib, 'quiet');
+  // Bodies that were announced together are measured as they arrive.
+  assert.throws(() => room.enter(0, 'a').take(mib), /full/);
+});
+
+test('a tenant over its share gives up its own stalled uploads, and never those of another', async () => {
+  const { clock, arriving } = newRoom();
+  const other = arriving(25 * mib, 'b');
+  const stalled = arriving(20 * mib, 'a');
+  await clock.advance(1000);
+  arriving(10 * mib, 'a');
+  assert.throws(() => arriving(15 * mib, 'a'), /full/);
+  assert.deepEqual([stalled.end, other.end], [['full'], []]);
 });

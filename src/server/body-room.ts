@@ -1,6 +1,9 @@
 // Limits the memory of request bodies. A body is counted as its bytes arrive, and until its answer is sent. A
 // Content-Length alone reserves nothing, so that stalled uploads can't block others. If the memory is used up, stalled
 // uploads are aborted in favour of those that make progress.
+//
+// Tenants share the room. While it is more than half full, it is full for a tenant that holds more than an equal share. One share is kept
+// for a tenant that holds nothing yet.
 import { kib, secondMs } from '../base/index.ts';
 import type { BodyReservation, Clock } from '../ports/index.ts';
 
@@ -14,6 +17,8 @@ export interface HeldBody extends BodyReservation {
 }
 
 interface Body {
+  /** Undefined while tenants are off, and for the node's own writes. */
+  readonly tenant: string | undefined;
   heldBytes: number;
   /** `heldBytes` at the last progress, and the monotonic time of that. */
   movedBytes: number;
@@ -21,11 +26,15 @@ interface Body {
   abandon: ((error: Error) => void) | undefined;
 }
 
+const bytesOf = (bodies: readonly Body[]): number => bodies.reduce((sum, { heldBytes }) => sum + heldBytes, 0);
+
 export class BodyRoom {
   readonly #clock: Clock;
   readonly #bytesMax: number;
   readonly #fullError: () => Error;
   readonly #bodies = new Set<Body>();
+  /** Only tenants that hold some bytes. */
+  readonly #heldByTenant = new Map<string, number>();
   #heldBytes = 0;
   #whenIdle: (() => void)[] = [];
 
@@ -48,11 +57,13 @@ export class BodyRoom {
    * Registers a new body, which holds no memory yet. Throws if a body of `lengthBytes` (0: unknown) would not fit, even
    * if all slow uploads were aborted.
    */
-  enter(lengthBytes: number): HeldBody {
-    const body: Body = { heldBytes: 0, movedBytes: 0, movedMs: this.#clock.monotonicMs(), abandon: undefined };
-    if (this.#isFull(body, lengthBytes)) {
-      const slowBodiesBytes = this.#slowOthers(body).reduce((sum, { heldBytes }) => sum + heldBytes, 0);
-      if (this.#isFull(body, lengthBytes - slowBodiesBytes)) throw this.#fullError();
+  enter(lengthBytes: number, tenant?: string): HeldBody {
+    const body: Body = { tenant, heldBytes: 0, movedBytes: 0, movedMs: this.#clock.monotonicMs(), abandon: undefined };
+    if (this.#isFull(body, lengthBytes) || this.#isOverShare(body, lengthBytes)) {
+      const slow = this.#slowOthers(body);
+      const slowOfTenant = slow.filter((each) => each.tenant === tenant);
+      if (this.#isFull(body, lengthBytes - bytesOf(slow))) throw this.#fullError();
+      if (this.#isOverShare(body, lengthBytes - bytesOf(slowOfTenant))) throw this.#fullError();
     }
     this.#bodies.add(body);
     return {
@@ -66,16 +77,31 @@ export class BodyRoom {
 
   #take(body: Body, count: number): void {
     this.#makeRoom(body, count);
-    body.heldBytes += count;
-    this.#heldBytes += count;
+    this.#hold(body, count);
     if (body.heldBytes - body.movedBytes < slowBytes) return;
     body.movedBytes = body.heldBytes;
     body.movedMs = this.#clock.monotonicMs();
   }
 
+  #hold(body: Body, count: number): void {
+    body.heldBytes += count;
+    this.#heldBytes += count;
+    if (body.tenant === undefined) return;
+    const heldBytes = (this.#heldByTenant.get(body.tenant) ?? 0) + count;
+    if (heldBytes > 0) this.#heldByTenant.set(body.tenant, heldBytes);
+    else this.#heldByTenant.delete(body.tenant);
+  }
+
   /** Whether `count` more bytes of `body` exceed the limit. A body that is alone always fits, however large it is. */
   #isFull(body: Body, count: number): boolean {
     return this.#heldBytes > body.heldBytes && this.#heldBytes + count > this.#bytesMax;
+  }
+
+  /** The only body of a tenant is never over its share. */
+  #isOverShare({ tenant, heldBytes }: Body, count: number): boolean {
+    if (tenant === undefined || this.#heldBytes + count <= this.#bytesMax / 2) return false;
+    const tenantBytes = this.#heldByTenant.get(tenant) ?? 0;
+    return tenantBytes > heldBytes && tenantBytes + count > this.#bytesMax / (this.#heldByTenant.size + 1);
   }
 
   #slowOthers(body: Body): Body[] {
@@ -85,19 +111,26 @@ export class BodyRoom {
 
   /** Aborts slow uploads until `count` more bytes fit, the largest first, so that few are aborted. */
   #makeRoom(body: Body, count: number): void {
-    if (!this.#isFull(body, count)) return;
+    if (!this.#isFull(body, count) && !this.#isOverShare(body, count)) return;
     const slow = this.#slowOthers(body).sort((left, right) => right.heldBytes - left.heldBytes);
-    for (const each of slow) {
-      if (!this.#isFull(body, count)) return;
-      each.abandon?.(this.#fullError());
-      this.#giveBack(each);
-    }
-    if (this.#isFull(body, count)) throw this.#fullError();
+    const abortWhile = (bodies: readonly Body[], lacksRoom: () => boolean): void => {
+      for (const each of bodies) {
+        if (!lacksRoom()) return;
+        each.abandon?.(this.#fullError());
+        this.#giveBack(each);
+      }
+      if (lacksRoom()) throw this.#fullError();
+    };
+    // A tenant that is over its share must not cost others their uploads.
+    abortWhile(
+      slow.filter(({ tenant }) => tenant === body.tenant),
+      () => this.#isOverShare(body, count),
+    );
+    abortWhile(slow, () => this.#isFull(body, count));
   }
 
   #giveBack(body: Body): void {
-    this.#heldBytes -= body.heldBytes;
-    body.heldBytes = 0;
+    this.#hold(body, -body.heldBytes);
     body.movedBytes = 0;
     body.abandon = undefined;
   }
