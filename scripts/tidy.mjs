@@ -41,7 +41,7 @@ export const importTable = {
   wire: { modules: ['base', 'model', 'wasm'], types: [] },
   storage: { modules: ['base', 'ports', 'model', 'wasm'], types: ['limits'] },
   promql: { modules: ['base', 'model'], types: [] },
-  documents: { modules: ['base'], types: [] },
+  documents: { modules: ['base', 'model'], types: [] },
   limits: { modules: ['base', 'model', 'promql', 'documents'], types: [] },
   rules: { modules: ['base', 'ports', 'model', 'promql', 'documents'], types: ['api'] },
   cluster: { modules: ['base', 'ports', 'model', 'wire', 'documents'], types: ['promql'] },

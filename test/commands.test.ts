@@ -31,6 +31,13 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
   'npx timbala --data-directory=/var/lib/timbala': ['test/install/main.ts', "'npx', 'timbala', '--data-directory"],
   ...Object.fromEntries(
     [
+      'timbala import orders.om --tenant',
+      'timbala rules sync shop.yml --tenant',
+      'timbala restore --from=/mnt/backups/timbala --tenant',
+    ].map((beginning) => [beginning, ['test/tenants/commands.long.test.ts', `command('${beginning}')`]]),
+  ),
+  ...Object.fromEntries(
+    [
       'cp -a /mnt/backup/node-1 ',
       'timbala --data-directory=/var/tmp/timbala-copy',
       'timbala export orders_total ',

@@ -6,6 +6,8 @@ const later = () => import('./loaded-later.ts');
 export interface Page {
   readonly path: string;
   readonly title: string;
+  /** True if it is about the node or the cluster. Users of some tenants do not get it. */
+  readonly isOfNode?: boolean;
   /** A page is loaded when it is first opened. */
   load(): Promise<{ readonly default: ComponentType }>;
 }
@@ -15,8 +17,8 @@ export const pages: readonly Page[] = [
   { path: 'metrics-explorer', title: 'Metrics', load: async () => ({ default: (await later()).Metrics }) },
   { path: 'cardinality', title: 'Cardinality', load: async () => ({ default: (await later()).Cardinality }) },
   { path: 'rules', title: 'Rules', load: async () => ({ default: (await later()).Rules }) },
-  { path: 'cluster', title: 'Cluster', load: async () => ({ default: (await later()).Cluster }) },
-  { path: 'storage', title: 'Storage', load: async () => ({ default: (await later()).Storage }) },
+  { path: 'cluster', title: 'Cluster', isOfNode: true, load: async () => ({ default: (await later()).Cluster }) },
+  { path: 'storage', title: 'Storage', isOfNode: true, load: async () => ({ default: (await later()).Storage }) },
   { path: 'queries', title: 'Queries', load: async () => ({ default: (await later()).Queries }) },
-  { path: 'status', title: 'Status', load: async () => ({ default: (await later()).Status }) },
+  { path: 'status', title: 'Status', isOfNode: true, load: async () => ({ default: (await later()).Status }) },
 ];

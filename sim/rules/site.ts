@@ -125,7 +125,8 @@ export class Site {
 
   start(machine: Machine): void {
     if (machine.manager) return;
-    const manager: RuleManager = new RuleManager(this.#portsOf(machine, () => machine.manager === manager));
+    const ports = this.#portsOf(machine, () => machine.manager === manager);
+    const manager: RuleManager = new RuleManager(() => ports);
     machine.manager = manager;
     manager.follow(this.#documents, '');
   }

@@ -52,6 +52,7 @@ function testContext(queryable = upAndTotal()): QueryContext {
   return {
     engine: new PromqlEngine(),
     view: {
+      tenants: ['default'],
       ...seriesView(stored, { replicaLabels: new ReplicaLabels() }),
       tsdbStatus: async () => tsdbStatus,
       metadataOf: async () => [],

@@ -1,4 +1,5 @@
 // /api/v1/rules/backfill: evaluates a recording rule for a part of a past range. The caller repeats the request until the range is done.
+import { defaultTenant } from '../model/index.ts';
 import type * as PromqlNumbers from '../promql/numbers/index.ts';
 import type { HttpHandler } from '../ports/index.ts';
 import { optionalTimeParameter } from './call.ts';
@@ -6,6 +7,7 @@ import { ApiError, successAnswer } from './errors.ts';
 import { readChangeParameters } from './parameters.ts';
 
 export interface BackfillCall {
+  readonly tenant: string;
   readonly rule: string;
   /** Several rules may have one name. */
   readonly position: number;
@@ -35,6 +37,6 @@ export function backfillHandler(
     const [rule, position] = [parameters.get('rule'), parameters.integer('position', 0, 'position must be a number')];
     if (rule === '' || Number.isNaN(startMs + endMs))
       throw new ApiError('bad_data', 'the parameters rule, start and end are needed');
-    return successAnswer(await backfill({ rule, position, startMs, endMs }));
+    return successAnswer(await backfill({ tenant: request.tenant ?? defaultTenant, rule, position, startMs, endMs }));
   };
 }

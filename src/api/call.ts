@@ -1,6 +1,7 @@
 // An API call that a query worker answers, and what its handler needs: the engine, the reader of the storage, and
 // PromQL's parser. All of this is passed in, so that the same handlers also run in one thread, and in tests over a
 // storage in memory.
+import type { Tenants } from '../model/index.ts';
 import type { FloatHistogram, Others, PromqlEngine, QueryControl, SeriesView } from '../promql/index.ts';
 import type * as PromqlNumbers from '../promql/numbers/index.ts';
 import type * as PromqlParse from '../promql/parse/index.ts';
@@ -51,6 +52,8 @@ export interface GatheredReports {
 
 /** All that a handler can know of what is stored: the series, and this node's figures about them. */
 export interface ApiView extends SeriesView {
+  /** Series and metadata are only theirs. The reports and figures below are those of all tenants. */
+  readonly tenants: Tenants;
   /** Metadata that this node has received for these metric families. */
   metadataOf(metrics: readonly string[]): Promise<MetadataPage['entries']>;
   ruleReports(): Promise<GatheredReports>;

@@ -34,11 +34,13 @@ function request(queryText: string, form: string | Uint8Array = '', type = formT
 async function send(sent: HttpRequest, failure?: Error): Promise<{ deleted: string[]; answer: string }> {
   const deleted: string[] = [];
   const handler = deleteSeriesHandler({
+    allowDelete: () => undefined,
     frontEnd: async () => ({ parse, numbers }),
     deleteSeries: async (selectors, startMs, endMs) => {
       if (failure) throw failure;
+      assert.ok(selectors.every((matchers) => String(matchers.at(-1)) === '__tenant__=""'));
       const texts = selectors.map((matchers) =>
-        matchers.map((matcher) => `${matcher.name}${matcher.operator}${matcher.value}`),
+        matchers.slice(0, -1).map((matcher) => `${matcher.name}${matcher.operator}${matcher.value}`),
       );
       deleted.push(`${texts.join(' or ')} ${startMs} ${endMs}`);
     },

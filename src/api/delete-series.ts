@@ -1,6 +1,6 @@
 // /api/v1/admin/tsdb/delete_series, as in Prometheus. In a cluster, a delete also hides matching samples that reach an
 // owner later.
-import { type Matcher, valueKindLabel } from '../model/index.ts';
+import { defaultTenant, type Matcher, ofTenants, valueKindLabel } from '../model/index.ts';
 import type { HttpHandler } from '../ports/index.ts';
 import { optionalTimeParameter, type QueryContext } from './call.ts';
 import { selectorsParameter } from './discovery.ts';
@@ -13,14 +13,29 @@ export interface DeleteSeriesDependencies {
   frontEnd(): Promise<Pick<QueryContext, 'parse' | 'numbers'>>;
   /** Resolves when the delete is durable. A series is deleted if it matches all matchers of one selector. */
   deleteSeries(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Promise<void>;
+  /** Throws if this tenant must not delete now. */
+  allowDelete(tenant: string): void;
   nowMs(): number;
 }
 
-export function deleteSeriesHandler({ frontEnd, deleteSeries, nowMs }: DeleteSeriesDependencies): HttpHandler {
+export function deleteSeriesHandler({
+  frontEnd,
+  deleteSeries,
+  allowDelete,
+  nowMs,
+}: DeleteSeriesDependencies): HttpHandler {
   return async (request) => {
     const parameters = await readChangeParameters(request, { once: ['start', 'end'], repeated: ['match[]'] });
     const { selectors, startMs, endMs } = deleteParameters(await frontEnd(), parameters, nowMs());
-    if (startMs <= endMs) await deleteSeries(selectors, startMs, endMs);
+    const { tenant = defaultTenant, isBound, isOperator } = request;
+    if (startMs <= endMs) {
+      if (isBound && !isOperator) allowDelete(tenant);
+      await deleteSeries(
+        selectors.map((matchers) => ofTenants(matchers, [tenant])),
+        startMs,
+        endMs,
+      );
+    }
     return { status: 204, headers: {} };
   };
 }

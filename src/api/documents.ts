@@ -12,6 +12,8 @@ export interface DocumentsWish {
   readonly documents: readonly { readonly name: string; readonly text: string }[];
   /** Namespaces whose other groups are removed. `all`: every one that does not come from a file. */
   readonly replaces?: readonly string[] | 'all';
+  /** The one whose namespaces these are. Default: `default`. */
+  readonly tenant?: string | undefined;
   /** True: only says what would change. */
   readonly isTrial?: boolean;
 }

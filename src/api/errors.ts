@@ -68,6 +68,8 @@ const typeByCode: Readonly<Partial<Record<ErrorCode, ErrorType>>> = {
   READ_UNSETTLED: 'unavailable',
   DELETE_UNAVAILABLE: 'unavailable',
   DELETE_TOO_MANY: 'execution',
+  DELETES_TOO_FREQUENT: 'execution',
+  TENANTS_UNAVAILABLE: 'unavailable',
   BACKUP_CALL_INVALID: 'bad_data',
   BACKUP_OLDER_MEMBER: 'execution',
   BACKUP_BUSY: 'unavailable',

@@ -72,3 +72,4 @@ export {
   type DocumentsWish,
 } from './documents.ts';
 export { rulerHandlers } from './ruler.ts';
+export { overseenBy, tenantsOf } from './tenants.ts';

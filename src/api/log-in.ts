@@ -103,6 +103,13 @@ export function logOutHandler(control: LogInControl): HttpHandler {
 export function userHandler(control: LogInControl): HttpHandler {
   return async (request): Promise<HttpAnswer> => {
     const who = control.isOn() ? await control.identify(request) : undefined;
-    return successAnswer({ isLogInOn: control.isOn(), name: who?.name ?? '', roles: who?.roles ?? ['admin'] });
+    const { isBound, isOperator, tenants } = request;
+    const binding = isBound && { tenants: tenants === 'all' ? ['*'] : tenants, isOperator };
+    return successAnswer({
+      isLogInOn: control.isOn(),
+      name: who?.name ?? '',
+      roles: who?.roles ?? ['admin'],
+      ...binding,
+    });
   };
 }

@@ -1,9 +1,11 @@
 // Lists the queries that this node answers now and the slowest ones of the last hour, and cancels queries. Names of
 // fields are those of Prometheus's `stats` and query log, if these have them.
+import type { Tenants } from '../model/index.ts';
 import type { HttpHandler } from '../ports/index.ts';
 import { ApiError } from './errors.ts';
 import { readChangeParameters } from './parameters.ts';
 import { type QuerySender, type QuerySubject, type QueryTimes, summarizeSender } from './query-summary.ts';
+import { overseenBy } from './tenants.ts';
 
 const activePath = '/api/v1/status/active_queries';
 
@@ -58,11 +60,12 @@ export interface TopQueries {
   readonly queries: readonly TopQuery[];
 }
 
+/** Each method knows only the queries that read no other tenants than `seen`. */
 export interface QueryActivity {
-  active(): ActiveQueries;
-  top(): TopQueries;
+  active(seen: Tenants): ActiveQueries;
+  top(seen: Tenants): TopQueries;
   /** Returns false if there is no active query with this id. `by` is the user who cancelled it, for the log. */
-  end(id: string, by: QuerySender): boolean;
+  end(id: string, by: QuerySender, seen: Tenants): boolean;
 }
 
 /** Answers at once. The client of the query gets an error, which says that the query was cancelled. */
@@ -70,7 +73,7 @@ export function endQueryHandler(activity: QueryActivity): HttpHandler {
   return async (request) => {
     const id = (await readChangeParameters(request, { once: ['id'] })).get('id');
     if (id === '') throw new ApiError('bad_data', `the parameter id is missing: that of a query in ${activePath}`);
-    if (!activity.end(id, summarizeSender(request))) {
+    if (!activity.end(id, summarizeSender(request), overseenBy(request))) {
       const what = `QUERY_UNKNOWN: this node answers no query with the id ${JSON.stringify(id.slice(0, 100))}`;
       throw new ApiError('not_found', `${what}; it may have ended by itself, and ${activePath} lists those that run`);
     }

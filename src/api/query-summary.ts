@@ -1,9 +1,11 @@
 // Summarises a query for people who look for slow ones: its expression, its times and its sender. All texts come from
 // clients and may be long, so they are cut before anything is stored.
 import { kib } from '../base/index.ts';
+import { tenantsText } from '../model/index.ts';
 import type { HttpRequest } from '../ports/index.ts';
 import type { QueryEndpoint } from './call.ts';
 import { Parameters } from './parameters.ts';
+import { tenantsOf } from './tenants.ts';
 
 /** Only this much of an urlencoded text is parsed, because the main thread does it. */
 const readLengthMax = 64 * kib;
@@ -34,6 +36,8 @@ export interface QuerySender {
   readonly clientIP: string;
   /** The logged-in user. Only set if the node has a log-in. */
   readonly user?: string;
+  /** As in the header X-Scope-OrgID. Only set if the user is bound to tenants. */
+  readonly tenant?: string;
   /** By name. Headers that were not sent are missing. */
   readonly headers: Readonly<Record<string, string>>;
 }
@@ -79,7 +83,7 @@ export function summarizeQuery(
 }
 
 export function summarizeSender(
-  request: Pick<HttpRequest, 'clientAddress' | 'header' | 'user'>,
+  request: Pick<HttpRequest, 'clientAddress' | 'header' | 'user' | 'tenants' | 'isBound'>,
   user = request.user ?? '',
 ): QuerySender {
   const headers = senderHeaders.flatMap((name) => {
@@ -89,6 +93,7 @@ export function summarizeSender(
   return {
     clientIP: request.clientAddress,
     ...(user !== '' && { user: short(user) }),
+    ...(request.isBound && { tenant: short(tenantsText(tenantsOf(request))) }),
     headers: Object.fromEntries(headers) as Record<string, string>,
   };
 }

@@ -39,6 +39,8 @@ export type ShownRule = ShownAlertingRule | (ShownRuleBase & { readonly type: 'r
 
 export interface ShownGroup {
   readonly name: string;
+  /** Only for a reader of several tenants. Members leave out `default` when they tell each other. */
+  readonly tenant?: string;
   /** Its namespace. */
   readonly file: string;
   readonly rules: readonly ShownRule[];

@@ -1,5 +1,6 @@
 // Mimir's API for rules, which mimirtool, Grafana and Alloy use. It shows and changes the documents of groups.
 import { documentBytesMax, groupDocumentName, groupOfName } from '../documents/index.ts';
+import { defaultTenant } from '../model/index.ts';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import { type DocumentControl, notUnderstood, readChangeText } from './documents.ts';
 import { ApiError, jsonHeaders } from './errors.ts';
@@ -18,17 +19,17 @@ const accepted: HttpAnswer = {
 const missing = (what: 'group' | 'namespace'): ApiError =>
   new ApiError('not_found', what === 'group' ? 'group does not exist' : 'no rule groups found');
 
-const nameOf = ({ parameters: { namespace = '', group = '' } }: HttpRequest): string =>
-  groupDocumentName({ namespace, group });
+const nameOf = ({ tenant, parameters: { namespace = '', group = '' } }: HttpRequest): string =>
+  groupDocumentName({ tenant, namespace, group });
 
 export function rulerHandlers(
   control: DocumentControl,
 ): Readonly<Record<'list' | 'get' | 'set' | 'removeGroup' | 'removeNamespace', HttpHandler>> {
   return {
-    list({ parameters: { namespace: wanted } }) {
+    list({ tenant = defaultTenant, parameters: { namespace: wanted } }) {
       const groups = control.present().flatMap(({ name, text }) => {
-        const { namespace } = groupOfName(name) ?? {};
-        return namespace !== undefined && (wanted ?? namespace) === namespace ? { namespace, text } : [];
+        const { tenant: owner, namespace = '' } = groupOfName(name) ?? {};
+        return owner === tenant && (wanted ?? namespace) === namespace ? { namespace, text } : [];
       });
       if (groups.length === 0 && wanted !== undefined) throw missing('namespace');
       // The text of a group is always a plain block, so indenting it makes it an item of a list.

@@ -1,18 +1,35 @@
 // /api/v1/rules, …/alerts and …/alertmanagers, for the whole cluster. Of each group, the member that has evaluated the newest slot counts.
 // Parameters are checked as in Prometheus, so that mistakes give the same errors.
 import { hashText } from '../base/index.ts';
-import { Labels } from '../model/index.ts';
+import { defaultTenant, hasTenant, Labels, onlyTenant, tenantLabel, type Tenants } from '../model/index.ts';
 import type { AnswerChunks, ApiCall, QueryContext } from './call.ts';
 import { selectorsParameter, withoutParameterName } from './discovery.ts';
 import { invalidParameter } from './errors.ts';
 import { successJson } from './expressions.ts';
 import { badGoBoolean, goBoolean, type Parameters } from './parameters.ts';
-import type { RuleReport, ShownGroup, ShownRule } from './rule-pages.ts';
+import type { RuleReport, ShownAlert, ShownGroup, ShownRule } from './rule-pages.ts';
 
-const keyOf = ({ file, name }: ShownGroup): string => JSON.stringify([file, name]);
+const keyOf = ({ tenant, file, name }: ShownGroup): string => JSON.stringify([file, name, ...(tenant ? [tenant] : [])]);
 const tokenOf = (group: ShownGroup): string => hashText(keyOf(group));
 const definitionOf = ({ rules }: ShownGroup): string =>
   JSON.stringify(rules.map(({ name, query, labels }) => [name, query, labels]));
+
+/** As with series, a reader of several tenants sees to which one each group and each alert belongs. */
+function groupsOf(tenants: Tenants, all: readonly ShownGroup[]): ShownGroup[] {
+  return all.flatMap(({ tenant = defaultTenant, ...group }) => {
+    if (!hasTenant(tenants, tenant)) return [];
+    if (onlyTenant(tenants)) return group;
+    if (tenant === defaultTenant) return { ...group, tenant };
+    const marked = (alert: ShownAlert): ShownAlert => ({
+      ...alert,
+      labels: { ...alert.labels, [tenantLabel]: tenant },
+    });
+    const rules = group.rules.map((rule) =>
+      rule.type === 'alerting' ? { ...rule, alerts: rule.alerts?.map(marked) ?? null } : rule,
+    );
+    return { ...group, tenant, rules };
+  });
+}
 
 async function gather({
   view,
@@ -32,7 +49,11 @@ async function gather({
   }
   const united = (field: 'active' | 'dropped'): string[] => [...new Set(all.flatMap((report) => report[field]))].sort();
   return {
-    report: { groups: [...groups.values()], active: united('active'), dropped: united('dropped') },
+    report: {
+      groups: groupsOf(view.tenants, [...groups.values()]),
+      active: united('active'),
+      dropped: united('dropped'),
+    },
     more: warnings.length > 0 ? { warnings } : {},
   };
 }

@@ -1,10 +1,12 @@
 // Small answers that the main thread makes itself: health, build and runtime information, flags, configuration,
 // metadata.
-import type { HttpAnswer, HttpHandler } from '../ports/index.ts';
+import { type HttpAnswer, type HttpHandler, type HttpRequest } from '../ports/index.ts';
+import type { Tenants } from '../model/index.ts';
 import type { MetadataPage } from '../storage/index.ts';
 import type * as PromqlParse from '../promql/parse/index.ts';
 import { jsonHeaders, successAnswer } from './errors.ts';
 import { Parameters } from './parameters.ts';
+import { tenantsOf } from './tenants.ts';
 
 /**
  * Version of Prometheus whose HTTP API and PromQL are implemented. Grafana and others read `version` to choose
@@ -127,13 +129,15 @@ const metadataIncomplete =
   'METADATA_LIMIT: metrics may be missing, because only the types and helps that were sent last are kept (65,536, in 32 MiB)';
 
 /** `read` returns the metadata of one metric, or of all. */
-export function metadataHandler(read: (metric: string | undefined) => Promise<MetadataPage>): HttpHandler {
+export function metadataHandler(
+  read: (metric: string | undefined, tenants: Tenants) => Promise<MetadataPage>,
+): HttpHandler {
   return async (request): Promise<HttpAnswer> => {
     const parameters = new Parameters(request.queryText);
     const limit = parameters.integer('limit', -1, 'limit must be a number');
     const perMetricMax = parameters.integer('limit_per_metric', -1, 'limit_per_metric must be a number');
     const byMetric = new Map<string, { type: string; unit: string; help: string }[]>();
-    const { entries: found, isIncomplete } = await read(parameters.get('metric') || undefined);
+    const { entries: found, isIncomplete } = await read(parameters.get('metric') || undefined, tenantsOf(request));
     for (const { metric, type, help, unit } of found) {
       let entries = byMetric.get(metric);
       if (!entries) {
@@ -148,6 +152,6 @@ export function metadataHandler(read: (metric: string | undefined) => Promise<Me
 }
 
 /** `read` returns a value that can be sent as JSON. */
-export function statusHandler(read: () => Promise<unknown>): HttpHandler {
-  return async () => successAnswer(await read());
+export function statusHandler(read: (request: HttpRequest) => Promise<unknown>): HttpHandler {
+  return async (request) => successAnswer(await read(request));
 }

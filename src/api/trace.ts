@@ -1,8 +1,10 @@
 // One of the last traces, as a tree of spans for each of its requests: each step with its node and its duration.
 import type { Trace } from '../base/index.ts';
+import type { Tenants } from '../model/index.ts';
 import type { HttpHandler } from '../ports/index.ts';
 import { ApiError, errorAnswer, successAnswer } from './errors.ts';
 import { Parameters } from './parameters.ts';
+import { overseenBy } from './tenants.ts';
 
 export interface KeptTrace {
   readonly startedMs: number;
@@ -13,11 +15,13 @@ export interface KeptTrace {
  * `find` takes the trace id in lower-case hexadecimal digits, and returns the requests in the order of their start. The
  * parameter `spanId` chooses one of them.
  */
-export function traceHandler(find: (traceId: string) => readonly KeptTrace[]): HttpHandler {
+export function traceHandler(find: (traceId: string, tenants: Tenants) => readonly KeptTrace[]): HttpHandler {
   return (request) => {
     const { id = '' } = request.parameters;
     const spanId = new Parameters(request.queryText).get('spanId').toLowerCase();
-    const requests = find(id.toLowerCase()).filter(({ trace }) => !spanId || trace.rootId === spanId);
+    const requests = find(id.toLowerCase(), overseenBy(request)).filter(
+      ({ trace }) => !spanId || trace.rootId === spanId,
+    );
     const [first] = requests;
     if (!first) {
       const which = `${spanId ? `request ${JSON.stringify(spanId)} of ` : ''}trace ${JSON.stringify(id)}`;

@@ -1,7 +1,15 @@
 // A restore or a sync: gives a destination the days of an origin that it does not have already, the newest first. It only adds samples,
 // and keeps no state: after an interruption, the days that were stored have equal totals.
 import { dayMs, TimbalaError } from '../base/index.ts';
-import type { Matcher, PieceWindow } from '../model/index.ts';
+import {
+  type Matcher,
+  ofTenants,
+  type PieceWindow,
+  storedTenant,
+  tenantLabel,
+  withoutDefaultTenant,
+} from '../model/index.ts';
+import { metadataOfTenant } from '../storage/index.ts';
 import type { Destination, SpanOrigin, OriginFacts, RememberedDelete, SampleChoice } from './contracts.ts';
 import { type DayProgress, visitDifferingDays } from './differing-days.ts';
 import { areEqualDigests, overlapMs, subtractDigests } from './spans.ts';
@@ -12,6 +20,8 @@ export interface TransferOptions {
   readonly destination: Destination;
   /** Empty: all series. */
   readonly selectors: readonly (readonly Matcher[])[];
+  /** Undefined: all. */
+  readonly tenant?: string | undefined;
   /** Inclusive; may be infinite. */
   readonly startMs: number;
   readonly endMs: number;
@@ -43,7 +53,9 @@ export class SampleTransfer {
   }
 
   private constructor(options: TransferOptions, from: OriginFacts, to: OriginFacts) {
-    const { selectors, endMs, withOwnMetrics, deleted } = options;
+    const { tenant, endMs, withOwnMetrics, deleted } = options;
+    const named = options.selectors.length > 0 || !tenant ? options.selectors : [[]];
+    const selectors = named.map((matchers) => ofTenants(matchers, tenant ? [tenant] : 'all'));
     const askedFromMs = Math.max(options.startMs, from.retainedFromMs);
     const startMs = Math.max(askedFromMs, to.retainedFromMs);
     this.#options = options;
@@ -56,7 +68,7 @@ export class SampleTransfer {
       this.#windows.some(
         (window) => Math.max(window.startMs, startMs, each.startMs) <= Math.min(window.endMs - 1, endMs, each.endMs),
       );
-    const unknown = to.deletes.filter((each) => !known.has(each.id) && touches(each));
+    const unknown = to.deletes.filter((each) => !known.has(each.id) && touches(each) && mayConcern(each, tenant));
     if (unknown.length > 0 && deleted === undefined) throw undecided(unknown, options);
     const seenDeletes = to.deletes.map(({ id }) => id);
     const skippedDeletes = deleted === 'skip' ? unknown : [];
@@ -65,11 +77,12 @@ export class SampleTransfer {
 
   /** Throws the errors of both ends. */
   async run(onProgress?: (progress: DayProgress & { readonly samplesCount: number }) => void): Promise<TransferResult> {
-    const { origin, destination } = this.#options;
+    const { origin, destination, tenant } = this.#options;
     const warnings = new Set<string>();
     let daysCount = 0;
     let samplesCount = 0;
-    await destination.storeMetadata(await origin.metadata());
+    const metadata = await origin.metadata();
+    await destination.storeMetadata(tenant ? metadataOfTenant(metadata, tenant) : metadata);
     await visitDifferingDays({
       windows: [this.#windows, this.#own.windows],
       visited: 'of-first',
@@ -87,7 +100,8 @@ export class SampleTransfer {
 
   /** False if the destination has what the origin has in the span, and nothing else but own metrics. */
   async #mayLack(span: PieceWindow): Promise<boolean> {
-    const { origin, destination, withOwnMetrics, selectors } = this.#options;
+    const { origin, destination } = this.#options;
+    const { withOwnMetrics, selectors } = this.#choice;
     // Sending an empty day costs no more than finding out that it is empty.
     if (!this.#own.windows.some((window) => overlapMs(window, span) > 0)) return true;
     const [sent, held] = await Promise.all([origin.totalOf(span, 'all'), destination.totalOf(span, 'all')]);
@@ -111,10 +125,17 @@ export class SampleTransfer {
   }
 }
 
+function mayConcern({ selectors }: RememberedDelete, tenant: string | undefined): boolean {
+  const isForeign = (matcher: Matcher): boolean =>
+    tenant !== undefined && matcher.name === tenantLabel && !matcher.matches(storedTenant(tenant));
+  return selectors.length === 0 || selectors.some((matchers) => !matchers.some(isForeign));
+}
+
 function deleteText({ selectors, startMs, endMs }: RememberedDelete): string {
   const time = (timeMs: number, otherwise: string): string =>
     Math.abs(timeMs) < 3_000_000 * dayMs ? new Date(timeMs).toISOString() : otherwise;
-  const series = selectors.map((matchers) => `{${matchers.join()}}`).join(' or ') || 'some series';
+  const series =
+    selectors.map((matchers) => `{${withoutDefaultTenant(matchers).join()}}`).join(' or ') || 'some series';
   return `${series} from ${time(startMs, 'the beginning')} to ${time(endMs, 'the end')}`;
 }
 

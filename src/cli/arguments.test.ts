@@ -135,6 +135,7 @@ test('an import has a directory or a file, and external labels', () => {
     path: 'data',
     bucket: undefined,
     httpAddress: 'https://node:9080',
+    tenant: undefined,
     labels: [
       ['a', 'b=c'],
       ['d', ''],
@@ -171,6 +172,7 @@ test('an export has selectors, and the name of its file may select the format', 
     output: 'a/b.CSV.gz',
     range: { startMs: 1704067200000, endMs: 1704070800000 },
     httpAddress: 'localhost:9080',
+    tenant: undefined,
     isPartial: false,
   });
   assert.throws(() => parseArguments(['export', 'up'], {}), { code: 'COMMAND_INVALID' });

@@ -72,6 +72,7 @@ export function answerFailure(node: AskedNode, status: number, body: string, rol
     const what = 'authorization' in node.headers ? 'correct the name and the password in' : 'to log in, set';
     return { reason, remedy: `${what} ${logIn}, and leave out --http-addr` };
   }
+  if (/^40[03] (?:TENANT|OPERATOR)_/.test(reason)) return { reason, remedy: 'see docs/operating/tenants.md' };
   if (status === 403) return { reason, remedy: `log in as a user with the role ${role}: ${logIn}` };
   return { reason, remedy: undefined };
 }

@@ -10,6 +10,7 @@ import {
   type OptionTable,
 } from './command-options.ts';
 import { objectOptions, objectPlace } from './object-options.ts';
+import { tenantOf } from './tenant-option.ts';
 import { timeOption } from './time-option.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -42,6 +43,8 @@ export interface TransferAction extends ChosenTime {
   readonly origin: NamedOrigin;
   readonly httpAddress: string;
   readonly selectors: readonly string[];
+  /** Undefined: all. */
+  readonly tenant?: string | undefined;
   readonly deleted: 'skip' | 'restore' | undefined;
 }
 
@@ -84,6 +87,7 @@ const deleted: OptionTable = {
     'whether samples come back that the receiving cluster has deleted; needed only if there are such deletes',
   ],
 };
+const tenant: OptionTable = { tenant: ['NAME', 'only what belongs to this tenant; by default all tenants'] };
 const ends =
   'A and B are each HOST:PORT or the URL of a running node, which stands for its cluster, or the place of backups: s3://BUCKET/PREFIX\n' +
   'or a directory, with #NAME for another than the newest. env:VARIABLE keeps a URL with a password off the command line.';
@@ -150,7 +154,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
     about:
       'Adds the samples of a backup to the cluster of a running node, which may have any size. Selectors such as up{job="a"} choose\n' +
       'series. The newest day comes first. After an interruption, run it again: it continues.',
-    options: { ...from, ...named, ...times, ...deleted, 'http-addr': httpAddressOption },
+    options: { ...from, ...named, ...times, ...deleted, ...tenant, 'http-addr': httpAddressOption },
     parse: (options, environment) => ({
       action: 'restore',
       origin: backupOf(options),
@@ -161,7 +165,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
   sync: {
     usage: 'timbala sync A B [SELECTOR]… [--start=TIME] [--end=TIME]',
     about: `Sends B the days in which it differs from A, without the nodes' own metrics. It removes nothing. B must be running.\n${ends}`,
-    options: { ...times, ...deleted },
+    options: { ...times, ...deleted, ...tenant },
     parse: (options, environment) => {
       const [origin, httpAddress] = endsOf(options, environment);
       if (typeof httpAddress !== 'string') throw options.refuse('B is not HOST:PORT or the URL of a running node');
@@ -231,7 +235,12 @@ function transferOf(
   options: CommandOptions,
   selectors: readonly string[],
 ): Omit<TransferAction, 'action' | 'origin' | 'httpAddress'> {
-  return { selectors, ...timeOf(options), deleted: options.choice('deleted', ['skip', 'restore']) };
+  return {
+    selectors,
+    tenant: tenantOf(options),
+    ...timeOf(options),
+    deleted: options.choice('deleted', ['skip', 'restore']),
+  };
 }
 
 function keepOf(options: CommandOptions): KeepRule {

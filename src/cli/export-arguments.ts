@@ -12,6 +12,7 @@ import {
   httpAddressVariable,
   type OptionTable,
 } from './command-options.ts';
+import { tenantOf, tenantOption } from './tenant-option.ts';
 import { timeOption } from './time-option.ts';
 
 /** Writes samples of a running node to a file. */
@@ -24,6 +25,7 @@ export interface ExportCommand {
   readonly output: string | undefined;
   readonly range: Partial<ExportRange>;
   readonly httpAddress: string;
+  readonly tenant?: string | undefined;
   /** If true, the export continues although samples may be missing. */
   readonly isPartial: boolean;
 }
@@ -43,6 +45,7 @@ const table: OptionTable = {
   ],
   end: ['TIME', 'the last time, in the same form'],
   'http-addr': httpAddressOption,
+  ...tenantOption,
   partial: ['', 'if nodes are down or data is damaged, exports the rest; without this option, that is an error'],
 };
 
@@ -70,6 +73,7 @@ export function parseExportCommand(
     range: { ...(startMs !== undefined && { startMs }), ...(endMs !== undefined && { endMs }) },
     isPartial: options.has('partial'),
     httpAddress: options.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080'),
+    tenant: tenantOf(options),
   };
 }
 

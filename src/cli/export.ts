@@ -2,9 +2,9 @@
 import { TimbalaError } from '../base/index.ts';
 import { type ExportFormat, exportFormats, NodeSource } from '../export/index.ts';
 import type { Disk } from '../ports/index.ts';
-import { nodeAt } from './asked-node.ts';
 import type { ExportCommand } from './export-arguments.ts';
 import { exportNodeAt } from './export-node.ts';
+import { tenantNode } from './tenant-node.ts';
 import { count, Progress, type ProgressPorts } from './progress.ts';
 
 export interface ExportPorts extends ProgressPorts {
@@ -21,7 +21,7 @@ export async function runExportCommand(command: ExportCommand, ports: ExportPort
   const warnings = new Set<string>();
   const { clock } = ports;
   const asking = { clock, isPartial: command.isPartial, warn: (warning: string) => void warnings.add(warning) };
-  const node = exportNodeAt(nodeAt(command.httpAddress), asking);
+  const node = exportNodeAt(await tenantNode(command), asking);
   const source = await NodeSource.open(node, command.selectors, command.range, (state) => progress.show(state));
   if (!source)
     throw new TimbalaError('EXPORT_NOTHING', `no series of ${command.selectors.join(' or ')} has samples in this time`);

@@ -15,6 +15,7 @@ import {
   httpAddressVariable,
   type OptionTable,
 } from './command-options.ts';
+import { tenantOf, tenantOption } from './tenant-option.ts';
 import { objectOptions, objectPlace } from './object-options.ts';
 import { timeOption } from './time-option.ts';
 
@@ -26,6 +27,7 @@ export interface ImportCommand {
   /** Defined if `path` is a URL. */
   readonly bucket: ObjectPlace | undefined;
   readonly httpAddress: string;
+  readonly tenant?: string | undefined;
   readonly labels: readonly (readonly [name: string, value: string])[];
   /** Skips blocks up to this one, because an earlier import has sent them. */
   readonly after: string;
@@ -41,6 +43,7 @@ export const importUsage =
 const table: OptionTable = {
   label: ['NAME=VALUE', 'adds the label to each series that does not have it; repeat the option for each'],
   'http-addr': httpAddressOption,
+  ...tenantOption,
   'dry-run': ['', 'reads and checks everything, and sends nothing'],
   after: ['BLOCK', 'continues an interrupted import of a directory or a bucket after this block'],
   ...objectOptions,
@@ -90,6 +93,7 @@ export function parseImportCommand(
     path,
     bucket: /^\w+:\/\//.test(path) ? objectPlace(path, options) : undefined,
     httpAddress: options.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080'),
+    tenant: tenantOf(options),
     labels,
     after: options.one('after') ?? '',
     isDryRun: options.has('dry-run'),

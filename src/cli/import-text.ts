@@ -5,6 +5,7 @@ import type { InputFile } from '../node/index.ts';
 import { nodeAt } from './asked-node.ts';
 import type { ImportCommand } from './import-arguments.ts';
 import { count, Progress, type ProgressPorts } from './progress.ts';
+import { tenantNode } from './tenant-node.ts';
 import { demandNode, writeToNode } from './write-to-node.ts';
 
 export interface TextImportPorts extends ProgressPorts {
@@ -18,7 +19,7 @@ export async function runTextImport(command: ImportCommand, ports: TextImportPor
   const { clock, file } = ports;
   const { time, ...reading } = command.reading;
   const timeMs = time === 'now' ? clock.nowMs() : time;
-  const node = nodeAt(command.httpAddress);
+  const node = command.isDryRun ? nodeAt(command.httpAddress) : await tenantNode(command);
   // Finds a wrong address at once, instead of after minutes of attempts.
   if (!command.isDryRun) await demandNode(node);
   const progress = new Progress(ports);

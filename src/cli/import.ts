@@ -20,6 +20,7 @@ import { type AskedNode, nodeAt } from './asked-node.ts';
 import type { ImportCommand } from './import-arguments.ts';
 import { inFolder, planText, timeText } from './import-plan.ts';
 import { count, Progress, type ProgressPorts, type ProgressState } from './progress.ts';
+import { tenantNode } from './tenant-node.ts';
 import { demandNode, writeToNode } from './write-to-node.ts';
 
 const walInBucket = 'a WAL is read only from a directory';
@@ -36,7 +37,7 @@ export async function runImportCommand(command: ImportCommand, ports: ImportPort
   const { source } = ports;
   await source.refresh();
   if (!source.tree.exists('')) throw new TimbalaError('IMPORT_NOTHING', `${path} does not exist`);
-  const node = nodeAt(command.httpAddress);
+  const node = isDryRun ? nodeAt(command.httpAddress) : await tenantNode(command);
   const planWith = (replicaLabels: readonly string[]): ImportPlan => {
     const plan = planImport(source.tree, { labels, replicaLabels });
     return source.disk ? plan : withoutHeads(plan);

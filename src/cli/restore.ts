@@ -1,6 +1,7 @@
 // `timbala restore` and `timbala sync`.
 import { spanName, SampleTransfer } from '../backup/index.ts';
 import { dayMs, errorMessage, TimbalaError } from '../base/index.ts';
+import { decodeDocuments, encodeDocuments, tenantOfName } from '../documents/index.ts';
 import { type Matcher, valueKindLabel } from '../model/index.ts';
 import { parseSelector } from '../promql/parse/index.ts';
 import { count, Progress } from './progress.ts';
@@ -8,7 +9,7 @@ import type { TransferAction } from './backup-arguments.ts';
 import { type BackupPorts, openOrigin } from './backup-ports.ts';
 
 export async function transfer(command: TransferAction, ports: BackupPorts): Promise<void> {
-  const { startMs, endMs, deleted } = command;
+  const { startMs, endMs, deleted, tenant } = command;
   const { print, tell } = ports;
   const selectors = command.selectors.map(matchersOf);
   const destination = ports.connect(command.httpAddress);
@@ -18,6 +19,7 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
     origin,
     destination,
     selectors,
+    tenant,
     startMs,
     endMs,
     withOwnMetrics,
@@ -39,12 +41,12 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
       `Stored ${count(samplesCount, 'sample')} of ${count(daysCount, 'day')} from ${origin.place} in ${destination.place}.\n`,
     );
   } else {
-    const why = selectors.length > 0 ? ', or no series matches' : '';
+    const why = selectors.length > 0 || tenant ? ', or no series matches' : '';
     print(`Nothing was stored: ${destination.place} has the chosen samples of ${origin.place} already${why}.\n`);
   }
   const isWhole =
     command.action === 'restore' && selectors.length === 0 && !Number.isFinite(startMs) && !Number.isFinite(endMs);
-  const documents = isWhole ? await origin.documents() : new Uint8Array();
+  const documents = isWhole ? documentsOf(await origin.documents(), tenant) : new Uint8Array();
   const documentsCount = documents.length > 0 ? await destination.storeDocuments(documents) : 0;
   if (documentsCount > 0) print(`Stored ${count(documentsCount, 'document')} with rules or their settings.\n`);
   for (const warning of warnings) tell(`Samples may be missing: ${warning}.\n`);
@@ -54,6 +56,12 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
       `${origin.place} could not give all samples; run it again when its nodes are back`,
     );
   }
+}
+
+/** A tenant has only its rules. */
+function documentsOf(saved: Uint8Array, tenant: string | undefined): Uint8Array {
+  if (tenant === undefined || saved.length === 0) return saved;
+  return encodeDocuments(decodeDocuments(saved).filter(({ name }) => tenantOfName(name) === tenant));
 }
 
 function matchersOf(text: string): readonly Matcher[] {

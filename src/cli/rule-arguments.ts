@@ -7,6 +7,7 @@ import {
   httpAddressVariable,
   type OptionTable,
 } from './command-options.ts';
+import { tenantOf, tenantOption } from './tenant-option.ts';
 import { timeOption } from './time-option.ts';
 
 interface ActionSyntax {
@@ -17,8 +18,8 @@ interface ActionSyntax {
   readonly options: OptionTable;
 }
 
-const asking = { 'http-addr': httpAddressOption };
-const documentNames = 'NAME is global, limits, or rules/default/NAMESPACE/GROUP with each piece percent-encoded.';
+const asking = { 'http-addr': httpAddressOption, ...tenantOption };
+const documentNames = 'NAME is global, limits, or rules/TENANT/NAMESPACE/GROUP with each piece percent-encoded.';
 
 const actions = {
   'rules check': {
@@ -83,6 +84,7 @@ export interface RuleCommand {
   readonly words: readonly string[];
   readonly options: CommandOptions;
   readonly httpAddress: string;
+  readonly tenant: string | undefined;
   readonly startMs: number | undefined;
   readonly endMs: number | undefined;
 }
@@ -120,5 +122,14 @@ export function parseRuleCommand(
   if (action === 'rules backfill' && startMs === undefined) throw options.refuse('--start is missing');
   if ((endMs ?? Infinity) < (startMs ?? -Infinity)) throw options.refuse('--end is before --start');
   const httpAddress = options.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
-  return { kind: 'rules', action, words: options.words, options, httpAddress, startMs, endMs };
+  return {
+    kind: 'rules',
+    action,
+    words: options.words,
+    options,
+    httpAddress,
+    tenant: tenantOf(options),
+    startMs,
+    endMs,
+  };
 }

@@ -3,9 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { hasCode, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
 import type { ClusterStatusPage } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
-import { type AskedNode, nodeAt } from './asked-node.ts';
+import type { AskedNode } from './asked-node.ts';
 import { count, Progress, type ProgressPorts } from './progress.ts';
 import type { RuleCommand } from './rule-arguments.ts';
+import { tenantNode } from './tenant-node.ts';
 
 type Ports = ProgressPorts & { readonly print: (text: string) => void };
 
@@ -15,11 +16,9 @@ const pausesMs = [1, 2, 5, 10, 30].map((seconds) => seconds * secondMs);
 
 const secondsOf = (timeMs: number): string => String(timeMs / secondMs);
 
-export async function backfill(
-  { words, options, httpAddress, startMs = 0, endMs: givenEndMs }: RuleCommand,
-  ports: Ports,
-): Promise<void> {
-  const node = nodeAt(httpAddress);
+export async function backfill(command: RuleCommand, ports: Ports): Promise<void> {
+  const { words, options, startMs = 0, endMs: givenEndMs } = command;
+  const node = await tenantNode(command);
   const endMs = Math.min(givenEndMs ?? ports.clock.nowMs() - recentMs, ports.clock.nowMs());
   if (endMs < startMs) throw options.refuse('--start must be before the end, which by default is five minutes ago');
   // An empty range stores nothing. It shows that each rule exists and that this user may do it, before anything is deleted.
@@ -90,7 +89,11 @@ async function deleteHistory(
   isConfirmed: boolean,
   { print }: Ports,
 ) {
-  const { members } = await askApi<ClusterStatusPage>(node, 'status/cluster');
+  // A bound user may not see the members. They all run this release then, or there would be no tenants.
+  const { members } = await askApi<ClusterStatusPage>(node, 'status/cluster').catch((error: unknown) => {
+    if (hasCode(error, 'OPERATOR_NEEDED')) return { members: [] };
+    throw error;
+  });
   const unfit = members.filter(
     ({ state, presence, isEarlier }) => state !== 'left' && state !== 'removed' && (presence === 'away' || isEarlier),
   );

@@ -3,16 +3,16 @@ import { dirname, resolve } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { errorMessage, TimbalaError } from '../base/index.ts';
 import { type DocumentChange, groupOfName } from '../documents/index.ts';
-import { compileRegex } from '../model/index.ts';
+import { compileRegex, defaultTenant } from '../model/index.ts';
 import { findFiles, readText } from '../node/index.ts';
 import { changeOf, parseRuleFile } from '../rules/index.ts';
 import { runUnitTests } from '../rules/unit/index.ts';
 import { loadNodeFile } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
-import { nodeAt } from './asked-node.ts';
 import { count, type ProgressPorts } from './progress.ts';
 import type { RuleAction, RuleCommand } from './rule-arguments.ts';
 import { backfill } from './rules-backfill.ts';
+import { tenantNode, tenantsAt } from './tenant-node.ts';
 
 type Ports = ProgressPorts & { readonly print: (text: string) => void };
 
@@ -72,11 +72,11 @@ async function test({ words, options }: RuleCommand, { print, clock }: Ports): P
 }
 
 async function change(
-  { httpAddress }: RuleCommand,
+  command: RuleCommand,
   { print }: Ports,
   wish: { readonly isTrial?: boolean } & Record<string, unknown>,
 ): Promise<void> {
-  const result = await askApi<Record<string, readonly string[]>>(nodeAt(httpAddress), 'documents', wish, 'rules');
+  const result = await askApi<Record<string, readonly string[]>>(await tenantNode(command), 'documents', wish, 'rules');
   const lines = Object.entries(result).flatMap(([verb, names]) =>
     names.map((name) => `${wish.isTrial ? 'would be ' : ''}${verb}  ${name}\n`),
   );
@@ -90,8 +90,11 @@ async function sync(command: RuleCommand, ports: Ports): Promise<void> {
   if (blank)
     throw new TimbalaError('RULES_INVALID', `${blank} is empty; to remove its rules, write groups: [] into it`);
   const files = [...new Set(words)].map(readRules);
+  const [tenant = defaultTenant, second] = await tenantsAt(await tenantNode(command));
+  if (second !== undefined || tenant === '*')
+    throw options.refuse('this user has several tenants, so --tenant is missing');
   const documents = files
-    .flatMap(({ groups }) => groups.map((group) => changeOf(group, false)))
+    .flatMap(({ groups }) => groups.map((group) => changeOf({ ...group, tenant }, false)))
     .map(({ name, text }) => ({ name, text }));
   const twice = documents.find(({ name }, index) => documents.findIndex((other) => other.name === name) < index);
   if (twice)
@@ -103,8 +106,8 @@ async function sync(command: RuleCommand, ports: Ports): Promise<void> {
   await change(command, ports, { documents, replaces, isTrial: options.has('dry-run') });
 }
 
-const documentOf = ({ httpAddress, words: [name = ''] }: RuleCommand): Promise<DocumentChange> =>
-  askApi(nodeAt(httpAddress), `documents?${new URLSearchParams({ name: name || '-' })}`);
+const documentOf = async (command: RuleCommand): Promise<DocumentChange> =>
+  askApi(await tenantNode(command), `documents?${new URLSearchParams({ name: command.words[0] || '-' })}`);
 
 const actions: Readonly<Record<RuleAction, (command: RuleCommand, ports: Ports) => Promise<unknown>>> = {
   'rules check': check,
@@ -112,9 +115,9 @@ const actions: Readonly<Record<RuleAction, (command: RuleCommand, ports: Ports) 
   'rules sync': sync,
   'rules backfill': backfill,
   'config check': checkConfig,
-  async 'config list'({ httpAddress }, { print }) {
+  async 'config list'(command, { print }) {
     const all = await askApi<{ name: string; version: number; isFromFile: boolean }[]>(
-      nodeAt(httpAddress),
+      await tenantNode(command),
       'documents',
     );
     const width = Math.max(0, ...all.map(({ name }) => name.length));

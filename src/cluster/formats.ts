@@ -23,6 +23,7 @@ export type Formats = ReadonlyMap<string, number>;
  * represent histograms; `metadata`: type, help and unit of metrics; `pieces`: finished parts that fill a node;
  * `census`: aggregations of pairs and histograms at their owners; `early`: reads that are sent before the marks are confirmed;
  * `documents`: cluster documents, and reports of rules; `horizons`: retention by selector; `limits`: questions about active series.
+ * `tenants`: series of tenants, and fragments of them.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -38,6 +39,7 @@ const additions: readonly (readonly string[])[] = [
   ['documents'],
   ['horizons'],
   ['limits'],
+  ['tenants'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

@@ -1,6 +1,6 @@
 // One node of a cluster: its state, its part in every protocol, and how it founds, joins, rejoins and leaves a cluster.
 // Everything outside is a port, so that the simulator runs whole clusters in one thread.
-import { errorMessage, secondMs, type Span } from '../base/index.ts';
+import { errorMessage, secondMs, type Span, TimbalaError } from '../base/index.ts';
 import type { Random, Timer } from '../ports/index.ts';
 import { MemberForLimits } from './active-series.ts';
 import { MemberForBackups } from './backups.ts';
@@ -12,7 +12,7 @@ import { DocumentExchange } from './documents.ts';
 import { clusterStateAtStart } from './enter.ts';
 import { Exchange } from './exchange.ts';
 import { createFillCounters, type FillCounters, FilledPartitions, Filler } from './fill/index.ts';
-import { commonFormats, editionOf, type ToldFormats } from './formats.ts';
+import { commonFormats, editionOf, formatsOf, type ToldFormats } from './formats.ts';
 import { Greeter } from './hello.ts';
 import { HorizonKeeper } from './horizons.ts';
 import { MetadataPuller } from './metric-metadata.ts';
@@ -388,6 +388,17 @@ export class ClusterNode {
       this.#histograms = { isTaken, untilMs: nowMs + formatsMs };
     }
     return this.#histograms.isTaken;
+  }
+
+  /** Throws PEER_TOO_OLD until all members can keep tenants apart. */
+  async turnOnTenants(): Promise<void> {
+    const { clusterState, name } = this.state;
+    if (clusterState.hasTenants) return;
+    const older = clusterState.members.filter((member) => !formatsOf(member, name, this.#toldFormats).has('tenants'));
+    if (older.length > 0) {
+      throw new TimbalaError('PEER_TOO_OLD', `first upgrade ${older.map((member) => member.name).join(', ')}`);
+    }
+    await this.state.change((latest) => latest.withTenants().withEditionInUse(editionOf('tenants')));
   }
 
   /** See `Deleter.delete`. */

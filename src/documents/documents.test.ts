@@ -63,11 +63,11 @@ test("a member's files count when they change, but not when it starts or joins w
 });
 
 test('each group has one name', () => {
-  const place = { namespace: 'a/b %', group: 'ü' };
+  const place = { tenant: 'shop', namespace: 'a/b %', group: 'ü' };
   assert.deepEqual(groupOfName(groupDocumentName(place)), place);
   const others = [
     'rules/default/a/%67',
-    'rules/other/a/g',
+    'rules/a%20b/a/g',
     'rules/default/a/g/h',
     'rules/default/a/%',
     'rules/default//g',

@@ -6,7 +6,7 @@
 import { hashText } from '../base/index.ts';
 import type { DocumentChange } from './document.ts';
 import type { DocumentSet } from './document-set.ts';
-import { globalName, groupOfName, limitsName } from './names.ts';
+import { globalName, limitsName } from './names.ts';
 
 /** By section. Undefined: the file does not have the section, and nothing of it is removed. */
 export interface FileDocuments {
@@ -25,6 +25,7 @@ export interface DocumentSpread {
 
 const sections = ['global', 'limits', 'rules'] as const;
 const sectionOf = (name: string): Section => (name === globalName || name === limitsName ? name : 'rules');
+const namespaceOf = (name: string): string => name.slice(0, name.lastIndexOf('/') + 1);
 const hashOf = (documents: readonly DocumentChange[]): string =>
   hashText(JSON.stringify(documents.map(({ name, text }) => `${name} ${text}`).sort()));
 
@@ -56,9 +57,9 @@ export class FilePublisher {
     const isNewcomer = this.#documents.seenFiles(section) === undefined && !this.#isAlone;
     if (isNewcomer && own.some(({ isFromFile }) => isFromFile)) return [];
     const names = new Set(wanted.map(({ name }) => name));
-    const namespaces = new Set(wanted.map(({ name }) => groupOfName(name)?.namespace));
+    const namespaces = new Set(wanted.map(({ name }) => namespaceOf(name)));
     const replaced = own.filter(
-      ({ name, isFromFile }) => !names.has(name) && (isFromFile || namespaces.has(groupOfName(name)?.namespace)),
+      ({ name, isFromFile }) => !names.has(name) && (isFromFile || namespaces.has(namespaceOf(name))),
     );
     return [...wanted, ...replaced.map((document) => ({ ...document, text: '' }))];
   }

@@ -9,4 +9,12 @@ export {
 } from './document.ts';
 export { DocumentSet, type DocumentsPlan, writtenNamesIn } from './document-set.ts';
 export { FilePublisher, type FileDocuments, type DocumentSpread } from './file-publisher.ts';
-export { globalName, groupDocumentName, groupOfName, type GroupPlace, limitsName, ruleSeriesNames } from './names.ts';
+export {
+  globalName,
+  groupDocumentName,
+  groupOfName,
+  type GroupPlace,
+  limitsName,
+  ruleSeriesNames,
+  tenantOfName,
+} from './names.ts';

@@ -1,27 +1,33 @@
 // The names of documents: `global`, `limits`, and `rules/TENANT/NAMESPACE/GROUP` with each piece percent-encoded.
+import { defaultTenant, isTenantName } from '../model/index.ts';
 
 export const globalName = 'global';
 export const limitsName = 'limits';
-const tenant = 'default';
 
 /** Where a group of rules belongs. The namespace of a rule file is its path. */
 export interface GroupPlace {
+  /** Left out: `default`. */
+  readonly tenant?: string | undefined;
   readonly namespace: string;
   readonly group: string;
 }
 
-export const groupDocumentName = ({ namespace, group }: GroupPlace): string =>
+export const groupDocumentName = ({ tenant = defaultTenant, namespace, group }: GroupPlace): string =>
   ['rules', tenant, namespace, group].map((piece) => encodeURIComponent(piece.toWellFormed())).join('/');
 
 /** Undefined if this is not the name of a group. Each group has only one spelling. */
-export function groupOfName(name: string): GroupPlace | undefined {
+export function groupOfName(name: string): (GroupPlace & { readonly tenant: string }) | undefined {
   try {
-    const [namespace, group] = name.split('/').slice(2).map(decodeURIComponent);
-    return namespace && group && groupDocumentName({ namespace, group }) === name ? { namespace, group } : undefined;
+    const [tenant = '', namespace = '', group = ''] = name.split('/').slice(1).map(decodeURIComponent);
+    const place = { tenant, namespace, group };
+    return isTenantName(tenant) && namespace && group && groupDocumentName(place) === name ? place : undefined;
   } catch {
     return undefined;
   }
 }
+
+/** Also for a name that ends after the namespace. Undefined: the document is not about rules. */
+export const tenantOfName = (name: string): string | undefined => /^rules\/([^/]*)/.exec(name)?.[1];
 
 /** The metrics that the evaluation of rules writes besides their results. */
 export const ruleSeriesNames = {

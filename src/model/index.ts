@@ -29,7 +29,8 @@ export { decodeHistogram, encodedTotals, encodeHistogram, writeHistogram } from 
 export { GrowthDetector } from './growing-histograms.ts';
 export { addBodies, SampleBodies, standInBitsOf, standInOf, uniteBodies } from './stand-ins.ts';
 export { decodeLabels, encodeLabels } from './label-bytes.ts';
-export { compareUtf8, isOwnMetric, Labels, metricNameLabel, ownJob } from './labels.ts';
+export { compareUtf8, Labels, metricNameLabel } from './labels.ts';
+export { isOwnMetric, ownJob, ownMetrics } from './own-metrics.ts';
 export { appendSamples, mergeSamples } from './merge-samples.ts';
 export { compileRegex, Matcher, type MatchOperator, nameMatcher } from './matcher.ts';
 export type { CheckedPiece, PieceChunk, PieceExtent, PieceWindow, StoredWindow } from './pieces.ts';
@@ -56,14 +57,20 @@ export {
 } from './samples.ts';
 export {
   defaultTenant,
+  defaultTenants,
+  hasAllTenants,
   hasTenant,
   isTenantName,
+  ofTenants,
+  onlyTenant,
   storedTenant,
   tenantLabel,
   tenantMatcher,
   tenantNameExpected,
   tenantOf,
   type Tenants,
+  tenantsText,
+  withoutDefaultTenant,
 } from './tenants.ts';
 export { TimestampKeys } from './timestamp-keys.ts';
 export {

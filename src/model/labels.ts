@@ -4,10 +4,6 @@
 /** The label that holds the metric name. */
 export const metricNameLabel = '__name__';
 
-/** The label `job` of a node's own metrics, whose timestamps come from the node's own clock. */
-export const ownJob = 'timbala';
-export const isOwnMetric = (labels: Labels): boolean => labels.get('job') === ownJob;
-
 /**
  * Compares strings by their UTF-8 bytes, as Prometheus does. JavaScript's `<` compares UTF-16 units, which gives
  * another order between U+E000–U+FFFF and characters from U+10000.

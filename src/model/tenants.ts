@@ -9,6 +9,8 @@ export const defaultTenant = 'default';
 /** A list is never empty, and has no name twice. */
 export type Tenants = readonly string[] | 'all';
 
+export const defaultTenants: Tenants = [defaultTenant];
+
 export const tenantNameExpected = 'expected 1 to 64 letters, digits, - and _';
 export const isTenantName = (name: string): boolean => /^[\w-]{1,64}$/.test(name);
 
@@ -24,3 +26,34 @@ export function tenantMatcher(tenants: readonly string[]): Matcher {
   const values = tenants.map(storedTenant);
   return new Matcher(tenantLabel, values.length === 1 ? '=' : '=~', values.join('|'));
 }
+
+/** Undefined if they are several. */
+export const onlyTenant = (tenants: Tenants): string | undefined =>
+  tenants !== 'all' && tenants.length === 1 ? tenants[0] : undefined;
+
+export const hasAllTenants = (tenants: Tenants, others: Tenants): boolean =>
+  others === 'all' ? tenants === 'all' : others.every((tenant) => hasTenant(tenants, tenant));
+
+/** As in the header X-Scope-OrgID, or `*`. */
+export const tenantsText = (tenants: Tenants): string => (tenants === 'all' ? '*' : tenants.join('|'));
+
+const noTenant = new Matcher(tenantLabel, '=', '|');
+
+/**
+ * A reader's matchers, for the stored series. A reader of one tenant sees no series with the label, so a matcher of theirs on it holds for
+ * all series or for none.
+ */
+export function ofTenants(matchers: readonly Matcher[], tenants: Tenants): readonly Matcher[] {
+  if (tenants === 'all') return matchers;
+  if (tenants.length > 1) return [...matchers, tenantMatcher(tenants)];
+  const isPossible = matchers.every((matcher) => matcher.name !== tenantLabel || matcher.matchesEmpty);
+  return [
+    ...matchers.filter(({ name }) => name !== tenantLabel),
+    tenantMatcher(tenants),
+    ...(isPossible ? [] : [noTenant]),
+  ];
+}
+
+/** For people: the matchers without the one that selects `default`. */
+export const withoutDefaultTenant = (matchers: readonly Matcher[]): Matcher[] =>
+  matchers.filter(({ name, operator, value }) => name !== tenantLabel || operator !== '=' || value !== '');

@@ -29,10 +29,14 @@ export interface HttpRequest {
   readonly clientAddress: string;
   /** The name of the user or token. Empty or undefined without a log-in. */
   readonly user?: string;
-  /** Whose data it may see or change. Undefined while tenants are off. */
-  readonly tenants?: readonly string[] | 'all' | undefined;
-  /** The tenant, if it has exactly one. Undefined in a request that changes data means `default`. */
+  /** Whose data it sees. Undefined: that of `default`. */
+  readonly tenants?: readonly string[] | 'all';
+  /** The tenant, if it has exactly one. A request that stores or deletes samples always has. */
   readonly tenant?: string | undefined;
+  /** True if its user or token is bound to tenants. */
+  readonly isBound?: boolean;
+  /** True for an `admin` that is not limited to some tenants, and without a log-in. */
+  readonly isOperator?: boolean;
   /** Span of this request, if it is traced. */
   readonly span?: Span | undefined;
   /** `name` is in lower case. */

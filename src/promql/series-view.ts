@@ -1,7 +1,7 @@
 // The one view of the series that every reader gets: queries, lists of series and labels, exemplars and counts. The storage has series
-// with reserved labels. The view first unites the kinds of each server's series (kinds/), and then the servers (pairs/). In the other
-// order, a stale marker of one server would end the histograms of the other.
-import type { Labels } from '../model/index.ts';
+// with reserved labels. The view keeps those of the reader's tenants (tenants/). It then unites the kinds of each server's series (kinds/),
+// and last the servers (pairs/). In the other order, a stale marker of one server would end the histograms of the other.
+import { defaultTenants, type Labels, type Tenants } from '../model/index.ts';
 import { FragmentCoordinator } from './fragments/coordinator.ts';
 import { type ExemplarRequest, findExemplars, type FoundExemplars } from './kinds/find-exemplars.ts';
 import { KindsQueryable, type PlacedSeries, type SampleRequest, type StoredSeries } from './kinds/united-kinds.ts';
@@ -10,10 +10,13 @@ import { PairedQueryable } from './pairs/paired-queryable.ts';
 import type { ReplicaLabels } from './pairs/replica-labels.ts';
 import type { LabelRequest, Queryable, QueryControl } from './queryable.ts';
 import { selectRolledUp } from './rollups/select-rolled-up.ts';
+import { seriesOfTenants } from './tenants/tenant-series.ts';
 
 /** What decides how a reader sees the stored series. The node that receives a query decides it for all nodes. */
 export interface ViewScope {
   readonly replicaLabels: ReplicaLabels;
+  /** Left out: `default`. */
+  readonly tenants?: Tenants;
 }
 
 /** The series of each server on their own: what is counted, placed and deleted. */
@@ -31,16 +34,17 @@ export interface SeriesView extends Queryable {
 /** `known` should outlive the view. */
 export function seriesView(
   stored: StoredSeries,
-  { replicaLabels }: ViewScope,
+  { replicaLabels, tenants = defaultTenants }: ViewScope,
   known = new KnownSelectors(),
 ): SeriesView {
-  const ofEachServer = new KindsQueryable(stored);
+  const own = seriesOfTenants(stored, tenants);
+  const ofEachServer = new KindsQueryable(own);
   const united = new PairedQueryable(ofEachServer, replicaLabels, known.withPairs);
   // The coordinator selects only scattered series, so it needs no first selection to find out if they are pairs.
   const ofPairs = new PairedQueryable(ofEachServer, replicaLabels, { get: () => true, set: () => {} });
   const select: Queryable['select'] = (requests, control) => selectRolledUp(ofPairs, requests, control);
   const ask = stored.fragments?.bind(stored);
-  const coordinator = ask && new FragmentCoordinator({ ask, select, replicaLabels, censuses: known.censuses });
+  const coordinator = ask && new FragmentCoordinator({ ask, select, replicaLabels, tenants, censuses: known.censuses });
   return {
     ofEachServer,
     select: (requests, control) => selectRolledUp(united, requests, control),
@@ -48,7 +52,7 @@ export function seriesView(
     series: (request, control) => united.series(request, control),
     labelNames: (request, control) => united.labelNames(request, control),
     labelValues: (name, request, control) => united.labelValues(name, request, control),
-    exemplars: (request, control) => findExemplars(stored, request, control, replicaLabels),
+    exemplars: (request, control) => findExemplars(own, request, control, replicaLabels),
     warnings: () => stored.warnings?.() ?? [],
     ...(coordinator && { fragments: (request, control) => coordinator.fragments(request, control) }),
   };

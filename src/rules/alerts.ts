@@ -1,6 +1,6 @@
 // The states of the alerts of one rule from slot to slot, the series that store them, and what Alertmanager is told. Pure functions.
 import { minuteMs, secondMs } from '../base/index.ts';
-import { Labels, metricNameLabel } from '../model/index.ts';
+import { defaultTenant, Labels, metricNameLabel } from '../model/index.ts';
 import type { AlertNotice, RuleSample, TextPairs } from './contracts.ts';
 import { type AlertingRule, alertsName, forStateName, type RuleGroup, sinceName } from './definitions.ts';
 import { tableLink } from './template/index.ts';
@@ -72,9 +72,11 @@ export const isDue = ({ state, sentAtMs }: Alert, slotMs: number): boolean =>
   state !== 'pending' && (sentAtMs === undefined || slotMs - sentAtMs > resendMs);
 
 export function noticeOf(group: RuleGroup, rule: AlertingRule, alert: Alert, slotMs: number): AlertNotice {
-  const { intervalMs, externalLabels, externalUrl } = group;
+  const { tenant, intervalMs, externalLabels, externalUrl } = group;
   const { annotations, activeAtMs, resolvedAtMs } = alert;
-  const labels = Labels.of([...externalLabels.entries(), ...alert.labels.entries()]);
+  // Last, so that no rule can pass for that of another tenant.
+  const origin = tenant === defaultTenant ? [] : [['tenant', tenant] as const];
+  const labels = Labels.of([...externalLabels.entries(), ...alert.labels.entries(), ...origin]);
   const generatorUrl = externalUrl + tableLink(rule.expression);
   // Computed, so that every node says the same.
   const startsAtMs = Math.min(activeAtMs + Math.ceil(rule.forMs / intervalMs) * intervalMs, resolvedAtMs ?? slotMs);

@@ -42,6 +42,7 @@ export interface GlobalSettings {
 
 /** A group as a file has it. */
 export interface GroupDefinition extends GroupPlace {
+  readonly tenant: string;
   /** Undefined: as in `global`. */
   readonly intervalMs: number | undefined;
   readonly queryOffsetMs: number | undefined;

@@ -1,6 +1,7 @@
 // What a node tells about its groups, in the form of Prometheus's API.
 import type { ShownAlert, ShownGroup, ShownRule } from '../api/index.ts';
 import { secondMs } from '../base/index.ts';
+import { defaultTenant } from '../model/index.ts';
 import { formatSampleValue } from '../promql/numbers/index.ts';
 import type { Alert } from './alerts.ts';
 import type { Rule } from './definitions.ts';
@@ -52,6 +53,7 @@ export function groupReport(runner: GroupRunner): ShownGroup {
   const { group, last } = runner;
   return {
     name: group.group,
+    ...(group.tenant !== defaultTenant && { tenant: group.tenant }),
     file: group.namespace,
     rules: group.rules.map((rule) => ruleReport(rule, runner)),
     interval: group.intervalMs / secondMs,

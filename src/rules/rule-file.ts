@@ -5,7 +5,7 @@ import * as z from 'zod';
 import { errorMessage, hashText } from '../base/index.ts';
 import { type DocumentChange, groupDocumentName } from '../documents/index.ts';
 import { ConfigFile, list, section, wholeNumber } from '../documents/yaml/index.ts';
-import { compareUtf8, metricNameLabel } from '../model/index.ts';
+import { compareUtf8, defaultTenant, metricNameLabel } from '../model/index.ts';
 import { formatDuration } from '../promql/numbers/index.ts';
 import { expressionToString, parseExpression, selectorsOf } from '../promql/parse/index.ts';
 import type { TextPairs } from './contracts.ts';
@@ -47,8 +47,12 @@ const objectShape = z.looseObject({
 });
 
 /** A single group, as a document or Mimir's API has it. `place`: its name in errors. Throws RULES_INVALID, like all functions here. */
-export const parseGroup = (yaml: string, place: string, namespace: string): GroupDefinition =>
-  groupAt(new ConfigFile(yaml, place, 'RULES_INVALID'), [], namespace);
+export const parseGroup = (
+  yaml: string,
+  place: string,
+  namespace: string,
+  tenant = defaultTenant,
+): GroupDefinition => ({ ...groupAt(new ConfigFile(yaml, place, 'RULES_INVALID'), [], namespace), tenant });
 
 /** The groups of a file, and its namespaces, even those without a group. `namespaceOf` gets the one that the file names, or nothing. */
 export function parseRuleFile(
@@ -124,7 +128,16 @@ function groupAt(file: ConfigFile, at: readonly string[], namespace: string): Gr
     return ruleOf(rule, id, all, (what, ...within) => refuse(what, 'rules', String(index), ...within));
   });
   const { name: group, interval: intervalMs, query_offset: queryOffsetMs, limit } = given;
-  return { namespace, group, intervalMs: intervalMs || undefined, queryOffsetMs, limit, rules, text: printed(given) };
+  return {
+    tenant: defaultTenant,
+    namespace,
+    group,
+    intervalMs: intervalMs || undefined,
+    queryOffsetMs,
+    limit,
+    rules,
+    text: printed(given),
+  };
 }
 
 function ruleOf(given: z.output<typeof ruleShape>, id: string, all: TextPairs, refuse: Refuse): Rule {

@@ -92,7 +92,7 @@ export class GroupRunner {
     } catch (error) {
       const reason = errorMessage(error);
       if (this.trouble === '' && !this.#isStopped)
-        log.warn('rule-slot-failed', { namespace: group.namespace, group: group.group, reason });
+        log.warn('rule-slot-failed', { tenant: group.tenant, namespace: group.namespace, group: group.group, reason });
       this.trouble = reason;
       wakeMs = clock.nowMs() + turnOf(group);
     }

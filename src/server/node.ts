@@ -15,7 +15,7 @@ import type {
   ProcessUsage,
   WorkerHandle,
 } from '../ports/index.ts';
-import { encodeSelectors, hasRoom, type ReplayReport, WriterPool } from '../storage/index.ts';
+import { encodeSelectors, hasRoom, mayHoldTenants, type ReplayReport, WriterPool } from '../storage/index.ts';
 import { BackupDoor } from './backups/door.ts';
 import type { OwnBackups } from './backups/own-backups.ts';
 import type { BodyQueue } from './write/body-queue.ts';
@@ -51,6 +51,8 @@ import { openDocuments } from './rules/document-file.ts';
 import { RuleService } from './rules/service.ts';
 import { SelfScrape } from './write/self-scrape.ts';
 import { NodeReporter } from './status/reporter.ts';
+import { DeleteAllowance } from './tenants/delete-allowance.ts';
+import { TenantSwitch } from './tenants/switch.ts';
 import { WriteReport } from './write/write-report.ts';
 
 export interface NodePorts extends HttpFrontPorts, Omit<NodeFilePorts, 'readText'> {
@@ -150,6 +152,7 @@ class Node implements StartedNode {
   readonly #rules: RuleService;
   readonly #limits: FollowedLimits;
   readonly #series: SeriesService;
+  readonly #tenantSwitch: TenantSwitch;
   readonly ready: Promise<ReplayReport>;
   readonly failed: Promise<never>;
   #ownBackups: OwnBackups | undefined;
@@ -229,8 +232,15 @@ class Node implements StartedNode {
     });
     this.#limits = new FollowedLimits(documents, log);
     this.#series = new SeriesService(this.#ingester.peer, this.#limits, () => this.#member?.forLimits);
+    const tenantSwitch = new TenantSwitch({
+      log,
+      inCluster: config.cluster && (async () => this.#joinedMember().turnOnTenants()),
+      inDirectory: () => this.#compactor.peer.call('allowTenants', undefined),
+    });
+    this.#tenantSwitch = tenantSwitch;
     this.#rules = new RuleService({
       ...ports,
+      tenantSwitch,
       documents,
       logLevel,
       queries: this.#queries,
@@ -270,6 +280,7 @@ class Node implements StartedNode {
       ...ports,
       storage: { ingester: this.#ingester.peer, compactor: this.#compactor.peer, start, workers },
       documents: this.#rules.documents,
+      tenantSwitch,
       isReady: () => this.#isReady,
       member: config.cluster && (() => this.#joinedMember().backups),
     });
@@ -360,6 +371,7 @@ class Node implements StartedNode {
         vitals: () => this.#reporter.vitals.current,
         answerShareCall,
         documents: this.#rules.documents.own,
+        onTenants: () => this.#tenantSwitch.noteHeard(),
         reportRules: () => this.#rules.reportForPeer(),
       },
       this.#ports,
@@ -409,9 +421,11 @@ class Node implements StartedNode {
     await this.#openMember();
     // Both answer once they have opened their files. If they can't, the node must not open its port.
     await this.#ingester.peer.call('status', undefined);
+    if (mayHoldTenants(this.#ports.disk)) this.#tenantSwitch.noteSaved();
     logRetentionChange(this.#config, this.#ports.disk, log);
     // Not earlier: the first write does not need this thread, and would wait for a processor while it loads its code.
     this.#queries.start();
+    const deletes = new DeleteAllowance(clock);
     const routes = nodeRoutes({
       ...front.dependencies,
       queue: this.#queue,
@@ -432,6 +446,8 @@ class Node implements StartedNode {
       reporter: this.#reporter,
       series: this.#series,
       documents: this.#rules.documents,
+      tenantSwitch: this.#tenantSwitch,
+      allowDelete: (tenant) => deletes.take(tenant),
       backfill: (call) => this.#rules.backfill(call),
       cluster: {
         status: () => this.#clusterStatus(),
@@ -447,6 +463,7 @@ class Node implements StartedNode {
     });
     await front.listen(routes, {
       metrics: this.#reporter.metrics,
+      tenantSwitch: this.#tenantSwitch,
       writeRoom: this.#queue.room,
       isReady: () => this.#isReady,
     });

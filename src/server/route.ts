@@ -8,7 +8,17 @@ import type { HttpHandler, HttpRoute } from '../ports/index.ts';
  */
 export type Access = 'public' | 'read' | 'write' | 'backup' | 'rules' | 'admin';
 
+/**
+ * What a route means for tenants. The middleware checks it.
+ * `own`: the handler keeps to `request.tenants`. `one`: the same, and they must be exactly one. `none`: it has nothing of any tenant.
+ * `node`: it is about the node or the cluster, and refused to bound users. `all`: it shows the data of all tenants, and is also refused to
+ * the others, once tenants are on. Operators are never refused.
+ */
+export type RouteTenancy = 'own' | 'one' | 'none' | 'node' | 'all';
+
 export interface RouteDetails {
+  /** Default: `node`. */
+  readonly tenancy?: RouteTenancy;
   /** Their names, separated by spaces. A test calls every route, and fails if it reads others. */
   readonly parameters?: string;
   /** Media type of the request body, if it is not a form. Parameters are then in the query string, and no log has the body. */
@@ -21,6 +31,7 @@ export interface RouteDetails {
 
 export interface NodeRoute extends HttpRoute, RouteDetails {
   readonly access: Access;
+  readonly tenancy: RouteTenancy;
   /** What it is for. Routes without a text are left out of the OpenAPI document: pages, and what may change without notice. */
   readonly text?: string;
 }
@@ -34,8 +45,20 @@ export function route(
   details: RouteDetails = {},
 ): NodeRoute {
   const words = request.split(' ');
-  return { access, methods: words.slice(0, -1), path: words.at(-1) ?? '', handler, ...(text && { text }), ...details };
+  return {
+    access,
+    tenancy: 'node',
+    methods: words.slice(0, -1),
+    path: words.at(-1) ?? '',
+    handler,
+    ...(text && { text }),
+    ...details,
+  };
 }
+
+/** Gives all these routes one tenancy. */
+export const withTenancy = (tenancy: RouteTenancy, routes: readonly NodeRoute[]): NodeRoute[] =>
+  routes.map((each) => ({ ...each, tenancy }));
 
 export const noAnswer = { answerType: '' };
 export const plainAnswer = { answerType: 'text/plain' };

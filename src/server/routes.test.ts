@@ -1,102 +1,58 @@
-// The access that each route needs. A new route fails here until it is in the table. Routes that change something are
-// tested with the requests that a foreign web page could send.
+// The access that each route needs, and what it means for tenants. A new route fails here until it is in the table. Routes that change
+// something are tested with the requests that a foreign web page could send.
 import assert from 'node:assert/strict';
 import { type IncomingMessage, request as httpRequest } from 'node:http';
 import { test } from 'node:test';
 import type { Http } from '../ports/index.ts';
-import type { Access, NodeRoute } from './route.ts';
+import type { Access, NodeRoute, RouteTenancy } from './route.ts';
 import { nodeRoutes, type RouteDependencies } from './routes.ts';
 import { startTestNode } from './test-node.ts';
 
-const ofMimir = (ends: readonly string[]): string[] =>
+const ofMimir = (...ends: readonly string[]): string[] =>
   ['/config/v1/rules', '/prometheus/config/v1/rules'].flatMap((path) => ends.map((end) => path + end));
+const v1 = (names: string): string[] => names.split(/\s+/).map((name) => `/api/v1/${name}`);
 
-const table: Readonly<Record<Access, readonly string[]>> = {
-  public: ['/-/healthy', '/-/may-stop', '/-/ready', '/login', '/logout'],
-  read: [
-    '/',
-    '/alerts',
-    '/api/v1/admin/tsdb/delete_series/preview',
-    '/api/v1/alertmanagers',
-    '/api/v1/alerts',
-    '/api/v1/cardinality',
-    '/api/v1/documents',
-    '/api/v1/features',
-    '/api/v1/format_query',
-    '/api/v1/label/:name/values',
-    '/api/v1/labels',
-    '/api/v1/metadata',
-    '/api/v1/notifications',
-    '/api/v1/notifications/live',
-    '/api/v1/openapi.yaml',
-    '/api/v1/parse_query',
-    '/api/v1/query',
-    '/api/v1/query_exemplars',
-    '/api/v1/query_range',
-    '/api/v1/read',
-    '/api/v1/rules',
-    '/api/v1/scrape_pools',
-    '/api/v1/scrape_pools/config',
-    '/api/v1/search/label_names',
-    '/api/v1/search/label_values',
-    '/api/v1/search/metric_names',
-    '/api/v1/series',
-    '/api/v1/series/nodes',
-    '/api/v1/status/active_queries',
-    '/api/v1/status/buildinfo',
-    '/api/v1/status/cluster',
-    '/api/v1/status/config',
-    '/api/v1/status/flags',
-    '/api/v1/status/limits',
-    '/api/v1/status/node',
-    '/api/v1/status/runtimeinfo',
-    '/api/v1/status/self_metrics',
-    '/api/v1/status/storage',
-    '/api/v1/status/top_queries',
-    '/api/v1/status/trace/:id',
-    '/api/v1/status/tsdb',
-    '/api/v1/status/tsdb/blocks',
-    '/api/v1/status/user',
-    '/api/v1/status/walreplay',
-    '/api/v1/targets',
-    '/api/v1/targets/metadata',
-    '/api/v1/targets/relabel_steps',
-    '/assets/:file',
-    '/config',
-    '/federate',
-    '/flags',
-    '/graph',
-    '/metrics',
-    '/query',
-    '/tsdb-status',
-    '/version',
-    ...ofMimir(['', '/:namespace', '/:namespace/:group']),
-  ].sort(),
-  write: [
-    '/api/v1/import/prometheus',
-    '/api/v1/import/prometheus/metrics/*',
-    '/api/v1/otlp/v1/metrics',
-    '/api/v1/write',
-    '/write',
-  ],
-  backup: ['/api/v1/backup'],
-  rules: [
-    '/api/v1/documents',
-    '/api/v1/rules/backfill',
-    ...ofMimir(['/:namespace', '/:namespace', '/:namespace/:group']),
-  ],
-  admin: [
-    '/api/v1/admin/cluster/decommission',
-    '/api/v1/admin/cluster/recommission',
-    '/api/v1/admin/cluster/remove',
-    '/api/v1/admin/queries/end',
-    '/api/v1/admin/restore',
-    '/api/v1/admin/tsdb/clean_tombstones',
-    '/api/v1/admin/tsdb/delete_series',
-    '/api/v1/admin/tsdb/snapshot',
-    '/internal/compact',
-    '/internal/flush',
-  ],
+/** By the access that they need, then by what they mean for tenants. */
+const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly string[]>>>> = {
+  public: { none: ['/-/healthy', '/-/may-stop', '/-/ready', '/login', '/logout'] },
+  read: {
+    own: [
+      ...v1('query query_range query_exemplars format_query parse_query read metadata'),
+      ...v1('series series/nodes labels label/:name/values cardinality admin/tsdb/delete_series/preview'),
+      ...v1('search/label_names search/label_values search/metric_names'),
+      ...v1('rules alerts alertmanagers documents'),
+      ...v1('status/limits status/active_queries status/top_queries status/trace/:id'),
+      '/federate',
+    ],
+    one: ofMimir('', '/:namespace', '/:namespace/:group'),
+    none: [
+      ...'/ /alerts /assets/:file /config /flags /graph /query /tsdb-status /version'.split(' '),
+      ...v1('features openapi.yaml status/buildinfo status/user status/walreplay notifications notifications/live'),
+      ...v1('scrape_pools scrape_pools/config targets targets/metadata targets/relabel_steps'),
+    ],
+    node: [
+      ...v1('status/cluster status/node status/storage status/tsdb/blocks'),
+      ...v1('status/config status/flags status/runtimeinfo status/self_metrics'),
+      '/metrics',
+    ],
+    all: v1('status/tsdb'),
+  },
+  write: { one: [...v1('write otlp/v1/metrics import/prometheus import/prometheus/metrics/*'), '/write'] },
+  backup: { node: v1('backup') },
+  rules: {
+    own: v1('documents'),
+    one: [...v1('rules/backfill'), ...ofMimir('/:namespace', '/:namespace', '/:namespace/:group')],
+  },
+  admin: {
+    own: v1('admin/queries/end'),
+    one: v1('admin/tsdb/delete_series'),
+    node: [
+      ...v1('admin/cluster/decommission admin/cluster/recommission admin/cluster/remove'),
+      ...v1('admin/restore admin/tsdb/clean_tombstones admin/tsdb/snapshot'),
+      '/internal/compact',
+      '/internal/flush',
+    ],
+  },
 };
 
 const interfaceFiles = new Map([['pages.json', new TextEncoder().encode('["query"]')]]);
@@ -123,11 +79,11 @@ function send(url: string, method: string, headers: Readonly<Record<string, stri
   });
 }
 
-test('the table has the access of every route', () => {
-  const found: Record<Access, string[]> = { public: [], read: [], write: [], backup: [], rules: [], admin: [] };
-  for (const { access, path } of routes) found[access].push(path);
-  for (const paths of Object.values(found)) paths.sort();
-  assert.deepEqual(found, table);
+test('the table has the access and the tenancy of every route', () => {
+  const listed = Object.entries(table).flatMap(([access, columns]) =>
+    Object.entries(columns).flatMap(([tenancy, paths]) => paths.map((path) => `${path} ${access} ${tenancy}`)),
+  );
+  assert.deepEqual(routes.map(({ path, access, tenancy }) => `${path} ${access} ${tenancy}`).sort(), listed.sort());
 });
 
 test('routes that only read accept only methods that read, or POST for a query', () => {

@@ -37,6 +37,11 @@ export function nodeRoutes(dependencies: RouteDependencies): NodeRoute[] {
   const routes = subjects.flatMap((routesOf) => routesOf(dependencies));
   const { version, externalUrl, logIn } = dependencies;
   const document = openApiHandler(routes, { version, externalUrl, isLogInOn: () => logIn.isOn() });
-  routes.push(route('read', 'GET /api/v1/openapi.yaml', 'This document', document, { answerType: 'application/yaml' }));
+  routes.push(
+    route('read', 'GET /api/v1/openapi.yaml', 'This document', document, {
+      answerType: 'application/yaml',
+      tenancy: 'none',
+    }),
+  );
   return routes;
 }

@@ -195,6 +195,7 @@ export interface WindowUsage {
 }
 
 export interface DeleteInForce {
+  readonly tenant: string;
   readonly startMs: number;
   /** Inclusive. */
   readonly endMs: number;

@@ -70,3 +70,5 @@ export {
   type SeriesTotals,
   type SeriesUse,
 } from './active-series/series-report.ts';
+export { mayHoldTenants } from './manifest/manifest-reader.ts';
+export { metadataOfTenant } from './ingester/metadata-entries.ts';

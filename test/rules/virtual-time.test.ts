@@ -25,7 +25,7 @@ async function play(rules: readonly object[], loads: Loads, minutesCount: number
   const sent: (AlertNotice & { readonly minute: number })[] = [];
   let firstMs = 0;
   const minuteOf = (timeMs: number): number => (timeMs - firstMs) / minuteMs;
-  const manager = new RuleManager({
+  const manager = new RuleManager(() => ({
     storage,
     clock: world.clock,
     log: new TestLog(),
@@ -34,7 +34,7 @@ async function play(rules: readonly object[], loads: Loads, minutesCount: number
       sent.push(...notices.map((notice) => ({ ...notice, minute: minuteOf(world.clock.nowMs()) }))),
       'taken'
     ),
-  });
+  }));
   const global = {
     name: 'global',
     text: '{rule_query_offset: 0s, evaluation_interval: 30s, external_labels: {site: north}}',

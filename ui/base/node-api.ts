@@ -1,7 +1,13 @@
 // Asks the node that served this page. Answers are text from strangers: components show them as text, never as markup.
+import { kept } from './kept.ts';
 
 /** Folder of the interface, with a slash at its end: behind a proxy it may lie below a path. Scripts are in its assets/. */
 export const nodeUrl = new URL('..', import.meta.url);
+
+/** Named in every request. Empty: all tenants of the user. */
+export const chosenTenant = kept('tenant', (stored) =>
+  typeof stored === 'string' && /^[\w-]+$/.test(stored) ? stored : '',
+);
 
 /** The clocks of people's machines are off more often than those of nodes. Smaller differences are the way of an answer. */
 const clockDifferenceMinMs = 3_000;
@@ -56,10 +62,11 @@ export async function ask<Data>(
   path: string,
   parameters: Parameters = {},
   signal?: AbortSignal,
+  tenant?: string,
 ): Promise<Answer<Data>> {
   const url = new URL(`api/v1/${path}`, nodeUrl);
   url.search = formOf(parameters).toString();
-  return read<Data>(new Request(url, { signal: signal ?? null }));
+  return read<Data>(new Request(url, { signal: signal ?? null }), tenant);
 }
 
 /** As `ask`, for queries: their text may be longer than an address. */
@@ -86,12 +93,16 @@ export async function changeByForm(path: string, parameters: Parameters): Promis
   if (response.status !== 204) parse(response, text);
 }
 
-async function read<Data>(request: Request): Promise<Answer<Data>> {
-  const { response, text } = await send(request);
+async function read<Data>(request: Request, tenant?: string): Promise<Answer<Data>> {
+  const { response, text } = await send(request, tenant);
   return parse<Data>(response, text);
 }
 
-async function send(request: Request): Promise<{ readonly response: Response; readonly text: string }> {
+async function send(
+  request: Request,
+  tenant = chosenTenant.peek(),
+): Promise<{ readonly response: Response; readonly text: string }> {
+  if (tenant !== '') request.headers.set('x-scope-orgid', tenant);
   try {
     const response = await fetch(request);
     compareClocks(response);

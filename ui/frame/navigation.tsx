@@ -3,6 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { Link, useLocation } from 'wouter-preact';
 import { askClusterStatus, health, healthMarks } from '../base/health.ts';
 import { useLoaded } from '../base/loaded.ts';
+import { seesNode, user } from '../base/user.ts';
 import { type Page, pages } from '../pages.ts';
 
 const healthRefreshMs = 5_000;
@@ -44,9 +45,11 @@ export function Navigation() {
   return (
     <div class="frame-pages">
       <nav ref={row} aria-label="Pages" onScroll={measure}>
-        {pages.map((page) => (
-          <PageLink key={page.path} page={page} />
-        ))}
+        {pages
+          .filter(({ isOfNode }) => !isOfNode || user.value?.isOperator !== false)
+          .map((page) => (
+            <PageLink key={page.path} page={page} />
+          ))}
       </nav>
       {arrow('before', '‹', -1)}
       {arrow('after', '›', 1)}
@@ -75,7 +78,13 @@ function PageLink({ page }: { readonly page: Page }) {
 export function Trouble() {
   const [path] = useLocation();
   // The status is slow, or fails, especially when there is trouble. Neither may put off the next question.
-  useLoaded('health', (signal) => askClusterStatus(signal).catch(() => undefined), healthRefreshMs, 0);
+  const isAsked = seesNode();
+  useLoaded(
+    `health ${isAsked}`,
+    async (signal) => isAsked && askClusterStatus(signal).catch(() => undefined),
+    healthRefreshMs,
+    0,
+  );
   const { level = 'ok', text } = health.value ?? {};
   return (
     <div aria-live="polite">

@@ -1,31 +1,56 @@
-// Who is logged in, and the way out; nothing on a node that asks nobody for a name.
-import { ask, nodeUrl } from '../base/node-api.ts';
+// Who is logged in, the choice among their tenants, and the way out; nothing on a node that asks nobody for a name.
+import { ask, chosenTenant, nodeUrl } from '../base/node-api.ts';
 import { useLoaded } from '../base/loaded.ts';
-
-interface UserAnswer {
-  readonly isLogInOn: boolean;
-  readonly name: string;
-}
+import { askUser, chooseTenant, user } from '../base/user.ts';
 
 async function logOut(): Promise<void> {
   await fetch(new URL('logout', nodeUrl), { method: 'POST' });
   location.assign(new URL('login', nodeUrl));
 }
 
-export function User() {
-  const { value } = useLoaded('user', (signal) => ask<UserAnswer>('status/user', {}, signal));
-  if (!value?.data.isLogInOn) return null;
-  const { name } = value.data;
+/** For a user of all tenants: those that have series. It asks for all, whichever is chosen. */
+async function storedTenants(signal: AbortSignal): Promise<string[]> {
+  return ['default', ...(await ask<string[]>('label/__tenant__/values', {}, signal, '')).data];
+}
+
+function TenantChoice({ bound }: { readonly bound: readonly string[] }) {
+  const { value = [] } = useLoaded('tenants', async (signal) => (bound.includes('*') ? storedTenants(signal) : bound));
+  const chosen = chosenTenant.value;
   return (
-    <div class="display">
-      <button type="button" class="quiet" popovertarget="user-menu">
-        {name}
-      </button>
-      <div id="user-menu" popover="auto" class="menu">
-        <button type="button" onClick={() => void logOut()}>
-          Log out
+    <select
+      class="frame-tenant"
+      aria-label="Tenant"
+      value={chosen}
+      onChange={({ currentTarget }) => chooseTenant(currentTarget.value)}
+    >
+      {[...new Set(['', ...value, chosen])].map((name) => (
+        <option key={name} value={name}>
+          {name || 'All tenants'}
+        </option>
+      ))}
+    </select>
+  );
+}
+
+export function User() {
+  useLoaded('user', askUser);
+  if (!user.value?.isLogInOn) return null;
+  const { name, tenants = [] } = user.value;
+  const hasChoice = tenants.length > 1 || tenants.includes('*');
+  return (
+    <>
+      {hasChoice && <TenantChoice bound={tenants} />}
+      <div class="display">
+        <button type="button" class="quiet" popovertarget="user-menu">
+          {name}
         </button>
+        <div id="user-menu" popover="auto" class="menu">
+          {!hasChoice && tenants.length > 0 && <p class="quiet-text">Tenant {tenants[0]}</p>}
+          <button type="button" onClick={() => void logOut()}>
+            Log out
+          </button>
+        </div>
       </div>
-    </div>
+    </>
   );
 }

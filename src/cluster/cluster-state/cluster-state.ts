@@ -64,6 +64,7 @@ const settlesDeletesField = 2;
 const editionInUseField = 3;
 const originField = 4;
 const selectorRetentionField = 5;
+const tenantsField = 6;
 
 const originCodec = struct({ clusterId: text, membersCount: uvarint });
 
@@ -186,6 +187,8 @@ export class ClusterState {
     for (const { name, store, state, zone, weight, lostStores } of this.#fields.members) {
       for (const part of [name, store, state, zone, `${weight}`, ...lostStores, '']) writer.string(part);
     }
+    // So a node that can't read the switch agrees with no other, and neither gets samples nor gives any.
+    if (this.hasTenants) writer.string('tenants');
     for (const { id } of this.#fields.deletes) writer.string(id);
     retentionCodec.write(writer, this.#fields.retention);
     // Only what digests depend on. The other horizons move every hour, and a new topology interrupts repair and backups.
@@ -229,6 +232,15 @@ export class ClusterState {
 
   withEditionInUse(edition: number): ClusterState {
     return edition <= this.editionInUse ? this : this.#withField(editionInUseField, edition);
+  }
+
+  /** True once series of tenants may be stored. */
+  get hasTenants(): boolean {
+    return this.#field(tenantsField) !== undefined;
+  }
+
+  withTenants(): ClusterState {
+    return this.hasTenants ? this : this.#needingOwnVersion().#withField(tenantsField, 1);
   }
 
   /** Undefined if the cluster was not restored from copies. */

@@ -2,7 +2,7 @@
 // are scattered (census.ts), the coordinator first takes a census: a summary, and the list of all series only if that is not enough. The
 // owners then aggregate the leads, and the coordinator makes one more fragment from the samples of the series that have none.
 import { hasCode } from '../../base/index.ts';
-import type { Labels } from '../../model/index.ts';
+import type { Labels, Tenants } from '../../model/index.ts';
 import type { Hints } from '../known-selectors.ts';
 import { matchersFor } from '../pairs/paired-queryable.ts';
 import type { ReplicaLabels } from '../pairs/replica-labels.ts';
@@ -30,6 +30,7 @@ export interface CoordinatorOptions {
   /** Selects united series from all nodes. */
   readonly select: Queryable['select'];
   readonly replicaLabels: ReplicaLabels;
+  readonly tenants: Tenants;
   readonly censuses: Hints<CensusTask>;
 }
 
@@ -48,8 +49,8 @@ export class FragmentCoordinator {
 
   /** As Queryable.fragments. */
   async fragments({ encoded, reach }: FragmentRequest, control: QueryControl): Promise<FragmentAnswer | undefined> {
-    const { replicaLabels, censuses } = this.#options;
-    const request = { ...decodeFragmentRequest(encoded), replicaLabels: replicaLabels.furtherNames };
+    const { replicaLabels, tenants, censuses } = this.#options;
+    const request = { ...decodeFragmentRequest(encoded), replicaLabels: replicaLabels.furtherNames, tenants };
     const known = censuses.get(keyOf(request));
     const whole = known ? 'scattered' : await this.#aggregateAll(request, reach, control);
     if (whole !== 'scattered') return whole;

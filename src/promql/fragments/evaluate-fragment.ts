@@ -1,6 +1,7 @@
 // Evaluates an aggregation for another node, over the series of this node, at the steps that read samples only from a given range. If this
 // fails, the other node reads samples instead, and then finds errors of the query itself.
 import { present, TimbalaError } from '../../base/index.ts';
+import { defaultTenants } from '../../model/index.ts';
 import { Folding, partialAccumulatorOf } from '../operators/aggregation.ts';
 import { buildVector } from '../operators/build.ts';
 import type { BuildContext } from '../operators/build-context.ts';
@@ -15,6 +16,7 @@ import { collectSelectors } from '../plan/selectors.ts';
 import { stretchesOf, stretchMsUsual } from '../plan/stretches.ts';
 import { CountedControl } from '../query-control.ts';
 import type { QueryControl, SelectedSeries, SelectRequest } from '../queryable.ts';
+import { selectOfTenants } from '../tenants/tenant-series.ts';
 import { encodeCensus, summaryOf } from './census.ts';
 import { encodeFragment, encodeNamingFragment } from './fragment-frame.ts';
 import { decodeFragmentRequest, type EvaluationRequest } from './fragment-request.ts';
@@ -54,11 +56,15 @@ export async function evaluateFragment(
   options: FragmentOptions = {},
 ): Promise<Uint8Array<ArrayBuffer>> {
   const request = decodeFragmentRequest(encoded);
-  const { task } = request;
+  const { task, tenants = defaultTenants } = request;
   const { pause = noPause } = options;
   const pushable = locate(request);
   const { matchers } = pushable.selector;
-  const series = new ShareSeries(share, new ReplicaLabels(request.replicaLabels), matchers);
+  const own: StoredShare = {
+    select: selectOfTenants(share, tenants),
+    fingerprint: (labels) => share.fingerprint(labels),
+  };
+  const series = new ShareSeries(own, new ReplicaLabels(request.replicaLabels), matchers);
   if (task === 'summary' || task === 'list') {
     const cohorts = await series.census({ matchers, startMs: range.fromMs, endMs: range.toMs }, control, pause);
     return encodeCensus(task === 'summary' ? summaryOf(cohorts) : cohorts);

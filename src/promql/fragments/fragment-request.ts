@@ -2,6 +2,7 @@
 // position of the aggregation. The other node plans the query again, so that everything that depends on its text and times is equal, even
 // positions in annotations.
 import { ByteReader, ByteWriter, TimbalaError } from '../../base/index.ts';
+import { defaultTenant, defaultTenants, onlyTenant, type Tenants } from '../../model/index.ts';
 import type { TimedQuery } from '../plan/planner.ts';
 import type { StepReach } from '../queryable.ts';
 import { readIds, readLabels, readList, writeIds, writeLabels, writeList } from './fields.ts';
@@ -17,6 +18,8 @@ export interface EvaluationRequest {
   readonly reach: StepReach;
   /** The sender's replica labels beside `__replica__`. Those of the receiver do not matter. */
   readonly replicaLabels: readonly string[];
+  /** Left out: `default`. */
+  readonly tenants?: Tenants;
   /** Left out: aggregate all series, which must be floats without replica labels. */
   readonly task?: Task;
 }
@@ -29,12 +32,21 @@ const taskNames = ['summary', 'list', 'leads', 'alike'] as const;
 
 /** The first byte. Other requests between nodes begin with another one. */
 export const fragmentRequestKind = 2;
-/** Version 2 adds replica labels, and version 3 a task. The lowest one that serves is used, because older nodes refuse the others. */
-const versions = { plain: 1, scoped: 2, withTask: 3 };
+/** Version 2 adds replica labels, 3 a task, and 4 tenants. The lowest one that serves is used, because older nodes refuse the others. */
+const versions = { plain: 1, scoped: 2, withTask: 3, withTenants: 4 };
 
 export function encodeFragmentRequest(request: EvaluationRequest): Uint8Array<ArrayBuffer> {
-  const { query, lookbackDeltaMs, positionStart, positionEnd, reach, replicaLabels, task } = request;
-  const version = task ? versions.withTask : replicaLabels.length > 0 ? versions.scoped : versions.plain;
+  const {
+    query,
+    lookbackDeltaMs,
+    positionStart,
+    positionEnd,
+    reach,
+    replicaLabels,
+    task,
+    tenants = defaultTenants,
+  } = request;
+  const version = versionOf(request);
   const writer = new ByteWriter();
   writer.u8(fragmentRequestKind);
   writer.u8(version);
@@ -46,8 +58,15 @@ export function encodeFragmentRequest(request: EvaluationRequest): Uint8Array<Ar
   for (const timeMs of [reach.startMs, reach.stepMs, reach.beforeMs, reach.afterMs]) writer.i64(timeMs);
   writer.uvarint(reach.stepsCount);
   if (version >= versions.scoped) writeList(writer, replicaLabels, (name) => writer.string(name));
+  if (version >= versions.withTenants)
+    writeList(writer, tenants === 'all' ? [] : tenants, (name) => writer.string(name));
   if (task) writeTask(writer, task);
   return writer.copy();
+}
+
+function versionOf({ replicaLabels, task, tenants = defaultTenants }: EvaluationRequest): number {
+  if (onlyTenant(tenants) !== defaultTenant) return versions.withTenants;
+  return task ? versions.withTask : replicaLabels.length > 0 ? versions.scoped : versions.plain;
 }
 
 function writeTask(writer: ByteWriter, task: Task): void {
@@ -65,7 +84,7 @@ function writeTask(writer: ByteWriter, task: Task): void {
 export function decodeFragmentRequest(bytes: Uint8Array): EvaluationRequest {
   const reader = new ByteReader(bytes);
   const [kind, version] = [reader.u8(), reader.u8()];
-  if (kind !== fragmentRequestKind || version < versions.plain || version > versions.withTask) {
+  if (kind !== fragmentRequestKind || version < versions.plain || version > versions.withTenants) {
     throw unknown(`request of kind and version ${kind},${version}`);
   }
   const query = {
@@ -86,9 +105,11 @@ export function decodeFragmentRequest(bytes: Uint8Array): EvaluationRequest {
     stepsCount: reader.uvarint(),
   };
   const replicaLabels = version >= versions.scoped ? readList(reader, () => reader.string()) : [];
-  const task = version === versions.withTask ? readTask(reader) : undefined;
+  const names = version >= versions.withTenants ? readList(reader, () => reader.string()) : undefined;
+  const scope = names && { tenants: names.length === 0 ? ('all' as const) : names };
+  const task = version === versions.withTask || (scope && reader.remaining > 0) ? readTask(reader) : undefined;
   if (reader.remaining > 0) throw new TimbalaError('DECODE_OVERLONG', `${reader.remaining} bytes after the request`);
-  return { query, lookbackDeltaMs, positionStart, positionEnd, reach, replicaLabels, ...(task && { task }) };
+  return { query, lookbackDeltaMs, positionStart, positionEnd, reach, replicaLabels, ...scope, ...(task && { task }) };
 }
 
 function readTask(reader: ByteReader): Task {

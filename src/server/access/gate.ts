@@ -3,6 +3,7 @@
 // and not under the password itself.
 import { LRUCache } from 'lru-cache';
 import { ApiError, errorAnswer, toApiError } from '../../api/index.ts';
+import type { Tenants } from '../../model/index.ts';
 import type { Clock, Hashes, HttpAnswer, HttpRequest, Random, Workers } from '../../ports/index.ts';
 import { Passwords } from './passwords.ts';
 import { RateLimiter } from './rate-limiter.ts';
@@ -12,6 +13,8 @@ import { hasLogIn, type Role, type WebConfig } from './web-config.ts';
 export interface Identity {
   readonly name: string;
   readonly roles: readonly Role[];
+  /** Undefined: it is not bound. */
+  readonly tenants?: Tenants | undefined;
 }
 
 export interface GatePorts {
@@ -26,8 +29,8 @@ const rememberedMax = 1000;
 const sessionCookie = 'timbala-session';
 
 export interface Admission {
-  /** The name of the user or token, if the request has a valid log-in. */
-  readonly user?: string;
+  /** The user or token, if the request has a valid log-in. */
+  readonly who?: Identity;
   /** Undefined: the request may go on. */
   readonly refusal?: HttpAnswer;
 }
@@ -85,10 +88,10 @@ export class Gate {
     }
     if (!who) return { refusal: logInNeeded(request, logInPath) };
     const { name: user, roles } = who;
-    if (roles.includes(needed) || roles.includes('admin')) return { user };
+    if (roles.includes(needed) || roles.includes('admin')) return { who };
     const what = `ROLE_MISSING: ${JSON.stringify(user)} may not ${needed === 'rules' ? 'change rules' : needed} here`;
     return {
-      user,
+      who,
       refusal: errorAnswer(new ApiError('forbidden', `${what}; see timbala.roles in the web configuration file`)),
     };
   }
@@ -160,7 +163,8 @@ export class Gate {
   }
 
   #identityOf(user: string): Identity {
-    return { name: user, roles: this.#config.roles.get(user) ?? allRoles };
+    const { roles, tenants } = this.#config;
+    return { name: user, roles: roles.get(user) ?? allRoles, tenants: tenants.get(user) };
   }
 }
 

@@ -1,2 +1,2 @@
-export type { Gate } from './gate.ts';
+export type { Gate, Identity } from './gate.ts';
 export { WebAccess, type WebAccessPorts } from './web-access.ts';

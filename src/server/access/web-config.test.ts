@@ -61,7 +61,15 @@ rate_limit:
 });
 
 test('a file whose entries are all commented out sets nothing', () => {
-  const empty = { tls: undefined, headers: {}, users: new Map(), roles: new Map(), tokens: [], rateLimit: undefined };
+  const empty = {
+    tls: undefined,
+    headers: {},
+    users: new Map(),
+    roles: new Map(),
+    tenants: new Map(),
+    tokens: [],
+    rateLimit: undefined,
+  };
   for (const yaml of [
     '',
     '# nothing\n',
@@ -83,6 +91,9 @@ test('a mistake is reported with its line', () => {
     ['tls_server_config:\n  cipher_suites: [RC4]\n', /line 2: .*unknown cipher "RC4"/],
     ['http_server_config:\n  headers:\n    X-Other: 1\n', /X-Other/],
     ['timbala:\n  roles:\n    bob: [read]\n', /line 3: timbala\.roles\.bob: there is no such user/],
+    ['timbala:\n  tenants:\n    bob: [shop]\n', /line 3: timbala\.tenants\.bob: there is no such user/],
+    [`${bob}timbala:\n  tenants:\n    bob: [shop]\n`, /line 5: timbala\.tenants\.bob: this user would be admin/],
+    [`${bob}timbala:\n  tenants:\n    bob: [a|b]\n`, /line 5: .*expected 1 to 64 letters/],
     ['timbala:\n  tokens:\n    - {name: a, sha256: abc, roles: [read]}\n', /64 hexadecimal digits/],
   ];
   for (const [yaml, expected] of mistakes) assert.throws(() => parse(yaml), expected, yaml);
@@ -108,6 +119,12 @@ test('an empty value is a mistake if it would let more people in', () => {
     [`${bob}timbala: EMPTY`, /every user would be admin/],
     [`${bob}timbala:\n  roles: EMPTY`, /line 4: timbala\.roles: is empty, so every user would be admin/],
     [`${bob}timbala:\n  roles:\n    bob: EMPTY`, /line 5: timbala\.roles\.bob: expected a list of at least one role/],
+    [`${bob}timbala:\n  roles: {bob: [read]}\n  tenants: EMPTY`, /line 5: .*no user would be bound/],
+    [`${bob}timbala:\n  roles: {bob: [read]}\n  tenants:\n    bob: EMPTY`, /line 6: .*at least one tenant/],
+    [
+      `timbala:\n  tokens:\n  - name: a\n    sha256: ${'0'.repeat(64)}\n    roles: [read]\n    tenants: EMPTY`,
+      /at least one tenant/,
+    ],
     ['tls_server_config:\n  cert_file: EMPTY\n  key_file: EMPTY', /line 2: .*there would be no TLS/],
     [`${tls}  client_auth_type: EMPTY`, /line 4: .*no client would be asked/],
     [`${verified}  client_ca_file: EMPTY`, /line 5: .*all public authorities/],
@@ -118,6 +135,7 @@ test('an empty value is a mistake if it would let more people in', () => {
   for (const nothing of ['~', 'null', '[]', '# later: x']) {
     assert.throws(() => parse(`basic_auth_users:\n  bob: ${nothing}`), /expected a hash/);
     assert.throws(() => parse(`${bob}timbala:\n  roles:\n    bob: ${nothing}`), /at least one role/);
+    assert.throws(() => parse(`${bob}timbala:\n  tenants:\n    bob: ${nothing}`), /at least one tenant/);
     assert.throws(() => parse(`timbala:\n  tokens: ${nothing}`), /no token and no user/);
   }
   assert.throws(() => parse(`${tls}  client_allowed_sans: [a]`), /nobody is asked for a certificate/);

@@ -1,10 +1,11 @@
 // Parses the web configuration file: certificates, users, headers and a rate limit, in the format that Prometheus and
-// its exporters share. The section `timbala` with roles and tokens is our addition.
+// its exporters share. The section `timbala` with roles, tokens and tenants is our addition.
 //
 // An empty value never widens access. Templates leave one if a variable is not set. It counts as missing only if that
 // lets nobody more in, and is a mistake otherwise.
 import * as z from 'zod';
 import { hourMs, minuteMs, secondMs } from '../../base/index.ts';
+import { isTenantName, tenantNameExpected, type Tenants } from '../../model/index.ts';
 import type { HttpTls } from '../../ports/index.ts';
 import { ConfigFile } from '../../documents/yaml/index.ts';
 
@@ -15,6 +16,8 @@ export interface ApiToken {
   readonly name: string;
   readonly sha256: string;
   readonly roles: readonly Role[];
+  /** Undefined: it is not bound. */
+  readonly tenants?: Tenants | undefined;
 }
 
 export interface RateLimit {
@@ -33,6 +36,8 @@ export interface WebConfig {
   readonly users: ReadonlyMap<string, string>;
   /** Only users with restricted permissions. */
   readonly roles: ReadonlyMap<string, readonly Role[]>;
+  /** Only users that are bound. */
+  readonly tenants: ReadonlyMap<string, Tenants>;
   readonly tokens: readonly ApiToken[];
   readonly rateLimit: RateLimit | undefined;
 }
@@ -150,6 +155,14 @@ const httpSection = z.strictObject({
 
 const rolesExpected = 'expected a list of at least one role: read, write, backup, rules or admin';
 const roles = z.array(z.enum(['read', 'write', 'backup', 'rules', 'admin']), rolesExpected).min(1, rolesExpected);
+const tenantsExpected = "expected a list of at least one tenant, or ['*']";
+const tenants = z
+  .array(
+    z.string(tenantNameExpected).refine((name) => name === '*' || isTenantName(name), tenantNameExpected),
+    tenantsExpected,
+  )
+  .min(1, tenantsExpected)
+  .transform((names): Tenants => (names.includes('*') ? 'all' : [...new Set(names)].sort()));
 const hashExpected = 'expected a hash by bcrypt, as `htpasswd -nBC 10 ""` prints it';
 const bcryptHash = z.string(hashExpected).regex(/^\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}$/, hashExpected);
 const sha256 = z
@@ -165,7 +178,8 @@ const fileSchema = z.strictObject({
   timbala: z
     .strictObject({
       roles: z.record(text, roles).optional(),
-      tokens: z.array(z.strictObject({ name: text, sha256, roles })).optional(),
+      tenants: z.record(text, tenants).optional(),
+      tokens: z.array(z.strictObject({ name: text, sha256, roles, tenants: tenants.optional() })).optional(),
     })
     .optional(),
 });
@@ -191,6 +205,7 @@ export function parseWebConfig(yaml: string, path: string, readNamed: (path: str
     headers: Object.fromEntries(headers.flatMap(([name, value]) => (value ? [[name.toLowerCase(), value]] : []))),
     users: new Map(Object.entries(sections.basic_auth_users ?? {})),
     roles: new Map(Object.entries(sections.timbala?.roles ?? {})),
+    tenants: new Map(Object.entries(sections.timbala?.tenants ?? {})),
     tokens: sections.timbala?.tokens ?? [],
     rateLimit: interval > 0 ? { intervalMs: interval, burst } : undefined,
   };
@@ -203,9 +218,9 @@ function withoutEmpty(value: unknown, at: string): unknown {
   // As in Prometheus, an empty list of names matches no client.
   if (value === '' && at === 'tls_server_config.client_allowed_sans.') return [];
   if (value === null || value === '') return undefined;
-  // Each user needs a hash, and each entry of `roles` a role.
-  if (typeof value !== 'object' || Array.isArray(value) || at === 'basic_auth_users.' || at === 'timbala.roles.')
-    return value;
+  // Each user needs a hash, and each entry of the other two a list.
+  const isKept = ['basic_auth_users.', 'timbala.roles.', 'timbala.tenants.'].includes(at);
+  if (typeof value !== 'object' || Array.isArray(value) || isKept) return value;
   const entries = Object.entries(value).map(([name, each]) => [name, withoutEmpty(each, `${at}${name}.`)]);
   return Object.fromEntries(entries.filter(([, kept]) => kept !== undefined));
 }
@@ -224,9 +239,14 @@ function refuseEmpty(
 function checkLogIn(config: WebConfig, file: ConfigFile): void {
   const { users } = config;
   if (users.has('')) throw file.mistake(['basic_auth_users', ''], 'the name of a user is empty');
-  const stranger = [...config.roles.keys()].find((name) => !users.has(name));
-  if (stranger !== undefined) {
-    throw file.mistake(['timbala', 'roles', stranger], 'there is no such user in basic_auth_users');
+  for (const section of ['roles', 'tenants'] as const) {
+    const stranger = [...config[section].keys()].find((name) => !users.has(name));
+    if (stranger !== undefined)
+      throw file.mistake(['timbala', section, stranger], 'there is no such user in basic_auth_users');
+  }
+  const roleless = [...config.tenants.keys()].find((name) => !config.roles.has(name));
+  if (roleless !== undefined) {
+    throw file.mistake(['timbala', 'tenants', roleless], 'this user would be admin; give it an entry in timbala.roles');
   }
   if (!hasLogIn(config)) {
     const consequence = 'anyone could read, write and delete';
@@ -238,6 +258,7 @@ function checkLogIn(config: WebConfig, file: ConfigFile): void {
   if (users.size === 0) return;
   refuseEmpty(file, [], ['timbala'], 'every user would be admin');
   refuseEmpty(file, ['timbala'], ['roles'], 'every user would be admin');
+  refuseEmpty(file, ['timbala'], ['tenants'], 'no user would be bound to a tenant');
 }
 
 function tlsOf(

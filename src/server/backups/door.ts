@@ -11,6 +11,7 @@ export interface BackupDoorOptions {
   readonly disk: Disk;
   readonly storage: ReadStorage;
   readonly documents: { saved(): Promise<Uint8Array>; restore(saved: Uint8Array): Promise<number> };
+  readonly tenantSwitch: { turnOn(): Promise<void> };
   readonly isReady: () => boolean;
   /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
   readonly member: (() => MemberForBackups) | undefined;

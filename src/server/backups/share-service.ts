@@ -178,6 +178,7 @@ export class ShareService {
     const { directories, samplesCount } = piece;
     const member = this.#options.member?.();
     if (piece.hasCompanions) await member?.allowCompanions();
+    if (piece.hasTenants) await this.#options.tenantSwitch.turnOn();
     member?.demandUnchanged(span.topology);
     if (directories.length > 0) {
       await this.#options.storage.compactor.call('commitRestored', { directories, dayStartMs: span.startMs });

@@ -53,6 +53,8 @@ export interface ClusterMemberOptions {
   readonly actors: StorageActors;
   readonly vitals: () => MemberVitals;
   readonly documents: DocumentSet;
+  /** Called with each cluster state in which tenants are on. */
+  readonly onTenants: () => void;
   /** What this node tells others about its rules. */
   readonly reportRules: () => Promise<Uint8Array>;
   /** Answers what the node that serves a backup or a restore asks of this one. */
@@ -281,6 +283,7 @@ export class ClusterMember {
   #onClusterState(clusterState: ClusterState): void {
     this.#clusterState = clusterState;
     this.#clusterStateLog.note(clusterState);
+    if (clusterState.hasTenants) this.#options.onTenants();
     this.#noteActive();
     const peerAddress = peerAddressText(this.#options.config.gossipAdvertise);
     this.#gossip.setMetadata({ clusterId: clusterState.clusterId, stateHash: clusterState.hash, peerAddress, formats });
@@ -338,6 +341,11 @@ export class ClusterMember {
     }
     await node.write(decoded, span);
     return decoded;
+  }
+
+  /** Throws CLUSTER_NOT_JOINED, PEER_TOO_OLD. */
+  turnOnTenants(): Promise<void> {
+    return this.#joinedNode().turnOnTenants();
   }
 
   /** Part of ClusterReads. Throws CLUSTER_NOT_JOINED. */

@@ -24,7 +24,7 @@ export function clusterRoutes({ cluster, mayStop }: ClusterRouteDependencies): N
       'GET HEAD /-/may-stop',
       'Tells whether the cluster can do without this node now',
       mayStopHandler(mayStop),
-      plainAnswer,
+      { ...plainAnswer, tenancy: 'none' },
     ),
     route('admin', `${change}/decommission`, 'This node leaves the cluster', decommissionHandler(cluster), {
       parameters: 'force',

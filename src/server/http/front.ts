@@ -67,7 +67,7 @@ export class HttpFront {
     const isSecure = this.#isSecure || this.#config.externalUrl?.protocol === 'https:';
     return {
       logIn: this.#access?.logInControl(this.#origins, isSecure) ?? noLogIn,
-      trace: (traceId) => this.#traces.get(traceId),
+      trace: (traceId, tenants) => this.#traces.get(traceId, tenants),
     };
   }
 
@@ -76,7 +76,10 @@ export class HttpFront {
   }
 
   /** Throws HTTP_BIND_FAILED, HTTP_TLS. */
-  async listen(routes: readonly NodeRoute[], guards: Pick<Guards, 'metrics' | 'writeRoom' | 'isReady'>): Promise<void> {
+  async listen(
+    routes: readonly NodeRoute[],
+    guards: Pick<Guards, 'metrics' | 'writeRoom' | 'isReady' | 'tenantSwitch'>,
+  ): Promise<void> {
     const { clock, http, log } = this.#ports;
     const { httpBind, isHttpAdminOn: isAdminOn, externalUrl } = this.#config;
     const access = this.#access;

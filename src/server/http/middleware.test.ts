@@ -37,13 +37,14 @@ const answerOf = (access: Access, handler: HttpHandler, rooms: Rooms): HttpHandl
     audit,
     origins: new Origins('.*', []),
     gate: undefined,
+    tenantSwitch: { isOn: false, turnOn: () => assert.fail('nobody is bound') },
     isAdminOn: true,
     isInCluster: false,
     isReady: () => true,
     metrics,
     traces,
   };
-  return guarded({ access, methods: ['POST'], path: '/', handler }, guards).handler;
+  return guarded({ access, tenancy: 'one', methods: ['POST'], path: '/', handler }, guards).handler;
 };
 
 interface SentRequest extends HttpRequest {

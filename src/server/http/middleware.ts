@@ -1,7 +1,8 @@
-// The checks for every HTTP route: access, requests from pages of other origins, memory of bodies, and metrics. A
+// The checks for every HTTP route: access, tenants, requests from pages of other origins, memory of bodies, and metrics. A
 // handler gets only requests that passed them, and its errors become answers. Every request for an `admin` or `rules` route is logged.
-import { answeringErrors, ApiError, errorAnswer } from '../../api/index.ts';
+import { answeringErrors, ApiError, errorAnswer, toApiError } from '../../api/index.ts';
 import { mib, type Span } from '../../base/index.ts';
+import { onlyTenant, tenantsText } from '../../model/index.ts';
 import type { Clock, HttpAnswer, HttpHandler, HttpRequest, HttpRoute, Log } from '../../ports/index.ts';
 import type { Gate } from '../access/index.ts';
 import type { AuditLog } from './audit-log.ts';
@@ -10,6 +11,8 @@ import { formsBytesMax } from '../limits.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Origins } from '../origins.ts';
 import type { Access, NodeRoute } from '../route.ts';
+import { type Caller, callerOf, choose, tenantHeader } from '../tenants/choice.ts';
+import type { TenantSwitch } from '../tenants/switch.ts';
 import type { Traces } from '../tracing/index.ts';
 
 export interface Guards {
@@ -17,6 +20,7 @@ export interface Guards {
   readonly origins: Origins;
   /** Undefined: everyone has access. */
   readonly gate: Gate | undefined;
+  readonly tenantSwitch: Pick<TenantSwitch, 'isOn' | 'turnOn'>;
   /** False: requests for `admin` and `rules` routes are refused. */
   readonly isAdminOn: boolean;
   readonly isInCluster: boolean;
@@ -58,15 +62,18 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
   const handler = answeringErrors(route.handler, (error) => guards.log.error('http-handler-failed', { path, error }));
   const methods = [...route.methods, 'OPTIONS'];
   const up = '../'.repeat(path.split('/').length - 2);
-  const answer = guards.metrics.instrument(path, async (request) => {
-    const admitting = access === 'public' ? undefined : guards.gate?.admit(request, access, logInPath(request, up));
-    const { user = '', refusal: notLetIn } = admitting ? await admitting : {};
-    const refused = notLetIn ?? refusal(request, access, guards);
-    if (isAdministration(access)) return audited(request, user, { ...route, handler }, refused, guards);
+  const answerAs = async (
+    request: HttpRequest,
+    caller: Caller,
+    refused: HttpAnswer | undefined,
+  ): Promise<HttpAnswer> => {
+    if (isAdministration(access)) return audited(request, caller, { ...route, handler }, refused, guards);
     if (refused) return refused;
-    const followed = route.isFollowed ? guards.traces.follow(request, path, access === 'write') : undefined;
+    const followed = route.isFollowed
+      ? guards.traces.follow(request, path, access === 'write', caller.tenants)
+      : undefined;
     const room = access === 'write' ? guards.writeRoom : guards.formRoom;
-    const roomed = new RoomedRequest(request, user, room, followed?.span);
+    const roomed = new RoomedRequest(request, caller, room, followed?.span);
     let status = 500;
     try {
       const given = await handler(roomed);
@@ -76,6 +83,24 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
       roomed.release();
       followed?.end(status);
     }
+  };
+  const answer = guards.metrics.instrument(path, async (request) => {
+    const admitting = access === 'public' ? undefined : guards.gate?.admit(request, access, logInPath(request, up));
+    const { who, refusal: notLetIn } = admitting ? await admitting : {};
+    let caller = callerOf(who);
+    let refused = notLetIn ?? refusal(request, access, guards);
+    try {
+      // Also if the role is missing: a command that may only write learns its tenant from the answer.
+      if (who) caller = choose(caller, request, route.tenancy, guards.tenantSwitch.isOn);
+      if (caller.isBound && !refused && route.tenancy !== 'none' && route.tenancy !== 'node')
+        await guards.tenantSwitch.turnOn();
+    } catch (error) {
+      refused ??= errorAnswer(toApiError(error));
+    }
+    const given = await answerAs(request, caller, refused);
+    return caller.isBound
+      ? { ...given, headers: { ...given.headers, [tenantHeader]: tenantsText(caller.tenants) } }
+      : given;
   });
   const withHeaders: HttpHandler = async (request) => {
     let given: HttpAnswer = request.method === 'OPTIONS' ? { status: 204, headers: {} } : await answer(request);
@@ -102,16 +127,17 @@ function isBetterElsewhere(access: Access, { status }: HttpAnswer, guards: Guard
 /** `refused`: the answer for a request that must not reach the handler. */
 async function audited(
   request: HttpRequest,
-  user: string,
+  caller: Caller,
   { handler, bodyType }: NodeRoute,
   refused: HttpAnswer | undefined,
   { audit, formRoom }: Guards,
 ): Promise<HttpAnswer> {
   const hasBinaryBody = bodyType !== undefined;
-  const entry = refused ? undefined : audit.open(request, user);
-  const roomed = new RoomedRequest(request, user, formRoom, undefined, (body) =>
+  const { user } = caller;
+  const roomed = new RoomedRequest(request, caller, formRoom, undefined, (body) =>
     entry?.start(hasBinaryBody ? undefined : body),
   );
+  const entry = refused ? undefined : audit.open(roomed, user);
   let given = refused;
   try {
     if (given) await audit.refused(roomed, user, given, hasBinaryBody);
@@ -144,6 +170,10 @@ class RoomedRequest implements HttpRequest {
   readonly contentLength: number | undefined;
   readonly clientAddress: string;
   readonly user: string;
+  readonly tenants: Caller['tenants'];
+  readonly tenant: string | undefined;
+  readonly isBound: boolean;
+  readonly isOperator: boolean;
   readonly span: Span | undefined;
   readonly #request: HttpRequest;
   readonly #room: BodyRoom;
@@ -152,7 +182,7 @@ class RoomedRequest implements HttpRequest {
 
   constructor(
     request: HttpRequest,
-    user: string,
+    caller: Caller,
     room: BodyRoom,
     span: Span | undefined,
     onBody?: (body: Uint8Array) => void,
@@ -165,7 +195,8 @@ class RoomedRequest implements HttpRequest {
       contentLength: this.contentLength,
       clientAddress: this.clientAddress,
     } = request);
-    this.user = user;
+    ({ user: this.user, tenants: this.tenants, isBound: this.isBound, isOperator: this.isOperator } = caller);
+    this.tenant = onlyTenant(caller.tenants);
     this.span = span;
     this.#request = request;
     this.#room = room;
@@ -212,9 +243,10 @@ function corsHeaders(
 ): Readonly<Record<string, string>> {
   const origin = request.header('origin');
   if (!origin || !(changes(access) ? origins.mayChange(origin) : origins.mayRead(origin))) return {};
+  const namesTenant = request.header('access-control-request-headers')?.toLowerCase().includes(tenantHeader);
   return {
     'access-control-allow-origin': origin,
-    'access-control-allow-headers': 'Accept, Authorization, Content-Type, Origin',
+    'access-control-allow-headers': `Accept, Authorization, Content-Type, Origin${namesTenant ? ', X-Scope-OrgID' : ''}`,
     'access-control-allow-methods': methods.join(', '),
     'access-control-expose-headers': 'Date',
   };

@@ -13,27 +13,32 @@ import {
   traceHandler,
   userHandler,
 } from '../../api/index.ts';
-import { type NodeRoute, route } from '../route.ts';
+import type { Tenants } from '../../model/index.ts';
+import { type NodeRoute, route, withTenancy } from '../route.ts';
 
 export interface PageRouteDependencies {
   readonly interfaceFiles: InterfaceFiles;
   readonly logIn: LogInControl;
-  trace(traceId: string): readonly KeptTrace[];
+  trace(traceId: string, tenants: Tenants): readonly KeptTrace[];
 }
 
 export function pageRoutes({ interfaceFiles, logIn, trace }: PageRouteDependencies): NodeRoute[] {
   const page = interfacePageHandler(interfaceFiles);
   // Prometheus's links begin with /graph.
   const pages = ['', 'graph', ...interfacePages(interfaceFiles)];
-  return [
+  const common = [
     ...pages.map((name) => route('read', `GET HEAD /${name}`, '', page)),
     ...Object.entries(prometheusPages).map(([path, to]) => route('read', `GET HEAD ${path}`, '', redirectHandler(to))),
     route('read', 'GET HEAD /assets/:file', '', interfaceAssetHandler(interfaceFiles)),
     route('public', 'GET HEAD POST /login', '', logInHandler(logIn)),
     route('public', 'POST /logout', '', logOutHandler(logIn)),
     route('read', 'GET /api/v1/status/user', 'The user who asks', userHandler(logIn)),
+  ];
+  return [
+    ...withTenancy('none', common),
     route('read', 'GET /api/v1/status/trace/:id', 'The requests of a trace', traceHandler(trace), {
       parameters: 'spanId',
+      tenancy: 'own',
     }),
   ];
 }

@@ -1,6 +1,5 @@
 // The route that shows active series and their limits.
-import { successAnswer } from '../../api/index.ts';
-import type { HttpHandler } from '../../ports/index.ts';
+import { overseenBy, statusHandler, tenantsOf } from '../../api/index.ts';
 import { type NodeRoute, route } from '../route.ts';
 import type { SeriesService } from './series-service.ts';
 
@@ -9,8 +8,11 @@ export interface LimitRouteDependencies {
 }
 
 export function limitRoutes({ series }: LimitRouteDependencies): NodeRoute[] {
-  const page: HttpHandler = async ({ tenants }) => successAnswer(await series.page(tenants ?? 'all'));
+  // An operator who is not bound can't choose, and must find a flood in any tenant.
+  const page = statusHandler((request) => series.page(request.isBound ? tenantsOf(request) : overseenBy(request)));
   return [
-    route('read', 'GET /api/v1/status/limits', 'Active series, their limits, and the metrics that grow fastest', page),
+    route('read', 'GET /api/v1/status/limits', 'Active series, their limits, and the metrics that grow fastest', page, {
+      tenancy: 'own',
+    }),
   ];
 }

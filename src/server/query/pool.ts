@@ -1,9 +1,10 @@
 // The main thread's client of the query workers. It limits the number of active queries and queues the others. A client
 // that disconnects cancels its query. If a worker dies, only its own queries fail, and a new worker replaces it.
 // Further workers start when queries need them, and end after an hour without one. The oldest stays.
-import { type ApiCall, ApiError, errorAnswer, readParameterTexts, toApiError } from '../../api/index.ts';
+import { type ApiCall, ApiError, errorAnswer, readParameterTexts, tenantsOf, toApiError } from '../../api/index.ts';
 import { errorMessage, mib, RpcPeer, secondMs, type Span, type Transferred } from '../../base/index.ts';
 import { type ClusterReads, ReadService } from '../../distributed/index.ts';
+import { defaultTenant, tenantsText } from '../../model/index.ts';
 import type { Clock, HttpAnswer, HttpRequest, Log, Timer, WorkerHandle, Workers } from '../../ports/index.ts';
 import { chooseEncoding } from './answer-encoder.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
@@ -24,9 +25,9 @@ interface QueryWorker {
   readonly endReads: () => void;
   /** True when the worker serves calls. */
   isOpen: boolean;
-  /** Calls that the worker is evaluating. */
   /** True: clients' queries do not go there. */
   readonly isForRules: boolean;
+  /** Calls that the worker is evaluating. */
   activeCount: number;
   /** The calls of rules among them. */
   rulesCount: number;
@@ -108,7 +109,7 @@ export class QueryPool {
     const listener = {
       countIdle: () => this.#idleBeside(worker).length,
       evaluateSteps: (call: StepsCall) => this.#evaluateSteps(worker, call),
-      metadataOf: (metrics: readonly string[]) => ingester.call('metadataOf', { metrics }),
+      metadataOf: (asked: Parameters<QueryListener['metadataOf']>[0]) => ingester.call('metadataOf', asked),
       ruleReports: this.#options.ruleReports,
     } satisfies Record<keyof QueryListener, unknown>;
     const peer = new RpcPeer<QueryHandlers>(handle.channel, listener);
@@ -205,11 +206,13 @@ export class QueryPool {
   async #answer(query: WatchedQuery, whenCancelled: Promise<void>): Promise<HttpAnswer> {
     const { id, endpoint, request, parameterTexts, receivedMs, arrivedMs, progress } = query;
     const waiting = request.span?.begin('wait');
-    const leave = await this.#gate.enter(whenCancelled);
+    const tenants = tenantsOf(request);
+    const leave = await this.#gate.enter(whenCancelled, tenantsText(tenants));
     waiting?.end();
     const call = {
       id,
       endpoint,
+      tenants,
       parameterTexts,
       labelName: request.parameters['name'] ?? '',
       startTimestampsHeader: request.header('x-prometheus-use-start-timestamps'),
@@ -253,18 +256,24 @@ export class QueryPool {
   }
 
   /** Evaluates queries of rules: at least the first. Throws if the node can't do that now. */
-  async evaluate(queries: readonly TypedQuery[]): Promise<TypedResult[]> {
+  async evaluate(queries: readonly TypedQuery[], tenant = defaultTenant): Promise<TypedResult[]> {
     try {
-      return await this.#gate.forRules(() => this.#evaluate(queries));
+      return await this.#gate.forRules(() => this.#evaluate(queries, tenant), tenant);
     } catch (error) {
       // One of them has taken all memory of its worker, or was stuck.
       if (!(error instanceof ApiError) || error.type === 'unavailable') throw error;
-      return queries.length > 1 ? this.evaluate(queries.slice(0, 1)) : [{ error: error.message }];
+      return queries.length > 1 ? this.evaluate(queries.slice(0, 1), tenant) : [{ error: error.message }];
     }
   }
 
-  async #evaluate(queries: readonly TypedQuery[]): Promise<TypedResult[]> {
-    const call = { id: this.#nextCallId++, queries, queuedMs: 0, progress: new QueryProgress().memory };
+  async #evaluate(queries: readonly TypedQuery[], tenant: string): Promise<TypedResult[]> {
+    const call = {
+      id: this.#nextCallId++,
+      tenants: [tenant],
+      queries,
+      queuedMs: 0,
+      progress: new QueryProgress().memory,
+    };
     const worker = this.#bestForRules();
     worker.activeCount++;
     worker.rulesCount++;

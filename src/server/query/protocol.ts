@@ -2,6 +2,7 @@
 // query can no longer fail. The main thread pulls further chunks one by one, so that it holds only one or two chunks
 // for a slow client.
 import { type GatheredReports, type QueryEndpoint } from '../../api/index.ts';
+import type { Tenants } from '../../model/index.ts';
 import type { EvaluatedSteps, TimeRange } from '../../promql/index.ts';
 import type { MetadataPage } from '../../storage/index.ts';
 import type { ContentEncoding } from './answer-encoder.ts';
@@ -10,6 +11,7 @@ import type { TypedQuery, TypedResult } from './typed-query.ts';
 export interface QueryCall {
   readonly id: number;
   readonly endpoint: QueryEndpoint;
+  readonly tenants: Tenants;
   /** Urlencoded parameters: the form in the body, then the query string. */
   readonly parameterTexts: readonly string[];
   readonly labelName: string;
@@ -60,7 +62,7 @@ export interface StepsMessage {
   readonly seriesLoadedCount: number;
 }
 
-export interface TypedCall extends Pick<QueryCall, 'id' | 'queuedMs' | 'progress'> {
+export interface TypedCall extends Pick<QueryCall, 'id' | 'tenants' | 'queuedMs' | 'progress'> {
   readonly queries: readonly TypedQuery[];
 }
 
@@ -85,6 +87,9 @@ export type QueryListener = {
   readonly countIdle: () => number;
   /** Lets another worker evaluate these steps. Undefined: no worker did. */
   readonly evaluateSteps: (call: StepsCall) => Promise<StepsMessage | undefined>;
-  readonly metadataOf: (metrics: readonly string[]) => Promise<MetadataPage['entries']>;
+  readonly metadataOf: (argument: {
+    readonly metrics: readonly string[];
+    readonly tenants: Tenants;
+  }) => Promise<MetadataPage['entries']>;
   readonly ruleReports: () => Promise<GatheredReports>;
 };

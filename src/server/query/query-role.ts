@@ -11,7 +11,7 @@ import {
   type Others,
   PromqlEngine,
   ReplicaLabels,
-  type ViewScope,
+  type SeriesView,
   seriesView,
 } from '../../promql/index.ts';
 import { histogramJson } from '../../promql/histograms/index.ts';
@@ -99,7 +99,7 @@ class QueryRole {
   readonly #clock: Clock;
   readonly #engine: PromqlEngine;
   readonly #memory: QueryMemory;
-  readonly #scope: ViewScope;
+  readonly #replicaLabels: ReplicaLabels;
   readonly #known = new KnownSelectors();
   readonly #sampleText: TextKernel;
   readonly #cluster: Pick<ClusterSessionOptions, 'main' | 'readIds' | 'growthKernel'> | undefined;
@@ -122,7 +122,7 @@ class QueryRole {
     const growthKernel = new HistogramsKernel(start.modules.histograms);
     this.#engine = new PromqlEngine({ subqueryStepMs: start.evaluationIntervalMs, growthKernel });
     this.#reader = reader;
-    this.#scope = { replicaLabels: new ReplicaLabels(start.replicaLabels) };
+    this.#replicaLabels = new ReplicaLabels(start.replicaLabels);
     this.#sampleText = new TextKernel(start.modules.text);
     this.#cluster = cluster && {
       main: new RpcPeer<ClusterReadHandlers>(cluster),
@@ -222,7 +222,7 @@ class QueryRole {
       const others = this.#mayShare ? this.#othersFor(call, session) : undefined;
       let isHeld = false;
       try {
-        const answer = await answerCall({ ...this.#context(session), others }, apiCall);
+        const answer = await answerCall({ ...this.#context(session, call), others }, apiCall);
         const isForOthers = isFirst && session instanceof ClusterSession && session.leaveDamageToOthers();
         if (isForOthers) {
           release();
@@ -261,7 +261,12 @@ class QueryRole {
       : this.#reader.openQuerySession();
   }
 
-  #context(session: Session): QueryContext {
+  #view(session: Session, { tenants }: Pick<QueryCall, 'tenants'>): SeriesView {
+    return seriesView(session, { replicaLabels: this.#replicaLabels, tenants }, this.#known);
+  }
+
+  #context(session: Session, call: QueryCall): QueryContext {
+    const { tenants } = call;
     return {
       engine: this.#engine,
       parse,
@@ -270,8 +275,9 @@ class QueryRole {
       histogramJson,
       monotonicMs: () => this.#clock.monotonicMs(),
       view: {
-        ...seriesView(session, this.#scope, this.#known),
-        metadataOf: (metrics) => this.#main.call('metadataOf', metrics),
+        ...this.#view(session, call),
+        tenants,
+        metadataOf: (metrics) => this.#main.call('metadataOf', { metrics, tenants }),
         ruleReports: () => this.#main.call('ruleReports', undefined),
         tsdbStatus: (rowsMax) => this.#reader.tsdbStatus(rowsMax),
         parts: () => this.#reader.countedParts(),
@@ -302,7 +308,7 @@ class QueryRole {
     const { apiCall, release } = this.#take(call);
     const session = this.#openSession(call);
     try {
-      const steps = await evaluateSteps(this.#context(session), apiCall, call.steps);
+      const steps = await evaluateSteps(this.#context(session, call), apiCall, call.steps);
       const [warning] = session.warnings();
       if (warning !== undefined) throw new TimbalaError('STEPS_INCOMPLETE', warning);
       return transferSteps(packSteps(steps));
@@ -327,7 +333,7 @@ class QueryRole {
     const control = this.#control(call, new QueryProgress(call.progress), this.#clock.monotonicMs(), undefined);
     const session = this.#openSession(call);
     try {
-      const view = seriesView(session, this.#scope, this.#known);
+      const view = this.#view(session, call);
       const { value } = await (until
         ? this.#engine.rangeQuery({ text, startMs: timeMs, ...until }, view, control)
         : this.#engine.instantQuery(query, view, control));

@@ -1,5 +1,11 @@
 // The routes that query workers answer, and those that show and end queries.
-import { endQueryHandler, type QueryEndpoint, readRemoteReadTexts, statusHandler } from '../../api/index.ts';
+import {
+  endQueryHandler,
+  overseenBy,
+  type QueryEndpoint,
+  readRemoteReadTexts,
+  statusHandler,
+} from '../../api/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
 import { noAnswer, type NodeRoute, plainAnswer, protobufType, route, type RouteDetails } from '../route.ts';
 import type { QueryPool } from './pool.ts';
@@ -73,8 +79,8 @@ const answeredByWorkers: readonly QueryRoute[] = [
   ],
   ['GET /api/v1/alerts', 'alerts', 'Pending and firing alerts', ''],
   ['GET /api/v1/alertmanagers', 'alertmanagers', 'The Alertmanagers of all members', ''],
-  ['GET /api/v1/status/tsdb', 'tsdb', 'What takes most memory in this node', 'limit'],
-  ['GET /api/v1/status/tsdb/blocks', 'tsdb_blocks', 'The parts of this node', ''],
+  ['GET /api/v1/status/tsdb', 'tsdb', 'What takes most memory in this node', 'limit', { tenancy: 'all' }],
+  ['GET /api/v1/status/tsdb/blocks', 'tsdb_blocks', 'The parts of this node', '', { tenancy: 'node' }],
   ['GET POST /api/v1/cardinality', 'cardinality', 'Counts series by metric, label and value', `${range} label sort`],
   [
     'GET POST /api/v1/admin/tsdb/delete_series/preview',
@@ -89,16 +95,17 @@ export function queryRoutes({ queries, queryActivity }: QueryRouteDependencies):
     const readTexts = endpoint === 'remote_read' ? readRemoteReadTexts : undefined;
     return (request) => queries.answer(request, endpoint, request.user ?? '', readTexts);
   };
-  const active = statusHandler(async () => queryActivity.active());
-  const top = statusHandler(async () => queryActivity.top());
+  const active = statusHandler(async (request) => queryActivity.active(overseenBy(request)));
+  const top = statusHandler(async (request) => queryActivity.top(overseenBy(request)));
   return [
     ...answeredByWorkers.map(([request, endpoint, text, parameters, details]) =>
-      route('read', request, text, handlerOf(endpoint), { isFollowed: true, parameters, ...details }),
+      route('read', request, text, handlerOf(endpoint), { isFollowed: true, tenancy: 'own', parameters, ...details }),
     ),
-    route('read', 'GET /api/v1/status/active_queries', 'Running and waiting queries', active),
-    route('read', 'GET /api/v1/status/top_queries', 'The slowest queries of the last hour', top),
+    route('read', 'GET /api/v1/status/active_queries', 'Running and waiting queries', active, { tenancy: 'own' }),
+    route('read', 'GET /api/v1/status/top_queries', 'The slowest queries of the last hour', top, { tenancy: 'own' }),
     route('admin', 'POST /api/v1/admin/queries/end', 'Ends a query', endQueryHandler(queryActivity), {
       parameters: 'id',
+      tenancy: 'own',
       ...noAnswer,
     }),
   ];

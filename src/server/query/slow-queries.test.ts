@@ -10,6 +10,7 @@ const startMs = Date.parse('2026-01-02T03:04:05Z');
 function run(query: string, evaluationMs: number, more: Partial<QueryRun> = {}): QueryRun {
   return {
     ...summarizeQuery('query', '', [new URLSearchParams({ query }).toString()]),
+    tenants: ['default'],
     sender: { clientIP: '127.0.0.1', headers: {} },
     traceId: '',
     spanId: '',

@@ -1,8 +1,9 @@
-// The slowest queries of the last hour, grouped by their expression. The hour is divided into slots of a few minutes,
+// The slowest queries of the last hour, grouped by their expression and tenants. The hour is divided into slots of a few minutes,
 // and the oldest slot is dropped. To limit memory, it keeps only the expressions that lead by their longest run or by
 // their total time.
 import type { QuerySender, QuerySubject, QueryTimes, TopQueries, TopQuery } from '../../api/index.ts';
 import { hourMs, minuteMs, secondMs } from '../../base/index.ts';
+import { defaultTenants, hasAllTenants, type Tenants } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
 
 const slotMs = 5 * minuteMs;
@@ -15,6 +16,7 @@ const subjectsMax = 4 * leadersMax;
 
 export interface QueryRun {
   readonly subject: QuerySubject;
+  readonly tenants: Tenants;
   readonly times: QueryTimes;
   readonly sender: QuerySender;
   /** Empty if the request was not traced. */
@@ -41,7 +43,7 @@ interface Tally {
 export class SlowQueries {
   readonly #clock: Clock;
   readonly #startMs: number;
-  /** By the expression as JSON. The oldest slot is first. */
+  /** By expression and tenants, as JSON. The oldest slot is first. */
   readonly #tallies = new Map<string, Tally[]>();
 
   constructor(clock: Clock) {
@@ -54,7 +56,7 @@ export class SlowQueries {
   }
 
   add(run: QueryRun): void {
-    const key = JSON.stringify(run.subject);
+    const key = JSON.stringify([run.subject, run.tenants]);
     const slot = this.#slot;
     let tallies = this.#tallies.get(key);
     if (!tallies) {
@@ -85,19 +87,18 @@ export class SlowQueries {
     } satisfies TopQuery['longest']);
   }
 
-  top(): TopQueries {
+  top(seen = defaultTenants): TopQueries {
     const sinceMs = Math.max(0, this.#slot - slotsCount + 1) * slotMs + this.#startMs;
     const agoMs = this.#clock.monotonicMs() - sinceMs;
     return {
       since: new Date(this.#clock.nowMs() - agoMs).toISOString(),
-      queries: this.#keepLeaders().map(([key, { count, errors, evaluationMs, samplesRead, longest }]) => ({
-        ...(JSON.parse(key) as QuerySubject),
-        count,
-        errors,
-        evalTotalTime: evaluationMs / secondMs,
-        samplesRead,
-        longest: JSON.parse(longest) as TopQuery['longest'],
-      })),
+      queries: this.#keepLeaders().flatMap(([key, { count, errors, evaluationMs, samplesRead, longest }]) => {
+        const [subject, tenants] = JSON.parse(key) as [QuerySubject, Tenants];
+        const totals = { count, errors, evalTotalTime: evaluationMs / secondMs, samplesRead };
+        return hasAllTenants(seen, tenants)
+          ? { ...subject, ...totals, longest: JSON.parse(longest) as TopQuery['longest'] }
+          : [];
+      }),
     };
   }
 

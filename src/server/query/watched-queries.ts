@@ -9,9 +9,11 @@ import {
   type QuerySender,
   summarizeQuery,
   summarizeSender,
+  tenantsOf,
   type TopQueries,
 } from '../../api/index.ts';
 import { secondMs } from '../../base/index.ts';
+import { defaultTenants, hasAllTenants, type Tenants } from '../../model/index.ts';
 import type { Clock, HttpAnswer, HttpRequest, Log } from '../../ports/index.ts';
 import type { QueryProgress } from './progress.ts';
 import { SlowQueries } from './slow-queries.ts';
@@ -68,9 +70,9 @@ export class WatchedQueries implements QueryActivity {
     }
   }
 
-  end(id: string, by: QuerySender): boolean {
+  end(id: string, by: QuerySender, seen = defaultTenants): boolean {
     const query = this.#queries.get(id);
-    if (!query) return false;
+    if (!query || !isSeen(query, seen)) return false;
     this.#ended.add(query);
     query.cancel();
     const { endpoint, params, evalTotalTime, httpRequest } = this.#describe(id, query);
@@ -85,6 +87,7 @@ export class WatchedQueries implements QueryActivity {
     if (progress.startMs === undefined) return;
     this.#slow.add({
       ...summarizeQuery(endpoint, request.parameters['name'] ?? '', parameterTexts),
+      tenants: tenantsOf(request),
       sender: summarizeSender(request, user),
       traceId: request.span?.traceId ?? '',
       spanId: request.span?.rootId ?? '',
@@ -101,8 +104,8 @@ export class WatchedQueries implements QueryActivity {
     return Math.max(0, Math.round(Math.min(this.#clock.nowMs() - startMs, this.#clock.monotonicMs() - arrivedMs)));
   }
 
-  active(): ActiveQueries {
-    const all = [...this.#queries];
+  active(seen = defaultTenants): ActiveQueries {
+    const all = [...this.#queries].filter(([, query]) => isSeen(query, seen));
     const activeCount = all.filter(([, { progress }]) => progress.startMs !== undefined).length;
     return {
       activeCount,
@@ -129,10 +132,12 @@ export class WatchedQueries implements QueryActivity {
     };
   }
 
-  top(): TopQueries {
-    return this.#slow.top();
+  top(seen = defaultTenants): TopQueries {
+    return this.#slow.top(seen);
   }
 }
+
+const isSeen = ({ request }: WatchedQuery, seen: Tenants): boolean => hasAllTenants(seen, tenantsOf(request));
 
 function endedError(): ApiError {
   const what = 'QUERY_ENDED: somebody has ended this query, on the page Queries or by /api/v1/admin/queries/end';

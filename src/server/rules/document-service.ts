@@ -13,6 +13,7 @@ import {
   groupOfName,
   limitsName,
 } from '../../documents/index.ts';
+import { defaultTenant } from '../../model/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
 
 const retryMs = secondMs;
@@ -30,10 +31,11 @@ export interface DocumentServiceOptions {
 
 /** What the API must not change if it comes from a file: a namespace, `global` or `limits`. */
 const unitOf = (name: string): string => {
-  const namespace = groupOfName(name)?.namespace;
-  return namespace === undefined ? name : unitOfNamespace(namespace);
+  const place = groupOfName(name);
+  return place ? unitOfNamespace(place.tenant, place.namespace) : name;
 };
-const unitOfNamespace = (namespace: string): string => `the namespace ${JSON.stringify(namespace)}`;
+const unitOfNamespace = (tenant: string, namespace: string): string =>
+  `the namespace ${JSON.stringify(namespace)}${tenant === defaultTenant ? '' : ` of ${tenant}`}`;
 
 export class DocumentService implements DocumentControl {
   readonly own: DocumentSet;
@@ -121,11 +123,16 @@ export class DocumentService implements DocumentControl {
     return this.own.present;
   }
 
-  async change({ documents, replaces = [], isTrial }: DocumentsWish): Promise<DocumentsChanged> {
+  async change({
+    documents,
+    replaces = [],
+    tenant = defaultTenant,
+    isTrial,
+  }: DocumentsWish): Promise<DocumentsChanged> {
     const wanted = await this.#options.check(documents);
     const result = { added: [] as string[], changed: [] as string[], removed: [] as string[] };
     const plan = (): DocumentChange[] => {
-      const changes = this.#changesFor(wanted, replaces);
+      const changes = this.#changesFor(wanted, replaces, tenant);
       for (const { name, text } of changes) {
         const before = this.own.get(name)?.text ?? '';
         if (text !== before) result[text === '' ? 'removed' : before === '' ? 'added' : 'changed'].push(name);
@@ -138,13 +145,17 @@ export class DocumentService implements DocumentControl {
   }
 
   /** Throws DOCUMENT_FROM_FILE. */
-  #changesFor(wanted: readonly DocumentChange[], replaces: readonly string[] | 'all'): DocumentChange[] {
+  #changesFor(
+    wanted: readonly DocumentChange[],
+    replaces: readonly string[] | 'all',
+    tenant: string,
+  ): DocumentChange[] {
     const { present } = this.own;
     const ofFiles = new Set(present.filter(({ isFromFile }) => isFromFile).map(({ name }) => unitOf(name)));
     const names = new Set(wanted.map(({ name }) => name));
     if (names.size < wanted.length)
       throw new TimbalaError('DOCUMENT_INVALID', 'a document is named twice; nothing was changed');
-    const replaced = new Set(replaces === 'all' ? [] : replaces.map(unitOfNamespace));
+    const replaced = new Set(replaces === 'all' ? [] : replaces.map((namespace) => unitOfNamespace(tenant, namespace)));
     const taken = [...wanted.map(({ name }) => unitOf(name)), ...replaced].find((unit) => ofFiles.has(unit));
     if (taken !== undefined) {
       const remedy = `Change it there${taken === limitsName ? '' : '. To remove all such rules, set rule_files: [] in that file'}`;
@@ -153,7 +164,7 @@ export class DocumentService implements DocumentControl {
     const isReplaced = ({ name, isFromFile }: ClusterDocument): boolean =>
       !names.has(name) &&
       !isFromFile &&
-      (replaces === 'all' ? groupOfName(name) !== undefined : replaced.has(unitOf(name)));
+      (replaces === 'all' ? groupOfName(name)?.tenant === tenant : replaced.has(unitOf(name)));
     return [...wanted, ...present.filter(isReplaced).map((document) => ({ ...document, text: '' }))];
   }
 

@@ -1,5 +1,7 @@
 // The metrics of rules and notifications. Each node counts what it has done itself.
-import { secondMs } from '../../base/index.ts';
+import { hashText, secondMs } from '../../base/index.ts';
+import { groupDocumentName } from '../../documents/index.ts';
+import { defaultTenant } from '../../model/index.ts';
 import type { AlertQueue, GroupRunner } from '../../rules/index.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 
@@ -69,8 +71,14 @@ function familiesOf<Subject>(
   }));
 }
 
+/** These metrics belong to `default`, so they must not have the names that other tenants have chosen. */
+const groupLabels = ({ group }: GroupRunner): string[] =>
+  group.tenant === defaultTenant
+    ? ['namespace', group.namespace, 'group', group.group]
+    : ['tenant', group.tenant, 'group', hashText(groupDocumentName(group)).slice(0, 16)];
+
 export const ruleFamilies = (runners: readonly GroupRunner[], queues: readonly AlertQueue[]): MetricFamily[] => [
-  ...familiesOf(ofGroups, runners, ({ group }) => ['namespace', group.namespace, 'group', group.group]),
+  ...familiesOf(ofGroups, runners, groupLabels),
   // Two entries of the file may name one address.
   ...familiesOf(ofAlertmanagers, [...new Map(queues.map((queue) => [queue.url, queue])).values()], ({ url }) => [
     'alertmanager',

@@ -32,8 +32,11 @@ export type RulesHandlers = {
 /** Calls that the main thread serves for the worker. */
 export type RulesListener = {
   /** May answer only the first queries. */
-  readonly query: (queries: readonly TypedQuery[]) => Promise<TypedResult[]>;
+  readonly query: (argument: {
+    readonly tenant: string;
+    readonly queries: readonly TypedQuery[];
+  }) => Promise<TypedResult[]>;
   /** Stores a body of remote write. Resolves to the reason if samples were refused. */
-  readonly append: (body: Uint8Array) => Promise<string | undefined>;
+  readonly append: (argument: { readonly tenant: string; readonly body: Uint8Array }) => Promise<string | undefined>;
   readonly duty: (partition: number) => Duty | undefined;
 };

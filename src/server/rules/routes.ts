@@ -8,10 +8,14 @@ import {
   documentsHandler,
   rulerHandlers,
 } from '../../api/index.ts';
-import { type NodeRoute, route } from '../route.ts';
+import type { HttpHandler } from '../../ports/index.ts';
+import { type NodeRoute, route, withTenancy } from '../route.ts';
+import { documentsOf } from '../tenants/documents.ts';
+import type { TenantSwitch } from '../tenants/switch.ts';
 
 export interface RuleRouteDependencies {
   readonly documents: DocumentControl;
+  readonly tenantSwitch: TenantSwitch;
   backfill(call: BackfillCall): Promise<BackfillPart>;
   nowMs(): number;
 }
@@ -20,26 +24,35 @@ const yaml = 'application/yaml';
 /** mimirtool uses the first. Grafana uses the second, below the address of its data source. */
 const rulerPaths = ['/prometheus/config/v1/rules', '/config/v1/rules'];
 
-export function ruleRoutes({ documents, backfill, nowMs }: RuleRouteDependencies): NodeRoute[] {
-  const { list, get, set, removeGroup, removeNamespace } = rulerHandlers(documents);
+export function ruleRoutes({ documents, tenantSwitch, backfill, nowMs }: RuleRouteDependencies): NodeRoute[] {
+  const scoped =
+    (handlerOf: (own: DocumentControl) => HttpHandler): HttpHandler =>
+    (request) =>
+      handlerOf(documentsOf(request, documents, tenantSwitch))(request);
+  const ruler = (name: keyof ReturnType<typeof rulerHandlers>): HttpHandler =>
+    scoped((own) => rulerHandlers(own)[name]);
   const fill = backfillHandler(backfill, () => import('../../promql/numbers/index.ts'), nowMs);
+  const ofMimir = rulerPaths.flatMap((path) => [
+    route('read', `GET ${path}`, 'All groups of rules, as in Mimir', ruler('list'), { answerType: yaml }),
+    route('read', `GET ${path}/:namespace`, 'The groups of a namespace', ruler('list'), { answerType: yaml }),
+    route('read', `GET ${path}/:namespace/:group`, 'One group', ruler('get'), { answerType: yaml }),
+    route('rules', `POST ${path}/:namespace`, 'Adds or replaces a group', ruler('set'), { bodyType: yaml }),
+    route('rules', `DELETE ${path}/:namespace`, 'Removes the groups of a namespace', ruler('removeNamespace')),
+    route('rules', `DELETE ${path}/:namespace/:group`, 'Removes a group', ruler('removeGroup')),
+  ]);
   return [
-    route('read', 'GET /api/v1/documents', 'The cluster documents, or the text of one', documentsHandler(documents), {
+    route('read', 'GET /api/v1/documents', 'The cluster documents, or the text of one', scoped(documentsHandler), {
       parameters: 'name',
+      tenancy: 'own',
     }),
-    route('rules', 'POST /api/v1/documents', 'Changes cluster documents', changeDocumentsHandler(documents), {
+    route('rules', 'POST /api/v1/documents', 'Changes cluster documents', scoped(changeDocumentsHandler), {
       bodyType: 'application/json',
+      tenancy: 'own',
     }),
     route('rules', 'POST /api/v1/rules/backfill', 'Evaluates a recording rule for the past', fill, {
       parameters: 'rule position start end',
+      tenancy: 'one',
     }),
-    ...rulerPaths.flatMap((path) => [
-      route('read', `GET ${path}`, 'All groups of rules, as in Mimir', list, { answerType: yaml }),
-      route('read', `GET ${path}/:namespace`, 'The groups of a namespace', list, { answerType: yaml }),
-      route('read', `GET ${path}/:namespace/:group`, 'One group', get, { answerType: yaml }),
-      route('rules', `POST ${path}/:namespace`, 'Adds or replaces a group', set, { bodyType: yaml }),
-      route('rules', `DELETE ${path}/:namespace`, 'Removes the groups of a namespace', removeNamespace),
-      route('rules', `DELETE ${path}/:namespace/:group`, 'Removes a group', removeGroup),
-    ]),
+    ...withTenancy('one', ofMimir),
   ];
 }

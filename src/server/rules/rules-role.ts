@@ -18,6 +18,7 @@ import {
 } from '../../rules/index.ts';
 import { parseGlobal } from '../../rules/settings/index.ts';
 import type { RoleContext, ThreadPorts } from '../role.ts';
+import { BodyEncoder } from '../write/typed-append.ts';
 import { ruleFamilies } from './metrics.ts';
 import type { RulesHandlers, RulesListener } from './protocol.ts';
 import { WorkerStorage } from './worker-storage.ts';
@@ -28,7 +29,7 @@ export async function startRulesRole({ ports, channel }: RoleContext): Promise<v
 
 class RulesRole {
   readonly #notifier: Notifier;
-  readonly #storage: RuleStorage;
+  readonly #storageOf: (tenant: string) => RuleStorage;
   readonly #manager: RuleManager;
   readonly #handlers: RulesHandlers = {
     follow: ({ documents, alerting, externalUrl }) => {
@@ -48,7 +49,7 @@ class RulesRole {
         failure === '' ? [] : `Alerts do not reach ${url}: ${failure}.`,
       ),
     ],
-    backfill: (call) => backfillPart(this.#manager, call, this.#storage),
+    backfill: (call) => backfillPart(this.#manager, call, this.#storageOf(call.tenant)),
     stop: () => {
       this.#manager.stop();
       this.#notifier.stop();
@@ -60,14 +61,15 @@ class RulesRole {
     const notifier = new Notifier(ports);
     const main = new RpcPeer<RulesListener>(channel, this.#handlers);
     this.#notifier = notifier;
-    this.#storage = new WorkerStorage(main);
-    this.#manager = new RuleManager({
-      storage: this.#storage,
+    const encoder = new BodyEncoder();
+    this.#storageOf = (tenant) => new WorkerStorage(main, encoder, tenant);
+    this.#manager = new RuleManager((tenant) => ({
+      storage: this.#storageOf(tenant),
       clock,
       log,
       duty: (partition) => main.call('duty', partition),
       notify: (notices, patienceMs) => notifier.notify(notices, patienceMs),
-    });
+    }));
   }
 
   #report(isForPeer: boolean): RuleReport {
@@ -85,7 +87,7 @@ function checked({ name, text }: DocumentText): DocumentChange {
   const isOpen = name.endsWith('/') && plain.text !== '';
   const place = groupOfName(isOpen ? `${name}any` : name);
   if (name !== globalName && name !== limitsName && !place) {
-    const expected = 'expected global, limits, or rules/default/NAMESPACE/GROUP with each piece percent-encoded';
+    const expected = 'expected global, limits, or rules/TENANT/NAMESPACE/GROUP with each piece percent-encoded';
     throw new TimbalaError('DOCUMENT_INVALID', `no document can have the name ${JSON.stringify(name)}; ${expected}`);
   }
   if (plain.text === '') return plain;
@@ -93,7 +95,7 @@ function checked({ name, text }: DocumentText): DocumentChange {
     (name === limitsName ? parseLimits : parseGlobal)(text, name);
     return plain;
   }
-  const group = parseGroup(text, name, place.namespace);
+  const group = parseGroup(text, name, place.namespace, place.tenant);
   if (isOpen || group.group === place.group) return changeOf(group, false);
   throw new TimbalaError(
     'DOCUMENT_INVALID',
@@ -103,10 +105,11 @@ function checked({ name, text }: DocumentText): DocumentChange {
 
 async function backfillPart(
   manager: RuleManager,
-  { rule: name, position, startMs, endMs }: BackfillCall,
+  { tenant, rule: name, position, startMs, endMs }: BackfillCall,
   storage: RuleStorage,
 ): Promise<BackfillPart> {
   const found = [...manager.runners]
+    .filter(([, { group }]) => group.tenant === tenant)
     .sort(byName)
     .flatMap(([, { group }]) =>
       group.rules.flatMap((rule) => (rule.kind === 'recording' && rule.name === name ? { group, rule } : [])),

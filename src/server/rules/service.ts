@@ -3,6 +3,7 @@
 import type { BackfillCall, BackfillPart, GatheredReports, Problem } from '../../api/index.ts';
 import { minuteMs, present, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
 import { type DocumentChange, type DocumentSet, globalName, groupOfName, limitsName } from '../../documents/index.ts';
+import { defaultTenant } from '../../model/index.ts';
 import type { Clock, Log, Workers } from '../../ports/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
 import type { NodeFile } from '../config-files/node-file.ts';
@@ -10,6 +11,7 @@ import type { MetricFamily } from '../metrics/registry.ts';
 import { OnDemandWorker } from '../on-demand-worker.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { StorageStart } from '../role.ts';
+import type { TenantSwitch } from '../tenants/switch.ts';
 import type { BodyQueue } from '../write/body-queue.ts';
 import { DocumentService } from './document-service.ts';
 import type { RulesHandlers, RulesListener } from './protocol.ts';
@@ -22,6 +24,7 @@ export interface RuleServiceOptions {
   readonly documents: DocumentSet;
   readonly queries: QueryPool;
   readonly queue: BodyQueue;
+  readonly tenantSwitch: TenantSwitch;
   /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
   readonly member: (() => ClusterMember) | undefined;
 }
@@ -50,8 +53,12 @@ export class RuleService {
     const { clock, log, workers, logLevel, documents, queries, queue, member } = options;
     this.#options = options;
     const listener: RulesListener = {
-      query: (all) => queries.evaluate(all),
-      append: (body) => queue.append(body),
+      query: ({ tenant, queries: all }) => queries.evaluate(all, tenant),
+      append: async ({ tenant, body }) => {
+        // The group may come from a restore.
+        if (tenant !== defaultTenant) await options.tenantSwitch.turnOn();
+        return queue.append(body, tenant);
+      },
       duty: (partition) => (member ? member().forRules.rules.dutyOf(partition) : { rank: 0, areDead: [false] }),
     };
     this.#worker = new OnDemandWorker({

@@ -1,4 +1,4 @@
-// The node's storage as the rules worker reaches it: through the main thread's query workers and its queue of writes.
+// A tenant's storage as the rules worker reaches it: through the main thread's query workers and its queue of writes.
 import { type RpcPeer, TimbalaError } from '../../base/index.ts';
 import {
   notAVector,
@@ -9,21 +9,26 @@ import {
   type SampleSearch,
 } from '../../rules/index.ts';
 import { type TypedResult, unpackSamples } from '../query/typed-query.ts';
-import { BodyEncoder } from '../write/typed-append.ts';
+import type { BodyEncoder } from '../write/typed-append.ts';
 import type { RulesListener } from './protocol.ts';
 
 export class WorkerStorage implements RuleStorage {
   readonly #main: RpcPeer<RulesListener>;
-  readonly #encoder = new BodyEncoder();
+  readonly #encoder: BodyEncoder;
+  readonly #tenant: string;
 
-  constructor(main: RpcPeer<RulesListener>) {
+  constructor(main: RpcPeer<RulesListener>, encoder: BodyEncoder, tenant: string) {
     this.#main = main;
+    this.#encoder = encoder;
+    this.#tenant = tenant;
   }
 
   async #results(queries: readonly RuleQuery[]): Promise<TypedResult[]> {
     const results: TypedResult[] = [];
     while (results.length < queries.length)
-      results.push(...(await this.#main.call('query', queries.slice(results.length))));
+      results.push(
+        ...(await this.#main.call('query', { tenant: this.#tenant, queries: queries.slice(results.length) })),
+      );
     return results;
   }
 
@@ -49,7 +54,8 @@ export class WorkerStorage implements RuleStorage {
 
   async append(samples: readonly RuleSample[]): Promise<string | undefined> {
     let refusal: string | undefined;
-    for (const body of this.#encoder.encode(samples)) refusal = (await this.#main.call('append', body)) ?? refusal;
+    for (const body of this.#encoder.encode(samples))
+      refusal = (await this.#main.call('append', { tenant: this.#tenant, body })) ?? refusal;
     return refusal;
   }
 }

@@ -113,7 +113,8 @@ export class NodeReporter {
     };
   }
 
-  async storageStatus(): Promise<StorageStatusPage> {
+  /** It lists only the deletes of these tenants. */
+  async storageStatus(tenants: Tenants = 'all'): Promise<StorageStatusPage> {
     const { config, clock, compactorReports, condition } = this.#sources;
     const { httpAdvertise, retention, cluster } = config;
     const [compactor, ingester] = await Promise.all([compactorReports.latest(), this.#ingesterStatus()]);
@@ -127,6 +128,7 @@ export class NodeReporter {
       // A cluster without a time limit reports 0.
       retention: { timeMs: timeMs === 0 ? undefined : timeMs, sizeBytes: retention.sizeBytes },
       backups,
+      tenants,
       isMember: cluster !== undefined,
     });
   }

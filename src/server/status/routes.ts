@@ -7,6 +7,7 @@ import {
   featuresHandler,
   flagsHandler,
   healthyHandler,
+  overseenBy,
   Parameters,
   readyHandler,
   runtimeInfoHandler,
@@ -19,7 +20,7 @@ import { compileRegex } from '../../model/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
 import { expositionContentType, expositionText } from '../metrics/exposition.ts';
 import { selfMetrics } from '../metrics/self-metrics.ts';
-import { type NodeRoute, plainAnswer, route } from '../route.ts';
+import { type NodeRoute, plainAnswer, route, withTenancy } from '../route.ts';
 import type { NodeReporter } from './reporter.ts';
 
 export interface StatusRouteDependencies {
@@ -40,29 +41,32 @@ export function statusRoutes(dependencies: StatusRouteDependencies): NodeRoute[]
   const ready = readyHandler(isReady, limitation, hindrance);
   const features = featuresHandler(isAdminOn, () => import('../../promql/parse/index.ts'));
   const runtimeInfo = runtimeInfoHandler(() => reporter.runtimeInfo());
-  const storage = statusHandler(() => reporter.storageStatus());
-  const node: HttpHandler = async ({ tenants }) => successAnswer(await reporter.nodeStatus(tenants ?? 'all'));
+  const storage = statusHandler((request) => reporter.storageStatus(overseenBy(request)));
+  const node = statusHandler((request) => reporter.nodeStatus(overseenBy(request)));
   const metrics: HttpHandler = async () => ({
     status: 200,
     headers: { 'content-type': expositionContentType },
     body: expositionText(await reporter.collect()),
   });
-  return [
+  const common = [
     route('public', 'GET HEAD /-/healthy', 'Tells that the process responds', healthyHandler, plainAnswer),
     route('public', 'GET HEAD /-/ready', 'Tells whether the node answers queries', ready, plainAnswer),
+    route('read', 'GET /api/v1/features', 'What clients can use', features),
+    route('read', 'GET /api/v1/status/buildinfo', 'Versions', buildInfoHandler(version, runtimeVersion)),
+    route('read', 'GET /version', 'The version of the Prometheus whose API this is', versionHandler(runtimeVersion)),
+    ...absentRoutes.map(({ path, text, handler, ...details }) => route('read', `GET ${path}`, text, handler, details)),
+  ];
+  return [
+    ...withTenancy('none', common),
     route('read', 'GET HEAD /metrics', 'The metrics of the node itself', metrics, plainAnswer),
     route('read', 'GET /api/v1/status/self_metrics', 'The same as JSON', selfMetricsHandler(reporter), {
       parameters: 'metric_name_pattern',
     }),
-    route('read', 'GET /api/v1/features', 'What clients can use', features),
-    route('read', 'GET /api/v1/status/buildinfo', 'Versions', buildInfoHandler(version, runtimeVersion)),
-    route('read', 'GET /version', 'The version of the Prometheus whose API this is', versionHandler(runtimeVersion)),
     route('read', 'GET /api/v1/status/runtimeinfo', 'The process', runtimeInfo),
     route('read', 'GET /api/v1/status/flags', 'The options', flagsHandler(flags)),
     route('read', 'GET /api/v1/status/config', 'The options as YAML', configHandler(flags)),
     route('read', 'GET /api/v1/status/storage', 'The disk of this node', storage),
     route('read', 'GET /api/v1/status/node', 'This node: versions, problems, memory, limits, options', node),
-    ...absentRoutes.map(({ path, text, handler, ...details }) => route('read', `GET ${path}`, text, handler, details)),
   ];
 }
 

@@ -2,6 +2,7 @@
 // memory.
 import type { StorageStatusPage } from '../../api/index.ts';
 import type { ScheduleStatus } from '../../backup/index.ts';
+import { hasTenant, type Tenants } from '../../model/index.ts';
 import { type CompactorReport, type IngesterStatus, restMs } from '../../storage/index.ts';
 import { forecastDisk } from './disk-forecast.ts';
 
@@ -12,6 +13,8 @@ export interface StorageSources {
   readonly ingester: IngesterStatus;
   readonly retention: { readonly timeMs: number | undefined; readonly sizeBytes: number | undefined };
   readonly backups?: ScheduleStatus | undefined;
+  /** Those whose selectors may be shown. */
+  readonly tenants: Tenants;
   /** True in a cluster, where the limit by size is only this node's contribution to the common limit. */
   readonly isMember: boolean;
 }
@@ -54,6 +57,6 @@ export function storageStatusPage(sources: StorageSources): StorageStatusPage {
     work: work ?? null,
     backups: sources.backups ?? null,
     deletesCount: status.tombstonesCount,
-    deletes: usage.deletes,
+    deletes: usage.deletes.flatMap(({ tenant, ...shown }) => (hasTenant(sources.tenants, tenant) ? shown : [])),
   };
 }

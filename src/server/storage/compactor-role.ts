@@ -35,6 +35,7 @@ export async function startCompactorRole(role: RoleContext): Promise<void> {
     report: () => compactor.report(),
     compact: () => compactor.compactNow(),
     cleanDeleted: () => compactor.cleanDeleted(),
+    allowTenants: () => compactor.allowTenants(),
     snapshot: () => compactor.snapshot(),
     catalogVersion: () => compactor.pieces.catalogVersion(),
     tombstoneSeq: (deleteIds) => compactor.pieces.tombstoneSeq(deleteIds),

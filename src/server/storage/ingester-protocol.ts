@@ -33,8 +33,11 @@ export type IngesterHandlers = {
   /** Identity of the store in the data directory. Only in a cluster. */
   readonly identify: (argument: undefined) => StoreIdentity;
   readonly status: (argument: undefined) => IngesterStatus;
-  readonly metadata: (argument: { readonly metric: string | undefined }) => MetadataPage;
-  readonly metadataOf: (argument: { readonly metrics: readonly string[] }) => MetadataPage['entries'];
+  readonly metadata: (argument: { readonly metric: string | undefined; readonly tenants: Tenants }) => MetadataPage;
+  readonly metadataOf: (argument: {
+    readonly metrics: readonly string[];
+    readonly tenants: Tenants;
+  }) => MetadataPage['entries'];
   /** This and the next two serve the exchange of metadata with other members. */
   readonly metadataDigests: (argument: undefined) => readonly number[];
   readonly metadataDifference: (argument: {
@@ -76,6 +79,8 @@ export type CompactorHandlers = {
   readonly compact: (argument: undefined) => Promise<void>;
   /** Resolves when no part contains deleted samples any more. */
   readonly cleanDeleted: (argument: undefined) => Promise<void>;
+  /** Resolves when earlier releases refuse the directory. */
+  readonly allowTenants: (argument: undefined) => Promise<void>;
   /** Resolves to the name of the new directory in snapshots/. */
   readonly snapshot: (argument: undefined) => Promise<string>;
   /** This and the next two serve backups and restores; see PieceCommits. */

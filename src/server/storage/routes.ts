@@ -17,11 +17,17 @@ export interface StorageRouteDependencies extends Omit<DeleteSeriesDependencies,
   readonly compactor: RpcPeer<CompactorHandlers>;
 }
 
-export function storageRoutes({ ingester, compactor, deleteSeries, nowMs }: StorageRouteDependencies): NodeRoute[] {
+export function storageRoutes({
+  ingester,
+  compactor,
+  deleteSeries,
+  allowDelete,
+  nowMs,
+}: StorageRouteDependencies): NodeRoute[] {
   const flush = (): Promise<void> => ingester.call('flush', undefined);
   const compact = (): Promise<void> => compactor.call('compact', undefined);
-  const metadata = metadataHandler((metric) => ingester.call('metadata', { metric }));
-  const remove = deleteSeriesHandler({ frontEnd, deleteSeries, nowMs });
+  const metadata = metadataHandler((metric, tenants) => ingester.call('metadata', { metric, tenants }));
+  const remove = deleteSeriesHandler({ frontEnd, deleteSeries, allowDelete, nowMs });
   const clean = cleanTombstonesHandler({
     async cleanDeleted() {
       await flush();
@@ -38,9 +44,11 @@ export function storageRoutes({ ingester, compactor, deleteSeries, nowMs }: Stor
   return [
     route('read', 'GET /api/v1/metadata', 'Types, helps and units of metrics', metadata, {
       parameters: 'metric limit limit_per_metric',
+      tenancy: 'own',
     }),
     route('admin', `${tsdb}/delete_series`, 'Deletes samples', remove, {
       parameters: 'match[] start end',
+      tenancy: 'one',
       ...noAnswer,
     }),
     route('admin', `${tsdb}/clean_tombstones`, 'Removes deleted samples from the disk', clean, noAnswer),

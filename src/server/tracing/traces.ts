@@ -2,6 +2,7 @@
 // one.
 import { LRUCache } from 'lru-cache';
 import { type Span, Trace } from '../../base/index.ts';
+import { defaultTenants, hasAllTenants, type Tenants } from '../../model/index.ts';
 import type { Clock, HttpRequest, Random } from '../../ports/index.ts';
 import { randomHex } from '../random-hex.ts';
 import { newTraceContext, type TraceContext, traceContextOf } from './trace-context.ts';
@@ -21,7 +22,7 @@ export class Traces {
   readonly #random: Random;
   readonly #collect: (finished: FinishedTrace) => void;
   /** By the id of the root span, because many requests may belong to one trace. */
-  readonly #kept = new LRUCache<string, FinishedTrace>({
+  readonly #kept = new LRUCache<string, FinishedTrace & { readonly tenants: Tenants }>({
     max: tracesKeptMax,
     maxSize: spansKeptMax,
     sizeCalculation: ({ trace }) => trace.spans.length,
@@ -38,7 +39,12 @@ export class Traces {
    * Starts the trace of a request. Undefined: this request is not traced. Writes are frequent and alike, so they are
    * traced only if the sender asks for it. `end` takes the status of the answer.
    */
-  follow(request: HttpRequest, path: string, isWrite: boolean): { span: Span; end(status: number): void } | undefined {
+  follow(
+    request: HttpRequest,
+    path: string,
+    isWrite: boolean,
+    tenants = defaultTenants,
+  ): { span: Span; end(status: number): void } | undefined {
     const given = traceContextOf(request);
     if (isWrite && !given?.isSampled) return undefined;
     const context = given ?? newTraceContext(this.#random);
@@ -55,15 +61,17 @@ export class Traces {
         };
         trace.root.end(status >= 500 ? `HTTP ${status}` : undefined);
         const finished = { context, startedMs, trace };
-        this.#kept.set(trace.rootId, finished);
+        this.#kept.set(trace.rootId, { ...finished, tenants });
         if (context.isSampled) this.#collect(finished);
       },
     };
   }
 
-  /** The kept requests of a trace, in the order of their start. */
-  get(traceId: string): FinishedTrace[] {
-    const requests = [...this.#kept.values()].filter(({ context }) => context.traceId === traceId);
+  /** The kept requests of a trace that these tenants may see, in the order of their start. */
+  get(traceId: string, seen: Tenants = 'all'): FinishedTrace[] {
+    const requests = [...this.#kept.values()].filter(
+      ({ context, tenants }) => context.traceId === traceId && hasAllTenants(seen, tenants),
+    );
     return requests.sort((a, b) => a.trace.root.startMs - b.trace.root.startMs);
   }
 }

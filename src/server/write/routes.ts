@@ -8,7 +8,7 @@ import {
   type WriteTranslator,
 } from '../../api/index.ts';
 import { writeBodyBytesMax, writeRetryAfterSeconds } from '../limits.ts';
-import { noAnswer, type NodeRoute, plainAnswer, protobufType, route } from '../route.ts';
+import { noAnswer, type NodeRoute, plainAnswer, protobufType, route, withTenancy } from '../route.ts';
 import type { UntranslatedBody } from './otlp-role.ts';
 
 export interface WriteRouteDependencies {
@@ -26,7 +26,7 @@ export function writeRoutes({ queue, otlp, writeReport, nowMs }: WriteRouteDepen
   const write = writeHandler(queue, limits, writeReport);
   const translating = { queue, translator: otlp, limits, observer: writeReport };
   const importText = importTextHandler(translating, nowMs);
-  return [
+  return withTenancy('one', [
     route('write', 'POST /api/v1/write', 'Stores samples: remote write 1.0 and 2.0', write, remoteWrite),
     route('write', 'POST /write', 'The same as /api/v1/write', write, remoteWrite),
     route('write', 'POST /api/v1/otlp/v1/metrics', 'Stores metrics of OpenTelemetry', otlpHandler(translating), {
@@ -41,5 +41,5 @@ export function writeRoutes({ queue, otlp, writeReport, nowMs }: WriteRouteDepen
       importText,
       { ...textFormat, ...plainAnswer },
     ),
-  ];
+  ]);
 }

@@ -198,6 +198,10 @@ export class Compactor {
     return new RpcPeer<IngesterForCompactor>(channel, handlers);
   }
 
+  allowTenants(): Promise<void> {
+    return this.#whileOpen(() => withReserve(this.#options.disk, () => this.#manifest.allowTenants()));
+  }
+
   serve(reader: Channel): () => void {
     return this.#catalog.serve(reader, (partId) => this.#checks.suspect(partId));
   }

@@ -1,6 +1,6 @@
 // Lists what a store has on disk, by the time of the samples, and which deletes are in force. Everything comes from MANIFEST, so no other
 // file is read.
-import { type Matcher, metricNameLabel } from '../../model/index.ts';
+import { defaultTenant, type Matcher, metricNameLabel, tenantLabel, withoutDefaultTenant } from '../../model/index.ts';
 import type { DeleteInForce, StoreUsage, WindowUsage } from '../contracts.ts';
 import type { ManifestState, PartEntry, Tombstone } from '../manifest/manifest-edit.ts';
 import { isPending, selectorsOf } from '../tombstones.ts';
@@ -39,11 +39,13 @@ export function usageByWindow(parts: readonly PartEntry[]): WindowUsage[] {
 
 function describeDelete(tombstone: Tombstone, parts: readonly PartEntry[]): DeleteInForce {
   const { startMs, endMs, fingerprints } = tombstone;
+  const selectors = selectorsOf(tombstone);
   const holding = parts.filter((part) => isPending(tombstone, part));
   return {
     startMs,
     endMs,
-    selectors: selectorsOf(tombstone).map(selectorText),
+    tenant: selectors.flat().find(({ name }) => name === tenantLabel)?.value || defaultTenant,
+    selectors: selectors.map(withoutDefaultTenant).map(selectorText),
     seriesCount: fingerprints.length / 16,
     partsCount: holding.length,
     partsBytes: holding.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),

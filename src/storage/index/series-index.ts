@@ -200,10 +200,16 @@ export class SeriesIndex implements Holder {
     return expand(this.#selectKept(matchers, keeps));
   }
 
+  /** True if the matchers only ask for the absence of labels that no series has. Every read has such a matcher, for its tenant. */
+  #selectsAll(matchers: readonly Matcher[]): boolean {
+    return matchers.every((matcher) => matcher.matchesEmpty && !this.#nameRange(matcher.name));
+  }
+
   #selectKept(matchers: readonly Matcher[], keeps: KeepsTimeline | undefined): Runs {
     const selected = this.#selectRuns(matchers);
     if (!keeps) return selected;
-    const known = matchers.length === 0 ? this.#keptOfAll.get(keeps) : undefined;
+    const isAll = this.#selectsAll(matchers);
+    const known = isAll ? this.#keptOfAll.get(keeps) : undefined;
     if (known) return known;
     const kept: number[] = [];
     this.#visit(selected, (leaf, row) => {
@@ -213,7 +219,7 @@ export class SeriesIndex implements Holder {
       else kept.push(position, position + 1);
     });
     const runs = Uint32Array.from(kept);
-    if (matchers.length > 0) return runs;
+    if (!isAll) return runs;
     this.#keptOfAll.set(keeps, runs);
     this.#caches.hold(this, runs.byteLength);
     return runs;
@@ -399,7 +405,7 @@ export class SeriesIndex implements Holder {
   /** The label names of the series that `select` would return, sorted by their bytes. */
   labelNames(matchers: readonly Matcher[], keeps?: KeepsTimeline): string[] {
     const leaves = [...this.#trees.names.leaves(0, this.#counts.names)];
-    if (matchers.length === 0 && !keeps) return leaves.flatMap((leaf) => leaf.names.all());
+    if (!keeps && this.#selectsAll(matchers)) return leaves.flatMap((leaf) => leaf.names.all());
     const marks = this.#markPairs(this.#selectKept(matchers, keeps), 0, this.#counts.pairs);
     return leaves.flatMap((leaf) =>
       leaf.names.all().filter((_, index) => {
@@ -414,7 +420,7 @@ export class SeriesIndex implements Holder {
     const range = this.#nameRange(name);
     if (!range) return [];
     const values: string[] = [];
-    if (matchers.length === 0 && !keeps) {
+    if (!keeps && this.#selectsAll(matchers)) {
       const wanted = { ...range, end: Math.min(range.end, range.first + limit) };
       this.#forEachValue(wanted, '', (leaf, index) => values.push(leaf.values.get(index)));
       return values;

@@ -56,3 +56,9 @@ export function decodeEntries(bytes: Uint8Array): MetadataEntries {
   }
   return { entries, isIncomplete };
 }
+
+/** Encoded entries, without those of other tenants. Throws the errors of `decodeEntries`. */
+export function metadataOfTenant(encoded: Uint8Array, tenant: string): Uint8Array {
+  const { entries, isIncomplete } = decodeEntries(encoded);
+  return encodeEntries({ entries: entries.filter(({ metric }) => tenantOfKey(metric) === tenant), isIncomplete });
+}

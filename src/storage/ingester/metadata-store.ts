@@ -6,7 +6,7 @@
 // the other members have little to do.
 import { crc32 } from 'node:zlib';
 import { ByteWriter, hourMs, mib } from '../../base/index.ts';
-import { compareUtf8, defaultTenant, hasTenant, type Tenants } from '../../model/index.ts';
+import { compareUtf8, defaultTenant, defaultTenants, hasTenant, type Tenants } from '../../model/index.ts';
 import type { MetricMetadata } from '../../wasm/index.ts';
 import type { MetadataPage } from '../contracts.ts';
 import {
@@ -178,7 +178,7 @@ export class MetadataStore {
   }
 
   /** The known entries of these metrics. If several tenants have one, that of any of them. */
-  of(metrics: readonly string[], tenants: Tenants = [defaultTenant]): MetricMetadata[] {
+  of(metrics: readonly string[], tenants: Tenants = defaultTenants): MetricMetadata[] {
     const wanted = new Set(metrics);
     const found =
       tenants === 'all'
@@ -190,7 +190,7 @@ export class MetadataStore {
   }
 
   /** The entry of one metric, or all entries by name. */
-  page(metric?: string, tenants: Tenants = [defaultTenant]): MetadataPage {
+  page(metric?: string, tenants: Tenants = defaultTenants): MetadataPage {
     const all = (): MetricMetadata[] =>
       [...this.#byMetric.values()].filter((kept) => hasTenant(tenants, tenantOfKey(kept.metric))).map(shown);
     const entries = metric === undefined ? oneForEachMetric(all()).sort(byName) : this.of([metric], tenants);

@@ -73,12 +73,20 @@ export class Manifest {
     return this.#version >= manifestVersions.withHistograms;
   }
 
-  /** Makes earlier releases refuse the directory, durably. */
+  /** This and the next make earlier releases refuse the directory, durably. */
   allowCompanions(): void {
-    if (this.mayHoldCompanions) return;
+    this.#raiseVersion(manifestVersions.withHistograms);
+  }
+
+  allowTenants(): void {
+    this.#raiseVersion(manifestVersions.withTenants);
+  }
+
+  #raiseVersion(version: number): void {
+    if (this.#version >= version) return;
     if (this.#fatal) throw this.#fatal;
     const before = this.#version;
-    this.#version = manifestVersions.withHistograms;
+    this.#version = version;
     try {
       this.#rewrite();
     } catch (error) {

@@ -14,11 +14,11 @@ export const copyPath = 'MANIFEST.copy';
 /** The version follows. */
 const magic = new TextEncoder().encode('TMBLMAN');
 /**
- * Version 2 has the same format as version 1. It means that the WAL and parts may contain histograms, which earlier releases would lose. A
- * directory gets version 2 with its first histogram.
+ * All versions have the same format. A directory gets version 2 with its first histogram, which earlier releases would lose, and version 3
+ * when tenants are turned on, whose series they would show to everybody.
  */
-export const manifestVersions = { plain: 1, withHistograms: 2 } as const;
-const versionMax = manifestVersions.withHistograms;
+export const manifestVersions = { plain: 1, withHistograms: 2, withTenants: 3 } as const;
+const versionMax = manifestVersions.withTenants;
 const fileIdAt = magic.length + 1;
 export const headerBytes = 16;
 export const recordHeaderBytes = 8;
@@ -45,6 +45,9 @@ export interface ManifestContent {
   /** False if committed edits may be missing from `state`. */
   readonly isComplete: boolean;
 }
+
+/** Any thread may ask this. */
+export const mayHoldTenants = (disk: Disk): boolean => readManifest(disk).version >= manifestVersions.withTenants;
 
 /** Throws MANIFEST_VERSION. If neither file exists, the state is empty. It only counts as complete if nothing was ever stored. */
 export function readManifest(disk: Disk): ManifestContent {

@@ -1,11 +1,17 @@
 // Prepares the pieces of a restore for their commit. Every member gets all of them, and keeps the chosen samples of its own partitions.
 // If that is everything, the parts are only checked. Otherwise they are merged into new ones.
 import { partitionsCount, type Steps } from '../../base/index.ts';
-import { type CheckedPiece, isOwnMetric, type Labels, valueKindLabel } from '../../model/index.ts';
+import {
+  type CheckedPiece,
+  isOwnMetric,
+  type Labels,
+  ownMetrics,
+  tenantLabel,
+  valueKindLabel,
+} from '../../model/index.ts';
 import { mergeParts, openPart, type Part, PartCaches, partitionOf, type TimeInterval } from '../part/index.ts';
 import { decodeSelectors, isSelected } from '../selectors.ts';
 import { type ArrivedPiece, checkPiece, type PieceCheckOptions, refuseOtherTime } from './piece-check.ts';
-import { ownMetrics } from './piece-totals.ts';
 import { type PieceWriterOptions, writePieceParts } from './piece-writer.ts';
 
 /** Selectors are encoded (selectors.ts). */
@@ -18,6 +24,7 @@ export interface PieceSieve extends TimeInterval {
 
 export interface SiftedPiece extends CheckedPiece {
   readonly hasCompanions: boolean;
+  readonly hasTenants: boolean;
 }
 
 export interface SieveHost {
@@ -46,7 +53,7 @@ export function* siftPiece(
     const inputs = arrived.directories.map(open);
     for (const { meta } of inputs) refuseOtherTime(meta, extent);
     const isAll = extent.partitions.length === partitionsCount && inputs.every((part) => passesWhole(part, sieve));
-    if (isAll) return { ...(yield* checkPiece(options, arrived)), hasCompanions: inputs.some(hasCompanions) };
+    if (isAll) return { ...(yield* checkPiece(options, arrived)), ...reservedIn(inputs) };
     host.reserve(inputs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
     const directories = [...arrived.directories];
     const target = { ...host, directories, window: extent, tombstoneSeq: arrived.tombstoneSeq };
@@ -58,14 +65,17 @@ export function* siftPiece(
       directories: written,
       partitions: Uint32Array.from(partitions),
       samplesCount,
-      hasCompanions: outputs.some(hasCompanions),
+      ...reservedIn(outputs),
     };
   } finally {
     for (const part of parts) part.close();
   }
 }
 
-const hasCompanions = (part: Part): boolean => part.labelValues(valueKindLabel, [], undefined, 1).length > 0;
+function reservedIn(parts: readonly Part[]): Omit<SiftedPiece, keyof CheckedPiece> {
+  const has = (label: string): boolean => parts.some((part) => part.labelValues(label, [], undefined, 1).length > 0);
+  return { hasCompanions: has(valueKindLabel), hasTenants: has(tenantLabel) };
+}
 
 function passesWhole(part: Part, { startMs, endMs, selectors, withOwnMetrics, leftOut }: PieceSieve): boolean {
   const { minTimeMs, maxTimeMs } = part.meta;

@@ -1,6 +1,6 @@
 // The totals of a piece in which no sample is twice, for the list of a backup.
 import type { Steps } from '../../base/index.ts';
-import { type Digest, Matcher, ownJob, SampleBuffer } from '../../model/index.ts';
+import { type Digest, ownMetrics, SampleBuffer } from '../../model/index.ts';
 import { openPart, PartCaches } from '../part/index.ts';
 import { DigestSums } from '../partitions/correction.ts';
 import type { PieceCheckOptions } from './piece-check.ts';
@@ -10,8 +10,6 @@ export interface PieceTotals {
   /** The share of the series that nodes store about themselves. */
   readonly own: Digest;
 }
-
-export const ownMetrics: readonly Matcher[] = [new Matcher('job', '=', ownJob)];
 
 /** Reads only the samples of the own metrics. Throws PART_CORRUPT. */
 export function* totalsOfPiece(

@@ -1,5 +1,5 @@
 // What backups ask about one store: where it has samples, what it has deleted, and the totals of its shares.
-import { type Digest, type PieceExtent, SampleBuffer, type StoredWindow } from '../../model/index.ts';
+import { type Digest, ownMetrics, type PieceExtent, SampleBuffer, type StoredWindow } from '../../model/index.ts';
 import type { RequestedDelete } from '../contracts.ts';
 import type { TimeInterval } from '../part/index.ts';
 import { DigestSums } from '../partitions/correction.ts';
@@ -11,7 +11,6 @@ import { encodeSelectors } from '../selectors.ts';
 import { isSettled, deleteIdOf } from '../tombstones.ts';
 import { catalogWindows, storedWindows } from '../windows.ts';
 import type { PieceSieve } from './piece-sieve.ts';
-import { ownMetrics } from './piece-totals.ts';
 
 const unlimited: ReadControl = { check: () => undefined, addBytes: () => undefined };
 

@@ -144,3 +144,19 @@ holds<Fragment>(
   encodeFragment,
   (bytes) => decodeFragment(bytes, { firstStep: 0, stepsCount: 3, columnsCount: 2 }, new LimitedQueryControl()),
 );
+
+const ofTenantsHex = requestHex.replace('02 03', '02 04');
+holds(
+  'a request for all tenants',
+  `${ofTenantsHex} 00`,
+  { ...request, tenants: 'all' },
+  encodeFragmentRequest,
+  decodeFragmentRequest,
+);
+holds(
+  'a request for two tenants, with a task',
+  `${ofTenantsHex} 02 0161 0162 03`,
+  { ...request, tenants: ['a', 'b'], task: 'alike' },
+  encodeFragmentRequest,
+  decodeFragmentRequest,
+);

@@ -17,6 +17,7 @@ export interface QueryParams {
 export interface QuerySender {
   readonly clientIP: string;
   readonly user?: string;
+  readonly tenant?: string;
   readonly headers: Readonly<Record<string, string>>;
 }
 
@@ -49,12 +50,14 @@ function rangeOf({ start = '', end = '' }: QueryParams): number | undefined {
 }
 
 /** Who asked, as far as it is known: a dashboard, a person, a program, an address. */
-export function describeSender({ clientIP, user, headers }: QuerySender): string {
+export function describeSender({ clientIP, user, tenant, headers }: QuerySender): string {
   const { 'X-Dashboard-Uid': dashboard, 'X-Panel-Id': panel, 'X-Grafana-User': grafanaUser } = headers;
   // `Prometheus/3.16 (…)`; browsers name each other.
   const [program = ''] = (headers['User-Agent'] ?? '').replace(/^Mozilla\/.*/, 'browser').split(' ');
   const source = dashboard ? `Grafana dashboard ${dashboard}${panel ? `, panel ${panel}` : ''}` : program;
-  return [source, grafanaUser, user, headers['X-Forwarded-For'] ?? clientIP].filter(Boolean).join(', ');
+  return [source, grafanaUser, user, tenant && `tenant ${tenant}`, headers['X-Forwarded-For'] ?? clientIP]
+    .filter(Boolean)
+    .join(', ');
 }
 
 /** Whoever asks for a time this near to the present means "now". */

@@ -68,13 +68,14 @@ function Groups({ groups }: { readonly groups: readonly ShownGroup[] }) {
       </p>
       {shown.length === 0 && <p class="quiet-text">No rule matches.</p>}
       {shown.map(({ group, rules }) => (
-        <section key={JSON.stringify([group.file, group.name])} class="rules-group">
+        <section key={JSON.stringify([group.tenant, group.file, group.name])} class="rules-group">
           <h2>{visible(group.name)}</h2>
           <p class="quiet-text">
+            {group.tenant && `${group.tenant} · `}
             <bdi>{visible(group.file)}</bdi> · {evaluationText(group)}
           </p>
           {rules.map(([index, rule]) => (
-            <RuleLine key={`${index} ${rule.name}`} rule={rule} intervalS={group.interval} />
+            <RuleLine key={`${index} ${rule.name}`} rule={rule} group={group} />
           ))}
         </section>
       ))}

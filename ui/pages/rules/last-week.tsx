@@ -1,5 +1,5 @@
 // What an alerting rule would have done in the last week, by one range query of its expression.
-import type { ShownAlertingRule } from '../../../src/api/rule-pages.ts';
+import type { ShownAlertingRule, ShownGroup } from '../../../src/api/rule-pages.ts';
 import { useLoaded } from '../../base/loaded.ts';
 import { askByForm, nodeNowMs } from '../../base/node-api.ts';
 import { type Labels, type QueryData, selectorOf, seriesOf } from '../../base/series.ts';
@@ -22,10 +22,15 @@ interface Row {
 
 const firedS = ({ episodes }: Row): number => episodes.reduce((sum, { fromS, toS }) => sum + toS - fromS, 0);
 
-async function load(rule: ShownAlertingRule, stepS: number, signal: AbortSignal) {
+async function load(rule: ShownAlertingRule, stepS: number, tenant: string | undefined, signal: AbortSignal) {
   const endS = Math.floor(nodeNowMs() / 1000 / stepS) * stepS;
   const range = { query: rule.query, start: endS - weekS, end: endS, step: stepS, limit: seriesMax };
-  const { data, warnings } = await askByForm<QueryData>('query_range', range, signal);
+  const { data, warnings } = await askByForm<QueryData>(
+    'query_range',
+    range,
+    signal,
+    tenant ? { 'x-scope-orgid': tenant } : {},
+  );
   const timing = { stepS, forS: rule.duration, keepFiringForS: rule.keepFiringFor };
   const rows = seriesOf(data).map(({ metric: labels, values = [], histograms = [] }): Row => {
     const timesS = [...values, ...histograms].map(([timeS]) => timeS).sort((a, b) => a - b);
@@ -49,10 +54,10 @@ function Timeline({ episodes, startS }: { readonly episodes: readonly Episode[];
   );
 }
 
-export function LastWeek({ rule, intervalS }: { readonly rule: ShownAlertingRule; readonly intervalS: number }) {
-  const stepS = Math.max(stepSMin, Math.ceil(intervalS));
+export function LastWeek({ rule, group }: { readonly rule: ShownAlertingRule; readonly group: ShownGroup }) {
+  const stepS = Math.max(stepSMin, Math.ceil(group.interval));
   const { value, error } = useLoaded(JSON.stringify([rule.query, rule.duration, rule.keepFiringFor, stepS]), (signal) =>
-    load(rule, stepS, signal),
+    load(rule, stepS, group.tenant, signal),
   );
   if (error) return <FailureNotice failure={error} />;
   if (!value) return <p class="quiet-text">Evaluating the last week…</p>;

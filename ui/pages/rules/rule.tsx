@@ -1,7 +1,7 @@
 // One rule: a line with its state, which opens to its expression, its error and its active alerts.
 import { useState } from 'preact/hooks';
 import { Link } from 'wouter-preact';
-import type { ShownAlert, ShownRule } from '../../../src/api/rule-pages.ts';
+import type { ShownAlert, ShownGroup, ShownRule } from '../../../src/api/rule-pages.ts';
 import { shortNumber } from '../../base/numbers.ts';
 import { parseValue, selectorOf, visible } from '../../base/series.ts';
 import { zone } from '../../base/settings.ts';
@@ -44,7 +44,7 @@ const alertColumns: readonly Column<ShownAlert>[] = [
   { title: 'Value', cell: ({ value }) => shortNumber(parseValue(value)), isNumber: true, isExtra: true },
 ];
 
-function RuleDetails({ rule, intervalS }: { readonly rule: ShownRule; readonly intervalS: number }) {
+function RuleDetails({ rule, group }: { readonly rule: ShownRule; readonly group: ShownGroup }) {
   const [showsWeek, setShowsWeek] = useState(false);
   const alerts = (rule.type === 'alerting' && rule.alerts) || [];
   return (
@@ -69,7 +69,7 @@ function RuleDetails({ rule, intervalS }: { readonly rule: ShownRule; readonly i
           rowKey={({ labels }) => selectorOf(labels)}
         />
       )}
-      {rule.type === 'alerting' && showsWeek && <LastWeek rule={rule} intervalS={intervalS} />}
+      {rule.type === 'alerting' && showsWeek && <LastWeek rule={rule} group={group} />}
       {rule.type === 'alerting' && !showsWeek && (
         <p>
           <button type="button" onClick={() => setShowsWeek(true)}>
@@ -81,7 +81,7 @@ function RuleDetails({ rule, intervalS }: { readonly rule: ShownRule; readonly i
   );
 }
 
-export function RuleLine({ rule, intervalS }: { readonly rule: ShownRule; readonly intervalS: number }) {
+export function RuleLine({ rule, group }: { readonly rule: ShownRule; readonly group: ShownGroup }) {
   const [isOpen, setIsOpen] = useState(false);
   const condition = conditionOf(rule);
   const alertsCount =
@@ -95,7 +95,7 @@ export function RuleLine({ rule, intervalS }: { readonly rule: ShownRule; readon
           {condition === 'unknown' ? 'not evaluated yet' : condition}
         </span>
       </summary>
-      {isOpen && <RuleDetails rule={rule} intervalS={intervalS} />}
+      {isOpen && <RuleDetails rule={rule} group={group} />}
     </details>
   );
 }

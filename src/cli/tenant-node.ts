@@ -1,0 +1,47 @@
+// The node of a command that acts for a tenant. A node ignores the header of a user who is not bound, and an earlier release always does.
+// The command would then read or change the tenant `default`. So it first asks which tenant the node has taken.
+import { TimbalaError } from '../base/index.ts';
+import { defaultTenant } from '../model/index.ts';
+import { requestHttp } from '../node/index.ts';
+import {
+  answerFailure,
+  type AskedNode,
+  connectionFailure,
+  failureText,
+  nodeAt,
+  type RequestFailure,
+} from './asked-node.ts';
+
+const tenantHeader = 'x-scope-orgid';
+
+/** The tenants for which the node takes the requests, as its answers name them. Throws CLUSTER_NOT_REACHED. */
+export async function tenantsAt(node: AskedNode): Promise<readonly string[]> {
+  const failed = (failure: RequestFailure): never => {
+    throw new TimbalaError('CLUSTER_NOT_REACHED', `${node.url}: ${failureText(node, failure)}`);
+  };
+  // Any route of tenants will do. The answer names them even if the user has no role for it.
+  const response = await requestHttp(`${node.url}/api/v1/format_query?query=1`, { headers: node.headers }).catch(
+    (error: unknown) => failed(connectionFailure(error)),
+  );
+  const text = await response.text();
+  if (response.status === 401) failed(answerFailure(node, response.status, text, 'read'));
+  return response.headers.get(tenantHeader)?.split('|') ?? [];
+}
+
+/** Throws CLUSTER_NOT_REACHED and TENANT_REFUSED. */
+export async function tenantNode({
+  httpAddress,
+  tenant,
+}: {
+  readonly httpAddress: string;
+  readonly tenant?: string | undefined;
+}): Promise<AskedNode> {
+  const plain = nodeAt(httpAddress);
+  if (tenant === undefined) return plain;
+  const node = { ...plain, headers: { ...plain.headers, [tenantHeader]: tenant } };
+  const taken = await tenantsAt(node);
+  if ((taken.join() || defaultTenant) === tenant) return node;
+  const has = taken.length === 0 ? 'is bound to no tenant' : `is bound to ${taken.join(', ')}`;
+  const remedy = `Log in as a user that timbala.tenants of the web configuration file binds to ${tenant} or to '*'`;
+  throw new TimbalaError('TENANT_REFUSED', `${node.url}: this user ${has}; nothing was done. ${remedy}`);
+}

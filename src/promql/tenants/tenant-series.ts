@@ -1,0 +1,92 @@
+// The stored series of some tenants, and no others. Every read of series passes through here, also while nobody uses tenants: so what a
+// reader sees never depends on whether its node has heard that they are on.
+//
+// A reader of one tenant does not see the label, and gets the answers of a storage that has this tenant alone. A reader of several sees it,
+// because equal series would collide.
+import {
+  defaultTenant,
+  Labels,
+  ofTenants,
+  onlyTenant,
+  type RollupField,
+  type Rollups,
+  type SampleBuffer,
+  tenantLabel,
+  type Tenants,
+} from '../../model/index.ts';
+import type { StoredSeries } from '../kinds/united-kinds.ts';
+import type { LabelRequest, Queryable, SelectedSeries, TimeRange } from '../queryable.ts';
+
+/** The storage returns the same Labels objects to each query. */
+const shownLabels = new WeakMap<Labels, Labels>();
+
+function withoutTenant(stored: Labels): Labels {
+  let shown = shownLabels.get(stored);
+  if (!shown) shownLabels.set(stored, (shown = stored.without(tenantLabel)));
+  return shown;
+}
+
+class ShownSeries implements SelectedSeries {
+  readonly labels: Labels;
+  readonly #stored: SelectedSeries;
+
+  constructor(stored: SelectedSeries) {
+    this.labels = withoutTenant(stored.labels);
+    this.#stored = stored;
+  }
+
+  read(into: SampleBuffer, range?: TimeRange): void {
+    this.#stored.read(into, range);
+  }
+
+  readRollups(into: Rollups, field: RollupField): void {
+    into.clear();
+    this.#stored.readRollups?.(into, field);
+  }
+}
+
+/** The value of the label that the reader does not see. Undefined: it sees the labels as they are stored. */
+function hiddenOf(tenants: Tenants): string | undefined {
+  const tenant = onlyTenant(tenants);
+  return tenant === defaultTenant ? undefined : tenant;
+}
+
+export function selectOfTenants(stored: Pick<Queryable, 'select'>, tenants: Tenants): Queryable['select'] {
+  return async (requests, control) => {
+    const scoped = requests.map((request) => ({ ...request, matchers: ofTenants(request.matchers, tenants) }));
+    const selections = await stored.select(scoped, control);
+    if (hiddenOf(tenants) === undefined) return selections;
+    // Without the label, a set of labels may be the beginning of another one, and so come first.
+    return selections.map(({ series }) => ({
+      series: series.map((each) => new ShownSeries(each)).sort((a, b) => Labels.compare(a.labels, b.labels)),
+    }));
+  };
+}
+
+/** All that the view reads, except fragments: their request names its tenants. */
+export function seriesOfTenants(stored: StoredSeries, tenants: Tenants): StoredSeries {
+  const hidden = hiddenOf(tenants);
+  const scoped = <Request extends LabelRequest>(request: Request): Request => {
+    const selectors = request.selectors.length > 0 || tenants === 'all' ? request.selectors : [[]];
+    return { ...request, selectors: selectors.map((matchers) => ofTenants(matchers, tenants)) };
+  };
+  const all: StoredSeries = {
+    select: selectOfTenants(stored, tenants),
+    series: (request, control) => stored.series(scoped(request), control),
+    labelNames: (request, control) => stored.labelNames(scoped(request), control),
+    labelValues: (name, request, control) => stored.labelValues(name, scoped(request), control),
+    nodesOf: async (series) =>
+      stored.nodesOf?.(hidden ? series.map((labels) => labels.with(tenantLabel, hidden)) : series) ?? [],
+  };
+  if (hidden === undefined) return all;
+  return {
+    ...all,
+    series: async (request, control) => (await all.series(request, control)).map(withoutTenant).sort(Labels.compare),
+    labelNames: async ({ limit, ...request }, control) => {
+      const names = await all.labelNames({ ...request, limit: limit && limit + 1 }, control);
+      return names.filter((name) => name !== tenantLabel);
+    },
+    labelValues: async (name, request, control) =>
+      name === tenantLabel ? [] : all.labelValues(name, request, control),
+  };
+}

@@ -1,0 +1,60 @@
+// Decides for which tenants a request acts, from the binding of its user, its header and its route (docs/operating/tenants.md).
+import { ApiError } from '../../api/index.ts';
+import {
+  defaultTenants,
+  hasTenant,
+  isTenantName,
+  onlyTenant,
+  tenantNameExpected,
+  type Tenants,
+} from '../../model/index.ts';
+import type { HttpRequest } from '../../ports/index.ts';
+import type { Identity } from '../access/index.ts';
+import type { RouteTenancy } from '../route.ts';
+
+export const tenantHeader = 'x-scope-orgid';
+
+/** What a handler knows of the user of a request. */
+export type Caller = Required<Pick<HttpRequest, 'user' | 'tenants' | 'isOperator' | 'isBound'>>;
+
+/** Without a log-in, everybody may do everything. */
+const anybody: Caller = { user: '', tenants: defaultTenants, isOperator: true, isBound: false };
+
+/** `who` is undefined without a log-in. The tenants are those of the binding. */
+export function callerOf(who: Identity | undefined): Caller {
+  if (!who) return anybody;
+  const { name: user, roles, tenants } = who;
+  const isOperator = roles.includes('admin') && (tenants === undefined || tenants === 'all');
+  return { user, tenants: tenants ?? defaultTenants, isOperator, isBound: tenants !== undefined };
+}
+
+/** The caller with the tenants that the request has chosen. `areOn`: whether any tenant may have data. Throws ApiError. */
+export function choose(caller: Caller, request: HttpRequest, tenancy: RouteTenancy, areOn: boolean): Caller {
+  const { user, isOperator, isBound } = caller;
+  if (!isOperator && (tenancy === 'node' || tenancy === 'all') && (isBound || (tenancy === 'all' && areOn))) {
+    const what = `OPERATOR_NEEDED: this concerns all tenants, so ${JSON.stringify(user)} may not use it`;
+    throw new ApiError('forbidden', `${what}; it needs the role admin, without tenants or with '*'`);
+  }
+  if (!isBound || (tenancy !== 'own' && tenancy !== 'one')) return caller;
+  const tenants = named(caller, request.header(tenantHeader) ?? '');
+  if (tenancy === 'one' && onlyTenant(tenants) === undefined) throw tenantNeeded();
+  return { ...caller, tenants };
+}
+
+export const tenantNeeded = (): ApiError =>
+  new ApiError(
+    'bad_data',
+    'TENANT_NEEDED: this needs one tenant; name it in the header X-Scope-OrgID, or with --tenant. Nothing was changed',
+  );
+
+function named({ user, tenants: bound }: Caller, header: string): Tenants {
+  if (header === '') return bound;
+  const names = [...new Set(header.split('|'))].sort();
+  if (!names.every(isTenantName)) {
+    const what = `TENANT_INVALID: the header X-Scope-OrgID is ${JSON.stringify(header.slice(0, 200))}`;
+    throw new ApiError('bad_data', `${what}; ${tenantNameExpected}, and | between two names`);
+  }
+  const foreign = names.find((name) => !hasTenant(bound, name));
+  if (foreign === undefined) return names;
+  throw new ApiError('forbidden', `TENANT_REFUSED: ${JSON.stringify(user)} is not bound to the tenant ${foreign}`);
+}

@@ -1,0 +1,149 @@
+// The file and the commands of docs/operating/tenants.md on real processes, and earlier releases beside tenants.
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { until } from '../../src/server/test-node.ts';
+import { timbala } from '../e2e/backup-support.ts';
+import { Scratch } from '../rules/support.ts';
+import { command, Shell } from '../support/documented-commands.ts';
+import { lastRelease } from '../support/last-release.ts';
+import { freeGossipPort, LocalNode } from '../support/local-cluster.ts';
+import { ServerProcess } from '../support/processes.ts';
+import { startTimbala, timbalaLaunch } from '../support/servers.ts';
+import { type CallerName, Client, outcome, webConfig } from './support.ts';
+
+const scratch = new Scratch();
+const shell = new Shell();
+after(() => shell.close());
+const extraArguments = [`--web-config-file=${scratch.write('web.yml', webConfig)}`];
+const meter = { __name__: 'meter' };
+const addressOf = ({ url }: ServerProcess, name: CallerName): Record<string, string> => ({
+  TIMBALA_HTTP_ADDR: url.replace('://', `://${name}:${name}@`),
+});
+
+async function assertRefusedByLastRelease(directory: string): Promise<void> {
+  const older = await ServerProcess.spawn(await timbalaLaunch({ directory }, lastRelease()));
+  await until(() => older.exited, 'it has ended').finally(() => older.kill());
+  assert.match(readFileSync(join(directory, 'log'), 'utf8'), /MANIFEST_VERSION/);
+}
+
+test('commands act for one tenant, and release 0.2.0 refuses a directory with tenants', async (t) => {
+  const directories = ['first', 'second'].map((name) => join(scratch.directory, name));
+  const [first, second] = (await Promise.all(
+    directories.map((directory) => startTimbala({ directory, extraArguments })),
+  )) as [ServerProcess, ServerProcess];
+  t.after(() => Promise.all([first.kill(), second.kill()]));
+  const file = (name: string, text: string): void => writeFileSync(join(shell.directory, name), text);
+  const history = (value: number): string =>
+    `# HELP orders_total Of ${value}.\norders_total ${value} ${Math.floor(Date.now() / 1000)}\n# EOF\n`;
+  file('orders.om', history(7));
+  file('shop.yml', 'groups: [{name: g, rules: [{record: "orders:sum", expr: sum(orders_total)}]}]');
+  await shell.run(command('timbala import orders.om --tenant'), {}, addressOf(first, 'sender'));
+  await shell.run(command('timbala rules sync shop.yml --tenant'), {}, addressOf(first, 'both'));
+  const [other, rules] = [scratch.write('other.om', history(9)), join(shell.directory, 'shop.yml')];
+  await timbala(['import', other], 0, addressOf(first, 'search'));
+  assert.match(await timbala(['rules', 'sync', rules], 0, addressOf(first, 'search')), /added {2}rules\/search\//);
+  const refusals: [string[], CallerName, RegExp][] = [
+    [['import', other, '--tenant=shop'], 'operator', /TENANT_REFUSED: .* is bound to no tenant; nothing was done/],
+    [['import', other, '--tenant=shop'], 'search', /TENANT_REFUSED: .* is bound to search/],
+    [['import', other], 'both', /TENANT_NEEDED/],
+    [['rules', 'sync', rules], 'root', /--tenant is missing/],
+    [['export', '--tenant=a b'], 'root', /expected 1 to 64 letters/],
+  ];
+  const statusOf = (expected: RegExp): number => (/missing|expected/.test(expected.source) ? 2 : 1);
+  for (const [words, name, expected] of refusals)
+    assert.match(await timbala(words, statusOf(expected), addressOf(first, name)), expected);
+  assert.deepEqual(await new Client(first.url, 'root').values('orders_total'), ['search 9', 'shop 7']);
+  assert.match(
+    await timbala(['export', 'orders_total', '--tenant=shop'], 0, addressOf(first, 'root')),
+    /^\{"metric":\{"__name__":"orders_total"\},"values":\[7\]/,
+  );
+  const replace = [
+    'rules',
+    'backfill',
+    'orders:sum',
+    `--start=${Math.floor(Date.now() / 1000) - 3600}`,
+    '--replace',
+    '--yes',
+  ];
+  assert.match(await timbala(replace, 0, addressOf(first, 'shop')), /orders:sum: stored/);
+
+  const place = join(scratch.directory, 'backups');
+  await timbala(['backup', `--to=${place}`], 0, addressOf(first, 'operator'));
+  await shell.run(
+    command('timbala restore --from=/mnt/backups/timbala --tenant'),
+    { '/mnt/backups/timbala': place },
+    addressOf(second, 'operator'),
+  );
+  await second.kill();
+  // No bound user has asked this node: the restore has turned tenants on.
+  await assertRefusedByLastRelease(directories[1] ?? '');
+  const again = await startTimbala({ directory: directories[1] ?? '', extraArguments });
+  t.after(() => again.kill());
+  const root = new Client(again.url, 'root');
+  assert.deepEqual(await root.values('orders_total'), ['shop 7']);
+  assert.deepEqual(
+    (await root.data<{ name: string }[]>('documents')).map(({ name }) => name),
+    ['rules/shop/shop.yml/g'],
+  );
+  assert.match((await new Client(again.url, 'shop').get('metadata')).text, /Of 7/);
+  assert.deepEqual(await new Client(again.url, 'search').data('metadata'), {});
+  await first.kill();
+  await assertRefusedByLastRelease(directories[0] ?? '');
+});
+
+test('tenants wait until all members are upgraded, and a member that goes back gets nothing', async (t) => {
+  const ports = new Set<number>();
+  while (ports.size < 3) ports.add(await freeGossipPort());
+  const peers = [...ports].map((port) => `127.0.0.1:${port}`);
+  const prepare = async (index: number, checkout?: string): Promise<LocalNode> => {
+    const [label, gossipPort = 0] = [`member-${index}`, [...ports][index]];
+    const node = await LocalNode.prepare({
+      label,
+      directory: join(scratch.directory, label),
+      gossipPort,
+      peers,
+      checkout,
+      extraArguments: checkout ? [] : extraArguments,
+    });
+    t.after(() => node.kill());
+    return node;
+  };
+  const [a, b, older, upgraded] = [
+    await prepare(0),
+    await prepare(1),
+    await prepare(2, lastRelease()),
+    await prepare(2),
+  ];
+  await Promise.all([a, b, older].map((node) => node.spawn()));
+  await Promise.all([a, b, older].map((node) => node.ready()));
+  const shop = new Client(a.url, 'shop');
+  assert.match(
+    (await shop.write(meter, 2)).text,
+    new RegExp(`TENANTS_UNAVAILABLE.*first upgrade ${older.gossipAddress}`),
+  );
+  await until(
+    async () => outcome(await new Client(a.url, 'unbound').write(meter, 1)) === '204',
+    'others write as before',
+  );
+  await older.stop();
+  await upgraded.spawn();
+  await upgraded.ready();
+  const formats = async (): Promise<string> => (await new Client(a.url, 'operator').get('status/cluster')).text;
+  await until(async () => /"tenants":1/.test(await formats()), 'all read the format');
+  // It is away when tenants are turned on, so its directory does not keep the earlier release out.
+  await upgraded.stop();
+  await until(async () => outcome(await shop.write(meter, 2)) === '204', 'the tenant writes');
+  await older.spawn();
+  await until(
+    () => readFileSync(join(older.directory, 'log'), 'utf8').includes('record-not-read'),
+    'it has met the others',
+  );
+  await until(async () => outcome(await shop.write(meter, 3)) === '204', 'the tenant writes again');
+  assert.doesNotMatch((await new Client(older.url).get('query', { query: 'meter' })).text, /shop/);
+  await older.stop();
+  await upgraded.spawn();
+  await upgraded.ready();
+  assert.deepEqual(await new Client(upgraded.url, 'root').values('meter'), ['1', 'shop 3']);
+});
