@@ -33,6 +33,24 @@ suite('rules in five nodes', { skip: withoutAlertmanager }, () => {
     return cluster.running.find(({ gossipAddress }) => gossipAddress === name);
   }
 
+  /** The owner of rank 0. On a busy machine it is often late, and the newest slot is then that of another. */
+  async function firstOwner(): Promise<LocalNode> {
+    const countOf = async ({ url }: LocalNode): Promise<number> => {
+      const text = await (await fetch(`${url}/metrics`)).text();
+      const total = (name: string): number =>
+        Number(new RegExp(`^timbala_rule_${name}_total\\S* (\\d+)`, 'm').exec(text)?.[1]);
+      return total('slots') - total('slots_taken_over');
+    };
+    const earlier = await Promise.all(cluster.running.map(countOf));
+    let found: LocalNode | undefined;
+    await until(async () => {
+      const counts = await Promise.all(cluster.running.map(countOf));
+      found = cluster.running.find((_, index) => (counts[index] ?? 0) > (earlier[index] ?? 0));
+      return found !== undefined;
+    }, 'a node evaluates in its own turn');
+    return found ?? assert.fail();
+  }
+
   async function killEvaluating(): Promise<LocalNode> {
     await until(async () => (await evaluating()) !== undefined, 'a running node evaluates');
     const node = (await evaluating()) ?? assert.fail();
@@ -77,14 +95,15 @@ suite('rules in five nodes', { skip: withoutAlertmanager }, () => {
 
   test('one notification for the incident and one for its end, although two evaluating nodes are killed', async () => {
     const since = await valuesAt(anyUrl(), 'ALERTS_FOR_STATE');
-    const first = await killEvaluating();
+    const first = await firstOwner();
+    await first.kill();
     await until(async () => (await evaluating()) !== undefined, 'another node evaluates');
     await sleep(4000);
     assert.deepEqual([statuses(), await valuesAt(anyUrl(), 'ALERTS_FOR_STATE')], ['firing', since]);
     await first.spawn();
     await first.ready();
-    await until(async () => (await evaluating()) === first, 'the first node evaluates again');
-    await killEvaluating();
+    assert.equal((await firstOwner()).label, first.label);
+    await first.kill();
     await setLoad(1);
     await until(() => statuses() !== 'firing', 'Alertmanager notifies');
     await sleep(4000);
