@@ -19,6 +19,7 @@ const allFormats = {
   documents: 1,
   horizons: 1,
   limits: 1,
+  tenants: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {
