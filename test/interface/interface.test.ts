@@ -51,6 +51,13 @@ async function write(series: Parameters<typeof writeBody>[0]): Promise<void> {
 
 const editor = (page: Page) => page.getByRole('textbox', { name: /PromQL expression/ });
 
+/** By keys. `fill` selects in the DOM, and on a busy machine the editor may not have seen that when the next key comes. */
+async function clearEditor(page: Page): Promise<void> {
+  await editor(page).press('ControlOrMeta+a');
+  await editor(page).press('Backspace');
+  await page.locator('.cm-placeholder').waitFor();
+}
+
 test('a newcomer sees the metrics of the node, and how to send others', async (t) => {
   const site = await open(t, '/');
   if (!site) return;
@@ -91,7 +98,8 @@ test('names and labels of strangers are shown as text', async (t) => {
     await page.getByRole('button', { name: view, exact: true }).click();
     await isShown();
   }
-  await editor(page).fill('hostile{job="');
+  await clearEditor(page);
+  await page.keyboard.insertText('hostile{job="');
   await page.locator('.cm-tooltip-autocomplete', { hasText: '<img src=x' }).waitFor();
   await page.goto(`${node.url}/metrics-explorer?${new URLSearchParams({ metric: hostile })}`);
   await page.getByRole('heading', { name: '<img src=x' }).waitFor();
@@ -217,10 +225,11 @@ test('typing stays fluent with 100,000 metric names', async (t) => {
   const site = await open(t, '/query?g0.expr=up');
   if (!site) return;
   const { page } = site;
-  await editor(page).fill('');
+  await clearEditor(page);
   await editor(page).pressSequentially('many_4711');
   const offered = page.locator('.cm-tooltip-autocomplete li', { hasText: 'many_4711_request' });
-  await offered.first().waitFor();
+  // The first offer needs all names, which the node sends at a low priority.
+  await offered.first().waitFor({ timeout: 60_000 });
   // From a key to the next picture. People feel 100 ms; here other tests may take most of the machine.
   const slowestMs = Math.max(...(await site.typingMs('many_4711_request')));
   t.diagnostic(`slowest key: ${Math.round(slowestMs)} ms`);

@@ -49,14 +49,14 @@ test('commands act for one tenant, and release 0.2.0 refuses a directory with te
     [['import', other, '--tenant=shop'], 'search', /TENANT_REFUSED: .* is bound to search/],
     [['import', other], 'both', /TENANT_NEEDED/],
     [['rules', 'sync', rules], 'root', /--tenant is missing/],
-    [['export', '--tenant=a b'], 'root', /expected 1 to 64 letters/],
+    [['export', '--format=jsonl', '--tenant=a b'], 'root', /expected 1 to 64 letters/],
   ];
-  const statusOf = (expected: RegExp): number => (/missing|expected/.test(expected.source) ? 2 : 1);
+  const statusOf = (expected: RegExp): number => (expected.source.startsWith('expected') ? 2 : 1);
   for (const [words, name, expected] of refusals)
     assert.match(await timbala(words, statusOf(expected), addressOf(first, name)), expected);
   assert.deepEqual(await new Client(first.url, 'root').values('orders_total'), ['search 9', 'shop 7']);
   assert.match(
-    await timbala(['export', 'orders_total', '--tenant=shop'], 0, addressOf(first, 'root')),
+    await timbala(['export', 'orders_total', '--format=jsonl', '--tenant=shop'], 0, addressOf(first, 'root')),
     /^\{"metric":\{"__name__":"orders_total"\},"values":\[7\]/,
   );
   const replace = [
