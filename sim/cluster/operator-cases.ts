@@ -42,6 +42,25 @@ export const refusedAndRepeated: Case = async (seed, plant) => {
   return stage.end();
 };
 
+/** The same, and the node that has repeated the delete gets an empty disk before the first one is back. */
+const repeatedThenWiped: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 3);
+  const { cluster } = stage;
+  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const { remove, correct } = await wrongValues(stage);
+  stage.split(a);
+  await stage.finish(remove(a));
+  await correct(b);
+  cluster.wipe(b, [c]);
+  await stage.pass(5 * secondMs);
+  cluster.network.heal();
+  stage.split(b);
+  await stage.finish(cluster.delete([series + 1], stage.node(c)));
+  cluster.network.heal();
+  await stage.readAtRest();
+  return stage.end();
+};
+
 /** A delete reaches one other node, which fails before it answers. It is repeated while that node is away. */
 export const refusedButHeard: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 3);
@@ -186,6 +205,7 @@ export const clonedWhileRunning: Case = async (seed, plant) => {
 
 export const operatorCases: Readonly<Record<string, Case>> = {
   refusedAndRepeated,
+  repeatedThenWiped,
   refusedButHeard,
   savedAndUntold,
   leftTogether,

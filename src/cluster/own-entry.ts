@@ -1,6 +1,6 @@
 // The cluster states with which a node begins: it founds a cluster, restores one from a copy, continues one, or joins one.
 // enter.ts decides which. Nothing here is saved or sent.
-import { acksAlone, acksForNow, ClusterState, type Member, soleActive } from './cluster-state/index.ts';
+import { acksAlone, acksForNow, ClusterState, entryFields, type Member, soleActive } from './cluster-state/index.ts';
 import type { StoreId } from './contracts.ts';
 import { ownEdition } from './formats.ts';
 import type { ClusterNodeOptions, ClusterPorts } from './options.ts';
@@ -62,6 +62,8 @@ export function joiningEntry(
   const lost = previous && previous.state !== 'left' ? [previous.store] : [];
   return {
     ...ownEntry(options, store),
+    // Without the fences of the former store, a refused delete that they have made void would return.
+    ...entryFields.fences.set({ rest: new Uint8Array(0) }, entryFields.fences.of(previous)),
     version: (previous?.version ?? 0) + 1,
     alone: hasAcknowledged ? soleActive : 0,
     lostStores: [...new Set([...(previous?.lostStores ?? []), ...lost])].sort(),
