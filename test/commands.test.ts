@@ -66,6 +66,10 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
       ['test/rules/manual.test.ts', `command('${beginning}`],
     ]),
   ),
+  'timbala config set limits limits.yml --yes': [
+    'test/node/selector-retention.test.ts',
+    "command('timbala config set limits limits.yml --yes",
+  ],
   'timbala backup --to=s3:': ['test/e2e/backups.long.test.ts', "command('timbala backup --to=s3:')"],
   'timbala import s3://': ['test/e2e/import-bucket.test.ts', "command('timbala import s3://')"],
   'vmagent -promscrape.config=vmagent.yaml': ['test/e2e/senders.test.ts', "page: 'vmagent.md'"],

@@ -15,7 +15,7 @@ const selectors = [[0, 1, 2, 3, 22], allSeries.filter((each) => each % 3 === 0),
 );
 
 /** Resolves with whether the change was acknowledged. Never resolves if the node crashes first. */
-async function setEntries(cluster: SimCluster, at: NodeName, entries: readonly KeepEntry[]): Promise<boolean> {
+export async function setEntries(cluster: SimCluster, at: NodeName, entries: readonly KeepEntry[]): Promise<boolean> {
   const process = cluster.machines.get(at)?.process;
   if (!process?.node?.documents) return false;
   const { documents } = process;

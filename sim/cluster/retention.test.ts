@@ -1,9 +1,12 @@
 // Retention that is shortened and extended again while a node is away: what this node still has is valid again, and every node
-// must return it. And clocks that are wrong on all nodes.
+// must return it. Clocks that are wrong on all nodes. And retention by selector.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, hourMs, minuteMs, secondMs, windowMs, yearMs } from '../../src/base/index.ts';
 import { SimCluster } from './cluster.ts';
+import { demandInForce, relaxedWhileAway, setEntries, undoneAfterGrowth, undoneInMinority } from './horizon-cases.ts';
+import { addUp, runScenario, type Totals } from './run.ts';
+import { Stage } from './stage.ts';
 
 /** With these seeds, no clock is hours wrong. */
 const seeds = [1, 2, 3];
@@ -72,4 +75,33 @@ test('if all clocks are ahead, no samples expire, and those with the right time 
   assert.deepEqual(cluster.checker.violations, []);
   assert.equal(cluster.checker.samplesAcked, 2);
   assert.equal(cluster.checker.samplesChecked, 2 * names.length);
+});
+
+test('retention by selector changes under faults: no expired sample returns, and no other is lost', async () => {
+  const totals: Totals = {};
+  for (const seed of [1, 2]) {
+    const outcome = await runScenario(seed, { changesEntries: true, durationMs: 12_000 });
+    assert.deepEqual(outcome.violations, [], `seed ${seed}`);
+    addUp(totals, outcome);
+  }
+  for (const checked of ['expiredChecked', 'removalsChecked']) assert.ok((totals[checked] ?? 0) > 0, checked);
+});
+
+test('an entry is taken back while an owner is away, on the small side of a split, and after all owners have changed', async () => {
+  for (const run of [relaxedWhileAway, undoneInMinority, undoneAfterGrowth])
+    assert.deepEqual(await run(1), [], run.name);
+});
+
+test('retention by selector waits until all members are upgraded, and says so', async () => {
+  const stage = await Stage.set(1, undefined, 3);
+  const { cluster } = stage;
+  await stage.finish(setEntries(cluster, 'n0', [{ selector: '[0]', keepMs: hourMs }]));
+  // Before the first step, the others go back to an earlier release.
+  cluster.upgradedMs = Number.POSITIVE_INFINITY;
+  await stage.pass(10 * secondMs);
+  assert.equal(stage.node('n0').horizons?.hindrance, 'n1, n2 must first be upgraded');
+  assert.equal(stage.node('n0').state.clusterState.selectorRetention.version, 0);
+  cluster.upgradedMs = 0;
+  await demandInForce(cluster);
+  assert.deepEqual(stage.end(), []);
 });

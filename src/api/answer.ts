@@ -10,6 +10,7 @@ import { answerFormatQuery, answerParseQuery, answerTsdb, answerTsdbBlocks } fro
 import { ChunkWriter } from './chunk-writer.ts';
 import { answerQuery, answerQueryRange } from './query.ts';
 import { answerRemoteRead } from './remote-read.ts';
+import { answerRetentionPreview } from './retention-preview.ts';
 import { answerAlertmanagers, answerAlerts, answerRules } from './rules.ts';
 import { answerSearch, type SearchEndpoint } from './search.ts';
 
@@ -46,6 +47,7 @@ const answerers: Readonly<Record<Exclude<QueryEndpoint, 'remote_read' | 'federat
   tsdb_blocks: answerTsdbBlocks,
   cardinality: answerCardinality,
   delete_preview: answerDeletePreview,
+  retention_preview: answerRetentionPreview,
 };
 
 export async function answerCall(context: QueryContext, call: ApiCall): Promise<ApiAnswer> {

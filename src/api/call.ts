@@ -27,6 +27,7 @@ export type QueryEndpoint =
   | 'tsdb_blocks'
   | 'cardinality'
   | 'delete_preview'
+  | 'retention_preview'
   | 'federate'
   | 'search_metric_names'
   | 'search_label_names'

@@ -5,6 +5,7 @@ import type { ClusterDocument } from '../documents/index.ts';
 import type { HttpHandler, HttpRequest } from '../ports/index.ts';
 import { ApiError, successAnswer } from './errors.ts';
 import { Parameters } from './parameters.ts';
+import type { ShownHiding } from './status-pages.ts';
 
 /** All of it takes effect, or nothing. */
 export interface DocumentsWish {
@@ -23,6 +24,8 @@ export interface DocumentsChanged {
   readonly added: readonly string[];
   readonly changed: readonly string[];
   readonly removed: readonly string[];
+  /** Only in a trial: the entries of retention in `limits` that are new or shorter, if there are any. */
+  readonly hides?: readonly ShownHiding[];
 }
 
 export interface DocumentControl {

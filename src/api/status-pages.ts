@@ -138,6 +138,37 @@ export interface ShownBackups {
   readonly failure: string | null;
 }
 
+/** An entry of retention in the document `limits`. */
+export interface ShownKeep {
+  /** Null: all tenants. */
+  readonly tenant: string | null;
+  /** A selector. Empty: all series. */
+  readonly match: string;
+  readonly keepMs: number;
+}
+
+export interface ShownHiding extends ShownKeep {
+  readonly hiddenBeforeMs: number;
+}
+
+export interface ShownEntry extends ShownHiding {
+  /** Null: nothing is removed yet. */
+  readonly removedBeforeMs: number | null;
+  /** Until this time, all later samples come back if the entry is removed or made longer. */
+  readonly undoUntilMs: number;
+}
+
+export interface RetentionPreview {
+  /** Below 1, the numbers are estimates from this share of the series. */
+  readonly sampledShare: number;
+  readonly seriesCount: number;
+  readonly metricsCount: number;
+  /** Those with the most series. */
+  readonly metrics: readonly { readonly metric: string; readonly seriesCount: number }[];
+  /** The start of the day of the oldest sample, in UTC. Null: there is none. */
+  readonly firstDayMs: number | null;
+}
+
 export interface StorageStatusPage {
   /** Equals the label `instance` of the node's own metrics. */
   readonly instance: string;
@@ -166,6 +197,8 @@ export interface StorageStatusPage {
     readonly sizeBytes: number | null;
     /** Samples before this time are hidden or deleted. Null: there is no such time. */
     readonly horizonMs: number | null;
+    /** Retention by selector, as it is in force. */
+    readonly entries: readonly ShownEntry[];
   };
   readonly forecast: ShownForecast;
   /** The part that is being written. */

@@ -22,6 +22,8 @@ export interface OriginFacts {
   readonly nowMs: number;
   /** Earlier samples are past retention, or will be hidden at any moment. May be −∞. */
   readonly retainedFromMs: number;
+  /** Retention by selector may hide earlier samples. A backup has no such time. */
+  readonly selectorHorizonMs?: number;
   /** Spans that do not overlap, and together have all samples, also those in heads. Sizes are estimates for one copy. */
   readonly windows: readonly StoredWindow[];
   readonly deletes: readonly RememberedDelete[];

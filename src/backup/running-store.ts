@@ -117,6 +117,7 @@ export class RunningStore implements Destination {
         id,
         nowMs,
         retainedFromMs: Math.max(...surveys.map(({ retainedFromMs }) => retainedFromMs)),
+        selectorHorizonMs: Math.max(...surveys.map(({ selectorHorizonMs }) => selectorHorizonMs)),
         windows: spans.map((span) => ({ ...span, sizeBytes: bytesIn(span) })),
         deletes: [...deletes.values()],
         areDeletesSettled: surveys.every(({ areDeletesSettled }) => areDeletesSettled),

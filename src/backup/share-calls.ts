@@ -45,6 +45,7 @@ export interface ClusterFacts {
 export interface MemberSurvey {
   readonly windows: readonly StoredWindow[];
   readonly retainedFromMs: number;
+  readonly selectorHorizonMs: number;
   readonly deletes: readonly RememberedDelete[];
   readonly areDeletesSettled: boolean;
 }

@@ -41,6 +41,8 @@ export interface TransferResult {
 export class SampleTransfer {
   /** Set if the origin has chosen samples before this time, which the retention of the destination would hide. They are left out. */
   readonly hiddenBeforeMs: number | undefined;
+  /** Set if the origin has chosen samples before this time, some of which retention by selector may hide in the destination. */
+  readonly selectorHorizonMs: number | undefined;
   readonly #options: TransferOptions;
   readonly #windows: OriginFacts['windows'];
   readonly #own: OriginFacts;
@@ -63,6 +65,9 @@ export class SampleTransfer {
     this.#own = to;
     const isHidden = this.#windows.some((window) => Math.max(window.startMs, askedFromMs + dayMs) < to.retainedFromMs);
     this.hiddenBeforeMs = isHidden ? to.retainedFromMs : undefined;
+    const { selectorHorizonMs = -Infinity } = to;
+    const mayBeHidden = this.#windows.some((window) => Math.max(window.startMs, startMs) < selectorHorizonMs);
+    this.selectorHorizonMs = mayBeHidden ? selectorHorizonMs : undefined;
     const known = new Set(from.deletes.map(({ id }) => id));
     const touches = (each: RememberedDelete): boolean =>
       this.#windows.some(

@@ -186,6 +186,16 @@ const progressPorts = (): ProgressPorts => ({
   tell: (text) => process.stderr.write(text),
 });
 
+/** Resolves with the line that is typed. Ctrl-C and Ctrl-D give an empty one. */
+async function askUser(question: string): Promise<string> {
+  const { createInterface } = await import('node:readline');
+  const lines = createInterface({ input: process.stdin, output: process.stderr });
+  return new Promise<string>((resolve) => {
+    lines.once('close', () => resolve(''));
+    lines.question(question, resolve);
+  }).finally(() => lines.close());
+}
+
 async function runImport(importCommand: ImportCommand): Promise<void> {
   const [{ runTextImport }, { runImportCommand }, { BucketSource, directorySource }] = await Promise.all([
     import('./import-text.ts'),
@@ -240,7 +250,7 @@ else if (command.kind === 'cluster') {
 else if (command.kind === 'backups') await run(runBackups(command));
 else if (command.kind === 'rules') {
   const { runRuleCommand } = await import('./rules.ts');
-  await run(runRuleCommand(command, { ...progressPorts(), print }));
+  await run(runRuleCommand(command, { ...progressPorts(), print, ask: process.stdin.isTTY ? askUser : undefined }));
 } else if (command.kind === 'export') {
   const { runExportCommand } = await import('./export.ts');
   const ports = progressPorts();

@@ -25,12 +25,17 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
     withOwnMetrics,
     deleted,
   });
-  const { hiddenBeforeMs } = prepared;
+  const { hiddenBeforeMs, selectorHorizonMs } = prepared;
   if (hiddenBeforeMs !== undefined) {
     const day = spanName({ startMs: hiddenBeforeMs, endMs: hiddenBeforeMs + dayMs });
     tell(
       `Samples before ${day} are left out: the retention of ${destination.place} would hide them. Make it longer to get them.\n`,
     );
+  }
+  if (selectorHorizonMs !== undefined) {
+    const day = spanName({ startMs: selectorHorizonMs, endMs: selectorHorizonMs + dayMs });
+    const remedy = 'To get them, first change the entries in the document limits';
+    tell(`${destination.place} has retention by selector, which may hide samples up to ${day}. ${remedy}.\n`);
   }
   const progress = new Progress(ports);
   const { daysCount, samplesCount, warnings } = await prepared

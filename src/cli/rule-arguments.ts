@@ -71,7 +71,10 @@ const actions = {
     words: 'NAME FILE',
     summary: 'adds or replaces a document',
     about: `${documentNames} FILE may be - for standard input.`,
-    options: asking,
+    options: {
+      yes: ['', 'confirms new or shorter entries of retention in limits; otherwise the command asks'],
+      ...asking,
+    },
   },
   'config remove': { words: 'NAME', summary: 'removes a document', about: documentNames, options: asking },
 } satisfies Readonly<Record<string, ActionSyntax>>;

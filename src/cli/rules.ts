@@ -2,19 +2,20 @@
 import { dirname, resolve } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { errorMessage, TimbalaError } from '../base/index.ts';
-import { type DocumentChange, groupOfName } from '../documents/index.ts';
+import { type DocumentChange, groupOfName, limitsName } from '../documents/index.ts';
 import { compileRegex, defaultTenant } from '../model/index.ts';
 import { findFiles, readText } from '../node/index.ts';
 import { changeOf, parseRuleFile } from '../rules/index.ts';
 import { runUnitTests } from '../rules/unit/index.ts';
 import { loadNodeFile } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
+import { type ConfirmPorts, confirmRetention } from './confirm-retention.ts';
 import { count, type ProgressPorts } from './progress.ts';
 import type { RuleAction, RuleCommand } from './rule-arguments.ts';
 import { backfill } from './rules-backfill.ts';
 import { tenantNode, tenantsAt } from './tenant-node.ts';
 
-type Ports = ProgressPorts & { readonly print: (text: string) => void };
+type Ports = ProgressPorts & ConfirmPorts;
 
 const read = (path: string): string => readText(path, 'FILE_UNREADABLE');
 const readRules = (path: string): ReturnType<typeof parseRuleFile> =>
@@ -134,6 +135,7 @@ const actions: Readonly<Record<RuleAction, (command: RuleCommand, ports: Ports) 
     // The usual cause is a command before the pipe that has failed.
     if (text.trim() === '')
       throw new TimbalaError('DOCUMENT_INVALID', `${path} is empty; to remove a document, use timbala config remove`);
+    if (name === limitsName) await confirmRetention(await tenantNode(command), text, command.options.has('yes'), ports);
     await change(command, ports, { documents: [{ name, text }] });
   },
   'config remove': async (command, ports) =>

@@ -46,6 +46,7 @@ import type { NodeModules, StorageStart } from './role.ts';
 import { OtlpWorker } from './write/otlp-worker.ts';
 import { randomHex } from './random-hex.ts';
 import { logRetentionChange } from './storage/retention-log.ts';
+import { RetentionService } from './retention/service.ts';
 import { nodeRoutes } from './routes.ts';
 import { openDocuments } from './rules/document-file.ts';
 import { RuleService } from './rules/service.ts';
@@ -151,6 +152,7 @@ class Node implements StartedNode {
   readonly #backups: BackupDoor;
   readonly #rules: RuleService;
   readonly #limits: FollowedLimits;
+  readonly #retention: RetentionService;
   readonly #series: SeriesService;
   readonly #tenantSwitch: TenantSwitch;
   readonly ready: Promise<ReplayReport>;
@@ -232,6 +234,15 @@ class Node implements StartedNode {
     });
     this.#limits = new FollowedLimits(documents, log);
     this.#series = new SeriesService(this.#ingester.peer, this.#limits, () => this.#member?.forLimits);
+    this.#retention = new RetentionService({
+      clock,
+      log,
+      documents,
+      limits: this.#limits,
+      compactor: this.#compactor.peer,
+      timeMs: config.retention.timeMs,
+      member: config.cluster && (() => this.#member),
+    });
     const tenantSwitch = new TenantSwitch({
       log,
       inCluster: config.cluster && (async () => this.#joinedMember().turnOnTenants()),
@@ -242,6 +253,7 @@ class Node implements StartedNode {
       ...ports,
       tenantSwitch,
       documents,
+      reviewLimits: (text) => this.#retention.review(text),
       logLevel,
       queries: this.#queries,
       queue: this.#queue,
@@ -250,6 +262,7 @@ class Node implements StartedNode {
     this.#reporter = new NodeReporter({
       rules: this.#rules,
       series: this.#series,
+      retention: this.#retention,
       config,
       facts,
       clock,
@@ -371,6 +384,7 @@ class Node implements StartedNode {
         vitals: () => this.#reporter.vitals.current,
         answerShareCall,
         documents: this.#rules.documents.own,
+        wantedRetention: () => this.#retention.wanted,
         onTenants: () => this.#tenantSwitch.noteHeard(),
         reportRules: () => this.#rules.reportForPeer(),
       },
@@ -422,6 +436,7 @@ class Node implements StartedNode {
     // Both answer once they have opened their files. If they can't, the node must not open its port.
     await this.#ingester.peer.call('status', undefined);
     if (mayHoldTenants(this.#ports.disk)) this.#tenantSwitch.noteSaved();
+    await this.#retention.start();
     logRetentionChange(this.#config, this.#ports.disk, log);
     // Not earlier: the first write does not need this thread, and would wait for a processor while it loads its code.
     this.#queries.start();

@@ -35,7 +35,7 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
       ...v1('status/config status/flags status/runtimeinfo status/self_metrics'),
       '/metrics',
     ],
-    all: v1('status/tsdb'),
+    all: v1('status/tsdb admin/retention/preview'),
   },
   write: { one: [...v1('write otlp/v1/metrics import/prometheus import/prometheus/metrics/*'), '/write'] },
   backup: { node: v1('backup') },

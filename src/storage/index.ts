@@ -72,3 +72,4 @@ export {
 } from './active-series/series-report.ts';
 export { mayHoldTenants } from './manifest/manifest-reader.ts';
 export { metadataOfTenant } from './ingester/metadata-entries.ts';
+export { matchersOfEntry } from './retention/horizons.ts';

@@ -122,7 +122,7 @@ function largeStore(): object {
     parts: { count: 42, sizeBytes: 8.9e11, samplesCount: 1.7e12, expiredBytes: 1.3e10, damagedCount: 0 },
     head: { seriesCount: 812_000, samplesCount: 1.9e8, memoryBytes: 6.2e8, logBytes: 4.1e8, isReplaying: false },
     windows,
-    retention: { timeMs: 5 * 365 * dayMs, sizeBytes: null, horizonMs: nowMs - 5 * 365 * dayMs },
+    retention: { timeMs: 5 * 365 * dayMs, sizeBytes: null, horizonMs: nowMs - 5 * 365 * dayMs, entries: [] },
     forecast: { outcome: 'full', atMs: nowMs + 238 * dayMs, growth },
     work: {
       kind: 'merge',

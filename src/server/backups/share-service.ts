@@ -109,7 +109,7 @@ export class ShareService {
 
   /** In a cluster, retention and deletes are those of the cluster state. */
   async #survey(): Promise<MemberSurvey> {
-    const { windows, horizonMs, deletes, areDeletesSettled } = await this.#surveyStore();
+    const { windows, horizonMs, selectorHorizonMs, deletes, areDeletesSettled } = await this.#surveyStore();
     const member = this.#options.member?.();
     const known = member?.deletes.map(({ id, matchers, fromMs, toMs }) => ({
       id,
@@ -120,6 +120,7 @@ export class ShareService {
     return {
       windows,
       retainedFromMs: member?.horizonMs ?? horizonMs,
+      selectorHorizonMs,
       deletes: (known ?? deletes).map((each) => ({ ...each, selectors: decodeSelectors(each.selectors) })),
       areDeletesSettled: areDeletesSettled && (member?.areDeletesSettled ?? true),
     };

@@ -1,6 +1,6 @@
 // This node as a member of its cluster. It opens the node's store, connections and gossip, and runs the cluster's
 // protocols over them. It looks for the cluster until it finds one. Until then, every request gets CLUSTER_NOT_JOINED.
-import { defaultTenant, type WriteSender } from '../../model/index.ts';
+import { defaultTenant, type WantedRetention, type WriteSender } from '../../model/index.ts';
 import { type DocumentSet } from '../../documents/index.ts';
 import { errorMessage, hasCode, partitionsCount, type Span, TimbalaError } from '../../base/index.ts';
 import {
@@ -53,6 +53,7 @@ export interface ClusterMemberOptions {
   readonly actors: StorageActors;
   readonly vitals: () => MemberVitals;
   readonly documents: DocumentSet;
+  readonly wantedRetention: () => WantedRetention | undefined;
   /** Called with each cluster state in which tenants are on. */
   readonly onTenants: () => void;
   /** What this node tells others about its rules. */
@@ -264,6 +265,7 @@ export class ClusterMember {
         visitors: () => this.#gossip.members().flatMap((each) => (each.isAlive && each.metadata?.peerAddress) || []),
         vitals: this.#options.vitals,
         documents: this.#options.documents,
+        wantedRetention: this.#options.wantedRetention,
         metricMetadata: {
           digests: () => ingester.call('metadataDigests', undefined),
           difference: (request) => ingester.call('metadataDifference', request),
@@ -399,6 +401,11 @@ export class ClusterMember {
   /** Retention of the cluster; 0: for ever. Undefined until the cluster has been found. */
   get retentionMs(): number | undefined {
     return this.#node?.state.clusterState.retentionMs;
+  }
+
+  /** Why retention by selector does not follow the document `limits`; undefined if it does. */
+  get horizonsHindrance(): string | undefined {
+    return this.#node?.horizons?.hindrance;
   }
 
   async status(): Promise<ClusterStatusPage> {

@@ -21,6 +21,7 @@ const repeated = (example: string, text: string): ParameterDescription => ({
 /** A parameter's name has the same meaning in all routes. */
 export const parameterDescriptions: Readonly<Record<string, ParameterDescription>> = {
   batch_size: parameter('integer', '100', 'results in each line of the answer'),
+  before: parameter('string', '1766260800', 'only earlier samples count: seconds since 1970, or RFC 3339'),
   case_sensitive: parameter('boolean', 'true', 'false: upper and lower case are the same'),
   end: parameter('string', '1766260800', 'end of the range, inclusive: seconds since 1970, or RFC 3339'),
   exclude_alerts: parameter('boolean', 'false', 'leaves out the alerts of each rule'),
@@ -40,6 +41,7 @@ export const parameterDescriptions: Readonly<Record<string, ParameterDescription
   limit: parameter('integer', '10', 'most results in the answer'),
   limit_per_metric: parameter('integer', '1', 'most entries for each metric'),
   lookback_delta: parameter('string', '5m', 'how long a sample counts'),
+  match: parameter('string', 'up', 'the selector of an entry of retention; all series if it is missing'),
   'match[]': repeated('up', 'a selector; series count that one of them matches'),
   metric: parameter('string', 'up', 'name of the metric'),
   metric_name_pattern: parameter('string', 'timbala_.*', 'a regular expression that whole names have to match'),
@@ -61,6 +63,7 @@ export const parameterDescriptions: Readonly<Record<string, ParameterDescription
   start: parameter('string', '1766257200', 'start of the range, inclusive: seconds since 1970, or RFC 3339'),
   stats: parameter('string', 'all', 'adds how long the query took and what it read'),
   step: parameter('string', '60', 'time between two results: seconds, or a duration such as 5m'),
+  tenant: parameter('string', 'default', 'the tenant of an entry of retention; all tenants if it is missing'),
   time: parameter('string', '1766260800', 'the time to evaluate at; now if it is missing'),
   timeout: parameter('string', '30s', 'how long the query may take'),
   timestamp: parameter(

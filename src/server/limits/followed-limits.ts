@@ -12,6 +12,7 @@ export class FollowedLimits {
   readonly #listeners: ((limits: Limits | undefined) => void)[] = [];
   #text = '';
   #current: Limits | undefined;
+  #currentText = '';
 
   constructor(documents: DocumentSet, log: Log) {
     this.#documents = documents;
@@ -23,6 +24,11 @@ export class FollowedLimits {
   /** Undefined: there is no document. */
   get current(): Limits | undefined {
     return this.#current;
+  }
+
+  /** False while a new document is being read, and if this version can't read it. */
+  get isCurrent(): boolean {
+    return this.#currentText === (this.#documents.get(limitsName)?.text ?? '');
   }
 
   onChange(listener: (limits: Limits | undefined) => void): void {
@@ -37,6 +43,7 @@ export class FollowedLimits {
     if (text !== this.#text) return;
     try {
       this.#current = text === '' ? undefined : parseLimits(text, limitsName);
+      this.#currentText = text;
     } catch (error) {
       // A later version has accepted it. The earlier limits stay.
       return this.#log.error('limits-not-read', { reason: errorMessage(error) });

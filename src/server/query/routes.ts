@@ -88,6 +88,13 @@ const answeredByWorkers: readonly QueryRoute[] = [
     'What a delete would remove',
     'match[] start end partial_response',
   ],
+  [
+    'GET POST /api/v1/admin/retention/preview',
+    'retention_preview',
+    'What an entry of retention would hide',
+    'match tenant before partial_response',
+    { tenancy: 'all' },
+  ],
 ];
 
 export function queryRoutes({ queries, queryActivity }: QueryRouteDependencies): NodeRoute[] {

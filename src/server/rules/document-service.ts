@@ -1,5 +1,11 @@
 // The three ways in which cluster documents change at a node: by the API, by its configuration file, and by a restore.
-import type { DocumentControl, DocumentsChanged, DocumentsWish, Problem } from '../../api/index.ts';
+import {
+  type DocumentControl,
+  type DocumentsChanged,
+  type DocumentsWish,
+  type Problem,
+  type ShownHiding,
+} from '../../api/index.ts';
 import { errorMessage, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
 import {
   type ClusterDocument,
@@ -27,6 +33,8 @@ export interface DocumentServiceOptions {
   /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
   readonly others: (() => DocumentSpread & { levelAll(): Promise<boolean> }) | undefined;
   check(documents: DocumentsWish['documents']): Promise<DocumentChange[]>;
+  /** What a new text of `limits` would hide. Throws if this node can't apply it. */
+  reviewLimits(text: string): Promise<ShownHiding[]>;
 }
 
 /** What the API must not change if it comes from a file: a namespace, `global` or `limits`. */
@@ -130,6 +138,8 @@ export class DocumentService implements DocumentControl {
     isTrial,
   }: DocumentsWish): Promise<DocumentsChanged> {
     const wanted = await this.#options.check(documents);
+    const limits = wanted.find(({ name }) => name === limitsName);
+    const hides = limits ? await this.#options.reviewLimits(limits.text) : [];
     const result = { added: [] as string[], changed: [] as string[], removed: [] as string[] };
     const plan = (): DocumentChange[] => {
       const changes = this.#changesFor(wanted, replaces, tenant);
@@ -141,7 +151,7 @@ export class DocumentService implements DocumentControl {
     };
     if (isTrial) plan();
     else await this.#spread(() => this.own.change(plan));
-    return result;
+    return isTrial && hides.length > 0 ? { ...result, hides } : result;
   }
 
   /** Throws DOCUMENT_FROM_FILE. */

@@ -13,7 +13,7 @@ import type { QueryPool } from '../query/pool.ts';
 import type { StorageStart } from '../role.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 import type { BodyQueue } from '../write/body-queue.ts';
-import { DocumentService } from './document-service.ts';
+import { DocumentService, type DocumentServiceOptions } from './document-service.ts';
 import type { RulesHandlers, RulesListener } from './protocol.ts';
 
 export interface RuleServiceOptions {
@@ -25,6 +25,7 @@ export interface RuleServiceOptions {
   readonly queries: QueryPool;
   readonly queue: BodyQueue;
   readonly tenantSwitch: TenantSwitch;
+  readonly reviewLimits: DocumentServiceOptions['reviewLimits'];
   /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
   readonly member: (() => ClusterMember) | undefined;
 }

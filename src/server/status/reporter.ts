@@ -14,6 +14,7 @@ import type { MemoryPlan } from '../memory-plan.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
 import { type MetricFamily, single } from '../metrics/registry.ts';
 import type { QueryPool } from '../query/pool.ts';
+import type { RetentionService } from '../retention/service.ts';
 import type { RuleService } from '../rules/service.ts';
 import type { CompactorReports } from '../storage/compactor-reports.ts';
 import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
@@ -45,6 +46,7 @@ export interface ReporterSources {
   readonly compactorReports: CompactorReports;
   readonly queries: QueryPool;
   readonly rules: RuleService;
+  readonly retention: RetentionService;
   readonly series: SeriesService;
   readonly writeRoom: BodyRoom;
   usage(): ProcessUsage;
@@ -113,7 +115,7 @@ export class NodeReporter {
     };
   }
 
-  /** It lists only the deletes of these tenants. */
+  /** It lists only the deletes and the entries of retention of these tenants. */
   async storageStatus(tenants: Tenants = 'all'): Promise<StorageStatusPage> {
     const { config, clock, compactorReports, condition } = this.#sources;
     const { httpAdvertise, retention, cluster } = config;
@@ -169,7 +171,7 @@ export class NodeReporter {
         openPort,
         configMistake,
         ruleProblems,
-        limitProblems,
+        limitProblems: [...limitProblems, ...this.#sources.retention.problems()],
       }),
       plan,
       residentBytes,

@@ -4,6 +4,7 @@ import type { StorageStatusPage } from '../../api/index.ts';
 import type { ScheduleStatus } from '../../backup/index.ts';
 import { hasTenant, type Tenants } from '../../model/index.ts';
 import { type CompactorReport, type IngesterStatus, restMs } from '../../storage/index.ts';
+import { shownEntries } from '../retention/entries.ts';
 import { forecastDisk } from './disk-forecast.ts';
 
 export interface StorageSources {
@@ -46,6 +47,7 @@ export function storageStatusPage(sources: StorageSources): StorageStatusPage {
       timeMs: timeMs ?? null,
       sizeBytes: sizeBytes ?? null,
       horizonMs: status.horizonMs === Number.MIN_SAFE_INTEGER ? null : status.horizonMs,
+      entries: shownEntries(compactor.horizons, sources.tenants),
     },
     forecast: forecastDisk({
       nowMs,

@@ -34,6 +34,7 @@ export async function startCompactorRole(role: RoleContext): Promise<void> {
     disconnectReader: ({ readerId }) => readers.disconnect(readerId),
     report: () => compactor.report(),
     compact: () => compactor.compactNow(),
+    wantRetention: (wanted) => compactor.wantRetention(wanted),
     cleanDeleted: () => compactor.cleanDeleted(),
     allowTenants: () => compactor.allowTenants(),
     snapshot: () => compactor.snapshot(),

@@ -2,6 +2,7 @@
 // main thread owns. The ingester no longer reads a buffer after its answer.
 import type { Limits } from '../../limits/index.ts';
 import type { Tenants } from '../../model/index.ts';
+import type { WantedRetention } from '../../model/index.ts';
 import type { Channel } from '../../ports/index.ts';
 import type {
   RequestedDelete,
@@ -77,6 +78,8 @@ export type CompactorHandlers = {
   readonly disconnectReader: (argument: { readonly readerId: number }) => void;
   readonly report: (argument: undefined) => CompactorReport;
   readonly compact: (argument: undefined) => Promise<void>;
+  /** Only on a single node. Resolves when the entries of retention by selector are in force. */
+  readonly wantRetention: (wanted: WantedRetention) => Promise<void>;
   /** Resolves when no part contains deleted samples any more. */
   readonly cleanDeleted: (argument: undefined) => Promise<void>;
   /** Resolves when earlier releases refuse the directory. */

@@ -35,6 +35,7 @@ export function choose(caller: Caller, request: HttpRequest, tenancy: RouteTenan
     const what = `OPERATOR_NEEDED: this concerns all tenants, so ${JSON.stringify(user)} may not use it`;
     throw new ApiError('forbidden', `${what}; it needs the role admin, without tenants or with '*'`);
   }
+  if (isOperator && tenancy === 'all') return { ...caller, tenants: 'all' };
   if (!isBound || (tenancy !== 'own' && tenancy !== 'one')) return caller;
   const tenants = named(caller, request.header(tenantHeader) ?? '');
   if (tenancy === 'one' && onlyTenant(tenants) === undefined) throw tenantNeeded();

@@ -23,6 +23,8 @@ export interface ExemplarTerms {
   /** False if some members of the cluster could not read exemplars. */
   readonly areReadByAll: boolean;
   describe(ref: number): string;
+  /** Whether retention by selector hides this time of the series. */
+  isExpired(ref: number, timestampMs: number): boolean;
 }
 
 export function takeExemplars(
@@ -82,11 +84,11 @@ function refusalOf(
   timestampMs: number,
   labels: SentExemplar['labels'],
   neighboursCount: number,
-  { minMs, maxMs, areReadByAll }: ExemplarTerms,
+  { minMs, maxMs, areReadByAll, isExpired }: ExemplarTerms,
 ): Refusal | undefined {
   if (!areReadByAll) return { reason: 'EXEMPLAR_UNSUPPORTED', text: 'stored when all members know exemplars' };
   if (ref >= rejectedRef) return invalid('its series cannot be stored');
-  if (!(timestampMs >= minMs && timestampMs <= maxMs)) {
+  if (!(timestampMs >= minMs && timestampMs <= maxMs) || isExpired(ref, timestampMs)) {
     return { reason: 'EXEMPLAR_OUT_OF_BOUNDS', text: 'it is older than what is kept, or too far in the future' };
   }
   const names = labels.map(([name]) => name);

@@ -136,11 +136,12 @@ export class Ingest {
     const bodies = exemplars.length === 0 ? histograms : [...histograms, ...exemplars];
     /** Start timestamps and exemplars are stored as samples too, but their sender does not count them as samples. */
     const besideIn = (of: SampleBatch): number => (columns === sent ? 0 : storedSamplesFrom(of, sent.refs.length));
+    const keptHistograms = histograms.filter(({ ref, timestampMs }) => !this.#isExpired(live, ref, timestampMs));
     const writtenOf =
       (besideCount: number) =>
       (storedCount: number): WrittenCounts => {
         const samplesCount = Math.max(0, storedCount - besideCount);
-        const histogramsCount = Math.min(staleCount + histograms.length, samplesCount);
+        const histogramsCount = Math.min(staleCount + keptHistograms.length, samplesCount);
         const samples = samplesCount - histogramsCount + dropped.samples;
         return { samples, histograms: histogramsCount + dropped.histograms, exemplars: exemplarsCount };
       };
@@ -154,6 +155,11 @@ export class Ingest {
     refuse('DELETED', unexpired.kept, undeleted);
     const { kept, firstDropped } = undeleted;
     return { columns: kept, bodies, rejections, firstDropped, written: writtenOf(besideIn(kept)) };
+  }
+
+  #isExpired({ reader }: LiveHead, ref: number, timestampMs: number): boolean {
+    const { horizons } = this;
+    return timestampMs < horizons.latestMs && timestampMs < horizons.of(decodeLabels(reader.labelBytes(ref)));
   }
 
   #takeNew(batch: WireBatch, live: LiveHead, terms: TakeTerms, rejections: WriteRejection[]): DroppedPart {
@@ -176,7 +182,8 @@ export class Ingest {
   ): ReturnType<Companions['addExemplars']> & { readonly exemplarsCount: number } {
     if (batch.exemplarsCount === 0) return { columns, exemplars: [], exemplarsCount: 0 };
     const describe = (ref: number): string => String(decodeLabels(live.reader.labelBytes(ref)));
-    const terms = { refs: batch.refs, ...this.#bounds, areReadByAll, describe };
+    const isExpired = (ref: number, timestampMs: number): boolean => this.#isExpired(live, ref, timestampMs);
+    const terms = { refs: batch.refs, ...this.#bounds, areReadByAll, describe, isExpired };
     const sent = batch.exemplars().filter(({ row }) => !dropped.rows.has(row));
     const { sets, exemplarsCount } = takeExemplars(sent, terms, rejections);
     const droppedCount = batch.exemplarsCount - sent.length;

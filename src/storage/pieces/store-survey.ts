@@ -23,6 +23,8 @@ export interface StoreSurvey {
   readonly areDeletesSettled: boolean;
   /** What retention by selector has given up. */
   readonly expired: PieceSieve['leftOut'];
+  /** It hides no sample from this time on. */
+  readonly selectorHorizonMs: number;
 }
 
 export async function surveyStore(reader: Reader, nowMs: number): Promise<StoreSurvey> {
@@ -38,10 +40,19 @@ export async function surveyStore(reader: Reader, nowMs: number): Promise<StoreS
       startMs: each.startMs,
       endMs: each.endMs,
     }));
+    const selectorHorizonMs = reader.horizons(catalog, 'hiddenBeforeMs').latestMs;
     const expired = tombstonesOfHorizons(catalog.horizons, 'removedBeforeMs').flatMap(({ startMs, endMs, rule }) =>
       rule ? { startMs, endMs, selectors: rule.selectors } : [],
     );
-    return { windows, headRanges, horizonMs, deletes, expired, areDeletesSettled: catalog.tombstones.every(isSettled) };
+    return {
+      windows,
+      headRanges,
+      horizonMs,
+      deletes,
+      expired,
+      selectorHorizonMs,
+      areDeletesSettled: catalog.tombstones.every(isSettled),
+    };
   } finally {
     session.close();
   }

@@ -1,4 +1,4 @@
-// The disk of one node: what takes space, how long there is room, what is being written, and which deletes are in force.
+// The disk of one node: what takes space, how long there is room, what is being written, and which retention and deletes are in force.
 import { zone } from '../../base/settings.ts';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask } from '../../base/node-api.ts';
@@ -8,6 +8,7 @@ import { formatTime, zoneName } from '../../base/time.ts';
 import { FailureNotice, Notice } from '../../parts/notice.tsx';
 import { Backups } from './backups.tsx';
 import { DeletesInForce } from './deletes.tsx';
+import { EntriesInForce } from './entries.tsx';
 import type { ShownForecast, StorageStatusPage, ShownWork } from '../../../src/api/status-pages.ts';
 import { WindowTable } from './windows.tsx';
 
@@ -70,6 +71,10 @@ function Store({ status }: { readonly status: StorageStatusPage }) {
             <WindowTable windows={windows} nowMs={nowMs} />
           </>
         )}
+      </section>
+      <section class="storage-section">
+        <h2>Retention by selector</h2>
+        <EntriesInForce entries={status.retention.entries} />
       </section>
       <section class="storage-section">
         <h2>Deletes in force</h2>

@@ -1,0 +1,108 @@
+// Retention by selector in a node: what the document `limits` asks for, and what a new text of it would hide.
+//
+// A member's protocols ask for the entries (cluster/horizons.ts). A single node tells them to its compactor.
+import type { Problem, ShownHiding } from '../../api/index.ts';
+import { errorMessage, hasCode, retentionText, type RpcPeer, TimbalaError } from '../../base/index.ts';
+import { type DocumentSet, limitsName } from '../../documents/index.ts';
+import { hiddenBeforeMsOf, type KeepEntry, type WantedRetention } from '../../model/index.ts';
+import type { Clock, Log } from '../../ports/index.ts';
+import type { ClusterMember } from '../cluster/member.ts';
+import type { FollowedLimits } from '../limits/followed-limits.ts';
+import type { CompactorHandlers } from '../storage/ingester-protocol.ts';
+import { keepEntriesOf, shownKeep } from './entries.ts';
+
+export interface RetentionServiceOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly documents: DocumentSet;
+  readonly limits: FollowedLimits;
+  readonly compactor: RpcPeer<CompactorHandlers>;
+  /** `--retention` of this node. */
+  readonly timeMs: number;
+  /** Undefined on a single node. It returns undefined while the node starts. */
+  readonly member: (() => ClusterMember | undefined) | undefined;
+}
+
+export class RetentionService {
+  readonly #options: RetentionServiceOptions;
+  #entries: readonly KeepEntry[] = [];
+  #isStarted = false;
+
+  constructor(options: RetentionServiceOptions) {
+    this.#options = options;
+    options.limits.onChange((limits) => {
+      this.#entries = keepEntriesOf(limits);
+      void this.#tell();
+    });
+  }
+
+  /** To be called when the document has been read, and the compactor has opened its files. */
+  start(): Promise<void> {
+    this.#isStarted = true;
+    return this.#tell();
+  }
+
+  /** Undefined while the newest document is being read, and if this version can't read it. */
+  get wanted(): WantedRetention | undefined {
+    const { limits, documents } = this.#options;
+    return limits.isCurrent
+      ? { documentVersion: documents.get(limitsName)?.version ?? 0, entries: this.#entries }
+      : undefined;
+  }
+
+  async #tell(): Promise<void> {
+    const { compactor, member, log } = this.#options;
+    const { wanted } = this;
+    if (member || !wanted || !this.#isStarted) return;
+    try {
+      await compactor.call('wantRetention', wanted);
+    } catch (error) {
+      if (!hasCode(error, 'RPC_CLOSED', 'STORAGE_CLOSED'))
+        log.warn('retention-state-not-saved', { reason: errorMessage(error) });
+    }
+  }
+
+  /** The time that all samples are kept at most. */
+  get #timeMs(): number {
+    const { member, timeMs } = this.#options;
+    return member ? member()?.retentionMs || Infinity : timeMs;
+  }
+
+  /** The entries of a valid text that are new, or shorter than before. Throws LIMITS_INVALID if one is longer than `--retention`. */
+  async review(text: string): Promise<ShownHiding[]> {
+    const { parseLimits } = await import('../../limits/index.ts');
+    const before = new Map(this.#entries.map(({ selector, keepMs }) => [selector, keepMs]));
+    const entries = keepEntriesOf(parseLimits(text, limitsName));
+    const changed = entries.filter(({ selector, keepMs }) => keepMs !== before.get(selector));
+    const long = changed.find(({ keepMs }) => keepMs > this.#timeMs);
+    if (long) {
+      const what = `an entry of retention keeps ${shownKeep(long).match || 'all series'} for ${retentionText(long.keepMs)}`;
+      const why = `but --retention keeps nothing for more than ${retentionText(this.#timeMs)}`;
+      throw new TimbalaError('LIMITS_INVALID', `${limitsName}: ${what}, ${why}. Raise that first; nothing was changed`);
+    }
+    const shorter = changed.filter(({ selector, keepMs }) => keepMs < (before.get(selector) ?? Infinity));
+    if (shorter.length === 0) return [];
+    const { storedUntilMs } = await this.#options.compactor.call('report', undefined);
+    const presentMs = Math.min(this.#options.clock.nowMs(), storedUntilMs);
+    return shorter.map((entry) => ({ ...shownKeep(entry), hiddenBeforeMs: hiddenBeforeMsOf(entry, presentMs) }));
+  }
+
+  /** They name no selector and no tenant, so anybody may see them. */
+  problems(): Problem[] {
+    const problems: Problem[] = [];
+    const hindrance = this.#options.member?.()?.horizonsHindrance;
+    if (hindrance !== undefined) {
+      const what = `Retention by selector does not follow the document limits now: ${hindrance}.`;
+      problems.push({
+        level: 'warning',
+        what,
+        remedy: 'Remove the cause. Until then, no further samples are hidden or removed.',
+      });
+    }
+    if (this.#entries.some(({ keepMs }) => keepMs > this.#timeMs)) {
+      const what = `An entry of retention in the document limits has no effect: --retention is only ${retentionText(this.#timeMs)}.`;
+      problems.push({ level: 'warning', what, remedy: 'Raise --retention, or remove the entry.' });
+    }
+    return problems;
+  }
+}

@@ -1,0 +1,67 @@
+// Retention by selector as users meet it: the command of docs/operating/retention.md, and all ways to read.
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { dayMs, hourMs, minuteMs, windowMs } from '../../src/base/index.ts';
+import { nodeAt } from '../../src/cli/asked-node.ts';
+import { confirmRetention } from '../../src/cli/confirm-retention.ts';
+import { startTestNode, until } from '../../src/server/test-node.ts';
+import { command, pages, Shell } from '../support/documented-commands.ts';
+import { data, entriesAt, fill, nowMs, oldEnvs, oldMs, setLimits, short, skippedAt } from './old-samples.ts';
+
+test('the command shows what it hides and asks, late samples are refused, and the entry can be taken back', async (context) => {
+  const shell = new Shell();
+  const { node, url, log } = await startTestNode();
+  context.after(() => (shell.close(), node.close()));
+  await node.ready;
+  await fill(url);
+  for (const path of ['flush', 'compact']) await fetch(`${url}/internal/${path}`, { method: 'POST' });
+  const page = pages.find(({ file }) => file.endsWith('retention.md'))?.text ?? '';
+  writeFileSync(join(shell.directory, 'limits.yml'), /```yaml\n([^]*?)```/.exec(page)?.[1] ?? '');
+  const line = command('timbala config set limits limits.yml --yes').replace('node-1:9080', new URL(url).host);
+
+  const refused = await shell.run(`! ${line.replace(' --yes', '')}`);
+  const firstDay = new Date(oldMs).toISOString().slice(0, 10);
+  assert.ok(
+    refused.includes(`{env="test"}, kept for 30d: hides the samples of 2 series of 1 metric, from ${firstDay} to `),
+    refused,
+  );
+  assert.match(
+    refused,
+    /all series of the tenant shop, kept for 1y: hides nothing yet\.\n[^]*nothing was changed; add --yes/,
+  );
+  const answering = (typed: string): Promise<void> =>
+    confirmRetention(nodeAt(url), short, false, { print: () => {}, ask: async () => typed });
+  await assert.rejects(answering(''), /nothing was changed/);
+  await answering('y');
+  assert.deepEqual([await entriesAt(url), await oldEnvs(url)], [[], ['prod,test']]);
+
+  assert.match(await shell.run(line), /added {2}limits/);
+  await until(async () => (await entriesAt(url)).length === 3, 'the entries are in force');
+  assert.deepEqual(await oldEnvs(url), ['prod']);
+  assert.equal((await data<{ result: unknown[] }>(url, 'query', { query: 'm' })).result.length, 2);
+  const entry = (await entriesAt(url)).find(({ keepMs }) => keepMs === 30 * dayMs);
+  assert.deepEqual([entry?.match, entry?.tenant, entry?.removedBeforeMs], ['{env="test"}', null, null]);
+  assert.ok(Math.abs((entry?.hiddenBeforeMs ?? 0) - (nowMs - 30 * dayMs)) <= windowMs);
+  assert.ok(Math.abs((entry?.undoUntilMs ?? 0) - (nowMs + dayMs)) < hourMs);
+
+  assert.match(await skippedAt({ url, log }), /^OUT_OF_BOUNDS_OLD .*past the retention that the document limits sets/);
+  const long = await setLimits(url, 'retention: [{keep: 11y}]');
+  assert.deepEqual(
+    [long.status, /--retention keeps nothing for more than 3650 days/.test(await long.text())],
+    [400, true],
+  );
+
+  // This horizon cuts through a part.
+  await setLimits(url, short.replace('30d', `${Math.floor((nowMs - oldMs) / hourMs) - 24}h`));
+  await until(async () => (await entriesAt(url)).length === 1, 'the longer entry is in force');
+  const shownMs = oldMs + 2 * dayMs - ((await entriesAt(url))[0]?.hiddenBeforeMs ?? 0);
+  const sum = { query: 'sum_over_time(m{env="test"}[3d])', time: `${(oldMs + 2 * dayMs) / 1000}` };
+  const { result } = await data<{ result: { value: unknown[] }[] }>(url, 'query', sum);
+  assert.equal(result[0]?.value[1], `${shownMs / (5 * minuteMs)}`);
+
+  await setLimits(url, '');
+  await until(async () => (await entriesAt(url)).length === 0, 'the entry is gone');
+  assert.deepEqual(await oldEnvs(url), ['prod,test']);
+});

@@ -1,0 +1,59 @@
+// The entries of retention by selector that are in force: what they hide, and until when that can be undone.
+import { zone } from '../../base/settings.ts';
+import { visible } from '../../base/series.ts';
+import { formatTime } from '../../base/time.ts';
+import { type Column, Table } from '../../parts/table.tsx';
+import type { ShownEntry } from '../../../src/api/status-pages.ts';
+
+const dayMs = 86_400_000;
+const time = (timeMs: number): string => formatTime(timeMs, zone.value).slice(0, 16);
+
+function days(durationMs: number): string {
+  const count = (durationMs / dayMs).toLocaleString('en', { maximumFractionDigits: 1 });
+  return `${count} ${count === '1' ? 'day' : 'days'}`;
+}
+
+const tenantColumn: Column<ShownEntry> = {
+  title: 'Tenant',
+  cell: ({ tenant }) => tenant ?? 'all',
+  text: ({ tenant }) => tenant ?? '',
+};
+
+const columns: readonly Column<ShownEntry>[] = [
+  {
+    title: 'Series',
+    cell: ({ match }) => (match === '' ? 'all' : <bdi class="series-name">{visible(match)}</bdi>),
+    text: ({ match }) => match,
+  },
+  { title: 'Kept for', cell: ({ keepMs }) => days(keepMs) },
+  { title: 'Hidden before', cell: ({ hiddenBeforeMs }) => time(hiddenBeforeMs) },
+  {
+    title: 'Removed before',
+    cell: ({ removedBeforeMs }) => (removedBeforeMs === null ? 'nothing yet' : time(removedBeforeMs)),
+  },
+  { title: 'Can be undone until', cell: ({ undoUntilMs }) => time(undoUntilMs) },
+];
+
+export function EntriesInForce({ entries }: { readonly entries: readonly ShownEntry[] }) {
+  if (entries.length === 0) {
+    return (
+      <p class="quiet-text">
+        None. To keep some series for a shorter time, add <code>retention</code> to the document <code>limits</code>.
+      </p>
+    );
+  }
+  return (
+    <>
+      <p class="quiet-text">
+        The shortest entry that matches a series counts. Samples that are hidden, and not removed yet, come back if you
+        remove or lengthen their entry in the document <code>limits</code>.
+      </p>
+      <Table
+        label="Retention by selector"
+        columns={entries.some(({ tenant }) => tenant !== null) ? [tenantColumn, ...columns] : columns}
+        rows={entries}
+        rowKey={({ tenant, match }) => `${tenant ?? ''} ${match}`}
+      />
+    </>
+  );
+}
