@@ -44,7 +44,7 @@ import {
 } from './layout';
 import { ensureExtents, takeRegistryExtent } from './memory';
 import { addPosting, POSTING_RESERVE_BYTES } from './postings';
-import { ABSENT, find, insert } from './table';
+import { ABSENT, find, insert, touch } from './table';
 
 /** Results of `register` from here on are errors, not references. */
 export const REGISTER_FULL: u32 = 0xffffffff;
@@ -120,13 +120,23 @@ export function register(labelBytes: u32): u32 {
  * u32 from `queue` on.
  */
 export function registerQueued(queue: usize, count: u32): void {
+  // In this short loop, the processor waits for many cache misses at once.
+  let touched: u32 = 0;
+  for (let i: u32 = 0, entry = queue; i < count; i++, entry += queuedBytes(load<u32>(entry))) {
+    touched |= touch(SERIES, hashFingerprint(entry + 4));
+  }
+  store<u32>(INPUT, touched);
   let at = queue;
   for (let i: u32 = 0; i < count; i++) {
     const labelBytes = load<u32>(at);
     copyShort(INPUT, at + 4, SERIES_FINGERPRINT_BYTES + labelBytes);
     store<u32>(queue + (<usize>i << 2), register(labelBytes));
-    at += (4 + SERIES_FINGERPRINT_BYTES + labelBytes + 3) & ~3;
+    at += queuedBytes(labelBytes);
   }
+}
+
+function queuedBytes(labelBytes: u32): usize {
+  return (4 + SERIES_FINGERPRINT_BYTES + labelBytes + 3) & ~3;
 }
 
 /** Ensures enough memory for a registration, so that it cannot fail halfway. */

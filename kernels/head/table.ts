@@ -79,6 +79,11 @@ export function find(kind: u32, hash: u64, a: usize, b: u32, c: usize): u32 {
   return ABSENT;
 }
 
+/** Loads the memory that `find` will read first. The caller must store the result, or the compiler would remove the load. */
+export function touch(kind: u32, hash: u64): u32 {
+  return load<u32>(bucketOf(kind, <u32>hash));
+}
+
 /** Like `find`, for readers in other threads. */
 export function findShared(kind: u32, hash: u64, a: usize, b: u32, c: usize): u32 {
   const version = TABLES + <usize>kind * TABLE_BYTES + VERSION;

@@ -53,11 +53,20 @@ export function readRequest(rawBytes: u32, version: u32, minMs: i64, maxMs: i64)
 export function setNewSeriesReference(index: u32, reference: u32): void {
   const record = newSeriesAddress + <usize>index * newSeriesBytes;
   const row: usize = load<u32>(record);
+  if (index % touchedRowsMax == 0) store<u32>(referencesAddress + (row << 2), touchNewSeries(index));
   store<u32>(referencesAddress + (row << 2), reference);
   if ((load<u32>(record, 12) & newSeriesCacheable) == 0) return;
   const partition = load<u16>(partitionsAddress + (row << 1));
   insert(load<u64>(record, 32), load<u64>(record, 40), reference, partition);
   noteEntry(load<u64>(record, 32), load<u64>(record, 40), reference, partition);
+}
+
+/** Like `touch`, for the next new series. Their buckets have left the processor's caches since they were looked up. */
+function touchNewSeries(first: u32): u32 {
+  const end = min(first + touchedRowsMax, load<u32>(headerNewSeriesCount));
+  let bits: u32 = 0;
+  for (let i = first; i < end; i++) bits |= touch(load<u64>(newSeriesAddress + <usize>i * newSeriesBytes, 40));
+  return bits;
 }
 
 function readOnce(rawEnd: usize, isGuessing: bool): i32 {

@@ -20,6 +20,8 @@ import { copyOf } from './head.ts';
 
 const absent = 0xffffffff;
 const sortEntryBytes = 16;
+const identityHeaderBytes = 8 + fingerprintBytes;
+const identitiesBytes = 64 * kib;
 const noBodies: readonly FoundBody[] = [];
 /** Usually enough for the bodies of a series in two hours. */
 const bodiesBytesUsual = 64 * kib;
@@ -92,6 +94,40 @@ export class HeadReader {
     const count = this.#kernel.exports.writeLabels(ref, labels);
     const { bytes } = this.#kernel;
     return { fingerprint: bytes.subarray(address, labels), labelBytes: bytes.subarray(labels, labels + count) };
+  }
+
+  /**
+   * Like `identity` for many series, without an object for each. `take` gets views with entries as in a series record
+   * (docs/formats/log.md). The references in `refs` and in the entries have `laneBits` further bits.
+   */
+  writeIdentities(refs: Uint32Array, laneBits: number, take: (entries: Uint8Array) => void): void {
+    const { address } = this.#scratch(8 + identitiesBytes + identityHeaderBytes + labelBytesMax);
+    const { exports, bytes } = this.#kernel;
+    const view = new DataView(bytes.buffer);
+    let start = address;
+    let at = start;
+    for (let i = 0; i < refs.length; i++) {
+      const ref = (refs[i] as number) >>> laneBits;
+      this.#checkRef(ref);
+      exports.copyFingerprint(ref, at + 4);
+      const count = exports.writeLabels(ref, at + identityHeaderBytes);
+      view.setUint32(at, refs[i] as number, true);
+      view.setUint32(at + 4 + fingerprintBytes, count, true);
+      at += identityHeaderBytes + count;
+      if (at - start < identitiesBytes && i + 1 < refs.length) continue;
+      take(bytes.subarray(start, at));
+      // V8 copies shared memory byte by byte, unless source and target are aligned alike.
+      at = start = address + (at % 8);
+    }
+  }
+
+  /** Fills `target` with the first bytes of the fingerprint. */
+  copyFingerprint(ref: number, target: Uint8Array): void {
+    this.#checkRef(ref);
+    const { address } = this.#scratch(fingerprintBytes);
+    const { exports, bytes } = this.#kernel;
+    exports.copyFingerprint(ref, address);
+    for (let i = 0; i < target.length; i++) target[i] = bytes[address + i] as number;
   }
 
   /** The partition of each series, as a copy. */

@@ -6,26 +6,29 @@ const labelsOffset = 4 + fingerprintBytes;
 
 export class SeriesQueue {
   readonly #address: number;
-  readonly #bytes: Uint8Array;
-  readonly #words: Uint32Array;
+  /** Entries are collected here first: V8 copies to shared memory byte by byte, unless source and target are aligned alike. */
+  readonly #bytes = new Uint8Array(extentBytes);
+  readonly #words = new Uint32Array(this.#bytes.buffer);
+  readonly #shared: Uint32Array;
   #end = 0;
   #count = 0;
 
   /** Throws HEAD_MEMORY_FULL. */
   constructor(kernel: HeadKernel) {
     this.#address = kernel.takeScratch(extentBytes).address;
-    this.#bytes = new Uint8Array(kernel.memory.buffer, this.#address, extentBytes);
-    this.#words = new Uint32Array(kernel.memory.buffer, this.#address, extentBytes / 4);
+    this.#shared = new Uint32Array(kernel.memory.buffer, this.#address, extentBytes / 4);
   }
 
-  /** The call that registers the series; undefined if there are none. */
-  get call(): HeadCall | undefined {
-    return this.#count === 0 ? undefined : { name: 'registerQueued', first: this.#address, second: this.#count };
+  /** Copies the series to the head's memory, and returns the call that registers them; undefined if there are none. */
+  prepareCall(): HeadCall | undefined {
+    if (this.#count === 0) return undefined;
+    this.#shared.set(this.#words.subarray(0, this.#end >> 2));
+    return { name: 'registerQueued', first: this.#address, second: this.#count };
   }
 
-  /** After the call: what the kernel's `register` has returned for each series. A view, valid until the next `add`. */
+  /** After the call: what the kernel's `register` has returned for each series. A view, valid until the next call. */
   get results(): Uint32Array {
-    return this.#words;
+    return this.#shared;
   }
 
   /** Returns false if there is no room. An empty queue has room for any series. */

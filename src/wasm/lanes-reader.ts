@@ -27,6 +27,21 @@ export class LanesReader {
     return this.#laneOf(ref).identity(ref >>> this.#bits);
   }
 
+  /** The series come lane by lane. */
+  writeIdentities(refs: Uint32Array, take: (entries: Uint8Array) => void): void {
+    for (const lane of this.lanes) {
+      lane.writeIdentities(
+        this.#bits === 0 ? refs : refs.filter((ref) => this.#laneOf(ref) === lane),
+        this.#bits,
+        take,
+      );
+    }
+  }
+
+  copyFingerprint(ref: number, target: Uint8Array): void {
+    this.#laneOf(ref).copyFingerprint(ref >>> this.#bits, target);
+  }
+
   readUnmerged(slot: number, ref: number, startMs: number, endMs: number, into: SampleSink): void {
     this.#laneOf(ref).readUnmerged(slot, ref >>> this.#bits, startMs, endMs, into);
   }

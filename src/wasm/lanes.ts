@@ -126,7 +126,7 @@ export class Lanes {
     const waiting: number[] = [];
     const registerWaiting = (): void => {
       this.#run(
-        queues.map(({ call }) => call),
+        queues.map((queue) => queue.prepareCall()),
         Math.floor(waiting.length / seriesPerThread),
       );
       const takenCounts = queues.map(() => 0);

@@ -22,7 +22,7 @@ import { roundMs, SeriesCounts } from './series-counts.ts';
 import { SeriesName } from './series-name.ts';
 import { reportOf, type SeriesReport, type SeriesTotals, totalsOf } from './series-report.ts';
 import { SeriesRules } from './series-rules.ts';
-import { ageMax, seriesKeyOf } from './active-table.ts';
+import { ageMax, keyBytes, seriesKeyOf } from './active-table.ts';
 
 /** The other members of a cluster. */
 export interface OtherOwners {
@@ -41,7 +41,7 @@ export interface ActiveSeriesOptions {
   readonly clearCaches: () => void;
 }
 
-/** The table then holds five times as many series as a head. */
+/** The table then holds several times as many series as a head. */
 const tableShareOfHead = 1 / 4;
 const namesShareOfHead = 1 / 4;
 const namesBytesMax = 64 * mib;
@@ -160,18 +160,26 @@ export class ActiveSeries {
   /** Notes that an admission has just counted these series, which saves a second look at them. */
   noteAccepted(live: LiveHead, refs: Uint32Array): void {
     const mark = this.#markOf(0);
-    for (const ref of refs) if (ref < rejectedRef) this.#seenOf(live, ref)[ref] = mark;
+    let seen = this.#seenOf(live, 0);
+    for (let i = 0; i < refs.length; i++) {
+      const ref = refs[i] as number;
+      if (ref >= rejectedRef) continue;
+      if (ref >= seen.length) seen = this.#seenOf(live, ref);
+      seen[ref] = mark;
+    }
   }
 
   /** Notes the series of the staged batch, which clients have just written. */
   noteWritten(live: LiveHead): void {
     const { refs } = live.head.staged;
     const mark = this.#markOf(0);
-    let seen = this.#seenOf(live, 0);
+    const seen = this.#seenOf(live, 0);
+    const rows: number[] = [];
     for (let row = 0; row < refs.length; row++) {
       const ref = refs[row] as number;
-      if (ref < rejectedRef && (ref >= seen.length || seen[ref] !== mark)) seen = this.#noteRow(live, row, 0, true);
+      if (ref < rejectedRef && (ref >= seen.length || seen[ref] !== mark)) rows.push(row);
     }
+    if (rows.length > 0) this.#noteRows(live, rows);
   }
 
   /** Notes the series of the staged batch, which comes from the WAL or from repair, if their timestamps are recent. They are not new. */
@@ -180,34 +188,49 @@ export class ActiveSeries {
     // Without BigInts, which would slow down a replay.
     const words = new Int32Array(timestampsMs.buffer, timestampsMs.byteOffset, 2 * timestampsMs.length);
     const nowMs = this.#options.clock.nowMs();
-    let seen = this.#seenOf(live, 0);
+    const seen = this.#seenOf(live, 0);
+    const rows: number[] = [];
+    const ages: number[] = [];
     for (let row = 0; row < refs.length; row++) {
-      const [ref, end] = [refs[row] as number, samplesEnd[row] as number];
+      const ref = refs[row] as number;
+      const end = samplesEnd[row] as number;
       if (ref >= rejectedRef || end === 0) continue;
       const lastMs = (words[2 * end - 1] as number) * 2 ** 32 + ((words[2 * end - 2] as number) >>> 0);
       const age = Math.max(0, Math.floor((nowMs - lastMs) / roundMs));
-      if (age < ageMax && (ref >= seen.length || seen[ref] !== this.#markOf(age)))
-        seen = this.#noteRow(live, row, age, false);
+      if (age >= ageMax || (ref < seen.length && seen[ref] === this.#markOf(age))) continue;
+      rows.push(row);
+      ages.push(age);
     }
+    if (rows.length > 0) this.#noteRows(live, rows, ages);
   }
 
-  /** Returns the bytes by reference, which may have moved. */
-  #noteRow(live: LiveHead, row: number, age: number, isGain: boolean): Uint8Array {
+  /** `ages`: for copies, that of each of these rows. */
+  #noteRows(live: LiveHead, rows: readonly number[], ages?: readonly number[]): void {
     const { counts, name } = this.#context;
     const { refs, samplesEnd, valueBits } = live.head.staged;
-    const ref = refs[row] as number;
-    const seen = this.#seenOf(live, ref);
-    const first = samplesEnd[row - 1] ?? 0;
-    const samplesCount = (samplesEnd[row] as number) - first;
-    // The end of a series of histograms is a float, which would count as a second series.
-    if (samplesCount === 0 || (samplesCount === 1 && valueBits[first] === staleMarker)) return seen;
-    const { fingerprint, labelBytes } = live.reader.identity(ref);
-    const key = seriesKeyOf(fingerprint);
-    if (!counts.table.touch(key, age) && name.read(labelBytes).isCounted) {
-      counts.add(key, counts.metricOf(name.tenant, name.metric), age, isGain);
+    const keys = new Float64Array(rows.length);
+    const start = new Uint8Array(keyBytes);
+    for (let i = 0; i < rows.length; i++) {
+      live.reader.copyFingerprint(refs[rows[i] as number] as number, start);
+      keys[i] = seriesKeyOf(start);
     }
-    seen[ref] = this.#markOf(age);
-    return seen;
+    let seen = this.#seenOf(live, 0);
+    for (let i = 0; i < rows.length; i++) {
+      counts.table.fetchAhead(keys, i);
+      const row = rows[i] as number;
+      const first = samplesEnd[row - 1] ?? 0;
+      const samplesCount = (samplesEnd[row] as number) - first;
+      // The end of a series of histograms is a float, which would count as a second series.
+      if (samplesCount === 0 || (samplesCount === 1 && valueBits[first] === staleMarker)) continue;
+      const ref = refs[row] as number;
+      const key = keys[i] as number;
+      const age = ages?.[i] ?? 0;
+      if (!counts.table.touch(key, age) && name.read(live.reader.identity(ref).labelBytes).isCounted) {
+        counts.add(key, counts.metricOf(name.tenant, name.metric), age, !ages);
+      }
+      if (ref >= seen.length) seen = this.#seenOf(live, ref);
+      seen[ref] = this.#markOf(age);
+    }
   }
 
   /** Never 0, which stands for a series that was not seen yet. */

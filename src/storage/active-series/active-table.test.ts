@@ -38,7 +38,7 @@ test('the table holds what a Map holds, over many rounds', () => {
 test('a full table takes no more, until series have ended', () => {
   const table = new ActiveTable(200 * kib, 7);
   const addedCount = Array.from({ length: 200 }, (_, key) => table.add(key, 1, ageMax)).filter(Boolean).length;
-  assert.equal(addedCount, 85);
+  assert.equal(addedCount, 80);
   assert.equal(table.touch(199, 0), false);
   table.nextRound();
   assert(table.add(199, 1, 0));

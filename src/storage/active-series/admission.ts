@@ -57,6 +57,10 @@ export class SeriesAdmission {
   readonly #histogramFingerprint: HistogramFingerprint;
   /** By row: its histograms, and its stale markers of histograms, which are among the samples too. */
   readonly #histograms: ReturnType<WireBatch['histogramsByRow']>;
+  /** Of each new series. The fingerprints are views. */
+  readonly fingerprints: Uint8Array[] = [];
+  readonly #keys: Float64Array;
+  readonly #hasExemplars: boolean;
   readonly #refused: Refused[] = [];
   readonly #doubted: number[] = [];
 
@@ -66,13 +70,22 @@ export class SeriesAdmission {
     this.#terms = terms;
     this.#histogramFingerprint = ofHistograms;
     this.#histograms = batch.histogramsByRow();
+    this.#hasExemplars = batch.exemplarsCount > 0;
+    this.#keys = new Float64Array(batch.newSeriesCount);
+    for (let index = 0; index < this.#keys.length; index++) {
+      const fingerprint = batch.newSeriesFingerprint(index);
+      this.fingerprints.push(fingerprint);
+      this.#keys[index] = seriesKeyOf(fingerprint);
+    }
   }
 
   /** `index`: among the new series of the batch. */
-  accepts(index: number, labels: Uint8Array, fingerprint: Uint8Array): boolean {
+  accepts(index: number, labels: Uint8Array): boolean {
     const { counts, rules, examples, sparedNames } = this.#context;
     const { sender } = this.#terms;
+    counts.table.fetchAhead(this.#keys, index);
     const name = this.#context.name.read(labels);
+    const fingerprint = this.fingerprints[index] as Uint8Array;
     const row = this.#batch.newSeriesRow(index);
     const isSpared = sender === undefined && (!name.isCounted || sparedNames.includes(name.metric));
     if (rules.hasDrops && !isSpared && rules.isDropped(name, labels)) {
@@ -80,12 +93,12 @@ export class SeriesAdmission {
       return false;
     }
     if (!name.isCounted) return true;
-    const hasHistograms = this.#histograms.has(row);
-    const key = seriesKeyOf(hasHistograms ? this.#histogramFingerprint(labels) : fingerprint);
+    const hasHistograms = this.#histograms.size > 0 && this.#histograms.has(row);
+    const key = hasHistograms ? seriesKeyOf(this.#histogramFingerprint(labels)) : (this.#keys[index] as number);
     if (counts.table.touch(key, 0)) return true;
     const metric = counts.metricOf(name.tenant, name.metric);
     const reached = isSpared ? undefined : rules.reachedBy(metric, counts);
-    const hasOnlyExemplars = !hasHistograms && this.#batch.exemplarsCount > 0 && this.#floatsCount(row) === 0;
+    const hasOnlyExemplars = !hasHistograms && this.#hasExemplars && this.#floatsCount(row) === 0;
     if (reached) {
       // Exemplars may belong to histograms, and histograms may continue floats.
       const other = hasOnlyExemplars ? this.#histogramFingerprint(labels) : fingerprint;

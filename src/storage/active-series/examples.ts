@@ -8,7 +8,7 @@ const examplesPerMetric = 32;
 const bytesMax = 2 * mib;
 /** Memory of an example without its labels. */
 const exampleBytes = 250;
-/** The first series of a metric are all taken. Then the share sinks, to one in 256. */
+/** The first series of a metric are all taken. Then the share sinks, to one in 1,024. */
 const allTakenCount = 4;
 
 interface Example {
@@ -35,7 +35,8 @@ export class Examples {
   /** Takes a copy of some of the series that it is offered. The fingerprint serves as a random number. */
   offer(metric: MetricCount, labels: Uint8Array, fingerprint: Uint8Array, sender: WriteSender | undefined): void {
     const { pressure } = metric;
-    if ((fingerprint[15] as number) * pressure > 256 * allTakenCount) return;
+    const random = 4 * (fingerprint[15] as number) + ((fingerprint[14] as number) & 3);
+    if (random * pressure > 1024 * allTakenCount) return;
     const known = this.#byMetric.get(metric);
     if (!known && pressure <= this.#pressureMin) return;
     const examples = known ?? [];

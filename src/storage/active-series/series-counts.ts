@@ -4,7 +4,7 @@
 // table also holds series of other partitions, which the node has accepted from clients or as hints.
 //
 // Memory is bounded. If the table is full, new series are not counted. If a tenant has too many names, further metrics are counted
-// together, under the empty name.
+// together, under the empty name. So are tenants, beyond tens of thousands.
 import { holdsPartition, minuteMs, partitionsBytes, partitionsCount, present } from '../../base/index.ts';
 import { ageMax, metricIdMax, partitionOfKey, ActiveTable } from './active-table.ts';
 
@@ -76,6 +76,8 @@ export class SeriesCounts {
   #own: Uint8Array = new Uint8Array(partitionsBytes).fill(0xff);
   readonly #metrics: (MetricCount | undefined)[] = [undefined];
   readonly #freeIds: number[] = [];
+  #last: MetricCount | undefined;
+  readonly #tenantsCountMax: number;
   #freeNamesBytes: number;
   /** For each earlier round of the last hour, the metrics that grew in it: id, gained, refused. */
   readonly #journal: Float64Array[] = [];
@@ -84,6 +86,8 @@ export class SeriesCounts {
   constructor({ tableBytesMax, namesBytesMax }: CountsMemory, salt: number) {
     this.table = new ActiveTable(tableBytesMax, salt);
     this.#freeNamesBytes = Math.min(namesBytesMax, (metricIdMax * recordBytes) / 4);
+    // Tenants get their records even if names have taken all room, because their limits depend on them.
+    this.#tenantsCountMax = this.#freeNamesBytes / (4 * recordBytes);
   }
 
   /** False if some active series are missing, because the table was full. */
@@ -114,11 +118,16 @@ export class SeriesCounts {
 
   /** Valid until the next `nextRound` or `setOwn`, which remove metrics without series and growth. */
   metricOf(tenantName: string, name: string): MetricCount {
+    if (this.#last?.name !== name || this.#last.tenant.name !== tenantName) this.#last = this.#lookUp(tenantName, name);
+    return this.#last;
+  }
+
+  #lookUp(tenantName: string, name: string): MetricCount {
     const tenant = this.tenants.get(tenantName) ?? this.#addTenant(tenantName);
     const known = tenant.metrics.get(name);
     if (known) return known;
     // A tenant takes at most half of the room that the others leave.
-    if (name !== '' && tenant.namesBytes + bytesOf(name) > this.#freeNamesBytes) return this.metricOf(tenant.name, '');
+    if (name !== '' && tenant.namesBytes + bytesOf(name) > this.#freeNamesBytes) return this.#lookUp(tenant.name, '');
     const metric = new MetricCount(this.#freeIds.pop() ?? this.#metrics.length, tenant, name);
     this.#metrics[metric.id] = metric;
     tenant.metrics.set(name, metric);
@@ -128,7 +137,7 @@ export class SeriesCounts {
   }
 
   #addTenant(wanted: string): TenantCount {
-    const name = this.#freeNamesBytes > 0 ? wanted : '';
+    const name = this.tenants.size < this.#tenantsCountMax ? wanted : '';
     const tenant = this.tenants.get(name) ?? new TenantCount(name);
     if (!this.tenants.has(name)) this.#freeNamesBytes -= bytesOf(name);
     this.tenants.set(name, tenant);
@@ -173,6 +182,7 @@ export class SeriesCounts {
   }
 
   #recount(): void {
+    this.#last = undefined;
     const ownCounts = new Uint32Array(this.#metrics.length);
     const isUsed = new Uint8Array(this.#metrics.length);
     this.table.visit((key, id) => {

@@ -1,5 +1,5 @@
 // Reads tenant and metric from the canonical bytes of a series' labels, and nothing else. This runs for every new series. Neighbours
-// usually share both, so a text is decoded only if it differs from the last one.
+// usually share both, and then only the bytes that hold them are compared.
 import { utf8Text } from '../../base/index.ts';
 import {
   decodeLabels,
@@ -19,33 +19,45 @@ export class SeriesName {
   metric = '';
   /** False for the companions with start timestamps and exemplars, and for a node's own metrics. Histograms are series of their own. */
   isCounted = true;
-  #hasOwnName = false;
+  /** The first bytes of the last series, which decided all three. Empty if it took more than these. */
+  readonly #decisive = new Uint8Array(256);
+  #decisiveCount = 0;
   #at = 0;
 
   read(labels: Uint8Array): this {
-    let tenant = defaultTenant;
+    const decisive = this.#decisive;
+    let at = this.#decisiveCount - 1;
+    if (at < 0 || at >= labels.length) return this.#parse(labels);
+    while (at >= 0 && labels[at] === decisive[at]) at--;
+    return at < 0 ? this : this.#parse(labels);
+  }
+
+  #parse(labels: Uint8Array): this {
+    this.tenant = defaultTenant;
+    this.metric = '';
     this.isCounted = true;
+    this.#decisiveCount = 0;
     for (this.#at = 0; this.#at < labels.length;) {
       const nameEnd = this.#endOfText(labels);
       const name = this.#at;
       // Names are sorted, and those of interest begin with an underscore.
-      if ((labels[name] as number) > underscore) break;
+      if ((labels[name] as number) > underscore) {
+        if (name < this.#decisive.length) this.#decisiveCount = name + 1;
+        break;
+      }
       this.#at = nameEnd;
       const end = this.#endOfText(labels);
       const value = this.#at;
       this.#at = end;
-      if (isText(labels, name, nameEnd, metricNameLabel)) {
-        if (isText(labels, value, end, this.metric)) continue;
-        this.metric = utf8Text(labels.subarray(value, end));
-        this.#hasOwnName = ownNames.test(this.metric);
-      } else if (isText(labels, name, nameEnd, tenantLabel)) {
-        tenant = isText(labels, value, end, this.tenant) ? this.tenant : utf8Text(labels.subarray(value, end));
-      } else if (isText(labels, name, nameEnd, valueKindLabel)) {
-        this.isCounted = isText(labels, value, end, 'histogram');
-      }
+      if (isText(labels, name, nameEnd, metricNameLabel)) this.metric = utf8Text(labels.subarray(value, end));
+      else if (isText(labels, name, nameEnd, tenantLabel)) this.tenant = utf8Text(labels.subarray(value, end));
+      else if (isText(labels, name, nameEnd, valueKindLabel)) this.isCounted = isText(labels, value, end, 'histogram');
     }
-    this.tenant = tenant;
-    if (this.#hasOwnName && tenant === defaultTenant && isOwnMetric(decodeLabels(labels))) this.isCounted = false;
+    if (this.tenant === defaultTenant && ownNames.test(this.metric)) {
+      this.isCounted &&= !isOwnMetric(decodeLabels(labels));
+      this.#decisiveCount = 0;
+    }
+    for (let at = 0; at < this.#decisiveCount; at++) this.#decisive[at] = labels[at] as number;
     return this;
   }
 
@@ -60,12 +72,8 @@ export class SeriesName {
   }
 }
 
-/** Always false for a text that is not ASCII. */
 function isText(bytes: Uint8Array, start: number, end: number, text: string): boolean {
   if (end - start !== text.length) return false;
-  for (let i = text.length - 1; i >= 0; i--) {
-    const byte = bytes[start + i] as number;
-    if (byte !== text.charCodeAt(i) || byte >= 0x80) return false;
-  }
+  for (let i = 0; i < text.length; i++) if (bytes[start + i] !== text.charCodeAt(i)) return false;
   return true;
 }

@@ -235,10 +235,7 @@ export class Ingest {
 
   #logSeries({ reader }: LiveHead, refs: Uint32Array): void {
     this.#series.clear();
-    for (const ref of refs) {
-      const { fingerprint, labelBytes } = reader.identity(ref);
-      this.#series.add(ref, fingerprint, labelBytes);
-    }
+    reader.writeIdentities(refs, (entries) => this.#series.addEntries(entries));
     this.#log.appendSeries(this.#series.payload());
   }
 }
@@ -255,10 +252,9 @@ function registerNew(
   const refs = head.registerAll((add) => {
     for (let i = 0; i < newSeriesCount; i++) {
       const labels = batch.newSeriesLabels(i);
-      const fingerprint = batch.newSeriesFingerprint(i);
-      if (admission.accepts(i, labels, fingerprint)) {
+      if (admission.accepts(i, labels)) {
         accepted.push(i);
-        add(labels, fingerprint);
+        add(labels, admission.fingerprints[i] as Uint8Array);
       } else refsOfRows[batch.newSeriesRow(i)] = rejectedRef;
     }
   });

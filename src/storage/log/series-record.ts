@@ -30,6 +30,14 @@ export class SeriesRecordWriter {
     this.#length = end;
   }
 
+  /** Adds series that have the form of a record already. */
+  addEntries(entries: Uint8Array): void {
+    const end = this.#length + entries.length;
+    if (end > this.#bytes.length) this.#grow(end);
+    this.#bytes.set(entries, this.#length);
+    this.#length = end;
+  }
+
   #grow(sizeBytes: number): void {
     const grown = new Uint8Array(Math.max(sizeBytes, 2 * this.#bytes.length));
     grown.set(this.#bytes.subarray(0, this.#length));
