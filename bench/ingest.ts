@@ -159,21 +159,30 @@ function onSmallMachine(peer: Peer): Peer {
   };
 }
 
+/** All rounds of one scenario. */
+export async function measureScenario(
+  options: BenchOptions,
+  scenario: Scenario,
+  load: PreparedLoad,
+  into: Measurements,
+): Promise<void> {
+  const run = async (
+    [peer, ...others]: readonly Peer[],
+    started: readonly Pick<Trial, 'peer' | 'server'>[],
+  ): Promise<void> => {
+    if (peer) return withServer(options, peer, (server) => run(others, [...started, { peer, server }]));
+    await Promise.all(started.map(({ server }) => server.quiet(quietTimeoutMs)));
+    const trials = started.map((each) => ({ ...each, cpuBefore: each.server.cpuSeconds(), reports: [] }));
+    return measure(scenario, trials, load, into);
+  };
+  const chosen = scenario.isSmall ? options.peers.filter(({ isOurs }) => isOurs).map(onSmallMachine) : options.peers;
+  for (const { peers } of turns(scenario.name, options.rounds, groupsOf(chosen))) await run(peers, []);
+}
+
 export async function benchIngest(options: BenchOptions, names: RegExp): Promise<Measurements> {
   const measurements = new Measurements();
   for (const scenario of ingestScenarios(options.scale).filter(({ name }) => names.test(name))) {
-    const load = loadOf(options, scenario);
-    const run = async (
-      [peer, ...others]: readonly Peer[],
-      started: readonly Pick<Trial, 'peer' | 'server'>[],
-    ): Promise<void> => {
-      if (peer) return withServer(options, peer, (server) => run(others, [...started, { peer, server }]));
-      await Promise.all(started.map(({ server }) => server.quiet(quietTimeoutMs)));
-      const trials = started.map((each) => ({ ...each, cpuBefore: each.server.cpuSeconds(), reports: [] }));
-      return measure(scenario, trials, load, measurements);
-    };
-    const chosen = scenario.isSmall ? options.peers.filter(({ isOurs }) => isOurs).map(onSmallMachine) : options.peers;
-    for (const { peers } of turns(scenario.name, options.rounds, groupsOf(chosen))) await run(peers, []);
+    await measureScenario(options, scenario, loadOf(options, scenario), measurements);
   }
   return measurements;
 }

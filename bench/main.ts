@@ -27,10 +27,11 @@ import type { BenchOptions } from './run.ts';
 import { benchStorage } from './storage.ts';
 import { findStores } from './stores.ts';
 import { targetsTable } from './targets.ts';
+import { benchTenants, tenantServers } from './tenants.ts';
 import { benchYears } from './years.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|growth|long|years|storage|replay|all [options]
-       npm run bench -- cluster|cluster-growth|fill|import|backup|merges|cores [options]
+       npm run bench -- cluster|cluster-growth|fill|import|backup|merges|cores|tenants [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
        npm run bench -- placement
@@ -122,6 +123,7 @@ const ofClusters: Readonly<
     const load = { seriesCount: Number(flags.series), scrapesCount: Number(flags.scrapes) };
     return { servers: versionNames, rows: await benchCapacity(options, versions, load, flags['node-option']) };
   },
+  tenants: async (options) => ({ servers: tenantServers, rows: (await benchTenants(options)).rows() }),
   cores: async (options) => ({ servers: ['timbala'], rows: await benchCores(options) }),
   merges: async (options) => ({ servers: ['timbala'], rows: await benchMerges(options) }),
   backup: async (options) => ({ servers: ['timbala'], rows: await benchBackup(options) }),

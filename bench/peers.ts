@@ -30,7 +30,7 @@ async function post(url: string): Promise<void> {
   if (!response.ok) throw new Error(`${url} answered ${response.status}: ${text}`);
 }
 
-const timbala = (name: string, checkout?: string): Peer => ({
+export const timbala = (name: string, checkout?: string): Peer => ({
   name,
   isOurs: true,
   keepsLog: true,

@@ -28,6 +28,8 @@ export interface LoadBody {
   readonly samplesCount: number;
   /** A snappy-compressed remote write 1.0 request. */
   readonly body: Uint8Array;
+  /** Beside those of every write. */
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 export const loadDefaults = {

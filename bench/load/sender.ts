@@ -30,9 +30,10 @@ export interface SendReport {
 }
 
 /** Sends one body until it is acknowledged; returns how often it had to be sent again. */
-export async function sendBody(to: Dispatcher, body: Uint8Array): Promise<number> {
+export async function sendBody(to: Dispatcher, body: Uint8Array, more?: LoadBody['headers']): Promise<number> {
+  const headers = { ...writeHeaders, ...more };
   for (let retries = 0; ; retries++) {
-    const response = await to.request({ path: '/api/v1/write', method: 'POST', headers: writeHeaders, body });
+    const response = await to.request({ path: '/api/v1/write', method: 'POST', headers, body });
     const text = await response.body.text();
     if (response.statusCode >= 200 && response.statusCode < 300) return retries;
     const busy = response.statusCode === 503 || response.statusCode === 429;
@@ -95,7 +96,7 @@ export async function send(url: string | readonly string[], bodies: readonly Loa
       for (const [position, body] of shards.get(shard) ?? []) {
         await pace.reach(shard, position);
         const sentMs = performance.now();
-        const retries = await sendBody(client, body.body);
+        const retries = await sendBody(client, body.body, body.headers);
         retriesCount += retries;
         latenciesMs.push(performance.now() - sentMs);
         samplesCount += body.samplesCount;
