@@ -27,7 +27,7 @@ function newRooms(): Rooms {
   return { writeRoom: new IngesterClient({} as never, clock).room, formRoom: newFormRoom(clock) };
 }
 
-const answerOf = (access: Access, handler: HttpHandler, rooms: Rooms): HttpHandler => {
+const answerOf = (access: Access, handler: HttpHandler, rooms: Rooms, areTenantsOn = false): HttpHandler => {
   const metrics = new NodeMetrics(clock, '1');
   const traces = new Traces(clock, new SystemRandom(), () => undefined);
   const audit = new AuditLog(clock, new TestLog());
@@ -37,7 +37,7 @@ const answerOf = (access: Access, handler: HttpHandler, rooms: Rooms): HttpHandl
     audit,
     origins: new Origins('.*', []),
     gate: undefined,
-    tenantSwitch: { isOn: false, turnOn: () => assert.fail('nobody is bound') },
+    tenantSwitch: { isOn: areTenantsOn, turnOn: () => assert.fail('nobody is bound') },
     isAdminOn: true,
     isInCluster: false,
     isReady: () => true,
@@ -87,6 +87,24 @@ test('if waiting writes use up their memory, a write is refused before its body 
   assert.deepEqual(codes, ['WRITE_QUEUE_FULL']);
   const query = answerOf('read', () => ({ status: 200, headers: {} }), rooms);
   assert.equal((await query(post(1000, {}))).status, 200);
+});
+
+test('once tenants are on, a write counts for its tenant, and must wait if that has more than its share', async () => {
+  const read: HttpHandler = async (request) => {
+    await request.readBody(mib, (lengthBytes) => new Uint8Array(lengthBytes));
+    return { status: 204, headers: {} };
+  };
+  const isTakenBeside = async (tenant: string, areTenantsOn: boolean): Promise<boolean> => {
+    const rooms = newRooms();
+    rooms.writeRoom.enter(0, tenant).take(writeQueueBytesMax / 2);
+    return (await answerOf('write', read, rooms, areTenantsOn)(post(1000, writeHeaders))).status === 204;
+  };
+  const taken = [
+    await isTakenBeside('default', true),
+    await isTakenBeside('shop', true),
+    await isTakenBeside('default', false),
+  ];
+  assert.deepEqual(taken, [false, true, true]);
 });
 
 test('forms of waiting queries have a limit in bytes, and free their memory with the answer', async () => {

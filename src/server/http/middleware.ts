@@ -73,7 +73,8 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
       ? guards.traces.follow(request, path, access === 'write', caller.tenants)
       : undefined;
     const room = access === 'write' ? guards.writeRoom : guards.formRoom;
-    const roomed = new RoomedRequest(request, caller, room, followed?.span);
+    const sharer = guards.tenantSwitch.isOn ? onlyTenant(caller.tenants) : undefined;
+    const roomed = new RoomedRequest(request, caller, (bytes) => room.enter(bytes, sharer), followed?.span);
     let status = 500;
     try {
       const given = await handler(roomed);
@@ -134,8 +135,12 @@ async function audited(
 ): Promise<HttpAnswer> {
   const hasBinaryBody = bodyType !== undefined;
   const { user } = caller;
-  const roomed = new RoomedRequest(request, caller, formRoom, undefined, (body) =>
-    entry?.start(hasBinaryBody ? undefined : body),
+  const roomed = new RoomedRequest(
+    request,
+    caller,
+    (bytes) => formRoom.enter(bytes),
+    undefined,
+    (body) => entry?.start(hasBinaryBody ? undefined : body),
   );
   const entry = refused ? undefined : audit.open(roomed, user);
   let given = refused;
@@ -161,7 +166,7 @@ function logInPath({ path, queryText }: HttpRequest, up: string): string {
   return `${up}login${to && `?to=${encodeURIComponent(to)}`}`;
 }
 
-/** A request whose body counts in `room` from its first byte until its answer begins. */
+/** A request whose body counts in a BodyRoom from its first byte until its answer begins. */
 class RoomedRequest implements HttpRequest {
   readonly method: string;
   readonly path: string;
@@ -176,14 +181,14 @@ class RoomedRequest implements HttpRequest {
   readonly isOperator: boolean;
   readonly span: Span | undefined;
   readonly #request: HttpRequest;
-  readonly #room: BodyRoom;
+  readonly #enter: (lengthBytes: number) => HeldBody;
   readonly #onBody: ((body: Uint8Array) => void) | undefined;
   #held: HeldBody | undefined;
 
   constructor(
     request: HttpRequest,
     caller: Caller,
-    room: BodyRoom,
+    enter: (lengthBytes: number) => HeldBody,
     span: Span | undefined,
     onBody?: (body: Uint8Array) => void,
   ) {
@@ -199,7 +204,7 @@ class RoomedRequest implements HttpRequest {
     this.tenant = onlyTenant(caller.tenants);
     this.span = span;
     this.#request = request;
-    this.#room = room;
+    this.#enter = enter;
     this.#onBody = onBody;
   }
 
@@ -212,7 +217,7 @@ class RoomedRequest implements HttpRequest {
   }
 
   async readBody<Buffer extends Uint8Array>(bytesMax: number, allocate: (bytes: number) => Buffer): Promise<Buffer> {
-    this.#held = this.#room.enter(Math.min(this.contentLength ?? 0, bytesMax));
+    this.#held = this.#enter(Math.min(this.contentLength ?? 0, bytesMax));
     const body = await this.#request.readBody(bytesMax, allocate, this.#held);
     this.#onBody?.(body);
     return body;
