@@ -8,6 +8,7 @@ import { hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { countingHistograms } from '../../src/model/test-histograms.ts';
 import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
 import { encodeHistogramMessage, encodeLabelFields, WriteRequestBuilder, wrapSnappy } from '../../src/wire/index.ts';
+import { countOf, limitsOf, many, problemsOf, setLimits, write as writeAccepted } from '../node/limits-support.ts';
 import { lastRelease, release } from '../support/last-release.ts';
 import { freeGossipPort, LocalNode } from '../support/local-cluster.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
@@ -141,3 +142,18 @@ for (const away of ['the last release', 'this version']) {
     assert.equal(await valueOf(c, 'count_over_time(meter[100d])'), '80');
   });
 }
+
+test('beside members of the last release, limits hold where they are known, and the others are named', async (t) => {
+  const nodes = await prepare(t, [undefined, undefined, lastRelease()]);
+  const [a, b, old] = nodes as [LocalNode, LocalNode, LocalNode];
+  await start(a, b, old);
+  await setLimits([a, b], 'series_per_metric: 30', 30);
+  assert.equal(await writeAccepted(old, many('flood', 40)), 40);
+  for (const node of [a, b]) {
+    await until(async () => (await limitsOf(node)).largest[0]?.activeCount === 40, 'the node has them');
+    assert.equal(await writeAccepted(node, many('flood', 100)), 40);
+  }
+  assert.equal(await countOf(old, 'flood'), 40);
+  const named = `${old.gossipAddress} runs an earlier version, which neither drops nor limits`;
+  assert((await problemsOf(a)).some(({ what }) => what.startsWith(named)));
+});

@@ -1,7 +1,7 @@
 // What each kind of binding may do on one node.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import type { ActiveQueries, ShownGroup, StorageStatusPage, TopQueries } from '../../src/api/index.ts';
+import type { ActiveQueries, LimitsPage, ShownGroup, StorageStatusPage, TopQueries } from '../../src/api/index.ts';
 import { nodeRoutes, type RouteDependencies } from '../../src/server/routes.ts';
 import { startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
 import { mayHoldTenants } from '../../src/storage/index.ts';
@@ -158,6 +158,28 @@ test('a tenant deletes only its own series, ten times an hour', async () => {
   for (let count = 2; count < 10; count++) assert.equal(await remove(as('both', 'shop'), 'none'), '204');
   assert.equal(await remove(as('shop'), 'none'), '422 DELETES_TOO_FREQUENT');
   assert.deepEqual([await remove(as('search'), 'none'), await remove(as('root', 'shop'), 'none')], ['204', '204']);
+});
+
+test('a tenant at its limit is named with its sender, to itself and to operators only', async () => {
+  const limits = { tenants: { shop: { metrics: { bounded: 1 } } } };
+  assert.equal(outcome(await as('operator').setDocument('limits', limits)), '200');
+  for (const id of ['1', '2', '3']) {
+    for (const tenant of ['shop', 'search']) await as('sender', tenant).write({ __name__: 'bounded', id }, 1);
+  }
+  const seenBy = async (name: CallerName): Promise<string[]> =>
+    (await as(name).data<LimitsPage>('status/limits')).growing
+      .filter(({ metric }) => metric === 'bounded')
+      .map(
+        ({ tenant, activeCount, refusedCount, sender }) => `${tenant} ${activeCount} ${refusedCount} ${sender?.user}`,
+      )
+      .sort();
+  assert.deepEqual(await seenBy('operator'), ['search 3 0 sender', 'shop 1 2 sender']);
+  assert.deepEqual([await seenBy('shop'), await seenBy('unbound')], [['shop 1 2 sender'], []]);
+  assert.match(
+    (await as('operator').get('status/node')).text,
+    /bounded of the tenant shop are refused.* sender at 127/,
+  );
+  assert.doesNotMatch((await as('unbound').get('status/node')).text, /bounded/);
 });
 
 test('without the log-in, the data of tenants stays hidden', async () => {
