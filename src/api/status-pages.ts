@@ -96,7 +96,9 @@ export interface ShownWindow {
   readonly minTimeMs: number;
   readonly maxTimeMs: number;
   readonly partsCount: number;
+  /** On the disk, and in the bucket. */
   readonly sizeBytes: number;
+  readonly bucketBytes: number;
   readonly samplesCount: number;
 }
 
@@ -169,6 +171,41 @@ export interface RetentionPreview {
   readonly firstDayMs: number | null;
 }
 
+/** Since the start of the node. */
+export interface ShownRequests {
+  readonly get: number;
+  readonly put: number;
+  readonly list: number;
+  readonly remove: number;
+  readonly failed: number;
+  readonly readBytes: number;
+  readonly writtenBytes: number;
+}
+
+export interface ShownBucket {
+  /** Null if parts have moved, and the configuration no longer names the bucket. */
+  readonly place: string | null;
+  /** Null: no part moves, and all come back. */
+  readonly afterMs: number | null;
+  /** `away`: values can't be read. `failing`: parts can't move, or objects can't be removed. `unused`: the bucket may be given up. */
+  readonly state: 'ok' | 'away' | 'failing' | 'unused';
+  readonly reason: string | null;
+  /** The id of this node's objects; empty if it has none. */
+  readonly store: string;
+  /** The moved parts, and what they keep on the disk. */
+  readonly partsCount: number;
+  readonly partsBytes: number;
+  readonly keptBytes: number;
+  /** Parts that wait to move, and to come back. */
+  readonly leavingBytes: number;
+  readonly returningBytes: number;
+  readonly cacheBytes: number;
+  readonly cacheLimitBytes: number;
+  readonly movesTotal: number;
+  readonly failuresTotal: number;
+  readonly requests: ShownRequests;
+}
+
 export interface StorageStatusPage {
   /** Equals the label `instance` of the node's own metrics. */
   readonly instance: string;
@@ -205,6 +242,8 @@ export interface StorageStatusPage {
   readonly work: ShownWork | null;
   /** Null unless the node makes backups by itself. */
   readonly backups: ShownBackups | null;
+  /** Null unless the node has a bucket, or parts in one. */
+  readonly bucket: ShownBucket | null;
   readonly deletesCount: number;
   readonly deletes: readonly ShownDelete[];
 }

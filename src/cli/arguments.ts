@@ -3,6 +3,7 @@
 // Kubernetes and others set variables with the same prefix.
 import { TimbalaError } from '../base/index.ts';
 import { type BackupCommand, backupCommandNames, parseBackupCommand } from './backup-arguments.ts';
+import { type BucketCommand, parseBucketCommand } from './bucket-arguments.ts';
 import { CommandOptions, httpAddressOption, httpAddressVariable, type OptionTable } from './command-options.ts';
 import { type ExportCommand, parseExportCommand } from './export-arguments.ts';
 import { type ClusterAction, clusterActions, clusterHelp, nodeHelp } from './help.ts';
@@ -17,6 +18,7 @@ export type Command =
   | ImportCommand
   | ExportCommand
   | BackupCommand
+  | BucketCommand
   | RuleCommand
   | {
       readonly kind: 'serve';
@@ -43,7 +45,7 @@ export interface ClusterCommand {
   readonly waitMs?: number;
 }
 
-const commandNames = ['cluster', 'import', 'export', 'rules', 'config', ...backupCommandNames];
+const commandNames = ['cluster', 'import', 'export', 'rules', 'config', ...backupCommandNames, 'bucket'];
 const isHelpOption = (argument: string | undefined): boolean => argument === '--help' || argument === '-h';
 const clusterUsage =
   'timbala cluster status|may-stop|decommission|recommission|remove NODE [--http-addr=HOST:PORT|URL] [--wait=TIME] [--force]';
@@ -95,6 +97,7 @@ export function parseArguments(
   }
   if (first === 'help') return helpAbout(topic);
   if (first === 'cluster') return parseClusterCommand(argv.slice(1), environment);
+  if (first === 'bucket') return parseBucketCommand(argv.slice(1), environment);
   if (first === 'import') return parseImportCommand(argv.slice(1), environment);
   if (first === 'export') return parseExportCommand(argv.slice(1), environment);
   if (first === 'rules' || first === 'config') return parseRuleCommand(first, argv.slice(1), environment);

@@ -5,6 +5,7 @@ import { requestHttp, SystemClock } from '../node/index.ts';
 import { type ClusterStatusPage, mayStop } from '../server/index.ts';
 import type { ClusterCommand } from './arguments.ts';
 import { type AskedNode, connectionFailure, failureText, nodeAt } from './asked-node.ts';
+import { tableRows } from './table.ts';
 
 /** Returns the text to print. Throws CLUSTER_NOT_REACHED, CLUSTER_REFUSED, CLUSTER_NEEDS_NODE. */
 export async function runClusterCommand(
@@ -146,12 +147,5 @@ function memberRows({ members }: ClusterStatusPage): string[] {
     zone || '-',
     address,
   ]);
-  const table = [['NODE', 'STATE', 'GOSSIP', 'ZONE', 'PEER ADDRESS'], ...rows];
-  const widths = (table[0] ?? []).map((_, column) => Math.max(...table.map((row) => (row[column] ?? '').length)));
-  return table.map((row) =>
-    row
-      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-      .join('  ')
-      .trimEnd(),
-  );
+  return tableRows([['NODE', 'STATE', 'GOSSIP', 'ZONE', 'PEER ADDRESS'], ...rows]);
 }

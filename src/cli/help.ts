@@ -31,6 +31,7 @@ export function nodeHelp(): string {
       '  restore  adds the samples of a backup to a running node or cluster\n' +
       '  compare  says in which days and series two clusters or backups differ\n' +
       '  sync     sends a running cluster what it lacks of another\n' +
+      '  bucket   lists the stores in the bucket for old samples, and removes a lost one\n' +
       '  help     shows this text; timbala help COMMAND shows that of a command\n',
     ...others,
     'Other\n  --help\n      shows this text\n  --version\n      shows the version\n',

@@ -39,6 +39,7 @@ import {
 import { type NodeConfig, parseConfig, planMemory, type StartedNode, startNode } from '../server/index.ts';
 import { type Command, parseArguments } from './arguments.ts';
 import type { BackupCommand } from './backup-arguments.ts';
+import type { ConfirmPorts } from './confirm-retention.ts';
 import type { ImportCommand } from './import-arguments.ts';
 import type { ProgressPorts } from './progress.ts';
 
@@ -196,6 +197,8 @@ async function askUser(question: string): Promise<string> {
   }).finally(() => lines.close());
 }
 
+const confirmPorts = (): ConfirmPorts => ({ print, ask: process.stdin.isTTY ? askUser : undefined });
+
 async function runImport(importCommand: ImportCommand): Promise<void> {
   const [{ runTextImport }, { runImportCommand }, { BucketSource, directorySource }] = await Promise.all([
     import('./import-text.ts'),
@@ -250,7 +253,10 @@ else if (command.kind === 'cluster') {
 else if (command.kind === 'backups') await run(runBackups(command));
 else if (command.kind === 'rules') {
   const { runRuleCommand } = await import('./rules.ts');
-  await run(runRuleCommand(command, { ...progressPorts(), print, ask: process.stdin.isTTY ? askUser : undefined }));
+  await run(runRuleCommand(command, { ...progressPorts(), ...confirmPorts() }));
+} else if (command.kind === 'bucket') {
+  const { runBucketCommand } = await import('./bucket.ts');
+  await run(runBucketCommand(command, confirmPorts()));
 } else if (command.kind === 'export') {
   const { runExportCommand } = await import('./export.ts');
   const ports = progressPorts();

@@ -13,6 +13,7 @@ import {
   PinoLog,
   SystemClock,
   SystemRandom,
+  waitWhileZero,
   workerStart,
 } from '../node/index.ts';
 import type { StorageStart, ThreadPorts } from '../server/index.ts';
@@ -27,6 +28,7 @@ const ports: ThreadPorts = {
   cipher: new NodeAesGcm(),
   openDisk: (directory) => new NodeDisk(directory),
   lowerThreadPriority,
+  waitWhileZero,
   client: new NodeHttpClient(),
   hashes: new NodeHashes(),
 };

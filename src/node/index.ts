@@ -24,7 +24,7 @@ export {
 } from './process.ts';
 export { SystemRandom } from './random.ts';
 export { readGossipKeys, readStreamSecurity, readText } from './secrets.ts';
-export { createChannel, ThreadWorkers, type WorkerStart, workerStart } from './workers.ts';
+export { createChannel, ThreadWorkers, type WorkerStart, waitWhileZero, workerStart } from './workers.ts';
 export { memoryBytes } from './memory-limit.ts';
 export { openObjectStore } from './objects.ts';
 export { collectStartGarbage } from './start-garbage.ts';

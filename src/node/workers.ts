@@ -163,6 +163,11 @@ export class ThreadWorkers implements Workers {
   }
 }
 
+/** A notice that belongs to an earlier wait may come late, so the word decides. */
+export function waitWhileZero(words: Int32Array): void {
+  while (Atomics.load(words, 0) === 0) Atomics.wait(words, 0, 0);
+}
+
 export interface WorkerStart {
   readonly role: string;
   readonly start: unknown;

@@ -17,3 +17,5 @@ export type { StorageStart, ThreadPorts } from './role.ts';
 
 /** A node without a configuration file does not load this code. */
 export const loadNodeFile = () => import('./config-files/node-file.ts');
+export type { ListedStore } from './bucket/routes.ts';
+export type { RemovedStore } from '../storage/index.ts';

@@ -18,6 +18,7 @@ import type {
 import { encodeSelectors, hasRoom, mayHoldTenants, type ReplayReport, WriterPool } from '../storage/index.ts';
 import { BackupDoor } from './backups/door.ts';
 import type { OwnBackups } from './backups/own-backups.ts';
+import { BucketService } from './bucket/service.ts';
 import type { BodyQueue } from './write/body-queue.ts';
 import { mayStopCheck } from './cluster/may-stop.ts';
 import type { ClusterMember } from './cluster/member.ts';
@@ -150,6 +151,7 @@ class Node implements StartedNode {
   readonly #reporter: NodeReporter;
   readonly #selfScrape: SelfScrape;
   readonly #backups: BackupDoor;
+  readonly #bucket: BucketService;
   readonly #rules: RuleService;
   readonly #limits: FollowedLimits;
   readonly #retention: RetentionService;
@@ -168,12 +170,14 @@ class Node implements StartedNode {
   constructor(
     config: NodeConfig,
     modules: NodeModules,
-    ports: NodePorts,
+    ownPorts: NodePorts,
     facts: NodeFacts,
     lock: DiskLock,
     documents: DocumentSet,
   ) {
     this.#config = config;
+    this.#bucket = new BucketService(ownPorts);
+    const ports = { ...ownPorts, workers: this.#bucket.serving(ownPorts.workers) };
     this.#ports = ports;
     this.#facts = facts;
     this.#lock = lock;
@@ -278,6 +282,7 @@ class Node implements StartedNode {
         member: this.#member,
         replay: this.#replay,
         backups: this.#ownBackups?.status(),
+        bucket: this.#bucket.status(),
         openPort: this.#front?.openPort,
         configMistake: this.#configFile?.mistake() ?? '',
       }),
@@ -403,6 +408,7 @@ class Node implements StartedNode {
     const backups = new Backups(this.#ports, this.#backups, () => this.#isReady);
     this.#ownBackups = backups;
     this.#configFile = await followNodeFile(configFile, this.#ports, async (file) => {
+      await this.#bucket.apply(file.bucket);
       await this.#rules.applyFile(file);
       if (!this.#isClosing) backups.apply(file.backup);
     });
@@ -470,6 +476,7 @@ class Node implements StartedNode {
         recommission: async () => this.#joinedMember().recommission(),
         remove: async (target) => this.#joinedMember().remove(target),
       },
+      clusterStatus: () => this.#clusterStatus(),
       answerBackup: (message, mayChange) => this.#backups.answer(message, mayChange),
       ingester: this.#ingester.peer,
       compactor: this.#compactor.peer,
@@ -482,6 +489,9 @@ class Node implements StartedNode {
       writeRoom: this.#queue.room,
       isReady: () => this.#isReady,
     });
+    // Not earlier: a member must know its store, which it names in the bucket.
+    const nodeName = this.#member?.name ?? `${hostName} ${formatHostPort(this.address)}`;
+    this.#bucket.begin(nodeName, (settings) => this.#compactor.peer.notify('setBucket', settings));
     const { here, elsewhere } = front.urls;
     this.#reporter.vitals.setWebUrl(elsewhere);
     log.info('node-started', {
@@ -541,6 +551,7 @@ class Node implements StartedNode {
     await this.#queue.room.idle();
     await Promise.all([this.#otlp.close(), this.#queries.close(), this.#backups.close()]);
     await this.#member?.close();
+    this.#bucket.close();
     // The end of a worker has been reported already.
     const report = (error: unknown): void => {
       if (!hasCode(error, 'RPC_CLOSED')) this.#ports.log.error('close-failed', { error });

@@ -1,5 +1,6 @@
 // The HTTP interface of a node: the routes of all its subjects.
 import { type BackupRouteDependencies, backupRoutes } from './backups/routes.ts';
+import { type BucketRouteDependencies, bucketRoutes } from './bucket/routes.ts';
 import { type ClusterRouteDependencies, clusterRoutes } from './cluster/routes.ts';
 import { openApiHandler } from './http/openapi.ts';
 import { type PageRouteDependencies, pageRoutes } from './http/routes.ts';
@@ -12,6 +13,7 @@ import { type StorageRouteDependencies, storageRoutes } from './storage/routes.t
 import { type WriteRouteDependencies, writeRoutes } from './write/routes.ts';
 
 export type RouteDependencies = BackupRouteDependencies &
+  BucketRouteDependencies &
   ClusterRouteDependencies &
   LimitRouteDependencies &
   PageRouteDependencies &
@@ -29,6 +31,7 @@ const subjects = [
   limitRoutes,
   storageRoutes,
   backupRoutes,
+  bucketRoutes,
   clusterRoutes,
   pageRoutes,
 ];

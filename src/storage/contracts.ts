@@ -4,6 +4,7 @@
 // reader one to the ingester and one to the compactor.
 import { type EntryInForce, type SamplesPayload } from '../model/index.ts';
 import type { Clock, Disk, Log, Random } from '../ports/index.ts';
+import type { Bucket } from './bucket/layout.ts';
 import type { Tombstone } from './manifest/manifest-edit.ts';
 import { type MetricMetadata, rejectionReasons } from '../wasm/index.ts';
 
@@ -21,6 +22,8 @@ export interface StoragePorts {
   readonly random: Random;
   readonly log: Log;
   readonly modules: KernelModules;
+  /** Without it, no part moves, and the values of moved parts can't be read. */
+  readonly bucket?: Bucket | undefined;
 }
 
 /** Codes of the reasons for which a part of a write is refused: first those of the wire kernel, then the ingester's. */
@@ -146,6 +149,7 @@ export interface CompactorStatus {
   /** The disk is full, and writes are refused. */
   readonly isDiskFull: boolean;
   readonly partsCount: number;
+  /** On this disk. */
   readonly partsBytes: number;
   /** Bytes of parts that are past retention and wait to be removed; included in `partsBytes`. */
   readonly restingBytes: number;
@@ -190,7 +194,9 @@ export interface WindowUsage {
   readonly minTimeMs: number;
   readonly maxTimeMs: number;
   readonly partsCount: number;
+  /** On this disk, and in the bucket. */
   readonly sizeBytes: number;
+  readonly bucketBytes: number;
   readonly samplesCount: number;
 }
 
@@ -215,11 +221,39 @@ export interface StoreUsage {
   readonly deletes: readonly DeleteInForce[];
 }
 
+export interface BucketSettings {
+  /** Parts move this long after the end of their window of 32 days. Infinite: all come back. */
+  readonly afterMs: number;
+  /** Names this node to people who look into the bucket. */
+  readonly node: string;
+}
+
+export interface MovesStatus {
+  /** The id of this store in the bucket; empty if it has none. */
+  readonly store: string;
+  /** All parts are back, and the bucket has nothing of this store. */
+  readonly isUnused: boolean;
+  /** The moved parts, and what they keep on this disk. */
+  readonly partsCount: number;
+  readonly partsBytes: number;
+  readonly keptBytes: number;
+  /** Parts that are not yet where their age puts them. */
+  readonly leavingBytes: number;
+  readonly returningBytes: number;
+  readonly cacheBytes: number;
+  readonly cacheLimitBytes: number;
+  /** Why the last attempt to move, or to remove objects, has failed; empty if it has not. */
+  readonly failure: string;
+  readonly movesTotal: number;
+  readonly failuresTotal: number;
+}
+
 /** What a compactor reports about itself. */
 export interface CompactorReport {
   readonly status: CompactorStatus;
   readonly usage: StoreUsage;
   readonly work: CompactorWork | undefined;
+  readonly moves: MovesStatus;
   /** Retention by selector. `restEndMs`: the samples that rest now are not given up before this time. */
   readonly horizons: { readonly entries: readonly EntryInForce[]; readonly restEndMs: number };
   /** Senders have stored no sample after this time. Infinite if that is unknown. */

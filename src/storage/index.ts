@@ -1,6 +1,7 @@
 export type {
   AppendedCells,
   AppliedDeletes,
+  BucketSettings,
   CardinalityRow,
   DamageReport,
   DecodedRequest,
@@ -14,6 +15,7 @@ export type {
   KernelModules,
   IngesterStatus,
   MetadataPage,
+  MovesStatus,
   RegisteredSeries,
   ReplayReport,
   Retention,
@@ -73,3 +75,5 @@ export {
 export { mayHoldTenants } from './manifest/manifest-reader.ts';
 export { metadataOfTenant } from './ingester/metadata-entries.ts';
 export { matchersOfEntry } from './retention/horizons.ts';
+export { type Bucket, type KeyedRange, rangesBytesMax } from './bucket/layout.ts';
+export type { RemovedStore, StoreInBucket } from './bucket/tenure.ts';

@@ -14,6 +14,7 @@ import {
 } from '../../src/model/index.ts';
 import { type Channel, type Log, createInlineChannel, type WorkerHandle } from '../../src/ports/index.ts';
 import {
+  type Bucket,
   encodeSelectors,
   type InlineStorage,
   type CompactorMemory,
@@ -122,6 +123,7 @@ export interface WorldOptions {
   readonly writersCount?: number;
   readonly fronts?: FrontOptions;
   readonly replication?: ReplicationOptions;
+  readonly bucket?: Bucket;
   readonly log?: Log;
   readonly isInterrupted?: () => boolean;
 }
@@ -152,7 +154,8 @@ function delayedChannels(seed: number, delaysMax: number): () => [Channel, Chann
 export async function openWorld(disk: SimDisk, options: WorldOptions = {}): Promise<OpenedWorld> {
   const clock = options.clock ?? new SimClock(startMs);
   const fatal: unknown[] = [];
-  const ports = { disk, clock, random: new SimRandom(options.seed ?? 1), log: options.log ?? quietLog, modules };
+  const { bucket, log = quietLog } = options;
+  const ports = { disk, clock, random: new SimRandom(options.seed ?? 1), log, modules, bucket };
   const createChannel = options.delaysMax ? delayedChannels(options.seed ?? 1, options.delaysMax) : createInlineChannel;
   const writers = new Map<WorkerHandle, string>();
   const spawn = (kind: string): WorkerHandle => {

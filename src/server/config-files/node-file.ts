@@ -1,10 +1,11 @@
 // The file of --config-file. It may be the file of a Prometheus, with a further section `timbala`.
 import * as z from 'zod';
 import { type BackupSettings, usualKeepRule } from '../../backup/index.ts';
-import { type ErrorCode, hasCode, hourMs, minuteMs } from '../../base/index.ts';
+import { dayMs, type ErrorCode, hasCode, hourMs, minuteMs } from '../../base/index.ts';
 import { limitsAt } from '../../limits/index.ts';
-import type { Clock, Log } from '../../ports/index.ts';
+import type { Clock, Log, ObjectPlace } from '../../ports/index.ts';
 import { type AlertingSettings, alertingAt, globalAt } from '../../rules/settings/index.ts';
+import type { BucketSection } from '../bucket/service.ts';
 import { parseDurationMs } from '../options.ts';
 import { ConfigFile, list, section } from '../../documents/yaml/index.ts';
 import { beside, openWatchedFile, type WatchedFile } from './watched-file.ts';
@@ -25,6 +26,8 @@ export interface NodeFile {
   readonly alerting: AlertingSettings | undefined;
   /** Undefined: this node makes no backups. */
   readonly backup: BackupSettings | undefined;
+  /** Undefined: all parts stay on the disk. */
+  readonly bucket: BucketSection | undefined;
   /** The sections that mean nothing to this release. */
   readonly ignored: readonly string[];
 }
@@ -36,18 +39,36 @@ const duration = z
   .transform((given) => (given === '0' ? 0 : parseDurationMs(given)))
   .pipe(z.number(durationExpected));
 
-const backupSection = section({
+const placeKeys = {
   url: z.string('expected s3://BUCKET/PREFIX, or a directory').pipe(text),
   endpoint: text.optional(),
   region: text.optional(),
   tls_config: section({ ca_file: text }).optional(),
   credentials_file: text.optional(),
   credentials: z.literal('aws', 'expected aws; keys belong in credentials_file').optional(),
+};
+const afterExpected = 'expected a time of at least 1d, such as 64d or 1y, or never';
+const bucketSection = section({
+  ...placeKeys,
+  after: z
+    .string(afterExpected)
+    .transform((given) => (given === 'never' ? Infinity : (parseDurationMs(given) ?? 0)))
+    .refine((afterMs) => afterMs >= dayMs, afterExpected)
+    .optional(),
+});
+const backupSection = section({
+  ...placeKeys,
   every: duration.refine((everyMs) => everyMs >= minuteMs, 'expected at least 1m').optional(),
   keep: section({ all: duration.optional(), daily: duration.optional(), monthly: duration.optional() }).optional(),
 });
 const fileSchema = z.looseObject(
-  { timbala: section({ backup: backupSection.nullish(), limits: z.unknown().optional() }).nullish() },
+  {
+    timbala: section({
+      backup: backupSection.nullish(),
+      bucket: bucketSection.nullish(),
+      limits: z.unknown().optional(),
+    }).nullish(),
+  },
   'expected sections such as timbala:',
 );
 
@@ -68,9 +89,9 @@ export function parseNodeFile(path: string, { readText, findFiles, variable }: F
   }
   const { timbala, global, rule_files: patterns, alerting, ...others } = parsed.data;
   // Ignoring this would leave an operator without what the file seems to ask for.
-  const misplaced = ['backup', 'limits'].find((name) => name in others);
+  const misplaced = ['backup', 'bucket', 'limits'].find((name) => name in others);
   if (misplaced) throw file.mistake([misplaced], 'belongs below timbala:');
-  const backup = timbala?.backup;
+  const { backup, bucket } = timbala ?? {};
   const named = file.parse(z.looseObject({ rule_files: list(text) })).rule_files;
   const namespaces = new Set(named.flatMap((pattern) => findFiles(pattern, beside(path, '.'))));
   const ruleFiles = [...namespaces].map((namespace) => {
@@ -83,29 +104,25 @@ export function parseNodeFile(path: string, { readText, findFiles, variable }: F
     ruleFiles: patterns === undefined ? undefined : ruleFiles,
     alerting: alerting === undefined ? undefined : alertingAt(file, (other) => readText(beside(path, other))),
     backup: backup ? settingsOf(backup, path) : undefined,
+    bucket: bucket ? { place: placeOf(bucket, path), afterMs: bucket.after ?? 64 * dayMs } : undefined,
     ignored: Object.keys(others),
   };
 }
 
-function settingsOf(given: z.output<typeof backupSection>, path: string): BackupSettings {
-  const { url, endpoint, region, credentials, every = 6 * hourMs, keep = {} } = given;
+function placeOf(given: z.output<z.ZodObject<typeof placeKeys>>, path: string): ObjectPlace {
+  const { url, endpoint, region, credentials } = given;
   const [credentialsFile, caFile] = [given.credentials_file, given.tls_config?.ca_file].map(
     (named) => named && beside(path, named),
   );
+  // Also a mistyped address stays as it is, so that it is refused and does not become a directory.
+  const resolved = /^s3(:|\/\/)|:\//i.test(url) ? url : beside(path, url);
+  return { url: resolved, endpoint, region, credentials, credentialsFile, caFile };
+}
+
+function settingsOf(given: z.output<typeof backupSection>, path: string): BackupSettings {
+  const { every = 6 * hourMs, keep = {} } = given;
   const { all = usualKeepRule.allMs, daily = usualKeepRule.dailyMs, monthly = usualKeepRule.monthlyMs } = keep;
-  return {
-    place: {
-      // Also a mistyped address stays as it is, so that it is refused and does not become a directory.
-      url: /^s3(:|\/\/)|:\//i.test(url) ? url : beside(path, url),
-      endpoint,
-      region,
-      credentials,
-      credentialsFile,
-      caFile,
-    },
-    everyMs: every,
-    keep: { allMs: all, dailyMs: daily, monthlyMs: monthly },
-  };
+  return { place: placeOf(given, path), everyMs: every, keep: { allMs: all, dailyMs: daily, monthlyMs: monthly } };
 }
 
 export interface NodeFilePorts extends Omit<FileSurroundings, 'readText'> {

@@ -2,7 +2,7 @@
 // in a cluster, it also reads from other nodes. Answers wait here as generators until the main thread pulls their next
 // chunk.
 import { answerCall, type ApiCall, evaluateSteps, Parameters, type QueryContext, toApiError } from '../../api/index.ts';
-import { minuteMs, present, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
+import { minuteMs, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
 import type { ClusterReadHandlers } from '../../distributed/index.ts';
 import { ClusterSession, type ClusterSessionOptions, ReadIds } from '../../distributed/read/index.ts';
 import type { Channel, Clock } from '../../ports/index.ts';
@@ -17,7 +17,7 @@ import {
 import { histogramJson } from '../../promql/histograms/index.ts';
 import * as numbers from '../../promql/numbers/index.ts';
 import * as parse from '../../promql/parse/index.ts';
-import { Reader } from '../../storage/index.ts';
+import type { Reader } from '../../storage/index.ts';
 import { HistogramsKernel, TextKernel } from '../../wasm/index.ts';
 import { AnswerEncoder } from './answer-encoder.ts';
 import { queryBytesMax, queryTimeoutMs } from '../limits.ts';
@@ -35,7 +35,8 @@ import {
 } from './protocol.ts';
 import { packSteps, transferSteps, unpackSteps } from './steps-message.ts';
 import { packSamples, type TypedQuery, type TypedResult } from './typed-query.ts';
-import { type RoleContext, storagePorts, type StorageStart } from '../role.ts';
+import type { RoleContext, StorageStart } from '../role.ts';
+import { openRoleReader } from '../storage/role-reader.ts';
 
 /** An answer that is being sent. It prepares one chunk ahead, so that the last chunk can be marked as such. */
 class RunningAnswer {
@@ -391,14 +392,9 @@ class QueryRole {
   }
 }
 
-export async function startQueryRole({ ports, start, channels, channel }: RoleContext): Promise<void> {
-  ports.lowerThreadPriority(5);
-  const storageStart = start as StorageStart;
-  const reader = await Reader.open({
-    ...storagePorts(ports, storageStart),
-    ingester: present(channels['ingester'], 'channel to the ingester'),
-    compactor: present(channels['compactor'], 'channel to the compactor'),
-    caches: { bytesMax: storageStart.memory.queryCacheBytesMax },
-  });
-  void new QueryRole(channel, reader, ports.clock, storageStart, channels['cluster']);
+export async function startQueryRole(role: RoleContext): Promise<void> {
+  role.ports.lowerThreadPriority(5);
+  const start = role.start as StorageStart;
+  const reader = await openRoleReader(role, start.memory.queryCacheBytesMax);
+  void new QueryRole(role.channel, reader, role.ports.clock, start, role.channels['cluster']);
 }

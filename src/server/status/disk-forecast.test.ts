@@ -11,7 +11,7 @@ const days = (count: number, lastMs = nowMs): WindowUsage[] =>
   Array.from({ length: count }, (_, index) => {
     const endMs = lastMs - (count - 1 - index) * dayMs;
     const times = { startMs: endMs - dayMs, endMs, minTimeMs: endMs - dayMs, maxTimeMs: endMs - 1 };
-    return { ...times, partsCount: 1, samplesCount: 1000, sizeBytes: gib };
+    return { ...times, partsCount: 1, samplesCount: 1000, sizeBytes: gib, bucketBytes: 0 };
   });
 
 const input: ForecastInput = {
@@ -55,4 +55,11 @@ test('there is no forecast for less than a day of data, or for an empty store', 
 
 test('a store without new samples does not fill', () => {
   assert.equal(forecastDisk({ ...input, windows: days(10, nowMs - 5 * dayMs) }).outcome, 'lasts');
+});
+
+test('with a bucket, only the newest days and what moved parts keep need room', () => {
+  const moving = { afterMs: 8 * dayMs, keptShare: 0.25 };
+  // 40 days stay whole. They take 30 GiB more, of which three quarters are values. The other 77.5 GiB last at 0.25 GiB a day.
+  assert.equal(inDays(forecastDisk({ ...input, freeBytes: 100 * gib, moving })), 310);
+  assert.equal(inDays(forecastDisk({ ...input, moving })), 20, 'full before the first part moves');
 });

@@ -11,6 +11,8 @@ export interface ForecastInput {
   readonly keptMs: number | undefined;
   /** Bytes that fit until the limit by size removes the oldest samples. Undefined: there is no such limit. */
   readonly sizeLeftBytes: number | undefined;
+  /** Given if old parts move to a bucket. `keptShare` of them stays. */
+  readonly moving?: { readonly afterMs: number; readonly keptShare: number } | undefined;
 }
 
 /** Bytes that the last day added, by the time of its samples. */
@@ -34,7 +36,11 @@ export type DiskForecast =
 /** Newer samples may not be in parts yet, so the windows do not contain all of them. */
 const flushLagMs = 4 * hourMs;
 
-export function forecastDisk({ nowMs, windows, freeBytes, keptMs, sizeLeftBytes }: ForecastInput): DiskForecast {
+/** Parts move together with the others of such a window. */
+const movedWindowMs = 32 * dayMs;
+
+export function forecastDisk(input: ForecastInput): DiskForecast {
+  const { nowMs, windows, freeBytes, sizeLeftBytes } = input;
   const newestMs = windows.reduce((latest, { maxTimeMs }) => Math.max(latest, maxTimeMs), -Infinity);
   const oldestMs = windows.reduce((first, { minTimeMs }) => Math.min(first, minTimeMs), Infinity);
   // If the senders have stopped, the last day ends at the newest sample.
@@ -42,11 +48,8 @@ export function forecastDisk({ nowMs, windows, freeBytes, keptMs, sizeLeftBytes 
   const fromMs = toMs - dayMs;
   if (!(oldestMs <= fromMs)) return { outcome: 'unknown', historyMs: Math.max(0, toMs - Math.min(oldestMs, toMs)) };
   const growth = { fromMs, toMs, bytes: Math.round(bytesWithin(windows, fromMs, toMs)) };
-  const removals = windows
-    .map(({ maxTimeMs, sizeBytes }) => ({ atMs: maxTimeMs + (keptMs ?? Infinity), sizeBytes }))
-    .sort((a, b) => a.atMs - b.atMs);
-  const fullMs = whenFull(nowMs, freeBytes, growth.bytes, removals);
-  const limitMs = sizeLeftBytes === undefined ? undefined : whenFull(nowMs, sizeLeftBytes, growth.bytes, removals);
+  const fullMs = whenUsedUp(input, freeBytes, growth.bytes);
+  const limitMs = sizeLeftBytes === undefined ? undefined : whenUsedUp(input, sizeLeftBytes, growth.bytes);
   if (limitMs !== undefined && limitMs <= (fullMs ?? Infinity)) return { outcome: 'size-limit', atMs: limitMs, growth };
   return fullMs === undefined ? { outcome: 'lasts', growth } : { outcome: 'full', atMs: fullMs, growth };
 }
@@ -57,6 +60,23 @@ function bytesWithin(windows: readonly WindowUsage[], fromMs: number, toMs: numb
     const sharedMs = Math.min(maxTimeMs + 1, toMs) - Math.max(minTimeMs, fromMs);
     return sum + sizeBytes * Math.max(0, sharedMs / (maxTimeMs + 1 - minTimeMs));
   }, 0);
+}
+
+/** With a bucket, room for the values of the newest days is set aside. Only what moved parts keep then goes on growing. */
+function whenUsedUp(input: ForecastInput, roomBytes: number, dailyBytes: number): number | undefined {
+  const { nowMs, windows, keptMs = Infinity, moving } = input;
+  const wholeBytes = windows.reduce((sum, { sizeBytes, bucketBytes }) => sum + (bucketBytes > 0 ? 0 : sizeBytes), 0);
+  const wholeBytesMax = (dailyBytes * ((moving?.afterMs ?? 0) + movedWindowMs)) / dayMs;
+  const asideBytes = (wholeBytesMax - wholeBytes) * (1 - (moving?.keptShare ?? 1));
+  const doMovesHelp = moving !== undefined && moving.afterMs + movedWindowMs < keptMs && asideBytes <= roomBytes;
+  const share = doMovesHelp ? moving.keptShare : 1;
+  const removals = windows
+    .map(({ maxTimeMs, sizeBytes, bucketBytes }) => ({
+      atMs: maxTimeMs + keptMs,
+      sizeBytes: bucketBytes > 0 ? sizeBytes : sizeBytes * share,
+    }))
+    .sort((a, b) => a.atMs - b.atMs);
+  return whenFull(nowMs, doMovesHelp ? roomBytes - asideBytes : roomBytes, dailyBytes * share, removals);
 }
 
 /** `removals` are in order of time. After the last one, retention removes as much as arrives. */

@@ -4,6 +4,7 @@ import type { Problem, StorageStatusPage } from '../../api/index.ts';
 import type { ClusterEvent } from '../../cluster/index.ts';
 import { dayMs } from '../../base/index.ts';
 import type { ReplayReport } from '../../storage/index.ts';
+import { bucketProblems } from '../bucket/status.ts';
 import type { OpenPort } from '../http/open-ports.ts';
 
 export interface ProblemSources {
@@ -41,6 +42,7 @@ export function problemsOf(sources: ProblemSources): Problem[] {
     ...memory(sources),
     ...(sources.limitProblems ?? []),
     ...backups(sources),
+    ...bucketProblems(sources.storage?.bucket),
     ...sources.clusterEvents.flatMap(({ level, what, remedy }) =>
       level === 'info' ? [] : { level, what, remedy: remedy ?? 'See the page Cluster for the progress.' },
     ),

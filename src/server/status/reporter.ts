@@ -6,11 +6,14 @@ import type { Tenants } from '../../model/index.ts';
 import type { Clock, ProcessUsage } from '../../ports/index.ts';
 import type { CompactorReport, IngesterStatus, ReplayReport } from '../../storage/index.ts';
 import type { BodyRoom } from '../body-room.ts';
+import type { BucketConnection } from '../bucket/service.ts';
+import { shownBucket } from '../bucket/status.ts';
 import type { ClusterMember } from '../cluster/member.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from '../config.ts';
 import type { OpenPort } from '../http/open-ports.ts';
 import type { SeriesService } from '../limits/series-service.ts';
 import type { MemoryPlan } from '../memory-plan.ts';
+import { bucketFamilies } from '../metrics/bucket-metrics.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
 import { type MetricFamily, single } from '../metrics/registry.ts';
 import type { QueryPool } from '../query/pool.ts';
@@ -31,6 +34,7 @@ export interface NodeCondition {
   readonly member: ClusterMember | undefined;
   readonly replay: ReplayReport | undefined;
   readonly backups: ScheduleStatus | undefined;
+  readonly bucket: BucketConnection;
   readonly openPort: OpenPort | undefined;
   /** Why the configuration file as it is now is not in force. Empty if it is. */
   readonly configMistake: string;
@@ -95,7 +99,9 @@ export class NodeReporter {
       this.#sources.config.configFile === undefined
         ? []
         : [single('timbala_config_valid', 'gauge', configHelp, Number(!configMistake))];
-    return [...this.metrics.families(collected), ...ofSeries, ...ofFile, ...ofRules];
+    const bucket = compactor && shownBucket(condition().bucket, compactor.moves);
+    const ofBucket = bucket ? bucketFamilies(bucket) : [];
+    return [...this.metrics.families(collected), ...ofSeries, ...ofBucket, ...ofFile, ...ofRules];
   }
 
   #ingesterStatus(): Promise<IngesterStatus> {
@@ -120,7 +126,7 @@ export class NodeReporter {
     const { config, clock, compactorReports, condition } = this.#sources;
     const { httpAdvertise, retention, cluster } = config;
     const [compactor, ingester] = await Promise.all([compactorReports.latest(), this.#ingesterStatus()]);
-    const { member, backups } = condition();
+    const { member, backups, bucket } = condition();
     const timeMs = cluster ? member?.retentionMs : retention.timeMs;
     return storageStatusPage({
       instance: formatHostPort(httpAdvertise),
@@ -130,6 +136,7 @@ export class NodeReporter {
       // A cluster without a time limit reports 0.
       retention: { timeMs: timeMs === 0 ? undefined : timeMs, sizeBytes: retention.sizeBytes },
       backups,
+      bucket: shownBucket(bucket, compactor.moves),
       tenants,
       isMember: cluster !== undefined,
     });

@@ -1,6 +1,6 @@
 // The answer of GET /api/v1/status/storage (docs/api.md): the store of this node, from figures that its threads hold in
 // memory.
-import type { StorageStatusPage } from '../../api/index.ts';
+import type { ShownBucket, StorageStatusPage } from '../../api/index.ts';
 import type { ScheduleStatus } from '../../backup/index.ts';
 import { hasTenant, type Tenants } from '../../model/index.ts';
 import { type CompactorReport, type IngesterStatus, restMs } from '../../storage/index.ts';
@@ -14,6 +14,7 @@ export interface StorageSources {
   readonly ingester: IngesterStatus;
   readonly retention: { readonly timeMs: number | undefined; readonly sizeBytes: number | undefined };
   readonly backups?: ScheduleStatus | undefined;
+  readonly bucket?: ShownBucket | null;
   /** Those whose selectors may be shown. */
   readonly tenants: Tenants;
   /** True in a cluster, where the limit by size is only this node's contribution to the common limit. */
@@ -21,7 +22,7 @@ export interface StorageSources {
 }
 
 export function storageStatusPage(sources: StorageSources): StorageStatusPage {
-  const { instance, nowMs, compactor, ingester, retention, isMember } = sources;
+  const { instance, nowMs, compactor, ingester, retention, isMember, bucket = null } = sources;
   const { status, usage, work } = compactor;
   const { timeMs, sizeBytes } = retention;
   return {
@@ -55,10 +56,17 @@ export function storageStatusPage(sources: StorageSources): StorageStatusPage {
       freeBytes: status.diskFreeBytes,
       keptMs: timeMs === undefined ? undefined : timeMs + restMs,
       sizeLeftBytes: sizeBytes === undefined || isMember ? undefined : sizeBytes - status.partsBytes,
+      moving: bucket?.afterMs ? { afterMs: bucket.afterMs, keptShare: keptShareOf(bucket) } : undefined,
     }),
     work: work ?? null,
     backups: sources.backups ?? null,
+    bucket,
     deletesCount: status.tombstonesCount,
     deletes: usage.deletes.flatMap(({ tenant, ...shown }) => (hasTenant(sources.tenants, tenant) ? shown : [])),
   };
+}
+
+/** Until a part has moved, a usual share is assumed. */
+function keptShareOf({ keptBytes, partsBytes }: ShownBucket): number {
+  return partsBytes > 0 ? Math.min(1, keptBytes / partsBytes) : 0.25;
 }

@@ -4,6 +4,7 @@ import { writtenNamesIn } from '../../documents/index.ts';
 import { present, RpcPeer } from '../../base/index.ts';
 import { serveReplicaCompactor } from '../../distributed/index.ts';
 import { Compactor, documentsStateName, StateFiles } from '../../storage/index.ts';
+import { bucketOf } from '../bucket/client.ts';
 import type { CompactorHandlers, CompactorEvents } from './ingester-protocol.ts';
 import { ReaderConnections } from './readers.ts';
 import { type RoleContext, type StorageStart, storagePorts } from '../role.ts';
@@ -15,6 +16,7 @@ export async function startCompactorRole(role: RoleContext): Promise<void> {
   const ports = storagePorts(role.ports, start);
   const compactor = await Compactor.open({
     ...ports,
+    bucket: bucketOf(role),
     ruleNames: () => {
       const saved = new StateFiles(ports.disk, role.fail, '.').load(documentsStateName);
       return saved ? writtenNamesIn(saved) : [];
@@ -37,6 +39,9 @@ export async function startCompactorRole(role: RoleContext): Promise<void> {
     wantRetention: (wanted) => compactor.wantRetention(wanted),
     cleanDeleted: () => compactor.cleanDeleted(),
     allowTenants: () => compactor.allowTenants(),
+    setBucket: (settings) => compactor.moves.configure(settings),
+    bucketStores: () => compactor.moves.stores(),
+    giveUpStore: ({ store, members }) => compactor.moves.giveUp(store, members),
     snapshot: () => compactor.snapshot(),
     catalogVersion: () => compactor.pieces.catalogVersion(),
     tombstoneSeq: (deleteIds) => compactor.pieces.tombstoneSeq(deleteIds),

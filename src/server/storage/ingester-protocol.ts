@@ -5,16 +5,19 @@ import type { Tenants } from '../../model/index.ts';
 import type { WantedRetention } from '../../model/index.ts';
 import type { Channel } from '../../ports/index.ts';
 import type {
-  RequestedDelete,
+  BucketSettings,
   CompactorReport,
   IngesterStatus,
   MetadataDifference,
   MetadataPage,
+  RemovedStore,
   ReplayReport,
+  RequestedDelete,
   SeriesReport,
   SeriesShare,
   SeriesTotals,
   StoreIdentity,
+  StoreInBucket,
 } from '../../storage/index.ts';
 import type { BodyMessage, ResultMessage } from './write-messages.ts';
 
@@ -84,6 +87,13 @@ export type CompactorHandlers = {
   readonly cleanDeleted: (argument: undefined) => Promise<void>;
   /** Resolves when earlier releases refuse the directory. */
   readonly allowTenants: (argument: undefined) => Promise<void>;
+  /** This and the next two: see MoveWork. */
+  readonly setBucket: (settings: BucketSettings | undefined) => void;
+  readonly bucketStores: (argument: undefined) => Promise<StoreInBucket[]>;
+  readonly giveUpStore: (argument: {
+    readonly store: string;
+    readonly members: readonly string[];
+  }) => Promise<RemovedStore>;
   /** Resolves to the name of the new directory in snapshots/. */
   readonly snapshot: (argument: undefined) => Promise<string>;
   /** This and the next two serve backups and restores; see PieceCommits. */

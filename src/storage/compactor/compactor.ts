@@ -8,7 +8,7 @@
 // All other work goes on during a merge. It can take hours, while writes wait for flushes, and the cluster state waits for deletes and
 // retention.
 import { type PastRetention, type SelectorRetention, type WantedRetention } from '../../model/index.ts';
-import { RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
+import { hasCode, RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
 import { sizeOf } from '../compact/plan.ts';
@@ -24,7 +24,7 @@ import type {
   StoreReach,
   StoreUsage,
 } from '../contracts.ts';
-import type { ManifestEdit, PartEntry } from '../manifest/manifest-edit.ts';
+import { diskBytesOf, type ManifestEdit, type PartEntry } from '../manifest/manifest-edit.ts';
 import { Manifest } from '../manifest/manifest-file.ts';
 import type { Catalog, FlushRequest, CompactorForIngester, IngesterForCompactor, Policy } from '../protocol.ts';
 import { awaitWithReserve, hasRoom, renewReserve, withReserve } from '../space/reserve.ts';
@@ -39,6 +39,7 @@ import { HorizonWork } from './horizon-work.ts';
 import { type CompactorMemory, compactorMemoryUsual, MergeChoice } from './merge-choice.ts';
 import { answerCalls, runWithPauses } from './merge-pauses.ts';
 import { MergeWork } from './merge-work.ts';
+import { MoveWork } from './move-work.ts';
 import { PartChecks } from './part-checks.ts';
 import { PartFiles } from './part-files.ts';
 import { PartJobs } from './part-jobs.ts';
@@ -79,6 +80,7 @@ export class Compactor {
   /** Damage that the recovery found in MANIFEST and repaired. */
   readonly damage: readonly DamageReport[];
   readonly pieces: PieceCommits;
+  readonly moves: MoveWork;
   readonly #options: CompactorOptions;
   readonly #manifest: Manifest;
   readonly #catalog: CatalogVersions;
@@ -145,10 +147,7 @@ export class Compactor {
     this.#catalog = new CatalogVersions(options.disk, options.log, this.#catalogContent());
     this.#ingesters = options.ingesters.map((channel) => this.#serveIngester(channel));
     this.#checks = new PartChecks({
-      disk: options.disk,
-      clock: options.clock,
-      random: options.random,
-      log: options.log,
+      ...options,
       pages: options.modules.pages,
       parts: () => manifest.state.parts,
       onDamaged: (part, reason) => this.#onDamaged(part, reason),
@@ -176,6 +175,7 @@ export class Compactor {
       catalog: this.#catalog,
       whileOpen: (job) => this.#whileOpen(job),
     });
+    this.moves = new MoveWork({ ...shared, choice: this.#choice, exclusive: (job) => this.#exclusive(job) });
     // An ingester may ask soon whether the disk has room.
     this.#renewReserve();
     this.#schedule(maintenanceIntervalMs);
@@ -278,7 +278,8 @@ export class Compactor {
         (worked) => this.#schedule(worked ? 0 : maintenanceIntervalMs),
         (error: unknown) => {
           if (this.#closing || this.#options.isInterrupted?.()) return;
-          this.#options.log.error('maintenance-failed', { reason: String(error) });
+          if (hasCode(error, 'BUCKET_UNAVAILABLE')) this.#choice.noteBucketFailed();
+          else this.#options.log.error('maintenance-failed', { reason: String(error) });
           this.#schedule(maintenanceIntervalMs);
         },
       );
@@ -313,9 +314,10 @@ export class Compactor {
     }
   }
 
-  /** Merges until there is nothing left to merge. */
+  /** Merges until there is nothing left to merge. Old parts then begin to move at once. */
   async compactNow(): Promise<void> {
     await this.#repeat(() => this.#maintain(true));
+    this.moves.hurry();
   }
 
   /** Rewrites every part that holds deleted samples, including expired parts that have not been removed yet. */
@@ -469,8 +471,8 @@ export class Compactor {
       diskFreeBytes: disk.freeBytes(),
       isDiskFull: !hasRoom(disk),
       partsCount: parts.length,
-      partsBytes: sum(({ sizeBytes }) => sizeBytes),
-      restingBytes: this.#expiry.resting().reduce((total, { sizeBytes }) => total + sizeBytes, 0),
+      partsBytes: sum(diskBytesOf),
+      restingBytes: this.#expiry.resting().reduce((total, part) => total + diskBytesOf(part), 0),
       partSamplesCount: sum(({ samplesCount }) => samplesCount),
       minMs: parts.length > 0 ? Math.min(...parts.map(({ minTimeMs }) => minTimeMs)) : undefined,
       maxMs: parts.length > 0 ? Math.max(...parts.map(({ maxTimeMs }) => maxTimeMs)) : undefined,
@@ -493,6 +495,7 @@ export class Compactor {
       status: this.status(),
       usage: this.#usage.usage,
       work: this.#work.current,
+      moves: this.moves.status(),
       horizons: { entries: this.#horizons.current.entries, restEndMs: this.#horizons.restEndMs },
       storedUntilMs: this.#expiry.limit.storedUntilMs,
     };
@@ -514,6 +517,7 @@ export class Compactor {
     this.#closing = true;
     this.#timer?.cancel();
     this.#checks.close();
+    this.moves.close();
     await Promise.all([this.#jobs, this.#flushing]);
     this.#expiry.close();
     this.#manifest.close();

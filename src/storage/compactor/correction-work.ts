@@ -1,9 +1,11 @@
 // Computes the corrections of digests in the background, for a member of a cluster (partitions/correction.ts). Without the file of a group,
 // a reader computes the correction of its partitions for each question again.
-import { dayMs, errorMessage, mib, minuteMs, type Steps } from '../../base/index.ts';
+import { dayMs, errorMessage, hasCode, mib, minuteMs, type Steps } from '../../base/index.ts';
 import type { SampleBuffer } from '../../model/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
+import type { Bucket } from '../bucket/layout.ts';
+import { remotePages } from '../bucket/page-cache.ts';
 import type { ManifestState, PartEntry } from '../manifest/manifest-edit.ts';
 import { damagedPartId, openPart, type Part, PartCaches } from '../part/index.ts';
 import { computeCorrection } from '../partitions/correction.ts';
@@ -19,6 +21,7 @@ import type { PartFiles } from './part-files.ts';
 
 export interface CorrectionWorkOptions {
   readonly disk: Disk;
+  readonly bucket?: Bucket | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly kernel: PagesKernel;
@@ -75,7 +78,12 @@ export class CorrectionWork {
         if (done && Buffer.compare(done.basis, basis) === 0 && startMs - done.atMs < trustMs) continue;
         if (!hasRoom(disk)) return;
         this.#done.set(nameOf(group), { basis, atMs: startMs });
-        yield* this.#correct(group, deletions);
+        try {
+          yield* this.#correct(group, deletions);
+        } catch (error) {
+          if (!hasCode(error, 'BUCKET_UNAVAILABLE')) throw error;
+          this.#done.set(nameOf(group), { basis, atMs: startMs - trustMs + restMs });
+        }
       }
     } catch (error) {
       const damagedId = damagedPartId(error);
@@ -86,7 +94,7 @@ export class CorrectionWork {
 
   *#correct(group: PartGroup, deletions: Deletions): Steps<void> {
     const { disk, kernel, isInterrupted } = this.#options;
-    const caches = new PartCaches({ bytesMax: cacheBytes });
+    const caches = new PartCaches({ bytesMax: cacheBytes, remote: remotePages(this.#options) });
     const opened = new Map<PartEntry, Part>();
     const open = (entry: PartEntry): Part => {
       const part = opened.get(entry) ?? openPart(disk, partPath(entry.id), kernel, caches);

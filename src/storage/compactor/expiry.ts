@@ -9,7 +9,13 @@ import { gib, hourMs, minuteMs } from '../../base/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import type { RequestedDelete, Retention, StoreReach } from '../contracts.ts';
-import type { ManifestEdit, ManifestState, PartEntry, Tombstone } from '../manifest/manifest-edit.ts';
+import {
+  diskBytesOf,
+  type ManifestEdit,
+  type ManifestState,
+  type PartEntry,
+  type Tombstone,
+} from '../manifest/manifest-edit.ts';
 import { RestingHorizon } from '../retention/resting.ts';
 import {
   type AgeLimit,
@@ -204,7 +210,7 @@ export class Expiry {
 
   #input(): RetentionInput {
     const parts = [...this.#state.parts.values()];
-    const partsBytes = parts.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    const partsBytes = parts.reduce((sum, part) => sum + diskBytesOf(part), 0);
     const { disk, retention, isReplica } = this.#options;
     return {
       parts,

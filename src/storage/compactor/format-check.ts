@@ -1,6 +1,7 @@
 // Before a start changes anything, finds out whether a later release wrote the WAL or the state files. MANIFEST and parts are checked when
 // they are read, which is also before the first change.
 import type { Disk } from '../../ports/index.ts';
+import { bucketStateName } from '../bucket/marks.ts';
 import { parseSegmentName } from '../log/frame.ts';
 import { readSegmentHeader } from '../log/log-reader.ts';
 import { isNewerFormat } from '../newer-format.ts';
@@ -16,7 +17,7 @@ export function refuseNewerFormats(disk: Disk): void {
   const ofCluster = new StateFiles(disk, () => undefined);
   for (const name of ofCluster.names()) refuseNewerState(ofCluster, name);
   const own = new StateFiles(disk, () => undefined, '.');
-  for (const name of [retentionStateName, horizonsStateName]) refuseNewerState(own, name);
+  for (const name of [retentionStateName, horizonsStateName, bucketStateName]) refuseNewerState(own, name);
 }
 
 function refuseNewerState(files: StateFiles, name: string): void {

@@ -1,10 +1,11 @@
 // Chooses the compactor's next merges. It gathers what the planner (compact/plan.ts) must know about the disk, the memory and the parts.
-import { gib, mib } from '../../base/index.ts';
+import { gib, mib, minuteMs } from '../../base/index.ts';
 import type { Clock, Disk } from '../../ports/index.ts';
 import type { RangeLimits } from '../compact/cuts.ts';
 import { changedShareMin, type MergePlan, planMerges, planRewrite, sizeOf } from '../compact/plan.ts';
-import type { PartEntry } from '../manifest/manifest-edit.ts';
+import { isMoved, type PartEntry } from '../manifest/manifest-edit.ts';
 import { getsRollups, isPartDamage, type LabelRange, labelRangeOf, readMeta } from '../part/index.ts';
+import { alignedWindow, containsWindow, windowWidthsMs } from '../windows.ts';
 import { partPath } from './catalog.ts';
 import type { DeleteWork } from './delete-work.ts';
 import type { Expiry } from './expiry.ts';
@@ -52,10 +53,13 @@ interface Described {
 const mergeInputBytes = mib;
 /** A merge may use this share of the free space, because the WAL needs room too. */
 const freeShareMax = 0.8;
+/** After the bucket has failed a merge, moved parts are left alone for this long. */
+const bucketRestMs = 5 * minuteMs;
 
 export class MergeChoice {
   readonly #options: MergeChoiceOptions;
   readonly #described = new WeakMap<PartEntry, Described>();
+  #bucketFailedMs = -Infinity;
 
   constructor(options: MergeChoiceOptions) {
     this.#options = options;
@@ -66,9 +70,28 @@ export class MergeChoice {
    * merged, without waiting for more parts.
    */
   next(eager: boolean, writersCount: number): MergePlan[] {
-    const { disk, clock, memory, checks, expiry } = this.#options;
+    const { clock, checks, isHeld } = this.#options;
+    const isBucketAway = clock.monotonicMs() - this.#bucketFailedMs < bucketRestMs;
+    const isReady = (part: PartEntry): boolean => eager || !(isHeld(part) || (isBucketAway && isMoved(part)));
+    return this.#among(checks.sound().filter(isReady), eager, writersCount);
+  }
+
+  noteBucketFailed(): void {
+    this.#bucketFailedMs = this.#options.clock.monotonicMs();
+  }
+
+  /** Whether the part's window of 32 days has a merge before it. */
+  willMerge(part: PartEntry): boolean {
+    const { checks, isHeld } = this.#options;
+    const window = alignedWindow(part.startMs, windowWidthsMs.length - 1);
+    const neighbours = checks.sound().filter((other) => containsWindow(window, other));
+    return isHeld(part) || this.#among(neighbours, false, 1).length > 0;
+  }
+
+  #among(ready: readonly PartEntry[], eager: boolean, writersCount: number): MergePlan[] {
+    const { disk, clock, memory, expiry } = this.#options;
     const resting = new Set(expiry.resting());
-    const parts = checks.sound().filter((part) => !resting.has(part) && (eager || !this.#options.isHeld(part)));
+    const parts = ready.filter((part) => !resting.has(part));
     // The inputs stay on disk until the output is complete.
     const bytesMax = Math.min(writersCount * memory.mergeBytesMax, disk.freeBytes() * freeShareMax);
     const plans = planMerges({

@@ -1,15 +1,21 @@
 // Reads parts to find damage before their samples are needed. A part that a reader could not read is checked at once, every other part
 // about once a month. A part is read in short steps, so that flushes need not wait. Parts are immutable, so a check needs no lock. If a
 // part is merged away meanwhile, its check ends.
+//
+// The monthly check of a moved part lists its objects, and downloads only a few blocks.
 import { dayMs, errorMessage, hasCode, kib, mib, minuteMs, secondMs } from '../../base/index.ts';
 import type { Clock, Disk, Log, Random, Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
-import type { PartEntry } from '../manifest/manifest-edit.ts';
-import { isPartDamage, openPart, PartCaches } from '../part/index.ts';
+import { type Bucket, unavailable } from '../bucket/layout.ts';
+import { remotePages } from '../bucket/page-cache.ts';
+import { checkObjects } from '../bucket/part-transfer.ts';
+import { diskBytesOf, type PartEntry } from '../manifest/manifest-edit.ts';
+import { isPartDamage, openPart, type Part, PartCaches } from '../part/index.ts';
 import { partPath } from './catalog.ts';
 
 export interface PartChecksOptions {
   readonly disk: Disk;
+  readonly bucket?: Bucket | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -32,6 +38,8 @@ const retryMs = minuteMs;
 /** The longest time for which a check may hold up other work of the thread. */
 const sliceMs = 20;
 const cacheBytes = 16 * mib;
+/** Places in the pages of a moved part whose blocks are downloaded. */
+const sampledCount = 4;
 
 export class PartChecks {
   readonly #options: PartChecksOptions;
@@ -39,7 +47,7 @@ export class PartChecks {
   /** Monotonic time at which each part was checked. For a part that this process wrote, the time when it was first seen. */
   readonly #checkedMs = new Map<number, number>();
   readonly #suspects = new Set<number>();
-  /** Parts that the operating system did not let us read (DISK_UNAVAILABLE), with the time of the next attempt. */
+  /** Parts that the operating system or the bucket did not let us read, with the time of the next attempt. */
   readonly #postponedMs = new Map<number, number>();
   readonly #damaged = new Map<number, string>();
   /** Parts with numbers up to this one were written by earlier runs. */
@@ -115,7 +123,7 @@ export class PartChecks {
     }
     this.#forgetGone();
     if (this.#nextSuspect()) return 0;
-    const dueMs = (part.sizeBytes / this.#bytesPerSecond()) * secondMs;
+    const dueMs = (diskBytesOf(part) / this.#bytesPerSecond()) * secondMs;
     const restMs = Math.max(turnMs, dueMs - (clock.monotonicMs() - startMs));
     return this.#suspects.size > 0 ? Math.min(retryMs, restMs) : restMs;
   }
@@ -170,20 +178,21 @@ export class PartChecks {
 
   #bytesPerSecond(): number {
     let bytes = 0;
-    for (const { sizeBytes } of this.#options.parts().values()) bytes += sizeBytes;
+    for (const part of this.#options.parts().values()) bytes += diskBytesOf(part);
     return Math.max(bytesPerSecondMin, (bytes / periodMs) * secondMs);
   }
 
   /** Throws PART_CORRUPT, and the disk's errors. */
   async #check(entry: PartEntry, isUrgent: boolean): Promise<void> {
     const { disk, clock } = this.#options;
-    const part = openPart(disk, partPath(entry.id), this.#kernel, new PartCaches({ bytesMax: cacheBytes }));
+    const caches = new PartCaches({ bytesMax: cacheBytes, remote: remotePages(this.#options) });
+    const part = openPart(disk, partPath(entry.id), this.#kernel, caches);
     const bytesPerSecond = this.#bytesPerSecond();
     const startMs = clock.monotonicMs();
     let sliceStartMs = startMs;
     let read = 0;
     try {
-      for (const bytes of part.verifying()) {
+      for (const bytes of part.meta.moved ? await this.#stepsOfMoved(part, isUrgent) : part.verifying()) {
         read += bytes;
         const nowMs = clock.monotonicMs();
         const aheadMs = isUrgent ? 0 : (read / bytesPerSecond) * secondMs - (nowMs - startMs);
@@ -200,13 +209,30 @@ export class PartChecks {
     if (isUrgent) this.#options.log.warn('part-damage-not-found', { part: entry.id, remedy: 'look at the disk' });
   }
 
+  async #stepsOfMoved(part: Part, isUrgent: boolean): Promise<Iterable<number>> {
+    const { bucket, random } = this.#options;
+    const { moved, pagesBytes } = part.meta;
+    if (!bucket || !moved) throw unavailable('the node has no bucket');
+    await checkObjects(bucket, moved, pagesBytes);
+    if (isUrgent) return part.verifying();
+    const draws = new Uint32Array(sampledCount);
+    random.fill(new Uint8Array(draws.buffer));
+    const places = Array.from(draws, (draw) => (draw / 2 ** 32) * pagesBytes);
+    return part.sampling(({ offset, bytesCount }) => places.some((at) => offset <= at && at < offset + bytesCount));
+  }
+
   #judge(part: PartEntry, error: unknown): void {
     // If the part was merged away during the check, its files are gone.
     if (this.#isClosed || !this.#options.parts().has(part.id)) return;
     const reason = errorMessage(error);
-    if (hasCode(error, 'DISK_UNAVAILABLE')) {
+    if (hasCode(error, 'DISK_UNAVAILABLE', 'BUCKET_UNAVAILABLE')) {
       this.#postponedMs.set(part.id, this.#options.clock.monotonicMs() + retryMs);
-      this.#options.log.error('part-check-failed', { part: part.id, reason, retryMs });
+      // A bucket that is away is reported once, and not for each of its parts.
+      this.#options.log[hasCode(error, 'DISK_UNAVAILABLE') ? 'error' : 'debug']('part-check-failed', {
+        part: part.id,
+        reason,
+        retryMs,
+      });
       return;
     }
     this.#settle(part.id);

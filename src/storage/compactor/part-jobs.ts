@@ -2,6 +2,7 @@
 // numbers (part/unfinished.ts), which the compactor commits or removes.
 import { secondMs, type Steps } from '../../base/index.ts';
 import { HeadReader, type PagesKernel } from '../../wasm/index.ts';
+import { remotePages } from '../bucket/page-cache.ts';
 import type { StoragePorts } from '../contracts.ts';
 import {
   labelRangeOf,
@@ -93,7 +94,10 @@ export class PartJobs {
 
   *#merge(job: MergeJob, run: Run): Steps<void> {
     const { window, inputIds, tombstones, drops, tombstoneSeq, range, hull } = job;
-    const caches = new PartCaches({ bytesMax: this.#options.memory.mergeCacheBytesMax });
+    const caches = new PartCaches({
+      bytesMax: this.#options.memory.mergeCacheBytesMax,
+      remote: remotePages(this.#options),
+    });
     const deletions = new Deletions({ tombstones, drops });
     const opened: Part[] = [];
     try {

@@ -57,6 +57,10 @@ export function recoverParts(options: RecoveryOptions, manifest: Manifest): Lost
   for (const id of unnamed) disk.rename(`${partPath(id)}${unfinishedSuffix}`, partPath(id));
   for (const id of judgement.aside) disk.rename(partPath(id), `${partPath(id)}${asideSuffix}`);
   if (unnamed.length + judgement.aside.length > 0) disk.syncDirectory('parts');
+  for (const [id, entry] of state.parts) {
+    const meta = found.get(id)?.meta;
+    if (meta) state.parts.set(id, withLocalBytes(entry, meta));
+  }
   const add = judgement.adopt.map((id) => entryOf(id, found.get(id) as FoundPart));
   // Numbers are never used twice, not even those of parts that MANIFEST has lost.
   state.nextPartId = Math.max(state.nextPartId, ...[...found.keys()].map((id) => id + 1));
@@ -108,7 +112,12 @@ function refuseEmpty(absentCount: number, foundCount: number, namedCount: number
 
 export function entryOf(id: number, { meta, sizeBytes }: FoundPart): PartEntry {
   const { level, startMs, endMs, minTimeMs, maxTimeMs, seriesCount, samplesCount, tombstoneSeq } = meta;
-  return { id, level, startMs, endMs, minTimeMs, maxTimeMs, seriesCount, samplesCount, sizeBytes, tombstoneSeq };
+  const entry = { id, level, startMs, endMs, minTimeMs, maxTimeMs, seriesCount, samplesCount, sizeBytes, tombstoneSeq };
+  return withLocalBytes(entry, meta);
+}
+
+function withLocalBytes(entry: PartEntry, { moved, pagesBytes }: PartMeta): PartEntry {
+  return moved ? { ...entry, localBytes: entry.sizeBytes - pagesBytes + moved.keptBytes } : entry;
 }
 
 function removeUnneeded({ disk, log }: RecoveryOptions, obsolete: readonly number[]): void {

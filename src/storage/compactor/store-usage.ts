@@ -2,7 +2,7 @@
 // file is read.
 import { defaultTenant, type Matcher, metricNameLabel, tenantLabel, withoutDefaultTenant } from '../../model/index.ts';
 import type { DeleteInForce, StoreUsage, WindowUsage } from '../contracts.ts';
-import type { ManifestState, PartEntry, Tombstone } from '../manifest/manifest-edit.ts';
+import { diskBytesOf, isMoved, type ManifestState, type PartEntry, type Tombstone } from '../manifest/manifest-edit.ts';
 import { isPending, selectorsOf } from '../tombstones.ts';
 
 /** Number of deletes listed, newest first, and length of the text of each. */
@@ -21,7 +21,8 @@ export function storeUsage({ parts, tombstones }: ManifestState): StoreUsage {
 /** In order of time. */
 export function usageByWindow(parts: readonly PartEntry[]): WindowUsage[] {
   const windows = new Map<string, WindowUsage>();
-  for (const { startMs, endMs, minTimeMs, maxTimeMs, sizeBytes, samplesCount } of parts) {
+  for (const part of parts) {
+    const { startMs, endMs, minTimeMs, maxTimeMs, samplesCount } = part;
     const key = `${startMs} ${endMs}`;
     const before = windows.get(key);
     windows.set(key, {
@@ -30,7 +31,8 @@ export function usageByWindow(parts: readonly PartEntry[]): WindowUsage[] {
       minTimeMs: Math.min(before?.minTimeMs ?? Infinity, minTimeMs),
       maxTimeMs: Math.max(before?.maxTimeMs ?? -Infinity, maxTimeMs),
       partsCount: (before?.partsCount ?? 0) + 1,
-      sizeBytes: (before?.sizeBytes ?? 0) + sizeBytes,
+      sizeBytes: (before?.sizeBytes ?? 0) + diskBytesOf(part),
+      bucketBytes: (before?.bucketBytes ?? 0) + (isMoved(part) ? part.sizeBytes : 0),
       samplesCount: (before?.samplesCount ?? 0) + samplesCount,
     });
   }

@@ -7,6 +7,25 @@ import { LRUCache } from 'lru-cache';
 import { assert, discard, mib } from '../../base/index.ts';
 import type { Disk, DiskFile } from '../../ports/index.ts';
 
+/** The file `pages` of a moved part. */
+export interface RemoteFile {
+  readonly objects: string;
+  readonly sizeBytes: number;
+}
+
+interface FileRange {
+  readonly offset: number;
+  readonly bytesCount: number;
+}
+
+export interface RemotePages {
+  /**
+   * If the bucket must be asked, it is asked for the first ranges of `ahead` too. With `anew`, it is always asked. Throws
+   * BUCKET_UNAVAILABLE and OBJECT_NOT_FOUND.
+   */
+  read(file: RemoteFile, range: FileRange, ahead: 'anew' | (() => Iterable<FileRange>)): Uint8Array;
+}
+
 export interface PartCachesOptions {
   /** Limit for decoded blocks and frames; 256 MiB by default. */
   readonly bytesMax?: number;
@@ -14,6 +33,8 @@ export interface PartCachesOptions {
   readonly openFilesMax?: number;
   /** Called with the path of a file in which damage was found. */
   readonly onCorrupt?: (path: string) => void;
+  /** Without it, the values of moved parts can't be read. */
+  readonly remote?: RemotePages | undefined;
 }
 
 /** Something that can be cached, with an estimate of its memory. */
@@ -116,6 +137,7 @@ export class PartCaches {
   readonly samples: BlockCache;
   readonly #openFilesMax: number;
   readonly onCorrupt: (path: string) => void;
+  readonly remote: RemotePages | undefined;
   /** Least recently used first. */
   readonly #open = new Map<LazyFile, DiskFile>();
   readonly #serialsInUse = new Set<number>();
@@ -132,6 +154,7 @@ export class PartCaches {
     this.#heldBytesMax = heldShare * bytesMax;
     this.#openFilesMax = options.openFilesMax ?? 256;
     this.onCorrupt = options.onCorrupt ?? (() => undefined);
+    this.remote = options.remote;
   }
 
   /** Returns a serial number that is not in use, until it is given to `forget`. Keys are serial · 2³² + n, for up to 2³² blocks. */

@@ -23,6 +23,7 @@ export const blockKind = {
   histograms: 14,
   outlines: 15,
   hourlyHistograms: 16,
+  kept: 17,
 };
 
 /** The place of a block, including its header but not its padding. */
@@ -167,6 +168,11 @@ export class BlockFile implements LazyFile {
     this.serial = caches.takeSerial();
   }
 
+  /** All that `PartCaches.forget` must be given for this file. */
+  get serials(): readonly number[] {
+    return [this.serial];
+  }
+
   cacheKey(offset: number): number {
     return this.serial * 2 ** 32 + offset / blockAlignment;
   }
@@ -203,6 +209,12 @@ export class BlockFile implements LazyFile {
     const payload = this.parseBlock(kind, block, offset);
     if (payload.buffer !== block.buffer) discard(block);
     return payload;
+  }
+
+  /** Whether the checksum of a block is right. Unlike `parseBlock`, this reports no damage. */
+  isWhole(block: Uint8Array, offset: number): boolean {
+    const found = new DataView(block.buffer, block.byteOffset, blockHeaderBytes).getUint32(12, true);
+    return found === blockChecksum(block, block.subarray(blockHeaderBytes), offset);
   }
 
   /** Returns the payload of a block that was read from `offset`. */

@@ -15,10 +15,16 @@ export interface PartEntry {
   readonly maxTimeMs: number;
   readonly seriesCount: number;
   readonly samplesCount: number;
+  /** Of the whole part, wherever it lies. */
   readonly sizeBytes: number;
   /** Number of the last tombstone that was applied when the part was written. */
   readonly tombstoneSeq: number;
+  /** Only for a moved part: what it takes on this disk. It comes from meta.json, and is not stored in MANIFEST. */
+  readonly localBytes?: number;
 }
+
+export const isMoved = (part: PartEntry): boolean => part.localBytes !== undefined;
+export const diskBytesOf = (part: PartEntry): number => part.localBytes ?? part.sizeBytes;
 
 /** A delete: hides the samples of these series within [startMs, endMs], whenever they arrive. */
 export interface Tombstone {

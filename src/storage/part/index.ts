@@ -11,12 +11,22 @@ export {
   labelRangeOf,
   rangesOverlap,
 } from './label-range.ts';
-export { indexMagic, pagesMagic, partFile, readMeta, readWholeMeta, writeMeta } from './meta.ts';
+export {
+  indexMagic,
+  movedFormat,
+  pagesMagic,
+  partFile,
+  partFormat,
+  readMeta,
+  readWholeMeta,
+  writeMeta,
+} from './meta.ts';
 export { openPart, Part } from './part.ts';
 export { PartWriter } from './part-writer.ts';
 export { getsRollups } from './rollup-writer.ts';
 export type {
   MergeOptions,
+  Moved,
   PartitionDigest,
   PartMeta,
   PartOptions,

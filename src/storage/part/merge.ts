@@ -82,22 +82,27 @@ class PartMerger implements SeriesSource {
     }
   }
 
-  #append({ part, position }: Cursor, fingerprint: Uint8Array): void {
+  #append({ part, position, end }: Cursor, fingerprint: Uint8Array): void {
     const samples = this.#samples;
     const labels = (): Labels => part.labels(position);
     const deleted = this.#options.deletedIntervals?.(fingerprint, labels, part.meta) ?? [];
     const lastMs = samples.count > 0 ? present(samples.timestampsMs[samples.count - 1], 'sample') : -Infinity;
     const { startMs, endMs } = this.#options.range ?? allTime;
+    const following = part.meta.moved && (() => positionsFrom(position + 1, end));
     if (deleted.length === 0 && lastMs < part.timeRange(position).minTimeMs) {
-      part.read(position, startMs, endMs, samples);
+      part.read(position, startMs, endMs, samples, undefined, following);
       return;
     }
     this.#other.clear();
-    part.read(position, startMs, endMs, this.#other);
+    part.read(position, startMs, endMs, this.#other, undefined, following);
     for (const interval of deleted) removeInterval(this.#other, interval);
     unite(samples, this.#other, this.#merged);
     [this.#samples, this.#merged] = [this.#merged, samples];
   }
+}
+
+function* positionsFrom(first: number, end: number): Generator<number> {
+  for (let position = first; position < end; position++) yield position;
 }
 
 /** Most inputs point to the same series, and comparing all bytes is the fastest way to find that out. */

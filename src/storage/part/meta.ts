@@ -10,6 +10,9 @@ import type { PartMeta } from './types.ts';
 
 /** Version of the part format. It covers all files of the directory. */
 export const partFormat = 1;
+/** The version in meta.json of a part whose pages lie in a bucket. Its index stays as it was. */
+export const movedFormat = 2;
+export const keptMagic = 'TMBkept1';
 export const pagesMagic = 'TMBpage1';
 export const indexMagic = 'TMBindx1';
 const trailerBytes = 16;
@@ -17,6 +20,7 @@ const trailerBytes = 16;
 export const partFile = {
   pages: (directory: string): string => `${directory}/pages`,
   index: (directory: string): string => `${directory}/index`,
+  kept: (directory: string): string => `${directory}/kept`,
   meta: (directory: string): string => `${directory}/meta.json`,
 };
 
@@ -169,7 +173,7 @@ export function readMeta(disk: Disk, directory: string): { readonly meta: PartMe
   }
   // The checksum is right, so writeMeta has written this, and the type is right too.
   const meta = parsed.meta as PartMeta;
-  if (meta.format !== partFormat) throw newerPart(path, meta.format);
+  if (meta.format !== (meta.moved ? movedFormat : partFormat)) throw newerPart(path, meta.format);
   return { meta, bytesCount: bytes.length };
 }
 
@@ -179,11 +183,14 @@ function refuseNewerIndex(path: string, magic: string): void {
   if (version) throw newerPart(path, Number(version));
 }
 
-/** Like `readMeta`, but also checks that all files exist with their full size. `sizeBytes` is the size of all files together. */
+/** Like `readMeta`, but also checks that all files exist with their full size. `sizeBytes` includes pages in a bucket. */
 export function readWholeMeta(disk: Disk, directory: string): { readonly meta: PartMeta; readonly sizeBytes: number } {
   const { meta, bytesCount } = readMeta(disk, directory);
-  const { pagesBytes, indexBytes } = meta;
-  const expected = [[partFile.pages(directory), pagesBytes] as const, [partFile.index(directory), indexBytes] as const];
+  const { pagesBytes, indexBytes, moved } = meta;
+  const expected: [path: string, sizeBytes: number][] = [
+    moved ? [partFile.kept(directory), moved.keptBytes] : [partFile.pages(directory), pagesBytes],
+    [partFile.index(directory), indexBytes],
+  ];
   for (const [path, expectedBytes] of expected) {
     const file = disk.open(path, 'read');
     const sizeBytes = file.sizeBytes();

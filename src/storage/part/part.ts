@@ -1,6 +1,6 @@
 // Reads a part. Opening it reads only meta.json and the footer of the index. The fences in the footer stay in memory (at most 64 KiB);
 // everything else is read block by block through the shared cache. See docs/formats/part.md.
-import { assert } from '../../base/index.ts';
+import { assert, hasCode, type Steps } from '../../base/index.ts';
 import {
   addBodies,
   type Labels,
@@ -13,7 +13,7 @@ import {
 import type { Disk } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import type { Holder, PartCaches } from '../index/block-cache.ts';
-import { BlockFile, blockKind } from '../index/block-file.ts';
+import { BlockFile, blockKind, type BlockPointer } from '../index/block-file.ts';
 import { BlockTree, type Leaf, type LeafDecoder } from '../index/block-tree.ts';
 import { compareLabelBytes } from '../index/label-rows.ts';
 import {
@@ -29,10 +29,11 @@ import { decodePartitionsLeaf, findPositions, type PartitionsLeaf } from './part
 import { decodeHistogramsLeaf, findHistograms, type HistogramsLeaf } from './histograms.ts';
 import { type CountedTree, decodeEntriesLeaf, RollupReader } from './rollup-reader.ts';
 import { type Footer, type LaterTreeName, partFile, readFooter, readMeta, type TreeName } from './meta.ts';
+import { isMovedKind, MovedPages, writeKept } from './moved-pages.ts';
 import { lowerBound } from './slots.ts';
 import { decodeTilesLeaf, TileReader } from './tile-reader.ts';
 import { decodeColumnsLeaf, decodeTimelinesLeaf, TimelineReader, type TimestampsKey } from './timeline-reader.ts';
-import type { PartitionDigest, PartMeta, TimeInterval } from './types.ts';
+import type { Moved, PartitionDigest, PartMeta, TimeInterval } from './types.ts';
 
 /**
  * Opens the part in `directory`. Throws DISK_NOT_FOUND, and PART_CORRUPT with file and offset. All calls are synchronous and must come from
@@ -40,7 +41,9 @@ import type { PartitionDigest, PartMeta, TimeInterval } from './types.ts';
  */
 export function openPart(disk: Disk, directory: string, kernel: PagesKernel, caches: PartCaches): Part {
   const { meta, bytesCount } = readMeta(disk, directory);
-  const pages = new BlockFile(disk, partFile.pages(directory), caches);
+  const pages = meta.moved
+    ? new MovedPages(disk, directory, caches, meta.moved, meta.pagesBytes)
+    : new BlockFile(disk, partFile.pages(directory), caches);
   const index = new BlockFile(disk, partFile.index(directory), caches);
   try {
     const footer = readFooter(index);
@@ -49,7 +52,7 @@ export function openPart(disk: Disk, directory: string, kernel: PagesKernel, cac
     }
     return new Part(directory, { meta, metaBytes: bytesCount, footer }, { pages, index }, kernel);
   } catch (error) {
-    caches.forget(new Set([pages.serial, index.serial]));
+    caches.forget(new Set([...pages.serials, index.serial]));
     pages.close();
     index.close();
     throw error;
@@ -58,6 +61,8 @@ export function openPart(disk: Disk, directory: string, kernel: PagesKernel, cac
 
 /** Series in one step of a check, which then takes its thread for about a millisecond. */
 const seriesPerStep = 16;
+/** Reading ahead in a moved part looks at no more series than this. */
+const aheadSeriesMax = 16_384;
 
 /** An open part, which never changes. A series' *position* is its rank in label order: 0 to seriesCount − 1. */
 export class Part implements Holder {
@@ -67,6 +72,8 @@ export class Part implements Holder {
   readonly sizeBytes: number;
   readonly #footer: Footer;
   readonly #pages: BlockFile;
+  /** The same file, if it lies in a bucket. */
+  readonly #moved: MovedPages | undefined;
   readonly #index: BlockFile;
   readonly #kernel: PagesKernel;
   readonly #trees: readonly BlockTree<Leaf>[];
@@ -98,6 +105,7 @@ export class Part implements Holder {
     this.sizeBytes = meta.pagesBytes + meta.indexBytes + metaBytes;
     this.#footer = footer;
     this.#pages = pages;
+    this.#moved = pages instanceof MovedPages ? pages : undefined;
     this.#index = index;
     this.#kernel = kernel;
     const trees: BlockTree<Leaf>[] = [];
@@ -225,7 +233,7 @@ export class Part implements Holder {
   /**
    * Appends the series' samples within [startMs, endMs] to `into`. All samples in `into` must be older. Updates `mayHoldStale`. Sets
    * `timestampsKey` if all samples in `into` came from parts, so that equal timestamps have equal keys. `onDamage` is called for each
-   * damaged page, which is then left out.
+   * page that can't be read, which is then left out. `following`: the series that will be read next in the same range.
    */
   read(
     position: number,
@@ -233,11 +241,13 @@ export class Part implements Holder {
     endMs: number,
     into: SampleBuffer,
     onDamage?: (error: unknown) => void,
+    following?: () => Iterable<number>,
   ): void {
     this.#checkPosition(position);
     const timelineId = this.#series.timelineId(position);
     const view = this.#timelines.view(timelineId, startMs, endMs);
     if (view.count === 0) return;
+    if (this.#moved) this.#moved.ahead = undefined;
     if (this.#histograms && this.#hasHistograms(position)) {
       try {
         addBodies(into, findHistograms(this.#histograms, position, startMs, endMs));
@@ -246,6 +256,7 @@ export class Part implements Holder {
         onDamage(error);
       }
     }
+    if (this.#moved) this.#moved.ahead = this.#framesOf.bind(this, position, following, startMs, endMs);
     into.reserve(view.count);
     const { timestampsMs, values } = into;
     const timeline = this.#timelines.pagesOf(timelineId);
@@ -260,6 +271,8 @@ export class Part implements Holder {
         if (!onDamage) throw error;
         onDamage(error);
         key = undefined;
+        // Each further page would wait for the bucket again.
+        if (hasCode(error, 'BUCKET_UNAVAILABLE')) break;
         continue;
       }
       values.set(this.#kernel.valuesIn(piece.from, piece.to), at);
@@ -268,6 +281,24 @@ export class Part implements Holder {
     if (into.count === 0) into.timestampsKey = key;
     else if (into.timestampsKey) into.timestampsKey = key?.after(into.timestampsKey);
     into.count = at;
+  }
+
+  /** Decodes nothing, so it may run in the middle of a `read`. */
+  *#framesOf(
+    first: number,
+    following: (() => Iterable<number>) | undefined,
+    startMs: number,
+    endMs: number,
+  ): Generator<BlockPointer> {
+    const positions = [[first], following?.() ?? []].values().flatMap((each) => each);
+    for (const position of positions.take(aheadSeriesMax)) {
+      const timeline = this.#timelines.pagesOf(this.#series.timelineId(position));
+      const { slotStartsMs, widthMs } = timeline;
+      const end = lowerBound(slotStartsMs, 0, slotStartsMs.length, endMs + 1);
+      for (let page = lowerBound(slotStartsMs, 0, end, startMs - widthMs + 1); page < end; page++) {
+        yield this.#tiles.placeOf({ position, timeline, page });
+      }
+    }
   }
 
   /** False if no series has rollups. */
@@ -344,14 +375,8 @@ export class Part implements Holder {
    * read for the first time. Throws PART_CORRUPT.
    */
   *verifying(): Generator<number, void, undefined> {
-    for (const tree of this.#trees) {
-      for (const { file, kind, pointer } of tree.blocks()) {
-        file.readBlock(kind, pointer);
-        yield pointer.bytesCount;
-      }
-    }
-    for (const pointer of this.#tiles.frames(this.meta.seriesCount)) {
-      this.#pages.readBlock(blockKind.frame, pointer);
+    for (const { file, kind, pointer } of this.#blocks()) {
+      file.readBlock(kind, pointer);
       yield pointer.bytesCount;
     }
     const { digests, samplesCount } = yield* this.#recomputing();
@@ -363,6 +388,39 @@ export class Part implements Holder {
       stored[index]?.partition === partition && stored[index].count === count && stored[index].sum === sum;
     if (stored.length !== digests.length || !digests.every(isEqual)) {
       throw this.#pages.corrupt(0, 'the digests of its pages are not those that it says');
+    }
+  }
+
+  /**
+   * The check of a moved part that downloads little: all local blocks, and those of the others for which `isChosen` says so. Works in
+   * steps like `verifying`. Throws PART_CORRUPT, BUCKET_UNAVAILABLE.
+   */
+  *sampling(isChosen: (block: BlockPointer) => boolean): Generator<number, void, undefined> {
+    for (const { file, kind, pointer } of this.#blocks()) {
+      if (!isMovedKind(kind)) file.readBlock(kind, pointer);
+      else if (!isChosen(pointer)) continue;
+      else {
+        // The cache may have a good copy of what the bucket has lost. A wrong answer is asked for again before it counts.
+        try {
+          this.#moved?.readAnew(kind, pointer);
+        } catch {
+          this.#moved?.readAnew(kind, pointer);
+        }
+      }
+      yield pointer.bytesCount;
+    }
+  }
+
+  /** Writes the file `kept` for the moved twin of this part. */
+  writeKept(disk: Disk, directory: string): Steps<Omit<Moved, 'objects'>> {
+    const kept = this.#blocks().filter(({ file, kind }) => file === this.#pages && !isMovedKind(kind));
+    return writeKept(disk, directory, this.#pages, kept.map(({ pointer }) => pointer).toArray());
+  }
+
+  *#blocks(): Generator<{ readonly file: BlockFile; readonly kind: number; readonly pointer: BlockPointer }> {
+    for (const tree of this.#trees) yield* tree.blocks();
+    for (const pointer of this.#tiles.frames(this.meta.seriesCount)) {
+      yield { file: this.#pages, kind: blockKind.frame, pointer };
     }
   }
 
@@ -411,7 +469,7 @@ export class Part implements Holder {
   /** Removes the part's blocks from the cache and closes its files. */
   close(): void {
     const { caches } = this.#pages;
-    const serials = new Set([this.#pages.serial, this.#index.serial, ...this.#timelines.serials]);
+    const serials = new Set([...this.#pages.serials, this.#index.serial, ...this.#timelines.serials]);
     caches.forget(this.#rollups ? serials.add(this.#rollups.serial) : serials);
     this.#pages.close();
     this.#index.close();

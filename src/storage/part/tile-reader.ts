@@ -184,19 +184,29 @@ export class TileReader {
   }
 
   #frameOf(location: PageLocation): { readonly frame: Frame; readonly ordinal: number; readonly nth: number } {
-    const { position, timeline, page } = location;
+    const place = this.placeOf(location);
+    return { frame: this.#readFrame(place), ordinal: place.ordinal, nth: place.nth };
+  }
+
+  /** The frame that has a page. The page is the `nth` there of the series with this `ordinal`. */
+  placeOf({
+    position,
+    timeline,
+    page,
+  }: PageLocation): BlockPointer & { readonly ordinal: number; readonly nth: number } {
     const leaf = this.#tiles.leafAt(position);
     const tile = tileAt(leaf.tiles, position);
     const ordinal = position - tile.firstPosition;
     const stripe = present(timeline.stripes[page], 'page');
     const nth = present(timeline.pagesInStripe[page], 'page');
     const index = frameIndex(tile, stripe, ordinal, nth);
-    const pointer = {
+    const before = tile.firstOrdinals[index] === ordinal ? present(tile.firstPages[index], 'frame') : 0;
+    return {
       offset: present(tile.offsets[index], 'frame'),
       bytesCount: present(tile.bytesCounts[index], 'frame'),
+      ordinal,
+      nth: nth - before,
     };
-    const before = tile.firstOrdinals[index] === ordinal ? present(tile.firstPages[index], 'frame') : 0;
-    return { frame: this.#readFrame(pointer), ordinal, nth: nth - before };
   }
 
   #readFrame(pointer: BlockPointer): Frame {

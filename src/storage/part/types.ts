@@ -67,6 +67,17 @@ export interface PartMeta extends StoredRange {
   readonly timestampsBytes: number;
   /** The bytes of `indexBytes` that hold rollups. Absent if the window is too short for them, or an earlier release wrote the part. */
   readonly rollupBytes?: number;
+  /** Only in format 2: `pages` lies in a bucket. */
+  readonly moved?: Moved;
+}
+
+/** See docs/formats/bucket.md. */
+export interface Moved {
+  /** STORE/NAME: where its objects are. */
+  readonly objects: string;
+  /** The size of the file `kept`, and the offset of its last block. */
+  readonly keptBytes: number;
+  readonly rootOffset: number;
 }
 
 /** The result of writing a part. The directory is complete and synced, but still has its temporary name. */

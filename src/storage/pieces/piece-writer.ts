@@ -1,5 +1,5 @@
-// Makes a piece of the parts in one version of the catalog. A part goes as it is if the piece is to have all of its samples and none of
-// them is hidden. All others are merged in one pass, without what deletes and drops hide.
+// Makes a piece of the parts in one version of the catalog. A local part goes as it is if the piece is to have all of its samples and
+// none of them is hidden. All others are merged in one pass, without what deletes and drops hide.
 //
 // So a piece has no hidden samples, and the numbers of this store's deletes mean nothing in it. Samples in the head are not included.
 import type { Steps } from '../../base/index.ts';
@@ -8,7 +8,7 @@ import type { PieceExtent, PieceWindow } from '../../model/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { partPath } from '../compactor/catalog.ts';
 import { compressionLevelOf } from '../compactor/part-jobs.ts';
-import type { PartEntry } from '../manifest/manifest-edit.ts';
+import { isMoved, type PartEntry } from '../manifest/manifest-edit.ts';
 import {
   mergeParts,
   partitionOf,
@@ -63,7 +63,7 @@ export class PieceWriter {
       for (const { partition, count } of reader.part(entry).digests()) {
         if (this.#wanted.has(partition) && !drops.has(partition)) samplesCount += count;
       }
-      if (samplesCount === entry.samplesCount && this.#isWhollyShown(entry)) whole.push(entry);
+      if (samplesCount === entry.samplesCount && !isMoved(entry) && this.#isWhollyShown(entry)) whole.push(entry);
       else if (samplesCount > 0) {
         this.#inputs.push(entry);
         writtenBytes += (entry.sizeBytes * samplesCount) / entry.samplesCount;

@@ -1,8 +1,8 @@
-// The damaged parts that a query has met. The query leaves out what cannot be read, and its answer contains a warning. A query over a year
-// therefore does not fail because of one lost sector.
+// The parts that a query could not read: damaged ones, and moved ones while their bucket is away. The query leaves out what cannot be read,
+// and its answer contains a warning. A query over a year therefore does not fail because of one lost sector.
 //
 // Only queries use this. When replicas compare or copy samples, they must not take damage for missing samples.
-import { errorMessage } from '../../base/index.ts';
+import { errorMessage, hasCode } from '../../base/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { damagedPartId, isPartDamage } from '../part/index.ts';
 
@@ -11,13 +11,21 @@ export class DamagedParts {
   readonly #entries = new Map<number, PartEntry>();
   /** Parts that the query leaves out completely. */
   readonly #left = new Set<number>();
+  /** One warning for all moved parts: they fail together. */
+  #away: { minTimeMs: number; maxTimeMs: number; readonly reason: string } | undefined;
 
   isLeftOut({ id }: PartEntry): boolean {
     return this.#left.has(id);
   }
 
-  /** Notes that something in the part cannot be read. Throws errors that do not mean damage. */
+  /** Notes that something in the part cannot be read. Throws all other errors. */
   add(entry: PartEntry, error: unknown): void {
+    if (hasCode(error, 'BUCKET_UNAVAILABLE')) {
+      const away = (this.#away ??= { minTimeMs: Infinity, maxTimeMs: -Infinity, reason: errorMessage(error) });
+      away.minTimeMs = Math.min(away.minTimeMs, entry.minTimeMs);
+      away.maxTimeMs = Math.max(away.maxTimeMs, entry.maxTimeMs);
+      return;
+    }
     if (!isPartDamage(error)) throw error;
     this.#entries.set(entry.id, entry);
     if (!this.#reasons.has(entry.id)) this.#reasons.set(entry.id, errorMessage(error));
@@ -33,9 +41,16 @@ export class DamagedParts {
   }
 
   warnings(): string[] {
-    return [...this.#entries.values()].map(({ id, minTimeMs, maxTimeMs }) => {
-      const [from, to] = [minTimeMs, maxTimeMs].map((timeMs) => new Date(timeMs).toISOString());
-      return `part ${id} is damaged; samples from ${from} to ${to} may be missing (${this.#reasons.get(id)})`;
-    });
+    const damaged = Array.from(
+      this.#entries.values(),
+      (entry) => `part ${entry.id} is damaged; ${missing(entry)} (${this.#reasons.get(entry.id)})`,
+    );
+    const away = this.#away;
+    return away ? [...damaged, `the bucket can't be read; ${missing(away)} (${away.reason})`] : damaged;
   }
+}
+
+function missing({ minTimeMs, maxTimeMs }: Pick<PartEntry, 'minTimeMs' | 'maxTimeMs'>): string {
+  const [from, to] = [minTimeMs, maxTimeMs].map((timeMs) => new Date(timeMs).toISOString());
+  return `samples from ${from} to ${to} may be missing`;
 }

@@ -5,6 +5,7 @@ import { hasCode, mib, present, RpcPeer, type Served } from '../../base/index.ts
 import { encodeLabels, type Labels, type SampleBuffer } from '../../model/index.ts';
 import type { Channel, Disk } from '../../ports/index.ts';
 import { HeadReader, PagesKernel } from '../../wasm/index.ts';
+import { remotePages } from '../bucket/page-cache.ts';
 import type { StoragePorts, TsdbStatus } from '../contracts.ts';
 import { HeadIndex } from '../head/head-postings.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
@@ -89,7 +90,11 @@ export class Reader {
     this.#kernel = new PagesKernel(options.modules.pages);
     this.#cacheBytesMax = options.caches?.bytesMax ?? cacheBytesUsual;
     this.lists = new SeriesListCache(Math.ceil(listsShare * this.#cacheBytesMax));
-    this.#caches = new PartCaches({ ...options.caches, onCorrupt: (path) => this.#suspect(path) });
+    this.#caches = new PartCaches({
+      ...options.caches,
+      remote: remotePages(options),
+      onCorrupt: (path) => this.#suspect(path),
+    });
     this.disk = options.disk;
     this.ingester = new RpcPeer<IngesterForReader>(options.ingester);
     this.#reportVersions();

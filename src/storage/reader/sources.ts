@@ -1,5 +1,6 @@
 // The sources of a selection's samples: parts, frozen generations of the head, and the active generation up to what was written when the
 // query began. Each source numbers its own series, and appends their samples in time order.
+import { hasCode } from '../../base/index.ts';
 import { addBodies, type Labels, type RollupField, type Rollups, type SampleBuffer } from '../../model/index.ts';
 import type { HeadFrame, HeadReader } from '../../wasm/index.ts';
 import type { HeadIndex } from '../head/head-postings.ts';
@@ -43,13 +44,20 @@ export class PartSource implements Source {
   readonly #positions: Uint32Array;
   readonly #deleted: DeletedIntervals;
   readonly #onDamage: ((error: unknown) => void) | undefined;
+  /** The bucket has failed, and is not asked again for each further series. */
+  #isAway = false;
 
   /** `onDamage` is called for everything that cannot be read, which is then left out. It throws errors that do not mean damage. */
   constructor(part: Part, positions: Uint32Array, deleted: DeletedIntervals, onDamage?: (error: unknown) => void) {
     this.#part = part;
     this.#positions = positions;
     this.#deleted = deleted;
-    this.#onDamage = onDamage;
+    this.#onDamage =
+      onDamage &&
+      ((error) => {
+        onDamage(error);
+        this.#isAway ||= hasCode(error, 'BUCKET_UNAVAILABLE');
+      });
     this.minMs = part.meta.minTimeMs;
     this.maxMs = part.meta.maxTimeMs;
     this.readRollups = part.hasRollups ? this.#readRollups.bind(this) : undefined;
@@ -82,12 +90,18 @@ export class PartSource implements Source {
   }
 
   read(index: number, startMs: number, endMs: number, into: SampleBuffer): void {
+    if (this.#isAway) return;
+    const following = this.#part.meta.moved && this.#after.bind(this, index);
     try {
-      this.#part.read(this.#positions[index] as number, startMs, endMs, into, this.#onDamage);
+      this.#part.read(this.#positions[index] as number, startMs, endMs, into, this.#onDamage, following);
     } catch (error) {
       if (!this.#onDamage) throw error;
       this.#onDamage(error);
     }
+  }
+
+  #after(index: number): Uint32Array {
+    return this.#positions.subarray(index + 1);
   }
 
   deletedIntervals(index: number, fingerprint: () => Uint8Array): readonly TimeInterval[] {

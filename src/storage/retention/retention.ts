@@ -3,7 +3,7 @@
 // Samples before the horizon are refused and hidden. Their parts rest on disk for a while (resting.ts), so that everything can be shown
 // again if the horizon was wrong. The size limit removes parts at once, oldest first.
 import { dayMs, hourMs } from '../../base/index.ts';
-import type { PartEntry } from '../manifest/manifest-edit.ts';
+import { diskBytesOf, type PartEntry } from '../manifest/manifest-edit.ts';
 import { alignedWindow } from '../windows.ts';
 
 /** Senders are assumed to have stored samples until this long after the newest part, because the head reaches parts within two hours. */
@@ -29,7 +29,7 @@ export interface RetentionInput {
   readonly horizonMs: number;
   /** ...and samples before this one may be removed, because they have rested or because of the size limit. */
   readonly removableMs: number;
-  /** Limit for all parts together; undefined: no limit. */
+  /** Limit for what all parts take on this disk; undefined: no limit. */
   readonly sizeBytes?: number | undefined;
   /** Whether the size limit may remove samples that are not past retention. */
   readonly mayShorten: boolean;
@@ -47,7 +47,7 @@ export function decideRetention(input: RetentionInput): RetentionDecision {
   const { horizonMs, removableMs, sizeBytes = Number.POSITIVE_INFINITY } = input;
   const oldestFirst = [...input.parts].sort((a, b) => a.maxTimeMs - b.maxTimeMs || a.id - b.id);
   const obsolete: PartEntry[] = [];
-  let keptBytes = oldestFirst.reduce((sum, part) => sum + part.sizeBytes, 0);
+  let keptBytes = oldestFirst.reduce((sum, part) => sum + diskBytesOf(part), 0);
   let lackedBytes = input.lackedBytes;
   let sizeHorizonMs: number | undefined;
   for (const part of oldestFirst) {
@@ -55,8 +55,8 @@ export function decideRetention(input: RetentionInput): RetentionDecision {
     const isInTheWay = keptBytes > sizeBytes ? isHidden || input.mayShorten : isHidden && lackedBytes > 0;
     if (part.maxTimeMs >= removableMs && !isInTheWay) break;
     obsolete.push(part);
-    keptBytes -= part.sizeBytes;
-    lackedBytes -= part.sizeBytes;
+    keptBytes -= diskBytesOf(part);
+    lackedBytes -= diskBytesOf(part);
     if (!isHidden) sizeHorizonMs = part.maxTimeMs + 1;
   }
   return sizeHorizonMs === undefined ? { obsolete } : { obsolete, sizeHorizonMs };

@@ -55,6 +55,12 @@ export function renewStore(files: StateFiles, random: Random, place: string): vo
   saveFresh(files, random, place, bytes ? decode(bytes).losses : []);
 }
 
+/** Undefined on a single node. */
+export function storedIdentity(files: StateFiles): string | undefined {
+  const bytes = files.load(storeStateName);
+  return bytes && decode(bytes).id;
+}
+
 function saveFresh(files: StateFiles, random: Random, place: string, losses: readonly string[]): string {
   const bytes = new Uint8Array(16);
   random.fill(bytes);

@@ -7,8 +7,10 @@ import { roughSpan } from '../../base/spans.ts';
 import { formatTime, zoneName } from '../../base/time.ts';
 import { FailureNotice, Notice } from '../../parts/notice.tsx';
 import { Backups } from './backups.tsx';
+import { Bucket } from './bucket.tsx';
 import { DeletesInForce } from './deletes.tsx';
 import { EntriesInForce } from './entries.tsx';
+import { type Figure, FigureList } from './figures.tsx';
 import type { ShownForecast, StorageStatusPage, ShownWork } from '../../../src/api/status-pages.ts';
 import { WindowTable } from './windows.tsx';
 
@@ -57,6 +59,10 @@ function Store({ status }: { readonly status: StorageStatusPage }) {
       <section class="storage-section">
         <h2>Backups</h2>
         <Backups backups={status.backups} nowMs={nowMs} />
+      </section>
+      <section class="storage-section">
+        <h2>Bucket</h2>
+        <Bucket bucket={status.bucket} />
       </section>
       <section class="storage-section">
         <h2>By time</h2>
@@ -149,16 +155,17 @@ function basisText(forecast: ShownForecast): string {
     : `${today} The forecast is that every day brings as much; what retention removes until then is taken into account.`;
 }
 
-function Figures({ status: { parts, head, retention, nowMs } }: { readonly status: StorageStatusPage }) {
+function Figures({ status: { parts, head, retention, bucket, nowMs } }: { readonly status: StorageStatusPage }) {
   const { timeMs, sizeBytes, horizonMs } = retention;
+  const wholeBytes = parts.sizeBytes + (bucket ? bucket.partsBytes - bucket.keptBytes : 0);
   const kept = [
     timeMs === null ? 'for ever' : roughSpan(timeMs),
     sizeBytes === null ? '' : `at most ${shortNumber(sizeBytes, 'bytes', 3)}`,
   ];
-  const figures: (readonly [title: string, figure: string, detail: string])[] = [
+  const figures: Figure[] = [
     [
       'Bytes per sample',
-      parts.samplesCount > 0 ? shortNumber(parts.sizeBytes / parts.samplesCount, '', 3) : '–',
+      parts.samplesCount > 0 ? shortNumber(wholeBytes / parts.samplesCount, '', 3) : '–',
       `${shortNumber(parts.samplesCount, '', 3)} samples in ${parts.count.toLocaleString('en')} parts`,
     ],
     [
@@ -177,19 +184,7 @@ function Figures({ status: { parts, head, retention, nowMs } }: { readonly statu
   if (parts.expiredBytes > 0) {
     figures.push(['Past retention', shortNumber(parts.expiredBytes, 'bytes', 3), 'hidden, and removed within a day']);
   }
-  return (
-    <dl class="storage-figures">
-      {figures.map(([title, figure, detail]) => (
-        <div key={title}>
-          <dt>{title}</dt>
-          <dd>
-            <strong>{figure}</strong>
-            <span class="quiet-text">{detail}</span>
-          </dd>
-        </div>
-      ))}
-    </dl>
-  );
+  return <FigureList figures={figures} />;
 }
 
 interface UnderWayProps {

@@ -15,6 +15,12 @@ const perSample = ({ sizeBytes, samplesCount }: ShownWindow): number => sizeByte
 
 export function WindowTable({ windows, nowMs }: { readonly windows: readonly ShownWindow[]; readonly nowMs: number }) {
   const most = Math.max(...windows.map(perDay));
+  const inBucket: Column<ShownWindow> = {
+    title: 'In the bucket',
+    cell: ({ bucketBytes }) => (bucketBytes > 0 ? shortNumber(bucketBytes, 'bytes', 3) : '–'),
+    compare: (a, b) => a.bucketBytes - b.bucketBytes,
+    isNumber: true,
+  };
   const columns: Column<ShownWindow>[] = [
     {
       title: 'From',
@@ -29,6 +35,7 @@ export function WindowTable({ windows, nowMs }: { readonly windows: readonly Sho
       compare: (a, b) => a.sizeBytes - b.sizeBytes,
       isNumber: true,
     },
+    ...(windows.some(({ bucketBytes }) => bucketBytes > 0) ? [inBucket] : []),
     {
       title: 'Per day',
       cell: (window) => (

@@ -1,0 +1,36 @@
+// The arguments and the help of `timbala bucket`.
+import {
+  commandHelp,
+  CommandOptions,
+  httpAddressOption,
+  httpAddressVariable,
+  type OptionTable,
+} from './command-options.ts';
+
+export interface BucketCommand {
+  readonly kind: 'bucket';
+  /** The store to remove. Undefined: list them. */
+  readonly store: string | undefined;
+  readonly httpAddress: string;
+  readonly isConfirmed: boolean;
+}
+
+const usage = 'timbala bucket list|remove STORE [options]';
+const about =
+  'Each data directory that moves old parts to a bucket is a store there. list shows them all. remove frees the objects of\n' +
+  'one that is lost, and keeps what other stores need. The node that you ask does the work, with its own keys.';
+const table: OptionTable = { yes: ['', 'removes without asking'], 'http-addr': httpAddressOption };
+
+/** Throws COMMAND_INVALID. */
+export function parseBucketCommand(
+  argv: readonly string[],
+  environment: Readonly<Record<string, string | undefined>>,
+): BucketCommand | { readonly kind: 'help'; readonly text: string } {
+  const given = new CommandOptions(argv, table, usage);
+  const [action, store] = given.words;
+  if (given.isHelpWanted || action === 'help') return { kind: 'help', text: commandHelp(usage, about, table) };
+  const wordsCount = action === 'list' ? 1 : action === 'remove' ? 2 : undefined;
+  if (given.words.length !== wordsCount) throw given.refuse(`bucket ${given.words.join(' ')}`.trim());
+  const httpAddress = given.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
+  return { kind: 'bucket', store, httpAddress, isConfirmed: given.has('yes') };
+}

@@ -1,0 +1,47 @@
+// `timbala bucket …`: asks a running node for the stores in its bucket, and has a lost one removed.
+import { TimbalaError } from '../base/index.ts';
+import type { ListedStore, RemovedStore } from '../server/index.ts';
+import { askApi } from './ask-api.ts';
+import { nodeAt } from './asked-node.ts';
+import { sizeText } from './backup-ports.ts';
+import type { BucketCommand } from './bucket-arguments.ts';
+import type { ConfirmPorts } from './confirm-retention.ts';
+import { tableRows } from './table.ts';
+
+/** Throws COMMAND_INVALID, CLUSTER_NOT_REACHED, and the errors of the node. */
+export async function runBucketCommand(
+  { store, httpAddress, isConfirmed }: BucketCommand,
+  { print, ask }: ConfirmPorts,
+): Promise<void> {
+  const node = nodeAt(httpAddress);
+  const stores = await askApi<ListedStore[]>(node, 'admin/bucket/stores', undefined, 'admin');
+  if (store === undefined) return print(stores.length > 0 ? tableOf(stores) : 'The bucket has no stores.\n');
+  const chosen = stores.find((each) => each.store === store);
+  // The node refuses the others, and says why.
+  if (chosen && !chosen.isOwn && !isConfirmed) {
+    print(
+      `${tableOf([chosen])}If that node still runs, or its data directory is ever started again, it loses its old samples.\n`,
+    );
+    if (!ask) throw new TimbalaError('COMMAND_INVALID', 'nothing was removed; add --yes to remove these objects');
+    if (!/^y(?:es)?$/i.test((await ask('Remove its objects? [y/N] ')).trim())) {
+      throw new TimbalaError('COMMAND_INVALID', 'nothing was removed');
+    }
+  }
+  const form = new URLSearchParams({ store });
+  const { removedBytes, keptBytes } = await askApi<RemovedStore>(node, 'admin/bucket/remove', form, 'admin');
+  const kept = keptBytes > 0 ? ` ${sizeText(keptBytes)} stay as long as other stores need them.` : '';
+  print(`Removed ${sizeText(removedBytes)}.${kept}\n`);
+}
+
+function tableOf(stores: readonly ListedStore[]): string {
+  const rows = stores.map(({ store, node, isOwn, isMember, isGivenUp, startedMs, sizeBytes, neededBytes }) => [
+    store,
+    // Whoever may write to the bucket has chosen this text.
+    node.replaceAll(/\p{Cc}/gu, ' '),
+    isOwn ? 'this node' : isGivenUp ? 'given up' : isMember ? 'member' : 'not in this cluster',
+    `${new Date(startedMs).toISOString().slice(0, 16)}Z`,
+    sizeText(sizeBytes),
+    neededBytes > 0 ? sizeText(neededBytes) : '-',
+  ]);
+  return `${tableRows([['STORE', 'NODE', 'STATE', 'LAST START', 'SIZE', 'NEEDED BY OTHERS'], ...rows]).join('\n')}\n`;
+}

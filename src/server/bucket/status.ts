@@ -1,0 +1,38 @@
+// What the pages Storage and Status say about the bucket.
+import type { Problem, ShownBucket } from '../../api/index.ts';
+import type { MovesStatus } from '../../storage/index.ts';
+import type { BucketConnection } from './service.ts';
+
+/** Null if the node has no bucket, and needs none. */
+export function shownBucket(connection: BucketConnection, moves: MovesStatus): ShownBucket | null {
+  const { place, afterMs, awayReason, requests } = connection;
+  const { isUnused, failure, ...figures } = moves;
+  if (place === undefined && moves.partsCount === 0) return null;
+  const away = place === undefined ? 'the configuration file names no bucket' : awayReason;
+  return {
+    ...figures,
+    place: place ?? null,
+    afterMs: afterMs === undefined || afterMs === Infinity ? null : afterMs,
+    state: away ? 'away' : failure ? 'failing' : isUnused ? 'unused' : 'ok',
+    reason: away || failure || null,
+    requests,
+  };
+}
+
+export function bucketProblems(bucket: ShownBucket | null | undefined): Problem[] {
+  if (bucket?.state === 'away') {
+    return [
+      {
+        level: 'error',
+        what: `Old samples in the bucket can't be read: ${bucket.reason}.`,
+        remedy:
+          bucket.place === null
+            ? 'Put the section timbala.bucket back. To give a bucket up, set its after to never.'
+            : 'Remove the cause. Nothing is lost, and the node goes on by itself.',
+      },
+    ];
+  }
+  if (bucket?.state !== 'failing') return [];
+  const remedy = 'Remove the cause. The node tries again by itself.';
+  return [{ level: 'warning', what: `Work on the bucket has failed: ${bucket.reason}.`, remedy }];
+}

@@ -1,0 +1,40 @@
+// The metrics of a node that has a bucket, or parts in one.
+import type { ShownBucket } from '../../api/index.ts';
+import { type MetricFamily, single } from './registry.ts';
+
+export function bucketFamilies(bucket: ShownBucket): MetricFamily[] {
+  const { requests } = bucket;
+  const gauge = (name: string, help: string, value: number): MetricFamily => single(name, 'gauge', help, value);
+  const counter = (name: string, help: string, value: number): MetricFamily => single(name, 'counter', help, value);
+  return [
+    gauge('timbala_bucket_up', '0 while values of moved parts can not be read.', Number(bucket.state !== 'away')),
+    gauge('timbala_bucket_parts', 'Parts whose values lie in the bucket.', bucket.partsCount),
+    gauge('timbala_bucket_parts_bytes', 'Size of those parts in the bucket.', bucket.partsBytes),
+    gauge('timbala_bucket_kept_bytes', 'What those parts keep on the disk.', bucket.keptBytes),
+    gauge(
+      'timbala_bucket_waiting_bytes',
+      'Parts that wait to move, or to come back.',
+      bucket.leavingBytes + bucket.returningBytes,
+    ),
+    gauge('timbala_bucket_cache_bytes', 'Size of the cache on disk.', bucket.cacheBytes),
+    counter('timbala_bucket_moves_total', 'Parts that have moved or come back.', bucket.movesTotal),
+    counter(
+      'timbala_bucket_work_failures_total',
+      'Failed attempts to move a part or to remove objects.',
+      bucket.failuresTotal,
+    ),
+    {
+      name: 'timbala_bucket_requests_total',
+      type: 'counter',
+      help: 'Requests to the bucket. Repeated attempts and further pages of a list are not counted.',
+      samples: (['get', 'put', 'list', 'remove'] as const).map((kind) => ({
+        suffix: '',
+        labels: ['kind', kind],
+        value: requests[kind],
+      })),
+    },
+    counter('timbala_bucket_requests_failed_total', 'Requests whose attempts have all failed.', requests.failed),
+    counter('timbala_bucket_read_bytes_total', 'Bytes that were read from the bucket.', requests.readBytes),
+    counter('timbala_bucket_written_bytes_total', 'Bytes that were written to the bucket.', requests.writtenBytes),
+  ];
+}

@@ -1,0 +1,160 @@
+// The marks of stores in a bucket (docs/formats/bucket.md). A mark says whose the objects below a store's id are, and which objects of
+// other stores it needs.
+//
+// Only one directory may act under an id. A copy of the files sees that it is another directory, and takes a new id. A clone of the whole
+// disk can't see that. But each run writes a new token into the mark, and removes nothing for `restMs`. Whoever finds a foreign token
+// there takes a new id, and lists all its parts as needed.
+import { hasCode, hourMs, utf8Text } from '../../base/index.ts';
+import type { Clock, Disk, Log, Random } from '../../ports/index.ts';
+import { StateFiles } from '../state/state-files.ts';
+import { storedIdentity } from '../state/store-identity.ts';
+import { type Bucket, markKey, marksPrefix, storeOf, unavailable } from './layout.ts';
+
+/** A store reads its mark this often... */
+export const lookIntervalMs = 3 * hourMs;
+/** ...and objects rest much longer than that before they are removed. */
+export const restMs = 12 * hourMs;
+export const bucketStateName = 'bucket';
+
+export interface Mark {
+  readonly version: 1;
+  readonly token: string;
+  /** For people: the node that has written the mark, and when its run began. */
+  readonly node: string;
+  readonly startedMs: number;
+  /** The id by which a cluster knows the store; empty for a single node. */
+  readonly member: string;
+  readonly needs: readonly string[];
+  /** An operator has said that the store is lost. Any store may remove its objects. */
+  readonly isGivenUp?: true;
+}
+
+/** Undefined if there is none. Throws BUCKET_UNAVAILABLE if it can't be understood, and the bucket's errors. */
+export async function readMark({ objects }: Bucket, store: string): Promise<Mark | undefined> {
+  const bytes = await objects.get(markKey(store)).catch((error: unknown) => {
+    if (!hasCode(error, 'OBJECT_NOT_FOUND')) throw error;
+  });
+  if (!bytes) return undefined;
+  try {
+    const mark = JSON.parse(utf8Text(bytes)) as Mark;
+    if (mark.version === 1 && Array.isArray(mark.needs)) return mark;
+  } catch {
+    // The same error as for a mark of a later release.
+  }
+  throw unavailable(`${markKey(store)} is no mark that this release reads`);
+}
+
+export async function readMarks(bucket: Bucket): Promise<Map<string, Mark>> {
+  const marks = new Map<string, Mark>();
+  for await (const { key } of bucket.objects.list(marksPrefix)) {
+    const store = key.slice(marksPrefix.length);
+    const mark = /^[\da-f]{32}$/.test(store) ? await readMark(bucket, store) : undefined;
+    if (mark) marks.set(store, mark);
+  }
+  return marks;
+}
+
+export async function writeMark(bucket: Bucket, store: string, mark: Mark): Promise<void> {
+  const text = JSON.stringify(mark);
+  await bucket.objects.put(markKey(store), new TextEncoder().encode(`${text}\n`));
+  if (JSON.stringify(await readMark(bucket, store)) !== text) throw unavailable(`${markKey(store)} was not kept`);
+}
+
+export function newName(random: Random): string {
+  const bytes = new Uint8Array(16);
+  random.fill(bytes);
+  return Buffer.from(bytes).toString('hex');
+}
+
+export interface OwnMarkOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+  readonly bucket: Bucket;
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** The state file. `place` is Disk.identity(). `tokens`: those that this directory may have left in the mark. */
+interface Saved {
+  readonly store: string;
+  readonly place: string;
+  readonly tokens: readonly string[];
+}
+
+export class OwnMark {
+  readonly #options: OwnMarkOptions;
+  readonly #files: StateFiles;
+  readonly #token: string;
+  readonly #startedMs: number;
+  #saved: Saved;
+  /** Monotonic time since which the mark has this run's token. */
+  #heldSinceMs = Infinity;
+
+  constructor(options: OwnMarkOptions) {
+    const { disk, clock, random, onFatal } = options;
+    this.#options = options;
+    this.#files = new StateFiles(disk, onFatal, '.');
+    this.#token = newName(random);
+    this.#startedMs = clock.nowMs();
+    const saved = this.#load();
+    this.#saved = saved?.place === disk.identity() ? saved : this.#newStore();
+  }
+
+  /** Without its file the directory is a new store, as a copy is. */
+  #load(): Saved | undefined {
+    try {
+      const bytes = this.#files.load(bucketStateName);
+      return bytes && (JSON.parse(utf8Text(bytes)) as Saved);
+    } catch (error) {
+      if (hasCode(error, 'STATE_CORRUPT')) return undefined;
+      throw error;
+    }
+  }
+
+  #newStore(): Saved {
+    this.#heldSinceMs = Infinity;
+    return { store: newName(this.#options.random), place: this.#options.disk.identity(), tokens: [] };
+  }
+
+  get store(): string {
+    return this.#saved.store;
+  }
+
+  /** Whether a clone that runs would have taken another id by now. */
+  get mayRemove(): boolean {
+    return this.#options.clock.monotonicMs() - this.#heldSinceMs >= restMs;
+  }
+
+  /** Makes sure that the mark is this run's, and that it names what is `named` of other stores. `store` may change. */
+  async hold(node: string, named: ReadonlySet<string>): Promise<void> {
+    const { bucket, disk, clock, log } = this.#options;
+    let found = await readMark(bucket, this.store);
+    if (!found && named.values().some((objects) => storeOf(objects) === this.store)) {
+      throw unavailable(`${markKey(this.store)} is not there, so this is not the bucket to which the parts have moved`);
+    }
+    const tokens = Number.isFinite(this.#heldSinceMs) ? [this.#token] : this.#saved.tokens;
+    if (found && !tokens.includes(found.token)) {
+      const before = this.store;
+      [this.#saved, found] = [this.#newStore(), undefined];
+      log.warn('bucket-store-renewed', { before, store: this.store });
+    }
+    const needs = [...named].filter((objects) => storeOf(objects) !== this.store).sort();
+    const member = storedIdentity(new StateFiles(disk, () => undefined)) ?? '';
+    const mark: Mark = { version: 1, token: this.#token, node, startedMs: this.#startedMs, member, needs };
+    if (JSON.stringify(found) !== JSON.stringify(mark)) {
+      const saved = { ...this.#saved, tokens: [this.#token, ...(found ? [found.token] : [])] };
+      this.#files.save(bucketStateName, new TextEncoder().encode(JSON.stringify(saved)));
+      this.#saved = saved;
+      if (!found) this.#heldSinceMs = Infinity;
+      await writeMark(bucket, this.store, mark);
+    }
+    this.#heldSinceMs = Math.min(this.#heldSinceMs, clock.monotonicMs());
+  }
+
+  /** For a store that has no objects any more. */
+  async remove(): Promise<void> {
+    await this.#options.bucket.objects.remove(markKey(this.store));
+    if (this.#options.disk.exists(bucketStateName)) this.#options.disk.removeFile(bucketStateName);
+  }
+}

@@ -1,0 +1,146 @@
+// Makes the moved twin of a local part, and the local twin of a moved one. A twin is a new part with the same samples, in a directory that
+// the compactor commits like the result of a merge. It is complete and checked when a call resolves, and the original is never changed.
+import { hasCode, mib, type Steps, TimbalaError } from '../../base/index.ts';
+import type { Disk } from '../../ports/index.ts';
+import type { PagesKernel } from '../../wasm/index.ts';
+import {
+  type Moved,
+  movedFormat,
+  openPart,
+  type Part,
+  PartCaches,
+  partFile,
+  partFormat,
+  type PartMeta,
+  readMeta,
+  writeMeta,
+} from '../part/index.ts';
+import { type Bucket, markKey, objectBytes, objectKey, partPrefix, storeOf, unavailable } from './layout.ts';
+
+export interface Transfer {
+  readonly disk: Disk;
+  readonly kernel: PagesKernel;
+  readonly bucket: Bucket;
+  readonly partId: number;
+  /** The directory of the part, and the one to make for its twin. */
+  readonly from: string;
+  readonly to: string;
+  /** Runs long work with pauses. It throws if the transfer should end, as `goOn` does. */
+  readonly run: <Result>(steps: Steps<Result>) => Promise<Result>;
+  /** Is awaited before each request. */
+  readonly goOn: () => Promise<void>;
+}
+
+const cacheBytes = 16 * mib;
+
+/** `objects`: a name that was never used. Throws PART_CORRUPT, BUCKET_UNAVAILABLE, and the errors of disk and bucket. */
+export async function moveOut(transfer: Transfer, objects: string): Promise<void> {
+  const { disk, bucket, from, to, goOn } = transfer;
+  disk.makeDirectory(to);
+  // This is the last time that all of the part is read for a check.
+  const kept = await withPart(transfer, from, function* (part) {
+    for (const _ of part.verifying()) yield;
+    return yield* part.writeKept(disk, to);
+  });
+  for (const [key, bytes] of objectsOfPart(disk, from, objects)) {
+    await goOn();
+    await bucket.objects.put(key, bytes);
+  }
+  for (const [key, bytes] of objectsOfPart(disk, from, objects)) {
+    await goOn();
+    if (Buffer.compare(await bucket.objects.get(key), bytes) !== 0)
+      throw unavailable(`${key} differs from what was written`);
+  }
+  finish(transfer, { ...readMeta(disk, from).meta, format: movedFormat, moved: { objects, ...kept } });
+}
+
+/** Throws what `moveOut` throws. PART_CORRUPT may also mean that an answer was wrong. */
+export async function bringBack(transfer: Transfer): Promise<void> {
+  const { disk, bucket, from, to, goOn } = transfer;
+  const { moved, ...meta } = readMeta(disk, from).meta;
+  disk.makeDirectory(to);
+  const file = disk.open(partFile.pages(to), 'create');
+  try {
+    for (const { offset, sizeBytes } of cutsOf(meta.pagesBytes)) {
+      await goOn();
+      const key = objectKey((moved as Moved).objects, 'pages', offset);
+      const bytes = await bucket.objects.get(key);
+      if (bytes.length !== sizeBytes) throw unavailable(`${key}: ${bytes.length} of ${sizeBytes} bytes came`);
+      await file.writeAsync([bytes], offset);
+    }
+    await file.syncAsync();
+  } finally {
+    file.close();
+  }
+  finish(transfer, { ...meta, format: partFormat });
+  await withPart(transfer, to, function* (part) {
+    for (const _ of part.verifying()) yield;
+  });
+}
+
+function finish({ disk, partId, from, to }: Transfer, { generation: _generation, ...meta }: PartMeta): void {
+  disk.link(partFile.index(from), partFile.index(to));
+  writeMeta(disk, to, { ...meta, replaces: [partId] });
+  disk.syncDirectory(to);
+}
+
+async function withPart<Result>(
+  { disk, kernel, run }: Transfer,
+  directory: string,
+  work: (part: Part) => Steps<Result>,
+): Promise<Result> {
+  const part = openPart(disk, directory, kernel, new PartCaches({ bytesMax: cacheBytes }));
+  try {
+    return await run(work(part));
+  } finally {
+    part.close();
+  }
+}
+
+function* cutsOf(fileBytes: number): Generator<{ offset: number; sizeBytes: number }> {
+  for (let offset = 0; offset < fileBytes; offset += objectBytes) {
+    yield { offset, sizeBytes: Math.min(objectBytes, fileBytes - offset) };
+  }
+}
+
+/** Nodes only read `pages` from the bucket. With the other two files, a person can put the part together when its disk is lost. */
+function* objectsOfPart(disk: Disk, directory: string, objects: string): Generator<[key: string, bytes: Uint8Array]> {
+  for (const name of ['pages', 'index', 'meta.json']) {
+    const file = disk.open(`${directory}/${name}`, 'read');
+    try {
+      for (const { offset, sizeBytes } of cutsOf(file.sizeBytes())) {
+        const bytes = new Uint8Array(sizeBytes);
+        file.read(bytes, offset);
+        yield [objectKey(objects, name, offset), bytes];
+      }
+    } finally {
+      file.close();
+    }
+  }
+}
+
+/**
+ * Checks that the objects of `pages` are there with their sizes. Throws PART_CORRUPT only if a second request confirms the loss, and the
+ * bucket has the mark of their store: otherwise it may be a wrong bucket. All other failures are BUCKET_UNAVAILABLE.
+ */
+export async function checkObjects({ objects: store }: Bucket, { objects }: Moved, pagesBytes: number): Promise<void> {
+  let lost: string | undefined;
+  try {
+    const listed = await Array.fromAsync(store.list(partPrefix(objects)));
+    const sizes = new Map(listed.map(({ key, sizeBytes }) => [key, sizeBytes]));
+    const odd = cutsOf(pagesBytes).find((cut) => sizes.get(objectKey(objects, 'pages', cut.offset)) !== cut.sizeBytes);
+    if (!odd) return;
+    lost = objectKey(objects, 'pages', odd.offset);
+    const bytes = await store.get(lost).catch((error: unknown) => {
+      if (!hasCode(error, 'OBJECT_NOT_FOUND')) throw error;
+    });
+    if (bytes?.length === odd.sizeBytes) throw unavailable(`the list of ${partPrefix(objects)} is not right`);
+    await store.get(markKey(storeOf(objects)));
+  } catch (error) {
+    throw hasCode(error, 'BUCKET_UNAVAILABLE') ? error : unavailable((error as Error).message);
+  }
+  throw new TimbalaError(
+    'PART_CORRUPT',
+    `the bucket has lost ${lost}, or its end; restore it from a replica or a backup`,
+  );
+}

@@ -1,0 +1,198 @@
+// A store's hold on its objects: it keeps its mark, and removes the objects that nothing can need any more.
+//
+// An object is needed while a part in this directory or in one of its snapshots names it, for a rest after that, and while the mark of
+// another store does. The bucket is listed only after a start and after such a change, so an idle store just reads its mark.
+import { TimbalaError } from '../../base/index.ts';
+import type { Disk } from '../../ports/index.ts';
+import { isPartDamage, readMeta } from '../part/index.ts';
+import { markKey, objectsOfKey, storeOf, storePrefix } from './layout.ts';
+import {
+  lookIntervalMs,
+  type Mark,
+  newName,
+  OwnMark,
+  type OwnMarkOptions,
+  readMarks,
+  restMs,
+  writeMark,
+} from './marks.ts';
+
+export interface TenureOptions extends OwnMarkOptions {
+  /** The numbers of the parts that MANIFEST names. */
+  readonly partIds: () => Iterable<number>;
+}
+
+/** A store in the bucket, as an operator sees it. */
+export interface StoreInBucket extends Pick<Mark, 'node' | 'member' | 'startedMs'> {
+  readonly store: string;
+  readonly isOwn: boolean;
+  readonly isGivenUp: boolean;
+  readonly sizeBytes: number;
+  /** Of these, what other stores need. */
+  readonly neededBytes: number;
+}
+
+export interface RemovedStore {
+  readonly removedBytes: number;
+  /** What other stores need. It goes when they no longer do. */
+  readonly keptBytes: number;
+}
+
+export class Tenure {
+  readonly #options: TenureOptions;
+  readonly #mark: OwnMark;
+  /** Monotonic time at which objects were last seen named, or being written. */
+  readonly #neededMs = new Map<string, number>();
+  #lookedMs = -Infinity;
+  /** An earlier run may have left objects. */
+  #isSweepDue = true;
+  /** Of the last look; false if something may be named that could not be read. */
+  #isCertain = false;
+
+  constructor(options: TenureOptions) {
+    this.#options = options;
+    this.#mark = new OwnMark(options);
+  }
+
+  get store(): string {
+    return this.#mark.store;
+  }
+
+  get isLookDue(): boolean {
+    return this.#options.clock.monotonicMs() - this.#lookedMs >= lookIntervalMs;
+  }
+
+  /** Whether the bucket has no object of this store, and this store needs none of another. */
+  get isEmpty(): boolean {
+    return !this.#isSweepDue && this.#neededMs.size === 0;
+  }
+
+  /** Finds what is named, and checks the mark. Throws BUCKET_UNAVAILABLE and the bucket's errors. */
+  async look(node: string): Promise<void> {
+    const { clock, disk, partIds } = this.#options;
+    const { named, isCertain } = namedObjects(disk, partIds());
+    this.#isCertain = isCertain;
+    for (const objects of named) this.#neededMs.set(objects, clock.monotonicMs());
+    await this.#mark.hold(node, named);
+    this.#lookedMs = clock.monotonicMs();
+  }
+
+  /** A name for the objects of a part. If no part comes to name them, they are removed. */
+  newObjects(): string {
+    const objects = `${this.store}/${newName(this.#options.random)}`;
+    this.#neededMs.set(objects, this.#options.clock.monotonicMs());
+    return objects;
+  }
+
+  /** To be called right after `look`, and not while objects are written. */
+  async sweep(): Promise<void> {
+    const { bucket, log } = this.#options;
+    if (!this.#mark.mayRemove || !this.#isCertain) return;
+    for (const [objects, neededMs] of this.#neededMs) {
+      if (this.#lookedMs - neededMs < restMs) continue;
+      this.#neededMs.delete(objects);
+      this.#isSweepDue = true;
+    }
+    if (!this.#isSweepDue) return;
+    const marks = await readMarks(bucket);
+    const own = await this.#sweepStore(this.store, marks);
+    let { removedBytes } = own;
+    for (const [store, { isGivenUp }] of marks)
+      if (isGivenUp) removedBytes += (await this.#sweepStore(store, marks)).removedBytes;
+    // Nobody tells this store when another one no longer needs its objects.
+    this.#isSweepDue = own.keptBytes > 0;
+    if (removedBytes > 0) log.info('objects-removed', { sizeBytes: removedBytes });
+  }
+
+  async #sweepStore(store: string, marks: ReadonlyMap<string, Mark>): Promise<RemovedStore> {
+    const { objects } = this.#options.bucket;
+    const ofOthers = needsOf(marks);
+    let [removedBytes, keptBytes] = [0, 0];
+    for await (const { key, sizeBytes } of objects.list(storePrefix(store))) {
+      const isNeededHere = this.#neededMs.has(objectsOfKey(key));
+      if (isNeededHere && store === this.store) continue;
+      if (isNeededHere || ofOthers.has(objectsOfKey(key))) keptBytes += sizeBytes;
+      else {
+        await objects.remove(key);
+        removedBytes += sizeBytes;
+      }
+    }
+    if (store !== this.store && keptBytes === 0) await objects.remove(markKey(store));
+    return { removedBytes, keptBytes };
+  }
+
+  /** Removes the mark of a store that `isEmpty`. */
+  leave(): Promise<void> {
+    return this.#mark.remove();
+  }
+
+  async stores(): Promise<StoreInBucket[]> {
+    const { bucket } = this.#options;
+    const marks = await readMarks(bucket);
+    const needs = needsOf(marks);
+    const stores: StoreInBucket[] = [];
+    for (const [store, { node, member, startedMs, isGivenUp = false }] of marks) {
+      let [sizeBytes, neededBytes] = [0, 0];
+      for await (const object of bucket.objects.list(storePrefix(store))) {
+        sizeBytes += object.sizeBytes;
+        if (needs.has(objectsOfKey(object.key))) neededBytes += object.sizeBytes;
+      }
+      stores.push({ store, node, member, startedMs, isOwn: store === this.store, isGivenUp, sizeBytes, neededBytes });
+    }
+    return stores.sort((a, b) => a.startedMs - b.startedMs);
+  }
+
+  /** Removes the objects of a lost store. `members`: the stores of the cluster. Throws BUCKET_STORE_UNKNOWN, BUCKET_STORE_IN_USE. */
+  async giveUp(store: string, members: readonly string[]): Promise<RemovedStore> {
+    const { bucket, log, disk, partIds } = this.#options;
+    const marks = await readMarks(bucket);
+    const mark = marks.get(store);
+    if (!mark) throw new TimbalaError('BUCKET_STORE_UNKNOWN', 'the bucket has no such store; see timbala bucket list');
+    // A member that has taken a new id knows that the old one is no longer its own.
+    const isOfOther = members.includes(mark.member) && mark.member !== marks.get(this.store)?.member;
+    if (store === this.store || isOfOther) {
+      const remedy = 'If that node is lost, first replace it, or remove it from the cluster';
+      throw new TimbalaError(
+        'BUCKET_STORE_IN_USE',
+        `${store} is the store of ${mark.node}; nothing was removed. ${remedy}`,
+      );
+    }
+    const { named, isCertain } = namedObjects(disk, partIds());
+    if (!isCertain)
+      throw new TimbalaError('BUCKET_STORE_IN_USE', 'a damaged part of this node may need it; ask another node');
+    for (const objects of named)
+      if (storeOf(objects) === store) this.#neededMs.set(objects, this.#options.clock.monotonicMs());
+    // With another token, a store that runs after all takes a new id.
+    const givenUp: Mark = { ...mark, token: '', needs: [], isGivenUp: true };
+    await writeMark(bucket, store, givenUp);
+    const removed = await this.#sweepStore(store, marks.set(store, givenUp));
+    log.info('bucket-store-removed', { store, ...removed });
+    return removed;
+  }
+}
+
+function needsOf(marks: ReadonlyMap<string, Mark>): Set<string> {
+  return new Set(marks.values().flatMap(({ needs }) => needs));
+}
+
+/** All directories of parts count, also those that wait for a reader, or were set aside as damaged. */
+function namedObjects(disk: Disk, partIds: Iterable<number>): { named: Set<string>; isCertain: boolean } {
+  const within = (folder: string): string[] =>
+    (disk.exists(folder) ? disk.list(folder) : []).flatMap(({ name, isDirectory }) =>
+      isDirectory ? `${folder}/${name}` : [],
+    );
+  const inManifest = Array.from(partIds, (id) => `parts/${id}`);
+  const inSnapshots = within('snapshots').flatMap((snapshot) => within(`${snapshot}/parts`));
+  const named = new Set<string>();
+  let isCertain = true;
+  for (const directory of new Set([...inManifest, ...within('parts'), ...inSnapshots])) {
+    try {
+      const { moved } = readMeta(disk, directory).meta;
+      if (moved) named.add(moved.objects);
+    } catch (error) {
+      if (!isPartDamage(error)) throw error;
+      if (inManifest.includes(directory)) isCertain = false;
+    }
+  }
+  return { named, isCertain };
+}

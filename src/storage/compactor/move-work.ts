@@ -1,0 +1,304 @@
+// The compactor's work on the bucket: it moves parts there and back, one at a time, keeps the store's hold on its objects, and trims the
+// cache. This runs beside flushes and merges, which never wait for it.
+//
+// A move changes no part. It makes a twin (bucket/part-transfer.ts), which replaces the part in one edit of MANIFEST, as the result of a
+// merge does. If a merge or retention has taken the part meanwhile, the twin is thrown away.
+import {
+  errorMessage,
+  hasCode,
+  hourMs,
+  minuteMs,
+  present,
+  secondMs,
+  type Steps,
+  TimbalaError,
+} from '../../base/index.ts';
+import type { Timer } from '../../ports/index.ts';
+import type { PagesKernel } from '../../wasm/index.ts';
+import { type Bucket, storeOf, unavailable } from '../bucket/layout.ts';
+import { bucketStateName } from '../bucket/marks.ts';
+import { type CacheUsage, trimCache } from '../bucket/page-cache.ts';
+import { bringBack, moveOut, type Transfer } from '../bucket/part-transfer.ts';
+import { type RemovedStore, type StoreInBucket, Tenure } from '../bucket/tenure.ts';
+import { sizeOf } from '../compact/plan.ts';
+import type { BucketSettings, MovesStatus, StoragePorts } from '../contracts.ts';
+import { isMoved, type ManifestEdit, type ManifestState, type PartEntry } from '../manifest/manifest-edit.ts';
+import { isPartDamage, readMeta, removeUnfinishedParts, unfinishedDirectory } from '../part/index.ts';
+import { alignedWindow, windowWidthsMs } from '../windows.ts';
+import { partPath } from './catalog.ts';
+import type { Expiry } from './expiry.ts';
+import type { MergeChoice } from './merge-choice.ts';
+import { runWithPauses } from './merge-pauses.ts';
+import type { PartChecks } from './part-checks.ts';
+import type { PartFiles } from './part-files.ts';
+import { stopping } from './writer-protocol.ts';
+
+export interface MoveWorkOptions extends StoragePorts {
+  readonly kernel: PagesKernel;
+  readonly state: ManifestState;
+  readonly files: PartFiles;
+  readonly checks: PartChecks;
+  readonly expiry: Expiry;
+  readonly choice: MergeChoice;
+  readonly commit: (edit: ManifestEdit) => void;
+  /** Runs a job while no merge does. */
+  readonly exclusive: (job: () => void) => Promise<void>;
+  readonly onFatal: (error: unknown) => void;
+  readonly isInterrupted?: () => boolean;
+}
+
+const turnMs = 15 * secondMs;
+/** The pause after a failure doubles up to the second: each attempt may upload a part in vain. */
+const [retryMsMin, retryMsMax] = [minuteMs / 4, hourMs];
+/** An import or a repair may add more to the window of a new part, and a merge would then have to download it. */
+const newPartRestMs = hourMs;
+/** Between the numbers of pieces and those of writers' jobs, whose directories have the same form. */
+const firstJobId = 800_000_000_000;
+
+export class MoveWork {
+  readonly #options: MoveWorkOptions;
+  #settings: BucketSettings | undefined;
+  #tenure: Tenure | undefined;
+  #timer: Timer | undefined;
+  #trimTimer: Timer | undefined;
+  #running: Promise<void> | undefined;
+  #isClosed = false;
+  #isLookWanted = false;
+  /** Parts with numbers below this one need no rest. */
+  #hurriedBelowId = 0;
+  #nextJobId = firstJobId;
+  #failure = '';
+  #retryMs = retryMsMin;
+  #cache: CacheUsage = { sizeBytes: 0, limitBytes: 0 };
+  readonly #objects = new WeakMap<PartEntry, string>();
+  readonly #totals = { movesTotal: 0, failuresTotal: 0 };
+
+  constructor(options: MoveWorkOptions) {
+    this.#options = options;
+  }
+
+  /** Undefined: the node has no bucket. */
+  configure(settings: BucketSettings | undefined): void {
+    [this.#settings, this.#isLookWanted, this.#failure, this.#retryMs] = [settings, true, '', retryMsMin];
+    this.#trimTimer?.cancel();
+    this.#trim();
+    this.#schedule(0);
+  }
+
+  /** Lets the present parts move without a rest. */
+  hurry(): void {
+    this.#hurriedBelowId = this.#options.state.nextPartId;
+    this.#schedule(0);
+  }
+
+  #schedule(delayMs: number): void {
+    this.#timer?.cancel();
+    if (this.#isClosed || !this.#settings || this.#running) return;
+    this.#timer = this.#options.clock.setTimer(delayMs, () => {
+      this.#running = this.#turn(this.#settings as BucketSettings).then((pauseMs) => {
+        this.#running = undefined;
+        this.#schedule(pauseMs);
+      });
+    });
+  }
+
+  /** Moves at most one part. Returns how long to pause. */
+  async #turn(settings: BucketSettings): Promise<number> {
+    try {
+      if (this.#isUnused) return turnMs;
+      const tenure = this.#held();
+      if (this.#isLookWanted || tenure.isLookDue) {
+        await tenure.look(settings.node);
+        await tenure.sweep();
+        if (settings.afterMs === Infinity && tenure.isEmpty) await this.#leave(tenure);
+        if (this.#settings === settings) this.#isLookWanted = false;
+      }
+      const part = this.#next();
+      if (part) await this.#move(part, settings, tenure);
+      [this.#failure, this.#retryMs] = ['', retryMsMin];
+      return part || this.#settings !== settings ? 0 : turnMs;
+    } catch (error) {
+      if (hasCode(error, 'MERGE_OUTDATED', 'STORAGE_CLOSED') || this.#settings !== settings) return secondMs;
+      const retryMs = this.#retryMs;
+      [this.#failure, this.#retryMs] = [errorMessage(error), Math.min(2 * retryMs, retryMsMax)];
+      this.#totals.failuresTotal++;
+      this.#options.log.warn('bucket-work-failed', { reason: this.#failure, retryMs });
+      return retryMs;
+    }
+  }
+
+  async #leave(tenure: Tenure): Promise<void> {
+    await tenure.leave();
+    this.#tenure = undefined;
+    this.#options.log.info('bucket-left', { store: tenure.store });
+  }
+
+  get #isUnused(): boolean {
+    const { disk, state } = this.#options;
+    return this.#settings?.afterMs === Infinity && !disk.exists(bucketStateName) && !state.parts.values().some(isMoved);
+  }
+
+  get #bucket(): Bucket {
+    return present(this.#options.bucket, 'the port of the bucket');
+  }
+
+  #held(): Tenure {
+    const partIds = (): Iterable<number> => this.#options.state.parts.keys();
+    return (this.#tenure ??= new Tenure({ ...this.#options, bucket: this.#bucket, partIds }));
+  }
+
+  /** The parts that are not where their age puts them, the oldest first. Only the largest window is never merged again. */
+  #misplaced(): PartEntry[] {
+    const { clock, state, expiry } = this.#options;
+    if (!this.#settings) return [];
+    const endedMs = clock.nowMs() - this.#settings.afterMs;
+    const { horizonMs } = expiry;
+    const isMisplaced = (part: PartEntry): boolean => {
+      const isOld = alignedWindow(part.startMs, windowWidthsMs.length - 1).endMs <= endedMs;
+      return isMoved(part) ? !isOld : isOld && part.maxTimeMs >= horizonMs;
+    };
+    return [...state.parts.values()].filter(isMisplaced).sort((a, b) => a.startMs - b.startMs || a.id - b.id);
+  }
+
+  /** Throws DISK_FULL if the only work is to bring back a part for which there is no room. */
+  #next(): PartEntry | undefined {
+    const { disk, clock, files, checks, choice } = this.#options;
+    const misplaced = this.#misplaced();
+    if (misplaced.length === 0) return undefined;
+    const sound = new Set(checks.sound());
+    const { out = [], back = [] } = Object.groupBy(misplaced, (part) => (isMoved(part) ? 'back' : 'out'));
+    // A node that replaces another may get more than its disk holds.
+    const isPressing = sizeOf(out) > disk.freeBytes() / 4;
+    const hasRested = ({ id }: PartEntry): boolean =>
+      isPressing ||
+      id < this.#hurriedBelowId ||
+      clock.monotonicMs() - (files.installedMs(id) ?? -Infinity) >= newPartRestMs;
+    const leaving = out.find((part) => sound.has(part) && hasRested(part) && !choice.willMerge(part));
+    const returning = back.findLast((part) => sound.has(part));
+    if (leaving || !returning || returning.sizeBytes <= disk.freeBytes() / 2) return leaving ?? returning;
+    const what = `part ${returning.id} has ${returning.sizeBytes} bytes, and comes back only if twice as many are free`;
+    throw new TimbalaError('DISK_FULL', what);
+  }
+
+  async #move(part: PartEntry, settings: BucketSettings, tenure: Tenure): Promise<void> {
+    const { disk, clock, log, kernel, state, files, checks, commit, exclusive, isInterrupted } = this.#options;
+    const jobId = this.#nextJobId++;
+    const startMs = clock.monotonicMs();
+    const check = (): void => {
+      if (this.#isClosed || isInterrupted?.()) throw stopping();
+      if (!state.parts.has(part.id) || this.#settings !== settings) {
+        throw new TimbalaError('MERGE_OUTDATED', 'the part or the bucket has changed');
+      }
+    };
+    const transfer: Transfer = {
+      disk,
+      kernel,
+      bucket: this.#bucket,
+      partId: part.id,
+      from: partPath(part.id),
+      to: unfinishedDirectory(jobId, 0),
+      run: (steps) => runWithPauses(clock, checked(steps, check)),
+      goOn: async () => {
+        check();
+        if (tenure.isLookDue) await tenure.look(settings.node);
+      },
+    };
+    try {
+      const objects = isMoved(part) ? undefined : tenure.newObjects();
+      await (objects === undefined ? bringBack(transfer) : moveOut(transfer, objects));
+      if (objects !== undefined) await tenure.look(settings.node);
+      // The other holder of the id may have removed these objects.
+      if (objects !== undefined && storeOf(objects) !== tenure.store) throw unavailable('the store has got a new id');
+      await exclusive(() => {
+        check();
+        // MANIFEST may have noted later deletes for the part than its meta.json has.
+        const { tombstoneSeq } = state.parts.get(part.id) as PartEntry;
+        const [twin] = files.commit([transfer.to], (add) =>
+          commit({ add: add.map((each) => ({ ...each, tombstoneSeq })), remove: [part.id] }),
+        );
+        const durationMs = Math.round(clock.monotonicMs() - startMs);
+        const fields = { input: part.id, output: twin?.id, sizeBytes: part.sizeBytes, durationMs };
+        log.info(objects === undefined ? 'part-brought-back' : 'part-moved', fields);
+      });
+      this.#totals.movesTotal++;
+    } catch (error) {
+      // The files of a part that was merged away are gone, which is no damage.
+      check();
+      if (isPartDamage(error) || (isMoved(part) && hasCode(error, 'OBJECT_NOT_FOUND'))) checks.suspect(part.id);
+      throw error;
+    } finally {
+      removeUnfinishedParts(disk, jobId);
+    }
+  }
+
+  #trim(): void {
+    const { disk, clock, log, state } = this.#options;
+    try {
+      const moved = state.parts.values().filter(isMoved);
+      this.#cache = trimCache(disk, new Set(moved.flatMap((part) => this.#objectsOf(part))));
+    } catch (error) {
+      log.warn('cache-not-trimmed', { reason: errorMessage(error) });
+    }
+    if (this.#settings && !this.#isClosed) this.#trimTimer = clock.setTimer(turnMs, () => this.#trim());
+  }
+
+  /** Empty for a damaged part. */
+  #objectsOf(part: PartEntry): string[] {
+    try {
+      const objects =
+        this.#objects.get(part) ?? readMeta(this.#options.disk, partPath(part.id)).meta.moved?.objects ?? '';
+      this.#objects.set(part, objects);
+      return [objects];
+    } catch (error) {
+      if (!isPartDamage(error)) throw error;
+      return [];
+    }
+  }
+
+  /** This and the next throw BUCKET_UNAVAILABLE and the bucket's errors. */
+  stores(): Promise<StoreInBucket[]> {
+    return this.#held().stores();
+  }
+
+  giveUp(store: string, members: readonly string[]): Promise<RemovedStore> {
+    return this.#held().giveUp(store, members);
+  }
+
+  status(): MovesStatus {
+    const moved = [...this.#options.state.parts.values()].filter(isMoved);
+    const misplaced = this.#misplaced();
+    return {
+      store: this.#tenure?.store ?? '',
+      isUnused: this.#isUnused,
+      partsCount: moved.length,
+      partsBytes: sizeOf(moved),
+      keptBytes: moved.reduce((sum, { localBytes = 0 }) => sum + localBytes, 0),
+      leavingBytes: sizeOf(misplaced.filter((part) => !isMoved(part))),
+      returningBytes: sizeOf(misplaced.filter(isMoved)),
+      cacheBytes: this.#cache.sizeBytes,
+      cacheLimitBytes: this.#cache.limitBytes,
+      failure: this.#failure,
+      ...this.#totals,
+    };
+  }
+
+  /** Does not wait for a request that is under way. After it, nothing is committed. */
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#trimTimer?.cancel();
+  }
+}
+
+function* checked<Result>(steps: Steps<Result>, check: () => void): Steps<Result> {
+  try {
+    for (;;) {
+      check();
+      const step = steps.next();
+      if (step.done) return step.value;
+      yield;
+    }
+  } finally {
+    steps.return(undefined as Result);
+  }
+}

@@ -1,0 +1,59 @@
+// What lies in the bucket, what waits to move, and what the node has asked of it.
+import { shortNumber } from '../../base/numbers.ts';
+import { roughSpan } from '../../base/spans.ts';
+import { Notice } from '../../parts/notice.tsx';
+import { FigureList, type Figure } from './figures.tsx';
+import type { ShownBucket } from '../../../src/api/status-pages.ts';
+
+const size = (bytes: number): string => shortNumber(bytes, 'bytes', 3);
+
+export function Bucket({ bucket }: { readonly bucket: ShownBucket | null }) {
+  if (!bucket) {
+    return (
+      <p class="quiet-text">
+        All samples are on this disk. Old ones can move to a bucket that <code>--config-file</code> names.
+      </p>
+    );
+  }
+  const { state, reason, place, afterMs, requests, partsCount, leavingBytes, returningBytes } = bucket;
+  const figures: Figure[] = [
+    [
+      'In the bucket',
+      size(bucket.partsBytes),
+      `${partsCount.toLocaleString('en')} parts, of which ${size(bucket.keptBytes)} stay on this disk`,
+    ],
+    ['Cache', size(bucket.cacheBytes), `of at most ${size(bucket.cacheLimitBytes)}`],
+    [
+      'Requests since the start',
+      shortNumber(requests.get + requests.put + requests.list + requests.remove, '', 3),
+      `${size(requests.readBytes)} read, ${size(requests.writtenBytes)} written, ${requests.failed} failed`,
+    ],
+  ];
+  if (leavingBytes > 0) figures.push(['Waiting to move', size(leavingBytes), 'new parts rest for an hour']);
+  if (returningBytes > 0) figures.push(['Coming back', size(returningBytes), 'the newest first']);
+  return (
+    <>
+      {state === 'away' && (
+        <Notice kind="error" title="The bucket can't be read: answers about old samples have a warning">
+          {reason}
+        </Notice>
+      )}
+      {state === 'failing' && (
+        <Notice kind="warning" title="Work on the bucket has failed, and is tried again">
+          {reason}
+        </Notice>
+      )}
+      <FigureList figures={figures} />
+      {place !== null && (
+        <p class="quiet-text">
+          <bdi>{place}</bdi>
+          {afterMs !== null && ` gets the values of each window of 32 days, ${roughSpan(afterMs)} after its end.`}
+          {afterMs === null &&
+            state !== 'unused' &&
+            ' is being given up. Its objects go half a day after the last part is back.'}
+          {state === 'unused' && ' has nothing of this node any more. Remove it from the configuration file.'}
+        </p>
+      )}
+    </>
+  );
+}
