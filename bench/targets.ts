@@ -69,6 +69,10 @@ const targets = [
   target('Y4', /^Y ten years against .*: the last hour$/, ['≤', 1.3]),
   target('Y5', /^Y (?:ten years: pods of one namespace|a year: all pods), CPU time$/, ['≤', 2, vm]),
   target('Y6', /^Y ten years: disk$/, ['≤', 0.25, vm]),
+  target('Y7', /^Y bucket: a year of (?:rates|maxima), against local parts$/, ['≤', 1.2]),
+  target('Y7', /^Y bucket: a year of (?:rates|maxima), requests$/, ['≤', 0]),
+  target('Y8', /^Y bucket: a day of 100 series, requests$/, ['≤', 20]),
+  target('Y9', /^Y bucket: what moved parts keep on the disk$/, ['≤', 30]),
   target('B1', /^B1 /, ['≤', 0.333]),
   target('B2', /^B2 /, ['≤', 1.3]),
 ];

@@ -8,6 +8,7 @@ import { dataDifference } from '../test/support/compare-answers.ts';
 import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import type { QueryData } from '../test/support/prometheus-api.ts';
 import { directoryBytes } from '../test/support/usage.ts';
+import { measureBucket } from './bucket.ts';
 import { type AgedLoad, agedBodies, denseBodies, seriesEverSeen } from './load/aged-store.ts';
 import { openClient } from './load/client.ts';
 import { sendBody } from './load/sender.ts';
@@ -225,20 +226,23 @@ function rollupBytesOf(directory: string): number {
     .reduce((total, { meta }) => total + (meta.rollupBytes ?? 0), 0);
 }
 
-async function measureDense(options: BenchOptions, into: Measurements): Promise<void> {
+function densePanels(): Panel[] {
   const panel = (name: string, text: string, tolerance: number): Panel => ({
     name,
     path: pathOf({ text, rangeMs: 364 * dayMs, stepMs: 6 * hourMs }, loadEndMs),
     tolerance,
   });
   // Grafana's `$__rate_interval` is the step and one scrape interval.
-  const panels = [
+  return [
     panel('a year of rates', 'sum by (site) (rate(requests_total[6h15s]))', 0.01),
     panel('a year of maxima', 'max by (site) (max_over_time(requests_total[6h]))', 0),
   ];
+}
+
+async function measureDense(options: BenchOptions, into: Measurements): Promise<void> {
   const running = await startServers(options, denseStore);
   await measurePanels(
-    panels.map((each) => ({ store: denseStore, panel: each, running })),
+    densePanels().map((each) => ({ store: denseStore, panel: each, running })),
     options.rounds,
     into,
   );
@@ -274,16 +278,20 @@ function compareAges(what: string, older: string, younger: string, into: Measure
 export async function benchYears(given: BenchOptions, scenarios: RegExp): Promise<Row[]> {
   const options = { ...given, peers: given.peers.filter(({ name }) => name !== 'prometheus') };
   const measurements = new Measurements();
-  const [isAged, isDense] = [scenarios.test('aged'), scenarios.test('dense')];
+  const [isAged, isDense, isMoved] = ['aged', 'dense', 'bucket'].map((name) => scenarios.test(name));
   const loadAged = async (): Promise<void> => {
     for (const aged of agedStores(options)) await load(options, aged.store, agedBodies(aged));
   };
   const dense = denseBodies(options.seed, scaled(300, options.scale), loadEndMs);
   // Side by side, because a server uses about one core for one connection.
-  await Promise.all([isAged && loadAged(), isDense && load(options, denseStore, dense)]);
+  await Promise.all([isAged && loadAged(), (isDense || isMoved) && load(options, denseStore, dense)]);
   if (isAged) await measureAges(options, measurements);
   if (isAged) await measurePartitionReads(options, measurements);
   if (isDense) await measureDense(options, measurements);
+  if (isMoved && options.peers.some(({ name }) => name === 'timbala')) {
+    const store = { directory: join(directoryOf(options, denseStore), 'timbala'), panels: densePanels() };
+    await measureBucket(options, store, measurements);
+  }
   compareAges('pods of one namespace', 'ten years', 'a year', measurements);
   compareAges('the last hour', 'ten years', 'a year', measurements);
   compareAges('the last hour', 'ten years', 'a day', measurements);

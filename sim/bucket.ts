@@ -1,7 +1,7 @@
 // The bucket of one node's storage, over simulated objects. Tests choose what goes wrong with each request.
 import { secondMs, TimbalaError } from '../src/base/index.ts';
 import type { Clock } from '../src/ports/index.ts';
-import type { Bucket, KeyedRange } from '../src/storage/index.ts';
+import type { BucketPort, KeyedRange } from '../src/storage/index.ts';
 import { type ObjectOperation, SimObjectStore } from './object-store.ts';
 
 /**
@@ -19,7 +19,7 @@ function spoiled(bytes: Uint8Array, fault: BucketFault | undefined): Uint8Array 
   return fault === 'garbled' ? bytes.map((byte, at) => (at === bytes.length >> 1 ? byte ^ 1 : byte)) : bytes;
 }
 
-export class SimBucket implements Bucket {
+export class SimBucket implements BucketPort {
   readonly requests: BucketRequest[] = [];
   readBytes = 0;
   faultOf: (request: BucketRequest) => BucketFault | undefined = () => undefined;
@@ -36,7 +36,7 @@ export class SimBucket implements Bucket {
     return this.#store.objects;
   }
 
-  readonly objects: Bucket['objects'] = {
+  readonly objects: BucketPort['objects'] = {
     put: (key, bytes) =>
       this.#run({ kind: 'put', key }, async (fault) => {
         if (fault !== 'forgets') await this.#store.put(key, fault === 'half' ? spoiled(bytes, fault) : bytes);

@@ -26,6 +26,8 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
   'npm ci && npm start': ['test/install/main.ts', "'npm ci'", "'npm', 'start'"],
   'npm ci && npm run demo': ['demo/demo.long.test.ts', "from './demo.ts'"],
   'timbala config set limits limits.yml': ['test/e2e/flood.ts', "command('timbala config set limits limits.yml')"],
+  'timbala bucket list': ['test/bucket/cluster.ts', "command('timbala bucket list')"],
+  'timbala bucket remove': ['test/bucket/cluster.ts', "command('timbala bucket remove')"],
   'npm ci && npm test': ['.ci/run', 'npm ci\nnpm test\n'],
   'npm install timbala-VERSION.tgz': ['test/install/main.ts', 'npm pack', 'npm install ${join(root, file)}'],
   'npx timbala --data-directory=/var/lib/timbala': ['test/install/main.ts', "'npx', 'timbala', '--data-directory"],

@@ -36,7 +36,7 @@ export async function runBucketCommand(
 function tableOf(stores: readonly ListedStore[]): string {
   const rows = stores.map(({ store, node, isOwn, isMember, isGivenUp, startedMs, sizeBytes, neededBytes }) => [
     store,
-    // Whoever may write to the bucket has chosen this text.
+    // Anyone who may write to the bucket can choose this text.
     node.replaceAll(/\p{Cc}/gu, ' '),
     isOwn ? 'this node' : isGivenUp ? 'given up' : isMember ? 'member' : 'not in this cluster',
     `${new Date(startedMs).toISOString().slice(0, 16)}Z`,

@@ -4,7 +4,7 @@
 // reader one to the ingester and one to the compactor.
 import { type EntryInForce, type SamplesPayload } from '../model/index.ts';
 import type { Clock, Disk, Log, Random } from '../ports/index.ts';
-import type { Bucket } from './bucket/layout.ts';
+import type { BucketPort } from './bucket/layout.ts';
 import type { Tombstone } from './manifest/manifest-edit.ts';
 import { type MetricMetadata, rejectionReasons } from '../wasm/index.ts';
 
@@ -23,7 +23,7 @@ export interface StoragePorts {
   readonly log: Log;
   readonly modules: KernelModules;
   /** Without it, no part moves, and the values of moved parts can't be read. */
-  readonly bucket?: Bucket | undefined;
+  readonly bucket?: BucketPort | undefined;
 }
 
 /** Codes of the reasons for which a part of a write is refused: first those of the wire kernel, then the ingester's. */

@@ -75,5 +75,5 @@ export {
 export { mayHoldTenants } from './manifest/manifest-reader.ts';
 export { metadataOfTenant } from './ingester/metadata-entries.ts';
 export { matchersOfEntry } from './retention/horizons.ts';
-export { type Bucket, type KeyedRange, rangesBytesMax } from './bucket/layout.ts';
+export { type BucketPort, type KeyedRange, rangesBytesMax } from './bucket/layout.ts';
 export type { RemovedStore, StoreInBucket } from './bucket/tenure.ts';

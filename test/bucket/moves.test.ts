@@ -186,6 +186,7 @@ test('the limit by size counts only the disk, and retention by time removes obje
   const limited = await moved.copy({ options: { retentionBytes: partsBytes } });
   await (await limited.configure()).assertWhole();
   const short = await (await moved.copy({ options: { retentionMs: startMs - oldMs } })).configure();
-  await short.pass(2 * dayMs);
+  for (let hour = 0; short.moves.partsCount === 2 && hour < 72; hour++) await short.pass(hourMs);
+  await short.pass(16 * hourMs);
   assert.deepEqual([short.moves.partsCount, short.inBucket()], [1, short.named()]);
 });

@@ -137,7 +137,7 @@ export class BucketStore {
     return this;
   }
 
-  /** Another storage from what is on the disk now. `random` decides which unsynced changes it has. This one goes on, unless it has crashed. */
+  /** Another storage from what is on the disk now. `random` decides which unsynced changes it has. This one goes on. */
   copy({ identity, random, isAlone, options }: Copying = {}): Promise<BucketStore> {
     const disk = this.world.disk.afterCrash(random);
     disk.identityText = identity ?? disk.identityText;

@@ -14,7 +14,7 @@ import {
 } from '../../src/model/index.ts';
 import { type Channel, type Log, createInlineChannel, type WorkerHandle } from '../../src/ports/index.ts';
 import {
-  type Bucket,
+  type BucketPort,
   encodeSelectors,
   type InlineStorage,
   type CompactorMemory,
@@ -123,7 +123,7 @@ export interface WorldOptions {
   readonly writersCount?: number;
   readonly fronts?: FrontOptions;
   readonly replication?: ReplicationOptions;
-  readonly bucket?: Bucket;
+  readonly bucket?: BucketPort;
   readonly log?: Log;
   readonly isInterrupted?: () => boolean;
 }

@@ -40,12 +40,16 @@ function bodyOf(labels: Labels, points: readonly Point[]): Uint8Array {
   );
 }
 
-export async function writeHistory({ storage, clock }: World, history: readonly SeriesHistory[]): Promise<void> {
+export function* bodiesOf(history: readonly SeriesHistory[]): Generator<Uint8Array> {
   for (const { labels, points } of history) {
     for (let first = 0; first < points.length; first += pointsPerBody) {
-      await clock.runUntil(storage.ingester.write(bodyOf(labels, points.slice(first, first + pointsPerBody))));
+      yield bodyOf(labels, points.slice(first, first + pointsPerBody));
     }
   }
+}
+
+export async function writeHistory({ storage, clock }: World, history: readonly SeriesHistory[]): Promise<void> {
+  for (const body of bodiesOf(history)) await clock.runUntil(storage.ingester.write(body));
 }
 
 /** Calls `ask` with the view that a query has of the storage. */

@@ -131,7 +131,7 @@ export class ReadOfPeer implements RemoteRead {
     if (error instanceof PlanStale) return error;
     if (hasCode(error, ...replannedCodes)) return new PlanStale();
     if (error instanceof TimbalaError && /^(?:READ|QUERY)_/.test(error.code)) throw error;
-    return new PlanStale(this.#from, errorMessage(error));
+    return new PlanStale(this.#from, errorMessage(error), { cause: error });
   }
 
   close(): void {

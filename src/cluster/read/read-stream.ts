@@ -1,7 +1,7 @@
 // One read of the cluster as a stream of events. It has at most one frame of each source in memory, so a slow reader slows its
 // sources down. If something changes in between (the topology, a drop, a failed node), a new attempt begins.
 import type { ReadSegment } from '../../model/index.ts';
-import { TimbalaError } from '../../base/index.ts';
+import { hasCode, TimbalaError } from '../../base/index.ts';
 import type { Clock, Timer } from '../../ports/index.ts';
 import type { NodeName, StateHash, ReadSelection } from '../contracts.ts';
 import type { AssumedMarks } from '../messages.ts';
@@ -36,7 +36,7 @@ export type ReadEvent =
 export interface ReadStream {
   /**
    * One call at a time. Throws READ_UNSETTLED if the cluster changes faster than plans are made, READ_NOT_MEMBER on a node that
-   * answers no queries now, READ_TOO_LARGE, QUERY_TIMEOUT, QUERY_CANCELLED.
+   * answers no queries now, READ_TOO_LARGE, QUERY_TIMEOUT, QUERY_CANCELLED; BUCKET_UNAVAILABLE if a second source fails with it.
    *
    * `wantedOfShared`, after a plan: by node, what to request for its shared part instead of what the selection wants. By then
    * the reader knows what it has itself.
@@ -53,8 +53,8 @@ export class PlanStale extends Error {
   readonly source: NodeName | undefined;
   readonly reason: string;
 
-  constructor(source?: NodeName, reason = '') {
-    super(reason);
+  constructor(source?: NodeName, reason = '', options?: ErrorOptions) {
+    super(reason, options);
     this.source = source;
     this.reason = reason;
   }
@@ -186,6 +186,7 @@ export class ClusterReadStream implements ReadStream {
   async #run(): Promise<void> {
     const excluded = new Map<NodeName, string>();
     const forgiven = new Set<NodeName>();
+    let bucketFailuresCount = 0;
     for (let attempt = 0; attempt < attemptsMax && !this.#failure; attempt++) {
       try {
         const planned = await this.#host.plan(excluded);
@@ -205,6 +206,8 @@ export class ClusterReadStream implements ReadStream {
         if (!(error instanceof PlanStale)) throw error;
         // The caller cancelled; nothing was wrong with the plan.
         if (this.#failure) return;
+        // Nodes usually share their bucket, so leaving out one after the other would leave none.
+        if (hasCode(error.cause, 'BUCKET_UNAVAILABLE') && ++bucketFailuresCount > 1) throw error.cause;
         this.#host.noteStale(error);
         if (error.source !== undefined) excluded.set(error.source, error.reason);
         this.#forget();

@@ -41,7 +41,7 @@ export class AnswerReader {
   /**
    * Yields nothing if nothing is found; a fragment always yields one frame. `return()` frees everything. It first waits
    * for the current frame, which fails with READ_CANCELLED after `signal`. Throws WANTED_INVALID, READ_TOO_LARGE,
-   * READ_NOT_SHARED, STORE_BUSY, STORAGE_REPLAYING, PART_CORRUPT.
+   * READ_NOT_SHARED, STORE_BUSY, STORAGE_REPLAYING, PART_CORRUPT, BUCKET_UNAVAILABLE.
    */
   async *read(
     selection: ReadSelection,
@@ -49,7 +49,8 @@ export class AnswerReader {
     signal?: AbortSignal,
   ): AsyncGenerator<Uint8Array<ArrayBuffer>, void, undefined> {
     const wanted = decodeWanted(selection.wanted);
-    const session = this.#reader.openSession();
+    const mayLack = wanted.kind === 'samples' && wanted.requests.some((request) => request.mayLack);
+    const session = mayLack ? this.#reader.openQuerySession() : this.#reader.openSession();
     const control = new AnswerControl((count) => this.#take(count), signal);
     try {
       const shown = new SegmentSession(session, segments, this.#reader);

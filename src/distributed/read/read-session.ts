@@ -1,6 +1,6 @@
 // The whole cluster as a Queryable, for one query. The main thread plans the read and forwards the answers of other
 // nodes. The worker reads this node's share from its own reader, without encoding it.
-import { hasCode, minuteMs, present, type RpcPeer, TimbalaError, utf8Text } from '../../base/index.ts';
+import { errorMessage, hasCode, minuteMs, present, type RpcPeer, TimbalaError, utf8Text } from '../../base/index.ts';
 import { compareUtf8, decodeLabels, Labels, type ReadSegment } from '../../model/index.ts';
 import type { ReadEvent, ReadOptions, WantedOfShared } from '../../cluster/index.ts';
 import {
@@ -66,6 +66,8 @@ export class ClusterSession implements Queryable {
   #surveyId: number | undefined;
   readonly #warnings = new Set<string>();
   #isClosed = false;
+  /** The bucket has failed other nodes, which are now asked for what they have without it. */
+  #mayLack = false;
   /** False if other nodes were read for the older half of a selected range. Usually they are read for the current window only. */
   isMostlyOwn = true;
   /** True if this holds for one of its reads (ReadEvent). */
@@ -104,6 +106,24 @@ export class ClusterSession implements Queryable {
 
   async select(requests: readonly SelectRequest[], control: QueryControl): Promise<Selection[]> {
     if (requests.length === 0) return [];
+    if (!this.#mayLack) {
+      const counted = new CountedControl(control);
+      try {
+        return await this.#select(requests, counted);
+      } catch (error) {
+        if (!hasCode(error, 'BUCKET_UNAVAILABLE')) throw error;
+        counted.giveBack();
+        this.#mayLack = true;
+        this.#warn([`other nodes can't read the bucket; old samples may be missing (${errorMessage(error)})`]);
+      }
+    }
+    return this.#select(
+      requests.map((request) => ({ ...request, mayLack: true })),
+      control,
+    );
+  }
+
+  async #select(requests: readonly SelectRequest[], control: QueryControl): Promise<Selection[]> {
     const sparingly = requests.map(({ rollups, sparing, ...request }) => ({
       ...request,
       spare: rollups && sparing && { windows: rollups, needed: sparing.needed },

@@ -24,6 +24,8 @@ export interface WantedLabels {
 export interface WantedSamples extends ReadRequest {
   /** Given if rollups that serve these windows may take the place of samples, except in the ranges `needed`. */
   readonly spare?: { readonly windows: RollupWindows; readonly needed: readonly TimeRange[] } | undefined;
+  /** The asking node has warned already, so what can't be read may be left out. */
+  readonly mayLack?: boolean;
 }
 
 export type Wanted =
@@ -101,18 +103,22 @@ function readable<Result>(read: () => Result): Result {
   }
 }
 
-function samplesToPlain({ matchers, startMs, endMs, spare }: WantedSamples): unknown[] {
+function samplesToPlain({ matchers, startMs, endMs, spare, mayLack }: WantedSamples): unknown[] {
   const plain = [selectorsToPlain([matchers]), startMs, endMs];
-  if (!spare) return plain;
+  if (mayLack) return [...plain, spare ? spareToPlain(spare) : [], true];
+  return spare ? [...plain, spareToPlain(spare)] : plain;
+}
+
+function spareToPlain(spare: NonNullable<WantedSamples['spare']>): unknown[] {
   const { field, firstEndMs, lastEndMs, stepMs, rangeMs } = spare.windows;
   const needed = spare.needed.map((range) => [range.startMs, range.endMs]);
-  return [...plain, [field, firstEndMs, lastEndMs, stepMs, rangeMs, needed]];
+  return [field, firstEndMs, lastEndMs, stepMs, rangeMs, needed];
 }
 
 function samplesFrom(plain: unknown): WantedSamples {
-  const [selectors, startMs, endMs, spare] = listFrom(plain);
+  const [selectors, startMs, endMs, spare, mayLack] = listFrom(plain);
   const [matchers = []] = selectorsFromPlain(selectors);
-  const request = { matchers, ...rangeFrom([startMs, endMs]) };
+  const request = { matchers, ...rangeFrom([startMs, endMs]), ...(mayLack === true && { mayLack }) };
   return spare === undefined ? request : { ...request, spare: spareFrom(spare) };
 }
 

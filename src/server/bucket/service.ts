@@ -17,7 +17,7 @@ import type {
   Workers,
 } from '../../ports/index.ts';
 import type { BucketSettings, KeyedRange } from '../../storage/index.ts';
-import { answerStates, answerViews, type BucketHandlers } from './protocol.ts';
+import { answerStates, answerViews, type BucketHandlers } from '../storage/bucket-protocol.ts';
 
 /** The section `bucket` of the configuration file. */
 export interface BucketSection {
@@ -190,7 +190,7 @@ export class BucketService {
       };
       void this.#get(key, range)
         .then(take, fail)
-        .then(() => {
+        .finally(() => {
           silence.cancel();
           if (--openCount === 0) end();
           else silence = this.#ports.clock.setTimer(silenceMsMax, end);

@@ -4,7 +4,7 @@ import { writtenNamesIn } from '../../documents/index.ts';
 import { present, RpcPeer } from '../../base/index.ts';
 import { serveReplicaCompactor } from '../../distributed/index.ts';
 import { Compactor, documentsStateName, StateFiles } from '../../storage/index.ts';
-import { bucketOf } from '../bucket/client.ts';
+import { bucketOf } from './bucket-client.ts';
 import type { CompactorHandlers, CompactorEvents } from './ingester-protocol.ts';
 import { ReaderConnections } from './readers.ts';
 import { type RoleContext, type StorageStart, storagePorts } from '../role.ts';

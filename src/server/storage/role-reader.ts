@@ -1,7 +1,7 @@
 // Opens the reader of a worker that was started with channels to the ingester and the compactor.
 import { present } from '../../base/index.ts';
 import { Reader } from '../../storage/index.ts';
-import { bucketOf } from '../bucket/client.ts';
+import { bucketOf } from './bucket-client.ts';
 import { type RoleContext, storagePorts, type StorageStart } from '../role.ts';
 
 export function openRoleReader({ ports, start, channels }: RoleContext, cacheBytesMax: number): Promise<Reader> {

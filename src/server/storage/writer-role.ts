@@ -1,7 +1,7 @@
 // A writer: writes parts for the compactor, those of flushes or those of merges. Writes may wait for a flush, so only a
 // writer of merges has a low priority.
 import { serveWriter } from '../../storage/index.ts';
-import { bucketOf } from '../bucket/client.ts';
+import { bucketOf } from './bucket-client.ts';
 import { type RoleContext, type StorageStart, storagePorts } from '../role.ts';
 
 export interface WriterStart extends StorageStart {

@@ -26,7 +26,7 @@ export interface KeyedRange extends ObjectRange {
   readonly key: string;
 }
 
-export interface Bucket {
+export interface BucketPort {
   readonly objects: Omit<ObjectStore, 'place'>;
   /**
    * Asks for all ranges at the same time, and blocks the thread until they are there. Results are valid until the next call. Throws

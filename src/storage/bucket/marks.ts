@@ -2,13 +2,13 @@
 // other stores it needs.
 //
 // Only one directory may act under an id. A copy of the files sees that it is another directory, and takes a new id. A clone of the whole
-// disk can't see that. But each run writes a new token into the mark, and removes nothing for `restMs`. Whoever finds a foreign token
+// disk can't see that. But each run writes a new token into the mark, and removes nothing for `restMs`. A run that finds a foreign token
 // there takes a new id, and lists all its parts as needed.
 import { hasCode, hourMs, utf8Text } from '../../base/index.ts';
 import type { Clock, Disk, Log, Random } from '../../ports/index.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { storedIdentity } from '../state/store-identity.ts';
-import { type Bucket, markKey, marksPrefix, storeOf, unavailable } from './layout.ts';
+import { type BucketPort, markKey, marksPrefix, storeOf, unavailable } from './layout.ts';
 
 /** A store reads its mark this often... */
 export const lookIntervalMs = 3 * hourMs;
@@ -16,7 +16,7 @@ export const lookIntervalMs = 3 * hourMs;
 export const restMs = 12 * hourMs;
 export const bucketStateName = 'bucket';
 
-export interface Mark {
+export interface StoreMark {
   readonly version: 1;
   readonly token: string;
   /** For people: the node that has written the mark, and when its run began. */
@@ -29,32 +29,33 @@ export interface Mark {
   readonly isGivenUp?: true;
 }
 
-/** Undefined if there is none. Throws BUCKET_UNAVAILABLE if it can't be understood, and the bucket's errors. */
-export async function readMark({ objects }: Bucket, store: string): Promise<Mark | undefined> {
+/** Undefined if there is none. Throws BUCKET_UNAVAILABLE for a mark of a later release, and the bucket's errors. */
+async function readMark({ objects }: BucketPort, store: string): Promise<StoreMark | 'torn' | undefined> {
   const bytes = await objects.get(markKey(store)).catch((error: unknown) => {
     if (!hasCode(error, 'OBJECT_NOT_FOUND')) throw error;
   });
-  if (!bytes) return undefined;
+  let mark: StoreMark | undefined;
   try {
-    const mark = JSON.parse(utf8Text(bytes)) as Mark;
-    if (mark.version === 1 && Array.isArray(mark.needs)) return mark;
+    if (bytes) mark = JSON.parse(utf8Text(bytes)) as StoreMark;
   } catch {
-    // The same error as for a mark of a later release.
+    return 'torn';
   }
-  throw unavailable(`${markKey(store)} is no mark that this release reads`);
+  if (mark && mark.version !== 1) throw unavailable(`${markKey(store)} is no mark that this release reads`);
+  return mark;
 }
 
-export async function readMarks(bucket: Bucket): Promise<Map<string, Mark>> {
-  const marks = new Map<string, Mark>();
+export async function readMarks(bucket: BucketPort): Promise<Map<string, StoreMark>> {
+  const marks = new Map<string, StoreMark>();
   for await (const { key } of bucket.objects.list(marksPrefix)) {
     const store = key.slice(marksPrefix.length);
     const mark = /^[\da-f]{32}$/.test(store) ? await readMark(bucket, store) : undefined;
+    if (mark === 'torn') throw unavailable(`${key} is incomplete; if its node does not write it again, remove it`);
     if (mark) marks.set(store, mark);
   }
   return marks;
 }
 
-export async function writeMark(bucket: Bucket, store: string, mark: Mark): Promise<void> {
+export async function writeMark(bucket: BucketPort, store: string, mark: StoreMark): Promise<void> {
   const text = JSON.stringify(mark);
   await bucket.objects.put(markKey(store), new TextEncoder().encode(`${text}\n`));
   if (JSON.stringify(await readMark(bucket, store)) !== text) throw unavailable(`${markKey(store)} was not kept`);
@@ -71,7 +72,7 @@ export interface OwnMarkOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  readonly bucket: Bucket;
+  readonly bucket: BucketPort;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -134,6 +135,8 @@ export class OwnMark {
       throw unavailable(`${markKey(this.store)} is not there, so this is not the bucket to which the parts have moved`);
     }
     const tokens = Number.isFinite(this.#heldSinceMs) ? [this.#token] : this.#saved.tokens;
+    // A torn mark is written again, and is then held no longer than a new one.
+    if (found === 'torn') found = undefined;
     if (found && !tokens.includes(found.token)) {
       const before = this.store;
       [this.#saved, found] = [this.#newStore(), undefined];
@@ -141,7 +144,7 @@ export class OwnMark {
     }
     const needs = [...named].filter((objects) => storeOf(objects) !== this.store).sort();
     const member = storedIdentity(new StateFiles(disk, () => undefined)) ?? '';
-    const mark: Mark = { version: 1, token: this.#token, node, startedMs: this.#startedMs, member, needs };
+    const mark: StoreMark = { version: 1, token: this.#token, node, startedMs: this.#startedMs, member, needs };
     if (JSON.stringify(found) !== JSON.stringify(mark)) {
       const saved = { ...this.#saved, tokens: [this.#token, ...(found ? [found.token] : [])] };
       this.#files.save(bucketStateName, new TextEncoder().encode(JSON.stringify(saved)));

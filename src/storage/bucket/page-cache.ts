@@ -7,7 +7,7 @@ import { gib, kib, TimbalaError } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { RemoteFile, RemotePages } from '../index/block-cache.ts';
 import type { BlockPointer } from '../index/block-file.ts';
-import { type Bucket, objectBytes, objectKey, rangeBytesMax, rangesBytesMax, unavailable } from './layout.ts';
+import { type BucketPort, objectBytes, objectKey, rangeBytesMax, rangesBytesMax, unavailable } from './layout.ts';
 
 /** About four frames. Objects consist of whole chunks. */
 const chunkBytes = 256 * kib;
@@ -22,15 +22,21 @@ const cacheBytesMax = 32 * gib;
 /** It is trimmed only every few seconds. This limit keeps it from filling the disk in between. */
 const freeBytesMin = gib;
 
-export function remotePages({ disk, bucket }: { disk: Disk; bucket?: Bucket | undefined }): RemotePages | undefined {
+export function remotePages({
+  disk,
+  bucket,
+}: {
+  disk: Disk;
+  bucket?: BucketPort | undefined;
+}): RemotePages | undefined {
   return bucket && new PageCache(disk, bucket);
 }
 
 class PageCache implements RemotePages {
   readonly #disk: Disk;
-  readonly #bucket: Bucket;
+  readonly #bucket: BucketPort;
 
-  constructor(disk: Disk, bucket: Bucket) {
+  constructor(disk: Disk, bucket: BucketPort) {
     this.#disk = disk;
     this.#bucket = bucket;
   }
@@ -107,7 +113,8 @@ class PageCache implements RemotePages {
         if (index > 0) continue;
         throw unavailable(`${objectKey(file.objects, 'pages', offset)}: ${answer.length} of ${sizeBytes} bytes came`);
       }
-      for (let at = 0; isKept && at < sizeBytes; at += chunkBytes) {
+      if (!isKept) continue;
+      for (let at = 0; at < sizeBytes; at += chunkBytes) {
         this.#keep(nameOf(file, (offset + at) / chunkBytes), answer.subarray(at, at + chunkBytes));
       }
     }

@@ -15,12 +15,12 @@ import {
   readMeta,
   writeMeta,
 } from '../part/index.ts';
-import { type Bucket, markKey, objectBytes, objectKey, partPrefix, storeOf, unavailable } from './layout.ts';
+import { type BucketPort, markKey, objectBytes, objectKey, partPrefix, storeOf, unavailable } from './layout.ts';
 
-export interface Transfer {
+export interface PartTransfer {
   readonly disk: Disk;
   readonly kernel: PagesKernel;
-  readonly bucket: Bucket;
+  readonly bucket: BucketPort;
   readonly partId: number;
   /** The directory of the part, and the one to make for its twin. */
   readonly from: string;
@@ -34,7 +34,7 @@ export interface Transfer {
 const cacheBytes = 16 * mib;
 
 /** `objects`: a name that was never used. Throws PART_CORRUPT, BUCKET_UNAVAILABLE, and the errors of disk and bucket. */
-export async function moveOut(transfer: Transfer, objects: string): Promise<void> {
+export async function moveOut(transfer: PartTransfer, objects: string): Promise<void> {
   const { disk, bucket, from, to, goOn } = transfer;
   disk.makeDirectory(to);
   // This is the last time that all of the part is read for a check.
@@ -55,7 +55,7 @@ export async function moveOut(transfer: Transfer, objects: string): Promise<void
 }
 
 /** Throws what `moveOut` throws. PART_CORRUPT may also mean that an answer was wrong. */
-export async function bringBack(transfer: Transfer): Promise<void> {
+export async function bringBack(transfer: PartTransfer): Promise<void> {
   const { disk, bucket, from, to, goOn } = transfer;
   const { moved, ...meta } = readMeta(disk, from).meta;
   disk.makeDirectory(to);
@@ -78,14 +78,14 @@ export async function bringBack(transfer: Transfer): Promise<void> {
   });
 }
 
-function finish({ disk, partId, from, to }: Transfer, { generation: _generation, ...meta }: PartMeta): void {
+function finish({ disk, partId, from, to }: PartTransfer, { generation: _generation, ...meta }: PartMeta): void {
   disk.link(partFile.index(from), partFile.index(to));
   writeMeta(disk, to, { ...meta, replaces: [partId] });
   disk.syncDirectory(to);
 }
 
 async function withPart<Result>(
-  { disk, kernel, run }: Transfer,
+  { disk, kernel, run }: PartTransfer,
   directory: string,
   work: (part: Part) => Steps<Result>,
 ): Promise<Result> {
@@ -123,7 +123,11 @@ function* objectsOfPart(disk: Disk, directory: string, objects: string): Generat
  * Checks that the objects of `pages` are there with their sizes. Throws PART_CORRUPT only if a second request confirms the loss, and the
  * bucket has the mark of their store: otherwise it may be a wrong bucket. All other failures are BUCKET_UNAVAILABLE.
  */
-export async function checkObjects({ objects: store }: Bucket, { objects }: Moved, pagesBytes: number): Promise<void> {
+export async function checkObjects(
+  { objects: store }: BucketPort,
+  { objects }: Moved,
+  pagesBytes: number,
+): Promise<void> {
   let lost: string | undefined;
   try {
     const listed = await Array.fromAsync(store.list(partPrefix(objects)));

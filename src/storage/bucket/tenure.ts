@@ -8,7 +8,7 @@ import { isPartDamage, readMeta } from '../part/index.ts';
 import { markKey, objectsOfKey, storeOf, storePrefix } from './layout.ts';
 import {
   lookIntervalMs,
-  type Mark,
+  type StoreMark,
   newName,
   OwnMark,
   type OwnMarkOptions,
@@ -23,7 +23,7 @@ export interface TenureOptions extends OwnMarkOptions {
 }
 
 /** A store in the bucket, as an operator sees it. */
-export interface StoreInBucket extends Pick<Mark, 'node' | 'member' | 'startedMs'> {
+export interface StoreInBucket extends Pick<StoreMark, 'node' | 'member' | 'startedMs'> {
   readonly store: string;
   readonly isOwn: boolean;
   readonly isGivenUp: boolean;
@@ -104,7 +104,7 @@ export class Tenure {
     if (removedBytes > 0) log.info('objects-removed', { sizeBytes: removedBytes });
   }
 
-  async #sweepStore(store: string, marks: ReadonlyMap<string, Mark>): Promise<RemovedStore> {
+  async #sweepStore(store: string, marks: ReadonlyMap<string, StoreMark>): Promise<RemovedStore> {
     const { objects } = this.#options.bucket;
     const ofOthers = needsOf(marks);
     let [removedBytes, keptBytes] = [0, 0];
@@ -163,7 +163,7 @@ export class Tenure {
     for (const objects of named)
       if (storeOf(objects) === store) this.#neededMs.set(objects, this.#options.clock.monotonicMs());
     // With another token, a store that runs after all takes a new id.
-    const givenUp: Mark = { ...mark, token: '', needs: [], isGivenUp: true };
+    const givenUp: StoreMark = { ...mark, token: '', needs: [], isGivenUp: true };
     await writeMark(bucket, store, givenUp);
     const removed = await this.#sweepStore(store, marks.set(store, givenUp));
     log.info('bucket-store-removed', { store, ...removed });
@@ -171,7 +171,7 @@ export class Tenure {
   }
 }
 
-function needsOf(marks: ReadonlyMap<string, Mark>): Set<string> {
+function needsOf(marks: ReadonlyMap<string, StoreMark>): Set<string> {
   return new Set(marks.values().flatMap(({ needs }) => needs));
 }
 

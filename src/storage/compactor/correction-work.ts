@@ -4,7 +4,7 @@ import { dayMs, errorMessage, hasCode, mib, minuteMs, type Steps } from '../../b
 import type { SampleBuffer } from '../../model/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
-import type { Bucket } from '../bucket/layout.ts';
+import type { BucketPort } from '../bucket/layout.ts';
 import { remotePages } from '../bucket/page-cache.ts';
 import type { ManifestState, PartEntry } from '../manifest/manifest-edit.ts';
 import { damagedPartId, openPart, type Part, PartCaches } from '../part/index.ts';
@@ -21,7 +21,7 @@ import type { PartFiles } from './part-files.ts';
 
 export interface CorrectionWorkOptions {
   readonly disk: Disk;
-  readonly bucket?: Bucket | undefined;
+  readonly bucket?: BucketPort | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly kernel: PagesKernel;

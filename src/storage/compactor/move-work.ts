@@ -15,10 +15,10 @@ import {
 } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
-import { type Bucket, storeOf, unavailable } from '../bucket/layout.ts';
+import { type BucketPort, storeOf, unavailable } from '../bucket/layout.ts';
 import { bucketStateName } from '../bucket/marks.ts';
 import { type CacheUsage, trimCache } from '../bucket/page-cache.ts';
-import { bringBack, moveOut, type Transfer } from '../bucket/part-transfer.ts';
+import { bringBack, moveOut, type PartTransfer } from '../bucket/part-transfer.ts';
 import { type RemovedStore, type StoreInBucket, Tenure } from '../bucket/tenure.ts';
 import { sizeOf } from '../compact/plan.ts';
 import type { BucketSettings, MovesStatus, StoragePorts } from '../contracts.ts';
@@ -48,7 +48,7 @@ export interface MoveWorkOptions extends StoragePorts {
 }
 
 const turnMs = 15 * secondMs;
-/** The pause after a failure doubles up to the second: each attempt may upload a part in vain. */
+/** The pause after a failure doubles up to the second: each attempt may upload a whole part. */
 const [retryMsMin, retryMsMax] = [minuteMs / 4, hourMs];
 /** An import or a repair may add more to the window of a new part, and a merge would then have to download it. */
 const newPartRestMs = hourMs;
@@ -61,7 +61,7 @@ export class MoveWork {
   #tenure: Tenure | undefined;
   #timer: Timer | undefined;
   #trimTimer: Timer | undefined;
-  #running: Promise<void> | undefined;
+  #isRunning = false;
   #isClosed = false;
   #isLookWanted = false;
   /** Parts with numbers below this one need no rest. */
@@ -93,12 +93,12 @@ export class MoveWork {
 
   #schedule(delayMs: number): void {
     this.#timer?.cancel();
-    if (this.#isClosed || !this.#settings || this.#running) return;
+    if (this.#isClosed || !this.#settings || this.#isRunning) return;
     this.#timer = this.#options.clock.setTimer(delayMs, () => {
-      this.#running = this.#turn(this.#settings as BucketSettings).then((pauseMs) => {
-        this.#running = undefined;
-        this.#schedule(pauseMs);
-      });
+      this.#isRunning = true;
+      void this.#turn(this.#settings as BucketSettings)
+        .finally(() => (this.#isRunning = false))
+        .then((pauseMs) => this.#schedule(pauseMs));
     });
   }
 
@@ -138,7 +138,7 @@ export class MoveWork {
     return this.#settings?.afterMs === Infinity && !disk.exists(bucketStateName) && !state.parts.values().some(isMoved);
   }
 
-  get #bucket(): Bucket {
+  get #bucket(): BucketPort {
     return present(this.#options.bucket, 'the port of the bucket');
   }
 
@@ -190,7 +190,7 @@ export class MoveWork {
         throw new TimbalaError('MERGE_OUTDATED', 'the part or the bucket has changed');
       }
     };
-    const transfer: Transfer = {
+    const transfer: PartTransfer = {
       disk,
       kernel,
       bucket: this.#bucket,

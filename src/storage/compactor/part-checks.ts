@@ -6,7 +6,7 @@
 import { dayMs, errorMessage, hasCode, kib, mib, minuteMs, secondMs } from '../../base/index.ts';
 import type { Clock, Disk, Log, Random, Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
-import { type Bucket, unavailable } from '../bucket/layout.ts';
+import { type BucketPort, unavailable } from '../bucket/layout.ts';
 import { remotePages } from '../bucket/page-cache.ts';
 import { checkObjects } from '../bucket/part-transfer.ts';
 import { diskBytesOf, type PartEntry } from '../manifest/manifest-edit.ts';
@@ -15,7 +15,7 @@ import { partPath } from './catalog.ts';
 
 export interface PartChecksOptions {
   readonly disk: Disk;
-  readonly bucket?: Bucket | undefined;
+  readonly bucket?: BucketPort | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;

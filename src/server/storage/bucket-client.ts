@@ -1,14 +1,14 @@
 // The bucket as a thread of storage reaches it: through the main thread.
 import { RpcPeer, TimbalaError } from '../../base/index.ts';
-import { type Bucket, rangesBytesMax } from '../../storage/index.ts';
+import { type BucketPort, rangesBytesMax } from '../../storage/index.ts';
 import type { RoleContext } from '../role.ts';
-import { answerHeaderBytes, answerStates, answerViews, type BucketHandlers } from './protocol.ts';
+import { answerHeaderBytes, answerStates, answerViews, type BucketHandlers } from './bucket-protocol.ts';
 
 /** To be called once in a thread. */
 export function bucketOf({
   channels,
   ports: { waitWhileZero },
-}: Pick<RoleContext, 'channels' | 'ports'>): Bucket | undefined {
+}: Pick<RoleContext, 'channels' | 'ports'>): BucketPort | undefined {
   if (!channels['bucket']) return undefined;
   const main = new RpcPeer<BucketHandlers>(channels['bucket']);
   let answer: SharedArrayBuffer | undefined;

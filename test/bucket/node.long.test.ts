@@ -1,0 +1,85 @@
+// One real node whose bucket is a directory: the page of the manual, kills during moves, the last release, and the page Storage.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { longRangeBodies, longRangeMetric } from '../../bench/load/long-range.ts';
+import { dayMs, minuteMs } from '../../src/base/index.ts';
+import { parseNodeFile } from '../../src/server/config-files/node-file.ts';
+import { postWrite, until } from '../../src/server/test-node.ts';
+import { post, timbala } from '../e2e/backup-support.ts';
+import { Scratch } from '../rules/support.ts';
+import { bucketStatusOf } from '../support/bucket-gate.ts';
+import { pages } from '../support/documented-commands.ts';
+import { lastRelease } from '../support/last-release.ts';
+import { ServerProcess } from '../support/processes.ts';
+import { PrometheusApi } from '../support/prometheus-api.ts';
+import { timbalaLaunch } from '../support/servers.ts';
+
+const scratch = new Scratch();
+const load = {
+  seed: 1,
+  seriesCount: 20,
+  startMs: Date.now() - 400 * dayMs,
+  endMs: Date.now() - 100 * dayMs,
+  intervalMs: 10 * minuteMs,
+};
+
+test('the section of the manual is read, and a wrong age is refused with its line', () => {
+  const text = /```yaml\n(.*?)```/s.exec(pages.find(({ file }) => file.endsWith('bucket.md'))?.text ?? '')?.[1] ?? '';
+  const parse = (given: string) =>
+    parseNodeFile('/etc/t.yml', { readText: () => given, findFiles: () => [], variable: () => undefined });
+  const { place, afterMs } = parse(text).bucket ?? assert.fail();
+  assert.deepEqual([place.url, place.credentialsFile, afterMs], ['s3://metrics/old', '/etc/keys', 64 * dayMs]);
+  for (const after of ['64m', '0', 'soon', ''])
+    assert.throws(() => parse(text.replace('64d', after)), /line 6.*at least 1d/);
+});
+
+test('a node that is killed while parts move keeps its answers, and release 0.2.0 opens it only when they are back', async (t) => {
+  const directory = join(scratch.directory, 'node');
+  const configure = (after: string): string =>
+    scratch.write('timbala.yml', { timbala: { bucket: { url: 'objects', after } } });
+  let server: ServerProcess | undefined;
+  t.after(() => server?.kill());
+  const restart = async (extraArguments: string[], checkout?: string): Promise<ServerProcess> => {
+    await server?.kill();
+    return (server = await ServerProcess.start(await timbalaLaunch({ directory, extraArguments }, checkout)));
+  };
+  const ask = async ({ url }: ServerProcess) => {
+    const query = { query: `changes(${longRangeMetric}[2y])`, time: '' + Math.floor(load.endMs / 1000) };
+    const { data, warnings } = await new PrometheusApi(url).call('query', query);
+    return { data, warnings };
+  };
+  let node = await restart([]);
+  for (const body of longRangeBodies(load)) assert.ok((await postWrite(node.url, body.slice())).ok);
+  for (const action of ['flush', 'compact']) await post(node.url, `/internal/${action}`);
+  const expected = await ask(node);
+
+  const withBucket = [`--config-file=${configure('1d')}`];
+  for (const waitMs of [0, 30, 100]) {
+    node = await restart(withBucket);
+    await sleep(waitMs);
+  }
+  await until(async () => (await bucketStatusOf(node.url))?.leavingBytes === 0, 'all parts have moved');
+  assert.deepEqual(await ask(node), expected);
+  assert.match(await (await fetch(`${node.url}/metrics`)).text(), /^timbala_bucket_parts 1[01]$/m);
+  assert.match(
+    await timbala(['bucket', 'list', `--http-addr=${node.url}`]),
+    /^STORE .*\n[\da-f]{32} .* this node .*\n$/,
+  );
+
+  await node.kill();
+  const older = await ServerProcess.spawn(await timbalaLaunch({ directory }, lastRelease()));
+  await until(() => older.exited, 'it has ended').finally(() => older.kill());
+  assert.match(readFileSync(join(directory, 'log'), 'utf8'), /PART_VERSION/);
+
+  node = await restart([]);
+  const { data } = await new PrometheusApi(node.url).get<{ problems: { remedy: string }[] }>('status/node', {});
+  assert.match(JSON.stringify(data?.problems), /Put the section timbala\.bucket back/);
+
+  node = await restart(withBucket);
+  configure('never');
+  await until(async () => (await bucketStatusOf(node.url))?.partsCount === 0, 'all parts are back');
+  assert.deepEqual(await ask(await restart([], lastRelease())), expected);
+});
