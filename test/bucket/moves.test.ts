@@ -183,7 +183,7 @@ test('the limit by size counts only the disk, and retention by time removes obje
   const moved = await (await BucketStore.filled(filling)).configure();
   const { partsBytes } = moved.compactor.status();
   assert.ok(partsBytes < moved.moves.partsBytes / 2);
-  const limited = await moved.copy({ options: { retentionBytes: partsBytes } });
+  const limited = await moved.copy({ isAlone: true, options: { retentionBytes: partsBytes } });
   await (await limited.configure()).assertWhole();
   const short = await (await moved.copy({ options: { retentionMs: startMs - oldMs } })).configure();
   for (let hour = 0; short.moves.partsCount === 2 && hour < 72; hour++) await short.pass(hourMs);
