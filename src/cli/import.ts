@@ -256,7 +256,8 @@ class SourceImport {
     }
     const { skippedCount } = this.#totals;
     if (skippedCount > 0) {
-      const remedy = 'Its log says why. If they are older than its --retention, raise that and import again';
+      const remedy =
+        'Its log says why. If its --retention or a limit of series keeps them out, raise that and import again';
       losses.push(`SAMPLES_SKIPPED: the node skipped ${count(skippedCount, 'sample')}. ${remedy}`);
     }
     return losses;

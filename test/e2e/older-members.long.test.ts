@@ -143,11 +143,22 @@ for (const away of ['the last release', 'this version']) {
   });
 }
 
-test('beside members of the last release, limits hold where they are known, and the others are named', async (t) => {
-  const nodes = await prepare(t, [undefined, undefined, lastRelease()]);
-  const [a, b, old] = nodes as [LocalNode, LocalNode, LocalNode];
-  await start(a, b, old);
-  await setLimits([a, b], 'series_per_metric: 30', 30);
+test('beside a member that is set back to the last release, the others hold their limits, and name it', async (t) => {
+  const [a, b, c] = (await prepare(t, [undefined, undefined, undefined])) as [LocalNode, LocalNode, LocalNode];
+  await start(a, b, c);
+  await setLimits([a, b, c], 'series_per_metric: 30', 30);
+  await c.stop();
+  const gossipPort = Number(c.gossipAddress.split(':')[1]);
+  const { label, directory } = c;
+  const old = await LocalNode.prepare({
+    label,
+    directory,
+    gossipPort,
+    peers: [a.gossipAddress],
+    checkout: lastRelease(),
+  });
+  t.after(() => old.kill());
+  await start(old);
   assert.equal(await writeAccepted(old, many('flood', 40)), 40);
   for (const node of [a, b]) {
     await until(async () => (await limitsOf(node)).largest[0]?.activeCount === 40, 'the node has them');
@@ -156,4 +167,5 @@ test('beside members of the last release, limits hold where they are known, and 
   assert.equal(await countOf(old, 'flood'), 40);
   const named = `${old.gossipAddress} runs an earlier version, which neither drops nor limits`;
   assert((await problemsOf(a)).some(({ what }) => what.startsWith(named)));
+  await old.kill();
 });
