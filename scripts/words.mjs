@@ -31,9 +31,6 @@ const patterns = [
   [/\bis (?:no|of no) (?:longer )?(?:address|member|form|selector|question|backlog)\b/i, '"is not a …"'],
 ];
 
-/** The documents whose words are not checked yet. */
-const unchecked = new Set(['docs/architecture.md']);
-
 /** The modules whose comments are checked, too. */
 const checkedModules = [
   'cluster',
@@ -100,7 +97,6 @@ export function* proseProblems(text) {
 
 export function* wordProblems() {
   for (const file of documents()) {
-    if (unchecked.has(file)) continue;
     for (const [line, problem] of proseProblems(readFileSync(join(root, file), 'utf8'))) {
       yield `WORDS: ${file}:${line}: ${problem}. To allow it, add ${allowance}`;
     }

@@ -72,6 +72,16 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
     'test/node/selector-retention.test.ts',
     "command('timbala config set limits limits.yml --yes",
   ],
+  ...Object.fromEntries(
+    [
+      'openssl rand -base64 32 > gossip.key',
+      'install -d -m 750',
+      'install -m 640',
+      'export NODE_EXTRA_CA_CERTS',
+      'timbala cluster status',
+      'timbala backup verify --from=s3:',
+    ].map((beginning) => [beginning, ['test/e2e/production.long.test.ts', `'${beginning}'`]]),
+  ),
   'timbala backup --to=s3:': ['test/e2e/backups.long.test.ts', "command('timbala backup --to=s3:')"],
   'timbala import s3://': ['test/e2e/import-bucket.test.ts', "command('timbala import s3://')"],
   'vmagent -promscrape.config=vmagent.yaml': ['test/e2e/senders.test.ts', "page: 'vmagent.md'"],
@@ -82,6 +92,7 @@ const unproved: Readonly<Record<string, string>> = {
   'npm install --global': 'changes the machine; test/install/main.ts installs the same package into a folder',
   'cp deploy/timbala.service /etc/systemd/system/':
     'changes the machine; test/deploy.test.ts lets systemd check the unit',
+  'useradd ': 'changes the machine',
   'systemctl ': 'needs a running systemd',
   'docker ': 'needs a container engine; test/install/main.ts builds the image without one, and checks compose.yaml',
   'kubectl ': 'needs a Kubernetes cluster; test/install/main.ts checks kubernetes.yaml',

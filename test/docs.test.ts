@@ -5,12 +5,12 @@ import { globSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { test } from 'node:test';
 import { clusterFamilies } from '../src/server/metrics/cluster-metrics.ts';
+import { pages } from './support/documented-commands.ts';
 import { repositoryRoot } from './support/servers.ts';
 
 const page = (file: string): string => readFileSync(join(repositoryRoot, 'docs', 'operating', file), 'utf8');
 const signals = page('signals.md');
-const all =
-  signals + page('running.md') + page('cluster.md') + page('backups.md') + page('rules.md') + page('limits.md');
+const all = pages.map(({ text }) => text).join('');
 
 /** Any of the parameter's shape: only names of families are of interest, which do not depend on values. */
 function collected(known: object = {}): Parameters<typeof clusterFamilies>[0] {
@@ -65,7 +65,12 @@ test('the marks that wait are shown for every other member, also if there are no
 });
 
 test('every metric of a node is explained to operators', () => {
-  const files = ['metrics/node-metrics.ts', 'rules/metrics.ts', 'limits/series-service.ts'];
+  const files = [
+    'metrics/node-metrics.ts',
+    'metrics/bucket-metrics.ts',
+    'rules/metrics.ts',
+    'limits/series-service.ts',
+  ];
   const metrics = files.map((file) => readFileSync(join(repositoryRoot, 'src/server', file), 'utf8')).join('');
   const names = [...metrics.matchAll(/'((?:timbala|process)_\w+)'/g)].map(([, name]) => name ?? '');
   assert(names.length > 40);
