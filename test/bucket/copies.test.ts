@@ -86,3 +86,16 @@ test('nothing is removed while a part that MANIFEST names is missing', async () 
   await store.pass(16 * hourMs);
   assert.deepEqual(store.inBucket(), moved.named());
 });
+
+test('a process that is frozen for a day while it reads its mark removes nothing that it needs', async () => {
+  const store = await movedStore();
+  const { objects } = store.bucket;
+  const { get } = objects;
+  objects.get = async (key) => {
+    objects.get = get;
+    await new Promise<void>((resolve) => store.world.clock.setTimer(24 * hourMs, resolve));
+    return get(key);
+  };
+  await store.pass(28 * hourMs);
+  await store.assertWhole();
+});

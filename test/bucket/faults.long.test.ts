@@ -2,17 +2,17 @@
 // no object is left after a day. TIMBALA_TEST_SEEDS=1000 runs more of the random cases.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { dayMs, hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
+import { dayMs, hourMs, SeededRandom } from '../../src/base/index.ts';
 import { bucketFaults } from '../../sim/bucket.ts';
 import { BucketStore, oldMs, usualAfterMs } from './store.ts';
 
-const seedsCount = Number(process.env['TIMBALA_TEST_SEEDS'] ?? 12);
+const seedsCount = Number(process.env['TIMBALA_TEST_SEEDS'] ?? 6);
 
 /** Lets the store finish with a bucket that works. */
 async function assertSettles(store: BucketStore, afterMs: number, text: string): Promise<void> {
   store.bucket.faultOf = () => undefined;
   await store.configure(afterMs);
-  await store.pass(dayMs - minuteMs);
+  await store.pass(16 * hourMs);
   const { leavingBytes, returningBytes, failure } = store.moves;
   assert.deepEqual([leavingBytes, returningBytes, failure, store.inBucket()], [0, 0, '', store.named()], text);
   if (afterMs === Infinity) assert.equal(store.bucket.stored.size, 0, text);

@@ -1,4 +1,4 @@
-// Walks docs/operating/production.md: its files and commands as they stand, with other addresses, folders and passwords, and without systemd.
+// Walks docs/operating/production.md: its files and commands as they stand, with other addresses and folders, and without systemd.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -72,9 +72,11 @@ export class Tenure {
     const { clock, disk, partIds } = this.#options;
     const { named, isCertain } = namedObjects(disk, partIds());
     this.#isCertain = isCertain;
-    for (const objects of named) this.#neededMs.set(objects, clock.monotonicMs());
+    // One time for both: however long the request takes, what is named now has not rested.
+    const nowMs = clock.monotonicMs();
+    for (const objects of named) this.#neededMs.set(objects, nowMs);
     await this.#mark.hold(node, named);
-    this.#lookedMs = clock.monotonicMs();
+    this.#lookedMs = nowMs;
   }
 
   /** A name for the objects of a part. If no part comes to name them, they are removed. */
