@@ -1,7 +1,39 @@
-# A cluster of three nodes: kubectl apply -f deploy/kubernetes.yaml
-# Before that, put in the name of your image, and the size of the volumes with a --retention that fits into them.
+---
+# Source: timbala/templates/network-policy.yaml
+# Without keys and certificates, anyone who reaches the ports for nodes can change everything.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: timbala
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: timbala
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - port: http
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: timbala
 
-# For Prometheus and Grafana: http://timbala:9080, any node that is ready.
+---
+# Source: timbala/templates/disruption-budget.yaml
+# Any one node may be away, so a drain must wait until the last one is back.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: timbala
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: timbala
+
+---
+# Source: timbala/templates/services.yaml
+# For Prometheus and Grafana: any node that is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -15,6 +47,7 @@ spec:
     - name: http
       port: 9080
 ---
+# Source: timbala/templates/services.yaml
 # Names for the nodes themselves. They must find each other before any is ready: the first start waits for all three.
 apiVersion: v1
 kind: Service
@@ -35,36 +68,9 @@ spec:
       protocol: UDP
     - name: peers
       port: 7947
+
 ---
-# The ports for nodes have no log-in, and whoever reaches them can change everything.
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: timbala
-spec:
-  podSelector:
-    matchLabels:
-      app.kubernetes.io/name: timbala
-  policyTypes: [Ingress]
-  ingress:
-    - ports:
-        - port: http
-    - from:
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: timbala
----
-# Any one node may be away, so a drain must wait until the last one is back.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: timbala
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: timbala
----
+# Source: timbala/templates/stateful-sets.yaml
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -86,11 +92,12 @@ spec:
     spec:
       containers:
         - name: timbala
-          image: timbala
+          image: "timbala"
           args:
+            # Only the first three, so that more replicas restart no pod.
             - --peers=timbala-0.timbala-nodes,timbala-1.timbala-nodes,timbala-2.timbala-nodes
             - --gossip-advertise-addr=$(POD_NAME).timbala-nodes:7946
-            - --retention=5y,70GB
+            - "--retention=5y,70GB"
           env:
             - name: POD_NAME
               valueFrom:
@@ -111,6 +118,7 @@ spec:
               path: /-/ready
               port: http
             periodSeconds: 5
+            timeoutSeconds: 5
           livenessProbe:
             httpGet:
               path: /-/healthy
@@ -126,7 +134,7 @@ spec:
                 command: [sh, -c, 'sleep 5; exec node /opt/timbala/scripts/timbala.mjs cluster may-stop --wait=10m']
           resources:
             requests:
-              cpu: 500m
+              cpu: "500m"
               memory: 2Gi
             # A node divides what its container may use.
             limits:

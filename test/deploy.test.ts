@@ -14,7 +14,9 @@ import { repositoryRoot } from './support/servers.ts';
 const folder = join(repositoryRoot, 'deploy');
 
 test('every option in deploy/ is understood', () => {
-  const text = readdirSync(folder).map((name) => readFileSync(join(folder, name), 'utf8'));
+  const text = readdirSync(folder, { withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ name }) => readFileSync(join(folder, name), 'utf8'));
   const nodeFiles = text.filter((each) => each.includes('--peers=') || each.includes('ExecStart='));
   assert.equal(nodeFiles.length, 3, 'Kubernetes, Compose and systemd');
   for (const each of nodeFiles) {

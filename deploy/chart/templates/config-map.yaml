@@ -1,0 +1,27 @@
+{{- if or .Values.config .Values.security.https -}}
+# The pods have no checksum of this: nodes read their files again, and need no restart.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "timbala.name" . }}
+data:
+  {{- with .Values.config }}
+  timbala.yml: {{ include "timbala.document" . }}
+  {{- end }}
+  {{- if .Values.security.https }}
+  ask.mjs: |
+    {{- .Files.Get "files/ask.mjs" | trim | nindent 4 }}
+  {{- end }}
+{{- end }}
+{{- if .Values.config }}
+---
+# Also without a rule file, so that the first one restarts no pod.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "timbala.name" . }}-rules
+data:
+  {{- range $file, $rules := .Values.ruleFiles }}
+  {{ quote $file }}: {{ include "timbala.document" $rules }}
+  {{- end }}
+{{- end }}
