@@ -29,7 +29,7 @@ const common = {
   metafile: true,
   logLevel: 'silent',
   external: [
-    // Large, and loaded only for a bucket without keys of its own.
+    // Large, and loaded only for a bucket without keys of its own. An executable gets it from release/program.mjs.
     '@aws-sdk/*',
     // Fastify would load these for schemas and for `inject`, which a node does not use.
     '@fastify/ajv-compiler',

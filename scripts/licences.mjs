@@ -3,6 +3,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './runtime.mjs';
 
+export const licenceSeparator = `\n${'-'.repeat(80)}\n\n`;
+
 /** One text, from esbuild's metafile. */
 export function licences({ inputs }) {
   const packages = new Set(
@@ -10,8 +12,9 @@ export function licences({ inputs }) {
   );
   const texts = [...packages].sort().map((folder) => {
     const { name, version, license } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'));
-    const file = readdirSync(join(root, folder)).find((each) => /^licen[cs]e/i.test(each));
-    return `${name} ${version} (${license})\n\n${file ? readFileSync(join(root, folder, file), 'utf8') : ''}`;
+    const files = readdirSync(join(root, folder)).filter((each) => /^(?:licen[cs]e|notice)/i.test(each));
+    const text = files.map((file) => readFileSync(join(root, folder, file), 'utf8')).join('\n');
+    return `${name} ${version} (${license})\n\n${text || 'The package names this licence, and has no text of it.\n'}`;
   });
-  return texts.join(`\n${'-'.repeat(80)}\n\n`);
+  return texts.join(licenceSeparator);
 }

@@ -23,14 +23,18 @@ import {
 
 /** Commands that another test runs: its file, and what shows there that it does. */
 const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: string[]]>> = {
-  'npm ci && npm start': ['test/install/main.ts', "'npm ci'", "'npm', 'start'"],
+  'npm ci && npm start': ['test/install/checkout.ts', "'npm ci'", "'npm', 'start'"],
   'npm ci && npm run demo': ['demo/demo.long.test.ts', "from './demo.ts'"],
   'timbala config set limits limits.yml': ['test/e2e/flood.ts', "command('timbala config set limits limits.yml')"],
   'timbala bucket list': ['test/bucket/cluster.ts', "command('timbala bucket list')"],
   'timbala bucket remove': ['test/bucket/cluster.ts', "command('timbala bucket remove')"],
   'npm ci && npm test': ['.ci/run', 'npm ci\nnpm test\n'],
-  'npm install timbala-VERSION.tgz': ['test/install/main.ts', 'npm pack', 'npm install ${join(root, file)}'],
-  'npx timbala --data-directory=/var/lib/timbala': ['test/install/main.ts', "'npx', 'timbala', '--data-directory"],
+  'npm install timbala-VERSION.tgz': ['test/install/npm.ts', 'npm install ${releaseFile('],
+  'sha256sum --check': ['test/install/release.ts', 'sha256sum --check'],
+  'dpkg --install timbala_': ['test/install/deb.ts', 'dpkg --install'],
+  'tar -xzf timbala-VERSION-linux': ['test/install/executable.ts', 'tar -xzf'],
+  './timbala --data-directory=': ['test/install/executable.ts', "'./timbala', '--data-directory="],
+  'npx timbala --data-directory=/var/lib/timbala': ['test/install/npm.ts', "'npx', 'timbala', '--data-directory"],
   ...Object.fromEntries(
     [
       'timbala import orders.om --tenant',
@@ -89,13 +93,13 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
 
 /** Why no test runs the commands that begin like this, and what is tested instead. */
 const unproved: Readonly<Record<string, string>> = {
-  'npm install --global': 'changes the machine; test/install/main.ts installs the same package into a folder',
-  'cp deploy/timbala.service /etc/systemd/system/':
-    'changes the machine; test/deploy.test.ts lets systemd check the unit',
   'useradd ': 'changes the machine',
+  'install timbala /usr/local/bin/': 'changes the machine; test/install/executable.ts runs the same file from a folder',
+  'cp timbala.service /etc/systemd/system/': 'changes the machine; test/deploy.test.ts lets systemd check the unit',
   'systemctl ': 'needs a running systemd',
-  'docker ': 'needs a container engine; test/install/main.ts builds the image without one, and checks compose.yaml',
-  'kubectl ': 'needs a Kubernetes cluster; test/install/main.ts checks kubernetes.yaml',
+  'docker ':
+    'needs a container engine; test/install/containers.ts builds the image without one, and checks compose.yaml',
+  'kubectl ': 'needs a Kubernetes cluster; test/install/containers.ts checks kubernetes.yaml',
 };
 
 /** Commands that the tests of this file run. */

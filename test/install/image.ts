@@ -24,6 +24,9 @@ for name in proc dev sys; do mount --rbind "/$name" "$stage/root/$name"; done
 if [ -d "$stage/volume" ]; then mount --bind "$stage/volume" "$stage/root/var/lib/timbala"; mount -o remount,ro "$stage/root"; fi
 exec chroot "$stage/root" "$@"`;
 
+/** What comes before a command that runs in the overlay of this folder. It must have `upper`, `work` and `root`. */
+export const enteringOverlay = (folder: string): string[] => ['unshare', '--mount', 'sh', '-c', enter, 'sh', folder];
+
 /** This machine may have another user with the number. */
 const addUser = `groupadd --non-unique --gid 1000 node && useradd --non-unique --uid 1000 --gid 1000 node`;
 
@@ -55,7 +58,7 @@ export class Image {
     this.#run('chown', [stage.user, volume]);
     const environment = Object.entries(stage.environment).map(([name, value]) => `${name}=${value}`);
     const asUser = ['setpriv', `--reuid=${uid}`, `--regid=${gid}`, '--clear-groups', 'env', ...environment];
-    return [...this.#entering(stage), ...asUser, ...stage.entrypoint];
+    return [...enteringOverlay(stage.folder), ...asUser, ...stage.entrypoint];
   }
 
   get #current(): Stage {
@@ -104,12 +107,8 @@ export class Image {
     return stage;
   }
 
-  #entering({ folder }: Stage): string[] {
-    return ['unshare', '--mount', 'sh', '-c', enter, 'sh', folder];
-  }
-
   #runInside(stage: Stage, line: string): void {
-    const [command = '', ...before] = this.#entering(stage);
+    const [command = '', ...before] = enteringOverlay(stage.folder);
     this.#run(command, [...before, 'sh', '-c', `mkdir -p "$0" && cd "$0" && ${line}`, stage.workingDirectory]);
   }
 

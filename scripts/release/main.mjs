@@ -1,0 +1,115 @@
+// `npm run release` makes all files of a release in build/release/, and publishes nothing (docs/releasing.md).
+// `npm run release -- --trial DIRECTORY` is for tests: it takes uncommitted changes, builds only for this machine, and hardly compresses.
+// The directory appears only when it is complete.
+import { createHash } from 'node:crypto';
+import fs from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { ensureRuntime, pinnedNode, root } from '../runtime.mjs';
+import { makeDeb } from './deb.mjs';
+import { makeBlob, makeExecutable } from './executable.mjs';
+import { layOutProgram } from './program.mjs';
+import { npmPack, packFolder, readJson, run } from './tools.mjs';
+
+/** Debian's names of processors, which Prometheus's releases use too, by those of Node. */
+const architectures = { x64: 'amd64', arm64: 'arm64' };
+
+function refuse(reason) {
+  throw new Error(`RELEASE_REFUSED: ${reason}`);
+}
+
+function checkCommit(version) {
+  const changes = run('git', ['status', '--porcelain']);
+  if (changes !== '') refuse(`a release is made of a commit; commit or remove these changes:\n${changes}`);
+  const tags = run('git', ['tag', '--points-at=HEAD', '--list', 'v*']);
+  if (tags !== '' && !tags.split('\n').includes(`v${version}`)) {
+    refuse(`the commit has the tag ${tags}, but package.json has the version ${version}; correct one of them`);
+  }
+}
+
+function changelogSection(version) {
+  const sections = fs.readFileSync(join(root, 'CHANGELOG.md'), 'utf8').split(/^(?=## )/m);
+  // Between releases, the version ends with -dev, and its section does not.
+  const heading = `## ${version.replace(/-.*/, '')} `;
+  return sections.find((each) => each.startsWith(heading)) ?? refuse(`CHANGELOG.md lacks "${heading}…"; write it`);
+}
+
+/** Returns a sentence for the notes, on whether the executable was run. */
+async function packForLinux(processor, blob, release) {
+  const { version, scratch, output } = release;
+  const architecture = architectures[processor];
+  const name = `timbala-${version}-linux-${architecture}`;
+  console.error(`Making the executable and the .deb for ${architecture}`);
+  const contents = join(scratch, name);
+  fs.mkdirSync(contents);
+  await makeExecutable(join(contents, 'timbala'), processor, blob, release);
+  fs.copyFileSync(join(output, 'licences.txt'), join(contents, 'licences.txt'));
+  fs.copyFileSync(join(root, 'deploy', 'timbala.service'), join(contents, 'timbala.service'));
+  packFolder(contents, join(output, `${name}.tar.gz`), release);
+  makeDeb(contents, architecture, release);
+  if (processor !== process.arch) return `The executable and the .deb for ${architecture} were built, but not run.`;
+  const printed = run(join(contents, 'timbala'), ['--version'], { env: { XDG_CACHE_HOME: scratch } });
+  if (printed !== `timbala ${version}`) refuse(`the executable calls itself "${printed}"; run \`npm ci\``);
+  return `The executable for ${architecture} was started.`;
+}
+
+function writeChecksums(folder) {
+  const sumOf = (name) =>
+    createHash('sha256')
+      .update(fs.readFileSync(join(folder, name)))
+      .digest('hex');
+  const lines = fs
+    .readdirSync(folder)
+    .sort()
+    .map((name) => `${sumOf(name)}  ${name}\n`);
+  fs.writeFileSync(join(folder, 'SHA256SUMS'), lines.join(''));
+}
+
+async function makeFiles(release) {
+  const { version, scratch, output, isTrial } = release;
+  const notes = [changelogSection(version).trimEnd(), '### Packages'];
+  console.error('Making the npm package');
+  const program = join(scratch, 'program');
+  await layOutProgram(join(output, npmPack(output).filename), program);
+  fs.copyFileSync(join(program, 'licences.txt'), join(output, 'licences.txt'));
+  const blob = makeBlob(program, release);
+  for (const processor of isTrial ? [process.arch] : Object.keys(architectures)) {
+    notes.push(await packForLinux(processor, blob, release));
+  }
+  fs.writeFileSync(join(output, 'notes.md'), `${notes.join('\n\n')}\n`);
+  writeChecksums(output);
+}
+
+async function main(words) {
+  const isTrial = words.length === 2 && words[0] === '--trial';
+  if (words.length > 0 && !isTrial) refuse('usage: npm run release [-- --trial DIRECTORY]');
+  if (process.platform !== 'linux' || !pinnedNode()) refuse('run it on Linux (x86-64 or ARM), after `npm ci`');
+  const { version } = readJson(root, 'package.json');
+  const destination = isTrial ? resolve(words[1]) : join(root, 'build', 'release');
+  if (!isTrial) {
+    checkCommit(version);
+    fs.rmSync(destination, { recursive: true, force: true });
+  } else if (fs.existsSync(destination)) refuse(`${destination} exists; name a new directory`);
+
+  // The packages have the modes and the times of the commit, not those of this user and this hour.
+  process.umask(0o022);
+  process.env.SOURCE_DATE_EPOCH = run('git', ['log', '-1', '--format=%ct']);
+  fs.mkdirSync(dirname(destination), { recursive: true });
+  const scratch = fs.mkdtempSync(join(dirname(destination), 'unfinished-'));
+  try {
+    const output = join(scratch, 'release');
+    fs.mkdirSync(output);
+    await makeFiles({ version, scratch, output, isTrial });
+    fs.renameSync(output, destination);
+  } finally {
+    fs.rmSync(scratch, { recursive: true, force: true });
+  }
+  for (const name of fs.readdirSync(destination).sort()) console.log(join(destination, name));
+}
+
+await ensureRuntime();
+try {
+  await main(process.argv.slice(2));
+} catch (error) {
+  console.error(error.message);
+  process.exitCode = 1;
+}
