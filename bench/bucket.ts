@@ -114,6 +114,7 @@ export async function measureBucket(
   }
   for (let round = 0; round < rounds; round++) {
     for (const { name, path } of rawPanels(round)) {
+      removeDirectory(join(copy, 'data', 'cache'));
       const [first, second] = [await ask(path, round), await ask(path, round)];
       add(`${name}, requests`, 'count', first.requestsCount);
       add(`${name}, read`, 'MiB', first.readBytes / mib);

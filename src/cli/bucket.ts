@@ -14,7 +14,7 @@ export async function runBucketCommand(
   { print, ask }: ConfirmPorts,
 ): Promise<void> {
   const node = nodeAt(httpAddress);
-  const stores = await askApi<ListedStore[]>(node, 'admin/bucket/stores', undefined, 'admin');
+  const stores = await askApi<ListedStore[]>(node, 'admin/bucket/stores', new URLSearchParams(), 'admin');
   if (store === undefined) return print(stores.length > 0 ? tableOf(stores) : 'The bucket has no stores.\n');
   const chosen = stores.find((each) => each.store === store);
   // The node refuses the others, and says why.

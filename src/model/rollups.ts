@@ -3,6 +3,7 @@
 //
 // A rollup covers the time from `fromMs` to `lastMs`, and the series has no other sample in this time. Code that unites or
 // hides samples keeps this true by dropping rollups. The time that no rollup covers is a *hole*, whose samples are read.
+import { minuteMs } from '../base/index.ts';
 import type { SampleBuffer } from './samples.ts';
 
 /**
@@ -163,6 +164,8 @@ export interface RollupWindows {
 
 /** A page has eight hours at 15 s. Between two holes that are closer, no page would be spared. */
 export const rollupsInRowMin = 8;
+/** Between two parts there is a hole without samples. A series with rollups has no longer pause there, as a rule. */
+const borderMsMax = 5 * minuteMs;
 
 /**
  * Keeps the rollups that are worth using for these windows. A window must have all samples of a rollup, or none, or only
@@ -185,7 +188,8 @@ export function keepUsable(rollups: Rollups, { firstEndMs, lastEndMs, stepMs, ra
   rollups.drop(cut);
   const lonely: number[] = [];
   for (let index = 0, end = 0; index < rollups.count; index = end) {
-    end = rollups.rowEnd(index);
+    do end = rollups.rowEnd(end);
+    while (end < rollups.count && rollups.get(end, first) - rollups.get(end - 1, last) < borderMsMax);
     if (end - index < rollupsInRowMin) while (index < end) lonely.push(index++);
   }
   rollups.drop(lonely);

@@ -104,8 +104,8 @@ suite('mutual TLS', { skip: hasOpenssl ? false : 'SKIPPED: no openssl' }, () => 
   });
 
   test('works with the documented commands, whose certificates can not sign others', () => {
-    const page = readFileSync(new URL('../../docs/operating/cluster.md', import.meta.url), 'utf8');
-    const [commands] = /(?<=^```sh\n)openssl req[^]*?(?=^```)/m.exec(page) ?? assert.fail('no commands');
+    const page = readFileSync(new URL('../../docs/operating/production.md', import.meta.url), 'utf8');
+    const commands = page.match(/^openssl req[^]*?(?=^```)/gm)?.join('') ?? assert.fail('no commands');
     const { status, stderr } = spawnSync('sh', ['-ec', commands], { cwd: directory, encoding: 'utf8' });
     assert.equal(status, 0, stderr);
     const [authority] = parseCertificates(read('ca.crt'), 'ca');

@@ -74,8 +74,11 @@ class RolledUpReader {
     const room = new Float64Array(2 * rollups.count + 1);
     const [afterMs, totals] = [room.subarray(0, rollups.count), room.subarray(rollups.count)];
     const collected: Collected = { afterMs, totals, gapsCount: 0, timestampsMs: [], encoded: [] };
+    // If only the last sample of a window matters, those before a rollup that has begun by the first step do not.
+    const { rangeMs, firstEndMs } = this.#windows;
+    const isLedByRollup = rangeMs === 0 && rollups.get(0, rollupAt.firstMs) <= firstEndMs;
     rollups.visit(
-      range,
+      isLedByRollup ? { ...range, startMs: Math.max(range.startMs, rollups.extent.startMs) } : range,
       (hole) => this.#addSamples(series, hole, into, collected),
       (first, end) => this.#addRollups(first, end, into, collected),
     );

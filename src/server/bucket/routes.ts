@@ -1,5 +1,5 @@
 // The routes that list the stores in the bucket, and remove a lost one.
-import { readChangeParameters, statusHandler, successAnswer } from '../../api/index.ts';
+import { readChangeParameters, successAnswer } from '../../api/index.ts';
 import { type RpcPeer, TimbalaError } from '../../base/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
 import type { StoreInBucket } from '../../storage/index.ts';
@@ -22,17 +22,20 @@ export function bucketRoutes({ compactor, clusterStatus }: BucketRouteDependenci
     if (state === 'searching') throw new TimbalaError('CLUSTER_NOT_JOINED', 'this node has not found its cluster');
     return members.flatMap((member) => (member.state === 'removed' || member.state === 'left' ? [] : member.store));
   };
-  const list = statusHandler(async (): Promise<ListedStore[]> => {
+  const list: HttpHandler = async (request) => {
+    await readChangeParameters(request, {});
     const members = await memberStores();
     const stores = await compactor.call('bucketStores', undefined);
-    return stores.map(({ member, ...store }) => ({ ...store, isMember: members.includes(member) }));
-  });
+    return successAnswer(
+      stores.map(({ member, ...store }): ListedStore => ({ ...store, isMember: members.includes(member) })),
+    );
+  };
   const remove: HttpHandler = async (request) => {
     const store = (await readChangeParameters(request, { once: ['store'] })).get('store') ?? '';
     return successAnswer(await compactor.call('giveUpStore', { store, members: await memberStores() }));
   };
   return [
-    route('admin', 'GET /api/v1/admin/bucket/stores', 'The stores that have objects in the bucket', list),
+    route('admin', 'POST /api/v1/admin/bucket/stores', 'The stores that have objects in the bucket', list),
     route('admin', 'POST /api/v1/admin/bucket/remove', 'Removes the objects of a lost store', remove, {
       parameters: 'store',
     }),

@@ -208,13 +208,13 @@ suite('MANIFEST', () => {
   test('a newer format is refused, whether it has a new version or an unknown field', () => {
     const disk = new SimDisk();
     open(disk).save();
-    for (const path of ['MANIFEST', 'MANIFEST.copy']) disk.open(path, 'write').write(Uint8Array.of(3), 7);
-    assert.throws(() => open(disk), { code: 'MANIFEST_VERSION', message: /MANIFEST has format version 3/ });
+    for (const path of ['MANIFEST', 'MANIFEST.copy']) disk.open(path, 'write').write(Uint8Array.of(5), 7);
+    assert.throws(() => open(disk), { code: 'MANIFEST_VERSION', message: /MANIFEST has format version 5/ });
     // If only one of the two files has it, a single flipped bit is damage, and anything else is a newer version.
     disk.open('MANIFEST.copy', 'write').write(Uint8Array.of(1), 7);
     disk.open('MANIFEST', 'write').write(Uint8Array.of(200), 7);
     assert.throws(() => open(disk), { code: 'MANIFEST_VERSION' });
-    disk.open('MANIFEST', 'write').write(Uint8Array.of(3), 7);
+    disk.open('MANIFEST', 'write').write(Uint8Array.of(5), 7);
     assert.equal(open(disk).isComplete, true);
     const file = Uint8Array.of(99);
     assert.throws(() => applyEncoded(new ManifestState(), file, 'MANIFEST'), { code: 'MANIFEST_VERSION' });

@@ -306,7 +306,7 @@ export class Part implements Holder {
     return this.#rollups !== undefined;
   }
 
-  /** Replaces the contents of `into` by the rollups of a series that lie wholly in the range. */
+  /** Replaces the contents of `into` by the rollups of a series in the range. */
   readRollups(position: number, range: TimeInterval, field: RollupField, into: Rollups): void {
     this.#checkPosition(position);
     if (!this.#rollups) return into.clear();

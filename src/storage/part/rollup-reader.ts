@@ -85,7 +85,10 @@ export class RollupReader {
     this.serial = trees.outlines.tree.caches.takeSerial();
   }
 
-  /** Replaces the contents of `into` by the rollups that lie wholly in the range. Throws PART_CORRUPT. */
+  /**
+   * Replaces the contents of `into` by the rollups that lie wholly in the range. Of an hour that begins before it, the last sample becomes a
+   * rollup of its own: most panels need no more of that hour. Throws PART_CORRUPT.
+   */
   read(series: RolledUpSeries, range: TimeInterval, field: RollupField, into: Rollups): void {
     into.clear();
     const entry = entryAt(this.#trees.rollups, series.position);
@@ -101,10 +104,11 @@ export class RollupReader {
       if (count <= 0) return;
       into.reserve(count);
       into.numbers.set(outline.subarray(hours.first * rollupWidth, hours.end * rollupWidth));
-      // The time before the first sample may reach out of the range.
-      if (into.get(0, rollupAt.fromMs) < range.startMs) into.numbers[rollupAt.fromMs] = into.get(0, rollupAt.firstMs);
       if (isOfFloats) this.#readFloats(entry, hours, field, into.numbers);
       else this.#readHistograms(series.position, range, count, into);
+      if (into.get(0, rollupAt.firstMs) < range.startMs) keepLastSample(into.numbers, field);
+      // The time before the first sample may reach out of the range.
+      if (into.get(0, rollupAt.fromMs) < range.startMs) into.numbers[rollupAt.fromMs] = into.get(0, rollupAt.firstMs);
       into.count = count;
       into.drop(flaggedOf(hours, unfitFlags[field]));
     } catch (cause) {
@@ -182,7 +186,17 @@ export class RollupReader {
   }
 }
 
-/** The hours whose samples all lie in the range. */
+/** Makes the first rollup that of its last sample alone. */
+function keepLastSample(numbers: Float64Array, field: RollupField): void {
+  const { fromMs, firstMs, beforeLastMs, lastMs, count, gapMinMs, gapMaxMs, last } = rollupAt;
+  numbers[fromMs] = (numbers[beforeLastMs] as number) + 1;
+  numbers[firstMs] = numbers[beforeLastMs] = numbers[lastMs] as number;
+  numbers[count] = 1;
+  numbers[gapMinMs] = numbers[gapMaxMs] = 0;
+  if (!Number.isNaN(numbers[rollupAt.field])) numbers[rollupAt.field] = field === 'sum' ? 0 : (numbers[last] as number);
+}
+
+/** The hours whose last samples lie in the range. */
 function hoursWithin(outline: Float64Array, { startMs, endMs }: TimeInterval): Hours {
   const countBefore = (offset: number, timeMs: number): number => {
     let low = 0;
@@ -193,7 +207,7 @@ function hoursWithin(outline: Float64Array, { startMs, endMs }: TimeInterval): H
     }
     return low;
   };
-  return { first: countBefore(rollupAt.firstMs, startMs), end: countBefore(rollupAt.lastMs, endMs + 1) };
+  return { first: countBefore(rollupAt.lastMs, startMs), end: countBefore(rollupAt.lastMs, endMs + 1) };
 }
 
 /** Copies the first value of each hour that the column has to the first number of its rollup. */
