@@ -86,8 +86,8 @@ export class RollupReader {
   }
 
   /**
-   * Replaces the contents of `into` by the rollups that lie wholly in the range. Of an hour that begins before it, the last sample becomes a
-   * rollup of its own: most panels need no more of that hour. Throws PART_CORRUPT.
+   * Replaces the contents of `into` by the rollups that lie wholly in the range. Of an hour that begins before it, the last sample becomes
+   * a rollup of its own: most panels need no more of that hour. Throws PART_CORRUPT.
    */
   read(series: RolledUpSeries, range: TimeInterval, field: RollupField, into: Rollups): void {
     into.clear();
