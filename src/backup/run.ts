@@ -211,7 +211,8 @@ class BackupRun {
     if (window.startMs < this.#facts.retainedFromMs) return false;
     const inside = this.#earlier.filter((span) => liesIn(span, window));
     const days = [...Map.groupBy(inside, ({ startMs }) => startMs).values()].map(([newest]) => newest as SavedSpan);
-    if (days.length === 0 || !days.every((day) => day.totals && lengthOf(day) === dayMs)) return false;
+    // Without saved days, this finds an empty window. One late sample in a head adds all those up to today.
+    if (!days.every((day) => day.totals && lengthOf(day) === dayMs)) return false;
     const saved = days.reduce((sum, { totals }) => addDigests(sum, totals?.all ?? noSamples), noSamples);
     const total = await this.#options.origin.totalOf(window, 'all');
     if (!total || !areEqualDigests(total, saved)) return false;
