@@ -1,3 +1,4 @@
+{{- include "timbala.check" . }}
 {{- $name := include "timbala.name" . }}
 {{- $label := include "timbala.label" . }}
 {{- $values := .Values }}

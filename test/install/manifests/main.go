@@ -1,5 +1,5 @@
 // Reads deployment files as strictly as their programs can: every field must exist, with a value of its type.
-// Usage: manifests KUBERNETES.yaml COMPOSE.yaml
+// Usage: manifests FILE…, where compose.yaml is for Compose and all others are for Kubernetes.
 package main
 
 import (
@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/compose-spec/compose-go/v2/cli"
+	monitoring "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
@@ -19,17 +21,16 @@ import (
 )
 
 func main() {
-	if err := checkKubernetes(os.Args[1]); err != nil {
-		fail(os.Args[1], err)
+	for _, file := range os.Args[1:] {
+		check := checkKubernetes
+		if filepath.Base(file) == "compose.yaml" {
+			check = checkCompose
+		}
+		if err := check(file); err != nil {
+			fmt.Fprintf(os.Stderr, "%s: %v\n", file, err)
+			os.Exit(1)
+		}
 	}
-	if err := checkCompose(os.Args[2]); err != nil {
-		fail(os.Args[2], err)
-	}
-}
-
-func fail(file string, err error) {
-	fmt.Fprintf(os.Stderr, "%s: %v\n", file, err)
-	os.Exit(1)
 }
 
 func checkKubernetes(file string) error {
@@ -43,9 +44,12 @@ func checkKubernetes(file string) error {
 			return err
 		}
 		objects := map[string]any{
+			"ConfigMap":           &core.ConfigMap{},
+			"Ingress":             &networking.Ingress{},
 			"NetworkPolicy":       &networking.NetworkPolicy{},
 			"PodDisruptionBudget": &policy.PodDisruptionBudget{},
 			"Service":             &core.Service{},
+			"ServiceMonitor":      &monitoring.ServiceMonitor{},
 			"StatefulSet":         &apps.StatefulSet{},
 		}
 		object, isKnown := objects[header.Kind]

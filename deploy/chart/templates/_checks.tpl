@@ -1,4 +1,5 @@
-{{- /* Renders nothing. Refuses values that values.schema.json allows, and that would give a broken or an open cluster. */}}
+{{/* Renders nothing. Refuses values that values.schema.json allows, and that would give a broken or an open cluster. */}}
+{{- define "timbala.check" }}
 {{- $replicas := int .Values.replicas }}
 {{- $zonesCount := len .Values.zones }}
 {{- if eq $replicas 2 }}
@@ -46,4 +47,5 @@
 {{- end }}
 {{- if hasKey (.Values.pod.labels | default dict) "app.kubernetes.io/name" }}
   {{- fail "pod.labels: the chart selects its pods by app.kubernetes.io/name. Remove it" }}
+{{- end }}
 {{- end }}
