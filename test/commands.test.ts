@@ -30,6 +30,7 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
   'timbala bucket remove': ['test/bucket/cluster.ts', "command('timbala bucket remove')"],
   'npm ci && npm test': ['.ci/run', 'npm ci\nnpm test\n'],
   'npm install timbala-VERSION.tgz': ['test/install/npm.ts', 'npm install ${releaseFile('],
+  'helm upgrade --install': ['test/install/chart.ts', "command('helm upgrade --install')"],
   'sha256sum --check': ['test/install/release.ts', 'sha256sum --check'],
   'dpkg --install timbala_': ['test/install/deb.ts', 'dpkg --install'],
   'tar -xzf timbala-VERSION-linux': ['test/install/executable.ts', 'tar -xzf'],
@@ -99,6 +100,7 @@ const unproved: Readonly<Record<string, string>> = {
   'systemctl ': 'needs a running systemd',
   'docker ':
     'needs a container engine; test/install/containers.ts builds the image without one, and checks compose.yaml',
+  'for pod in $(kubectl ': 'needs a Kubernetes cluster; test/install/chart.ts runs its may-stop beside real nodes',
   'kubectl ': 'needs a Kubernetes cluster; test/install/containers.ts checks kubernetes.yaml',
 };
 

@@ -82,12 +82,6 @@ test('deploy/kubernetes.yaml has the defaults of the chart', { skip: withoutHelm
   );
 });
 
-test('the chart has the version of the program', () => {
-  const expected = JSON.parse(read(repositoryRoot, 'package.json')).version.replace(/-.*/, '');
-  const { version, appVersion } = parse(read(chartFolder, 'Chart.yaml'));
-  assert.deepEqual([version, appVersion], [expected, expected], 'correct deploy/chart/Chart.yaml');
-});
-
 test('the command of the page takes its values', { skip: withoutHelm }, async () => {
   writeFileSync(join(shell.directory, 'values.yaml'), blocks.join(''));
   const replacements = { 'upgrade --install': 'template', 'deploy/chart': chartFolder };

@@ -3,7 +3,7 @@
 // the files as they are; the other installations are clones, so they have the last commit.
 
 /** Each is a file of this folder. */
-const parts = ['release', 'executable', 'deb', 'npm', 'checkout', 'containers'];
+const parts = ['release', 'executable', 'deb', 'npm', 'checkout', 'containers', 'chart'];
 
 const named = process.argv.slice(2);
 const unknown = named.find((name) => !parts.includes(name));
