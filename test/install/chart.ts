@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { suite, test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hashSync } from 'bcryptjs';
 import { parse } from 'yaml';
@@ -52,8 +52,12 @@ const valueSets = [
   everything,
 ];
 
-const shell = new Shell();
-after(() => shell.close());
+function newShell(context: TestContext): Shell {
+  const shell = new Shell();
+  context.after(() => shell.close());
+  return shell;
+}
+
 const read = (...path: string[]): string => readFileSync(join(...path), 'utf8');
 const podsOf = (values: object): unknown[] =>
   statefulSets(manifestsOf(render(values))).map(({ spec }) => spec.template);
@@ -61,10 +65,11 @@ const argumentsOf = (values: object): string[] =>
   statefulSets(manifestsOf(render(values)))[0]?.spec.template.spec.containers[0].args ?? [];
 
 test('helm lint passes, and Kubernetes knows every field that is rendered', { skip: withoutHelm }, (context) => {
+  const { directory } = newShell(context);
   const files = valueSets.map((values, index) => {
     const { status, stdout } = helm(['lint', '--strict'], values);
     assert.equal(status, 0, stdout);
-    const file = join(shell.directory, `rendered-${index}.yaml`);
+    const file = join(directory, `rendered-${index}.yaml`);
     writeFileSync(file, render(values, 'metrics'));
     return file;
   });
@@ -82,7 +87,8 @@ test('deploy/kubernetes.yaml has the defaults of the chart', { skip: withoutHelm
   );
 });
 
-test('the command of the page takes its values', { skip: withoutHelm }, async () => {
+test('the command of the page takes its values', { skip: withoutHelm }, async (context) => {
+  const shell = newShell(context);
   writeFileSync(join(shell.directory, 'values.yaml'), blocks.join(''));
   const replacements = { 'upgrade --install': 'template', 'deploy/chart': chartFolder };
   const printed = await shell.run(command('helm upgrade --install'), replacements, { KUBECONFIG: '/dev/null' });
@@ -134,27 +140,15 @@ test('values that would give a broken or an open cluster are refused', { skip: w
   for (const [values, reason] of refused) assert.match(helm(['template', 'timbala'], values).stderr, reason);
 });
 
-const withNodes = { skip: withoutHelm || withoutNamespaces };
 const timbala = ['node', 'scripts/timbala.mjs'];
 const hook = (pod: Pod): Promise<string> => pod.probe(pod.container.lifecycle.preStop);
 
-test('one replica grows to a cluster of three, which has its samples', withNodes, async (context) => {
-  const pods = new Pods();
-  context.after(() => pods.close());
-  const [first = assert.fail()] = await pods.apply(manifestsOf(render({ replicas: 1 })));
-  await first.exec('curl', '-fsS', '-d', 'installed 7', 'localhost:9080/api/v1/import/prometheus');
-  const [, , last = assert.fail()] = await pods.apply(manifestsOf(render({})));
-  assert.match(await hook(first), /may stop/);
-  assert.match(
-    await last.exec(...timbala, 'cluster', 'status'),
-    /(?:^timbala-\d\.timbala-nodes:7946 .*active.*\n){3}/m,
-  );
-  await first.stop();
-  assert.match(await last.exec('curl', '-fsS', 'localhost:9080/api/v1/query?query=installed'), /"7"/);
-});
-
 /** The Secret of the page. `hosts`: of the pods. */
-async function makeSecret(hosts: readonly string[], tlsSettings = ''): Promise<Record<string, Record<string, string>>> {
+async function makeSecret(
+  shell: Shell,
+  hosts: readonly string[],
+  tlsSettings = '',
+): Promise<Record<string, Record<string, string>>> {
   const certify = 'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days';
   await shell.run(command('openssl rand -base64 32 > gossip.key'));
   await shell.run(command(`${certify} 3650`));
@@ -167,13 +161,30 @@ async function makeSecret(hosts: readonly string[], tlsSettings = ''): Promise<R
   return { timbala: { ...Object.fromEntries(made), 'web.yml': web } };
 }
 
-test(
-  'three zones with secrets form a cluster, read new rules, and keep a pod that is needed',
-  withNodes,
-  async (context) => {
+// At the same time, because they mostly wait.
+suite('real nodes', { skip: withoutHelm || withoutNamespaces, concurrency: true }, () => {
+  test('one replica grows to a cluster of three, which has its samples', async (context) => {
     const pods = new Pods();
     context.after(() => pods.close());
-    const secrets = await makeSecret(zones.zones.map((zone: string) => `timbala-${zone}-0`));
+    const [first = assert.fail()] = await pods.apply(manifestsOf(render({ replicas: 1 })));
+    await first.exec('curl', '-fsS', '-d', 'installed 7', 'localhost:9080/api/v1/import/prometheus');
+    const [, , last = assert.fail()] = await pods.apply(manifestsOf(render({})));
+    assert.match(await hook(first), /may stop/);
+    assert.match(
+      await last.exec(...timbala, 'cluster', 'status'),
+      /(?:^timbala-\d\.timbala-nodes:7946 .*active.*\n){3}/m,
+    );
+    await first.stop();
+    assert.match(await last.exec('curl', '-fsS', 'localhost:9080/api/v1/query?query=installed'), /"7"/);
+  });
+
+  test('three zones with secrets form a cluster, read new rules, and keep a pod that is needed', async (context) => {
+    const pods = new Pods();
+    context.after(() => pods.close());
+    const secrets = await makeSecret(
+      newShell(context),
+      zones.zones.map((zone: string) => `timbala-${zone}-0`),
+    );
     const apply = (values: object): Promise<Pod[]> =>
       pods.apply(manifestsOf(render({ ...secured, ...zones, ...values })), secrets);
     const [first = assert.fail(), second = assert.fail()] = await apply({ config: rules.config });
@@ -195,17 +206,18 @@ test(
     assert.equal(await Promise.race([waiting, sleep(8000, 'waits')]), 'waits');
     await apply(rules);
     await waiting;
-  },
-);
+  });
 
-test('probes and the hook reach a node that demands certificates of clients', withNodes, async (context) => {
-  const pods = new Pods();
-  context.after(() => pods.close());
-  const secrets = await makeSecret(
-    ['timbala-0'],
-    'client_auth_type: RequireAndVerifyClientCert, client_ca_file: ca.crt',
-  );
-  const [pod = assert.fail()] = await pods.apply(manifestsOf(render({ ...certified, replicas: 1 })), secrets);
-  await assert.rejects(pod.probe({ httpGet: { path: '/-/ready', scheme: 'HTTPS' } }));
-  await hook(pod);
+  test('probes and the hook reach a node that demands certificates of clients', async (context) => {
+    const pods = new Pods();
+    context.after(() => pods.close());
+    const secrets = await makeSecret(
+      newShell(context),
+      ['timbala-0'],
+      'client_auth_type: RequireAndVerifyClientCert, client_ca_file: ca.crt',
+    );
+    const [pod = assert.fail()] = await pods.apply(manifestsOf(render({ ...certified, replicas: 1 })), secrets);
+    await assert.rejects(pod.probe({ httpGet: { path: '/-/ready', scheme: 'HTTPS' } }));
+    await hook(pod);
+  });
 });
