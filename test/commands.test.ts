@@ -28,6 +28,12 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
   'timbala config set limits limits.yml': ['test/e2e/flood.ts', "command('timbala config set limits limits.yml')"],
   'timbala bucket list': ['test/bucket/cluster.ts', "command('timbala bucket list')"],
   'timbala bucket remove': ['test/bucket/cluster.ts', "command('timbala bucket remove')"],
+  ...Object.fromEntries(
+    ['curl -fo cpu.pb.gz', 'go tool pprof -top', 'timbala report'].map((beginning) => [
+      beginning,
+      ['test/watch/profiles.long.test.ts', `command('${beginning}')`],
+    ]),
+  ),
   'npm ci && npm test': ['.ci/run', 'npm ci\nnpm test\n'],
   'npm install timbala-VERSION.tgz': ['test/install/npm.ts', 'npm install ${releaseFile('],
   'helm upgrade --install': ['test/install/chart.ts', "command('helm upgrade --install')"],

@@ -68,6 +68,7 @@ test('every metric of a node is explained to operators', () => {
   const files = [
     'metrics/node-metrics.ts',
     'metrics/bucket-metrics.ts',
+    'metrics/thread-metrics.ts',
     'rules/metrics.ts',
     'limits/series-service.ts',
   ];

@@ -76,6 +76,7 @@ const typeByCode: Readonly<Partial<Record<ErrorCode, ErrorType>>> = {
   BUCKET_UNAVAILABLE: 'unavailable',
   BUCKET_STORE_UNKNOWN: 'not_found',
   BUCKET_STORE_IN_USE: 'conflict',
+  PROFILE_RUNNING: 'conflict',
   SPAN_LOST: 'unavailable',
   RESTORE_DELETES_CHANGED: 'execution',
   RESTORE_UNSETTLED: 'unavailable',

@@ -18,7 +18,15 @@ export {
   summarizeQuery,
   summarizeSender,
 } from './query-summary.ts';
-export { answeringErrors, ApiError, errorAnswer, type ErrorType, successAnswer, toApiError } from './errors.ts';
+export {
+  answeringErrors,
+  ApiError,
+  errorAnswer,
+  type ErrorType,
+  invalidParameter,
+  successAnswer,
+  toApiError,
+} from './errors.ts';
 export { type LogInControl, logInHandler, logOutHandler, noLogIn, userHandler } from './log-in.ts';
 export { importTextHandler, type TextBody } from './import-text.ts';
 export { type OtlpBody, otlpHandler } from './otlp.ts';

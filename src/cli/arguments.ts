@@ -8,6 +8,7 @@ import { CommandOptions, httpAddressOption, httpAddressVariable, type OptionTabl
 import { type ExportCommand, parseExportCommand } from './export-arguments.ts';
 import { type ClusterAction, clusterActions, clusterHelp, nodeHelp } from './help.ts';
 import { type ImportCommand, parseImportCommand } from './import-arguments.ts';
+import { parseReportCommand, type ReportCommand } from './report-arguments.ts';
 import { parseRuleCommand, type RuleCommand } from './rule-arguments.ts';
 import { environmentName, type OptionName, optionNames, options, parseDurationMs } from '../server/index.ts';
 
@@ -19,6 +20,7 @@ export type Command =
   | ExportCommand
   | BackupCommand
   | BucketCommand
+  | ReportCommand
   | RuleCommand
   | {
       readonly kind: 'serve';
@@ -45,7 +47,7 @@ export interface ClusterCommand {
   readonly waitMs?: number;
 }
 
-const commandNames = ['cluster', 'import', 'export', 'rules', 'config', ...backupCommandNames, 'bucket'];
+const commandNames = ['cluster', 'import', 'export', 'rules', 'config', ...backupCommandNames, 'bucket', 'report'];
 const isHelpOption = (argument: string | undefined): boolean => argument === '--help' || argument === '-h';
 const clusterUsage =
   'timbala cluster status|may-stop|decommission|recommission|remove NODE [--http-addr=HOST:PORT|URL] [--wait=TIME] [--force]';
@@ -98,6 +100,7 @@ export function parseArguments(
   if (first === 'help') return helpAbout(topic);
   if (first === 'cluster') return parseClusterCommand(argv.slice(1), environment);
   if (first === 'bucket') return parseBucketCommand(argv.slice(1), environment);
+  if (first === 'report') return parseReportCommand(argv.slice(1), environment);
   if (first === 'import') return parseImportCommand(argv.slice(1), environment);
   if (first === 'export') return parseExportCommand(argv.slice(1), environment);
   if (first === 'rules' || first === 'config') return parseRuleCommand(first, argv.slice(1), environment);

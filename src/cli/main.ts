@@ -25,6 +25,7 @@ import {
   packageVersion,
   PinoLog,
   processorsCount,
+  ProcessThreads,
   processUsage,
   readFolder,
   readGossipKeys,
@@ -84,7 +85,12 @@ function heapsOf(config: NodeConfig): ReturnType<typeof planMemory>['heaps'] {
   }
 }
 
-async function start(config: NodeConfig, log: PinoLog, workers: ThreadWorkers): Promise<StartedNode> {
+async function start(
+  config: NodeConfig,
+  log: PinoLog,
+  workers: ThreadWorkers,
+  threads: ProcessThreads,
+): Promise<StartedNode> {
   const { gossipKeyFile, peerTls } = config.cluster ?? {};
   const clock = new SystemClock();
   const { security, doubts = [] } = peerTls ? readStreamSecurity(peerTls, clock.nowMs()) : {};
@@ -116,6 +122,7 @@ async function start(config: NodeConfig, log: PinoLog, workers: ThreadWorkers): 
     random: new SystemRandom(),
     disk: new NodeDisk(config.dataDirectory),
     usage: processUsage,
+    threads,
   };
   return startNode(config, modules, ports, facts);
 }
@@ -131,7 +138,8 @@ async function serve(config: NodeConfig, doubtfulVariables: readonly string[]): 
   if (memoryOf(config) >= ampleMemoryBytes) collectBuffersWithHeap();
   const log = PinoLog.open(config.logLevel);
   for (const variable of doubtfulVariables) log.warn('variable-unknown', { variable });
-  const workers = new ThreadWorkers(workerEntry, heapsOf(config));
+  const threads = new ProcessThreads();
+  const workers = new ThreadWorkers(workerEntry, heapsOf(config), threads);
   // Node would stop threads in the middle of their work, which can abort the process (node/workers.ts).
   const exit = async (status: number): Promise<void> => {
     const patience = new Promise<void>((resolve) => new SystemClock().setTimer(exitPatienceMs, resolve));
@@ -142,12 +150,13 @@ async function serve(config: NodeConfig, doubtfulVariables: readonly string[]): 
   onTerminationSignal(
     (signal) => {
       log.info('node-stopping', { signal });
+      threads.close();
       void stop(node, log).then(exit);
     },
     () => void exit(1),
   );
   try {
-    node = await start(config, log, workers);
+    node = await start(config, log, workers, threads);
   } catch (error) {
     log.error('node-not-started', { error });
     process.stderr.write(`${errorMessage(error)}\n`);
@@ -257,6 +266,9 @@ else if (command.kind === 'rules') {
 } else if (command.kind === 'bucket') {
   const { runBucketCommand } = await import('./bucket.ts');
   await run(runBucketCommand(command, confirmPorts()));
+} else if (command.kind === 'report') {
+  const { runReportCommand } = await import('./report.ts');
+  await run(runReportCommand(command, { ...progressPorts(), print }));
 } else if (command.kind === 'export') {
   const { runExportCommand } = await import('./export.ts');
   const ports = progressPorts();

@@ -21,11 +21,13 @@ import {
   Backlog,
   farewellEvent,
   fillLines,
+  type Heard,
   type MemberOutlook,
   type MemberReport,
   type Outlook,
   outlookOf,
   Reports,
+  type Tolerance,
 } from './outlook/index.ts';
 import type { PlanInput, ReadPlan } from './read/index.ts';
 import { type ClusterRead, type ReadCounters, ClusterReader, type ReadOptions, type ReadStream } from './read/index.ts';
@@ -311,17 +313,29 @@ export class ClusterNode {
   }: ClusterStatus): Promise<
     Outlook & Pick<ClusterStatus, 'underWay'> & { readonly members: readonly MemberOutlook[] }
   > {
-    const heard = await this.#reports.gather();
+    const outlooks = this.#outlooksOf(members, await this.#reports.gather());
+    const notes = notesOf(this.state, this.#toldFormats);
+    const outlook = outlookOf(outlooks, losses, farewellEvent(state, partitions.held), notes);
+    return { ...outlook, members: outlooks, underWay: [...fillLines(outlooks), ...underWay] };
+  }
+
+  /**
+   * By gossip and this node's own report, so that it sends nothing and never waits. It misses another member that starts or has a
+   * full disk, but that one knows.
+   */
+  knownTolerance({ members, losses }: ClusterStatus): Tolerance {
+    const heard = new Map([[this.state.name, this.#reports.ofSelf()]]);
+    return outlookOf(this.#outlooksOf(members, heard), losses).tolerance;
+  }
+
+  #outlooksOf(members: ClusterStatus['members'], heard: ReadonlyMap<NodeName, Heard>): MemberOutlook[] {
     const current = new Set(this.state.clusterState.members.map(({ name }) => name));
-    const outlooks = members.map((member): MemberOutlook => {
+    return members.map((member): MemberOutlook => {
       if (!current.has(member.name)) return member;
       // A member that has not answered yet may be slow or down.
       const presence = member.isAlive === false ? 'away' : 'here';
       return { ...member, presence, silentMs: this.state.clocks.silentMs(member.name), ...heard.get(member.name) };
     });
-    const notes = notesOf(this.state, this.#toldFormats);
-    const outlook = outlookOf(outlooks, losses, farewellEvent(state, partitions.held), notes);
-    return { ...outlook, members: outlooks, underWay: [...fillLines(outlooks), ...underWay] };
   }
 
   /** Afterwards `status` and `outlook` contain nothing that was heard before this call. */

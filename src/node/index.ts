@@ -24,6 +24,7 @@ export {
 } from './process.ts';
 export { SystemRandom } from './random.ts';
 export { readGossipKeys, readStreamSecurity, readText } from './secrets.ts';
+export { ProcessThreads } from './threads.ts';
 export { createChannel, ThreadWorkers, type WorkerStart, waitWhileZero, workerStart } from './workers.ts';
 export { memoryBytes } from './memory-limit.ts';
 export { openObjectStore } from './objects.ts';

@@ -1,4 +1,4 @@
-// Writes a text file for the user of a command. The file gets its name when it is complete, so that nobody uses a part
+// Writes a file for the user of a command. The file gets its name when it is complete, so that nobody uses a part
 // of it.
 import fs from 'node:fs';
 import { Readable } from 'node:stream';
@@ -10,7 +10,10 @@ import { errorMessage, TimbalaError } from '../base/index.ts';
  * Compresses the file if its name ends with .gz. Without `path`, the text goes to standard output. Throws
  * FILE_NOT_WRITTEN, and the errors of `text`.
  */
-export async function writeTextFile(text: AsyncIterable<string>, path: string | undefined): Promise<void> {
+export async function writeTextFile(
+  text: AsyncIterable<string> | Iterable<Uint8Array>,
+  path: string | undefined,
+): Promise<void> {
   const source = Readable.from(text);
   if (path === undefined) {
     try {

@@ -7,6 +7,8 @@ import { MessageChannel, MessagePort, parentPort, Worker, workerData } from 'nod
 import type { ResourceLimits } from 'node:worker_threads';
 import { secondMs, TimbalaError } from '../base/index.ts';
 import type { Channel, WorkerHandle, Workers } from '../ports/index.ts';
+import { newGaugeMemory, serveGauge } from './thread-gauges.ts';
+import type { ProcessThreads } from './threads.ts';
 
 class PortChannel implements Channel {
   readonly port: MessagePort;
@@ -93,6 +95,7 @@ const patienceMs = 5 * secondMs;
 interface WorkerData {
   /** Not 0: the role should abandon long work. */
   readonly interrupted: SharedArrayBuffer;
+  readonly gaugeMemory: SharedArrayBuffer;
   readonly role: string;
   readonly start: unknown;
   readonly port: MessagePort;
@@ -102,10 +105,12 @@ interface WorkerData {
 export class ThreadWorkers implements Workers {
   readonly #entry: URL;
   readonly #resourceLimits: Readonly<Record<string, ResourceLimits>>;
+  readonly #threads: ProcessThreads | undefined;
   readonly #running = new Set<WorkerHandle>();
 
   /** `entry`: the module that every worker runs. `resourceLimits`: limits of the JavaScript heap, by role. */
-  constructor(entry: URL, resourceLimits: Readonly<Record<string, ResourceLimits>> = {}) {
+  constructor(entry: URL, resourceLimits: Readonly<Record<string, ResourceLimits>> = {}, threads?: ProcessThreads) {
+    this.#threads = threads;
     this.#entry = entry;
     this.#resourceLimits = resourceLimits;
   }
@@ -116,12 +121,14 @@ export class ThreadWorkers implements Workers {
       Object.entries(channels).map(([name, channel]) => [name, (channel as PortChannel).port]),
     );
     const interrupted = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT);
+    const gaugeMemory = newGaugeMemory();
     const worker = new Worker(this.#entry, {
       name: role,
-      workerData: { role, start, port: workerEnd.port, channels: ports, interrupted } satisfies WorkerData,
+      workerData: { role, start, port: workerEnd.port, channels: ports, interrupted, gaugeMemory } satisfies WorkerData,
       transferList: [workerEnd.port, ...Object.values(ports)],
       resourceLimits: this.#resourceLimits[role] ?? {},
     });
+    const beforeEnd = this.#threads?.watch(role, worker, gaugeMemory);
     let failure: unknown;
     let isTerminated = false;
     worker.on('error', (error) => {
@@ -143,6 +150,8 @@ export class ThreadWorkers implements Workers {
       async terminate() {
         isTerminated = true;
         interrupt();
+        const sampled = beforeEnd?.();
+        if (sampled) await sampled;
         worker.postMessage('end');
         const killing = setTimeout(() => void worker.terminate(), patienceMs);
         await ended;
@@ -183,9 +192,10 @@ export interface WorkerStart {
  * nothing to do.
  */
 export function workerStart(): WorkerStart {
-  const { role, start, port, channels, interrupted } = workerData as WorkerData;
+  const { role, start, port, channels, interrupted, gaugeMemory } = workerData as WorkerData;
   const flag = new Int32Array(interrupted);
-  parentPort?.on('message', () => process.exit(0));
+  const answerProbe = serveGauge(gaugeMemory);
+  parentPort?.on('message', (message: 'end' | bigint) => (message === 'end' ? process.exit(0) : answerProbe(message)));
   return {
     role,
     start,

@@ -28,5 +28,6 @@ export type { ObjectPlace, ObjectRange, ObjectStore, OpenObjectStore, StoredObje
 export { checkObjectKey, checkObjectPrefix, isObjectKey } from './object-store.ts';
 export type { ProcessUsage } from './process.ts';
 export type { Random } from './random.ts';
+export type { ProfileCall, ProfileKind, ThreadName, ThreadProfile, Threads, ThreadUsage } from './threads.ts';
 export type { Channel, WorkerHandle, Workers } from './workers.ts';
 export { createInlineChannel } from './inline-channel.ts';

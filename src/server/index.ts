@@ -19,3 +19,4 @@ export type { StorageStart, ThreadPorts } from './role.ts';
 export const loadNodeFile = () => import('./config-files/node-file.ts');
 export type { ListedStore } from './bucket/routes.ts';
 export type { RemovedStore } from '../storage/index.ts';
+export { profileSecondsMax } from './limits.ts';

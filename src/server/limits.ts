@@ -42,3 +42,7 @@ export const selfScrapeIntervalMs = 15 * secondMs;
 export const closeGraceMs = 15 * secondMs;
 /** How long the compactor may take to stop by itself. */
 export const compactorCloseMs = 2 * secondMs;
+
+/** How long a profile takes. Its samples stay in memory until it ends. */
+export const profileSecondsDefault = 30;
+export const profileSecondsMax = 120;

@@ -13,6 +13,7 @@ import type {
   Network,
   OpenObjectStore,
   ProcessUsage,
+  Threads,
   WorkerHandle,
 } from '../ports/index.ts';
 import { encodeSelectors, hasRoom, mayHoldTenants, type ReplayReport, WriterPool } from '../storage/index.ts';
@@ -62,6 +63,7 @@ export interface NodePorts extends HttpFrontPorts, Omit<NodeFilePorts, 'readText
   /** For the main thread, which touches no samples on it. Each worker opens its own. */
   readonly disk: Disk;
   readonly usage: () => ProcessUsage;
+  readonly threads: Threads;
   /** Its errors have this code; by default WEB_CONFIG. */
   readonly readText: (path: string, code?: ErrorCode) => string;
   readonly openObjects: OpenObjectStore;
@@ -277,6 +279,7 @@ class Node implements StartedNode {
       queries: this.#queries,
       writeRoom: this.#queue.room,
       usage: ports.usage,
+      threads: ports.threads,
       condition: () => ({
         isReady: this.#isReady,
         member: this.#member,
@@ -465,6 +468,7 @@ class Node implements StartedNode {
       hindrance: () => this.#member?.diskTrouble,
       mayStop: mayStopCheck(clock, () => this.#member?.freshStatus() ?? this.#clusterStatus()),
       reporter: this.#reporter,
+      threads: this.#ports.threads,
       series: this.#series,
       documents: this.#rules.documents,
       tenantSwitch: this.#tenantSwitch,

@@ -50,11 +50,16 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
       ...v1('admin/cluster/decommission admin/cluster/recommission admin/cluster/remove'),
       ...v1('admin/bucket/stores admin/bucket/remove'),
       ...v1('admin/restore admin/tsdb/clean_tombstones admin/tsdb/snapshot'),
+      '/debug/pprof/heap',
+      '/debug/pprof/profile',
       '/internal/compact',
       '/internal/flush',
     ],
   },
 };
+
+/** They need `admin`, but change nothing. */
+const adminReads = ['/debug/pprof/heap', '/debug/pprof/profile'];
 
 const interfaceFiles = new Map([['pages.json', new TextEncoder().encode('["query"]')]]);
 /** The handlers are created, but not called. */
@@ -89,7 +94,8 @@ test('the table has the access and the tenancy of every route', () => {
 
 test('routes that only read accept only methods that read, or POST for a query', () => {
   for (const { access, methods, path } of routes) {
-    const allowed = access === 'public' || access === 'read' ? ['GET', 'HEAD', 'POST'] : ['POST', 'PUT', 'DELETE'];
+    const ofChanges = adminReads.includes(path) ? ['GET'] : ['POST', 'PUT', 'DELETE'];
+    const allowed = access === 'public' || access === 'read' ? ['GET', 'HEAD', 'POST'] : ofChanges;
     assert.ok(
       methods.every((method) => allowed.includes(method)),
       `${path}: ${methods.join()}`,
@@ -106,7 +112,7 @@ test('changing routes refuse foreign pages and host names, and unknown parameter
     [/HOST_REFUSED/, { host: 'evil.example:9080', origin: 'http://evil.example:9080' }],
   ];
   try {
-    assert.equal(changing.length, 26);
+    assert.equal(changing.length, 28);
     for (const { path, methods, access } of changing) {
       for (const method of methods) {
         for (const [expected, headers] of strangers) {

@@ -5,6 +5,7 @@ import { type ClusterRouteDependencies, clusterRoutes } from './cluster/routes.t
 import { openApiHandler } from './http/openapi.ts';
 import { type PageRouteDependencies, pageRoutes } from './http/routes.ts';
 import { type LimitRouteDependencies, limitRoutes } from './limits/routes.ts';
+import { type ProfileRouteDependencies, profileRoutes } from './profiles/routes.ts';
 import { type QueryRouteDependencies, queryRoutes } from './query/routes.ts';
 import { type NodeRoute, route } from './route.ts';
 import { type RuleRouteDependencies, ruleRoutes } from './rules/routes.ts';
@@ -17,6 +18,7 @@ export type RouteDependencies = BackupRouteDependencies &
   ClusterRouteDependencies &
   LimitRouteDependencies &
   PageRouteDependencies &
+  ProfileRouteDependencies &
   QueryRouteDependencies &
   RuleRouteDependencies &
   StatusRouteDependencies &
@@ -33,6 +35,7 @@ const subjects = [
   backupRoutes,
   bucketRoutes,
   clusterRoutes,
+  profileRoutes,
   pageRoutes,
 ];
 

@@ -115,6 +115,8 @@ export async function startTestNode(
       variable: (name: string) => process.env[name],
       openObjects: openObjectStore,
       usage: () => ({ cpuSeconds: 1.5, residentBytes: 1000 }),
+      // Its workers have no threads.
+      threads: { usage: async () => [], profile: async () => [] },
     },
     {
       version: '1.2.3',

@@ -8,7 +8,7 @@ export const tagOf = (field: number, type: keyof typeof wireTypes): number => fi
 /** An int64, a uint64 or an enum. */
 export function writeInteger(target: ByteWriter, field: number, value: number): void {
   target.uvarint(tagOf(field, 'varint'));
-  if (value >= 0) return target.uvarint(value);
+  if (value >= 0 && value <= Number.MAX_SAFE_INTEGER) return target.uvarint(value);
   let bits = BigInt.asUintN(64, BigInt(value));
   for (; bits >= 128n; bits >>= 7n) target.u8(Number(bits & 127n) | 128);
   target.u8(Number(bits));

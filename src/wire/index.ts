@@ -64,3 +64,4 @@ export {
   unguardFormula,
 } from './csv-cells.ts';
 export { nanText, specialValueBits, type ValueBits } from './special-values.ts';
+export { writeBytes, writeInteger } from './field-writer.ts';

@@ -2,6 +2,7 @@
 import { ownFormats } from '../../src/cluster/index.ts';
 import { secondMs } from '../../src/base/index.ts';
 import { lastReleaseVersion, type ReleaseVersion } from '../support/last-release.ts';
+import { alerting } from './alert-watch.ts';
 import {
   added,
   allKilled,
@@ -113,6 +114,19 @@ export const courses: Readonly<Record<string, Course>> = {
       ...[0, 1, 2].map(restartedInTurn),
       inTurn(1, wiped(1)),
       ...[2, 0, 1].map(restartedInTurn),
+    ],
+  },
+  // Each fault lasts until its alerts of deploy/alerts.yml fire.
+  alerts: {
+    nodesCount: 3,
+    load: lightLoad,
+    smallDisk,
+    faults: [
+      alerting((lasting) => killed(1, lasting), 'NodeDown', 'MemberDead', 'NoNodeToSpare'),
+      alerting((lasting) => stuck(2, lasting), 'NodeDown', 'MemberDead'),
+      alerting((lasting) => isolated(0, 'both', lasting), 'MemberDead', 'AnswersIncomplete'),
+      alerting((lasting) => diskFull(smallDisk, lasting), 'DiskFull', 'NoNodeToSpare'),
+      alerting((lasting) => bothKilled([1, 2], lasting), 'NodeDown', 'WritesFail', 'AnswersIncomplete'),
     ],
   },
   versions: upgradeFrom(lastReleaseVersion),

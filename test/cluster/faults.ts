@@ -18,21 +18,26 @@ export interface Fault {
   happen(stage: Stage): Promise<void>;
 }
 
+/** How long a fault lasts: milliseconds, or until this has happened. */
+export type Lasting = number | (() => Promise<void>);
+
 const restMs = 2 * secondMs;
+
+const last = (lasting: Lasting): Promise<void> => (typeof lasting === 'number' ? sleep(lasting) : lasting());
 
 export function nothing(durationMs: number, name = 'steady'): Fault {
   return { name, afterMs: durationMs, happen: async () => {} };
 }
 
 /** SIGKILL, some time without it, and back. */
-export function killed(index: number, downMs: number): Fault {
+export function killed(index: number, lasting: Lasting): Fault {
   return {
     name: `SIGKILL of node ${index}`,
     afterMs: restMs,
     async happen({ fleet }) {
       const node = fleet.node(index);
       await node.kill();
-      await sleep(downMs);
+      await last(lasting);
       await node.start();
     },
   };
@@ -111,14 +116,14 @@ export function reading(formats: Readonly<Record<string, number>>): Fault {
 }
 
 /** Two of them away at once: what owners two of which are away hold is warned of; writes go on where two nodes are left. */
-export function bothKilled(indexes: readonly [number, number], downMs: number): Fault {
+export function bothKilled(indexes: readonly [number, number], lasting: Lasting): Fault {
   return {
     name: `SIGKILL of nodes ${indexes.join(' and ')}`,
     afterMs: restMs,
     async happen({ fleet }) {
       const nodes = indexes.map((index) => fleet.node(index));
       await Promise.all(nodes.map((node) => node.kill()));
-      await sleep(downMs);
+      await last(lasting);
       await Promise.all(nodes.map((node) => node.start()));
     },
   };
@@ -134,14 +139,14 @@ export const allKilled: Fault = {
   },
 };
 
-export function stuck(index: number, durationMs: number): Fault {
+export function stuck(index: number, lasting: Lasting): Fault {
   return {
     name: `node ${index} is stuck (SIGSTOP)`,
     afterMs: restMs,
     async happen({ fleet }) {
       const node = fleet.node(index);
       node.pause();
-      await sleep(durationMs);
+      await last(lasting);
       node.resume();
       await fleet.reconnected(node, wholeTimeoutMs);
     },
@@ -150,7 +155,7 @@ export function stuck(index: number, durationMs: number): Fault {
 
 const cutNames = { both: 'is cut off', in: 'does not hear the others', out: 'is not heard by the others' };
 
-export function isolated(index: number, how: Cut, durationMs: number): Fault {
+export function isolated(index: number, how: Cut, lasting: Lasting): Fault {
   return {
     name: `node ${index} ${cutNames[how]}`,
     needs: 'cut',
@@ -158,7 +163,7 @@ export function isolated(index: number, how: Cut, durationMs: number): Fault {
     async happen({ fleet }) {
       const node = fleet.node(index);
       node.cut(how);
-      await sleep(durationMs);
+      await last(lasting);
       node.machine.mend();
       await fleet.reconnected(node, wholeTimeoutMs);
     },
@@ -166,7 +171,7 @@ export function isolated(index: number, how: Cut, durationMs: number): Fault {
 }
 
 /** The node goes on once there is room, or has ended and is started again. */
-export function diskFull(index: number, durationMs: number): Fault {
+export function diskFull(index: number, lasting: Lasting): Fault {
   return {
     name: `node ${index} has a full disk`,
     needs: 'fill',
@@ -174,7 +179,7 @@ export function diskFull(index: number, durationMs: number): Fault {
     async happen({ fleet, journal }) {
       const node = fleet.node(index);
       node.fillDisk();
-      await sleep(durationMs);
+      await last(lasting);
       node.machine.freeDisk();
       if (node.process.exited) {
         journal.note(`${node.name} had ended: its disk was full`);

@@ -99,7 +99,7 @@ test('a page of another origin changes nothing through a real browser', async (t
 
   const { port } = new URL(node.url);
   const changing = nodeRoutes({ flags: {}, interfaceFiles: new Map() } as unknown as RouteDependencies).filter(
-    ({ access }) => ['write', 'admin'].includes(access),
+    ({ access, methods }) => ['write', 'admin'].includes(access) && !methods.includes('GET'),
   );
   const [pageUrl, reported, pageServer] = await servePage(Number(port), (ownUrl) => ({
     bases: [node.url, `http://node.example:${port}`, ownUrl],

@@ -10,4 +10,4 @@ export {
   outlookOf,
   type Tolerance,
 } from './outlook.ts';
-export { type MemberReport, type Presence, Reports, type MemberVitals } from './reports.ts';
+export { type Heard, type MemberReport, type Presence, Reports, type MemberVitals } from './reports.ts';

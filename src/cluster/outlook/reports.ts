@@ -110,9 +110,12 @@ export class Reports {
     const timer = clock.setTimer(isAnyNew ? 2 * this.#deadlineMs : patienceMs, patience.resolve);
     await Promise.race([this.#asked, patience.promise]);
     timer.cancel();
+    return new Map(this.#heard).set(name, this.ofSelf());
+  }
+
+  ofSelf(): Heard {
     const report = this.#own();
-    const presence = this.#state.diskTrouble ? 'behind' : presenceOf(report);
-    return new Map(this.#heard).set(name, { presence, report, isEarlier: false });
+    return { presence: this.#state.diskTrouble ? 'behind' : presenceOf(report), report, isEarlier: false };
   }
 
   /** Asks all members and waits for each, however slow. Afterwards `gather` returns nothing that is older than this call. */

@@ -430,8 +430,10 @@ export class ClusterMember {
 
   async collect(): Promise<ClusterCollected> {
     const { gate } = this.#opened;
+    const status = this.#node?.status();
     return {
-      status: this.#node?.status(),
+      status,
+      tolerance: status && this.#node?.knownTolerance(status),
       counters: this.#node?.counters(),
       peers: this.#links.counters,
       links: this.#links.states(),

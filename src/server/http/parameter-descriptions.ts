@@ -61,6 +61,7 @@ export const parameterDescriptions: Readonly<Record<string, ParameterDescription
   sort_by: parameter('string', 'alpha', 'order of the results: alpha or score'),
   sort_dir: parameter('string', 'asc', 'asc or dsc'),
   spanId: parameter('string', '00f067aa0ba902b7', 'one request of the trace, as the list of top queries names it'),
+  seconds: parameter('integer', '30', 'how long the profile takes, at most 120'),
   start: parameter('string', '1766257200', 'start of the range, inclusive: seconds since 1970, or RFC 3339'),
   stats: parameter('string', 'all', 'adds how long the query took and what it read'),
   step: parameter('string', '60', 'time between two results: seconds, or a duration such as 5m'),

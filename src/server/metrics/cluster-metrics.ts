@@ -8,6 +8,7 @@ import type {
   GossipStatus,
   LinkState,
   PeerCountersByClass,
+  Tolerance,
 } from '../../cluster/index.ts';
 import type { MetricFamily, MetricSample, MetricType } from './registry.ts';
 
@@ -15,6 +16,7 @@ import type { MetricFamily, MetricSample, MetricType } from './registry.ts';
 export interface ClusterCollected {
   /** Undefined until the node has found its cluster. */
   readonly status: ClusterStatus | undefined;
+  readonly tolerance: Tolerance | undefined;
   readonly counters: ClusterCounters | undefined;
   readonly peers: PeerCountersByClass;
   readonly links: readonly LinkState[];
@@ -132,6 +134,8 @@ const gossipHelps: Helps<GossipStatus['counters']> = {
   nameConflicts: 'Messages about another node with the name of a known one.',
 };
 
+const toleranceValues: Readonly<Record<Tolerance['level'], number>> = { none: 0, limited: 1, full: 2 };
+
 type Counters = Readonly<Record<string, number>>;
 
 /** One family for each counter with a help text, and one sample for each of the sets. */
@@ -166,12 +170,17 @@ function family(
 }
 
 export function clusterFamilies(collected: ClusterCollected): MetricFamily[] {
-  const { status, counters, gossip, peers } = collected;
+  const { status, tolerance, counters, gossip, peers } = collected;
   const classes = Object.entries(peers).map(([name, each]) => ({ labels: ['class', name], counters: { ...each } }));
   return [
     family('timbala_cluster_joined', '1 when the node has found its cluster.', [
       single([], Number(status !== undefined)),
     ]),
+    family(
+      'timbala_cluster_tolerance',
+      'As far as this node knows, 2: any one node may fail. 1: not every one, or writes would wait. 0: none may.',
+      tolerance ? [single([], toleranceValues[tolerance.level])] : [],
+    ),
     ...(status ? statusFamilies(status) : []),
     ...(counters ? protocolFamilies(counters) : []),
     ...counterFamilies('timbala_peer', peerHelps, classes),

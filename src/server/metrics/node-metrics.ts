@@ -27,6 +27,7 @@ export interface CollectedStatus {
   /** Undefined unless the node makes backups by itself. */
   readonly backups?: ScheduleStatus | undefined;
   readonly usage: ProcessUsage;
+  readonly memoryBytes: number;
   readonly isReady: boolean;
   readonly queriesActiveCount: number;
   readonly queriesWaitingCount: number;
@@ -116,6 +117,7 @@ export class NodeMetrics {
       single('process_start_time_seconds', 'gauge', 'Start time, Unix seconds.', this.#startSeconds),
       single('process_cpu_seconds_total', 'counter', 'CPU time of all threads.', usage.cpuSeconds),
       single('process_resident_memory_bytes', 'gauge', 'Resident memory.', usage.residentBytes),
+      single('timbala_memory_limit_bytes', 'gauge', 'Memory that the node may use.', collected.memoryBytes),
       single('timbala_ready', 'gauge', '1 if the node answers queries.', Number(collected.isReady)),
       single('timbala_queries_active', 'gauge', 'Queries being evaluated.', collected.queriesActiveCount),
       single('timbala_queries_waiting', 'gauge', 'Queries that wait for a place.', collected.queriesWaitingCount),

@@ -3,7 +3,7 @@ import { type NodeStatusPage, prometheusVersion, type RuntimeInfo, type StorageS
 import type { ScheduleStatus } from '../../backup/index.ts';
 import type { RpcPeer } from '../../base/index.ts';
 import type { Tenants } from '../../model/index.ts';
-import type { Clock, ProcessUsage } from '../../ports/index.ts';
+import type { Clock, ProcessUsage, Threads } from '../../ports/index.ts';
 import type { CompactorReport, IngesterStatus, ReplayReport } from '../../storage/index.ts';
 import type { BodyRoom } from '../body-room.ts';
 import type { BucketConnection } from '../bucket/service.ts';
@@ -16,6 +16,7 @@ import type { MemoryPlan } from '../memory-plan.ts';
 import { bucketFamilies } from '../metrics/bucket-metrics.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
 import { type MetricFamily, single } from '../metrics/registry.ts';
+import { threadFamilies } from '../metrics/thread-metrics.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { RetentionService } from '../retention/service.ts';
 import type { RuleService } from '../rules/service.ts';
@@ -53,6 +54,7 @@ export interface ReporterSources {
   readonly retention: RetentionService;
   readonly series: SeriesService;
   readonly writeRoom: BodyRoom;
+  readonly threads: Threads;
   usage(): ProcessUsage;
   condition(): NodeCondition;
 }
@@ -72,12 +74,13 @@ export class NodeReporter {
   /** Leaves out threads that do not answer: metrics must be available especially when something is wrong. */
   async collect(): Promise<MetricFamily[]> {
     const { clock, compactorReports, queries, writeRoom, usage, condition } = this.#sources;
-    const [cluster, ingester, compactor, ofRules, ofSeries] = await Promise.all([
+    const [cluster, ingester, compactor, ofRules, ofSeries, threads] = await Promise.all([
       condition().member?.collect(),
       this.#ingesterStatus().catch(() => undefined),
       compactorReports.latest().catch((): CompactorReport | undefined => undefined),
       this.#sources.rules.metrics().catch(() => []),
       this.#sources.series.metrics().catch(() => []),
+      this.#sources.threads.usage(),
     ]);
     const { isReady, replay, backups, configMistake } = condition();
     const collected = {
@@ -87,6 +90,7 @@ export class NodeReporter {
       replay,
       backups,
       usage: usage(),
+      memoryBytes: this.#sources.plan.memoryBytes,
       isReady,
       queriesActiveCount: queries.activeCount,
       queriesWaitingCount: queries.waitingCount,
@@ -101,7 +105,14 @@ export class NodeReporter {
         : [single('timbala_config_valid', 'gauge', configHelp, Number(!configMistake))];
     const bucket = compactor && shownBucket(condition().bucket, compactor.moves);
     const ofBucket = bucket ? bucketFamilies(bucket) : [];
-    return [...this.metrics.families(collected), ...ofSeries, ...ofBucket, ...ofFile, ...ofRules];
+    return [
+      ...this.metrics.families(collected),
+      ...threadFamilies(threads),
+      ...ofSeries,
+      ...ofBucket,
+      ...ofFile,
+      ...ofRules,
+    ];
   }
 
   #ingesterStatus(): Promise<IngesterStatus> {

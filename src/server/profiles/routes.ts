@@ -1,0 +1,42 @@
+// The routes that take profiles, at the paths that Go's programs have.
+import { invalidParameter, readChangeParameters } from '../../api/index.ts';
+import { secondMs } from '../../base/index.ts';
+import type { HttpHandler, ProfileKind, Threads } from '../../ports/index.ts';
+import { profileSecondsDefault, profileSecondsMax } from '../limits.ts';
+import { type NodeRoute, route } from '../route.ts';
+
+export interface ProfileRouteDependencies {
+  readonly threads: Threads;
+  nowMs(): number;
+}
+
+const answerType = 'application/octet-stream';
+
+function parseSeconds(text: string): number {
+  if (text === '') return profileSecondsDefault;
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= profileSecondsMax) return Number(text);
+  throw invalidParameter('seconds', `expected a whole number from 1 to ${profileSecondsMax}`);
+}
+
+export function profileRoutes({ threads, nowMs }: ProfileRouteDependencies): NodeRoute[] {
+  const handler =
+    (kind: ProfileKind): HttpHandler =>
+    async (request) => {
+      const seconds = parseSeconds((await readChangeParameters(request, { once: ['seconds'] })).get('seconds'));
+      const disconnected = new AbortController();
+      request.onDisconnect(() => disconnected.abort());
+      const { encodePprof } = await import('./pprof.ts');
+      const startMs = nowMs();
+      const sampled = await threads.profile(kind, seconds * secondMs, disconnected.signal);
+      return {
+        status: 200,
+        headers: { 'content-type': answerType, 'content-disposition': `attachment; filename="${kind}.pb.gz"` },
+        body: await encodePprof({ kind, startMs, durationMs: Math.max(0, nowMs() - startMs), threads: sampled }),
+      };
+    };
+  const details = { parameters: 'seconds', answerType };
+  return [
+    route('admin', 'GET /debug/pprof/profile', 'Where all threads spend their time', handler('cpu'), details),
+    route('admin', 'GET /debug/pprof/heap', 'Where all threads allocate what they keep', handler('heap'), details),
+  ];
+}
