@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { hashSync } from 'bcryptjs';
 import { freeGossipPort } from '../support/local-cluster.ts';
 import { findProgram } from '../support/servers.ts';
 import { enteringOverlay } from './image.ts';
@@ -70,11 +71,9 @@ class Machine {
     return start('/', [...this.#entering, ...asUser, ...words('ExecStart'), ...options], environment);
   }
 
-  /** From now on, the scripts of the package take this node for the service. */
-  runsAsService({ url }: InstalledNode): void {
-    this.shell(
-      `echo 'TIMBALA_HTTP_BIND_ADDR="${new URL(url).host}"' >> /etc/default/timbala; touch /run/timbala-is-active`,
-    );
+  /** From now on the service counts as running, with these lines in its options. */
+  configure(...lines: string[]): void {
+    this.shell('cat >> /etc/default/timbala; touch /run/timbala-is-active', `${lines.join('\n')}\n`);
   }
 }
 
@@ -95,7 +94,7 @@ test(
     await writeSample(node);
     assert.match(machine.shell('ls /var/cache/timbala/*/start.cjs'), /start/);
 
-    machine.runsAsService(node);
+    machine.configure(`TIMBALA_HTTP_BIND_ADDR="${new URL(node.url).host}"`);
     assert.match(
       machine.shell('dpkg --install /new.deb'),
       /over \(0\.0\.1\)[^]*may stop[^]*SYSTEMCTL .*restart timbala/,
@@ -105,7 +104,12 @@ test(
     await findSample(node);
     await node.stop();
 
-    // A cluster of two can spare neither node.
+    // A cluster of two can spare neither node. This one has HTTPS and a log-in.
+    machine.shell(
+      'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=node ' +
+        '-addext subjectAltName=IP:127.0.0.1 -keyout /node.key -out /node.crt; cat > /web.yml; chmod 644 /node.* /web.yml',
+      `tls_server_config: { cert_file: node.crt, key_file: node.key }\nbasic_auth_users: { alice: '${hashSync('secret', 4)}' }\n`,
+    );
     const peers = [`127.0.0.1:${await freeGossipPort()}`, `127.0.0.1:${await freeGossipPort()}`];
     const members = await Promise.all(
       peers.map((peer, index) =>
@@ -113,10 +117,11 @@ test(
           `--data-directory=/var/tmp/member-${index}`,
           `--peers=${peers.join()}`,
           `--gossip-bind-addr=${peer}`,
+          '--web-config-file=/web.yml',
         ),
       ),
     );
-    machine.runsAsService(members[0] ?? assert.fail());
+    machine.configure(`TIMBALA_HTTP_ADDR=${members[0]?.url.replace('http', 'https')}`, 'NODE_EXTRA_CA_CERTS=/node.crt');
     const refused = machine.shell('dpkg --install /new.deb');
     assert.match(refused, /CLUSTER_NEEDS_NODE[^]*NOT restarted/);
     assert.deepEqual(refused.match(/^SYSTEMCTL .*/gm), ['SYSTEMCTL daemon-reload']);
