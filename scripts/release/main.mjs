@@ -4,6 +4,7 @@
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { parse } from 'yaml';
 import { ensureRuntime, pinnedNode, root } from '../runtime.mjs';
 import { makeDeb } from './deb.mjs';
 import { makeBlob, makeExecutable } from './executable.mjs';
@@ -52,6 +53,18 @@ async function packForLinux(processor, blob, release) {
   return `The executable for ${architecture} was started.`;
 }
 
+/** As `helm package` does it: the folder has the name of the chart. */
+function packChart(release) {
+  const { version, scratch, output } = release;
+  const folder = join(scratch, 'timbala');
+  fs.cpSync(join(root, 'deploy', 'chart'), folder, { recursive: true });
+  const chart = parse(fs.readFileSync(join(folder, 'Chart.yaml'), 'utf8'));
+  if ([chart.version, chart.appVersion].some((each) => each !== version)) {
+    refuse(`set version and appVersion in deploy/chart/Chart.yaml to ${version}, as in package.json`);
+  }
+  packFolder(folder, join(output, `timbala-${version}-chart.tgz`), release);
+}
+
 function writeChecksums(folder) {
   const sumOf = (name) =>
     createHash('sha256')
@@ -67,6 +80,7 @@ function writeChecksums(folder) {
 async function makeFiles(release) {
   const { version, scratch, output, isTrial } = release;
   const notes = [changelogSection(version).trimEnd(), '### Packages'];
+  packChart(release);
   console.error('Making the npm package');
   const program = join(scratch, 'program');
   await layOutProgram(join(output, npmPack(output).filename), program);

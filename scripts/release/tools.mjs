@@ -25,7 +25,7 @@ export function packFolder(folder, file, { isTrial }) {
   run('tar', [
     '--create',
     `--file=${file}`,
-    `--use-compress-program=gzip --no-name ${isTrial ? '--fast' : '--best'}`,
+    `--use-compress-program=gzip --no-name -${isTrial ? 1 : 6}`,
     '--sort=name',
     `--mtime=@${process.env.SOURCE_DATE_EPOCH}`,
     '--owner=root:0',

@@ -4,7 +4,7 @@ import { newFolder, releaseFile, repository, run, startWriteQueryStop } from './
 
 test('npm install of the package', async () => {
   const folder = newFolder('package');
-  run(folder, `npm install ${releaseFile(/^timbala-\d.*\.tgz$/)}`);
+  run(folder, `npm install ${releaseFile(/(?<!-chart)\.tgz$/)}`);
   await startWriteQueryStop(folder, ['npx', 'timbala', '--data-directory=data']);
 });
 

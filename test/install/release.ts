@@ -4,8 +4,8 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { repositoryRoot } from '../support/servers.ts';
-import { newFolder, releaseFile, releaseFolder, run } from './shell.ts';
+import { findProgram, repositoryRoot } from '../support/servers.ts';
+import { newFolder, releaseFile, releaseFolder, run, shellEnvironment } from './shell.ts';
 
 test('SHA256SUMS has every other file of a release', () => {
   const others = readdirSync(releaseFolder()).filter((name) => name !== 'SHA256SUMS');
@@ -18,6 +18,13 @@ test('the licences are those of Node, the program, the providers of AWS, the ker
   for (const name of ['Node.js', 'fastify', '@aws-sdk/credential-provider-node', 'assemblyscript', 'preact']) {
     assert.match(text, new RegExp(`^${name} v?\\d.*\\n\\n(?!The package names)`, 'm'), name);
   }
+});
+
+const withoutHelm = findProgram('helm') === undefined && 'SKIPPED, NOT PROVED: helm is not on the PATH';
+test('Helm renders the packed chart as it renders its folder', { skip: withoutHelm }, () => {
+  const render = (chart: string): string =>
+    run(repositoryRoot, `helm template timbala ${chart}`, shellEnvironment({ KUBECONFIG: '/dev/null' }));
+  assert.equal(render(releaseFile(/-chart\.tgz$/)), render('deploy/chart'));
 });
 
 test('a release is refused with changes, with the tag of another version, and without its changelog', () => {
