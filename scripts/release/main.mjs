@@ -81,6 +81,7 @@ async function makeFiles(release) {
   const { version, scratch, output, isTrial } = release;
   const notes = [changelogSection(version).trimEnd(), '### Packages'];
   packChart(release);
+  for (const name of ['alerts.yml', 'dashboard.json']) fs.copyFileSync(join(root, 'deploy', name), join(output, name));
   console.error('Making the npm package');
   const program = join(scratch, 'program');
   await layOutProgram(join(output, npmPack(output).filename), program);

@@ -7,8 +7,9 @@ import { test } from 'node:test';
 import { findProgram, repositoryRoot } from '../support/servers.ts';
 import { newFolder, releaseFile, releaseFolder, run, shellEnvironment } from './shell.ts';
 
-test('SHA256SUMS has every other file of a release', () => {
+test('a release has the alerts and the dashboard, and SHA256SUMS has all others', () => {
   const others = readdirSync(releaseFolder()).filter((name) => name !== 'SHA256SUMS');
+  assert.ok(others.includes('alerts.yml') && others.includes('dashboard.json'));
   const checked = run(releaseFolder(), 'sha256sum --check --strict SHA256SUMS').match(/^[^:\n]+/gm);
   assert.deepEqual(checked, others.sort());
 });
