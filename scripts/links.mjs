@@ -13,12 +13,18 @@ export const documents = () => [
 /** The text with empty lines in place of code blocks, so that the numbers of lines stay. */
 export const withoutBlocks = (text) => text.replace(/^```[^]*?^```/gm, (block) => block.replace(/[^\n]/g, ''));
 
-/** As GitHub makes them of headings; a second heading of the same text gets `-1`. */
+/** As GitHub makes it of the text of a heading. */
+export const anchorOf = (heading) =>
+  heading
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N}_ -]/gu, '')
+    .replaceAll(' ', '-');
+
+/** A second heading of the same text gets `-1`. */
 function anchorsOf(text) {
   const anchors = new Set();
   for (const [, heading = ''] of withoutBlocks(text).matchAll(/^#+ (.*)$/gm)) {
-    const plain = heading.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1').toLowerCase();
-    const anchor = plain.replace(/[^\p{L}\p{N}_ -]/gu, '').replaceAll(' ', '-');
+    const anchor = anchorOf(heading.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1'));
     let unique = anchor;
     for (let count = 1; anchors.has(unique); count++) unique = `${anchor}-${count}`;
     anchors.add(unique);
