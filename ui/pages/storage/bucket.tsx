@@ -43,7 +43,6 @@ export function Bucket({ bucket }: { readonly bucket: ShownBucket | null }) {
           {reason}
         </Notice>
       )}
-      <FigureList figures={figures} />
       {place !== null && (
         <p class="quiet-text">
           <bdi>{place}</bdi>
@@ -54,6 +53,7 @@ export function Bucket({ bucket }: { readonly bucket: ShownBucket | null }) {
           {state === 'unused' && ' has nothing of this node any more. Remove it from the configuration file.'}
         </p>
       )}
+      <FigureList figures={figures} />
     </>
   );
 }
