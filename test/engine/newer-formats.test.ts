@@ -49,7 +49,7 @@ function withLaterVersion(disk: SimDisk, path: string, version = 2): void {
 
 const writeNewer: Readonly<Record<string, (disk: SimDisk) => void>> = {
   'MANIFEST: MANIFEST_VERSION': (disk) => {
-    for (const path of ['MANIFEST', 'MANIFEST.copy']) withLaterVersion(disk, path, 3);
+    for (const path of ['MANIFEST', 'MANIFEST.copy']) withLaterVersion(disk, path, 4);
   },
   'the log: LOG_VERSION': (disk) => withLaterVersion(disk, 'log/2-0-0', 3),
   'a state of the cluster: STATE_VERSION': (disk) => withLaterVersion(disk, 'cluster/record'),
