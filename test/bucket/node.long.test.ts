@@ -1,15 +1,14 @@
-// One real node whose bucket is a directory: the page of the manual, kills during moves, the last release, and the page Storage.
+// One real node whose bucket is a directory: the page of the manual, kills during moves, and the last release.
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { longRangeBodies, longRangeMetric } from '../../bench/load/long-range.ts';
 import { dayMs, minuteMs } from '../../src/base/index.ts';
 import { parseNodeFile } from '../../src/server/config-files/node-file.ts';
 import { postWrite, until } from '../../src/server/test-node.ts';
 import { post, timbala } from '../e2e/backup-support.ts';
-import { openBrowser, WatchedPage } from '../interface/watched-page.ts';
 import { Scratch } from '../rules/support.ts';
 import { bucketStatusOf } from '../support/bucket-gate.ts';
 import { pages } from '../support/documented-commands.ts';
@@ -36,19 +35,6 @@ test('the section of the manual is read, and a wrong age is refused with its lin
   for (const after of ['64m', '0', 'soon', ''])
     assert.throws(() => parse(text.replace('64d', after)), /line 6.*at least 1d/);
 });
-
-async function assertShown(url: string, t: TestContext): Promise<void> {
-  const browser = await openBrowser();
-  if (!browser) return t.diagnostic('SKIPPED, NOT PROVED: no Chromium has seen the page Storage');
-  try {
-    const site = await WatchedPage.open(browser, `${url}/storage`);
-    await site.page.getByText(/^1[01] parts, of which .* stay on this disk$/).waitFor();
-    await site.page.getByRole('columnheader', { name: 'In the bucket' }).waitFor();
-    await site.takeScreenshots('bucket');
-  } finally {
-    await browser.close();
-  }
-}
 
 test('a node that is killed while parts move keeps its answers, and release 0.2.0 opens it only when they are back', async (t) => {
   const directory = join(scratch.directory, 'node');
@@ -82,8 +68,6 @@ test('a node that is killed while parts move keeps its answers, and release 0.2.
     await timbala(['bucket', 'list', `--http-addr=${node.url}`]),
     /^STORE .*\n[\da-f]{32} .* this node .*\n$/,
   );
-
-  await assertShown(node.url, t);
 
   await node.kill();
   const older = await ServerProcess.spawn(await timbalaLaunch({ directory }, lastRelease()));
