@@ -1,7 +1,11 @@
 // Starts V8's samplers of CPU time and of allocations in one thread, and turns what they return into trees of calls.
+//
+// A worker samples its allocations itself, through the inspector, which stops the sampler however the thread ends. With
+// `startHeapProfile` of Node 24.21, a worker that ends during the profile aborts the whole process.
+import { once } from 'node:events';
 import { Session } from 'node:inspector/promises';
 import { startCpuProfile } from 'node:v8';
-import type { Worker } from 'node:worker_threads';
+import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
 import type { ProfileCall, ProfileKind } from '../ports/index.ts';
 
 interface CallFrame {
@@ -34,10 +38,25 @@ export async function startSampler(kind: ProfileKind, worker: Worker | undefined
     const handle = worker ? await worker.startCpuProfile() : startCpuProfile();
     return async () => cpuCalls(JSON.parse(await handle.stop()) as CpuProfile);
   }
-  if (worker) {
-    const handle = await worker.startHeapProfile();
-    return async () => heapCall((JSON.parse(await handle.stop()) as { head: HeapNode }).head).calls;
-  }
+  if (!worker) return await startHeapSampler();
+  const { port1: port, port2: workerEnd } = new MessageChannel();
+  worker.postMessage(workerEnd, [workerEnd]);
+  return async () => {
+    port.postMessage('stop');
+    const [calls] = (await once(port, 'message')) as [ProfileCall[]];
+    port.close();
+    return calls;
+  };
+}
+
+/** In a worker that has got the `port` of a heap profile. */
+export async function serveHeapSampler(port: MessagePort): Promise<void> {
+  const stop = await startHeapSampler();
+  await once(port, 'message');
+  port.postMessage(await stop());
+}
+
+async function startHeapSampler(): Promise<StopSampler> {
   // The session is within this thread, and opens no port.
   const session = new Session();
   session.connect();

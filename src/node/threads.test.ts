@@ -76,6 +76,8 @@ for (const [kind, name, amountMin] of [
       const profile = threads.profile(kind, 120_000, ending.signal);
       await assert.rejects(threads.profile(kind, 1, ending.signal), /PROFILE_RUNNING/);
       const worker = workers.spawn(kind, undefined);
+      // Its sampler starts between two pieces of work.
+      for (let count = 0; count < 3; count++) await work(worker, 5);
       await work(worker, 100);
       await worker.terminate();
       ending.abort();
@@ -85,13 +87,17 @@ for (const [kind, name, amountMin] of [
     }
   });
 
-  test(`a worker that fails during a profile of the ${kind} does not hold it up`, async () => {
+  test(`workers that fail during a profile of the ${kind} end neither it nor the process`, async () => {
     const ending = new AbortController();
     const profile = threads.profile(kind, 120_000, ending.signal);
-    const worker = workers.spawn('failing', undefined);
-    await work(worker, 0);
-    worker.channel.post(1n);
-    assert.ok((await worker.ended) instanceof TypeError);
+    const fail = async (): Promise<void> => {
+      const worker = workers.spawn('failing', undefined);
+      await work(worker, 0);
+      await work(worker, 20);
+      worker.channel.post(1n);
+      assert.ok((await worker.ended) instanceof TypeError);
+    };
+    await Promise.all([fail(), fail(), fail()]);
     ending.abort();
     assert.deepEqual(
       (await profile).map(({ role }) => role),

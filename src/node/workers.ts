@@ -195,7 +195,14 @@ export function workerStart(): WorkerStart {
   const { role, start, port, channels, interrupted, gaugeMemory } = workerData as WorkerData;
   const flag = new Int32Array(interrupted);
   const answerProbe = serveGauge(gaugeMemory);
-  parentPort?.on('message', (message: 'end' | bigint) => (message === 'end' ? process.exit(0) : answerProbe(message)));
+  parentPort?.on('message', (message: 'end' | bigint | MessagePort) => {
+    if (message === 'end') process.exit(0);
+    if (typeof message === 'bigint') return answerProbe(message);
+    // A profile that fails must not end the thread.
+    import('./thread-samplers.ts')
+      .then(({ serveHeapSampler }) => serveHeapSampler(message))
+      .catch(() => message.close());
+  });
   return {
     role,
     start,
