@@ -91,6 +91,8 @@ export function alerting(faultOf: (lasting: Lasting) => Fault, ...names: readonl
   return {
     ...faultOf(0),
     async happen(stage) {
+      // Checkers ask only for what has been acknowledged, and some alerts need queries.
+      while (stage.writers.some(({ acknowledgedCount }) => acknowledgedCount === 0)) await sleep(pauseMs);
       const watch = new AlertWatch(stage.fleet);
       const lasting = async (): Promise<void> => {
         const firing = await watch.until(expected.join(', '), (now) => expected.every((name) => now.includes(name)));

@@ -14,3 +14,13 @@ test('four nodes keep every promise while each of the usual faults happens to on
   assert.equal(status, 0, output);
   for (const line of output.split('\n')) if (/NOT PROVED|^\||acknowledged/.test(line)) t.diagnostic(line);
 });
+
+test('the alerts of deploy/ fire while two of three nodes are down, and end when they are back', async () => {
+  let output = '';
+  const words = ['alerts', '1', 'SIGKILL of nodes'];
+  const status = await runInside(join(repositoryRoot, 'test', 'cluster', 'main.ts'), words, (text) => {
+    output += text;
+  });
+  assert.equal(status, 0, output);
+  assert.match(output, /these alerts fire: .*TimbalaWritesFail/);
+});

@@ -128,7 +128,9 @@ export class Writer {
           return;
         }
         const hasLeft = node.isLeaving && failure.includes('is left; send it to another node');
-        if (!isPromised || hasLeft || node.epoch !== epoch || this.#journal.stalls.since(startedMs))
+        // The other members may have been killed while this write was under way.
+        const wasPromised = isPromised && this.#fleet.promisesWrites(node);
+        if (!wasPromised || hasLeft || node.epoch !== epoch || this.#journal.stalls.since(startedMs))
           this.#journal.excused();
         else this.#journal.violated(`write at ${node.name} failed after ${Math.round(tookMs)} ms: ${failure}`);
       }
