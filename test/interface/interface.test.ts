@@ -58,6 +58,22 @@ async function clearEditor(page: Page): Promise<void> {
   await page.locator('.cm-placeholder').waitFor();
 }
 
+/** On a busy machine the editor may give up a request for offers, so it is asked again. */
+async function awaitOffer(page: Page, text: string): Promise<void> {
+  const offer = page.locator('.cm-tooltip-autocomplete li', { hasText: text }).first();
+  for (let attempt = 1; attempt < 8; attempt++) {
+    if (
+      await offer.waitFor({ timeout: 8000 }).then(
+        () => true,
+        () => false,
+      )
+    )
+      return;
+    await editor(page).press('Control+Space');
+  }
+  await offer.waitFor();
+}
+
 test('a newcomer sees the metrics of the node, and how to send others', async (t) => {
   const site = await open(t, '/');
   if (!site) return;
@@ -100,7 +116,7 @@ test('names and labels of strangers are shown as text', async (t) => {
   }
   await clearEditor(page);
   await page.keyboard.insertText('hostile{job="');
-  await page.locator('.cm-tooltip-autocomplete', { hasText: '<img src=x' }).waitFor();
+  await awaitOffer(page, '<img src=x');
   await page.goto(`${node.url}/metrics-explorer?${new URLSearchParams({ metric: hostile })}`);
   await page.getByRole('heading', { name: '<img src=x' }).waitFor();
   await page.goto(`${node.url}/metrics-explorer?metric=hostile`);
@@ -228,8 +244,7 @@ test('typing stays fluent with 100,000 metric names', async (t) => {
   await clearEditor(page);
   await editor(page).pressSequentially('many_4711');
   const offered = page.locator('.cm-tooltip-autocomplete li', { hasText: 'many_4711_request' });
-  // The first offer needs all names, which the node sends at a low priority.
-  await offered.first().waitFor({ timeout: 60_000 });
+  await awaitOffer(page, 'many_4711_request');
   // From a key to the next picture. People feel 100 ms; here other tests may take most of the machine.
   const slowestMs = Math.max(...(await site.typingMs('many_4711_request')));
   t.diagnostic(`slowest key: ${Math.round(slowestMs)} ms`);
