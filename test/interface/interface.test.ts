@@ -243,7 +243,6 @@ test('typing stays fluent with 100,000 metric names', async (t) => {
   const { page } = site;
   await clearEditor(page);
   await editor(page).pressSequentially('many_4711');
-  const offered = page.locator('.cm-tooltip-autocomplete li', { hasText: 'many_4711_request' });
   await awaitOffer(page, 'many_4711_request');
   // From a key to the next picture. People feel 100 ms; here other tests may take most of the machine.
   const slowestMs = Math.max(...(await site.typingMs('many_4711_request')));
