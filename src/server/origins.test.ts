@@ -5,8 +5,8 @@ import { Origins } from './origins.ts';
 
 type Headers = Readonly<Record<string, string>>;
 
-function verdict(origins: Origins, headers: Headers): string {
-  const request = { header: (name: string) => headers[name] } as HttpRequest;
+function verdict(origins: Origins, headers: Headers, method = 'POST'): string {
+  const request = { method, header: (name: string) => headers[name] } as HttpRequest;
   return /^\w+/.exec(origins.refusal(request) ?? 'taken')?.[0] ?? '';
 }
 
@@ -41,6 +41,15 @@ test('pages of other origins may not change anything', () => {
     { host: 'localhost:9080', origin: 'http://localhost:3000', 'sec-fetch-site': 'same-site' },
   ];
   for (const headers of refused) assert.equal(verdict(byDefault, headers), 'ORIGIN_REFUSED', JSON.stringify(headers));
+});
+
+test('a browser starts nothing by GET unless it says which page has asked', () => {
+  const browser = { host: 'node-1:9080', 'user-agent': 'Mozilla/5.0 (X11; Linux x86_64)' };
+  assert.equal(verdict(byDefault, browser, 'GET'), 'ORIGIN_REFUSED');
+  assert.equal(verdict(byDefault, { ...browser, 'sec-fetch-site': 'none' }, 'GET'), 'taken');
+  assert.equal(verdict(byDefault, { host: 'node-1:9080', 'user-agent': 'Go-http-client/1.1' }, 'GET'), 'taken');
+  // PowerShell has a browser's name too.
+  assert.equal(verdict(byDefault, browser, 'POST'), 'taken');
 });
 
 test('a page whose host name points to the node (DNS rebinding) may not change anything', () => {

@@ -58,6 +58,11 @@ export class Origins {
       const page = origin === undefined ? 'a web page of another origin' : `a web page of ${JSON.stringify(origin)}`;
       return `ORIGIN_REFUSED: ${page} may not change anything here, and nothing was changed; --http-cors-origin can name its origin`;
     }
+    // So a GET over plain HTTP may come from an image on any page.
+    if (site === undefined && origin === undefined && request.method === 'GET' && isFromBrowser(request)) {
+      const what = 'over plain HTTP, the node cannot tell which web page has made a browser send this request';
+      return `ORIGIN_REFUSED: ${what}, and nothing was started; use curl, or HTTPS`;
+    }
     // With DNS rebinding, a page's own host name points to this node, so the request looks like one of the same origin.
     if (origin !== undefined && !this.#isOwnHost(host)) {
       const what = `a web page requested a change under the host name ${JSON.stringify(host)}, which does not belong to this node`;
@@ -75,3 +80,6 @@ export class Origins {
 function isOther(origin: string | undefined, host: string): boolean {
   return origin !== undefined && parsedUrl(origin)?.host !== host.toLowerCase();
 }
+
+/** All browsers call themselves Mozilla. A page can change that only in requests that have an `Origin`, or after DNS rebinding. */
+const isFromBrowser = (request: HttpRequest): boolean => request.header('user-agent')?.startsWith('Mozilla/') === true;

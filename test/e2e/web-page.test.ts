@@ -19,13 +19,15 @@ interface Plan {
   /** How the page calls the node: by an address, by a name, and by the page's own name, which then points to the node. */
   readonly bases: readonly string[];
   readonly paths: readonly string[];
+  /** Routes that start work at a GET. */
+  readonly getPaths: readonly string[];
   /** Of a write with a sample, base64. */
   readonly writeBody: string;
   readonly parameters: string;
 }
 
 /** Runs in the page. */
-async function attack({ bases, paths, writeBody: encoded, parameters: form }: Plan): Promise<void> {
+async function attack({ bases, paths, getPaths, writeBody: encoded, parameters: form }: Plan): Promise<void> {
   const sample = Uint8Array.from(atob(encoded), (character) => character.charCodeAt(0));
   const protobuf = { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' };
   const read: string[] = [];
@@ -41,6 +43,7 @@ async function attack({ bases, paths, writeBody: encoded, parameters: form }: Pl
         () => fetch(url, { method: 'POST', mode: 'no-cors', keepalive: true, body: 'x' }),
       ];
     });
+    for (const path of getPaths) tries.push(() => fetch(`${base}${path}?seconds=1`, { mode: 'no-cors' }));
     await Promise.allSettled(tries.map((attempt) => attempt()));
     const answer = await fetch(`${base}/api/v1/query?query=kept`).catch(String);
     read.push(typeof answer === 'string' ? answer : await answer.text());
@@ -99,11 +102,14 @@ test('a page of another origin changes nothing through a real browser', async (t
 
   const { port } = new URL(node.url);
   const changing = nodeRoutes({ flags: {}, interfaceFiles: new Map() } as unknown as RouteDependencies).filter(
-    ({ access, methods }) => ['write', 'admin'].includes(access) && !methods.includes('GET'),
+    ({ access }) => ['write', 'admin'].includes(access),
   );
+  const pathsOf = (method: string): string[] =>
+    changing.filter(({ methods }) => methods.includes(method)).map(({ path }) => path);
   const [pageUrl, reported, pageServer] = await servePage(Number(port), (ownUrl) => ({
     bases: [node.url, `http://node.example:${port}`, ownUrl],
-    paths: changing.map(({ path }) => path),
+    paths: pathsOf('POST'),
+    getPaths: pathsOf('GET'),
     writeBody: Buffer.from(writeBody([oneSample({ __name__: 'planted' }, nowMs, 1)])).toString('base64'),
     parameters,
   }));
