@@ -17,7 +17,7 @@ const leafTextBytesMax = 256 * kib;
 export const postingsBlockBytes = 16 * kib;
 /** Posting lists are built in passes over all rows. A pass collects this many positions, which take 8 MiB... */
 const passPositionsMin = 2 * 1024 * 1024;
-/** ...or this many for each row, so that the number of passes does not grow with the part. */
+/** ...or this many for each row, so that any one list fits, and the number of passes does not grow with the part. */
 const passPositionsPerRow = 3;
 
 /** A complete tree; the footer stores its root. */
@@ -255,15 +255,17 @@ class PostingsWriter {
   write(): { readonly pairs: WrittenTree; readonly postings: WrittenTree } {
     const counts = this.#countSeries();
     const entriesMax = Math.max(passPositionsMin, passPositionsPerRow * this.#rows.count);
+    // All passes share it. With an array for each, the allocator would often keep those of the earlier passes.
+    const totalCount = counts.reduce((sum, count) => sum + count, 0);
+    const positions = new Uint32Array(Math.min(entriesMax, totalCount));
     for (let first = 0; first < counts.length;) {
       let end = first;
       let entries = 0;
-      while (end < counts.length && (end === first || entries + (counts[end] as number) <= entriesMax)) {
-        entries += counts[end++] as number;
-      }
-      this.#writePairs(first, end, counts, entries);
+      while (end < counts.length && entries + (counts[end] as number) <= entriesMax) entries += counts[end++] as number;
+      this.#writePairs(first, end, counts, positions);
       first = end;
     }
+    discard(positions);
     if (this.#inLeaf > 0) this.#cutLeaf(counts.length);
     this.#cutStream(0);
     return {
@@ -285,14 +287,13 @@ class PostingsWriter {
     return counts;
   }
 
-  #writePairs(first: number, end: number, counts: Uint32Array, entries: number): void {
+  #writePairs(first: number, end: number, counts: Uint32Array, positions: Uint32Array): void {
     const { ranks } = this.#order;
     const starts = new Uint32Array(end - first + 1);
     for (let rank = first; rank < end; rank++) {
       starts[rank - first + 1] = (starts[rank - first] as number) + (counts[rank] as number);
     }
     const fill = starts.slice();
-    const positions = new Uint32Array(entries);
     let position = 0;
     for (const cursor = this.#rows.cursor(); cursor.next(); position++) {
       for (let i = 0; i < cursor.count; i++) {
@@ -306,7 +307,6 @@ class PostingsWriter {
     for (let rank = first; rank < end; rank++) {
       this.#writePair(rank, positions, starts[rank - first] as number, starts[rank - first + 1] as number);
     }
-    discard(positions);
   }
 
   #writePair(rank: number, positions: Uint32Array, from: number, to: number): void {

@@ -1,7 +1,9 @@
-// Holds the labels of a part's series while the part is written. Each series is a row of pair numbers, stored as the difference from the
-// row before. Neighbours in label order share most of their labels, so a row takes only some ten bytes. Pairs are numbered in order of
-// first appearance; index-writer.ts replaces these numbers when all pairs are known.
-import { assert, ByteWriter, TimbalaError } from '../../base/index.ts';
+// Holds the labels of a part's series while the part is written. Each series is a row of pair numbers, of which only those are stored that
+// differ from the row before. Neighbours in label order share most of their labels, so a row takes only some ten bytes. Pairs are numbered
+// in order of first appearance; index-writer.ts replaces these numbers when all pairs are known.
+//
+// A row is its timeline and its number of labels. Then comes, for each 28 labels, a mask of those that differ, and their numbers.
+import { assert, ByteWriter, kib, TimbalaError } from '../../base/index.ts';
 import { ByteInterner } from './byte-interner.ts';
 
 /** The offsets of the labels in the canonical bytes of a label set. */
@@ -58,9 +60,14 @@ export function stringStart(bytes: Uint8Array, start: number): number {
 const pairIndexBytes = 48;
 /** Estimated memory of the postings of a series with the usual number of labels. */
 const rowIndexBytes = 40;
+const labelsPerMask = 28;
+/** Rows are kept in segments of about this size. One buffer would have to be copied as it grows, and take three times its memory. */
+const segmentBytes = 256 * kib;
 
 export class LabelRows {
   readonly pairs: ByteInterner;
+  readonly #segments: Uint8Array[] = [];
+  /** The rows that are in no segment yet. */
   readonly #rows = new ByteWriter(1024);
   #cuts = new LabelCuts();
   #previousCuts = new LabelCuts();
@@ -79,7 +86,8 @@ export class LabelRows {
 
   /** Memory of the rows and pairs, including what index-writer.ts will need for them. */
   get sizeBytes(): number {
-    return this.pairs.sizeBytes + this.#rows.length + pairIndexBytes * this.pairs.count + rowIndexBytes * this.#count;
+    const rowsBytes = this.#segments.length * segmentBytes + this.#rows.length;
+    return this.pairs.sizeBytes + rowsBytes + pairIndexBytes * this.pairs.count + rowIndexBytes * this.#count;
   }
 
   /** Adds the next series. Series must come in label order. */
@@ -104,7 +112,7 @@ export class LabelRows {
         ? (this.#previousIds[i] as number)
         : this.pairs.intern(labelBytes, cuts.starts[i] as number, cuts.ends[i] as number);
     }
-    this.#writeRow(prefix, timelineId);
+    this.#writeRow(timelineId);
     this.#remember(labelBytes);
   }
 
@@ -131,14 +139,25 @@ export class LabelRows {
     return compareStrings(cuts.bytes, cuts.middles[i] as number, previous.bytes, previous.middles[i] as number) > 0;
   }
 
-  #writeRow(prefix: number, timelineId: number): void {
+  #writeRow(timelineId: number): void {
     const { count } = this.#cuts;
+    const ids = this.#ids;
     const rows = this.#rows;
     rows.uvarint(timelineId);
     rows.uvarint(count);
-    rows.uvarint(prefix);
-    for (let i = prefix; i < count; i++) rows.uvarint(this.#ids[i] as number);
+    for (let first = 0; first < count; first += labelsPerMask) {
+      const end = Math.min(count, first + labelsPerMask);
+      let mask = 0;
+      for (let i = first; i < end; i++) {
+        if (i >= this.#previousCuts.count || ids[i] !== this.#previousIds[i]) mask |= 1 << (i - first);
+      }
+      rows.uvarint(mask);
+      for (let i = first; mask !== 0; i++, mask >>= 1) if (mask & 1) rows.uvarint(ids[i] as number);
+    }
     this.#count++;
+    if (rows.length < segmentBytes) return;
+    this.#segments.push(rows.copy());
+    rows.clear();
   }
 
   #remember(labelBytes: Uint8Array): void {
@@ -150,13 +169,14 @@ export class LabelRows {
   }
 
   cursor(): RowCursor {
-    return new RowCursor(this.#rows.view(), this.#count);
+    return new RowCursor([...this.#segments, this.#rows.view()], this.#count);
   }
 }
 
 /** Reads the rows in order. */
 export class RowCursor {
-  readonly #bytes: Uint8Array;
+  readonly #segments: Iterator<Uint8Array>;
+  #bytes: Uint8Array = new Uint8Array(0);
   #at = 0;
   #left: number;
   /** The pair numbers of the row, in order of first appearance. Only the first `count` are valid. */
@@ -164,18 +184,25 @@ export class RowCursor {
   count = 0;
   timelineId = 0;
 
-  constructor(bytes: Uint8Array, rowsCount: number) {
-    this.#bytes = bytes;
+  constructor(segments: readonly Uint8Array[], rowsCount: number) {
+    this.#segments = segments.values();
     this.#left = rowsCount;
   }
 
   next(): boolean {
     if (this.#left === 0) return false;
     this.#left--;
+    if (this.#at === this.#bytes.length) {
+      this.#bytes = this.#segments.next().value as Uint8Array;
+      this.#at = 0;
+    }
     this.timelineId = this.#uvarint();
     this.count = this.#uvarint();
     if (this.count > this.ids.length) this.ids = enlarged(this.ids, this.count * 2);
-    for (let i = this.#uvarint(); i < this.count; i++) this.ids[i] = this.#uvarint();
+    for (let first = 0; first < this.count; first += labelsPerMask) {
+      for (let i = first, mask = this.#uvarint(); mask !== 0; i++, mask >>= 1)
+        if (mask & 1) this.ids[i] = this.#uvarint();
+    }
     return true;
   }
 

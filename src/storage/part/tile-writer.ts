@@ -3,7 +3,7 @@
 //
 // The writer decides how to store each page: as values, as a reference to an equal page, or as the difference from a page of the series
 // before.
-import { ByteWriter, kib, present } from '../../base/index.ts';
+import { ByteWriter, discard, kib, present } from '../../base/index.ts';
 import {
   pageBaseSlots,
   pageExponentMask,
@@ -72,7 +72,7 @@ class FrameBuilder {
     payload.bytes(this.#ordinals.view());
     payload.bytes(this.#lengths.view());
     payload.bytes(this.pages.view());
-    return payload.copy();
+    return payload.view();
   }
 }
 
@@ -166,7 +166,11 @@ export class TileWriter {
 
   #closeFrame(stripe: number, frame: FrameBuilder): void {
     const { firstOrdinal, firstPage } = frame;
-    this.#closed.push({ stripe, firstOrdinal, firstPage, payload: this.#file.compress(frame.payload()) });
+    const payload = frame.payload();
+    this.#closed.push({ stripe, firstOrdinal, firstPage, payload: this.#file.compress(payload) });
+    // A frame lives too long for the collections of young objects, so these buffers would add up to tens of megabytes.
+    discard(payload);
+    discard(frame.pages.view());
   }
 
   /** A page that refers to an earlier series with the same values in the same slot, by its distance in positions. */
