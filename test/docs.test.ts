@@ -1,16 +1,15 @@
-// What operators are told must be written down: every metric, and every warning and error of the log, has a place in
-// docs/operating.
+// What operators are told must be written down: every metric has a place in docs/operating/metrics.md, and every
+// warning and error of the log in docs/operating/log.md.
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { test } from 'node:test';
 import { clusterFamilies } from '../src/server/metrics/cluster-metrics.ts';
-import { pages } from './support/documented-commands.ts';
 import { repositoryRoot } from './support/servers.ts';
 
 const page = (file: string): string => readFileSync(join(repositoryRoot, 'docs', 'operating', file), 'utf8');
-const signals = page('signals.md');
-const all = pages.map(({ text }) => text).join('');
+const metricsPage = page('metrics.md');
+const logPage = page('log.md');
 
 /** Any of the parameter's shape: only names of families are of interest, which do not depend on values. */
 function collected(known: object = {}): Parameters<typeof clusterFamilies>[0] {
@@ -38,7 +37,7 @@ function collected(known: object = {}): Parameters<typeof clusterFamilies>[0] {
 
 /** The names that the page explains; `a_{b,c}_total` are two, and `a{kind="b"}` is one. */
 function explainedNames(): string[] {
-  const spellings = [...signals.matchAll(/`(timbala_(?:cluster|peer|gossip)_[\w{},]+)(?:\{\w+=[^`]*)?`/g)];
+  const spellings = [...metricsPage.matchAll(/`(timbala_(?:cluster|peer|gossip)_[\w{},]+)(?:\{\w+=[^`]*)?`/g)];
   return spellings.flatMap(([, spelling = '']) => alternatives(spelling));
 }
 
@@ -75,7 +74,9 @@ test('every metric of a node is explained to operators', () => {
   const metrics = files.map((file) => readFileSync(join(repositoryRoot, 'src/server', file), 'utf8')).join('');
   const names = [...metrics.matchAll(/'((?:timbala|process)_\w+)'/g)].map(([, name]) => name ?? '');
   assert(names.length > 40);
-  const spellings = [...all.matchAll(/\b((?:timbala|process)_[\w{},]+)/g)].map(([, spelling]) => spelling ?? '');
+  const spellings = [...metricsPage.matchAll(/\b((?:timbala|process)_[\w{},]+)/g)].map(
+    ([, spelling]) => spelling ?? '',
+  );
   const explained = new Set(spellings.flatMap(alternatives));
   assert.deepEqual(
     names.filter((name) => !explained.has(name)),
@@ -104,7 +105,7 @@ test('every warning and error of the log is explained to operators', () => {
   });
   assert(events.length > 40);
   assert.deepEqual(
-    events.filter((event) => !all.includes(`\`${event}\``)),
+    events.filter((event) => !logPage.includes(`\`${event}\``)),
     [],
   );
 });

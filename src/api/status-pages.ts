@@ -1,4 +1,5 @@
-// The answers of /api/v1/status/node, …/storage and …/cluster (docs/api.md). The web interface imports this file too, so it has no imports.
+// The answers of /api/v1/status/node, …/storage and …/cluster (docs/status-api.md). The web interface imports this file, so it has no
+// imports.
 
 export interface Problem {
   readonly level: 'error' | 'warning';

@@ -1,4 +1,4 @@
-// The answer of GET /api/v1/status/cluster (docs/api.md): the cluster as this node sees it. It combines the cluster
+// The answer of GET /api/v1/status/cluster (docs/status-api.md): the cluster as this node sees it. It combines the cluster
 // state and the protocols with the state of gossip and connections.
 import type { ShownEvent, ShownMember, ShownVitals } from '../../api/index.ts';
 import {

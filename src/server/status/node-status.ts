@@ -1,4 +1,4 @@
-// The answer of GET /api/v1/status/node (docs/api.md): the node itself, its options, its memory, its limits and its
+// The answer of GET /api/v1/status/node (docs/status-api.md): the node itself, its options, its memory, its limits and its
 // problems.
 import type { NodeStatusPage, OptionStatus } from '../../api/index.ts';
 import { withoutPassword } from '../../base/index.ts';

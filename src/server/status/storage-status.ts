@@ -1,4 +1,4 @@
-// The answer of GET /api/v1/status/storage (docs/api.md): the store of this node, from figures that its threads hold in
+// The answer of GET /api/v1/status/storage (docs/status-api.md): the store of this node, from figures that its threads hold in
 // memory.
 import type { ShownBucket, StorageStatusPage } from '../../api/index.ts';
 import type { ScheduleStatus } from '../../backup/index.ts';

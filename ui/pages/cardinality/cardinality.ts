@@ -1,4 +1,4 @@
-// What a node tells of cardinality: `data` of /api/v1/cardinality (docs/api.md).
+// What a node tells of cardinality: `data` of /api/v1/cardinality (docs/status-api.md).
 
 /** Numbers now, and in the same range of the day before. */
 interface SeriesCounts {

@@ -1,4 +1,4 @@
-// What a node tells of its cluster: `data` of /api/v1/status/cluster (docs/api.md), as far as this page shows it.
+// What a node tells of its cluster: `data` of /api/v1/status/cluster (docs/status-api.md), as far as this page shows it.
 import type { ShownVitals, ShownMember, ShownEvent } from '../../../src/api/status-pages.ts';
 import type { Health } from '../../base/health.ts';
 
