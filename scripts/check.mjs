@@ -2,10 +2,9 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { ensureRuntime, root } from './runtime.mjs';
+import { root } from './runtime.mjs';
 import { tidy } from './tidy.mjs';
 
-await ensureRuntime();
 let failed = false;
 const tool = (name, file, ...rest) => {
   const result = spawnSync(process.execPath, [join(root, 'node_modules', file), ...rest], {

@@ -1,5 +1,5 @@
-// The runtime is Node 24, pinned by the per-platform packages in node_modules. npm puts their `node` first on the PATH
-// of its scripts; a script that is started by hand, under an older Node, starts itself again under the pinned one.
+// The runtime is Node 24, pinned by the per-platform packages in node_modules. A newer npm puts their `node` first on the
+// PATH of its scripts; a script that begins under an older Node starts itself again under the pinned one.
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';

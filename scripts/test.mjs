@@ -7,9 +7,8 @@ import { globSync } from 'node:fs';
 import { buildInterface } from './build-interface.mjs';
 import { buildKernels } from './build-kernels.mjs';
 import { buildProgram } from './build-program.mjs';
-import { ensureRuntime, root } from './runtime.mjs';
+import { root } from './runtime.mjs';
 
-await ensureRuntime();
 buildKernels();
 await buildInterface();
 buildProgram();

@@ -23,6 +23,18 @@ test('every package accepts Node 20, so that npm ci warns of none', () => {
   );
 });
 
+test('every command of npm changes to the pinned Node, which npm 9 does not put on the PATH', () => {
+  const { scripts } = JSON.parse(readFileSync(join(repositoryRoot, 'package.json'), 'utf8')) as {
+    scripts: Record<string, string>;
+  };
+  const unpinned = /\bnode (?!--import=\.\/scripts\/use-pinned-node\.mjs |scripts\/(?:run|timbala)\.mjs)/;
+  // The builds of `prepare` run under Node 20, too.
+  assert.deepEqual(
+    Object.keys(scripts).filter((name) => unpinned.test(scripts[name] ?? '')),
+    ['prepare'],
+  );
+});
+
 test('a page says how a checkout runs timbala before it gives such a command to type', () => {
   const unexplained = pages.filter(({ text }) => {
     const first = /^```sh\n(?:(?!```).*\n)*?(?:\w+=\S+ )*timbala /m.exec(text);

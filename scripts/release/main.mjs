@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { parse } from 'yaml';
-import { ensureRuntime, pinnedNode, root } from '../runtime.mjs';
+import { pinnedNode, root } from '../runtime.mjs';
 import { makeDeb } from './deb.mjs';
 import { makeBlob, makeExecutable } from './executable.mjs';
 import { layOutProgram } from './program.mjs';
@@ -121,7 +121,6 @@ async function main(words) {
   for (const name of fs.readdirSync(destination).sort()) console.log(join(destination, name));
 }
 
-await ensureRuntime();
 try {
   await main(process.argv.slice(2));
 } catch (error) {
