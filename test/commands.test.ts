@@ -164,14 +164,16 @@ async function countSeries(selector: string): Promise<number> {
   return result.length;
 }
 
-test('a node answers as README.md says', async () => {
+const withoutCurl = findProgram('curl') === undefined && 'SKIPPED, NOT PROVED: curl is not on the PATH';
+
+test('a node answers as README.md says', { skip: withoutCurl }, async () => {
   const answer = await run(here.query, {
     'http://localhost:9080': nodeUrl,
   });
   assert.match(answer, /"status":"success".*"job":"timbala"/);
 });
 
-test('curl writes a sample, and a page of metrics and the answer of a query are imported', async () => {
+test('curl writes a sample, and a page of metrics and an answer are imported', { skip: withoutCurl }, async () => {
   const valuesOf = async (query: string): Promise<string> =>
     JSON.stringify((await new PrometheusApi(nodeUrl).query({ query, timeMs: Date.now() })).data?.result);
   await run(here.writeText, { 'http://localhost:9080': nodeUrl });
@@ -208,7 +210,7 @@ test('samples are imported and exported as the pages say', async () => {
   assert.equal(await countSeries('node_load1{region="eu"}'), 3);
 });
 
-test('a snapshot is taken, saved and restored', async () => {
+test('a snapshot is taken, saved and restored', { skip: withoutCurl }, async () => {
   const timeMs = Date.now();
   const written = await postWrite(nodeUrl, writeBody([oneSample({ __name__: 'saved' }, timeMs, 7)]));
   assert.ok(written.ok, await written.text());
@@ -231,7 +233,7 @@ test('a snapshot is taken, saved and restored', async () => {
 
 const prometheus = findPrometheus(2);
 const withoutPrometheus = prometheus === undefined && 'SKIPPED, NOT PROVED: prometheus is not on the PATH';
-test('the snapshot of a Prometheus is imported', { skip: withoutPrometheus }, async () => {
+test('the snapshot of a Prometheus is imported', { skip: withoutPrometheus || withoutCurl }, async () => {
   const folder = join(directory, 'prometheus');
   const server = await startPrometheus({ binary: prometheus?.path ?? '', directory: folder });
   try {
@@ -248,7 +250,7 @@ test('the snapshot of a Prometheus is imported', { skip: withoutPrometheus }, as
 
 const victoria = findProgram('victoria-metrics');
 const withoutVictoria = victoria === undefined && 'SKIPPED, NOT PROVED: victoria-metrics is not on the PATH';
-test('samples of a VictoriaMetrics are imported', { skip: withoutVictoria }, async () => {
+test('samples of a VictoriaMetrics are imported', { skip: withoutVictoria || withoutCurl }, async () => {
   const server = await ServerProcess.start(
     await victoriaMetricsLaunch({ binary: victoria ?? '', directory: join(directory, 'victoria') }),
   );

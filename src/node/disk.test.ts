@@ -83,6 +83,7 @@ test('a file without permission is refused, and does not count as missing', { sk
     disk.open('d/a', 'create').close();
     fs.chmodSync(root + '/d', 0);
     if (process.getuid() === 0) process.setuid(65534);
+    else process.on('exit', () => fs.chmodSync(root + '/d', 0o700));
     console.log(JSON.stringify([codeOf(() => disk.exists('d/a')), codeOf(() => disk.list('d'))]));
   `);
   assert.deepEqual(found, ['DISK_UNAVAILABLE', 'DISK_UNAVAILABLE']);
