@@ -26,6 +26,11 @@ export interface OriginFacts {
   readonly selectorHorizonMs?: number;
   /** Spans that do not overlap, and together have all samples, also those in heads. Sizes are estimates for one copy. */
   readonly windows: readonly StoredWindow[];
+  /**
+   * Spans in which a running origin knows that it can't read all of its samples. They do not overlap. In them `totalOf` is undefined,
+   * `open` gives the rest with a warning, and `isOnAllOwners` is false. A backup has none, and members of release 0.3.0 tell of none.
+   */
+  readonly unreadable: readonly PieceWindow[];
   readonly deletes: readonly RememberedDelete[];
   /** False while a delete is on its way to the members, or also hides what is written later. */
   readonly areDeletesSettled: boolean;

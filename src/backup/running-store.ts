@@ -119,6 +119,7 @@ export class RunningStore implements Destination {
         retainedFromMs: Math.max(...surveys.map(({ retainedFromMs }) => retainedFromMs)),
         selectorHorizonMs: Math.max(...surveys.map(({ selectorHorizonMs }) => selectorHorizonMs)),
         windows: spans.map((span) => ({ ...span, sizeBytes: bytesIn(span) })),
+        unreadable: outermost(surveys.flatMap(({ unreadable = [] }) => unreadable)),
         deletes: [...deletes.values()],
         areDeletesSettled: surveys.every(({ areDeletesSettled }) => areDeletesSettled),
       };

@@ -34,7 +34,7 @@ export class SavedOrigin implements SpanOrigin {
       endMs,
       sizeBytes: pieces.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     }));
-    return { id, nowMs, retainedFromMs, windows, deletes, areDeletesSettled };
+    return { id, nowMs, retainedFromMs, windows, unreadable: [], deletes, areDeletesSettled };
   }
 
   async totalOf(span: PieceWindow, of: keyof SpanTotals): Promise<Digest | undefined> {

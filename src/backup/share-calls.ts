@@ -44,6 +44,8 @@ export interface ClusterFacts {
 
 export interface MemberSurvey {
   readonly windows: readonly StoredWindow[];
+  /** The windows of the parts that it can't read. Release 0.3.0 does not tell. */
+  readonly unreadable?: readonly PieceWindow[];
   readonly retainedFromMs: number;
   readonly selectorHorizonMs: number;
   readonly deletes: readonly RememberedDelete[];

@@ -71,7 +71,7 @@ export class TestOrigin implements SpanOrigin {
     );
     const { id, time: nowMs, retainedFromMs, deletes } = this;
     const sized = Array.from(windows.values(), ({ startMs, endMs }) => ({ startMs, endMs, sizeBytes: 100 }));
-    return { id, nowMs, retainedFromMs, deletes, areDeletesSettled: true, windows: sized };
+    return { id, nowMs, retainedFromMs, deletes, areDeletesSettled: true, windows: sized, unreadable: [] };
   }
 
   #within({ startMs, endMs }: PieceWindow): PlainSeries[] {
