@@ -17,7 +17,8 @@ type Json = Readonly<Record<string, unknown>>;
 /** `routes` must be complete when the first request arrives. */
 export function openApiHandler(routes: readonly NodeRoute[], facts: OpenApiFacts): HttpHandler {
   return async () => {
-    const { stringify } = await import('yaml');
+    // The package is CommonJS. If the bundle loads such a package late, it has only the default export.
+    const { stringify } = (await import('yaml')).default;
     return {
       status: 200,
       headers: { 'content-type': 'application/yaml; charset=utf-8', 'cache-control': 'no-cache' },
