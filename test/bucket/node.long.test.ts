@@ -1,4 +1,4 @@
-// One real node whose bucket is a directory: the page of the manual, kills during moves, and the last release.
+// One real node whose bucket is a directory: the page of the manual, kills during moves, and release 0.2.0.
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { post, timbala } from '../e2e/backup-support.ts';
 import { Scratch } from '../rules/support.ts';
 import { bucketStatusOf } from '../support/bucket-gate.ts';
 import { pages } from '../support/documented-commands.ts';
-import { lastRelease } from '../support/last-release.ts';
+import { release } from '../support/last-release.ts';
 import { ServerProcess } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { timbalaLaunch } from '../support/servers.ts';
@@ -70,7 +70,7 @@ test('a node that is killed while parts move keeps its answers, and release 0.2.
   );
 
   await node.kill();
-  const older = await ServerProcess.spawn(await timbalaLaunch({ directory }, lastRelease()));
+  const older = await ServerProcess.spawn(await timbalaLaunch({ directory }, release('0.2.0')));
   await until(() => older.exited, 'it has ended').finally(() => older.kill());
   assert.match(readFileSync(join(directory, 'log'), 'utf8'), /PART_VERSION/);
 
@@ -82,5 +82,5 @@ test('a node that is killed while parts move keeps its answers, and release 0.2.
   configure('never');
   const isLocal = (meta: string): boolean => existsSync(join(directory, meta, '../pages'));
   await until(() => globSync('data/parts/*/meta.json', { cwd: directory }).every(isLocal), 'all parts are back');
-  assert.deepEqual(await ask(await restart([], lastRelease())), expected);
+  assert.deepEqual(await ask(await restart([], release('0.2.0'))), expected);
 });

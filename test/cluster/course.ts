@@ -36,23 +36,32 @@ interface Course extends Cast {
   readonly faults: readonly Fault[];
 }
 
-/** The formats that each release reads. */
-const formatsOf: Readonly<Record<ReleaseVersion, Readonly<Record<string, number>>>> = {
-  '0.1.0': { samples: 1 },
-  '0.2.0': { samples: 1, record: 1, deletes: 1, report: 1, spans: 1, histograms: 1 },
+/** The formats that each release has added, all in their first version. */
+const addedFormats: Readonly<Record<ReleaseVersion, string>> = {
+  '0.1.0': 'samples',
+  '0.2.0': 'record deletes report spans histograms',
+  '0.3.0': 'metadata pieces census early documents horizons limits tenants',
 };
+
+function formatsOf(version: ReleaseVersion): Record<string, number> {
+  const added = Object.values(addedFormats).slice(0, Object.keys(addedFormats).indexOf(version) + 1);
+  return Object.fromEntries(added.flatMap((names) => names.split(' ')).map((name) => [name, 1]));
+}
 
 /** A release and this version in one cluster, upgraded and set back node by node. */
 function upgradeFrom(version: ReleaseVersion): Course {
+  const formats = formatsOf(version);
+  const hasRules = 'documents' in formats;
   return {
     nodesCount: 3,
     load: lightLoad,
     beginsWith: version,
     faults: [
       nothing(5 * secondMs, `all of ${version}`),
+      ...(hasRules ? [rulesSet(0)] : []),
       upgraded(0),
-      reading(formatsOf[version]),
-      rulesRefused(0),
+      reading(formats),
+      ...(hasRules ? [] : [rulesRefused(0)]),
       killed(1, 0),
       upgraded(1),
       upgraded(2),
@@ -60,7 +69,7 @@ function upgradeFrom(version: ReleaseVersion): Course {
       rulesSet(1),
       nothing(5 * secondMs, 'all of this version'),
       setBack(2, version),
-      reading(formatsOf[version]),
+      reading(formats),
       killed(0, 0),
       setBack(1, version),
       rulesEvaluated(0),
@@ -130,6 +139,7 @@ export const courses: Readonly<Record<string, Course>> = {
     ],
   },
   versions: upgradeFrom(lastReleaseVersion),
+  'earlier-version': upgradeFrom('0.2.0'),
   'oldest-version': upgradeFrom('0.1.0'),
   growth: {
     nodesCount: 5,

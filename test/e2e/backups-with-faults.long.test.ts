@@ -1,11 +1,11 @@
-// The commands of backups on a real cluster whose members die, are away, or run the last release.
+// The commands of backups on a real cluster whose members die, are away, or run release 0.2.0.
 import assert from 'node:assert/strict';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { hourMs } from '../../src/base/index.ts';
 import { until } from '../../src/server/test-node.ts';
-import { lastRelease } from '../support/last-release.ts';
+import { release } from '../support/last-release.ts';
 import { freeGossipPort, LocalCluster, LocalNode } from '../support/local-cluster.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { dayName, daysAgoMs, post, readHour, repaired, timbala, urlOf, writeHour } from './backup-support.ts';
@@ -87,13 +87,13 @@ test('a restore goes on when a member that was killed during it is back', async 
   await timbala(['compare', place, urlOf(cluster)]);
 });
 
-test('beside a member of the last release, backup and restore ask for an upgrade', async (t) => {
+test('beside a member of release 0.2.0, backup and restore ask for an upgrade', async (t) => {
   const ports = new Set<number>();
   while (ports.size < 2) ports.add(await freeGossipPort());
   const peers = [...ports].map((port) => `127.0.0.1:${port}`);
   const nodes = await Promise.all(
     [...ports].map((gossipPort, index) => {
-      const [label, checkout] = [`mixed-${index}`, index === 1 ? lastRelease() : undefined];
+      const [label, checkout] = [`mixed-${index}`, index === 1 ? release('0.2.0') : undefined];
       return LocalNode.prepare({ label, directory: join(root, label), gossipPort, peers, checkout });
     }),
   );

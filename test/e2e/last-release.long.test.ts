@@ -1,4 +1,4 @@
-// Releases on a directory that this version has written to. The last release starts, and answers. Release 0.1.0 would lose histograms,
+// Releases on a directory that this version has written to. Those from 0.2.0 on start, and answer. Release 0.1.0 would lose histograms,
 // so it must not start on a directory that has any, also if they are only in the WAL.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -34,6 +34,8 @@ function contentOf(directory: string): Map<string, string> {
 const meetings = [
   [lastReleaseVersion, 'opens', 'floats'],
   [lastReleaseVersion, 'opens', 'histograms'],
+  ['0.2.0', 'opens', 'floats'],
+  ['0.2.0', 'opens', 'histograms'],
   ['0.1.0', 'opens', 'floats'],
   ['0.1.0', 'refuses', 'histograms'],
 ] as const;

@@ -9,7 +9,7 @@ import { countingHistograms } from '../../src/model/test-histograms.ts';
 import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
 import { encodeHistogramMessage, encodeLabelFields, WriteRequestBuilder, wrapSnappy } from '../../src/wire/index.ts';
 import { countOf, limitsOf, many, problemsOf, setLimits, write as writeAccepted } from '../node/limits-support.ts';
-import { lastRelease, release } from '../support/last-release.ts';
+import { release } from '../support/last-release.ts';
 import { freeGossipPort, LocalNode } from '../support/local-cluster.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
@@ -54,8 +54,8 @@ async function agree(nodes: readonly LocalNode[]): Promise<void> {
   await until(async () => (await hashes()).size === 1, 'all have the same cluster state');
 }
 
-test('beside members of the last release, deletes work and a refused one does not return', async (t) => {
-  const nodes = await prepare(t, [undefined, lastRelease(), lastRelease()]);
+test('beside members of release 0.2.0, deletes work and a refused one does not return', async (t) => {
+  const nodes = await prepare(t, [undefined, release('0.2.0'), release('0.2.0')]);
   const [a, b, c] = nodes as [LocalNode, LocalNode, LocalNode];
   await start(a, b, c);
   const write = (node: LocalNode, value: number): Promise<void> =>
@@ -110,9 +110,9 @@ test('release 0.1.0 does not join a cluster that stores histograms, and the stat
   assert.equal((await a.status())?.members.length, 3);
 });
 
-for (const away of ['the last release', 'this version']) {
+for (const away of ['release 0.2.0', 'this version']) {
   test(`a member of ${away} that has missed many windows is repaired by members of the other`, async (t) => {
-    const [ofAway, ofOthers] = away === 'this version' ? [undefined, lastRelease()] : [lastRelease(), undefined];
+    const [ofAway, ofOthers] = away === 'this version' ? [undefined, release('0.2.0')] : [release('0.2.0'), undefined];
     const nodes = await prepare(t, [ofOthers, ofOthers, ofAway]);
     const [a, b, c] = nodes as [LocalNode, LocalNode, LocalNode];
     /** In more windows than a node keeps marks of, and in several windows of parts. */
@@ -143,7 +143,7 @@ for (const away of ['the last release', 'this version']) {
   });
 }
 
-test('beside a member that is set back to the last release, the others hold their limits, and name it', async (t) => {
+test('beside a member that is set back to release 0.2.0, the others hold their limits, and name it', async (t) => {
   const [a, b, c] = (await prepare(t, [undefined, undefined, undefined])) as [LocalNode, LocalNode, LocalNode];
   await start(a, b, c);
   await setLimits([a, b, c], 'series_per_metric: 30', 30);
@@ -155,7 +155,7 @@ test('beside a member that is set back to the last release, the others hold thei
     directory,
     gossipPort,
     peers: [a.gossipAddress],
-    checkout: lastRelease(),
+    checkout: release('0.2.0'),
   });
   t.after(() => old.kill());
   await start(old);

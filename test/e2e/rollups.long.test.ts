@@ -7,7 +7,7 @@ import { longRangeBodies, longRangeMetric } from '../../bench/load/long-range.ts
 import { dayMs, hourMs, secondMs } from '../../src/base/index.ts';
 import { postWrite, until } from '../../src/server/test-node.ts';
 import { blockKind } from '../../src/storage/index/block-file.ts';
-import { lastRelease } from '../support/last-release.ts';
+import { release } from '../support/last-release.ts';
 import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { timbalaLaunch } from '../support/servers.ts';
@@ -37,7 +37,7 @@ async function ask({ url }: ServerProcess): Promise<{ readonly result: unknown; 
   return { result: data?.result, sparedShare: samplesFromRollups / (samplesRead + samplesFromRollups) };
 }
 
-test('parts of the last release get rollups, it still opens them, and damaged rollups change no answer', async (t) => {
+test('parts of release 0.2.0 get rollups, it still opens them, and damaged rollups change no answer', async (t) => {
   const directory = temporaryDirectory('rollups');
   let server: ServerProcess | undefined;
   const restart = async (checkout?: string): Promise<ServerProcess> => {
@@ -48,7 +48,7 @@ test('parts of the last release get rollups, it still opens them, and damaged ro
     await server?.stop();
     removeDirectory(directory);
   });
-  const old = await restart(lastRelease());
+  const old = await restart(release('0.2.0'));
   for (const body of longRangeBodies(load)) assert.ok((await postWrite(old.url, body.slice())).ok);
   for (const action of ['flush', 'compact'])
     assert.ok((await fetch(`${old.url}/internal/${action}`, { method: 'POST' })).ok);
@@ -57,7 +57,7 @@ test('parts of the last release get rollups, it still opens them, and damaged ro
   const upgraded = await restart();
   await until(async () => (await ask(upgraded)).sparedShare > 0.98, 'both parts have rollups');
   assert.deepEqual((await ask(upgraded)).result, expected.result);
-  assert.deepEqual(await ask(await restart(lastRelease())), expected);
+  assert.deepEqual(await ask(await restart(release('0.2.0'))), expected);
 
   await server?.stop();
   const parts = join(directory, 'data', 'parts');

@@ -1,4 +1,4 @@
-// The last release works on a directory with corrections, with deletes that were only noted, or with ranges of labels. This version is
+// Release 0.2.0 works on a directory with corrections, with deletes that were only noted, or with ranges of labels. This version is
 // right afterwards.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -6,12 +6,12 @@ import { test } from 'node:test';
 import { hourMs, minuteMs } from '../../src/base/index.ts';
 import { SimClock } from '../../sim/clock.ts';
 import * as worlds from '../crash/world.ts';
-import { lastRelease } from '../support/last-release.ts';
+import { release } from '../support/last-release.ts';
 import { AgedStore, asMember, oldWindowsMs } from './aged-store.ts';
 import { oneLane } from '../support/lanes.ts';
 
-test('the last release ignores corrections, and those that it has outdated are not used again', async () => {
-  const old = (await import(join(lastRelease(), 'test/crash/world.ts'))) as typeof worlds;
+test('release 0.2.0 ignores corrections, and those that it has outdated are not used again', async () => {
+  const old = (await import(join(release('0.2.0'), 'test/crash/world.ts'))) as typeof worlds;
   const [firstMs = 0, secondMs = 0] = oldWindowsMs;
   const late = (series: number, timestampMs: number) => ({ series, timestampMs, bits: 1n << 62n });
   const store = await AgedStore.filled({ ...asMember, limits: oneLane });
@@ -43,8 +43,8 @@ test('the last release ignores corrections, and those that it has outdated are n
   await check();
 });
 
-test('the last release reads and merges parts with ranges of labels, and this version cuts them again', async () => {
-  const old = (await import(join(lastRelease(), 'test/crash/world.ts'))) as typeof worlds;
+test('release 0.2.0 reads and merges parts with ranges of labels, and this version cuts them again', async () => {
+  const old = (await import(join(release('0.2.0'), 'test/crash/world.ts'))) as typeof worlds;
   const [firstMs = 0] = oldWindowsMs;
   const store = await AgedStore.empty({ memory: { rangeSeriesMax: 12 }, limits: oneLane });
   const addScrape = async (timestampMs: number): Promise<void> => {
@@ -69,8 +69,8 @@ test('the last release reads and merges parts with ranges of labels, and this ve
   assert.equal((await store.parts()).length, 4);
 });
 
-test('the last release refuses a WAL with lanes, and reads the directory after a start with one lane', async () => {
-  const old = (await import(join(lastRelease(), 'test/crash/world.ts'))) as typeof worlds;
+test('release 0.2.0 refuses a WAL with lanes, and reads the directory after a start with one lane', async () => {
+  const old = (await import(join(release('0.2.0'), 'test/crash/world.ts'))) as typeof worlds;
   const limits = { lanesCount: 4, seriesForLanes: 0 };
   const store = await AgedStore.empty({ limits });
   const scrape = (timestampMs: number) =>

@@ -11,11 +11,12 @@ const releaseCommits = {
   '0.1.0': 'e7a853964a585789552ae55196ca6fe854d7d718',
   /** Calls itself 0.1.0. */
   '0.2.0': 'ec3354e8ff599493cccfd216ddbd1f58c131248e',
+  '0.3.0': '2d8c8a4657ac1af05de485bd1d1a3a7a3119b3d7',
 } as const;
 
 export type ReleaseVersion = keyof typeof releaseCommits;
 
-export const lastReleaseVersion: ReleaseVersion = '0.2.0';
+export const lastReleaseVersion: ReleaseVersion = '0.3.0';
 
 function run(command: string, commandArguments: readonly string[], cwd: string, input?: Uint8Array): Buffer {
   const options = { cwd, maxBuffer: 1 << 30, ...(input ? { input } : {}) };
@@ -45,7 +46,9 @@ export function release(version: ReleaseVersion): string {
   symlinkSync(join(repositoryRoot, 'node_modules'), join(unfinished, 'node_modules'));
   run(process.execPath, ['scripts/build-kernels.mjs'], unfinished);
   // Otherwise nodes that start at the same time would all build it.
-  if (existsSync(join(unfinished, 'ui'))) run(process.execPath, ['scripts/build-interface.mjs'], unfinished);
+  for (const script of ['scripts/build-interface.mjs', 'scripts/build-program.mjs']) {
+    if (existsSync(join(unfinished, script))) run(process.execPath, [script], unfinished);
+  }
   try {
     renameSync(unfinished, directory);
   } catch (error) {
@@ -55,5 +58,3 @@ export function release(version: ReleaseVersion): string {
   }
   return directory;
 }
-
-export const lastRelease = (): string => release(lastReleaseVersion);

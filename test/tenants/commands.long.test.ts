@@ -7,7 +7,7 @@ import { until } from '../../src/server/test-node.ts';
 import { timbala } from '../e2e/backup-support.ts';
 import { Scratch } from '../rules/support.ts';
 import { command, Shell } from '../support/documented-commands.ts';
-import { lastRelease } from '../support/last-release.ts';
+import { release } from '../support/last-release.ts';
 import { freeGossipPort, LocalNode } from '../support/local-cluster.ts';
 import { ServerProcess } from '../support/processes.ts';
 import { startTimbala, timbalaLaunch } from '../support/servers.ts';
@@ -23,7 +23,7 @@ const addressOf = ({ url }: ServerProcess, name: CallerName): Record<string, str
 });
 
 async function assertRefusedByLastRelease(directory: string): Promise<void> {
-  const older = await ServerProcess.spawn(await timbalaLaunch({ directory }, lastRelease()));
+  const older = await ServerProcess.spawn(await timbalaLaunch({ directory }, release('0.2.0')));
   await until(() => older.exited, 'it has ended').finally(() => older.kill());
   assert.match(readFileSync(join(directory, 'log'), 'utf8'), /MANIFEST_VERSION/);
 }
@@ -113,7 +113,7 @@ test('tenants wait until all members are upgraded, and a member that goes back g
   const [a, b, older, upgraded] = [
     await prepare(0),
     await prepare(1),
-    await prepare(2, lastRelease()),
+    await prepare(2, release('0.2.0')),
     await prepare(2),
   ];
   await Promise.all([a, b, older].map((node) => node.spawn()));

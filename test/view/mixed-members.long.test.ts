@@ -1,10 +1,10 @@
-// Real processes: members of the last release know no replica labels but `__replica__`. They must not aggregate a pair's copies for a node
+// Real processes: members of release 0.2.0 know no replica labels but `__replica__`. They must not aggregate a pair's copies for a node
 // that has --replica-labels. And they take no census, so all nodes must read the copies of pairs as samples.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { dayMs } from '../../src/base/index.ts';
-import { lastRelease } from '../support/last-release.ts';
+import { release } from '../support/last-release.ts';
 import { freeGossipPort, LocalNode } from '../support/local-cluster.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { ask, untilOwnersAggregate } from './readers.ts';
@@ -15,7 +15,7 @@ test('each member sums by its own replica labels, whatever release and options t
   const settings = [
     { extraArguments: ['--replica-labels=prometheus_replica'] },
     {},
-    ...Array.from({ length: 3 }, () => ({ checkout: lastRelease() })),
+    ...Array.from({ length: 3 }, () => ({ checkout: release('0.2.0') })),
   ];
   const ports = await Promise.all(settings.map(freeGossipPort));
   const peers = ports.map((port) => `127.0.0.1:${port}`);
