@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import { setImmediate as tick } from 'node:timers/promises';
 import { SimObjectStore } from '../../sim/object-store.ts';
 import { SimRandom } from '../../sim/random.ts';
-import { hourMs, minuteMs, TimbalaError } from '../base/index.ts';
+import { dayMs, hourMs, minuteMs, TimbalaError } from '../base/index.ts';
 import type { Clock, Log } from '../ports/index.ts';
-import { BackupSchedule } from './schedule.ts';
+import { BackupSchedule, type BackupSettings } from './schedule.ts';
 import { TestOrigin } from './test-origin.ts';
 
 /** Hashes are computed in real time, so virtual time moves only when every schedule waits for its timer. */
@@ -17,7 +17,13 @@ class Members {
   readonly events: string[] = [];
   readonly #startMs = this.origin.time;
   readonly #timers = new Map<number, { readonly dueMs: number; readonly run: () => void }>();
-  readonly schedules = this.clients.map((client, rank) => {
+  readonly schedules: readonly BackupSchedule[];
+
+  constructor(changes: Partial<BackupSettings> = {}) {
+    this.schedules = this.clients.map((client, rank) => this.#scheduleOf(client, rank, changes));
+  }
+
+  #scheduleOf(client: SimObjectStore, rank: number, changes: Partial<BackupSettings>): BackupSchedule {
     const note = (event: string): void =>
       void this.events.push(`${(this.origin.time - this.#startMs) / minuteMs} ${rank} ${event}`);
     const clock = {
@@ -28,7 +34,8 @@ class Members {
         return { cancel: () => this.#timers.delete(rank) };
       },
     } as unknown as Clock;
-    const settings = { place: { url: '' }, everyMs: 6 * hourMs, keep: { allMs: 7 * hourMs, dailyMs: 0, monthlyMs: 0 } };
+    const keep = { allMs: 7 * hourMs, dailyMs: 0, monthlyMs: 0 };
+    const settings = { place: { url: '' }, everyMs: 6 * hourMs, atMs: 0, keep, ...changes };
     const ports = {
       clock,
       log: { info: note, warn: note, error: note } as unknown as Log,
@@ -36,7 +43,7 @@ class Members {
     };
     const standing = async () => ({ id: this.origin.id, rank });
     return new BackupSchedule(settings, { ...ports, origin: this.origin, openObjects: async () => client, standing });
-  });
+  }
 
   /** Returns these events of the time, each with its minute and its member. */
   async pass(durationMs: number, shown = /done|failed/): Promise<string[]> {
@@ -65,6 +72,12 @@ test('only the first member runs, at the multiples of the interval, and prunes; 
       [members.origin.time - hourMs, members.origin.time + 5 * hourMs, null],
     );
   }
+});
+
+test('with a time of day, the first backup begins at once, and later ones at that time', async () => {
+  const members = new Members({ everyMs: dayMs, atMs: 3.5 * hourMs });
+  assert.equal(members.origin.time % dayMs, 12 * hourMs);
+  assert.deepEqual(await members.pass(2 * dayMs), ['0 0 backup-done', '930 0 backup-done', '2370 0 backup-done']);
 });
 
 test('the next member steps in if the first is away, or cannot reach the place', async () => {

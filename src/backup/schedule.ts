@@ -17,8 +17,9 @@ const retriesMs = [minuteMs, 5 * minuteMs, 20 * minuteMs, 2 * hourMs];
 
 export interface BackupSettings {
   readonly place: ObjectPlace;
-  /** Backups are due at the multiples of this time since 1970. */
+  /** Backups are due at the multiples of this time, counted from `atMs` of the first day of 1970. */
   readonly everyMs: number;
+  readonly atMs: number;
   readonly keep: KeepRule;
 }
 
@@ -93,8 +94,8 @@ export class BackupSchedule {
   }
 
   get #dueMs(): number {
-    const { everyMs } = this.#settings;
-    return this.#last ? (Math.floor(this.#last.beganMs / everyMs) + 1) * everyMs : 0;
+    const { everyMs, atMs } = this.#settings;
+    return this.#last ? (Math.floor((this.#last.beganMs - atMs) / everyMs) + 1) * everyMs + atMs : 0;
   }
 
   #lookIn(delayMs: number): void {

@@ -29,11 +29,24 @@ test('the file has defaults, paths relative to it, and may be that of a Promethe
   for (const empty of ['', '# nothing\n', 'timbala:\n  # backup:\n']) assert.equal(parse(empty, 'f').backup, undefined);
 });
 
+test('a time of day means one backup a day, unless the file names an interval', () => {
+  const timesOf = (...lines: string[]): unknown => {
+    const { backup } = parse(withBackup('url: a', ...lines), 'f');
+    return [backup?.everyMs, backup?.atMs];
+  };
+  assert.deepEqual(timesOf('at: 03:30'), [dayMs, 3.5 * hourMs]);
+  assert.deepEqual(timesOf('at: 0:00'), [dayMs, 0]);
+  assert.deepEqual(timesOf('at: "23:00"', 'every: 12h'), [12 * hourMs, 23 * hourMs]);
+});
+
 test('a mistake names its line, and no value that may be a secret', () => {
   const mistakes: [string, RegExp][] = [
     [withBackup('every: 6h'), /line 2: timbala.backup.url: expected s3:/],
     [withBackup('url: a', 'every: 6'), /line 4: timbala.backup.every: expected a time/],
     [withBackup('url: a', 'every: 10s'), /at least 1m/],
+    [withBackup('url: a', 'at: 24:00'), /line 4: timbala.backup.at: expected a time of day in UTC/],
+    [withBackup('url: a', 'at: 3'), /expected a time of day/],
+    [withBackup('url: a', 'every: 7h', 'at: 03:00'), /line 5: timbala.backup.at: needs an every that divides a day/],
     [withBackup('url: a', 'evry: 1h'), /evry is unknown; expected url, endpoint/],
     [withBackup('url: a', 'credentials: SECRET'), /line 4: .*keys belong in credentials_file/],
     [withBackup('url: a', 'secret_key: SECRET'), /secret_key is unknown/],

@@ -56,10 +56,19 @@ const bucketSection = section({
     .refine((afterMs) => afterMs >= dayMs, afterExpected)
     .optional(),
 });
+const atExpected = 'expected a time of day in UTC, such as 03:30';
+const timeOfDay = z
+  .string(atExpected)
+  .regex(/^([01]?\d|2[0-3]):[0-5]\d$/, atExpected)
+  .transform((given) => Date.parse(`1970-01-01T${given.padStart(5, '0')}Z`));
 const backupSection = section({
   ...placeKeys,
   every: duration.refine((everyMs) => everyMs >= minuteMs, 'expected at least 1m').optional(),
+  at: timeOfDay.optional(),
   keep: section({ all: duration.optional(), daily: duration.optional(), monthly: duration.optional() }).optional(),
+}).refine(({ every = dayMs, at }) => at === undefined || dayMs % every === 0 || every % dayMs === 0, {
+  path: ['at'],
+  message: 'needs an every that divides a day or is a number of days, such as 6h or 7d',
 });
 const fileSchema = z.looseObject(
   {
@@ -120,9 +129,10 @@ function placeOf(given: z.output<z.ZodObject<typeof placeKeys>>, path: string): 
 }
 
 function settingsOf(given: z.output<typeof backupSection>, path: string): BackupSettings {
-  const { every = 6 * hourMs, keep = {} } = given;
+  const { at, every = at === undefined ? 6 * hourMs : dayMs, keep = {} } = given;
   const { all = usualKeepRule.allMs, daily = usualKeepRule.dailyMs, monthly = usualKeepRule.monthlyMs } = keep;
-  return { place: placeOf(given, path), everyMs: every, keep: { allMs: all, dailyMs: daily, monthlyMs: monthly } };
+  const rule = { allMs: all, dailyMs: daily, monthlyMs: monthly };
+  return { place: placeOf(given, path), everyMs: every, atMs: at ?? 0, keep: rule };
 }
 
 export interface NodeFilePorts extends Omit<FileSurroundings, 'readText'> {
