@@ -3,20 +3,10 @@
 // soon as its socket is open. Queries get 503 until the WAL of earlier runs is in the head. The cluster's code is
 // loaded only when it is used, so that a single node starts faster.
 import { type DocumentSet } from '../documents/index.ts';
-import { type ErrorCode, errorMessage, hasCode, RpcPeer, TimbalaError, yearMs } from '../base/index.ts';
+import { type ErrorCode, errorMessage, hasCode, TimbalaError, yearMs } from '../base/index.ts';
 import type { Matcher } from '../model/index.ts';
-import type {
-  Channel,
-  Disk,
-  DiskLock,
-  HttpServer,
-  Network,
-  OpenObjectStore,
-  ProcessUsage,
-  Threads,
-  WorkerHandle,
-} from '../ports/index.ts';
-import { encodeSelectors, hasRoom, mayHoldTenants, type ReplayReport, WriterPool } from '../storage/index.ts';
+import type { Disk, DiskLock, HttpServer, Network, OpenObjectStore, ProcessUsage, Threads } from '../ports/index.ts';
+import { encodeSelectors, hasRoom, mayHoldTenants, type ReplayReport } from '../storage/index.ts';
 import { BackupDoor } from './backups/door.ts';
 import type { OwnBackups } from './backups/own-backups.ts';
 import { BucketService } from './bucket/service.ts';
@@ -29,16 +19,9 @@ import { formatHostPort, type NodeConfig, type NodeFacts } from './config.ts';
 import type { NodeFile, NodeFilePorts } from './config-files/node-file.ts';
 import type { WatchedFile } from './config-files/watched-file.ts';
 import { HttpFront, type HttpFrontPorts } from './http/front.ts';
-import { CompactorReports } from './storage/compactor-reports.ts';
 import { IngesterClient } from './write/ingester-client.ts';
-import type {
-  CompactorHandlers,
-  CompactorEvents,
-  IngesterHandlers,
-  IngesterQuestions,
-} from './storage/ingester-protocol.ts';
-import { IngesterThreads } from './storage/ingester-threads.ts';
-import { closeGraceMs, compactorCloseMs } from './limits.ts';
+import { StorageThreads } from './storage/storage-threads.ts';
+import { closeGraceMs } from './limits.ts';
 import { FollowedLimits } from './limits/followed-limits.ts';
 import { questionsTo, SeriesService } from './limits/series-service.ts';
 import { planMemory } from './memory-plan.ts';
@@ -128,24 +111,13 @@ function reasonOf(error: unknown): unknown {
   return /^[A-Z]+(?:_[A-Z]+)+: /.test(errorMessage(cause)) ? cause : error;
 }
 
-interface Actor<Handlers extends IngesterHandlers | CompactorHandlers> {
-  readonly handle: WorkerHandle;
-  readonly peer: RpcPeer<Handlers>;
-  /** Channel on which the replica worker serves the cluster's protocols. */
-  readonly replica: Channel | undefined;
-}
-
 class Node implements StartedNode {
   readonly #config: NodeConfig;
   readonly #ports: NodePorts;
   readonly #facts: NodeFacts;
   readonly #lock: DiskLock;
   readonly #startMs: number;
-  readonly #ingester: Actor<IngesterHandlers>;
-  readonly #compactor: Actor<CompactorHandlers>;
-  readonly #writers: WriterPool;
-  readonly #ingesterThreads: IngesterThreads;
-  readonly #compactorReports = new CompactorReports(() => this.#compactor.peer.call('report', undefined));
+  readonly #storage: StorageThreads;
   readonly #storageStart: StorageStart;
   readonly #queue: BodyQueue;
   readonly #otlp: OtlpWorker;
@@ -206,19 +178,12 @@ class Node implements StartedNode {
       replicaLabels,
     };
     this.#storageStart = start;
-    const [ingesterEnd, compactorEnd] = workers.createChannel();
-    const [threads, threadsEnd] = workers.createChannel();
     const questions = questionsTo(() => this.#member?.forLimits);
-    this.#ingester = this.#spawn<IngesterHandlers>('ingester', { compactor: ingesterEnd, threads }, questions);
-    this.#ingesterThreads = new IngesterThreads(threadsEnd, workers, start);
-    const listener: CompactorEvents = { working: (report) => this.#compactorReports.take(report) };
-    const [pool, poolEnd] = workers.createChannel();
-    this.#compactor = this.#spawn<CompactorHandlers>('compactor', { ingester: compactorEnd, pool }, listener);
-    const spawn = (kind: string): WorkerHandle => workers.spawn('writer', { ...start, kind });
-    this.#writers = new WriterPool(poolEnd, { clock, count: memory.writersCount, spawn });
+    this.#storage = new StorageThreads(ports, start, config.cluster !== undefined, questions);
+    const { ingester, compactor } = this.#storage;
     this.#queue = config.cluster
       ? new ClusterWriteQueue(clock, () => this.#joinedMember())
-      : new IngesterClient(this.#ingester.peer, clock);
+      : new IngesterClient(ingester, clock);
     this.#otlp = new OtlpWorker(workers, clock, {
       logLevel,
       requestBytesMax: memory.requestBytesMax,
@@ -229,8 +194,8 @@ class Node implements StartedNode {
       clock,
       log,
       start,
-      ingester: this.#ingester.peer,
-      compactor: this.#compactor.peer,
+      ingester,
+      compactor,
       ruleReports: () => this.#rules.gatherReports(),
       clusterReads: config.cluster && {
         open: (selection, options) => this.#joinedMember().openRead(selection, options),
@@ -239,20 +204,20 @@ class Node implements StartedNode {
       },
     });
     this.#limits = new FollowedLimits(documents, log);
-    this.#series = new SeriesService(this.#ingester.peer, this.#limits, () => this.#member?.forLimits);
+    this.#series = new SeriesService(ingester, this.#limits, () => this.#member?.forLimits);
     this.#retention = new RetentionService({
       clock,
       log,
       documents,
       limits: this.#limits,
-      compactor: this.#compactor.peer,
+      compactor,
       timeMs: config.retention.timeMs,
       member: config.cluster && (() => this.#member),
     });
     const tenantSwitch = new TenantSwitch({
       log,
       inCluster: config.cluster && (async () => this.#joinedMember().turnOnTenants()),
-      inDirectory: () => this.#compactor.peer.call('allowTenants', undefined),
+      inDirectory: () => compactor.call('allowTenants', undefined),
     });
     this.#tenantSwitch = tenantSwitch;
     this.#rules = new RuleService({
@@ -274,8 +239,8 @@ class Node implements StartedNode {
       clock,
       plan: memory,
       startMs: this.#startMs,
-      ingester: this.#ingester.peer,
-      compactorReports: this.#compactorReports,
+      ingester,
+      compactorReports: this.#storage.reports,
       queries: this.#queries,
       writeRoom: this.#queue.room,
       usage: ports.usage,
@@ -299,28 +264,22 @@ class Node implements StartedNode {
     });
     this.#backups = new BackupDoor({
       ...ports,
-      storage: { ingester: this.#ingester.peer, compactor: this.#compactor.peer, start, workers },
+      storage: { ingester, compactor, start, workers },
       documents: this.#rules.documents,
       tenantSwitch,
       isReady: () => this.#isReady,
       member: config.cluster && (() => this.#joinedMember().backups),
     });
-    this.failed = this.#watchActors();
+    this.failed = Promise.race([
+      this.#storage.ended.catch((error: unknown) =>
+        this.#isClosing ? new Promise<never>(() => {}) : Promise.reject(error),
+      ),
+      this.#memberFailed.promise,
+    ]);
     // Prevents an unhandled rejection if the node is closed before anyone awaits this promise.
     this.failed.catch(() => {});
     this.ready = this.#awaitReplay();
     this.ready.catch(() => {});
-  }
-
-  #spawn<Handlers extends IngesterHandlers | CompactorHandlers>(
-    role: string,
-    channels: Readonly<Record<string, Channel>>,
-    listener: CompactorEvents | IngesterQuestions,
-  ): Actor<Handlers> {
-    const { workers } = this.#ports;
-    const [replica, roleEnd] = this.#config.cluster ? workers.createChannel() : [];
-    const handle = workers.spawn(role, this.#storageStart, roleEnd ? { ...channels, replica: roleEnd } : channels);
-    return { handle, peer: new RpcPeer<Handlers>(handle.channel, listener), replica };
   }
 
   #joinedMember(): ClusterMember {
@@ -336,26 +295,8 @@ class Node implements StartedNode {
     return address;
   }
 
-  #watchActors(): Promise<never> {
-    const end = async (
-      name: string,
-      { handle, peer }: Actor<IngesterHandlers> | Actor<CompactorHandlers>,
-    ): Promise<never> => {
-      const cause = await handle.ended;
-      const reason = cause === undefined ? 'without a reason' : errorMessage(cause);
-      peer.close(`the ${name} has ended: ${reason}`);
-      if (this.#isClosing) return new Promise(() => {});
-      throw new TimbalaError('WORKER_DIED', `the ${name} has ended: ${reason}`, { cause });
-    };
-    return Promise.race([
-      end('ingester', this.#ingester),
-      end('compactor', this.#compactor),
-      this.#memberFailed.promise,
-    ]);
-  }
-
   async #awaitReplay(): Promise<ReplayReport> {
-    const report = await this.#ingester.peer.call('replayed', undefined);
+    const report = await this.#storage.ingester.call('replayed', undefined);
     this.#replay = report;
     const { segmentsCount, seriesCount, samplesCount, sizeBytes, durationMs, damage } = report;
     const fields = { segmentsCount, seriesCount, samplesCount, sizeBytes, durationMs: Math.round(durationMs) };
@@ -368,16 +309,10 @@ class Node implements StartedNode {
   /** Opens the ports for other nodes and begins to look for the cluster. */
   async #openMember(): Promise<void> {
     const { cluster, retention, given } = this.#config;
-    const { replica: replicaIngester } = this.#ingester;
-    const { replica: replicaCompactor } = this.#compactor;
+    const { ingester, compactor, replicaIngester, replicaCompactor } = this.#storage;
     if (!cluster || !replicaIngester || !replicaCompactor) return;
-    const actors = {
-      ingester: this.#ingester.peer,
-      compactor: this.#compactor.peer,
-      replicaIngester,
-      replicaCompactor,
-      hasClientsWaiting: () => this.#queue.room.isOverHalf,
-    };
+    const hasClientsWaiting = (): boolean => this.#queue.room.isOverHalf;
+    const actors = { ingester, compactor, replicaIngester, replicaCompactor, hasClientsWaiting };
     const isRetentionGiven = given.retention !== undefined && retention.namesTime;
     const start = this.#storageStart;
     const { ClusterMember: Member } = await import('./cluster/member.ts');
@@ -443,7 +378,7 @@ class Node implements StartedNode {
     await this.#followConfigFile();
     await this.#openMember();
     // Both answer once they have opened their files. If they can't, the node must not open its port.
-    await this.#ingester.peer.call('status', undefined);
+    await this.#storage.ingester.call('status', undefined);
     if (mayHoldTenants(this.#ports.disk)) this.#tenantSwitch.noteSaved();
     await this.#retention.start();
     logRetentionChange(this.#config, this.#ports.disk, log);
@@ -482,8 +417,8 @@ class Node implements StartedNode {
       },
       clusterStatus: () => this.#clusterStatus(),
       answerBackup: (message, mayChange) => this.#backups.answer(message, mayChange),
-      ingester: this.#ingester.peer,
-      compactor: this.#compactor.peer,
+      ingester: this.#storage.ingester,
+      compactor: this.#storage.compactor,
       deleteSeries: (selectors, startMs, endMs) => this.#deleteSeries(selectors, startMs, endMs),
       nowMs: () => clock.nowMs(),
     });
@@ -495,7 +430,7 @@ class Node implements StartedNode {
     });
     // Not earlier: a member must know its store, which it names in the bucket.
     const nodeName = this.#member?.name ?? `${hostName} ${formatHostPort(this.address)}`;
-    this.#bucket.begin(nodeName, (settings) => this.#compactor.peer.notify('setBucket', settings));
+    this.#bucket.begin(nodeName, (settings) => this.#storage.compactor.notify('setBucket', settings));
     const { here, elsewhere } = front.urls;
     this.#reporter.vitals.setWebUrl(elsewhere);
     log.info('node-started', {
@@ -536,13 +471,9 @@ class Node implements StartedNode {
     if (this.#config.cluster) {
       await this.#joinedMember().delete({ id, matchers: encoded, fromMs: startMs, toMs: endMs });
     } else {
-      await this.#ingester.peer.call('delete', [{ id, selectors: encoded, startMs, endMs }]);
+      await this.#storage.ingester.call('delete', [{ id, selectors: encoded, startMs, endMs }]);
     }
     this.#ports.log.info('series-deleted', { id, startMs, endMs });
-  }
-
-  #delay(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.#ports.clock.setTimer(delayMs, resolve));
   }
 
   async close(): Promise<void> {
@@ -556,21 +487,7 @@ class Node implements StartedNode {
     await Promise.all([this.#otlp.close(), this.#queries.close(), this.#backups.close()]);
     await this.#member?.close();
     this.#bucket.close();
-    // The end of a worker has been reported already.
-    const report = (error: unknown): void => {
-      if (!hasCode(error, 'RPC_CLOSED')) this.#ports.log.error('close-failed', { error });
-    };
-    const ingesterClosed = this.#ingester.peer.call('close', undefined).catch(report);
-    // Interrupts a merge or a flush. Nothing is lost: the next start removes uncommitted files, and the WAL still has
-    // the samples.
-    this.#compactor.handle.interrupt();
-    await this.#writers.close();
-    // The ingester may wait for the compactor, and would wait forever if the compactor has failed.
-    await Promise.race([ingesterClosed, this.#compactor.handle.ended]);
-    const compactorClosed = this.#compactor.peer.call('close', undefined).catch(report);
-    await Promise.race([compactorClosed, this.#delay(compactorCloseMs)]);
-    await Promise.all([this.#ingester.handle.terminate(), this.#compactor.handle.terminate()]);
-    await this.#ingesterThreads.close();
+    await this.#storage.close();
     this.#lock.release();
   }
 }
