@@ -1,12 +1,12 @@
 // `timbala restore` and `timbala sync`.
 import { spanName, SampleTransfer } from '../backup/index.ts';
 import { dayMs, errorMessage, TimbalaError } from '../base/index.ts';
-import { decodeDocuments, encodeDocuments, tenantOfName } from '../documents/index.ts';
 import { type Matcher, valueKindLabel } from '../model/index.ts';
 import { parseSelector } from '../promql/parse/index.ts';
 import { count, Progress } from './progress.ts';
 import type { TransferAction } from './backup-arguments.ts';
 import { type BackupPorts, openOrigin } from './backup-ports.ts';
+import { restoreDocuments } from './restore-documents.ts';
 
 export async function transfer(command: TransferAction, ports: BackupPorts): Promise<void> {
   const { startMs, endMs, deleted, tenant } = command;
@@ -49,11 +49,7 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
     const why = selectors.length > 0 || tenant ? ', or no series matches' : '';
     print(`Nothing was stored: ${destination.place} has the chosen samples of ${origin.place} already${why}.\n`);
   }
-  const isWhole =
-    command.action === 'restore' && selectors.length === 0 && !Number.isFinite(startMs) && !Number.isFinite(endMs);
-  const documents = isWhole ? documentsOf(await origin.documents(), tenant) : new Uint8Array();
-  const documentsCount = documents.length > 0 ? await destination.storeDocuments(documents) : 0;
-  if (documentsCount > 0) print(`Stored ${count(documentsCount, 'document')} with rules or their settings.\n`);
+  await restoreDocuments(command, origin, destination, ports);
   for (const warning of warnings) tell(`Samples may be missing: ${warning}.\n`);
   if (warnings.length > 0) {
     throw new TimbalaError(
@@ -61,12 +57,6 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
       `${origin.place} could not give all samples; run it again when its nodes are back`,
     );
   }
-}
-
-/** A tenant has only its rules. */
-function documentsOf(saved: Uint8Array, tenant: string | undefined): Uint8Array {
-  if (tenant === undefined || saved.length === 0) return saved;
-  return encodeDocuments(decodeDocuments(saved).filter(({ name }) => tenantOfName(name) === tenant));
 }
 
 function matchersOf(text: string): readonly Matcher[] {
