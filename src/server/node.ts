@@ -33,7 +33,7 @@ import { randomHex } from './random-hex.ts';
 import { logRetentionChange } from './storage/retention-log.ts';
 import { RetentionService } from './retention/service.ts';
 import { nodeRoutes } from './routes.ts';
-import { openDocuments } from './rules/document-file.ts';
+import { openDocuments } from './documents/document-file.ts';
 import { RuleService } from './rules/service.ts';
 import { SelfScrape } from './write/self-scrape.ts';
 import { NodeReporter } from './status/reporter.ts';

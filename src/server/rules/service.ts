@@ -13,7 +13,7 @@ import type { QueryPool } from '../query/pool.ts';
 import type { StorageStart } from '../role.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 import type { BodyQueue } from '../write/body-queue.ts';
-import { DocumentService, type DocumentServiceOptions } from './document-service.ts';
+import { DocumentService, type DocumentServiceOptions } from '../documents/document-service.ts';
 import type { RulesHandlers, RulesListener } from './protocol.ts';
 
 export interface RuleServiceOptions {
