@@ -1,17 +1,17 @@
-// Compares two origins by their digests: which days differ, and in a day which series. The own metrics do not count, nor do days that one
+// Compares two origins by their digests: which days differ, and in a day which series. Local series do not count, nor do days that one
 // side has begun to remove.
 import { dayMs, TimbalaError } from '../base/index.ts';
-import { type Digest, isOwnMetric, Labels, type PieceWindow } from '../model/index.ts';
+import { type Digest, Labels, type LocalShare, localShareOf, type PieceWindow } from '../model/index.ts';
 import type { SpanOrigin, OriginFacts } from './contracts.ts';
 import { CopiedSpan, type ScratchPorts } from './copied-span.ts';
 import { type DayProgress, type DaySearch, visitDifferingDays } from './differing-days.ts';
-import { areEqualDigests, noSamples, spanName, subtractDigests } from './spans.ts';
+import { addDigests, areEqualDigests, noSamples, spanName, subtractDigests } from './spans.ts';
 import { withSpan } from './with-span.ts';
 
 type Both<Value> = readonly [Value, Value];
 
 export interface DifferingDay extends PieceWindow {
-  /** Of each side, without the own metrics. */
+  /** Of each side, without local series. */
   readonly samplesCounts: Both<number>;
 }
 
@@ -63,8 +63,13 @@ export class Comparison {
       mayDiffer: async (span) => {
         const all = await Promise.all(this.#ends.map((end) => end.totalOf(span, 'all')));
         if (areKnownEqual(all)) return false;
-        known = await Promise.all(this.#ends.map(async (end, i) => all[i] && totalWithoutOwn(end, span, all[i])));
-        return !areKnownEqual(known);
+        known = await Promise.all(
+          this.#ends.map(async (end, i) => all[i] && totalWithout(end, span, all[i], ['own', 'rules'])),
+        );
+        if (known.every(Boolean) || !all.every(Boolean)) return !areKnownEqual(known);
+        // Release 0.3.0 has no totals of the state of rules. Without rules, or after a restore, the rest is equal all the same.
+        const withRules = this.#ends.map(async (end, i) => all[i] && totalWithout(end, span, all[i], ['own']));
+        return !areKnownEqual(await Promise.all(withRules));
       },
       onDay: async (day) => {
         const first = known[0] ?? (await this.#computedTotal(this.#ends[0], day));
@@ -78,8 +83,8 @@ export class Comparison {
 
   async #computedTotal(end: SpanOrigin, day: PieceWindow): Promise<Digest> {
     using copy = await this.#copy(end, day);
-    const { all, own } = copy.totals();
-    return subtractDigests(all, own);
+    const { all, own, rules } = copy.totals();
+    return subtractDigests(all, addDigests(own, rules));
   }
 
   /** In label order. Reads the samples of the day on both sides. */
@@ -91,7 +96,7 @@ export class Comparison {
       const order = a && b ? Labels.compare(a.labels, b.labels) : a ? -1 : 1;
       const { labels } = (order <= 0 ? a : b) as { readonly labels: Labels };
       const [one, other] = [(order <= 0 && a?.digest) || noSamples, (order >= 0 && b?.digest) || noSamples];
-      if (!areEqualDigests(one, other) && !isOwnMetric(labels)) {
+      if (!areEqualDigests(one, other) && !localShareOf(labels)) {
         yield { labels, samplesCounts: [one.samplesCount, other.samplesCount] };
       }
       if (order <= 0) a = some.next().value;
@@ -109,15 +114,24 @@ export class Comparison {
 }
 
 /**
- * A running node may store own metrics between two requests. So two totals are subtracted only if one of them is the same before and
+ * A running node may store local series between two requests. So two totals are subtracted only if one of them is the same before and
  * after the other. Undefined: the total must be computed from a copy.
  */
-async function totalWithoutOwn(end: SpanOrigin, span: PieceWindow, allBefore: Digest): Promise<Digest | undefined> {
-  const own = await end.totalOf(span, 'own');
-  const all = own && (await end.totalOf(span, 'all'));
-  if (!own || !all) return undefined;
-  const isSteady = areEqualDigests(all, allBefore) || areKnownEqual([own, await end.totalOf(span, 'own')]);
-  return isSteady ? subtractDigests(all, own) : undefined;
+async function totalWithout(
+  end: SpanOrigin,
+  span: PieceWindow,
+  allBefore: Digest,
+  shares: readonly LocalShare[],
+): Promise<Digest | undefined> {
+  const totalOfShares = async (): Promise<Digest | undefined> => {
+    const totals = await Promise.all(shares.map((share) => end.totalOf(span, share)));
+    return totals.reduce((a, b) => a && b && addDigests(a, b));
+  };
+  const local = await totalOfShares();
+  const all = local && (await end.totalOf(span, 'all'));
+  if (!local || !all) return undefined;
+  const isSteady = areEqualDigests(all, allBefore) || areKnownEqual([local, await totalOfShares()]);
+  return isSteady ? subtractDigests(all, local) : undefined;
 }
 
 const areKnownEqual = ([first, second]: readonly (Digest | undefined)[]): boolean =>

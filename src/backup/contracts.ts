@@ -2,7 +2,8 @@
 // *destination* is running, and takes samples. So a restore is a sync whose origin is a backup.
 //
 // Time is divided into *spans*: aligned, half-open windows of 2 h, 1 d, 8 d or 32 d (storage/windows.ts). Samples travel as pieces
-// (docs/formats/pieces.md). The *own metrics* are the series that nodes store about themselves.
+// (docs/formats/pieces.md). The *own metrics* are the series that nodes store about themselves. They and the state of rules are *local*:
+// two sites never have the same.
 import type { Digest, Matcher, PieceChunk, PieceWindow, StoredWindow } from '../model/index.ts';
 
 /** A delete that a store remembers. */
@@ -13,6 +14,32 @@ export interface RememberedDelete {
   /** Inclusive. */
   readonly startMs: number;
   readonly endMs: number;
+}
+
+/** A delete of another cluster, which came with its samples. It has deleted nothing here. */
+export interface HeardDelete extends RememberedDelete {
+  /** The id of the origin that has handed it on. */
+  readonly from: string;
+}
+
+/** What every member keeps on its disk for backups and restores. */
+export interface BackupMemory {
+  /** Hashes of the places that have had backups of this cluster. */
+  readonly places: readonly string[];
+  /** Those without `from` were made by this node while it was a single one. Its storage forgets them. */
+  readonly deletes: readonly (RememberedDelete & Partial<HeardDelete>)[];
+}
+
+export interface Recalled extends BackupMemory {
+  /** Only of a single node: how many runs it has begun, and the id of the directory of which its own is a copy. */
+  readonly runsCount?: number;
+  readonly copyOf?: string | undefined;
+}
+
+/** What a run asks its origin to remember. */
+export interface RunNews {
+  readonly place?: string | undefined;
+  readonly runsCount?: number | undefined;
 }
 
 export interface OriginFacts {
@@ -31,7 +58,13 @@ export interface OriginFacts {
    * `open` gives the rest with a warning, and `isOnAllOwners` is false. A backup has none, and members of release 0.3.0 tell of none.
    */
   readonly unreadable: readonly PieceWindow[];
+  /** The origin has none of their samples, unless a restore was told to bring them back. */
   readonly deletes: readonly RememberedDelete[];
+  readonly heardDeletes?: readonly HeardDelete[];
+  /** Only of a backup: the deletes that newer lists in its place know, and it does not. */
+  readonly laterDeletes?: readonly RememberedDelete[];
+  /** Only of a backup: those of `deletes` that came after a day was saved which it has carried over, cut to such days. */
+  readonly missedDeletes?: readonly RememberedDelete[];
   /** False while a delete is on its way to the members, or also hides what is written later. */
   readonly areDeletesSettled: boolean;
 }
@@ -49,6 +82,8 @@ export interface SpanTotals {
   readonly all: Digest;
   /** The share of the own metrics in `all`. */
   readonly own: Digest;
+  /** The share of the state of rules, without own metrics. Release 0.3.0 does not tell it. */
+  readonly rules?: Digest;
 }
 
 /** The samples of one span, fixed until `release`. */
@@ -73,8 +108,8 @@ export interface SpanOrigin {
   readonly place: string;
   facts(): Promise<OriginFacts>;
   /**
-   * Each sample counts once. Undefined if only the pieces can tell, because copies may differ. For `all`, a span of the present catalog
-   * usually needs no samples. A backup takes days and longer spans.
+   * Each sample counts once. Undefined if only the pieces can tell: copies may differ, or release 0.3.0 is asked for `rules`. For `all`,
+   * a span of the present catalog usually needs no samples. A backup takes days and longer spans.
    */
   totalOf(span: PieceWindow, of: keyof SpanTotals): Promise<Digest | undefined>;
   /** `span`: a day, or for a running origin also 2 h. */
@@ -83,6 +118,11 @@ export interface SpanOrigin {
   metadata(): Promise<Uint8Array>;
   /** The cluster documents (docs/formats/documents.md). Empty if there are none. */
   documents(): Promise<Uint8Array>;
+}
+
+export interface RunningOrigin extends SpanOrigin {
+  /** Adds the news durably, and returns all that the members remember. A node of release 0.3.0 remembers nothing. */
+  remember(news: RunNews): Promise<Recalled>;
 }
 
 /** Which samples of pieces are stored. */
@@ -99,7 +139,7 @@ export interface SampleChoice {
   readonly skippedDeletes: readonly RememberedDelete[];
 }
 
-export interface Destination extends SpanOrigin {
+export interface Destination extends RunningOrigin {
   /**
    * The facts, as soon as no delete is on its way that would hide new samples. Throws RESTORE_UNSETTLED if that takes a minute, and
    * RESTORE_MEMBER_AWAY unless every member responds.
@@ -112,6 +152,8 @@ export interface Destination extends SpanOrigin {
    * RESTORE_DELETES_CHANGED, and stores nothing, if the destination has a delete that the caller has not seen.
    */
   store(day: PieceWindow, pieces: readonly ReadablePiece[], choice: SampleChoice): Promise<number>;
+  /** Remembers them durably, and deletes nothing. */
+  storeDeletes(deletes: readonly HeardDelete[]): Promise<void>;
   /** Adds what `metadata` of an origin gave, durably. */
   storeMetadata(metadata: Uint8Array): Promise<void>;
   /** Adds those of an origin's documents that the destination has never had. Resolves to their number. */

@@ -1,6 +1,6 @@
 // The samples of a span, read without a node. Parts are read from a disk, so its pieces are copied to one.
 import { mib, TimbalaError } from '../base/index.ts';
-import { decodeLabels, type Digest, isOwnMetric, type Labels, type PieceWindow } from '../model/index.ts';
+import { decodeLabels, type Digest, type Labels, localShareOf, type PieceWindow } from '../model/index.ts';
 import type { Disk } from '../ports/index.ts';
 import { filesOfPart, mergeParts, openPart, type Part, PartCaches } from '../storage/index.ts';
 import type { PagesKernel } from '../wasm/index.ts';
@@ -85,13 +85,14 @@ export class CopiedSpan implements Disposable {
     }
   }
 
-  totals(): SpanTotals {
-    let [all, own] = [noSamples, noSamples];
+  totals(): Required<SpanTotals> {
+    const totals = { all: noSamples, own: noSamples, rules: noSamples };
     for (const { labels, digest } of this.series()) {
-      all = addDigests(all, digest);
-      if (isOwnMetric(labels)) own = addDigests(own, digest);
+      totals.all = addDigests(totals.all, digest);
+      const share = localShareOf(labels);
+      if (share) totals[share] = addDigests(totals[share], digest);
     }
-    return { all, own };
+    return totals;
   }
 
   [Symbol.dispose](): void {

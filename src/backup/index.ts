@@ -1,4 +1,5 @@
 export * from './contracts.ts';
+export { fromJson, toJson } from './json.ts';
 export { type BackupList, chooseBackup, findLists, piecesOf, readList, type SavedSpan } from './list.ts';
 export { type KeepRule, pruneBackups, type Pruned, usualKeepRule } from './prune.ts';
 export { type BackupOptions, type BackupProgress, type BackupResult, runBackup } from './run.ts';

@@ -5,12 +5,16 @@ import type { Clock, Random } from '../ports/index.ts';
 import {
   chunkBytesMax,
   type Destination,
+  type HeardDelete,
   type OpenSpan,
   type OriginFacts,
   type ReadablePiece,
+  type Recalled,
+  type RunNews,
   type SampleChoice,
   type SpanTotals,
 } from './contracts.ts';
+import { distinct } from './open-deletes.ts';
 import {
   type ArgumentsOf,
   type ClusterFacts,
@@ -21,6 +25,7 @@ import {
   type MemberCalls,
   type ResultOf,
   type SpanPlan,
+  unlessUnknown,
 } from './share-calls.ts';
 import { addDigests, addTotals, areEqualDigests, liesIn, noSamples, noTotals, outermost } from './spans.ts';
 
@@ -109,7 +114,8 @@ export class RunningStore implements Destination {
       const all = surveys.flatMap(({ windows }) => windows);
       const bytesIn = (span: PieceWindow): number =>
         all.reduce((sum, window) => sum + (liesIn(window, span) ? window.sizeBytes : 0), 0) / copiesCount;
-      const deletes = new Map(surveys.flatMap((survey) => survey.deletes).map((each) => [each.id, each]));
+      const remembered = (await this.#remember({})).deletes;
+      const deletes = distinct([...surveys.flatMap((each) => each.deletes), ...remembered.filter(({ from }) => !from)]);
       // Members that are away may have windows of their own. Reading any span then has a warning, so there must be one.
       const today = { startMs: Math.floor(nowMs / dayMs) * dayMs, endMs: (Math.floor(nowMs / dayMs) + 1) * dayMs };
       const spans = outermost(warnings.length > 0 ? [...all, today] : all);
@@ -120,7 +126,8 @@ export class RunningStore implements Destination {
         selectorHorizonMs: Math.max(...surveys.map(({ selectorHorizonMs }) => selectorHorizonMs)),
         windows: spans.map((span) => ({ ...span, sizeBytes: bytesIn(span) })),
         unreadable: outermost(surveys.flatMap(({ unreadable = [] }) => unreadable)),
-        deletes: [...deletes.values()],
+        deletes,
+        heardDeletes: remembered.filter((each): each is HeardDelete => each.from !== undefined),
         areDeletesSettled: surveys.every(({ areDeletesSettled }) => areDeletesSettled),
       };
     });
@@ -131,7 +138,8 @@ export class RunningStore implements Destination {
       const plan = await this.#plan(span);
       if (!plan.isAlone || plan.warnings.length > 0) return undefined;
       await using job = new Job(this.#options, membersOf(plan));
-      return (await job.finish('total', { span: plan, of })).reduce(addDigests, noSamples);
+      const totals = job.finish('total', { span: plan, of });
+      return (await (of === 'rules' ? unlessUnknown(totals) : totals))?.reduce(addDigests, noSamples);
     });
   }
 
@@ -175,6 +183,18 @@ export class RunningStore implements Destination {
 
   async storeMetadata(metadata: Uint8Array): Promise<void> {
     await this.#patiently(() => this.#ask('store-metadata', {}, metadata));
+  }
+
+  remember(news: RunNews): Promise<Recalled> {
+    return this.#patiently(() => this.#remember(news));
+  }
+
+  async #remember(news: RunNews): Promise<Recalled> {
+    return (await unlessUnknown(this.#ask('remember', news)))?.result ?? { places: [], deletes: [] };
+  }
+
+  async storeDeletes(deletes: readonly HeardDelete[]): Promise<void> {
+    await this.#patiently(() => unlessUnknown(this.#ask('store-memory', { places: [], deletes })));
   }
 
   /** For the schedule of the door itself. */

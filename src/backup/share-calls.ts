@@ -3,9 +3,9 @@
 //
 // Long work belongs to a *job*, whose id the runner draws. The first call begins it, and the same call is repeated until it has ended. So
 // no answer takes long, and every call may be sent twice.
-import { ByteReader, ByteWriter, minuteMs, utf8Text } from '../base/index.ts';
+import { ByteReader, ByteWriter, hasCode, minuteMs, utf8Text } from '../base/index.ts';
 import type { Digest, PieceChunk, PieceWindow, StoredWindow } from '../model/index.ts';
-import type { RememberedDelete, SampleChoice, SpanTotals } from './contracts.ts';
+import type { BackupMemory, Recalled, RememberedDelete, RunNews, SampleChoice, SpanTotals } from './contracts.ts';
 import { fromJson, toJson } from './json.ts';
 
 /** A member gives up a job after this time without a call. */
@@ -69,6 +69,9 @@ export interface DoorCalls {
   /** Likewise. The result is the number of stored documents. */
   documents(call: object): null;
   'store-documents'(call: object): number;
+  /** After both, the door unites its memory with that of the other members, by sending them the second. */
+  remember(call: RunNews): Recalled;
+  'store-memory'(call: BackupMemory): BackupMemory;
 }
 
 interface OfJob {
@@ -110,7 +113,15 @@ export type DoorCall =
 
 /** These calls put a client's bytes on the disks of a cluster. */
 export const isChange = (kind: DoorCall['kind']): boolean =>
-  ['receive', 'write', 'sift', 'commit', 'store-metadata', 'store-documents'].includes(kind);
+  ['receive', 'write', 'sift', 'commit', 'store-metadata', 'store-documents', 'store-memory'].includes(kind);
+
+/** Undefined if the call is newer than release 0.3.0, and a node of that release has refused it. */
+export function unlessUnknown<Result>(answer: Promise<Result>): Promise<Result | undefined> {
+  return answer.catch((error: unknown) => {
+    if (hasCode(error, 'BACKUP_CALL_INVALID')) return undefined;
+    throw error;
+  });
+}
 
 export interface ShareMessage {
   readonly value: unknown;

@@ -4,14 +4,16 @@ import type { Digest, PieceWindow } from '../model/index.ts';
 import type { SpanTotals } from './contracts.ts';
 
 export const noSamples: Digest = { samplesCount: 0, sum: 0n };
-export const noTotals: SpanTotals = { all: noSamples, own: noSamples };
+export const noTotals: SpanTotals = { all: noSamples, own: noSamples, rules: noSamples };
 
 export function addDigests(a: Digest, b: Digest): Digest {
   return { samplesCount: a.samplesCount + b.samplesCount, sum: BigInt.asUintN(128, a.sum + b.sum) };
 }
 
 export function addTotals(a: SpanTotals | undefined, b: SpanTotals | undefined): SpanTotals | undefined {
-  return a && b && { all: addDigests(a.all, b.all), own: addDigests(a.own, b.own) };
+  if (!a || !b) return undefined;
+  const rules = a.rules && b.rules && { rules: addDigests(a.rules, b.rules) };
+  return { all: addDigests(a.all, b.all), own: addDigests(a.own, b.own), ...rules };
 }
 
 export const subtractDigests = (a: Digest, b: Digest): Digest =>

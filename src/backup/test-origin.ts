@@ -2,7 +2,7 @@
 import { SimDisk } from '../../sim/disk.ts';
 import { SimRandom } from '../../sim/random.ts';
 import { dayMs, present, runWithoutPause } from '../base/index.ts';
-import { type Digest, encodeLabels, isOwnMetric, Labels, type PieceWindow } from '../model/index.ts';
+import { type Digest, encodeLabels, Labels, type LocalShare, localShareOf, type PieceWindow } from '../model/index.ts';
 import type { ObjectStore } from '../ports/index.ts';
 import { filesOfPart } from '../storage/index.ts';
 import { PartWriter } from '../storage/part/index.ts';
@@ -94,7 +94,8 @@ export class TestOrigin implements SpanOrigin {
   totalsOf(span: PieceWindow): SpanTotals {
     const series = this.#within(span);
     const sumOf = (some: readonly PlainSeries[]): Digest => some.map(digestOf).reduce(addDigests, noSamples);
-    return { all: sumOf(series), own: sumOf(series.filter(({ labels }) => isOwnMetric(labels))) };
+    const shareOf = (share: LocalShare): Digest => sumOf(series.filter(({ labels }) => localShareOf(labels) === share));
+    return { all: sumOf(series), own: shareOf('own'), rules: shareOf('rules') };
   }
 
   async open(span: PieceWindow): Promise<OpenSpan> {

@@ -1,19 +1,16 @@
 // A restore or a sync: gives a destination the days of an origin that it does not have already, the newest first. It only adds samples,
 // and keeps no state: after an interruption, the days that were stored have equal totals.
-import { dayMs, TimbalaError } from '../base/index.ts';
-import {
-  type Matcher,
-  ofTenants,
-  type PieceWindow,
-  storedTenant,
-  tenantLabel,
-  withoutDefaultTenant,
-} from '../model/index.ts';
+import { dayMs } from '../base/index.ts';
+import { type Digest, type Matcher, ofTenants, type PieceWindow, ruleState } from '../model/index.ts';
 import { metadataOfTenant } from '../storage/index.ts';
-import type { Destination, SpanOrigin, OriginFacts, RememberedDelete, SampleChoice } from './contracts.ts';
+import type { Destination, HeardDelete, SpanOrigin, OriginFacts, RememberedDelete, SampleChoice } from './contracts.ts';
 import { type DayProgress, visitDifferingDays } from './differing-days.ts';
-import { areEqualDigests, overlapMs, subtractDigests } from './spans.ts';
+import { distinct, mayConcern, openDeletes, undecided } from './open-deletes.ts';
+import { areEqualDigests, noSamples, overlapMs, subtractDigests } from './spans.ts';
 import { withSpan } from './with-span.ts';
+
+/** As a skipped delete, which members of release 0.3.0 leave out too. */
+const allRuleState: RememberedDelete = { id: 'rules', selectors: [ruleState], startMs: -Infinity, endMs: Infinity };
 
 export interface TransferOptions {
   readonly origin: SpanOrigin;
@@ -25,8 +22,9 @@ export interface TransferOptions {
   /** Inclusive; may be infinite. */
   readonly startMs: number;
   readonly endMs: number;
+  /** The state of rules goes with them. */
   readonly withOwnMetrics: boolean;
-  /** What becomes of samples that the destination has deleted and the origin has not. Undefined: such a delete is an error. */
+  /** What becomes of samples that were deleted, and that the origin may still have. Undefined: such a delete is an error. */
   readonly deleted: 'skip' | 'restore' | undefined;
 }
 
@@ -47,6 +45,7 @@ export class SampleTransfer {
   readonly #windows: OriginFacts['windows'];
   readonly #own: OriginFacts;
   readonly #choice: SampleChoice;
+  readonly #handedOn: readonly HeardDelete[];
 
   /** Stores nothing yet. Throws RESTORE_MEMBER_AWAY, RESTORE_DELETES, RESTORE_UNSETTLED, and the errors of both ends. */
   static async prepare(options: TransferOptions): Promise<SampleTransfer> {
@@ -68,15 +67,18 @@ export class SampleTransfer {
     const { selectorHorizonMs = -Infinity } = to;
     const mayBeHidden = this.#windows.some((window) => Math.max(window.startMs, startMs) < selectorHorizonMs);
     this.selectorHorizonMs = mayBeHidden ? selectorHorizonMs : undefined;
-    const known = new Set(from.deletes.map(({ id }) => id));
     const touches = (each: RememberedDelete): boolean =>
       this.#windows.some(
         (window) => Math.max(window.startMs, startMs, each.startMs) <= Math.min(window.endMs - 1, endMs, each.endMs),
       );
-    const unknown = to.deletes.filter((each) => !known.has(each.id) && touches(each) && mayConcern(each, tenant));
-    if (unknown.length > 0 && deleted === undefined) throw undecided(unknown, options);
+    const unknown = openDeletes(from, to).filter((each) => touches(each) && mayConcern(each, tenant));
+    if (unknown.length > 0 && deleted === undefined) throw undecided(unknown, options.origin.place);
     const seenDeletes = to.deletes.map(({ id }) => id);
-    const skippedDeletes = deleted === 'skip' ? unknown : [];
+    const skipped = deleted === 'skip' ? unknown : [];
+    const skippedDeletes = withOwnMetrics ? skipped : [...skipped, allRuleState];
+    this.#handedOn = distinct([...from.deletes, ...(from.heardDeletes ?? []), ...skipped])
+      .filter((each) => mayConcern(each, tenant) && !seenDeletes.includes(each.id))
+      .map((each) => ({ ...each, from: from.id }));
     this.#choice = { selectors, startMs, endMs, withOwnMetrics, seenDeletes, skippedDeletes };
   }
 
@@ -86,6 +88,8 @@ export class SampleTransfer {
     const warnings = new Set<string>();
     let daysCount = 0;
     let samplesCount = 0;
+    // First, so that no corrected value is there without the delete that protects it.
+    if (this.#handedOn.length > 0) await destination.storeDeletes(this.#handedOn);
     const metadata = await origin.metadata();
     await destination.storeMetadata(tenant ? metadataOfTenant(metadata, tenant) : metadata);
     await visitDifferingDays({
@@ -103,7 +107,7 @@ export class SampleTransfer {
     return { daysCount, samplesCount, warnings: [...warnings] };
   }
 
-  /** False if the destination has what the origin has in the span, and nothing else but own metrics. */
+  /** False if the destination has what the origin has in the span, and nothing else but local series. */
   async #mayLack(span: PieceWindow): Promise<boolean> {
     const { origin, destination } = this.#options;
     const { withOwnMetrics, selectors } = this.#choice;
@@ -117,9 +121,18 @@ export class SampleTransfer {
       if (!sentOwn || !heldOwn) return true;
       // The destination has own metrics of its nodes, so only their number can show that those of the origin are missing.
       if (withOwnMetrics && selectors.length === 0 && heldOwn.samplesCount < sentOwn.samplesCount) return true;
-      if (!areEqualDigests(subtractDigests(sent, sentOwn), subtractDigests(held, heldOwn))) return true;
+      const surplus = subtractDigests(subtractDigests(sent, sentOwn), subtractDigests(held, heldOwn));
+      if (!areEqualDigests(surplus, noSamples) && !(await this.#isRuleState(span, surplus))) return true;
     }
     return !(await destination.isOnAllOwners(span, held));
+  }
+
+  /** Whether what the origin has more than the destination is only a state of rules that would not be sent. */
+  async #isRuleState(span: PieceWindow, surplus: Digest): Promise<boolean> {
+    const { origin, destination, withOwnMetrics } = this.#options;
+    if (withOwnMetrics) return false;
+    const [sent, held] = await Promise.all([origin.totalOf(span, 'rules'), destination.totalOf(span, 'rules')]);
+    return sent !== undefined && held !== undefined && areEqualDigests(surplus, subtractDigests(sent, held));
   }
 
   #store(day: PieceWindow, warnings: Set<string>): Promise<number> {
@@ -128,28 +141,4 @@ export class SampleTransfer {
       return open.pieces.length === 0 ? 0 : this.#options.destination.store(day, open.pieces, this.#choice);
     });
   }
-}
-
-function mayConcern({ selectors }: RememberedDelete, tenant: string | undefined): boolean {
-  const isForeign = (matcher: Matcher): boolean =>
-    tenant !== undefined && matcher.name === tenantLabel && !matcher.matches(storedTenant(tenant));
-  return selectors.length === 0 || selectors.some((matchers) => !matchers.some(isForeign));
-}
-
-function deleteText({ selectors, startMs, endMs }: RememberedDelete): string {
-  const time = (timeMs: number, otherwise: string): string =>
-    Math.abs(timeMs) < 3_000_000 * dayMs ? new Date(timeMs).toISOString() : otherwise;
-  const series =
-    selectors.map((matchers) => `{${withoutDefaultTenant(matchers).join()}}`).join(' or ') || 'some series';
-  return `${series} from ${time(startMs, 'the beginning')} to ${time(endMs, 'the end')}`;
-}
-
-function undecided(deletes: readonly RememberedDelete[], { origin, destination }: TransferOptions): TimbalaError {
-  return new TimbalaError(
-    'RESTORE_DELETES',
-    `${destination.place} has deleted samples that ${origin.place} may still have:\n` +
-      deletes.map((each) => `  ${deleteText(each)}\n`).join('') +
-      'Say --deleted=skip to leave them out, or --deleted=restore to bring them back. A restored value replaces a smaller one that was ' +
-      'written as its correction. A selector, --start and --end limit what is brought back',
-  );
 }

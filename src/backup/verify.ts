@@ -51,9 +51,11 @@ export async function verifyBackup(
     using copy = await CopiedSpan.of(pieces, span, scratch).catch((error: unknown) => {
       throw hasCode(error, 'PART_CORRUPT') ? damaged(`with a damaged part (${errorMessage(error)})`) : error;
     });
-    const { all, own } = copy.totals();
+    const { all, own, rules } = copy.totals();
     samplesCount += all.samplesCount;
-    if (!span.totals || (areEqualDigests(all, span.totals.all) && areEqualDigests(own, span.totals.own))) return;
+    if (!span.totals) return;
+    const areSharesRight = areEqualDigests(own, span.totals.own) && areEqualDigests(rules, span.totals.rules ?? rules);
+    if (areEqualDigests(all, span.totals.all) && areSharesRight) return;
     throw damaged(`whose ${all.samplesCount} samples are not the ${span.totals.all.samplesCount} of the list`);
   };
   const totalBytes = list.spans.reduce((sum, span) => sum + bytesOf(span), 0);

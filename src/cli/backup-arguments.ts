@@ -82,10 +82,7 @@ const times: OptionTable = {
   end: ['TIME', 'the last time, in the same form'],
 };
 const deleted: OptionTable = {
-  deleted: [
-    'skip|restore',
-    'whether samples come back that the receiving cluster has deleted; needed only if there are such deletes',
-  ],
+  deleted: ['skip|restore', 'whether deleted samples come back; needed only if there are such deletes'],
 };
 const tenant: OptionTable = { tenant: ['NAME', 'only what belongs to this tenant; by default all tenants'] };
 const ends =
@@ -164,7 +161,9 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
   },
   sync: {
     usage: 'timbala sync A B [SELECTOR]… [--start=TIME] [--end=TIME]',
-    about: `Sends B the days in which it differs from A, without the nodes' own metrics. It removes nothing. B must be running.\n${ends}`,
+    about:
+      "Sends B the days in which it differs from A, without the nodes' own metrics and the state of rules.\n" +
+      `It removes nothing. B must be running.\n${ends}`,
     options: { ...times, ...deleted, ...tenant },
     parse: (options, environment) => {
       const [origin, httpAddress] = endsOf(options, environment);
@@ -175,7 +174,8 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
   compare: {
     usage: 'timbala compare A B [--start=TIME] [--end=TIME] [--series]',
     about:
-      "Says in which days A and B have other samples, without the nodes' own metrics. The status is 0 only if there is no such day.\n" +
+      "Says in which days A and B have other samples, without the nodes' own metrics and the state of rules.\n" +
+      'The status is 0 only if there is no such day.\n' +
       ends,
     options: {
       ...times,

@@ -30,7 +30,15 @@ export { GrowthDetector } from './growing-histograms.ts';
 export { addBodies, SampleBodies, standInBitsOf, standInOf, uniteBodies } from './stand-ins.ts';
 export { decodeLabels, encodeLabels } from './label-bytes.ts';
 export { compareUtf8, Labels, metricNameLabel } from './labels.ts';
-export { isOwnMetric, ownJob, ownMetrics } from './own-metrics.ts';
+export {
+  isOwnMetric,
+  type LocalShare,
+  localShareOf,
+  localShares,
+  ownJob,
+  ownMetrics,
+  ruleState,
+} from './own-metrics.ts';
 export { appendSamples, mergeSamples } from './merge-samples.ts';
 export { compileRegex, Matcher, type MatchOperator, nameMatcher } from './matcher.ts';
 export type { CheckedPiece, PieceChunk, PieceExtent, PieceWindow, StoredWindow } from './pieces.ts';

@@ -472,6 +472,7 @@ class Node implements StartedNode {
       await this.#joinedMember().delete({ id, matchers: encoded, fromMs: startMs, toMs: endMs });
     } else {
       await this.#storage.ingester.call('delete', [{ id, selectors: encoded, startMs, endMs }]);
+      await this.#backups.noteDelete({ id, selectors, startMs, endMs });
     }
     this.#ports.log.info('series-deleted', { id, startMs, endMs });
   }

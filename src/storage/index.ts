@@ -48,7 +48,7 @@ export type { PieceCommits } from './compactor/piece-commits.ts';
 export { PieceFiles } from './pieces/piece-files.ts';
 export { restMs } from './retention/retention.ts';
 export { hasRoom } from './space/reserve.ts';
-export { documentsStateName, StateFiles } from './state/state-files.ts';
+export { backupMemoryStateName, documentsStateName, StateFiles } from './state/state-files.ts';
 export type { PartEntry } from './manifest/manifest-edit.ts';
 export { identifyStore, type StoreIdentity } from './state/store-identity.ts';
 export { decodeSelectors, encodeSelectors, selectorsFromPlain, selectorsToPlain } from './selectors.ts';

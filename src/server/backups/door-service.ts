@@ -1,24 +1,27 @@
 // Answers the calls of a runner (backup/share-calls.ts): plans, and passes work on to the members. A single node is its own only member.
 import {
+  type BackupMemory,
   type ClusterFacts,
   decodeShareMessage,
   type DoorCall,
   encodeShareMessage,
   isChange,
   type MemberCall,
+  type Recalled,
+  type RememberedDelete,
+  type RunNews,
   type ShareMessage,
   type SpanPlan,
+  unlessUnknown,
 } from '../../backup/index.ts';
-import { codeOf, errorMessage, partitionsBytes, TimbalaError, utf8Text } from '../../base/index.ts';
+import { codeOf, errorMessage, partitionsBytes, TimbalaError } from '../../base/index.ts';
 import type { PieceWindow } from '../../model/index.ts';
-import { StateFiles } from '../../storage/index.ts';
-import { randomHex } from '../random-hex.ts';
 import type { BackupDoorOptions } from './door.ts';
+import { MemoryFile } from './memory-file.ts';
 import { parseCall } from './parse-call.ts';
 import { ShareService } from './share-service.ts';
+import type { SingleIdentity } from './single-identity.ts';
 
-/** The file with the id of a single node (docs/formats/state.md). */
-const idName = 'backup-id';
 const singleName = 'the node';
 
 /** After these, another plan or a later attempt may succeed. */
@@ -30,9 +33,13 @@ const damageCodes = /^(?:PART_CORRUPT|DISK_)/;
 export class DoorService {
   readonly #options: BackupDoorOptions;
   readonly #own: ShareService;
+  readonly #identity: SingleIdentity;
+  readonly #memory: MemoryFile;
 
-  constructor(options: BackupDoorOptions) {
+  constructor(options: BackupDoorOptions, identity: SingleIdentity) {
     this.#options = options;
+    this.#identity = identity;
+    this.#memory = new MemoryFile(options.disk, options.log);
     this.#own = new ShareService(options, singleName);
   }
 
@@ -55,7 +62,12 @@ export class DoorService {
 
   async answerMember(message: Uint8Array): Promise<Uint8Array> {
     const { call, bytes } = parseCall(message);
+    if (call.kind === 'store-memory') return encodeShareMessage({ value: this.#memory.add(call) });
     return encodeShareMessage(await this.#own.answer(call as MemberCall, bytes));
+  }
+
+  noteDelete(made: RememberedDelete): void {
+    this.#memory.add({ deletes: [made] });
   }
 
   close(): Promise<void> {
@@ -66,6 +78,8 @@ export class DoorService {
     const { ingester } = this.#options.storage;
     if (call.kind === 'facts') return { value: await this.#facts() };
     if (call.kind === 'plan') return { value: await this.#plan(call.span) };
+    if (call.kind === 'remember') return { value: await this.#remember(call) };
+    if (call.kind === 'store-memory') return { value: await this.#unite(call) };
     if (call.kind === 'metadata') return { value: null, bytes: await ingester.call('allMetadata', undefined) };
     if (call.kind === 'documents') return { value: null, bytes: await this.#options.documents.saved() };
     if (call.kind === 'store-documents') return { value: await this.#options.documents.restore(bytes) };
@@ -102,7 +116,7 @@ export class DoorService {
     const member = this.#options.member?.();
     if (!member) {
       const alone = { heard: [singleName], owners: [singleName], away: [], copiesCount: 1, rank: 0 };
-      return { id: this.#singleId(), nowMs, topology: '', warnings: [], ...alone };
+      return { id: this.#identity.current().id, nowMs, topology: '', warnings: [], ...alone };
     }
     const { topology, heard, warnings } = await member.plan(nowMs, nowMs);
     const { id, owners, copiesCount, name } = member;
@@ -122,14 +136,28 @@ export class DoorService {
     return { startMs, endMs, fromMs, topology, shares: fromMs < endMs ? told : [], isAlone, warnings };
   }
 
-  #singleId(): string {
-    const { disk, random } = this.#options;
-    // A failed sync of this file must not end the node. It only fails the call.
-    const files = new StateFiles(disk, () => undefined, '.');
-    const known = files.load(idName);
-    if (known) return utf8Text(known);
-    const id = randomHex(random, 16);
-    files.save(idName, Buffer.from(id));
-    return id;
+  /** Every member gets what this node remembers, and the other way round. So a member that was away, or has joined since, catches up. */
+  async #unite(news: Partial<BackupMemory>): Promise<BackupMemory> {
+    const call = { kind: 'store-memory', ...this.#memory.add(news) };
+    const member = this.#options.member?.();
+    if (member) {
+      const nowMs = this.#options.clock.nowMs();
+      const others = (await member.plan(nowMs, nowMs)).heard.filter((name) => name !== member.name);
+      const message = encodeShareMessage({ value: call });
+      for (const answer of await Promise.allSettled(others.map((name) => unlessUnknown(member.ask(name, message))))) {
+        // A member with a failing disk must not hinder the backup that does without it.
+        if (answer.status === 'rejected' && !damageCodes.test(codeOf(answer.reason))) throw answer.reason;
+        if (answer.status === 'fulfilled' && answer.value)
+          this.#memory.add(decodeShareMessage(answer.value).value as BackupMemory);
+      }
+    }
+    return this.#memory.add({});
+  }
+
+  async #remember({ place, runsCount = 0 }: RunNews): Promise<Recalled> {
+    const memory = await this.#unite({ places: place === undefined ? [] : [place] });
+    if (this.#options.member) return memory;
+    const runs = this.#identity.raise(runsCount);
+    return { ...memory, runsCount: runs.runsCount, copyOf: runs.copyOf };
   }
 }

@@ -15,21 +15,29 @@ const window = z.object({ startMs: z.int(), endMs: z.int() });
 const share = z.object({ member: name, partitions: z.base64().max(2 * partitionsBytes), dropsCount: count });
 const span = window.extend({ fromMs: z.number(), topology: name, shares: z.array(share).optional() });
 const chunk = z.object({ file: count, offset: count, sizeBytes: count.max(chunkBytesMax) });
+const remembered = z.object({ id: name, selectors, startMs: time, endMs: time });
+const place = z.string().regex(/^[\da-f]{32}$/);
 const choice = z.object({
   selectors,
   startMs: time,
   endMs: time,
   withOwnMetrics: z.boolean(),
   seenDeletes: z.array(name),
-  skippedDeletes: z.array(z.object({ id: name, selectors, startMs: time, endMs: time })),
+  skippedDeletes: z.array(remembered),
 });
 const ofJob = z.object({ job: z.string().regex(/^[\da-f]{32}$/), members: z.array(name).max(1000) });
 
 const call = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal(['facts', 'metadata', 'store-metadata', 'documents', 'store-documents']) }),
+  z.object({ kind: z.literal('remember'), place: place.optional(), runsCount: count.max(2 ** 48).optional() }),
+  z.object({
+    kind: z.literal('store-memory'),
+    places: z.array(place),
+    deletes: z.array(remembered.extend({ from: name.exactOptional() })),
+  }),
   z.object({ kind: z.literal('plan'), span: window }),
   ofJob.extend({ kind: z.literal(['survey', 'commit', 'touch', 'release']) }),
-  ofJob.extend({ kind: z.literal('total'), span, of: z.enum(['all', 'own']) }),
+  ofJob.extend({ kind: z.literal('total'), span, of: z.enum(['all', 'own', 'rules']) }),
   ofJob.extend({ kind: z.literal('make'), span }),
   ofJob.extend({ kind: z.literal(['read', 'write']), chunk }),
   ofJob.extend({ kind: z.literal('receive'), fileSizes: z.array(count).max(filesMax) }),

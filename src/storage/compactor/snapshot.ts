@@ -7,7 +7,7 @@ import type { Clock, Disk, Log, Random } from '../../ports/index.ts';
 import { metadataStateName } from '../ingester/metadata-file.ts';
 import { manifestPath } from '../manifest/manifest-reader.ts';
 import type { Manifest } from '../manifest/manifest-file.ts';
-import { documentsStateName, StateFiles } from '../state/state-files.ts';
+import { backupMemoryStateName, documentsStateName, StateFiles } from '../state/state-files.ts';
 import { storeStateName } from '../state/store-identity.ts';
 import { partPath } from './catalog.ts';
 import { retentionStateName } from './expiry.ts';
@@ -98,7 +98,13 @@ function linkFiles(disk: Disk, from: string, to: string): void {
  * the snapshot is a new store.
  */
 function linkStates(disk: Disk, target: string): void {
-  for (const name of [retentionStateName, horizonsStateName, metadataStateName, documentsStateName]) {
+  for (const name of [
+    retentionStateName,
+    horizonsStateName,
+    metadataStateName,
+    documentsStateName,
+    backupMemoryStateName,
+  ]) {
     if (disk.exists(name)) disk.link(name, `${target}/${name}`);
   }
   const ofCluster = new StateFiles(disk, () => undefined);

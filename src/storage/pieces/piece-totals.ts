@@ -1,6 +1,6 @@
 // The totals of a piece in which no sample is twice, for the list of a backup.
 import type { Steps } from '../../base/index.ts';
-import { type Digest, ownMetrics, SampleBuffer } from '../../model/index.ts';
+import { type Digest, type LocalShare, localShareOf, localShares, SampleBuffer } from '../../model/index.ts';
 import { openPart, PartCaches } from '../part/index.ts';
 import { DigestSums } from '../partitions/correction.ts';
 import type { PieceCheckOptions } from './piece-check.ts';
@@ -9,25 +9,27 @@ export interface PieceTotals {
   readonly all: Digest;
   /** The share of the series that nodes store about themselves. */
   readonly own: Digest;
+  /** The share of the state of rules. */
+  readonly rules: Digest;
 }
 
-/** Reads only the samples of the own metrics. Throws PART_CORRUPT. */
+/** Reads only the samples of these two shares. Throws PART_CORRUPT. */
 export function* totalsOfPiece(
   { disk, kernel, cacheBytesMax }: PieceCheckOptions,
   directories: readonly string[],
 ): Steps<PieceTotals> {
   const caches = new PartCaches({ bytesMax: cacheBytesMax });
-  const [all, own] = [new DigestSums(), new DigestSums()];
+  const [all, local] = [new DigestSums(), { own: new DigestSums(), rules: new DigestSums() }];
   const samples = new SampleBuffer();
   for (const directory of directories) {
     const part = openPart(disk, directory, kernel, caches);
     try {
       for (const { count, sum } of part.digests()) all.add(0, { samplesCount: count, sum });
-      for (const position of part.select(ownMetrics)) {
+      for (const position of new Set(Object.values(localShares).flatMap((matchers) => [...part.select(matchers)]))) {
         samples.clear();
         part.read(position, -Infinity, Infinity, samples);
         const { timestampsMs, values, count } = samples;
-        own.add(0, {
+        local[localShareOf(part.labels(position)) as LocalShare].add(0, {
           samplesCount: count,
           sum: kernel.digestOf(part.fingerprint(position), timestampsMs, values, count),
         });
@@ -39,5 +41,5 @@ export function* totalsOfPiece(
       part.close();
     }
   }
-  return { all: all.of(0), own: own.of(0) };
+  return { all: all.of(0), own: local.own.of(0), rules: local.rules.of(0) };
 }

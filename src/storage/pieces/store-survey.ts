@@ -1,5 +1,13 @@
 // What backups ask about one store: where it has samples, what it has deleted, and the totals of its shares.
-import { type Digest, ownMetrics, type PieceExtent, SampleBuffer, type StoredWindow } from '../../model/index.ts';
+import {
+  type Digest,
+  type LocalShare,
+  localShareOf,
+  localShares,
+  type PieceExtent,
+  SampleBuffer,
+  type StoredWindow,
+} from '../../model/index.ts';
 import type { RequestedDelete } from '../contracts.ts';
 import type { TimeInterval } from '../part/index.ts';
 import { DigestSums } from '../partitions/correction.ts';
@@ -58,8 +66,8 @@ export async function surveyStore(reader: Reader, nowMs: number): Promise<StoreS
   }
 }
 
-/** Of all samples in the extent, or of those of the own metrics. Throws STORAGE_REPLAYING, PART_CORRUPT. */
-export async function totalOfExtent(reader: Reader, extent: PieceExtent, of: 'all' | 'own'): Promise<Digest> {
+/** Of all samples in the extent, or of one share of them. Throws STORAGE_REPLAYING, PART_CORRUPT. */
+export async function totalOfExtent(reader: Reader, extent: PieceExtent, of: 'all' | LocalShare): Promise<Digest> {
   const { partitions, fromMs, endMs } = extent;
   const total = new DigestSums();
   if (of === 'all') {
@@ -70,9 +78,12 @@ export async function totalOfExtent(reader: Reader, extent: PieceExtent, of: 'al
   try {
     const wanted = new Set(partitions);
     const samples = new SampleBuffer();
-    const [selection] = await session.select([{ matchers: ownMetrics, startMs: fromMs, endMs: endMs - 1 }], unlimited);
+    const [selection] = await session.select(
+      [{ matchers: localShares[of], startMs: fromMs, endMs: endMs - 1 }],
+      unlimited,
+    );
     for (const series of selection?.series ?? []) {
-      if (!wanted.has(reader.partitionOf(series.labels))) continue;
+      if (!wanted.has(reader.partitionOf(series.labels)) || localShareOf(series.labels) !== of) continue;
       series.read(samples);
       const sum = reader.digestOf(reader.fingerprint(series.labels), samples, 0, samples.count);
       total.add(0, { samplesCount: samples.count, sum });
