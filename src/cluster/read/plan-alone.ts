@@ -77,23 +77,22 @@ export function planAlone(
   if (!best || bestStepsCount < stepsShareMin * reach.stepsCount) {
     throw new TimbalaError('READ_NOT_SHARED', 'few steps, if any, read only what single owners serve');
   }
-  const { fromMs, toMs, alone } = best;
+  const { fromMs, toMs } = best;
+  return { ...planOf(input, best, memory), selection: { ...selection, fromMs, toMs } };
+}
+
+function planOf(input: PlanInput, { fromMs, toMs, alone }: Stretch, memory: AloneMemory): ReadPlan {
   const shares = memory.shares.get(alone) ?? sharesOf(input, alone);
   memory.shares.set(alone, shares);
   const sources = new Map(Array.from(shares, ([name, partitions]) => [name, [{ fromMs, toMs, partitions }]]));
-  return { sources, ownerlessCount: 0, selection: { ...selection, fromMs, toMs } };
+  return { sources, ownerlessCount: 0 };
 }
 
 /** Each partition from one node for the whole range. Undefined if the marks do not allow that. */
 export function planWholeAlone(input: PlanInput, memory: AloneMemory): ReadPlan | undefined {
   const { fromMs, toMs } = input;
   const [first] = stretchesOf(input, memory);
-  if (first?.fromMs !== fromMs || first.toMs !== toMs) return undefined;
-  const shares = Array.from(
-    sharesOf(input, first.alone),
-    ([name, partitions]) => [name, [{ fromMs, toMs, partitions }]] as const,
-  );
-  return { sources: new Map(shares), ownerlessCount: 0 };
+  return first?.fromMs === fromMs && first.toMs === toMs ? planOf(input, first, memory) : undefined;
 }
 
 /** Joins segments as long as every partition has an owner that serves all of them. */

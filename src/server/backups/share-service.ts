@@ -18,7 +18,15 @@ import type { BackupDoorOptions } from './door.ts';
 import { type ShareJob, ShareJobs } from './jobs.ts';
 import type { ShareMethods } from './share-protocol.ts';
 
-const allPartitions = (): Uint32Array => Uint32Array.from({ length: partitionsCount }, (_, partition) => partition);
+/** Without a bitmap, all. A plain loop, because each day of a backup needs this several times. */
+function partitionsIn(bitmap?: Uint8Array): Uint32Array {
+  const found = new Uint32Array(partitionsCount);
+  let count = 0;
+  for (let partition = 0; partition < partitionsCount; partition++) {
+    if (!bitmap || holdsPartition(bitmap, partition)) found[count++] = partition;
+  }
+  return found.subarray(0, count);
+}
 
 interface Sifted {
   readonly piece: SiftedPiece;
@@ -130,17 +138,14 @@ export class ShareService {
     const member = this.#options.member?.();
     const share = span.shares?.find((each) => each.member === (member?.name ?? this.#singleName));
     if (span.shares && !share) throw new TimbalaError('BACKUP_CALL_INVALID', 'the plan has no share for this member');
-    const bitmap = share && Buffer.from(share.partitions, 'base64');
-    const partitions = bitmap
-      ? allPartitions().filter((partition) => holdsPartition(bitmap, partition))
-      : this.#owned();
+    const partitions = share ? partitionsIn(Buffer.from(share.partitions, 'base64')) : this.#owned();
     const result = await read(extentOf(span, partitions));
     member?.demandUnchanged(span.topology, share && { partitions, dropsCount: share.dropsCount });
     return result;
   }
 
   #owned(): Uint32Array {
-    return this.#options.member?.().ownedPartitions() ?? allPartitions();
+    return this.#options.member?.().ownedPartitions() ?? partitionsIn();
   }
 
   /** A piece is made of parts, so the head must not have samples of it. */

@@ -2,7 +2,7 @@
 // none of them is hidden. All others are merged in one pass, without what deletes and drops hide.
 //
 // So a piece has no hidden samples, and the numbers of this store's deletes mean nothing in it. Samples in the head are not included.
-import type { Steps } from '../../base/index.ts';
+import { partitionsCount, type Steps } from '../../base/index.ts';
 import type { Disk, Random } from '../../ports/index.ts';
 import type { PieceExtent, PieceWindow } from '../../model/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
@@ -36,7 +36,8 @@ export class PieceWriter {
   readonly #options: PieceWriterOptions;
   readonly #catalog: Catalog;
   readonly #extent: PieceExtent;
-  readonly #wanted: ReadonlySet<number>;
+  /** 1 for each partition of the extent. */
+  readonly #wanted = new Uint8Array(partitionsCount);
   readonly #inputs: PartEntry[] = [];
 
   /** The caller keeps the catalog's parts on disk until the piece has been read. */
@@ -44,7 +45,7 @@ export class PieceWriter {
     this.#options = options;
     this.#catalog = catalog;
     this.#extent = extent;
-    this.#wanted = new Set(extent.partitions);
+    for (const partition of extent.partitions) this.#wanted[partition] = 1;
   }
 
   /**
@@ -61,7 +62,7 @@ export class PieceWriter {
       const drops = reader.deletions(this.#catalog).drops(entry.tombstoneSeq);
       let samplesCount = 0;
       for (const { partition, count } of reader.part(entry).digests()) {
-        if (this.#wanted.has(partition) && !drops.has(partition)) samplesCount += count;
+        if (this.#wanted[partition] === 1 && !drops.has(partition)) samplesCount += count;
       }
       if (samplesCount === entry.samplesCount && !isMoved(entry) && this.#isWhollyShown(entry)) whole.push(entry);
       else if (samplesCount > 0) {
@@ -103,7 +104,7 @@ export class PieceWriter {
       {
         range: { startMs: this.#extent.fromMs, endMs: this.#extent.endMs - 1 },
         deletedIntervals: (fingerprint, labels, input) => deletions.ofPart(input)?.(fingerprint, labels) ?? [],
-        isDropped: (fingerprint) => !this.#wanted.has(partitionOf(fingerprint)),
+        isDropped: (fingerprint) => this.#wanted[partitionOf(fingerprint)] !== 1,
       },
     );
   }
