@@ -7,7 +7,7 @@ import { SeededRandom } from '../src/base/index.ts';
 import type { Clock, Timer } from '../src/ports/index.ts';
 
 interface Scheduled {
-  readonly dueMs: number;
+  dueMs: number;
   readonly order: number;
   /** Undefined if the event was cancelled. It then stays in the heap until it is due. */
   callback: (() => void) | undefined;
@@ -90,6 +90,20 @@ export class SimWorld {
     if (condition()) return true;
     this.#nowMs = endMs;
     return false;
+  }
+
+  /**
+   * Advances the time at once, so that a day costs no more events than a moment. Events that are due within `keptMs` keep their
+   * distance, so nothing that is under way times out. Others that fall due meanwhile run late.
+   */
+  leap(durationMs: number, keptMs: number): void {
+    const events = this.#heap.splice(0).filter(({ callback }) => callback);
+    const endMs = this.#nowMs + durationMs;
+    for (const event of events) {
+      event.dueMs = event.dueMs - this.#nowMs <= keptMs ? event.dueMs + durationMs : Math.max(event.dueMs, endMs);
+      this.#push(event);
+    }
+    this.#nowMs = endMs;
   }
 
   #runTo(endMs: number, isOver: () => boolean): boolean {

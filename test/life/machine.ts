@@ -1,0 +1,129 @@
+// A machine with a whole node: the product's own code from `startNode` down, over a simulated disk, clock, network and bucket.
+import { errorMessage, gib, SeededRandom, TimbalaError } from '../../src/base/index.ts';
+import { NodeAesGcm, NodeHashes } from '../../src/node/index.ts';
+import type { HttpClient, Log } from '../../src/ports/index.ts';
+import { type NodeConfig, type StartedNode, startNode } from '../../src/server/index.ts';
+import { loadTestModules } from '../../src/wasm/test-modules.ts';
+import { SimDisk } from '../../sim/disk.ts';
+import { SimRandom } from '../../sim/random.ts';
+import { ObjectsClient } from './places.ts';
+import type { Surroundings } from './surroundings.ts';
+import { BlockingWorkers } from './workers.ts';
+
+const never = new Promise<never>(() => undefined);
+const noClient: HttpClient = {
+  post: () => Promise.reject(new TimbalaError('HTTP_NOT_SENT', 'a life has no other servers')),
+  lookUp: () => Promise.reject(new TimbalaError('DNS_FAILED', 'a life has no names')),
+};
+
+export class Machine {
+  readonly host: string;
+  disk = new SimDisk();
+  /** How far its clock is ahead. */
+  clockOffsetMs = 0;
+  readonly #around: Surroundings;
+  /** Each start has its own. What belongs to an earlier one never runs again. */
+  #process: { node?: StartedNode } | undefined;
+
+  constructor(around: Surroundings) {
+    this.#around = around;
+    this.host = around.newHost();
+    this.wipe();
+  }
+
+  get isUp(): boolean {
+    return this.#process !== undefined;
+  }
+
+  wipe(): void {
+    this.disk = new SimDisk();
+    this.disk.identityText = `disk ${this.#around.world.random.uint32()}`;
+  }
+
+  /** `files`: by their paths. `writer`: for the places. Throws the errors of the start. */
+  async start(config: NodeConfig, files: ReadonlyMap<string, string>, writer: unknown): Promise<void> {
+    const { host, disk } = this;
+    const around = this.#around;
+    const process: { node?: StartedNode } = {};
+    this.#process = process;
+    const isAlive = (): boolean => this.#process === process;
+    around.network.restart(host);
+    const shared = {
+      clock: around.clockOf(isAlive, () => this.clockOffsetMs),
+      random: new SimRandom(around.world.random.uint32()),
+      log: this.#log(),
+      network: around.network.at(host),
+      client: noClient,
+      hashes: new NodeHashes(),
+    };
+    const onRequest = (): Promise<void> | void => (isAlive() ? undefined : never);
+    const objects = new ObjectsClient({ places: around.places, clock: around.world.clock, writer, onRequest });
+    const threadPorts = { ...shared, cipher: new NodeAesGcm(), openDisk: () => disk, lowerThreadPriority: () => {} };
+    const starting = startNode(
+      config,
+      loadTestModules(),
+      {
+        ...shared,
+        disk,
+        http: around.web.at(host),
+        workers: new BlockingWorkers(threadPorts, objects),
+        gossipKeys: () => [],
+        readText(path, code = 'WEB_CONFIG') {
+          const text = files.get(path);
+          if (text === undefined) throw new TimbalaError(code, `${path} does not exist`);
+          return text;
+        },
+        findFiles: (pattern) => [pattern],
+        variable: () => undefined,
+        openObjects: objects.open,
+        usage: () => ({ cpuSeconds: 1, residentBytes: 1 }),
+        threads: { usage: async () => [], profile: async () => [] },
+      },
+      {
+        version: '0.0.0',
+        runtimeVersion: 'v0',
+        hostName: host,
+        workingDirectory: '/',
+        processorsCount: 2,
+        memoryBytes: gib,
+        interfaceFiles: new Map(),
+      },
+    );
+    try {
+      process.node = await around.until(starting, `the start of ${host}`);
+    } catch (error) {
+      this.kill();
+      throw error;
+    }
+    process.node.failed.catch((error: unknown) => {
+      if (isAlive()) around.ending = `${host} has ended: ${errorMessage(error)}`;
+    });
+  }
+
+  async stop(): Promise<void> {
+    const node = this.#process?.node;
+    if (node) await this.#around.until(node.close(), `the stop of ${this.host}`);
+    this.kill();
+  }
+
+  /** A loss of power. */
+  kill(): void {
+    if (!this.isUp) return;
+    const { network, web, world } = this.#around;
+    this.#process = undefined;
+    network.crash(this.host);
+    web.cut(this.host);
+    this.disk = this.disk.afterCrash(new SeededRandom(world.random.uint32()));
+  }
+
+  #log(): Log {
+    const at =
+      (level: string): Log['info'] =>
+      (event, fields = {}) => {
+        const text = JSON.stringify(fields, (_, value: unknown) => (value instanceof Error ? value.message : value));
+        this.#around.show(`${this.host} ${level} ${event} ${text}`);
+      };
+    const log = { debug: () => undefined, info: at('info'), warn: at('WARN'), error: at('ERROR'), child: () => log };
+    return log;
+  }
+}

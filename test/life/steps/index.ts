@@ -1,0 +1,71 @@
+// All steps, and the last one of each life.
+import { hourMs, secondMs } from '../../../src/base/index.ts';
+import * as backups from './backups.ts';
+import * as data from './data.ts';
+import * as events from './events.ts';
+import * as settings from './settings.ts';
+import type { Step } from './step.ts';
+
+/** Every life has these. */
+export const usualSteps = {
+  write: data.write,
+  backup: backups.backup,
+  passHours: events.passHours,
+} as const;
+
+/** A life has only some of these, and so has each of them often enough to meet the others. */
+export const otherSteps = {
+  writeLate: data.writeLate,
+  deleteSamples: data.deleteSamples,
+  correct: data.correct,
+  backfill: data.backfill,
+  setBucket: settings.setBucket,
+  setSchedule: settings.setSchedule,
+  setEntry: settings.setEntry,
+  mistypeFile: settings.mistypeFile,
+  mistypeTime: settings.mistypeTime,
+  mistypeSize: settings.mistypeSize,
+  prune: backups.prune,
+  verify: backups.verify,
+  restore: backups.restore,
+  sync: backups.sync,
+  compare: backups.compare,
+  loseSite: backups.loseSite,
+  recoverBucket: backups.recoverBucket,
+  passDays: events.passDays,
+  killNode: events.killNode,
+  wipeNode: events.wipeNode,
+  addNode: events.addNode,
+  removeNode: events.removeNode,
+  tryCopy: events.tryCopy,
+  jumpClock: events.jumpClock,
+  bucketAway: events.bucketAway,
+  bucketLoses: events.bucketLoses,
+  bucketEmptied: events.bucketEmptied,
+  unmount: events.unmount,
+} as const;
+
+/** The operator mends what is broken, and takes back what was mistyped. */
+const mend: Step = async (scene) => {
+  const { life, site } = scene;
+  const { bucket, archive, retentionDays } = site.plan;
+  bucket.isAway = false;
+  events.returnObjects(site);
+  if (archive.place.unmounted) await events.unmount(scene);
+  site.edit({ ...site.settings, entry: undefined, ...(site.settings.bucket === 'off' && { bucket: 'on' }) });
+  const isMistyped = site.retention.days !== retentionDays || site.retention.sizeBytes !== undefined;
+  await (isMistyped ? settings.restartWith(scene, { days: retentionDays }) : site.startAll());
+  await life.around.wait(4 * secondMs);
+  return 'all is mended';
+};
+
+/** Shows what the last backup holds. */
+const drill: Step = async (scene) =>
+  (await backups.replaceSite(scene, 1)) && 'the last backup is restored into a new node';
+
+const rest: Step = async ({ life }) => life.pass(2 * hourMs).then(() => '2 hours pass');
+
+export const lastSteps: readonly Step[] = [mend, backups.recoverBucket, rest, drill];
+
+export const steps = { ...usualSteps, ...otherSteps };
+export type StepName = keyof typeof steps;
