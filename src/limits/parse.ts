@@ -1,8 +1,7 @@
 // Reads the document `limits`, or the section `timbala.limits` of a configuration file. One mistake refuses the whole.
-import { stringify } from 'yaml';
 import * as z from 'zod';
 import { dayMs, errorMessage } from '../base/index.ts';
-import { ConfigFile, list, mapOf, section } from '../documents/yaml/index.ts';
+import { ConfigFile, list, mapOf, printYaml, section } from '../documents/yaml/index.ts';
 import { isTenantName, tenantLabel, tenantNameExpected, valueKindLabel } from '../model/index.ts';
 import { parseDuration } from '../promql/numbers/index.ts';
 import { parseSelector } from '../promql/parse/index.ts';
@@ -89,7 +88,5 @@ export function parseLimits(yaml: string, place: string): Limits {
 export function limitsAt(file: ConfigFile, at: readonly string[]): string {
   limitsIn(file, at);
   const given = file.valueAt(at) ?? {};
-  return Object.keys(given).length === 0
-    ? ''
-    : stringify(given, { schema: 'failsafe', lineWidth: 0, customTags: ['null'] });
+  return Object.keys(given).length === 0 ? '' : printYaml(given);
 }

@@ -3,8 +3,8 @@
 import { stringify } from 'yaml';
 import * as z from 'zod';
 import { errorMessage, hashText } from '../base/index.ts';
-import { type DocumentChange, groupDocumentName } from '../documents/index.ts';
-import { ConfigFile, list, section, wholeNumber } from '../documents/yaml/index.ts';
+import { documentBytesMax, type DocumentChange, groupDocumentName } from '../documents/index.ts';
+import { ConfigFile, integer, list, section } from '../documents/yaml/index.ts';
 import { compareUtf8, defaultTenant, metricNameLabel } from '../model/index.ts';
 import { formatDuration } from '../promql/numbers/index.ts';
 import { expressionToString, parseExpression, selectorsOf } from '../promql/parse/index.ts';
@@ -32,7 +32,8 @@ const groupShape = section({
   name: text,
   interval,
   query_offset: duration.optional(),
-  limit: wholeNumber.default(0),
+  // As in Prometheus, a negative one is none.
+  limit: integer.transform((limit) => Math.max(0, limit)).default(0),
   labels,
   rules: list(ruleShape),
   /** Of Thanos, and without effect. PrometheusRule objects may have it. */
@@ -46,13 +47,19 @@ const objectShape = z.looseObject({
   items: list(z.unknown()),
 });
 
+/** Any tenant can send a group, and one that is larger than this could not be stored anyway. */
+const groupAliasBytesMax = 4 * documentBytesMax;
+
 /** A single group, as a document or Mimir's API has it. `place`: its name in errors. Throws RULES_INVALID, like all functions here. */
 export const parseGroup = (
   yaml: string,
   place: string,
   namespace: string,
   tenant = defaultTenant,
-): GroupDefinition => ({ ...groupAt(new ConfigFile(yaml, place, 'RULES_INVALID'), [], namespace), tenant });
+): GroupDefinition => ({
+  ...groupAt(new ConfigFile(yaml, place, 'RULES_INVALID', groupAliasBytesMax), [], namespace),
+  tenant,
+});
 
 /** The groups of a file, and its namespaces, even those without a group. `namespaceOf` gets the one that the file names, or nothing. */
 export function parseRuleFile(
@@ -71,7 +78,8 @@ export function parseRuleFile(
     const content = file.parse(fileShape, start);
     const namespace = namespaceOf(content.namespace || [metadata?.namespace, metadata?.name].filter(Boolean).join('/'));
     namespaces.add(namespace);
-    for (const index of content.groups.keys()) {
+    for (const [index, given] of content.groups.entries()) {
+      if (!given) continue;
       const place = [...start, 'groups', String(index)];
       const group = groupAt(file, place, namespace);
       if (groups.has(groupDocumentName(group)))
@@ -79,13 +87,7 @@ export function parseRuleFile(
       groups.set(groupDocumentName(group), group);
     }
   };
-  let linesCount = 0;
-  // Each document gets empty lines for those before it, so that errors name the line of the file.
-  for (const part of yaml.split(/(?<=\n)(?=---(?:\s|$))/)) {
-    const file = new ConfigFile('\n'.repeat(linesCount) + part, path, 'RULES_INVALID');
-    if (file.content) read(file, []);
-    linesCount += part.split('\n').length - 1;
-  }
+  for (const file of ConfigFile.each(yaml, path, 'RULES_INVALID')) if (file.content) read(file, []);
   return { groups: [...groups.values()], namespaces: namespaces.size > 0 ? [...namespaces] : [namespaceOf('')] };
 }
 
@@ -113,7 +115,7 @@ const sorted = (pairs: TextPairs): TextPairs => [...new Map(pairs)].sort(([a], [
 type Refuse = (what: string, ...within: string[]) => never;
 
 function groupAt(file: ConfigFile, at: readonly string[], namespace: string): GroupDefinition {
-  const given = file.parse(groupShape, at, (names) => subjectOf(file, at, names.slice(at.length)));
+  const given = file.parseLaxly(groupShape, at, (names) => subjectOf(file, at, names.slice(at.length)));
   const refuse: Refuse = (what, ...within) => {
     throw file.mistake([...at, ...within], what, subjectOf(file, at, within));
   };

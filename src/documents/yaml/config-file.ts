@@ -1,49 +1,92 @@
-// A configuration file as YAML: its values, and errors that name a line. Scalars are read as text, so that a user
-// can have the name 123 or yes. `null` and `~` say that a value is not set. A value that was left out is an empty text.
-import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument, type ScalarTag, visit } from 'yaml';
+// A configuration file as YAML: its values, and errors that name a line. Scalars are read as text. `null` and `~` say that a value is not
+// set. A value that was left out is an empty text.
+import {
+  type Document,
+  isCollection,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  LineCounter,
+  parseDocument,
+  stringify,
+  visit,
+} from 'yaml';
 import type * as z from 'zod';
-import { type ErrorCode, errorMessage, TimbalaError } from '../../base/index.ts';
+import { type ErrorCode, errorMessage, mib, present, TimbalaError } from '../../base/index.ts';
+import { type AliasBudget, resolveAliases } from './aliases.ts';
+import { parseDialect, readingOptions } from './dialect.ts';
 
-/** YAML's own tag for null would also match a value that was left out. */
-const writtenNull: ScalarTag = {
-  tag: 'tag:yaml.org,2002:null',
-  default: true,
-  test: /^(?:~|null|Null|NULL)$/,
-  resolve: () => null,
-};
+/** About a million values, which is also the most that Prometheus takes. */
+const aliasBytesUsual = 16 * mib;
+
+/** One of the YAML documents of a text. */
+interface FilePart {
+  readonly document: Document;
+  readonly lines: LineCounter;
+  readonly budget: AliasBudget;
+}
+
+/** Those that have content or a mistake, or else the first. They share the bound, so that many of them can't multiply it. */
+function partsOf(yaml: string, aliasBytesMax: number): FilePart[] {
+  const lines = new LineCounter();
+  const all = parseDialect(yaml, lines);
+  const filled = all.filter(
+    ({ contents, errors }) => errors.length > 0 || (isScalar(contents) ? contents.value : contents),
+  );
+  const budget = { bytesMax: aliasBytesMax, usedBytes: 0 };
+  return (filled.length > 0 ? filled : all.slice(0, 1)).map((document) => ({ document, lines, budget }));
+}
 
 export class ConfigFile {
   readonly content: unknown;
   readonly #path: string;
   readonly #code: ErrorCode;
-  readonly #lines = new LineCounter();
+  readonly #lines: LineCounter;
   readonly #document: Document;
 
-  /** Its errors have this code. */
-  constructor(yaml: string, path: string, code: ErrorCode) {
+  /** One for each YAML document of the text; at least one. */
+  static each(yaml: string, path: string, code: ErrorCode): [ConfigFile, ...ConfigFile[]] {
+    return partsOf(yaml, aliasBytesUsual).map((part) => new ConfigFile(part, path, code)) as [ConfigFile];
+  }
+
+  /** The text must have only one document. Errors have this code. `aliasBytesMax`: the most that aliases may stand for. */
+  constructor(yaml: string | FilePart, path: string, code: ErrorCode, aliasBytesMax = aliasBytesUsual) {
+    const [first, second] = typeof yaml === 'string' ? partsOf(yaml, aliasBytesMax) : [yaml];
+    const { document, lines, budget } = present(first, 'a document');
     this.#code = code;
     this.#path = path;
-    const options = { schema: 'failsafe', customTags: [writtenNull], merge: true, lineCounter: this.#lines };
-    this.#document = parseDocument(yaml, options);
-    const [broken] = this.#document.errors;
-    if (broken) throw this.#error(broken.linePos?.[0].line, broken.message.split('\n')[0] ?? '');
-    visit(this.#document, {
+    this.#lines = lines;
+    this.#document = document;
+    const broken = firstMistakeOf(document);
+    if (broken) throw this.#error(broken.offset, broken.message);
+    if (second) throw this.#error(second.document.range?.[0], 'a second YAML document begins here; expected only one');
+    visit(document, {
       // A section whose entries are all commented out is not set.
       Pair(_, { value }) {
         if (isScalar(value) && value.value === '' && /^[\s#-]*[^\s:]+:(?: |$)/m.test(value.comment ?? ''))
           value.value = null;
       },
     });
+    resolveAliases(document, budget, ({ range }, what) => {
+      throw this.#error(range?.[0], what);
+    });
     try {
-      this.content = this.#document.toJS();
+      this.content = document.toJS();
     } catch (error) {
       throw this.#error(undefined, errorMessage(error));
     }
   }
 
+  /** Whether the entry says `null` or `~`, and is not merely commented out. */
+  saysNull(at: readonly string[]): boolean {
+    const node = this.#document.getIn(at, true);
+    return isScalar(node) && node.value === null && Boolean(node.source);
+  }
+
   /** The value that these names lead to. Undefined if there is none. */
   valueAt(at: readonly string[]): unknown {
-    return at.reduce((value, name) => (value as Record<string, unknown> | undefined)?.[name], this.content);
+    return valueIn(this.content, at);
   }
 
   /** An error with the line of the innermost of these entries that is in the file. `subject`: what the error calls the entry. */
@@ -57,17 +100,39 @@ export class ConfigFile {
       offset = start.range?.[0];
       node = pair ? pair.value : start;
     }
-    const line = offset === undefined ? undefined : this.#lines.linePos(offset).line;
-    return this.#error(line, subject === '' ? what : `${subject}: ${what}`);
+    return this.#error(offset, subject === '' ? what : `${subject}: ${what}`);
   }
 
   /** Throws the first mistake. `subjectOf` says what an error calls the entry that these names lead to. */
-  parse<Value>(
+  parse<Value>(schema: z.ZodType<Value>, at: readonly string[] = [], subjectOf?: (names: string[]) => string): Value {
+    return this.#check(schema, withoutNulls(this.valueAt(at)) || {}, at, subjectOf);
+  }
+
+  /** The same for a format of Prometheus. There, a value that was left out is not set, wherever an empty text would be a mistake. */
+  parseLaxly<Value>(
     schema: z.ZodType<Value>,
     at: readonly string[] = [],
+    subjectOf?: (names: string[]) => string,
+  ): Value {
+    const given = withoutNulls(this.valueAt(at)) || {};
+    const parsed = schema.safeParse(given);
+    if (parsed.success) return parsed.data;
+    for (const { path } of parsed.error.issues) {
+      const names = path.map(String);
+      const [parent, name = ''] = [valueIn(given, names.slice(0, -1)), names.at(-1)];
+      if (typeof parent === 'object' && parent !== null && !valueIn(parent, [name]))
+        Reflect.deleteProperty(parent, name);
+    }
+    return this.#check(schema, withoutNulls(given), at, subjectOf);
+  }
+
+  #check<Value>(
+    schema: z.ZodType<Value>,
+    given: unknown,
+    at: readonly string[],
     subjectOf = (names: string[]) => names.join('.'),
   ): Value {
-    const parsed = schema.safeParse(withoutNulls(this.valueAt(at)) || {});
+    const parsed = schema.safeParse(given);
     if (parsed.success) return parsed.data;
     const [issue] = parsed.error.issues;
     const names = [...at, ...(issue?.path.map(String) ?? [])];
@@ -75,13 +140,55 @@ export class ConfigFile {
     throw this.mistake([...names, ...unknown], issue?.message ?? 'invalid', subjectOf(names));
   }
 
-  #error(line: number | undefined, what: string): TimbalaError {
-    return new TimbalaError(this.#code, `${this.#path}${line === undefined ? '' : `, line ${line}`}: ${what}`);
+  #error(offset: number | undefined, what: string): TimbalaError {
+    const line = offset === undefined ? '' : `, line ${this.#lines.linePos(offset).line}`;
+    return new TimbalaError(this.#code, `${this.#path}${line}: ${what}`);
   }
 }
 
+/** A quote or a bracket that is never closed makes all that follows wrong. The mistake is where it opens. */
+function firstMistakeOf(document: Document): { readonly offset: number; readonly message: string } | undefined {
+  const [first] = document.errors;
+  let mistake = first && { offset: first.pos[0], message: first.message };
+  const unclosed = document.errors.find(({ message }) => /^Missing closing|^Flow .* end with a/.test(message));
+  if (!first || !unclosed) return mistake;
+  const isQuote = unclosed.message.startsWith('Missing');
+  const message = isQuote ? unclosed.message : `Missing closing ${unclosed.message.at(-1)}`;
+  visit(document, {
+    Node(_, node) {
+      const [start = 0, end = 0] = node.range ?? [];
+      const isBracket = isCollection(node) && node.flow && isSeq(node) === message.endsWith(']');
+      const isOpener = isQuote ? isScalar(node) && node.type?.startsWith('QUOTE') : isBracket;
+      if (isOpener && start < first.pos[0] && end >= unclosed.pos[0]) mistake = { offset: start, message };
+    },
+  });
+  return mistake;
+}
+
+/**
+ * A valid text, in a form that also release 0.3.0 reads, which keeps to YAML 1.2. Members of that release get the documents of a cluster.
+ * Most texts stay as they are, with their comments.
+ */
+export function portableText(yaml: string): string {
+  try {
+    const strict = parseDocument(yaml, readingOptions);
+    if (strict.errors.length === 0 && !/\r(?!\n)|!!binary/.test(yaml) && strict.toJS() !== undefined) return yaml;
+  } catch {
+    // It has too many aliases.
+  }
+  return printYaml(new ConfigFile(yaml, 'a document', 'DOCUMENT_INVALID').content);
+}
+
+/** The text for the content of a ConfigFile. */
+export const printYaml = (content: unknown): string =>
+  stringify(content, { schema: 'failsafe', lineWidth: 0, customTags: ['null'], aliasDuplicateObjects: false });
+
+const valueIn = (whole: unknown, at: readonly string[]): unknown =>
+  at.reduce((value, name) => (value as Record<string, unknown> | undefined)?.[name], whole);
+
+/** A copy, in which lists have no holes either. */
 function withoutNulls(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(withoutNulls);
+  if (Array.isArray(value)) return value.flatMap((each) => [withoutNulls(each)]);
   if (typeof value !== 'object' || value === null) return value ?? undefined;
   const entries = Object.entries(value).filter(([, each]) => each !== null);
   return Object.fromEntries(entries.map(([name, each]) => [name, withoutNulls(each)]));

@@ -1,2 +1,2 @@
-export { ConfigFile } from './config-file.ts';
-export { flag, list, mapOf, section, textMap, wholeNumber } from './shapes.ts';
+export { ConfigFile, portableText, printYaml } from './config-file.ts';
+export { flag, integer, list, mapOf, numberOf, section, textMap, wholeNumber } from './shapes.ts';

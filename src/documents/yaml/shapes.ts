@@ -30,9 +30,15 @@ export const textMap: z.ZodType<[string, string][]> = mapOf(
   z.string('expected a text; put it in quotes if it begins with { or ['),
 ).transform((map) => [...map]);
 
-export const wholeNumber = z
-  .string('expected a whole number')
-  .regex(/^\d{1,15}$/, 'expected a whole number')
-  .transform(Number);
+/** A number in the forms that go-yaml knows, such as 1_000, 0x10 or 1e3; otherwise NaN. A leading zero does not make it octal. */
+export function numberOf(text: string): number {
+  const [, sign, digits] = /^([-+]?)([\d.][\w.+-]*)$/.exec(text) ?? [];
+  return (sign === '-' ? -1 : 1) * Number(digits?.replaceAll('_', ''));
+}
+
+const wholeExpected = 'expected a whole number';
+/** May be negative. */
+export const integer = z.string(wholeExpected).transform(numberOf).pipe(z.int(wholeExpected));
+export const wholeNumber = integer.refine((number) => number >= 0, wholeExpected);
 
 export const flag = z.stringbool({ error: 'expected true or false' });

@@ -122,7 +122,7 @@ const tlsVersions = { TLS10: 'TLSv1', TLS11: 'TLSv1.1', TLS12: 'TLSv1.2', TLS13:
 /** `readNamed` reads a file that the section names. Throws the errors of both files. */
 export function alertingAt(file: ConfigFile, readNamed: (path: string) => string): AlertingSettings {
   const shape = section({ alert_relabel_configs: list(relabelStep), alertmanagers: list(alertmanagerShape) });
-  const { alert_relabel_configs: relabeling, alertmanagers } = file.parse(shape, ['alerting']);
+  const { alert_relabel_configs: relabeling, alertmanagers } = file.parseLaxly(shape, ['alerting']);
   const settingsOf = (given: Given, index: number): AlertmanagerSettings => {
     const refuse = (key: string, what: string): never => {
       throw file.mistake(['alerting', 'alertmanagers', String(index), key], what);

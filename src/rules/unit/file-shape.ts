@@ -1,7 +1,7 @@
 // The files of `promtool test rules`.
 import * as z from 'zod';
 import { errorMessage } from '../../base/index.ts';
-import { flag, list, section, textMap } from '../../documents/yaml/index.ts';
+import { flag, list, numberOf, section, textMap } from '../../documents/yaml/index.ts';
 import { parseValues } from '../../promql/notation/index.ts';
 import { parseGoFloat, parseTimestampMs } from '../../promql/numbers/index.ts';
 import { parseMetric } from '../../promql/parse/index.ts';
@@ -39,7 +39,7 @@ const queryTest = section({
     section({
       labels,
       // YAML writes .inf and .nan.
-      value: parsed((given) => parseGoFloat(given.replace(/\.(?=inf|nan)/i, '') || '0')),
+      value: parsed((given) => numberOf(given) || parseGoFloat(given.replace(/\.(?=inf|nan)/i, '') || '0')),
       histogram: parsed(parseHistogram),
     }),
   ),

@@ -28,8 +28,9 @@ export async function runUnitTests(
   clock: Clock,
   isChosen: (name: string) => boolean,
 ): Promise<string[]> {
-  const file = new ConfigFile(files.readText(path), path, 'RULES_INVALID');
-  const given = file.parse(unitFileShape);
+  // Like promtool, this reads only the first document.
+  const [file] = ConfigFile.each(files.readText(path), path, 'RULES_INVALID');
+  const given = file.parseLaxly(unitFileShape);
   const order = given.group_eval_order;
   if (new Set(order).size < order.length) throw file.mistake(['group_eval_order'], 'a group is named twice');
   const rank = ({ group }: GroupDefinition): number => Math.max(0, order.indexOf(group));

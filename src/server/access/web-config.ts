@@ -7,7 +7,7 @@ import * as z from 'zod';
 import { hourMs, minuteMs, secondMs } from '../../base/index.ts';
 import { isTenantName, tenantNameExpected, type Tenants } from '../../model/index.ts';
 import type { HttpTls } from '../../ports/index.ts';
-import { ConfigFile } from '../../documents/yaml/index.ts';
+import { ConfigFile, numberOf } from '../../documents/yaml/index.ts';
 
 /** The permissions of a user or a token. `admin` includes the others. `write` adds samples, but can't read any. */
 export type Role = 'read' | 'write' | 'backup' | 'rules' | 'admin';
@@ -81,7 +81,8 @@ const duration = z.string().transform((given, context) => {
   return z.NEVER;
 });
 const count = z.string().transform((given, context) => {
-  if (/^\d{1,9}$/.test(given)) return Number(given);
+  const number = numberOf(given);
+  if (Number.isSafeInteger(number) && number >= 0) return number;
   context.addIssue(`expected a whole number, not ${JSON.stringify(given)}`);
   return z.NEVER;
 });

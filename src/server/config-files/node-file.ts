@@ -90,7 +90,7 @@ export interface FileSurroundings {
 
 /** Throws CONFIG_FILE, which names the line. The rule files are read, but not parsed. */
 export function parseNodeFile(path: string, { readText, findFiles, variable }: FileSurroundings): NodeFile {
-  const file = new ConfigFile(readText(path), path, 'CONFIG_FILE');
+  const [file] = ConfigFile.each(readText(path), path, 'CONFIG_FILE');
   const parsed = fileSchema.safeParse(file.content || {});
   if (!parsed.success) {
     const [issue] = parsed.error.issues;
@@ -101,7 +101,7 @@ export function parseNodeFile(path: string, { readText, findFiles, variable }: F
   const misplaced = ['backup', 'bucket', 'limits'].find((name) => name in others);
   if (misplaced) throw file.mistake([misplaced], 'belongs below timbala:');
   const { backup, bucket } = timbala ?? {};
-  const named = file.parse(z.looseObject({ rule_files: list(text) })).rule_files;
+  const named = file.parseLaxly(z.looseObject({ rule_files: list(text) })).rule_files;
   const namespaces = new Set(named.flatMap((pattern) => findFiles(pattern, beside(path, '.'))));
   const ruleFiles = [...namespaces].map((namespace) => {
     const found = beside(path, namespace);

@@ -4,6 +4,7 @@ import { type Channel } from '../../ports/index.ts';
 import type { BackfillCall, BackfillPart, RuleReport } from '../../api/index.ts';
 import { RpcPeer, TimbalaError } from '../../base/index.ts';
 import { type DocumentChange, globalName, groupDocumentName, groupOfName, limitsName } from '../../documents/index.ts';
+import { portableText } from '../../documents/yaml/index.ts';
 import { parseLimits } from '../../limits/index.ts';
 import {
   backfill,
@@ -93,7 +94,7 @@ function checked({ name, text }: DocumentText): DocumentChange {
   if (plain.text === '') return plain;
   if (!place) {
     (name === limitsName ? parseLimits : parseGlobal)(text, name);
-    return plain;
+    return { ...plain, text: portableText(text) };
   }
   const group = parseGroup(text, name, place.namespace, place.tenant);
   if (isOpen || group.group === place.group) return changeOf(group, false);

@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parse } from 'yaml';
+import * as z from 'zod';
+import { ConfigFile, integer, list, portableText, section } from './index.ts';
+
+const read = (yaml: string): ConfigFile => new ConfigFile(yaml, 'f.yml', 'CONFIG_FILE');
+
+/** The values are those that go-yaml gives. */
+const laxTexts: readonly (readonly [string, unknown])[] = [
+  ['a:\n  b: "one\n  two"\n  c: d\n', { a: { b: 'one two', c: 'd' } }],
+  ["a:\n  - b: 'it''s\n\nso'\n    c: |\n      d\n", { a: [{ b: "it's\nso", c: 'd\n' }] }],
+  ['a:\n  - b: [\n  x,\n# why\n{y: "z\nz"}\n]\n    c: d\n', { a: [{ b: ['x', { y: 'z z' }], c: 'd' }] }],
+  ['a: "b"# c\nd: [e]# f\ng: |#h\n  i\n', { a: 'b', d: ['e'], g: 'i\n' }],
+  [String.raw`a: "it\'s \\'"`, { a: String.raw`it's \'` }],
+  [`a: |\n  "it\\'s"\nb: x "\\'"\n`, { a: `"it\\'s"\n`, b: `x "\\'"` }],
+  ['a: &n b\n*n: c\n', { a: 'b', b: 'c' }],
+  ['%YAML 1.1\n---\na: no\n...\n', { a: 'no' }],
+  ['---\n# source\n---\na: b\n---\n', { a: 'b' }],
+  ['a: !!binary aGk=\nb: !!timestamp 2001-01-01\nc: !own d\n', { a: 'hi', b: '2001-01-01', c: 'd' }],
+  ['a: &x {b: c, d: e}\nf: {<<: *x, d: g}\n', { a: { b: 'c', d: 'e' }, f: { b: 'c', d: 'g' } }],
+  [`- &x {a: b}\n${'- *x\n'.repeat(5000)}`, Array.from({ length: 5001 }, () => ({ a: 'b' }))],
+];
+const savings = [
+  (yaml: string) => yaml,
+  (yaml: string) => yaml.replaceAll('\n', '\r'),
+  (yaml: string) => `\ufeff${yaml.replaceAll('\n', '\r\n')}`,
+];
+
+test('what Prometheus reads is read, with any line ends, and can be handed to a parser of YAML 1.2', () => {
+  for (const [yaml, expected] of laxTexts) {
+    for (const saved of savings.map((save) => save(yaml))) {
+      assert.deepEqual(read(saved).content, expected, saved);
+      assert.deepEqual(parse(portableText(saved), { schema: 'failsafe', merge: true, logLevel: 'error' }), expected);
+    }
+  }
+  assert.equal(portableText('a: b # why\n'), 'a: b # why\n');
+});
+
+test('a mistake names its line, also after lax text and behind an alias', () => {
+  const mistakes = [
+    ['a: "b\nc"\nd: "e\nf: g\nh: i\n', /line 3: Missing closing "quote/],
+    ['a: b\nc: [d,\ne: f\ng: h\n', /line 2: Missing closing ]/],
+    ['a: b\nc: [d,\n  e\n\n\n', /line 2: Missing closing ]/],
+    ['a: "\\\'\\\'\\\'"\nb: "\\q"\n', /line 2: Invalid escape/],
+    ['a: b\na: c\n', /line 2: Map keys must be unique/],
+    ['a: b\nc: *d\n', /line 2: no anchor &d/],
+    ['a: &b\n  - *b\n', /line 2: the anchor &b contains its own alias/],
+    ['a: b\n---\nc: d\n', /line 2: a second YAML document/],
+  ] as const;
+  for (const save of savings) {
+    for (const [yaml, expected] of mistakes) assert.throws(() => read(save(yaml)), expected);
+    const file = read(save('a: &x\n  b: "c\nd"\n  e: f\ng: *x\n'));
+    assert.match(file.mistake(['g', 'e'], 'wrong').message, /f\.yml, line 4: g\.e: wrong/);
+  }
+});
+
+test('aliases can not blow a small text up, whether by values, by long texts or by many documents', () => {
+  const levels = Array.from({ length: 30 }, (_, i) => `- &a${i + 1} [*a${i}, *a${i}, *a${i}]\n`);
+  assert.throws(
+    () => read(`- &a0 x\n${levels.join('')}`),
+    /line 1\d: the aliases up to here stand for more than 16 MiB/,
+  );
+  const long = (count: number): string => `- &a ${'x'.repeat(100_000)}\n${'- *a\n'.repeat(count)}`;
+  assert.throws(() => read(long(200)), /16 MiB/);
+  assert.equal(ConfigFile.each(long(100), 'f', 'CONFIG_FILE').length, 1);
+  assert.throws(() => ConfigFile.each(`${long(100)}---\n${long(100)}`, 'f', 'CONFIG_FILE'), /16 MiB/);
+});
+
+test('whole numbers have the forms of go-yaml', () => {
+  const forms = ['1_000', '0x3e8', '0o1750', '0b1111101000', '1e3', '+1000', '1000.0', '01000'];
+  for (const form of forms) assert.equal(integer.parse(form), 1000, form);
+  for (const wrong of ['', ' ', '1.5', '1k', '_1', '.', 'Infinity'])
+    assert.equal(integer.safeParse(wrong).success, false);
+});
+
+test('in the formats of Prometheus, a value that was left out is not set', () => {
+  const shape = section({ count: integer.default(7), name: z.string(), items: list(section({ a: z.string() })) });
+  const file = read('count:\nname:\nitems:\n  -\n  - {a: b}\n  - ~\n');
+  assert.deepEqual(file.parseLaxly(shape), { count: 7, name: '', items: [{ a: 'b' }] });
+  assert.throws(() => file.parse(shape), /line 1: count/);
+  assert.throws(() => read('name: x\ncount: many\n').parseLaxly(shape), /line 2: count: expected a whole number/);
+});
