@@ -17,7 +17,7 @@ import type { ClusterStatusPage } from './cluster/status.ts';
 import { ClusterWriteQueue } from './cluster/write-queue.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from './config.ts';
 import type { NodeFile, NodeFilePorts } from './config-files/node-file.ts';
-import type { WatchedFile } from './config-files/watched-file.ts';
+import type { WatchedFile } from './watched-file.ts';
 import { HttpFront, type HttpFrontPorts } from './http/front.ts';
 import { IngesterClient } from './write/ingester-client.ts';
 import { StorageThreads } from './storage/storage-threads.ts';

@@ -8,7 +8,7 @@ import { type AlertingSettings, alertingAt, globalAt } from '../../rules/setting
 import type { BucketSection } from '../bucket/service.ts';
 import { parseDurationMs } from '../options.ts';
 import { ConfigFile, list, section } from '../../documents/yaml/index.ts';
-import { beside, openWatchedFile, type WatchedFile } from './watched-file.ts';
+import { beside, openWatchedFile, type WatchedFile } from '../watched-file.ts';
 
 export interface RuleFileText {
   /** The path as `rule_files` writes it, which is the same on all nodes. */

@@ -1,7 +1,7 @@
 // Reads a configuration file again while the node runs. Changes of the file, or of those that it names, apply within two
 // seconds, much as in Prometheus. A file with a mistake is logged once, and the old configuration stays.
-import { errorMessage, secondMs } from '../../base/index.ts';
-import type { Clock, Timer } from '../../ports/index.ts';
+import { errorMessage, secondMs } from '../base/index.ts';
+import type { Clock, Timer } from '../ports/index.ts';
 
 const lookMs = secondMs;
 
