@@ -72,6 +72,15 @@ groups:
           summary: The configuration of {{ $labels.instance }} has a mistake.
           runbook_url: docs/operating/alerts.md#timbalaconfiginvalid
 
+      - alert: TimbalaConfigSectionEnded
+        expr: max by (instance) (timbala_config_sections_ended > 0)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The configuration of {{ $labels.instance }} has lost its backups, its bucket or its Alertmanagers.
+          runbook_url: docs/operating/alerts.md#timbalaconfigsectionended
+
   - name: timbala-storage
     rules:
       - alert: TimbalaDiskFull

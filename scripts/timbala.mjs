@@ -18,6 +18,8 @@ async function prepare() {
   return program ? [join(program, 'main.js'), program] : [join(root, 'src', 'cli', 'main.ts'), build];
 }
 
+// Until the program has loaded and decides what SIGHUP means (src/cli/main.ts). A node reads its files only after that.
+process.on('SIGHUP', () => {});
 endWithNpm();
 await ensureRuntime();
 const [main, cacheParent] = await prepare();

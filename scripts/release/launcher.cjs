@@ -77,4 +77,6 @@ function unpackedProgram() {
   process.exit(1);
 }
 
+// Until the program has loaded and decides what SIGHUP means (src/cli/main.ts).
+process.on('SIGHUP', () => {});
 createRequire(join(unpackedProgram(), '/'))('./start.cjs');

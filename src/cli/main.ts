@@ -8,6 +8,7 @@ import {
   collectBuffersWithHeap,
   collectStartGarbage,
   NodeHttpClient,
+  endOnHangUp,
   findFiles,
   hostName,
   keepProcessAlive,
@@ -32,6 +33,7 @@ import {
   readStreamSecurity,
   readText,
   scratchDisk,
+  settingChecks,
   SystemClock,
   SystemRandom,
   ThreadWorkers,
@@ -117,6 +119,7 @@ async function start(
     client: new NodeHttpClient(),
     readText: (path: string, code: ErrorCode = 'WEB_CONFIG') => readText(path, code),
     findFiles,
+    settingChecks,
     variable: (name: string) => process.env[name],
     openObjects: openObjectStore,
     random: new SystemRandom(),
@@ -133,6 +136,14 @@ const exitPatienceMs = secondMs;
 const ampleMemoryBytes = 4 * gib;
 
 async function serve(config: NodeConfig, doubtfulVariables: readonly string[]): Promise<void> {
+  let node: StartedNode | undefined;
+  let isReloadDue = false;
+  // A node that is starting may have read its files already, so it reads them again afterwards. It logs their mistakes itself.
+  const reload = (): void => {
+    isReloadDue = node === undefined;
+    node?.reload().catch(() => undefined);
+  };
+  onReloadSignal(reload);
   // Node would write the cache when the process exits. After a crash, the next start would have to compile everything again.
   flushCompileCache();
   if (memoryOf(config) >= ampleMemoryBytes) collectBuffersWithHeap();
@@ -146,7 +157,6 @@ async function serve(config: NodeConfig, doubtfulVariables: readonly string[]): 
     await Promise.race([workers.terminateAll(), patience]);
     process.exit(status);
   };
-  let node: StartedNode | undefined;
   onTerminationSignal(
     (signal) => {
       log.info('node-stopping', { signal });
@@ -169,12 +179,7 @@ async function serve(config: NodeConfig, doubtfulVariables: readonly string[]): 
   collectStartGarbage();
   onUncaughtError(endFailed);
   node.failed.catch(endFailed);
-  if (config.cluster?.gossipKeyFile !== undefined) {
-    const started = node;
-    onReloadSignal(() => {
-      started.reloadKeys().catch((error: unknown) => log.error('gossip-keys-not-read', { error }));
-    });
-  }
+  if (isReloadDue) reload();
 }
 
 /** Returns the exit status. A node that is still starting (undefined) has acknowledged nothing. */
@@ -253,6 +258,7 @@ async function run(running: Promise<void>): Promise<void> {
 
 // Commands load their own code, so that a node does not keep it in memory.
 const { command, config } = readCommand();
+if (command.kind !== 'serve') endOnHangUp();
 if (command.kind === 'help') print(command.text);
 else if (command.kind === 'version') print(`timbala ${packageVersion(packageFile)}\n`);
 else if (command.kind === 'cluster') {

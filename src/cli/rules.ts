@@ -4,8 +4,8 @@ import { text as textOf } from 'node:stream/consumers';
 import { errorMessage, TimbalaError } from '../base/index.ts';
 import { type DocumentChange, groupOfName, limitsName } from '../documents/index.ts';
 import { compileRegex, defaultTenant } from '../model/index.ts';
-import { findFiles, readText } from '../node/index.ts';
-import { changeOf, parseRuleFile } from '../rules/index.ts';
+import { findFiles, readText, settingChecks } from '../node/index.ts';
+import { changeOf, documentsOfFiles, groupsOfFile, parseRuleFile } from '../rules/index.ts';
 import { runUnitTests } from '../rules/unit/index.ts';
 import { loadNodeFile } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
@@ -21,14 +21,14 @@ const read = (path: string): string => readText(path, 'FILE_UNREADABLE');
 const readRules = (path: string): ReturnType<typeof parseRuleFile> =>
   parseRuleFile(read(path), path, (given) => given || path.replace(/^\.\//, ''));
 
-async function check({ words }: Pick<RuleCommand, 'words'>, { print, tell }: Ports): Promise<void> {
+const summaryOf = (path: string, groups: ReturnType<typeof groupsOfFile>): string =>
+  `${path}: ${count(groups.flatMap(({ rules }) => rules).length, 'rule')} in ${count(groups.length, 'group')}\n`;
+
+async function check({ words }: RuleCommand, { print, tell }: Ports): Promise<void> {
   let wrongCount = 0;
   for (const path of words) {
     try {
-      const { groups } = readRules(path);
-      print(
-        `${path}: ${count(groups.flatMap(({ rules }) => rules).length, 'rule')} in ${count(groups.length, 'group')}\n`,
-      );
+      print(summaryOf(path, readRules(path).groups));
     } catch (error) {
       tell(`${errorMessage(error)}\n`);
       wrongCount++;
@@ -39,16 +39,25 @@ async function check({ words }: Pick<RuleCommand, 'words'>, { print, tell }: Por
 }
 
 async function checkConfig({ words: [path = ''] }: RuleCommand, ports: Ports): Promise<void> {
-  const { parseNodeFile } = await loadNodeFile();
-  const { ruleFiles = [], ignored } = parseNodeFile(path, {
-    readText: read,
-    findFiles,
-    variable: (name) => process.env[name],
+  const { parseNodeFile, checkNodeFile } = await loadNodeFile();
+  const file = parseNodeFile(path, { readText: read, findFiles, variable: (name) => process.env[name] });
+  const { mistake, doubts } = await checkNodeFile(file, {
+    settingChecks,
+    readRuleFiles: async (files) => documentsOfFiles(files),
   });
+  if (mistake) throw mistake;
+  const { ruleFiles = [], ignored } = file;
   ports.print(
     `${path}: ${count(ruleFiles.length, 'rule file')}${ignored.length > 0 ? `; ignored: ${ignored.join(', ')}` : ''}\n`,
   );
-  await check({ words: ruleFiles.map((file) => file.path) }, ports);
+  for (const each of ruleFiles) {
+    ports.print(summaryOf(each.path, groupsOfFile(each)));
+    if (each.text.trim() === '')
+      ports.tell(
+        `${each.path} is empty. A node that has rules from it refuses that; to remove them, write groups: [] into it.\n`,
+      );
+  }
+  for (const doubt of doubts) ports.tell(`A setting has no effect: ${doubt}.\n`);
 }
 
 async function test({ words, options }: RuleCommand, { print, clock }: Ports): Promise<void> {

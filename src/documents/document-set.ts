@@ -17,7 +17,7 @@ const allBytesMax = 32 * mib;
 /** Decides about a change when its turn has come. It may throw, and then nothing changes. */
 export type DocumentsPlan = (documents: DocumentSet) => readonly DocumentChange[];
 
-/** Hashes of the files that this node has published last, by their section. No other node gets them. */
+/** What this node's own files had, such as the hash of each section that it has published. No other node gets this. */
 type SeenFiles = ReadonlyMap<string, string>;
 
 export class DocumentSet {
@@ -122,6 +122,10 @@ export class DocumentSet {
     if (changed.length > 0) for (const listener of this.#listeners) listener();
   }
 }
+
+/** Rejects with DOCUMENTS_TOO_LARGE if even a node without other documents would. */
+export const demandRoomFor = (documents: readonly DocumentChange[]): Promise<void> =>
+  new DocumentSet(undefined, async () => undefined).change(() => documents);
 
 function encodeFile(documents: Iterable<ClusterDocument>, seenFiles: SeenFiles): Uint8Array {
   const writer = new ByteWriter();

@@ -7,7 +7,7 @@ export {
   encodeDocuments,
   isNewer,
 } from './document.ts';
-export { DocumentSet, type DocumentsPlan, writtenNamesIn } from './document-set.ts';
+export { demandRoomFor, DocumentSet, type DocumentsPlan, writtenNamesIn } from './document-set.ts';
 export { FilePublisher, type FileDocuments, type DocumentSpread } from './file-publisher.ts';
 export {
   globalName,
@@ -18,3 +18,4 @@ export {
   ruleSeriesNames,
   tenantOfName,
 } from './names.ts';
+export { type LeftOutReason, planRestore } from './restore-plan.ts';

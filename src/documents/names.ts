@@ -26,6 +26,9 @@ export function groupOfName(name: string): (GroupPlace & { readonly tenant: stri
   }
 }
 
+/** What the names of all groups of a namespace begin with. Empty for other documents. */
+export const namespacePrefixOf = (name: string): string => name.slice(0, name.lastIndexOf('/') + 1);
+
 /** Also for a name that ends after the namespace. Undefined: the document is not about rules. */
 export const tenantOfName = (name: string): string | undefined => /^rules\/([^/]*)/.exec(name)?.[1];
 

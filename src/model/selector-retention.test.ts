@@ -67,3 +67,14 @@ test('a time without steps is no rest, and a newer document outranks any number 
   assert.ok(undone && undone.version > late.version + 1_000_000);
   assert.equal(undone.relaxedCount, 0, 'nothing was removed, so nothing must be compared');
 });
+
+test('entries that are held hide, but their rest does not go on', () => {
+  const entries = [keep('a', 30)];
+  let retention = noSelectorRetention;
+  for (let hour = 0; hour < 100; hour++) {
+    const clock = { ...horizonTiming, presentMs: startMs + hour * hourMs, elapsedMs: hourMs };
+    retention = nextRetention(retention, { documentVersion: 1, entries, isHeld: hour >= 20 }, clock) ?? retention;
+  }
+  assert.deepEqual([retention.restedMs, retention.entries[0]?.removedBeforeMs], [19 * hourMs, noHorizonMs]);
+  assert.ok((retention.entries[0]?.hiddenBeforeMs ?? 0) > startMs - 27 * dayMs);
+});

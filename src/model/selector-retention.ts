@@ -35,6 +35,8 @@ export interface SelectorRetention {
 /** What the document `limits` asks for. */
 export interface WantedRetention {
   readonly documentVersion: number;
+  /** True: the entries may be a mistake that the operator has tried to take back. They hide, but their rest does not go on. */
+  readonly isHeld?: boolean;
   /** By selector, each once. */
   readonly entries: readonly KeepEntry[];
 }
@@ -79,8 +81,10 @@ export function isRelaxed(before: SelectorRetention, after: Pick<SelectorRetenti
 export function nextRetention(
   before: SelectorRetention,
   wanted: WantedRetention,
-  { presentMs, elapsedMs, horizonRestMs, horizonStepMs }: HorizonClock,
+  clock: HorizonClock,
 ): SelectorRetention | undefined {
+  const { presentMs, horizonRestMs, horizonStepMs } = clock;
+  const elapsedMs = wanted.isHeld ? 0 : clock.elapsedMs;
   // Nodes whose clocks differ a little must not correct each other.
   const isDue = (entry: EntryInForce): boolean =>
     elapsedMs >= horizonStepMs || Math.abs(hiddenBeforeMsOf(entry, presentMs) - entry.hiddenBeforeMs) > windowMs;

@@ -12,6 +12,7 @@ export { NodeNetwork, type StreamSecurity } from './network.ts';
 export { writeTextFile } from './output-file.ts';
 export {
   collectBuffersWithHeap,
+  endOnHangUp,
   hostName,
   lowerThreadPriority,
   onReloadSignal,
@@ -30,3 +31,4 @@ export { memoryBytes } from './memory-limit.ts';
 export { openObjectStore } from './objects.ts';
 export { collectStartGarbage } from './start-garbage.ts';
 export { scratchDisk } from './scratch.ts';
+export { settingChecks } from './setting-checks.ts';

@@ -4,14 +4,17 @@ import { errorMessage, TimbalaError } from '../base/index.ts';
 import type { OpenObjectStore } from '../ports/index.ts';
 import { DirectoryObjects } from './directory-objects.ts';
 
+export const isBucketUrl = (url: string): boolean => /^s3:\/\//i.test(url);
+
 export const openObjectStore: OpenObjectStore = async (place, use) => {
-  if (!/^s3:\/\//i.test(place.url)) return await DirectoryObjects.open(directoryOf(place.url), use);
+  if (!isBucketUrl(place.url)) return await DirectoryObjects.open(directoryOf(place.url), use);
   // Most nodes have no bucket, and do not need the memory of this code.
   const { S3Objects } = await import('./s3/s3-objects.ts');
   return await S3Objects.open(place, process.env);
 };
 
-function directoryOf(url: string): string {
+/** Throws OBJECTS_INVALID. */
+export function directoryOf(url: string): string {
   const refuse = (reason: string): TimbalaError =>
     new TimbalaError(
       'OBJECTS_INVALID',

@@ -35,6 +35,11 @@ export function onReloadSignal(onSignal: () => void): void {
   process.on('SIGHUP', onSignal);
 }
 
+/** The launchers ignore SIGHUP, so that it can't end a node that is still loading. A command ends with its terminal, as usual. */
+export function endOnHangUp(): void {
+  process.removeAllListeners('SIGHUP');
+}
+
 /** Calls `onError` for an uncaught error. The state of the process is then unknown, so it must end. */
 export function onUncaughtError(onError: (error: unknown) => void): void {
   process.on('uncaughtException', onError);

@@ -31,3 +31,4 @@ export type { Random } from './random.ts';
 export type { ProfileCall, ProfileKind, ThreadName, ThreadProfile, Threads, ThreadUsage } from './threads.ts';
 export type { Channel, WorkerHandle, Workers } from './workers.ts';
 export { createInlineChannel } from './inline-channel.ts';
+export type { IdleSettings, SettingChecks } from './setting-checks.ts';

@@ -6,5 +6,5 @@ export { markName, sinceName, slotName } from './definitions.ts';
 export { type DocumentText, RuleManager } from './manager.ts';
 export { groupReport } from './report.ts';
 export { notAVector } from './results.ts';
-export { changeOf, parseGroup, parseRuleFile } from './rule-file.ts';
+export { changeOf, documentsOfFiles, groupsOfFile, parseGroup, parseRuleFile, type RuleFileText } from './rule-file.ts';
 export type { GroupRunner } from './runner.ts';

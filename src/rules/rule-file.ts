@@ -61,11 +61,14 @@ export const parseGroup = (
   tenant,
 });
 
-/** The groups of a file, and its namespaces, even those without a group. `namespaceOf` gets the one that the file names, or nothing. */
+/**
+ * The groups of a file, and its namespaces, even those without a group. `namespaceOf` gets the one that the file names, or an empty text,
+ * and the name of the group if it is asked about one.
+ */
 export function parseRuleFile(
   yaml: string,
   path: string,
-  namespaceOf: (given: string) => string,
+  namespaceOf: (given: string, group?: string) => string,
 ): { readonly groups: GroupDefinition[]; readonly namespaces: string[] } {
   const groups = new Map<string, GroupDefinition>();
   const namespaces = new Set<string>();
@@ -76,12 +79,12 @@ export function parseRuleFile(
       throw file.mistake([...at, 'kind'], `expected PrometheusRule, not ${kind}`);
     const start = kind === '' ? at : [...at, 'spec'];
     const content = file.parse(fileShape, start);
-    const namespace = namespaceOf(content.namespace || [metadata?.namespace, metadata?.name].filter(Boolean).join('/'));
-    namespaces.add(namespace);
+    const named = content.namespace || [metadata?.namespace, metadata?.name].filter(Boolean).join('/');
+    namespaces.add(namespaceOf(named));
     for (const [index, given] of content.groups.entries()) {
       if (!given) continue;
       const place = [...start, 'groups', String(index)];
-      const group = groupAt(file, place, namespace);
+      const group = groupAt(file, place, namespaceOf(named, String(file.valueAt([...place, 'name']))));
       if (groups.has(groupDocumentName(group)))
         throw file.mistake(place, 'the file has another group of this name', subjectOf(file, place, []));
       groups.set(groupDocumentName(group), group);
@@ -90,6 +93,30 @@ export function parseRuleFile(
   for (const file of ConfigFile.each(yaml, path, 'RULES_INVALID')) if (file.content) read(file, []);
   return { groups: [...groups.values()], namespaces: namespaces.size > 0 ? [...namespaces] : [namespaceOf('')] };
 }
+
+/** A file that `rule_files` names. */
+export interface RuleFileText {
+  /** The path as `rule_files` writes it, which is the same on all nodes. */
+  readonly namespace: string;
+  readonly path: string;
+  readonly text: string;
+}
+
+/**
+ * The groups of a file of `rule_files`, whose path is their namespace. Several objects in it may have groups of one name, as in
+ * Kubernetes. The first keeps the path, so that it keeps its alerts when others are added. The others get their object's name after it.
+ */
+export function groupsOfFile({ text: yaml, path, namespace }: RuleFileText): GroupDefinition[] {
+  const owners = new Map<string, string>();
+  return parseRuleFile(yaml, path, (given, group) => {
+    if (group === undefined) return namespace;
+    if (!owners.has(group)) owners.set(group, given);
+    return owners.get(group) === given ? namespace : `${namespace}/${given}`;
+  }).groups;
+}
+
+export const documentsOfFiles = (files: readonly RuleFileText[]): DocumentChange[] =>
+  files.flatMap(groupsOfFile).map((group) => changeOf(group, true));
 
 export const changeOf = (group: GroupDefinition, isFromFile: boolean): DocumentChange => ({
   name: groupDocumentName(group),

@@ -15,8 +15,7 @@ export {
 } from './options.ts';
 export type { StorageStart, ThreadPorts } from './role.ts';
 
-/** A node without a configuration file does not load this code. */
-export const loadNodeFile = () => import('./config-files/node-file.ts');
+export { loadNodeFile } from './config-files/configuration.ts';
 export type { ListedStore } from './bucket/routes.ts';
 export type { RemovedStore } from '../storage/index.ts';
 export { profileSecondsMax } from './limits.ts';

@@ -3,7 +3,7 @@
 // soon as its socket is open. Queries get 503 until the WAL of earlier runs is in the head. The cluster's code is
 // loaded only when it is used, so that a single node starts faster.
 import { type DocumentSet } from '../documents/index.ts';
-import { type ErrorCode, errorMessage, hasCode, TimbalaError, yearMs } from '../base/index.ts';
+import { type ErrorCode, errorMessage, hasCode, present, TimbalaError, yearMs } from '../base/index.ts';
 import type { Matcher } from '../model/index.ts';
 import type { Disk, DiskLock, HttpServer, Network, OpenObjectStore, ProcessUsage, Threads } from '../ports/index.ts';
 import { encodeSelectors, hasRoom, mayHoldTenants, type ReplayReport } from '../storage/index.ts';
@@ -16,8 +16,8 @@ import type { ClusterMember } from './cluster/member.ts';
 import type { ClusterStatusPage } from './cluster/status.ts';
 import { ClusterWriteQueue } from './cluster/write-queue.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from './config.ts';
-import type { NodeFile, NodeFilePorts } from './config-files/node-file.ts';
-import type { WatchedFile } from './watched-file.ts';
+import type { CheckedFile } from './config-files/checked-file.ts';
+import { type ConfigurationPorts, NodeConfiguration } from './config-files/configuration.ts';
 import { HttpFront, type HttpFrontPorts } from './http/front.ts';
 import { IngesterClient } from './write/ingester-client.ts';
 import { StorageThreads } from './storage/storage-threads.ts';
@@ -34,6 +34,7 @@ import { logRetentionChange } from './storage/retention-log.ts';
 import { RetentionService } from './retention/service.ts';
 import { nodeRoutes } from './routes.ts';
 import { openDocuments } from './documents/document-file.ts';
+import { DocumentService } from './documents/document-service.ts';
 import { RuleService } from './rules/service.ts';
 import { SelfScrape } from './write/self-scrape.ts';
 import { NodeReporter } from './status/reporter.ts';
@@ -41,7 +42,7 @@ import { DeleteAllowance } from './tenants/delete-allowance.ts';
 import { TenantSwitch } from './tenants/switch.ts';
 import { WriteReport } from './write/write-report.ts';
 
-export interface NodePorts extends HttpFrontPorts, Omit<NodeFilePorts, 'readText'> {
+export interface NodePorts extends HttpFrontPorts, Omit<ConfigurationPorts, 'readText'> {
   readonly network: Network;
   /** For the main thread, which touches no samples on it. Each worker opens its own. */
   readonly disk: Disk;
@@ -58,6 +59,8 @@ export interface StartedNode {
   readonly failed: Promise<never>;
   /** Resolves when the WAL of earlier runs is in the head and the node answers queries. */
   readonly ready: Promise<ReplayReport>;
+  /** Reads the configuration, the web configuration and the keys of gossip again. Logs their mistakes, and rejects with them. */
+  reload(): Promise<void>;
   /** Reads the keys of gossip again. Rejects with GOSSIP_KEY and then keeps the old keys. */
   reloadKeys(): Promise<void>;
   /** Stops accepting requests, finishes the accepted ones and closes the WAL. */
@@ -126,6 +129,8 @@ class Node implements StartedNode {
   readonly #selfScrape: SelfScrape;
   readonly #backups: BackupDoor;
   readonly #bucket: BucketService;
+  readonly #documents: DocumentService;
+  readonly #configuration: NodeConfiguration;
   readonly #rules: RuleService;
   readonly #limits: FollowedLimits;
   readonly #retention: RetentionService;
@@ -134,7 +139,6 @@ class Node implements StartedNode {
   readonly ready: Promise<ReplayReport>;
   readonly failed: Promise<never>;
   #ownBackups: OwnBackups | undefined;
-  #configFile: WatchedFile<NodeFile> | undefined;
   #front: HttpFront | undefined;
   #member: ClusterMember | undefined;
   #replay: ReplayReport | undefined;
@@ -211,6 +215,7 @@ class Node implements StartedNode {
       documents,
       limits: this.#limits,
       compactor,
+      isConfirmed: () => this.#configuration.confirmsLimits,
       timeMs: config.retention.timeMs,
       member: config.cluster && (() => this.#member),
     });
@@ -224,13 +229,28 @@ class Node implements StartedNode {
       ...ports,
       tenantSwitch,
       documents,
-      reviewLimits: (text) => this.#retention.review(text),
       logLevel,
       queries: this.#queries,
       queue: this.#queue,
       member: config.cluster && (() => this.#joinedMember()),
     });
+    this.#documents = new DocumentService({
+      clock,
+      log,
+      documents,
+      others: config.cluster && (() => present(this.#joinedMember().forRules.documents, 'the exchange of documents')),
+      checkRules: (all) => this.#rules.check(all),
+      reviewLimits: (text) => this.#retention.review(text),
+    });
+    this.#configuration = new NodeConfiguration(ports, {
+      path: config.configFile,
+      documents: this.#documents,
+      readRuleFiles: (files) => this.#rules.readFiles(files),
+      apply: (file) => this.#applyFile(file),
+      followLimits: () => this.#retention.follow(),
+    });
     this.#reporter = new NodeReporter({
+      configuration: this.#configuration,
       rules: this.#rules,
       series: this.#series,
       retention: this.#retention,
@@ -252,7 +272,6 @@ class Node implements StartedNode {
         backups: this.#ownBackups?.status(),
         bucket: this.#bucket.status(),
         openPort: this.#front?.openPort,
-        configMistake: this.#configFile?.mistake() ?? '',
       }),
     });
     this.#selfScrape = new SelfScrape({
@@ -265,7 +284,7 @@ class Node implements StartedNode {
     this.#backups = new BackupDoor({
       ...ports,
       storage: { ingester, compactor, start, workers },
-      documents: this.#rules.documents,
+      documents: this.#documents,
       tenantSwitch,
       isReady: () => this.#isReady,
       member: config.cluster && (() => this.#joinedMember().backups),
@@ -326,7 +345,7 @@ class Node implements StartedNode {
         actors,
         vitals: () => this.#reporter.vitals.current,
         answerShareCall,
-        documents: this.#rules.documents.own,
+        documents: this.#documents.own,
         wantedRetention: () => this.#retention.wanted,
         onTenants: () => this.#tenantSwitch.noteHeard(),
         reportRules: () => this.#rules.reportForPeer(),
@@ -336,27 +355,43 @@ class Node implements StartedNode {
     this.#member.failed.catch((error: unknown) => this.#memberFailed.reject(error));
   }
 
-  async #followConfigFile(): Promise<void> {
-    const { configFile } = this.#config;
-    if (configFile === undefined) return;
-    const [{ OwnBackups: Backups }, { followNodeFile }] = await Promise.all([
-      import('./backups/own-backups.ts'),
-      import('./config-files/node-file.ts'),
+  /** The sections that stay on this node. The bucket comes first, because only it can still fail, as for keys of the environment. */
+  async #applyFile({ bucket, alerting, backup }: CheckedFile): Promise<void> {
+    if (backup && !this.#ownBackups) {
+      const { OwnBackups: Backups } = await import('./backups/own-backups.ts');
+      this.#ownBackups = new Backups(this.#ports, this.#backups, () => this.#isReady);
+    }
+    await this.#bucket.apply(bucket);
+    this.#rules.setAlerting(alerting);
+    if (!this.#isClosing) this.#ownBackups?.apply(backup);
+  }
+
+  async reload(): Promise<void> {
+    const hasKeys = this.#config.cluster?.gossipKeyFile !== undefined;
+    // The files are independent. A mistake in a rule must not keep a revoked password valid.
+    const outcomes = await Promise.allSettled([
+      this.#front?.reload(),
+      hasKeys && this.reloadKeys(),
+      this.#configuration.reload(),
     ]);
-    const backups = new Backups(this.#ports, this.#backups, () => this.#isReady);
-    this.#ownBackups = backups;
-    this.#configFile = await followNodeFile(configFile, this.#ports, async (file) => {
-      await this.#bucket.apply(file.bucket);
-      await this.#rules.applyFile(file);
-      if (!this.#isClosing) backups.apply(file.backup);
-    });
+    const [first, ...others] = outcomes.flatMap((outcome) =>
+      outcome.status === 'rejected' ? [outcome.reason as unknown] : [],
+    );
+    if (others.length > 0) throw new Error([first, ...others].map(errorMessage).join('\n'));
+    if (first) throw first;
   }
 
   async reloadKeys(): Promise<void> {
-    const keys = this.#ports.gossipKeys();
-    await this.#member?.setGossipKeys(keys);
-    this.#front?.setSessionKeys(keys);
-    this.#ports.log.info('gossip-keys-read', { keysCount: keys.length });
+    const { gossipKeys, log } = this.#ports;
+    try {
+      const keys = gossipKeys();
+      await this.#member?.setGossipKeys(keys);
+      this.#front?.setSessionKeys(keys);
+      log.info('gossip-keys-read', { keysCount: keys.length });
+    } catch (error) {
+      log.error('gossip-keys-not-read', { error });
+      throw error;
+    }
   }
 
   get #isReady(): boolean {
@@ -375,7 +410,7 @@ class Node implements StartedNode {
     });
     this.#front = front;
     await this.#series.opened;
-    await this.#followConfigFile();
+    await this.#configuration.start();
     await this.#openMember();
     // Both answer once they have opened their files. If they can't, the node must not open its port.
     await this.#storage.ingester.call('status', undefined);
@@ -405,8 +440,9 @@ class Node implements StartedNode {
       reporter: this.#reporter,
       threads: this.#ports.threads,
       series: this.#series,
-      documents: this.#rules.documents,
+      documents: this.#documents,
       tenantSwitch: this.#tenantSwitch,
+      reload: () => this.reload(),
       allowDelete: (tenant) => deletes.take(tenant),
       backfill: (call) => this.#rules.backfill(call),
       cluster: {
@@ -449,7 +485,7 @@ class Node implements StartedNode {
     void Promise.all([this.ready, active]).then(
       () => {
         log.info('node-ready', { durationMs: Math.round(clock.nowMs() - this.#startMs), open: here });
-        return this.#rules.start(elsewhere.replace(/\/$/, ''));
+        return this.#rules.start(elsewhere.replace(/\/$/, ''), this.#documents.start());
       },
       () => undefined,
     );
@@ -458,7 +494,7 @@ class Node implements StartedNode {
   async #clusterStatus(): Promise<ClusterStatusPage> {
     if (this.#config.cluster) {
       const page = await this.#joinedMember().status();
-      return { ...page, events: [...(page.events ?? []), ...this.#rules.documents.problems()] };
+      return { ...page, events: [...(page.events ?? []), ...this.#documents.problems()] };
     }
     const { standaloneStatus } = await import('./cluster/status.ts');
     return standaloneStatus(this.#isReady, this.#reporter.vitals.current);
@@ -480,7 +516,8 @@ class Node implements StartedNode {
   async close(): Promise<void> {
     this.#isClosing = true;
     this.#selfScrape.stop();
-    this.#configFile?.close();
+    this.#configuration.close();
+    this.#documents.close();
     this.#ownBackups?.apply(undefined);
     await this.#rules.close();
     await this.#front?.close(closeGraceMs);

@@ -50,6 +50,7 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
       ...v1('admin/cluster/decommission admin/cluster/recommission admin/cluster/remove'),
       ...v1('admin/bucket/stores admin/bucket/remove'),
       ...v1('admin/restore admin/tsdb/clean_tombstones admin/tsdb/snapshot'),
+      '/-/reload',
       '/debug/pprof/heap',
       '/debug/pprof/profile',
       '/internal/compact',
@@ -112,7 +113,7 @@ test('changing routes refuse foreign pages and host names, and unknown parameter
     [/HOST_REFUSED/, { host: 'evil.example:9080', origin: 'http://evil.example:9080' }],
   ];
   try {
-    assert.equal(changing.length, 28);
+    assert.equal(changing.length, 29);
     for (const { path, methods, access } of changing) {
       for (const method of methods) {
         for (const [expected, headers] of strangers) {

@@ -2,6 +2,8 @@
 import { type BackupRouteDependencies, backupRoutes } from './backups/routes.ts';
 import { type BucketRouteDependencies, bucketRoutes } from './bucket/routes.ts';
 import { type ClusterRouteDependencies, clusterRoutes } from './cluster/routes.ts';
+import { type ReloadRouteDependencies, reloadRoutes } from './config-files/routes.ts';
+import { type DocumentRouteDependencies, documentRoutes } from './documents/routes.ts';
 import { openApiHandler } from './http/openapi.ts';
 import { type PageRouteDependencies, pageRoutes } from './http/routes.ts';
 import { type LimitRouteDependencies, limitRoutes } from './limits/routes.ts';
@@ -16,10 +18,12 @@ import { type WriteRouteDependencies, writeRoutes } from './write/routes.ts';
 export type RouteDependencies = BackupRouteDependencies &
   BucketRouteDependencies &
   ClusterRouteDependencies &
+  DocumentRouteDependencies &
   LimitRouteDependencies &
   PageRouteDependencies &
   ProfileRouteDependencies &
   QueryRouteDependencies &
+  ReloadRouteDependencies &
   RuleRouteDependencies &
   StatusRouteDependencies &
   StorageRouteDependencies &
@@ -28,7 +32,9 @@ export type RouteDependencies = BackupRouteDependencies &
 const subjects = [
   writeRoutes,
   queryRoutes,
+  documentRoutes,
   ruleRoutes,
+  reloadRoutes,
   statusRoutes,
   limitRoutes,
   storageRoutes,

@@ -10,6 +10,7 @@ import {
   NodeNetwork,
   openObjectStore,
   readText,
+  settingChecks,
   SystemClock,
   SystemRandom,
 } from '../node/index.ts';
@@ -112,6 +113,7 @@ export async function startTestNode(
       client: ports.client,
       readText: (path, code = 'WEB_CONFIG') => readText(path, code),
       findFiles,
+      settingChecks,
       variable: (name: string) => process.env[name],
       openObjects: openObjectStore,
       usage: () => ({ cpuSeconds: 1.5, residentBytes: 1000 }),

@@ -1,6 +1,6 @@
 // A machine with a whole node: the product's own code from `startNode` down, over a simulated disk, clock, network and bucket.
 import { errorMessage, gib, SeededRandom, TimbalaError } from '../../src/base/index.ts';
-import { NodeAesGcm, NodeHashes } from '../../src/node/index.ts';
+import { NodeAesGcm, NodeHashes, settingChecks } from '../../src/node/index.ts';
 import type { HttpClient, Log } from '../../src/ports/index.ts';
 import { type NodeConfig, type StartedNode, startNode } from '../../src/server/index.ts';
 import { loadTestModules } from '../../src/wasm/test-modules.ts';
@@ -75,6 +75,7 @@ export class Machine {
         },
         findFiles: (pattern) => [pattern],
         variable: () => undefined,
+        settingChecks,
         openObjects: objects.open,
         usage: () => ({ cpuSeconds: 1, residentBytes: 1 }),
         threads: { usage: async () => [], profile: async () => [] },

@@ -46,6 +46,11 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
     bad: { timbala_config_valid: '0' },
     good: { timbala_config_valid: '1' },
   },
+  TimbalaConfigSectionEnded: {
+    labels: { instance },
+    bad: { timbala_config_sections_ended: '1' },
+    good: { timbala_config_sections_ended: '0' },
+  },
   TimbalaDiskFull: {
     labels: { instance },
     bad: { timbala_disk_full: '1' },

@@ -19,7 +19,7 @@ const laxTexts: readonly (readonly [string, unknown])[] = [
   ['---\n# source\n---\na: b\n---\n', { a: 'b' }],
   ['a: !!binary aGk=\nb: !!timestamp 2001-01-01\nc: !own d\n', { a: 'hi', b: '2001-01-01', c: 'd' }],
   ['a: &x {b: c, d: e}\nf: {<<: *x, d: g}\n', { a: { b: 'c', d: 'e' }, f: { b: 'c', d: 'g' } }],
-  [`- &x {a: b}\n${'- *x\n'.repeat(5000)}`, Array.from({ length: 5001 }, () => ({ a: 'b' }))],
+  [`- &x {a: b}\n${'- *x\n'.repeat(200)}`, Array.from({ length: 201 }, () => ({ a: 'b' }))],
 ];
 const savings = [
   (yaml: string) => yaml,

@@ -8,7 +8,7 @@ import { formatDuration, formatSampleValue } from '../../promql/numbers/index.ts
 import type { RuleSample, TextPairs } from '../contracts.ts';
 import { type GroupDefinition, type RuleGroup, withGlobal } from '../definitions.ts';
 import { GroupEvaluator } from '../evaluator.ts';
-import { parseRuleFile } from '../rule-file.ts';
+import { groupsOfFile } from '../rule-file.ts';
 import { unitFileShape, type UnitTest } from './file-shape.ts';
 import { MemoryStorage } from './memory-storage.ts';
 
@@ -35,7 +35,7 @@ export async function runUnitTests(
   if (new Set(order).size < order.length) throw file.mistake(['group_eval_order'], 'a group is named twice');
   const rank = ({ group }: GroupDefinition): number => Math.max(0, order.indexOf(group));
   const definitions = [...new Set(given.rule_files.flatMap((pattern) => files.findFiles(pattern)))]
-    .flatMap((found) => parseRuleFile(files.readText(found), found, () => found).groups)
+    .flatMap((found) => groupsOfFile({ text: files.readText(found), path: found, namespace: found }))
     .sort((a, b) => rank(a) - rank(b));
   const failures: string[] = [];
   for (const [index, test] of given.tests.entries()) {

@@ -5,7 +5,9 @@ import type { Clock, Log } from '../../ports/index.ts';
 import { beside, openWatchedFile, type WatchedFile } from '../watched-file.ts';
 import { hasLogIn, parseWebConfig, type WebConfig } from './web-config.ts';
 
-export type WatchedWebConfig = WatchedFile<WebConfig>;
+export interface WatchedWebConfig extends Pick<WatchedFile<WebConfig>, 'config' | 'reload' | 'close'> {
+  watch(onChange: (config: WebConfig) => void): void;
+}
 
 /** Throws WEB_CONFIG, and the errors of `readText`. */
 export function openWebConfig(
@@ -32,5 +34,5 @@ export function openWebConfig(
       isLogInOn = hasLogIn(config);
       log.info('web-config-read', { path });
     });
-  return { ...file, watch };
+  return { config: file.config, watch, reload: () => file.reload(), close: () => file.close() };
 }

@@ -65,6 +65,11 @@ export class WebAccess {
     });
   }
 
+  /** Rejects with the mistake of the file, and then changes nothing. */
+  reload(): Promise<void> {
+    return this.#watched.reload();
+  }
+
   #warnIfNoClientIsAllowed(): void {
     const { tls } = this.#config;
     if (tls?.clientNames?.length !== 0 || tls.clients === 'any') return;

@@ -1,21 +1,16 @@
-// The file of --config-file. It may be the file of a Prometheus, with a further section `timbala`.
+// Reads the file of --config-file, and the files that it names. It may be the file of a Prometheus, with a further section `timbala`.
 import * as z from 'zod';
 import { type BackupSettings, usualKeepRule } from '../../backup/index.ts';
-import { dayMs, type ErrorCode, hasCode, hourMs, minuteMs } from '../../base/index.ts';
+import { dayMs, hourMs, minuteMs, type TimbalaError } from '../../base/index.ts';
 import { limitsAt } from '../../limits/index.ts';
-import type { Clock, Log, ObjectPlace } from '../../ports/index.ts';
+import type { ObjectPlace } from '../../ports/index.ts';
+import type { RuleFileText } from '../../rules/index.ts';
 import { type AlertingSettings, alertingAt, globalAt } from '../../rules/settings/index.ts';
 import type { BucketSection } from '../bucket/service.ts';
 import { parseDurationMs } from '../options.ts';
 import { ConfigFile, list, section } from '../../documents/yaml/index.ts';
-import { beside, openWatchedFile, type WatchedFile } from '../watched-file.ts';
-
-export interface RuleFileText {
-  /** The path as `rule_files` writes it, which is the same on all nodes. */
-  readonly namespace: string;
-  readonly path: string;
-  readonly text: string;
-}
+import { ownSections, readSections, slipIn } from './section-names.ts';
+import { beside } from '../watched-file.ts';
 
 export interface NodeFile {
   /** The document `global`; empty if nothing is set. Each of these four is undefined if the file lacks its section. */
@@ -30,6 +25,15 @@ export interface NodeFile {
   readonly bucket: BucketSection | undefined;
   /** The sections that mean nothing to this release. */
   readonly ignored: readonly string[];
+  /** The sections that say `null`, such as `timbala.backup`. */
+  readonly declined: readonly string[];
+  readonly rulePatterns: readonly string[];
+  /** One that leaves the rest of the file readable. */
+  readonly mistake: TimbalaError | undefined;
+  /** What has no effect, each with its line. */
+  readonly doubts: readonly string[];
+  /** For the lines of further mistakes. */
+  readonly source: ConfigFile;
 }
 
 const text = z.string('expected a text').min(1, 'is empty; fill it in, or remove the line');
@@ -81,6 +85,8 @@ const fileSchema = z.looseObject(
   'expected sections such as timbala:',
 );
 
+const unread = 'only the first YAML document of the file is read; remove the --- above this section';
+
 /** What a configuration file may refer to. */
 export interface FileSurroundings {
   readText(path: string): string;
@@ -90,7 +96,7 @@ export interface FileSurroundings {
 
 /** Throws CONFIG_FILE, which names the line. The rule files are read, but not parsed. */
 export function parseNodeFile(path: string, { readText, findFiles, variable }: FileSurroundings): NodeFile {
-  const [file] = ConfigFile.each(readText(path), path, 'CONFIG_FILE');
+  const [file, ...later] = ConfigFile.each(readText(path), path, 'CONFIG_FILE');
   const parsed = fileSchema.safeParse(file.content || {});
   if (!parsed.success) {
     const [issue] = parsed.error.issues;
@@ -98,9 +104,19 @@ export function parseNodeFile(path: string, { readText, findFiles, variable }: F
   }
   const { timbala, global, rule_files: patterns, alerting, ...others } = parsed.data;
   // Ignoring this would leave an operator without what the file seems to ask for.
-  const misplaced = ['backup', 'bucket', 'limits'].find((name) => name in others);
+  const misplaced = ownSections.find((name) => name in others);
   if (misplaced) throw file.mistake([misplaced], 'belongs below timbala:');
   const { backup, bucket } = timbala ?? {};
+  // Prometheus reads only the first document, too. But a section `timbala` can only be meant for this node.
+  const stray = later.find((other) => other.valueAt(['timbala']) !== undefined);
+  if (stray) throw stray.mistake(['timbala'], unread);
+  for (const named of [backup, bucket].flatMap((place) => [place?.credentials_file, place?.tls_config?.ca_file])) {
+    try {
+      if (named) readText(beside(path, named));
+    } catch {
+      // The check reports this. Reading only makes a change of the file count as one of the configuration.
+    }
+  }
   const named = file.parseLaxly(z.looseObject({ rule_files: list(text) })).rule_files;
   const namespaces = new Set(named.flatMap((pattern) => findFiles(pattern, beside(path, '.'))));
   const ruleFiles = [...namespaces].map((namespace) => {
@@ -115,6 +131,17 @@ export function parseNodeFile(path: string, { readText, findFiles, variable }: F
     backup: backup ? settingsOf(backup, path) : undefined,
     bucket: bucket ? { place: placeOf(bucket, path), afterMs: bucket.after ?? 64 * dayMs } : undefined,
     ignored: Object.keys(others),
+    declined: ['timbala.backup', 'timbala.bucket', 'alerting'].filter((name) => file.saysNull(name.split('.'))),
+    rulePatterns: named,
+    mistake: file.content
+      ? slipIn(file)
+      : file.mistake([], 'the file is empty; if it should have no settings, write {} into it'),
+    doubts: later.flatMap((other) =>
+      readSections
+        .filter((name) => other.valueAt([name]) !== undefined)
+        .map((name) => other.mistake([name], unread).message.replace('CONFIG_FILE: ', '')),
+    ),
+    source: file,
   };
 }
 
@@ -133,39 +160,4 @@ function settingsOf(given: z.output<typeof backupSection>, path: string): Backup
   const { all = usualKeepRule.allMs, daily = usualKeepRule.dailyMs, monthly = usualKeepRule.monthlyMs } = keep;
   const rule = { allMs: all, dailyMs: daily, monthlyMs: monthly };
   return { place: placeOf(given, path), everyMs: every, atMs: at ?? 0, keep: rule };
-}
-
-export interface NodeFilePorts extends Omit<FileSurroundings, 'readText'> {
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly readText: (path: string, code: ErrorCode) => string;
-}
-
-/** Calls `apply` now and after each change. Throws CONFIG_FILE, and the first error of `apply`. */
-export async function followNodeFile(
-  path: string,
-  ports: NodeFilePorts,
-  apply: (file: NodeFile) => Promise<void>,
-): Promise<WatchedFile<NodeFile>> {
-  const { clock, log, variable } = ports;
-  const watched = openWatchedFile({
-    clock,
-    parse: (watch) =>
-      parseNodeFile(path, {
-        variable,
-        readText: (named) => watch(() => ports.readText(named, 'CONFIG_FILE')),
-        findFiles: (pattern, folder) =>
-          JSON.parse(watch(() => JSON.stringify(ports.findFiles(pattern, folder)))) as string[],
-      }),
-    isLasting: (error) => hasCode(error, 'RULES_INVALID', 'DOCUMENTS_TOO_LARGE'),
-    onMistake: (fields) => log.error('config-not-read', fields),
-  });
-  const take = async (file: NodeFile): Promise<void> => {
-    await apply(file);
-    const { backup, ruleFiles = [], ignored } = file;
-    log.info('config-read', { path, makesBackups: backup !== undefined, ruleFilesCount: ruleFiles.length, ignored });
-  };
-  await take(watched.config);
-  watched.watch(take);
-  return watched;
 }

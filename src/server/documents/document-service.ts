@@ -16,8 +16,10 @@ import {
   encodeDocuments,
   type FileDocuments,
   FilePublisher,
+  globalName,
   groupOfName,
   limitsName,
+  planRestore,
 } from '../../documents/index.ts';
 import { defaultTenant } from '../../model/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
@@ -32,7 +34,8 @@ export interface DocumentServiceOptions {
   readonly documents: DocumentSet;
   /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
   readonly others: (() => DocumentSpread & { levelAll(): Promise<boolean> }) | undefined;
-  check(documents: DocumentsWish['documents']): Promise<DocumentChange[]>;
+  /** Checks all documents but `limits`, and gives the form in which they are stored. */
+  checkRules(documents: DocumentsWish['documents']): Promise<DocumentChange[]>;
   /** What a new text of `limits` would hide. Throws if this node can't apply it. */
   reviewLimits(text: string): Promise<ShownHiding[]>;
 }
@@ -54,18 +57,20 @@ export class DocumentService implements DocumentControl {
   #hindrance = '';
   #differsSinceMs: number | undefined;
   #retry: Timer | undefined;
-  #state: 'starting' | 'running' | 'closed' = 'starting';
+  /** A member can publish only when it has joined. */
+  #state: 'starting' | 'running' | 'closed';
 
   constructor(options: DocumentServiceOptions) {
     this.own = options.documents;
     this.#options = options;
+    this.#state = options.others ? 'starting' : 'running';
     this.#publisher = new FilePublisher(this.own, options.others === undefined);
     this.own.onChange(() => this.#compareFiles());
   }
 
   /** Gets the news of the other members, and publishes the files. Never rejects. */
   async start(): Promise<void> {
-    if (this.#state !== 'starting') return;
+    if (this.#state === 'closed') return;
     this.#state = 'running';
     if (!this.own.isEmpty) await this.#options.others?.().levelAll();
     await this.#publish();
@@ -86,6 +91,29 @@ export class DocumentService implements DocumentControl {
     return this.#publish();
   }
 
+  /** Resolves when the files are published. Throws DOCUMENTS_UNAVAILABLE. */
+  async demandPublished(): Promise<void> {
+    if (this.#state === 'starting') this.#state = 'running';
+    await this.#publish();
+    if (this.#hindrance === '') return;
+    const what = `the files are good, but their rules and limits are not in force yet: ${this.#hindrance}`;
+    throw new TimbalaError('DOCUMENTS_UNAVAILABLE', `${what}. The node tries again by itself`);
+  }
+
+  /** The text of `limits`, if it came from the file of any member. */
+  get limitsFromFile(): string | undefined {
+    const { isFromFile, text } = this.own.get(limitsName) ?? {};
+    return (isFromFile && text) || undefined;
+  }
+
+  /** Whether groups, or else `global`, are in force that this node's files have had. Other members' files are their own matter. */
+  hasRulesFromOwnFiles(withGlobal: boolean): boolean {
+    const hasHad = (section: string): boolean => !this.#options.others || this.own.seenFiles(section) !== undefined;
+    const counts = (name: string): boolean =>
+      name === globalName ? withGlobal && hasHad('global') : name !== limitsName && hasHad('rules');
+    return this.own.present.some(({ name, isFromFile }) => isFromFile && counts(name));
+  }
+
   async #publish(): Promise<void> {
     const { clock, log } = this.#options;
     this.#retry?.cancel();
@@ -100,6 +128,7 @@ export class DocumentService implements DocumentControl {
     } catch (error) {
       if (this.#hindrance === '') log.warn('rules-not-published', { reason: errorMessage(error) });
       this.#hindrance = errorMessage(error);
+      this.#retry?.cancel();
       this.#retry = clock.setTimer(retryMs, () => void this.#publish());
     }
     this.#compareFiles();
@@ -113,18 +142,19 @@ export class DocumentService implements DocumentControl {
 
   problems(): Problem[] {
     if (this.#hindrance !== '') {
-      const what = `The rule files of this node are not in force yet: ${this.#hindrance}.`;
+      const what = `The rule files or limits of this node are not in force yet: ${this.#hindrance}.`;
       return [{ level: 'warning', what, remedy: 'Remove the cause. The node tries again by itself.' }];
     }
     if (this.#options.clock.monotonicMs() - (this.#differsSinceMs ?? Infinity) < differenceMsMax) return [];
     const remedy = 'Give all members the same files. Those of the member that saw a change last are in force.';
-    return [
-      {
-        level: 'warning',
-        what: 'The rule files of this node differ from the rules that the cluster evaluates.',
-        remedy,
-      },
-    ];
+    if (this.#publisher.differs({ ...this.#files, limits: undefined })) {
+      const what = 'The rule files of this node differ from the rules that the cluster evaluates.';
+      return [{ level: 'warning', what, remedy }];
+    }
+    const what = 'The limits and the retention of the cluster came from a file that differs from that of this node.';
+    const orphaned =
+      this.#files.limits === 'none' ? ' If no file has them any more, run timbala config remove limits.' : '';
+    return [{ level: 'warning', what, remedy: remedy + orphaned }];
   }
 
   present(): ClusterDocument[] {
@@ -137,9 +167,14 @@ export class DocumentService implements DocumentControl {
     tenant = defaultTenant,
     isTrial,
   }: DocumentsWish): Promise<DocumentsChanged> {
-    const wanted = await this.#options.check(documents);
-    const limits = wanted.find(({ name }) => name === limitsName);
-    const hides = limits ? await this.#options.reviewLimits(limits.text) : [];
+    const ofRules = documents.filter(({ name }) => name !== limitsName);
+    const wanted = ofRules.length > 0 ? await this.#options.checkRules(ofRules) : [];
+    let hides: ShownHiding[] = [];
+    for (const { name, text } of documents.filter((document) => document.name === limitsName)) {
+      hides = await this.#options.reviewLimits(text);
+      const { portableText } = await import('../../documents/yaml/index.ts');
+      wanted.push({ name, text: text.trim() === '' ? '' : portableText(text), isFromFile: false, recordedNames: [] });
+    }
     const result = { added: [] as string[], changed: [] as string[], removed: [] as string[] };
     const plan = (): DocumentChange[] => {
       const changes = this.#changesFor(wanted, replaces, tenant);
@@ -162,6 +197,9 @@ export class DocumentService implements DocumentControl {
   ): DocumentChange[] {
     const { present } = this.own;
     const ofFiles = new Set(present.filter(({ isFromFile }) => isFromFile).map(({ name }) => unitOf(name)));
+    // The members that had them in their files may be gone. Removing limits destroys nothing.
+    if (this.#files.limits === 'none' && wanted.some(({ name, text }) => name === limitsName && text === ''))
+      ofFiles.delete(limitsName);
     const names = new Set(wanted.map(({ name }) => name));
     if (names.size < wanted.length)
       throw new TimbalaError('DOCUMENT_INVALID', 'a document is named twice; nothing was changed');
@@ -184,15 +222,19 @@ export class DocumentService implements DocumentControl {
     return this.own.isEmpty ? new Uint8Array() : encodeDocuments(this.own.all);
   }
 
-  /** Adds the documents that the cluster has never had. Those from files stay out if it has files of its own. Returns their number. */
+  /** Adds what `planRestore` allows. Returns the number of documents. */
   async restore(saved: Uint8Array): Promise<number> {
     const all = decodeDocuments(saved);
-    let added: ClusterDocument[] = [];
+    let addedCount = 0;
     await this.#spread(async () => {
-      const hasFiles = this.own.all.some(({ isFromFile }) => isFromFile);
-      added = all.filter(({ name, isFromFile }) => !this.own.get(name) && !(isFromFile && hasFiles));
+      const { added, leftOut } = planRestore(all, this.own.all);
       await this.own.merge(added);
+      addedCount = added.filter(({ text }) => text !== '').length;
+      // Only the command of 0.3.0 sends such documents, and it can't be told.
+      const remedy = 'timbala restore --document=NAME of this release brings them';
+      if (leftOut.length > 0)
+        this.#options.log.warn('documents-not-restored', { names: leftOut.map(({ name }) => name), remedy });
     });
-    return added.filter(({ text }) => text !== '').length;
+    return addedCount;
   }
 }

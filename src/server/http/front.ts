@@ -125,6 +125,11 @@ export class HttpFront {
     };
   }
 
+  /** Reads the web configuration file again. Rejects with its mistake. */
+  async reload(): Promise<void> {
+    await this.#access?.reload();
+  }
+
   /** Nodes with the same keys accept each other's browser sessions. */
   setSessionKeys(keys: readonly Uint8Array[]): void {
     this.#access?.gate.setSessionKeys(keys);

@@ -5,11 +5,10 @@ import type { Limits } from '../../limits/index.ts';
 import type { Log } from '../../ports/index.ts';
 
 export class FollowedLimits {
-  /** Resolves when the document that the node had at its start is read. */
-  readonly opened: Promise<void>;
   readonly #documents: DocumentSet;
   readonly #log: Log;
   readonly #listeners: ((limits: Limits | undefined) => void)[] = [];
+  #reading: Promise<void> = Promise.resolve();
   #text = '';
   #current: Limits | undefined;
   #currentText = '';
@@ -17,8 +16,13 @@ export class FollowedLimits {
   constructor(documents: DocumentSet, log: Log) {
     this.#documents = documents;
     this.#log = log;
-    documents.onChange(() => void this.#read());
-    this.opened = this.#read();
+    documents.onChange(() => this.#follow());
+    this.#follow();
+  }
+
+  /** Resolves when the document that the node has now is read. */
+  get settled(): Promise<void> {
+    return this.#reading;
   }
 
   /** Undefined: there is no document. */
@@ -35,10 +39,14 @@ export class FollowedLimits {
     this.#listeners.push(listener);
   }
 
-  async #read(): Promise<void> {
+  #follow(): void {
     const text = this.#documents.get(limitsName)?.text ?? '';
     if (text === this.#text) return;
     this.#text = text;
+    this.#reading = this.#read(text);
+  }
+
+  async #read(text: string): Promise<void> {
     const { parseLimits } = await import('../../limits/index.ts');
     if (text !== this.#text) return;
     try {

@@ -35,7 +35,7 @@ export class SeriesService {
     // Without its marks, a rule would be evaluated again and again. And a flood must not keep alerts from firing.
     const sparedNames = Object.values(ruleSeriesNames);
     const send = (current: Limits | undefined): void => ingester.notify('setLimits', { limits: current, sparedNames });
-    this.opened = limits.opened.then(() => {
+    this.opened = limits.settled.then(() => {
       limits.onChange(send);
       return send(limits.current);
     });

@@ -17,6 +17,8 @@ export interface RetentionServiceOptions {
   readonly documents: DocumentSet;
   readonly limits: FollowedLimits;
   readonly compactor: RpcPeer<CompactorHandlers>;
+  /** False while the limits in force may be a mistake that the operator has tried to take back. */
+  isConfirmed(): boolean;
   /** `--retention` of this node. */
   readonly timeMs: number;
   /** Undefined on a single node. It returns undefined while the node starts. */
@@ -44,10 +46,15 @@ export class RetentionService {
 
   /** Undefined while the newest document is being read, and if this version can't read it. */
   get wanted(): WantedRetention | undefined {
-    const { limits, documents } = this.#options;
-    return limits.isCurrent
-      ? { documentVersion: documents.get(limitsName)?.version ?? 0, entries: this.#entries }
-      : undefined;
+    const { limits, documents, isConfirmed } = this.#options;
+    if (!limits.isCurrent) return undefined;
+    return { documentVersion: documents.get(limitsName)?.version ?? 0, entries: this.#entries, isHeld: !isConfirmed() };
+  }
+
+  /** To be called when `isConfirmed` may have changed. On a single node, it resolves when storage applies the document. Never rejects. */
+  async follow(): Promise<void> {
+    await this.#options.limits.settled;
+    await this.#tell();
   }
 
   async #tell(): Promise<void> {
@@ -68,7 +75,7 @@ export class RetentionService {
     return member ? member()?.retentionMs || Infinity : timeMs;
   }
 
-  /** The entries of a valid text that are new, or shorter than before. Throws LIMITS_INVALID if one is longer than `--retention`. */
+  /** The entries of a text that are new, or shorter than before. Throws LIMITS_INVALID, also if one is longer than `--retention`. */
   async review(text: string): Promise<ShownHiding[]> {
     const { parseLimits } = await import('../../limits/index.ts');
     const before = new Map(this.#entries.map(({ selector, keepMs }) => [selector, keepMs]));

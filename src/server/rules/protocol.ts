@@ -1,9 +1,8 @@
 // The messages between the main thread and the rules worker.
 import type { BackfillCall, BackfillPart } from '../../api/index.ts';
 import type { DocumentChange } from '../../documents/index.ts';
-import type { DocumentText, Duty } from '../../rules/index.ts';
+import type { DocumentText, Duty, RuleFileText } from '../../rules/index.ts';
 import type { AlertingSettings } from '../../rules/settings/index.ts';
-import type { RuleFileText } from '../config-files/node-file.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import type { TypedQuery, TypedResult } from '../query/typed-query.ts';
 

@@ -1,11 +1,9 @@
-// The routes that show and change cluster documents, Mimir's among them, and that of a backfill. Query workers answer /api/v1/rules.
+// Mimir's routes for rules, and that of a backfill. Query workers answer /api/v1/rules.
 import {
   type BackfillCall,
   backfillHandler,
   type BackfillPart,
-  changeDocumentsHandler,
   type DocumentControl,
-  documentsHandler,
   rulerHandlers,
 } from '../../api/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
@@ -25,12 +23,10 @@ const yaml = 'application/yaml';
 const rulerPaths = ['/prometheus/config/v1/rules', '/config/v1/rules'];
 
 export function ruleRoutes({ documents, tenantSwitch, backfill, nowMs }: RuleRouteDependencies): NodeRoute[] {
-  const scoped =
-    (handlerOf: (own: DocumentControl) => HttpHandler): HttpHandler =>
+  const ruler =
+    (name: keyof ReturnType<typeof rulerHandlers>): HttpHandler =>
     (request) =>
-      handlerOf(documentsOf(request, documents, tenantSwitch))(request);
-  const ruler = (name: keyof ReturnType<typeof rulerHandlers>): HttpHandler =>
-    scoped((own) => rulerHandlers(own)[name]);
+      rulerHandlers(documentsOf(request, documents, tenantSwitch))[name](request);
   const fill = backfillHandler(backfill, () => import('../../promql/numbers/index.ts'), nowMs);
   const ofMimir = rulerPaths.flatMap((path) => [
     route('read', `GET ${path}`, 'All groups of rules, as in Mimir', ruler('list'), { answerType: yaml }),
@@ -41,14 +37,6 @@ export function ruleRoutes({ documents, tenantSwitch, backfill, nowMs }: RuleRou
     route('rules', `DELETE ${path}/:namespace/:group`, 'Removes a group', ruler('removeGroup')),
   ]);
   return [
-    route('read', 'GET /api/v1/documents', 'The cluster documents, or the text of one', scoped(documentsHandler), {
-      parameters: 'name',
-      tenancy: 'own',
-    }),
-    route('rules', 'POST /api/v1/documents', 'Changes cluster documents', scoped(changeDocumentsHandler), {
-      bodyType: 'application/json',
-      tenancy: 'own',
-    }),
     route('rules', 'POST /api/v1/rules/backfill', 'Evaluates a recording rule for the past', fill, {
       parameters: 'rule position start end',
       tenancy: 'one',

@@ -3,17 +3,16 @@
 import { type Channel } from '../../ports/index.ts';
 import type { BackfillCall, BackfillPart, RuleReport } from '../../api/index.ts';
 import { RpcPeer, TimbalaError } from '../../base/index.ts';
-import { type DocumentChange, globalName, groupDocumentName, groupOfName, limitsName } from '../../documents/index.ts';
+import { type DocumentChange, globalName, groupDocumentName, groupOfName } from '../../documents/index.ts';
 import { portableText } from '../../documents/yaml/index.ts';
-import { parseLimits } from '../../limits/index.ts';
 import {
   backfill,
   changeOf,
+  documentsOfFiles,
   type DocumentText,
   groupReport,
   Notifier,
   parseGroup,
-  parseRuleFile,
   RuleManager,
   type RuleStorage,
 } from '../../rules/index.ts';
@@ -37,10 +36,7 @@ class RulesRole {
       this.#notifier.configure(alerting ?? { relabeling: [], alertmanagers: [] });
       this.#manager.follow(documents, externalUrl);
     },
-    readFiles: (files) =>
-      files.flatMap(({ text, path, namespace }) =>
-        parseRuleFile(text, path, () => namespace).groups.map((group) => changeOf(group, true)),
-      ),
+    readFiles: documentsOfFiles,
     check: (documents) => documents.map(checked),
     report: ({ isForPeer }) => JSON.stringify(this.#report(isForPeer)),
     metrics: () => ruleFamilies([...this.#manager.runners.values()], this.#notifier.queues),
@@ -87,13 +83,13 @@ function checked({ name, text }: DocumentText): DocumentChange {
   // If the name ends after the namespace, the text says which group it is.
   const isOpen = name.endsWith('/') && plain.text !== '';
   const place = groupOfName(isOpen ? `${name}any` : name);
-  if (name !== globalName && name !== limitsName && !place) {
+  if (name !== globalName && !place) {
     const expected = 'expected global, limits, or rules/TENANT/NAMESPACE/GROUP with each piece percent-encoded';
     throw new TimbalaError('DOCUMENT_INVALID', `no document can have the name ${JSON.stringify(name)}; ${expected}`);
   }
   if (plain.text === '') return plain;
   if (!place) {
-    (name === limitsName ? parseLimits : parseGlobal)(text, name);
+    parseGlobal(text, name);
     return { ...plain, text: portableText(text) };
   }
   const group = parseGroup(text, name, place.namespace, place.tenant);

@@ -1,19 +1,19 @@
 // The main thread's side of rules. It gives the rules worker the documents and the Alertmanagers, and serves its queries and writes. The
 // worker runs only while there are groups or Alertmanagers. If it dies, another one goes on from the stored state.
 import type { BackfillCall, BackfillPart, GatheredReports, Problem } from '../../api/index.ts';
-import { minuteMs, present, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
-import { type DocumentChange, type DocumentSet, globalName, groupOfName, limitsName } from '../../documents/index.ts';
+import { minuteMs, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
+import { type DocumentChange, type DocumentSet, groupOfName } from '../../documents/index.ts';
 import { defaultTenant } from '../../model/index.ts';
 import type { Clock, Log, Workers } from '../../ports/index.ts';
+import type { DocumentText, RuleFileText } from '../../rules/index.ts';
+import type { AlertingSettings } from '../../rules/settings/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
-import type { NodeFile } from '../config-files/node-file.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import { OnDemandWorker } from '../on-demand-worker.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { StorageStart } from '../role.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 import type { BodyQueue } from '../write/body-queue.ts';
-import { DocumentService, type DocumentServiceOptions } from '../documents/document-service.ts';
 import type { RulesHandlers, RulesListener } from './protocol.ts';
 
 export interface RuleServiceOptions {
@@ -25,7 +25,6 @@ export interface RuleServiceOptions {
   readonly queries: QueryPool;
   readonly queue: BodyQueue;
   readonly tenantSwitch: TenantSwitch;
-  readonly reviewLimits: DocumentServiceOptions['reviewLimits'];
   /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
   readonly member: (() => ClusterMember) | undefined;
 }
@@ -33,16 +32,10 @@ export interface RuleServiceOptions {
 const respawnDelayMs = secondMs;
 const noReport = '{"groups":[],"active":[],"dropped":[]}';
 
-function sectionOf(name: string, text: string | undefined): DocumentChange[] | undefined {
-  if (text === undefined) return undefined;
-  return text === '' ? [] : [{ name, text, isFromFile: true, recordedNames: [] }];
-}
-
 export class RuleService {
-  readonly documents: DocumentService;
   readonly #options: RuleServiceOptions;
   readonly #worker: OnDemandWorker<RulesHandlers>;
-  #alerting: NodeFile['alerting'];
+  #alerting: AlertingSettings | undefined;
   /** Undefined until the node is ready. */
   #externalUrl: string | undefined;
   /** True while the worker has groups or Alertmanagers. */
@@ -72,42 +65,39 @@ export class RuleService {
         clock.setTimer(respawnDelayMs, () => this.#follow());
       },
     });
-    this.documents = new DocumentService({
-      ...options,
-      others: member && (() => present(member().forRules.documents, 'the exchange of documents')),
-      check: (all) => this.#worker.use((peer) => peer.call('check', all)),
-    });
     documents.onChange(() => this.#follow());
   }
 
-  /** To be called when the node is ready. Never rejects. */
-  start(externalUrl: string): Promise<void> {
-    return (this.#starting = this.#start(externalUrl));
+  /** To be called when the node is ready. `documentsFetched` resolves when it has those of the cluster, and must not reject. */
+  start(externalUrl: string, documentsFetched: Promise<void>): Promise<void> {
+    return (this.#starting = this.#start(externalUrl, documentsFetched));
   }
 
-  async #start(externalUrl: string): Promise<void> {
-    await this.documents.start();
+  async #start(externalUrl: string, documentsFetched: Promise<void>): Promise<void> {
+    await documentsFetched;
     this.#externalUrl = externalUrl;
     this.#follow();
   }
 
-  /** Throws RULES_INVALID, and then changes nothing. */
-  async applyFile({ global, limits, ruleFiles, alerting }: NodeFile): Promise<void> {
-    const rules = ruleFiles?.length
-      ? await this.#worker.use((peer) => peer.call('readFiles', ruleFiles))
-      : ruleFiles && [];
+  /** The documents for these files. Changes nothing. Throws RULES_INVALID. */
+  readFiles(files: readonly RuleFileText[]): Promise<DocumentChange[]> {
+    return this.#worker.use((peer) => peer.call('readFiles', files));
+  }
+
+  /** Groups and `global` in the form in which they are stored. Changes nothing. Throws RULES_INVALID, DOCUMENT_INVALID. */
+  check(documents: readonly DocumentText[]): Promise<DocumentChange[]> {
+    return this.#worker.use((peer) => peer.call('check', documents));
+  }
+
+  setAlerting(alerting: AlertingSettings | undefined): void {
     this.#alerting = alerting;
     this.#follow();
-    await this.documents.setFiles({
-      global: sectionOf(globalName, global),
-      limits: sectionOf(limitsName, limits),
-      rules,
-    });
   }
 
   get #hasWork(): boolean {
     return (
-      Boolean(this.#alerting?.alertmanagers.length) || this.documents.present().some(({ name }) => groupOfName(name))
+      Boolean(this.#alerting?.alertmanagers.length) ||
+      this.#options.documents.present.some(({ name }) => groupOfName(name))
     );
   }
 
@@ -116,7 +106,7 @@ export class RuleService {
     const hasWork = this.#hasWork;
     if (externalUrl === undefined || this.#isClosed || (!hasWork && !this.#isAtWork)) return;
     this.#isAtWork = hasWork;
-    const documents = this.documents.present().map(({ name, text }) => ({ name, text }));
+    const documents = this.#options.documents.present.map(({ name, text }) => ({ name, text }));
     this.#worker.peer().notify('follow', { documents, alerting: this.#alerting, externalUrl });
     if (hasWork) this.#worker.hold(this);
     else this.#worker.letGo(this);
@@ -162,7 +152,7 @@ export class RuleService {
       'The rules worker has ended.',
     ]);
     const remedy = 'Remove the cause; the log has more. The node tries again by itself.';
-    return [...this.documents.problems(), ...troubles.map((what) => ({ level: 'warning' as const, what, remedy }))];
+    return troubles.map((what) => ({ level: 'warning', what, remedy }));
   }
 
   async backfill(call: BackfillCall): Promise<BackfillPart> {
@@ -173,7 +163,6 @@ export class RuleService {
   /** A slot that is under way is left to the next owner, or to the next start. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.documents.close();
     if (this.#isAtWork) this.#worker.peer().notify('stop', undefined);
     this.#isAtWork = false;
     await this.#worker.close();

@@ -23,7 +23,7 @@ export interface ProblemSources {
   readonly residentBytes: number;
   readonly memoryBytes: number;
   readonly openPort: OpenPort | undefined;
-  readonly configMistake?: string;
+  readonly configProblems?: readonly Problem[];
   readonly ruleProblems?: readonly Problem[];
   readonly limitProblems?: readonly Problem[];
 }
@@ -46,7 +46,7 @@ export function problemsOf(sources: ProblemSources): Problem[] {
     ...sources.clusterEvents.flatMap(({ level, what, remedy }) =>
       level === 'info' ? [] : { level, what, remedy: remedy ?? 'See the page Cluster for the progress.' },
     ),
-    ...configuration(sources),
+    ...(sources.configProblems ?? []),
     ...(sources.ruleProblems ?? []),
     ...access(sources),
     ...pairs(sources),
@@ -66,13 +66,6 @@ function readiness({ isReady, hindrance, storage, replay }: ProblemSources): Pro
       remedy: isReplaying ? 'Wait: it takes seconds to minutes.' : 'See the page Cluster for the reason.',
     },
   ];
-}
-
-function configuration({ configMistake }: ProblemSources): Problem[] {
-  if (!configMistake) return [];
-  const remedy =
-    'Correct the file. Until then the previous configuration stays in force, and this node would not start again.';
-  return [{ level: 'error', what: `The configuration has a mistake: ${configMistake}.`, remedy }];
 }
 
 function backups({ storage }: ProblemSources): Problem[] {

@@ -10,12 +10,13 @@ import type { BucketConnection } from '../bucket/service.ts';
 import { shownBucket } from '../bucket/status.ts';
 import type { ClusterMember } from '../cluster/member.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from '../config.ts';
+import type { NodeConfiguration } from '../config-files/configuration.ts';
 import type { OpenPort } from '../http/open-ports.ts';
 import type { SeriesService } from '../limits/series-service.ts';
 import type { MemoryPlan } from '../memory-plan.ts';
 import { bucketFamilies } from '../metrics/bucket-metrics.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
-import { type MetricFamily, single } from '../metrics/registry.ts';
+import type { MetricFamily } from '../metrics/registry.ts';
 import { threadFamilies } from '../metrics/thread-metrics.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { RetentionService } from '../retention/service.ts';
@@ -27,8 +28,6 @@ import { problemsOf } from './problems.ts';
 import { storageStatusPage } from './storage-status.ts';
 import { Vitals } from './vitals.ts';
 
-const configHelp = '0 while the configuration file or a rule file has a mistake, so that older settings are in force.';
-
 /** What changes while the node starts and runs. */
 export interface NodeCondition {
   readonly isReady: boolean;
@@ -37,8 +36,6 @@ export interface NodeCondition {
   readonly backups: ScheduleStatus | undefined;
   readonly bucket: BucketConnection;
   readonly openPort: OpenPort | undefined;
-  /** Why the configuration file as it is now is not in force. Empty if it is. */
-  readonly configMistake: string;
 }
 
 export interface ReporterSources {
@@ -50,6 +47,7 @@ export interface ReporterSources {
   readonly ingester: RpcPeer<IngesterHandlers>;
   readonly compactorReports: CompactorReports;
   readonly queries: QueryPool;
+  readonly configuration: NodeConfiguration;
   readonly rules: RuleService;
   readonly retention: RetentionService;
   readonly series: SeriesService;
@@ -82,7 +80,7 @@ export class NodeReporter {
       this.#sources.series.metrics().catch(() => []),
       this.#sources.threads.usage(),
     ]);
-    const { isReady, replay, backups, configMistake } = condition();
+    const { isReady, replay, backups } = condition();
     const collected = {
       cluster,
       ingester,
@@ -99,10 +97,6 @@ export class NodeReporter {
       writeQueueBytes: writeRoom.heldBytes,
     };
     this.vitals.note(collected, queries.callsCount, clock.monotonicMs());
-    const ofFile =
-      this.#sources.config.configFile === undefined
-        ? []
-        : [single('timbala_config_valid', 'gauge', configHelp, Number(!configMistake))];
     const bucket = compactor && shownBucket(condition().bucket, compactor.moves);
     const ofBucket = bucket ? bucketFamilies(bucket) : [];
     return [
@@ -110,7 +104,7 @@ export class NodeReporter {
       ...threadFamilies(threads),
       ...ofSeries,
       ...ofBucket,
-      ...ofFile,
+      ...this.#sources.configuration.metrics(),
       ...ofRules,
     ];
   }
@@ -163,7 +157,7 @@ export class NodeReporter {
       this.#sources.rules.problems(),
       this.#sources.series.problems(tenants).catch(() => []),
     ]);
-    const { isReady, member, replay, openPort, configMistake } = condition();
+    const { isReady, member, replay, openPort } = condition();
     const { version, runtimeVersion, hostName, processorsCount } = facts;
     const { residentBytes } = usage();
     return nodeStatusPage({
@@ -187,7 +181,7 @@ export class NodeReporter {
         residentBytes,
         memoryBytes: plan.memoryBytes,
         openPort,
-        configMistake,
+        configProblems: this.#sources.configuration.problems(),
         ruleProblems,
         limitProblems: [...limitProblems, ...this.#sources.retention.problems()],
       }),

@@ -1,0 +1,53 @@
+// SettingChecks, by the code that will later use the settings.
+import { readdirSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { createSecureContext } from 'node:tls';
+import { errorMessage, hasCode, TimbalaError } from '../base/index.ts';
+import type { SettingChecks } from '../ports/index.ts';
+import { parseCertificates } from './certificates.ts';
+import { directoryOf, isBucketUrl } from './objects.ts';
+
+/** They stand for keys that come from the environment or from a role. Nothing is signed with them. */
+const anyKeys = { AWS_ACCESS_KEY_ID: 'any', AWS_SECRET_ACCESS_KEY: 'any' };
+
+function holdsSomething(folder: string): boolean {
+  try {
+    return readdirSync(folder).some((name) => name !== 'lost+found');
+  } catch (error) {
+    return !hasCode(error, 'ENOENT', 'ENOTDIR');
+  }
+}
+
+export const settingChecks: SettingChecks = {
+  async checkPlace(place) {
+    if (!isBucketUrl(place.url)) return void directoryOf(place.url);
+    const { S3Objects } = await import('./s3/s3-objects.ts');
+    // The providers of AWS would be asked for keys. With a file beside them, the place is refused before that.
+    const credentials = place.credentialsFile === undefined ? undefined : place.credentials;
+    await S3Objects.open({ ...place, credentials }, { ...anyKeys, AWS_PROFILE: process.env['AWS_PROFILE'] });
+  },
+
+  idleSettings({ url, endpoint, region, credentials, credentialsFile, caFile }) {
+    if (isBucketUrl(url) || !(endpoint || region || credentials || credentialsFile || caFile)) return undefined;
+    let folder: string;
+    try {
+      folder = resolve(directoryOf(url));
+    } catch {
+      // It is no folder either, which `checkPlace` reports.
+      return undefined;
+    }
+    const isInUse = holdsSomething(folder);
+    const toBucket = isInUse ? 'copy its files there, then write' : 'write';
+    return { folder, isInUse, remedy: `For a bucket, ${toBucket} s3://BUCKET/PREFIX. For the folder, remove them` };
+  },
+
+  checkTls({ ca, cert, key }) {
+    if (ca !== undefined) parseCertificates(ca, 'the authority');
+    try {
+      createSecureContext({ cert, key });
+    } catch (cause) {
+      const what = `the certificate and its key can't be used: ${errorMessage(cause)}`;
+      throw new TimbalaError('CONFIG_FILE', `${what}; both must be in PEM format, and belong together`, { cause });
+    }
+  },
+};

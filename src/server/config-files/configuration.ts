@@ -1,0 +1,201 @@
+// The configuration of a node, and its one path: read (node-file.ts), check (checked-file.ts), apply. As in Prometheus, one value is
+// loaded whole, and then handed to all that follow it. A file with a mistake changes nothing.
+//
+// A start is the exception, because it has no earlier file to keep. After a mistake that leaves the rest readable, it applies the rest.
+// It then removes no document, and reports the mistake like a reload.
+import type { Problem } from '../../api/index.ts';
+import { type ErrorCode, hasCode, secondMs } from '../../base/index.ts';
+import type { Clock, Log, SettingChecks } from '../../ports/index.ts';
+import type { DocumentService } from '../documents/document-service.ts';
+import { type MetricFamily, single } from '../metrics/registry.ts';
+import type { CheckedFile, FileChecks } from './checked-file.ts';
+import { EndedSections } from './ended-sections.ts';
+import type { FileSurroundings, NodeFile } from './node-file.ts';
+import { openWatchedFile, type WatchedFile } from '../watched-file.ts';
+
+export interface ConfigurationPorts extends Omit<FileSurroundings, 'readText'> {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly readText: (path: string, code: ErrorCode) => string;
+  readonly settingChecks: SettingChecks;
+}
+
+export interface ConfigurationOptions extends Pick<FileChecks, 'readRuleFiles'> {
+  /** Undefined: the node has no file, which counts as a file without sections. */
+  readonly path: string | undefined;
+  readonly documents: DocumentService;
+  /** Applies the sections that stay on this node. If it rejects, it must have changed nothing. */
+  apply(file: CheckedFile): Promise<void>;
+  /** Called when `confirmsLimits` may have changed. Resolves when storage follows the limits. Must not reject. */
+  followLimits(): Promise<void>;
+}
+
+/** How long a rule file may be away before its groups are removed. Other changes wait as long. */
+export const awayMsMax = 20 * secondMs;
+
+const noFile: CheckedFile = {
+  documents: { global: undefined, limits: undefined, rules: undefined },
+  alerting: undefined,
+  backup: undefined,
+  bucket: undefined,
+  declined: [],
+  mistake: undefined,
+  doubts: [],
+};
+const validHelp = '0 while the configuration file or a rule file has a mistake, so that older settings are in force.';
+const endedHelp = 'How many of the sections backup, bucket and alerting have left the configuration file.';
+
+/** A node without a file does not load this code. */
+export const loadNodeFile = async () => ({
+  ...(await import('./node-file.ts')),
+  ...(await import('./checked-file.ts')),
+  ...(await import('./vanished-rules.ts')),
+});
+
+export class NodeConfiguration {
+  readonly #ports: ConfigurationPorts;
+  readonly #options: ConfigurationOptions;
+  readonly #sections: EndedSections;
+  #watched: WatchedFile<NodeFile> | undefined;
+  /** Undefined until the start has applied one. */
+  #inForce: CheckedFile | undefined;
+  /** Why the files as they are now are not in force. Empty if they are. */
+  #refusal = '';
+  /** Monotonic. */
+  #awaySinceMs: number | undefined;
+  #isClosed = false;
+
+  constructor(ports: ConfigurationPorts, options: ConfigurationOptions) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#sections = new EndedSections(options.documents.own, ports.log);
+  }
+
+  /** Throws CONFIG_FILE and RULES_INVALID. */
+  async start(): Promise<void> {
+    const { clock, log, variable, readText, findFiles } = this.#ports;
+    const { path, followLimits } = this.#options;
+    if (path === undefined) return this.#apply(noFile);
+    const { parseNodeFile } = await loadNodeFile();
+    const watched = openWatchedFile({
+      clock,
+      parse: (watch) =>
+        parseNodeFile(path, {
+          variable,
+          readText: (named) => watch(() => readText(named, 'CONFIG_FILE')),
+          findFiles: (pattern, folder) =>
+            JSON.parse(watch(() => JSON.stringify(findFiles(pattern, folder)))) as string[],
+        }),
+      isLasting: (error) => hasCode(error, 'RULES_INVALID', 'CONFIG_FILE'),
+      onMistake: (fields) => {
+        this.#refusal = fields.reason;
+        log.error('config-not-read', fields);
+        void followLimits();
+      },
+    });
+    this.#watched = watched;
+    const outcome = await this.#take(watched.config, false);
+    if (!this.#isClosed) watched.watch((file, isAsked) => this.#take(file, isAsked), outcome === 'later');
+  }
+
+  /** Resolves when the files as they are now are in force. Rejects with their mistake, or with DOCUMENTS_UNAVAILABLE. */
+  async reload(): Promise<void> {
+    await this.#watched?.reload();
+    await this.#options.documents.demandPublished();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#watched?.close();
+  }
+
+  async #take(file: NodeFile, isAsked: boolean): Promise<'later' | undefined> {
+    const { clock, log, settingChecks } = this.#ports;
+    const { path, documents, readRuleFiles } = this.#options;
+    const { checkNodeFile, vanishedRules } = await loadNodeFile();
+    const isStart = this.#inForce === undefined;
+    const vanished = vanishedRules(file, documents.present());
+    const nowMs = clock.monotonicMs();
+    this.#awaySinceMs = vanished.isAnyAway && !vanished.mistake ? (this.#awaySinceMs ?? nowMs) : undefined;
+    // A request to reload means that the files are complete.
+    const waits = !isAsked && nowMs - (this.#awaySinceMs ?? -Infinity) < awayMsMax;
+    if (waits && !isStart) return 'later';
+    const checked = await checkNodeFile(file, { settingChecks, readRuleFiles });
+    const mistake = checked.mistake ?? vanished.mistake;
+    if (mistake && !isStart) throw mistake;
+    await this.#apply({ ...checked, mistake }, waits || vanished.mistake !== undefined);
+    if (mistake) {
+      log.error('config-not-read', {
+        reason: mistake.message,
+        consequence: 'the node starts with the rest of the file',
+      });
+    } else {
+      const { backup, ruleFiles = [], ignored } = file;
+      log.info('config-read', { path, makesBackups: backup !== undefined, ruleFilesCount: ruleFiles.length, ignored });
+    }
+    if (waits) return 'later';
+    this.#awaySinceMs = undefined;
+    return undefined;
+  }
+
+  /** `keepsRules`: the groups that are in force stay for now. */
+  async #apply(file: CheckedFile, keepsRules = false): Promise<void> {
+    const { documents, apply, followLimits } = this.#options;
+    const { global, limits, rules } = file.documents;
+    if (this.#isClosed) return;
+    await apply(file);
+    for (const reason of file.doubts)
+      if (!this.#inForce?.doubts.includes(reason)) this.#ports.log.warn('config-doubtful', { reason });
+    [this.#inForce, this.#refusal] = [file, ''];
+    await this.#sections.follow(file);
+    await documents.setFiles({
+      global,
+      limits: limits ?? (file.mistake ? undefined : 'none'),
+      rules: keepsRules ? undefined : rules,
+    });
+    await followLimits();
+  }
+
+  get #mistake(): string {
+    return this.#refusal || (this.#inForce?.mistake?.message ?? '');
+  }
+
+  /**
+   * False if the limits in force came from a file, and this node's file is refused or says something else. The operator may have tried to
+   * take them back. So time on this node does not count towards the day after which retention by selector removes samples.
+   */
+  get confirmsLimits(): boolean {
+    const inForce = this.#options.documents.limitsFromFile;
+    return inForce === undefined || (this.#mistake === '' && inForce === this.#inForce?.documents.limits?.[0]?.text);
+  }
+
+  metrics(): MetricFamily[] {
+    const valid = single('timbala_config_valid', 'gauge', validHelp, Number(this.#mistake === ''));
+    const ended = single('timbala_config_sections_ended', 'gauge', endedHelp, this.#sections.count);
+    return this.#options.path === undefined ? [ended] : [valid, ended];
+  }
+
+  problems(): Problem[] {
+    const { documents } = this.#options;
+    const { documents: given, doubts } = this.#inForce ?? noFile;
+    const problems: Problem[] = [];
+    if (this.#mistake !== '') {
+      const meanwhile = this.#refusal
+        ? 'the previous configuration stays in force, and this node may not start again'
+        : 'only the rest of it is in force';
+      const remedy = `Correct the file. Until then ${meanwhile}.`;
+      problems.push({ level: 'error', what: `The configuration has a mistake: ${this.#mistake}.`, remedy });
+    }
+    for (const doubt of doubts)
+      problems.push({ level: 'warning', what: `A setting has no effect: ${doubt}.`, remedy: 'Correct the file.' });
+    if (!given.rules && documents.hasRulesFromOwnFiles(given.global === undefined)) {
+      problems.push({
+        level: 'warning',
+        what: 'Rules, or their settings in global, came from --config-file and go on, but no file of this node has them.',
+        remedy: 'Put rule_files back into the configuration file. To remove them, write there:',
+        line: 'rule_files: []',
+      });
+    }
+    return [...problems, ...this.#sections.problems(), ...documents.problems()];
+  }
+}

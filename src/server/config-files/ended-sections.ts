@@ -1,0 +1,72 @@
+// Notices when a section that protects something leaves the configuration file, also while the node is down. The node then stops what
+// the section did, as the file says. But it keeps saying so until the section is back, or the file declines it by `null`.
+import type { Problem } from '../../api/index.ts';
+import { errorMessage } from '../../base/index.ts';
+import type { DocumentSet } from '../../documents/index.ts';
+import type { Log } from '../../ports/index.ts';
+import type { CheckedFile } from './checked-file.ts';
+
+const consequences = {
+  'timbala.backup': 'this node makes no backups',
+  'timbala.bucket': "this node moves no parts, and can't read those that it has moved",
+  alerting: 'this node sends no alerts',
+  'timbala.limits': 'the limits and the retention that came from the file end',
+  rule_files: 'the rules that came from files go on',
+};
+type SectionName = keyof typeof consequences;
+
+const names = Object.keys(consequences) as SectionName[];
+/** The other two become documents. What remains of them is a matter of the whole cluster (documents/document-service.ts). */
+const lasting: readonly SectionName[] = ['timbala.backup', 'timbala.bucket', 'alerting'];
+/** The name of the note in the file of the documents (docs/formats/documents.md). */
+const noteName = 'sections';
+
+export class EndedSections {
+  readonly #documents: DocumentSet;
+  readonly #log: Log;
+  /** Those of the file, and the ended ones. */
+  #known: readonly SectionName[];
+  #ended: readonly SectionName[] = [];
+
+  constructor(documents: DocumentSet, log: Log) {
+    this.#documents = documents;
+    this.#log = log;
+    const noted = documents.seenFiles(noteName)?.split(' ') ?? [];
+    this.#known = names.filter((name) => noted.includes(name));
+  }
+
+  get count(): number {
+    return this.#ended.length;
+  }
+
+  /** `file`: the one that is now in force. Never rejects. */
+  async follow({ backup, bucket, alerting, documents, declined, mistake }: CheckedFile): Promise<void> {
+    const given: Readonly<Record<SectionName, unknown>> = {
+      'timbala.backup': backup,
+      'timbala.bucket': bucket,
+      alerting: alerting?.alertmanagers.length,
+      // A file with a mistake ends no documents.
+      'timbala.limits': documents.limits ?? (mistake && this.#known.includes('timbala.limits')),
+      rule_files: documents.rules,
+    };
+    const gone = this.#known.filter((name) => !given[name]);
+    for (const section of gone.filter((name) => !this.#ended.includes(name)))
+      this.#log.warn('config-section-ended', { section, consequence: consequences[section] });
+    this.#ended = gone.filter((name) => lasting.includes(name) && !declined.includes(name));
+    this.#known = names.filter((name) => given[name] || this.#ended.includes(name));
+    const note = this.#known.join(' ');
+    if (note === (this.#documents.seenFiles(noteName) ?? '')) return;
+    await this.#documents
+      .change(() => [], new Map([[noteName, note]]))
+      .catch((error: unknown) => this.#log.warn('config-sections-not-saved', { reason: errorMessage(error) }));
+  }
+
+  problems(): Problem[] {
+    return this.#ended.map((name) => ({
+      level: 'warning',
+      what: `The configuration no longer has ${name === 'alerting' ? 'an Alertmanager in alerting' : name}: ${consequences[name]}.`,
+      remedy: 'Put the section back into the file of --config-file. If you mean to do without it, say so in that file:',
+      line: name.replace(/^timbala\.(\w+)$/, 'timbala: {$1: null}').replace(/^\w+$/, '$&: null'),
+    }));
+  }
+}
