@@ -51,8 +51,11 @@ export class Comparison {
     this.unretainedBeforeMs = isCut ? retainedFromMs : undefined;
   }
 
-  /** The newest first. Throws COMPARE_INCOMPLETE, and the errors of both ends. */
-  async days(onProgress?: (progress: DayProgress) => void): Promise<DifferingDay[]> {
+  /** The newest first, up to one for which `isLast` holds. Throws COMPARE_INCOMPLETE, and the errors of both ends. */
+  async days(
+    onProgress?: (progress: DayProgress) => void,
+    isLast?: (day: DifferingDay) => boolean,
+  ): Promise<DifferingDay[]> {
     const days: DifferingDay[] = [];
     let known: (Digest | undefined)[] = [];
     await visitDifferingDays({
@@ -61,6 +64,7 @@ export class Comparison {
       range: this.#range,
       ...(onProgress && { onProgress }),
       mayDiffer: async (span) => {
+        if (isLast && days.slice(-1).some(isLast)) return false;
         const all = await Promise.all(this.#ends.map((end) => end.totalOf(span, 'all')));
         if (areKnownEqual(all)) return false;
         known = await Promise.all(

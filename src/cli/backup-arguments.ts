@@ -48,6 +48,17 @@ export interface TransferAction extends ChosenTime {
   readonly deleted: 'skip' | 'restore' | undefined;
 }
 
+/** `timbala restore --document`. */
+export interface DocumentsAction {
+  readonly action: 'documents';
+  readonly origin: NamedBackup;
+  readonly httpAddress: string;
+  /** One that ends with a slash stands for all below it. */
+  readonly names: readonly string[];
+  readonly isPrinted: boolean;
+  readonly isConfirmed: boolean;
+}
+
 export interface CompareAction extends ChosenTime {
   readonly action: 'compare';
   readonly ends: readonly [NamedOrigin, NamedOrigin];
@@ -58,6 +69,7 @@ export interface CompareAction extends ChosenTime {
 export type BackupAction =
   | SaveAction
   | TransferAction
+  | DocumentsAction
   | CompareAction
   | { readonly action: 'list'; readonly place: ObjectPlace }
   | ({ readonly action: 'verify'; readonly readsAll: boolean } & NamedBackup)
@@ -85,6 +97,14 @@ const deleted: OptionTable = {
   deleted: ['skip|restore', 'whether deleted samples come back; needed only if there are such deletes'],
 };
 const tenant: OptionTable = { tenant: ['NAME', 'only what belongs to this tenant; by default all tenants'] };
+const documents: OptionTable = {
+  document: [
+    'NAME',
+    'brings only this document and no samples, also if the cluster has another text. May be repeated; rules/ stands for all below it',
+  ],
+  print: ['', 'with --document: only prints the text'],
+  yes: ['', 'with --document=limits: confirms new or shorter entries of retention; otherwise the command asks'],
+};
 const ends =
   'A and B are each HOST:PORT or the URL of a running node, which stands for its cluster, or the place of backups: s3://BUCKET/PREFIX\n' +
   'or a directory, with #NAME for another than the newest. env:VARIABLE keeps a URL with a password off the command line.';
@@ -151,13 +171,14 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
     about:
       'Adds the samples of a backup to the cluster of a running node, which may have any size. Selectors such as up{job="a"} choose\n' +
       'series. The newest day comes first. After an interruption, run it again: it continues.',
-    options: { ...from, ...named, ...times, ...deleted, ...tenant, 'http-addr': httpAddressOption },
-    parse: (options, environment) => ({
-      action: 'restore',
-      origin: backupOf(options),
-      httpAddress: httpAddressOf(options, environment),
-      ...transferOf(options, options.words),
-    }),
+    options: { ...from, ...named, ...times, ...deleted, ...tenant, ...documents, 'http-addr': httpAddressOption },
+    parse: (options, environment) =>
+      documentsOf(options, environment) ?? {
+        action: 'restore',
+        origin: backupOf(options),
+        httpAddress: httpAddressOf(options, environment),
+        ...transferOf(options, options.words),
+      },
   },
   sync: {
     usage: 'timbala sync A B [SELECTOR]… [--start=TIME] [--end=TIME]',
@@ -192,6 +213,13 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
     },
   },
 };
+
+/** All that the options `--s3-…` apply to. */
+export function placesOf(action: BackupAction): ObjectPlace[] {
+  if ('place' in action) return [action.place];
+  const origins = 'ends' in action ? action.ends : [action.origin];
+  return origins.flatMap((origin) => (typeof origin === 'string' ? [] : origin.place));
+}
 
 export const backupCommandNames = Object.keys(syntaxes).filter((name) => !name.includes(' '));
 
@@ -241,6 +269,21 @@ function transferOf(
     ...timeOf(options),
     deleted: options.choice('deleted', ['skip', 'restore']),
   };
+}
+
+/** Undefined if no document is named. */
+function documentsOf(options: CommandOptions, environment: Environment): DocumentsAction | undefined {
+  const [names, isPrinted, isConfirmed] = [options.all('document'), options.has('print'), options.has('yes')];
+  if (names.length === 0) {
+    if (isPrinted || isConfirmed) throw options.refuse(`--${isPrinted ? 'print' : 'yes'} needs --document`);
+    return undefined;
+  }
+  if (options.words.length > 0 || ['start', 'end', 'deleted', 'tenant'].some((name) => options.has(name)))
+    throw options.refuse(
+      '--document brings no samples, so it takes no selector, --start, --end, --deleted or --tenant',
+    );
+  const httpAddress = httpAddressOf(options, environment);
+  return { action: 'documents', origin: backupOf(options), httpAddress, names, isPrinted, isConfirmed };
 }
 
 function keepOf(options: CommandOptions): KeepRule {

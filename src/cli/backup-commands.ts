@@ -4,6 +4,7 @@ import type { BackupAction } from './backup-arguments.ts';
 import { list, prune, save, verify } from './backup.ts';
 import { compare } from './compare.ts';
 import type { BackupPorts } from './backup-ports.ts';
+import { restoreNamedDocuments } from './restore-documents.ts';
 import { transfer } from './restore.ts';
 
 export function runBackupCommand(command: BackupAction, ports: BackupPorts): Promise<void> {
@@ -19,6 +20,8 @@ export function runBackupCommand(command: BackupAction, ports: BackupPorts): Pro
     case 'restore':
     case 'sync':
       return transfer(command, ports);
+    case 'documents':
+      return restoreNamedDocuments(command, ports);
     case 'compare':
       return compare(command, ports);
     default:

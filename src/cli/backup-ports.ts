@@ -8,6 +8,8 @@ export interface BackupPorts extends ProgressPorts {
   readonly random: Random;
   /** Writes to stdout. */
   readonly print: (text: string) => void;
+  /** Resolves with the line that is typed. Undefined: there is no terminal. */
+  readonly ask?: ((question: string) => Promise<string>) | undefined;
   readonly openObjects: OpenObjectStore;
   /** Throws CLUSTER_NOT_REACHED if the address is invalid. */
   readonly connect: (httpAddress: string) => Destination;

@@ -1,4 +1,4 @@
-// `timbala config set limits`: shows what new or shorter entries of retention would hide, and asks.
+// Before `limits` is set: shows what new or shorter entries of retention would hide, and asks.
 import { TimbalaError } from '../base/index.ts';
 import { limitsName } from '../documents/index.ts';
 import { formatDuration } from '../promql/numbers/index.ts';
@@ -16,14 +16,37 @@ export interface ConfirmPorts {
 const timeText = (timeMs: number, length: number): string =>
   new Date(timeMs).toISOString().slice(0, length).replace('T', ' ');
 
-async function describe(node: AskedNode, { tenant, match, keepMs, hiddenBeforeMs }: ShownHiding): Promise<string> {
+/** The entries that are new or shorter. Throws LIMITS_INVALID. */
+async function hidingsOf(node: AskedNode, text: string): Promise<readonly ShownHiding[]> {
+  const trial = { documents: [{ name: limitsName, text }], isTrial: true };
+  return (await askApi<{ hides?: readonly ShownHiding[] }>(node, 'documents', trial, 'admin')).hides ?? [];
+}
+
+function previewOf(node: AskedNode, { tenant, match, hiddenBeforeMs }: ShownHiding): Promise<RetentionPreview> {
   const asked = new URLSearchParams({
     match,
     tenant: tenant ?? '',
     before: `${hiddenBeforeMs / 1000}`,
     partial_response: 'false',
   });
-  const preview = await askApi<RetentionPreview>(node, 'admin/retention/preview', asked);
+  return askApi(node, 'admin/retention/preview', asked);
+}
+
+/**
+ * Whether these limits would hide a stored sample at `nowMs`. A node counts ages from its newest sample, which after a restore may be old.
+ * The first write would end that.
+ */
+export async function wouldHide(node: AskedNode, text: string, nowMs: number): Promise<boolean> {
+  for (const entry of await hidingsOf(node, text)) {
+    const hiddenBeforeMs = Math.max(entry.hiddenBeforeMs, nowMs - entry.keepMs);
+    if ((await previewOf(node, { ...entry, hiddenBeforeMs })).firstDayMs !== null) return true;
+  }
+  return false;
+}
+
+async function describe(node: AskedNode, hiding: ShownHiding): Promise<string> {
+  const { tenant, match, keepMs, hiddenBeforeMs } = hiding;
+  const preview = await previewOf(node, hiding);
   const { sampledShare, seriesCount, metricsCount, metrics, firstDayMs } = preview;
   const entry = `${match || 'all series'}${tenant === null ? '' : ` of the tenant ${tenant}`}, kept for ${formatDuration(keepMs)}`;
   if (firstDayMs === null) return `${entry}: hides nothing yet.\n`;
@@ -40,8 +63,7 @@ export async function confirmRetention(
   isConfirmed: boolean,
   { print, ask }: ConfirmPorts,
 ): Promise<void> {
-  const trial = { documents: [{ name: limitsName, text }], isTrial: true };
-  const { hides = [] } = await askApi<{ hides?: readonly ShownHiding[] }>(node, 'documents', trial, 'admin');
+  const hides = await hidingsOf(node, text);
   if (hides.length === 0) return;
   for (const entry of hides) print(await describe(node, entry));
   print(

@@ -41,9 +41,10 @@ import {
 } from '../node/index.ts';
 import { type NodeConfig, parseConfig, planMemory, type StartedNode, startNode } from '../server/index.ts';
 import { type Command, parseArguments } from './arguments.ts';
-import type { BackupCommand } from './backup-arguments.ts';
+import { type BackupCommand, placesOf } from './backup-arguments.ts';
 import type { ConfirmPorts } from './confirm-retention.ts';
 import type { ImportCommand } from './import-arguments.ts';
+import { checkObjectOptions } from './object-options.ts';
 import type { ProgressPorts } from './progress.ts';
 
 const packageFile = new URL('../../package.json', import.meta.url);
@@ -232,7 +233,8 @@ async function runBackups(backupCommand: BackupCommand): Promise<void> {
     import('./running-store.ts'),
     import('../wasm/index.ts'),
   ]);
-  const ports = { ...progressPorts(), print, random: new SystemRandom(), openObjects: openObjectStore };
+  const ports = { ...progressPorts(), ...confirmPorts(), random: new SystemRandom(), openObjects: openObjectStore };
+  checkObjectOptions(placesOf(backupCommand), settingChecks, ports.tell);
   await runBackupCommand(backupCommand, {
     ...ports,
     connect: (httpAddress) => connectRunning(httpAddress, ports.clock, ports.random),

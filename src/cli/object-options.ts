@@ -1,5 +1,6 @@
 // The options with which commands reach a bucket.
-import type { ObjectPlace } from '../ports/index.ts';
+import { TimbalaError } from '../base/index.ts';
+import type { ObjectPlace, SettingChecks } from '../ports/index.ts';
 import type { CommandOptions, OptionTable } from './command-options.ts';
 
 export const objectOptions: OptionTable = {
@@ -23,4 +24,34 @@ export function objectPlace(url: string, options: CommandOptions): ObjectPlace {
     caFile: options.one('s3-ca-file'),
     credentials: options.choice('s3-credentials', ['aws']),
   };
+}
+
+/** The options that name this place again. */
+export function objectArguments(urlOption: string, place: ObjectPlace): string[] {
+  const given = {
+    [urlOption]: place.url,
+    's3-endpoint': place.endpoint,
+    's3-region': place.region,
+    's3-credentials-file': place.credentialsFile,
+    's3-ca-file': place.caFile,
+    's3-credentials': place.credentials,
+  };
+  return Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : `--${name}=${value}`));
+}
+
+/**
+ * The options are for all places of a command, so they have no effect only if none is a bucket. Throws COMMAND_INVALID if one of the
+ * folders then holds nothing, and otherwise warns.
+ */
+export function checkObjectOptions(
+  places: readonly ObjectPlace[],
+  checks: SettingChecks,
+  tell: (text: string) => void,
+): void {
+  const idle = places.flatMap((place) => checks.idleSettings(place) ?? []);
+  const named = idle.find(({ isInUse }) => !isInUse) ?? idle[0];
+  if (!named || idle.length < places.length) return;
+  const what = `${named.folder} is a folder on this machine, so the options --s3-… have no effect. ${named.remedy}`;
+  if (!named.isInUse) throw new TimbalaError('COMMAND_INVALID', `${what}. Nothing was done`);
+  tell(`${what}.\n`);
 }

@@ -1,25 +1,158 @@
-// The part of `timbala restore` that brings documents: rules and settings.
-import type { Destination, SpanOrigin } from '../backup/index.ts';
-import { decodeDocuments, encodeDocuments, tenantOfName } from '../documents/index.ts';
-import type { TransferAction } from './backup-arguments.ts';
-import type { BackupPorts } from './backup-ports.ts';
+// The part of `timbala restore` that brings documents: rules and settings. A restore only adds. It names what it leaves out, and
+// `--document` brings that.
+//
+// `limits` can hide and refuse samples, so it takes the way of `timbala config set`, with the same checks. The command decides all this,
+// so that it also holds for a node of release 0.3.0.
+import { Comparison, type Destination, type DifferingDay, SavedOrigin, type SpanOrigin } from '../backup/index.ts';
+import { errorMessage, hasCode, TimbalaError } from '../base/index.ts';
+import {
+  type ClusterDocument,
+  decodeDocuments,
+  encodeDocuments,
+  type LeftOutReason,
+  limitsName,
+  planRestore,
+  tenantOfName,
+} from '../documents/index.ts';
+import { askApi } from './ask-api.ts';
+import { nodeAt } from './asked-node.ts';
+import type { DocumentsAction, TransferAction } from './backup-arguments.ts';
+import { type BackupPorts, openOrigin } from './backup-ports.ts';
+import { changeDocuments } from './change-documents.ts';
+import { confirmRetention, wouldHide } from './confirm-retention.ts';
+import { objectArguments } from './object-options.ts';
 import { count } from './progress.ts';
 
-export async function restoreDocuments(
-  { action, selectors, startMs, endMs, tenant }: TransferAction,
-  origin: SpanOrigin,
-  destination: Destination,
-  { print }: BackupPorts,
-): Promise<void> {
-  const isWhole =
-    action === 'restore' && selectors.length === 0 && !Number.isFinite(startMs) && !Number.isFinite(endMs);
-  const documents = isWhole ? documentsOf(await origin.documents(), tenant) : new Uint8Array();
-  const documentsCount = documents.length > 0 ? await destination.storeDocuments(documents) : 0;
-  if (documentsCount > 0) print(`Stored ${count(documentsCount, 'document')} with rules or their settings.\n`);
+const namesShownMax = 10;
+
+const reasonTexts: Readonly<Record<LeftOutReason, string>> = {
+  removed: 'the cluster has removed it',
+  other: 'the cluster has it in another form',
+  files: 'the cluster takes such documents from its own --config-file',
+  limits: 'a restore brings limits only into an empty store, whose samples they do not hide',
+};
+
+async function documentsOf(end: SpanOrigin): Promise<ClusterDocument[]> {
+  const saved = await end.documents();
+  return saved.length === 0 ? [] : decodeDocuments(saved);
 }
 
-/** A tenant has only its rules. */
-function documentsOf(saved: Uint8Array, tenant: string | undefined): Uint8Array {
-  if (tenant === undefined || saved.length === 0) return saved;
-  return encodeDocuments(decodeDocuments(saved).filter(({ name }) => tenantOfName(name) === tenant));
+/** To be called when the samples are stored. */
+export async function restoreDocuments(
+  command: TransferAction,
+  origin: SpanOrigin,
+  destination: Destination,
+  ports: BackupPorts,
+): Promise<void> {
+  const { action, selectors, startMs, endMs, tenant, httpAddress } = command;
+  if (action !== 'restore') return;
+  const saved = (await documentsOf(origin)).filter(({ name }) => !tenant || (tenantOfName(name) ?? tenant) === tenant);
+  if (saved.length === 0) return;
+  const plan = planRestore(saved, await documentsOf(destination));
+  const isWhole = selectors.length === 0 && !Number.isFinite(startMs) && !Number.isFinite(endMs);
+  const unchosen = (name: string): string | undefined => {
+    if (!isWhole) return 'a restore with selectors or times brings only samples';
+    return tenant && tenantOfName(name) === undefined ? 'it applies to all tenants' : undefined;
+  };
+  const leftOut = new Map(plan.leftOut.map(({ name, reason }) => [name, unchosen(name) ?? reasonTexts[reason]]));
+  for (const { name, text } of plan.added) {
+    const why = unchosen(name);
+    if (why !== undefined && text !== '') leftOut.set(name, why);
+  }
+  // Before the rules, whose results would make the store look used if the command had to be run again.
+  const limits = leftOut.get(limitsName) === reasonTexts.limits && saved.find(({ name }) => name === limitsName);
+  if (limits) {
+    const hindrance = await hindranceOf(limits.text, httpAddress, [origin, destination], ports);
+    if (hindrance) leftOut.set(limitsName, hindrance);
+    else {
+      await askApi(nodeAt(httpAddress), 'documents', { documents: [{ name: limitsName, text: limits.text }] }, 'admin');
+      leftOut.delete(limitsName);
+      ports.print(
+        'Stored the document limits. Its retention hides no sample today; timbala config get limits shows it.\n',
+      );
+    }
+  }
+  const added = plan.added.filter(({ name }) => unchosen(name) === undefined);
+  const documentsCount = added.length > 0 ? await destination.storeDocuments(encodeDocuments(added)) : 0;
+  if (documentsCount > 0) ports.print(`Stored ${count(documentsCount, 'document')} with rules or their settings.\n`);
+  if (leftOut.size > 0) ports.tell(leftOutText(leftOut, command, origin));
+}
+
+/** Why these limits must not come unasked. Undefined if they may. */
+async function hindranceOf(
+  text: string,
+  httpAddress: string,
+  ends: readonly [SpanOrigin, SpanOrigin],
+  ports: BackupPorts,
+): Promise<string | undefined> {
+  try {
+    if (await hasOwnSamples(ends, ports))
+      return 'the cluster has samples of its own, which its retention and limits could hide or refuse';
+    if (await wouldHide(nodeAt(httpAddress), text, ports.clock.nowMs()))
+      return 'its retention would hide restored samples';
+    return undefined;
+  } catch (error) {
+    if (!hasCode(error, 'LIMITS_INVALID', 'COMPARE_INCOMPLETE', 'READ_INCOMPLETE')) throw error;
+    return errorMessage(error).replace(/; nothing was changed$/, '');
+  }
+}
+
+/** Whether the destination has other samples than the backup. Asked after the restore, so an interrupted one gets the same answer. */
+async function hasOwnSamples(ends: readonly [SpanOrigin, SpanOrigin], { openScratch }: BackupPorts): Promise<boolean> {
+  const comparison = await Comparison.prepare(ends, { startMs: -Infinity, endMs: Infinity }, await openScratch());
+  if (comparison.unretainedBeforeMs !== undefined) {
+    const [saved, own] = await Promise.all([ends[0].facts(), ends[1].facts()]);
+    if (own.windows.some(({ endMs }) => endMs <= saved.retainedFromMs)) return true;
+  }
+  const isOwn = ({ samplesCounts: [, ownCount] }: DifferingDay): boolean => ownCount > 0;
+  return (await comparison.days(undefined, isOwn)).some(isOwn);
+}
+
+const shellWord = (word: string): string =>
+  /^[\w%+,./:=@-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+
+function leftOutText(leftOut: ReadonlyMap<string, string>, command: TransferAction, origin: SpanOrigin): string {
+  const lines = [...leftOut].slice(0, namesShownMax).map(([name, why]) => `Left out the document ${name}: ${why}.`);
+  if (leftOut.size > namesShownMax) lines.push(`Left out ${count(leftOut.size - namesShownMax, 'more document')}.`);
+  const { url, headers } = nodeAt(command.httpAddress);
+  const words = [
+    ...(typeof command.origin === 'string' ? [] : objectArguments('from', command.origin.place)),
+    ...(origin instanceof SavedOrigin ? [`--backup=${origin.list.name}`] : []),
+    // An address with a password is in a variable, or must not be shown.
+    ...('authorization' in headers ? [] : [`--http-addr=${url}`]),
+    `--document=${leftOut.has(limitsName) ? limitsName : leftOut.keys().next().value}`,
+  ];
+  lines.push(
+    `To get ${leftOut.size > 1 ? 'one of them' : 'it'}, run this. It asks before it hides samples; --print only shows the text.`,
+    `  timbala restore ${words.map(shellWord).join(' ')}`,
+  );
+  return `${lines.join('\n')}\n`;
+}
+
+/** `timbala restore --document`. Throws DOCUMENT_NOT_FOUND, and the errors of `timbala config set`. */
+export async function restoreNamedDocuments(command: DocumentsAction, ports: BackupPorts): Promise<void> {
+  const { print, ask } = ports;
+  const origin = await openOrigin(command.origin, ports);
+  const saved = (await documentsOf(origin)).filter(({ text }) => text !== '');
+  const chosen = command.names.flatMap((wanted) => {
+    const found = saved.filter(({ name }) => name === wanted || (wanted.endsWith('/') && name.startsWith(wanted)));
+    if (found.length > 0) return found;
+    const others = saved.slice(0, namesShownMax).map(({ name }) => name);
+    const has = `It has ${others.join(', ') || 'none'}${saved.length > others.length ? ' and more' : ''}`;
+    throw new TimbalaError(
+      'DOCUMENT_NOT_FOUND',
+      `${origin.place} has no document ${wanted}; nothing was changed. ${has}`,
+    );
+  });
+  const documents = [...new Set(chosen)].map(({ name, text }) => ({ name, text }));
+  if (command.isPrinted)
+    return print(documents.map(({ name, text }) => `# ${name}\n${text.trimEnd()}\n`).join('---\n'));
+  const node = nodeAt(command.httpAddress);
+  const limits = documents.find(({ name }) => name === limitsName);
+  if (limits) {
+    // Its limits of series and its drops have no preview.
+    print(`The document limits of ${origin.place}:\n${limits.text.trimEnd().replaceAll(/^/gm, '  ')}\n`);
+    await confirmRetention(node, limits.text, command.isConfirmed, { print, ask });
+  }
+  await changeDocuments(node, { documents }, print);
 }

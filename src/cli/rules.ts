@@ -9,6 +9,7 @@ import { changeOf, documentsOfFiles, groupsOfFile, parseRuleFile } from '../rule
 import { runUnitTests } from '../rules/unit/index.ts';
 import { loadNodeFile } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
+import { changeDocuments } from './change-documents.ts';
 import { type ConfirmPorts, confirmRetention } from './confirm-retention.ts';
 import { count, type ProgressPorts } from './progress.ts';
 import type { RuleAction, RuleCommand } from './rule-arguments.ts';
@@ -81,18 +82,6 @@ async function test({ words, options }: RuleCommand, { print, clock }: Ports): P
     throw new TimbalaError('RULES_TEST_FAILED', `${failedCount} of ${count(words.length, 'file')} failed`);
 }
 
-async function change(
-  command: RuleCommand,
-  { print }: Ports,
-  wish: { readonly isTrial?: boolean } & Record<string, unknown>,
-): Promise<void> {
-  const result = await askApi<Record<string, readonly string[]>>(await tenantNode(command), 'documents', wish, 'rules');
-  const lines = Object.entries(result).flatMap(([verb, names]) =>
-    names.map((name) => `${wish.isTrial ? 'would be ' : ''}${verb}  ${name}\n`),
-  );
-  print(lines.join('') || 'Nothing was changed: the cluster has this already.\n');
-}
-
 async function sync(command: RuleCommand, ports: Ports): Promise<void> {
   const { words, options } = command;
   // The usual cause is a command that should have written it, and has failed.
@@ -113,7 +102,11 @@ async function sync(command: RuleCommand, ports: Ports): Promise<void> {
       `two files have the group ${JSON.stringify(groupOfName(twice.name)?.group)} in one namespace`,
     );
   const replaces = options.has('prune') ? 'all' : files.flatMap(({ namespaces }) => namespaces);
-  await change(command, ports, { documents, replaces, isTrial: options.has('dry-run') });
+  await changeDocuments(
+    await tenantNode(command),
+    { documents, replaces, isTrial: options.has('dry-run') },
+    ports.print,
+  );
 }
 
 const documentOf = async (command: RuleCommand): Promise<DocumentChange> =>
@@ -144,11 +137,14 @@ const actions: Readonly<Record<RuleAction, (command: RuleCommand, ports: Ports) 
     // The usual cause is a command before the pipe that has failed.
     if (text.trim() === '')
       throw new TimbalaError('DOCUMENT_INVALID', `${path} is empty; to remove a document, use timbala config remove`);
-    if (name === limitsName) await confirmRetention(await tenantNode(command), text, command.options.has('yes'), ports);
-    await change(command, ports, { documents: [{ name, text }] });
+    const node = await tenantNode(command);
+    if (name === limitsName) await confirmRetention(node, text, command.options.has('yes'), ports);
+    await changeDocuments(node, { documents: [{ name, text }] }, ports.print);
   },
-  'config remove': async (command, ports) =>
-    change(command, ports, { documents: [{ name: (await documentOf(command)).name, text: '' }] }),
+  async 'config remove'(command, { print }) {
+    const { name } = await documentOf(command);
+    await changeDocuments(await tenantNode(command), { documents: [{ name, text: '' }] }, print);
+  },
 };
 
 export async function runRuleCommand(command: RuleCommand, ports: Ports): Promise<void> {

@@ -1,5 +1,5 @@
 // The route that reads a node's files again, as in Prometheus.
-import { toApiError } from '../../api/index.ts';
+import { readChangeParameters, toApiError } from '../../api/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
 import { type NodeRoute, plainAnswer, route } from '../route.ts';
 
@@ -9,7 +9,8 @@ export interface ReloadRouteDependencies {
 
 export function reloadRoutes({ reload }: ReloadRouteDependencies): NodeRoute[] {
   const headers = { 'content-type': 'text/plain; charset=utf-8' };
-  const handler: HttpHandler = async () => {
+  const handler: HttpHandler = async (request) => {
+    await readChangeParameters(request, {});
     try {
       await reload();
       return { status: 200, headers, body: '' };
