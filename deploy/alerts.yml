@@ -328,7 +328,7 @@ groups:
   - name: timbala-backups
     rules:
       - alert: TimbalaBackupTooOld
-        expr: max by (instance) (time() - timbala_backup_last_success_seconds > 2 * timbala_backup_interval_seconds)
+        expr: max by (instance) (abs(time() - timbala_backup_last_success_seconds) > 2 * timbala_backup_interval_seconds)
         for: 1h
         labels:
           severity: critical
@@ -343,6 +343,15 @@ groups:
         annotations:
           summary: Backups or prunes of {{ $labels.instance }} keep failing.
           runbook_url: docs/operating/alerts.md#timbalabackupsfail
+
+      - alert: TimbalaBackupProblem
+        expr: max by (instance) (timbala_backup_problems > 0)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Backups of {{ $labels.instance }} succeed, but samples are missing or old backups stay.
+          runbook_url: docs/operating/alerts.md#timbalabackupproblem
 
       - alert: TimbalaBucketAway
         expr: max by (instance) (timbala_bucket_up == 0)

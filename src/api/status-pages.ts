@@ -139,6 +139,8 @@ export interface ShownBackups {
   readonly nextMs: number;
   readonly progress: { readonly share: number; readonly writtenBytes: number; readonly span: string } | null;
   readonly failure: string | null;
+  /** What needs an operator although backups succeed. */
+  readonly problems: readonly { readonly what: string; readonly remedy: string }[];
 }
 
 /** An entry of retention in the document `limits`. */

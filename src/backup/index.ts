@@ -1,6 +1,9 @@
 export * from './contracts.ts';
 export { fromJson, toJson } from './json.ts';
-export { type BackupList, chooseBackup, findLists, piecesOf, readList, type SavedSpan } from './list.ts';
+export { chooseBackup, openBackup } from './choice.ts';
+export { heldProblem, readHeld } from './held-backups.ts';
+export { readHistory } from './history.ts';
+export { type BackupList, daysOf, findLists, piecesOf, readList, type SavedSpan } from './list.ts';
 export { type KeepRule, pruneBackups, type Pruned, usualKeepRule } from './prune.ts';
 export { type BackupOptions, type BackupProgress, type BackupResult, runBackup } from './run.ts';
 export { SavedOrigin } from './saved-origin.ts';

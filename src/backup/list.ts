@@ -1,10 +1,12 @@
 // The *list* of a backup names its pieces (docs/formats/backup.md). Writing it as complete is the commit. No list depends on another.
-import { hasCode, TimbalaError, utf8Text } from '../base/index.ts';
-import type { PieceWindow } from '../model/index.ts';
+// Release 0.3.0 neither writes nor reads the optional fields, except `documents`.
+import { dayMs, hasCode, TimbalaError, utf8Text } from '../base/index.ts';
+import type { Digest, PieceWindow } from '../model/index.ts';
 import type { ObjectStore, StoredObject } from '../ports/index.ts';
-import type { RememberedDelete, SpanTotals } from './contracts.ts';
+import type { HeardDelete, RememberedDelete, SpanTotals } from './contracts.ts';
 import { fromJson, toJson } from './json.ts';
 import { type SavedPiece, sha256Of } from './saved-piece.ts';
+import { addTotals } from './spans.ts';
 
 const version = 1;
 
@@ -12,6 +14,19 @@ export interface SavedSpan extends PieceWindow {
   /** Undefined if a sample may be in several pieces. The next run then saves the span again. */
   readonly totals: SpanTotals | undefined;
   readonly pieces: readonly SavedPiece[];
+  /** Set if the origin could not read the day (carried-day.ts). */
+  readonly carried?: {
+    /** The ids of the deletes that came after some of the pieces were saved. */
+    readonly missedDeletes: readonly string[];
+    /** The last of the pieces, with what the origin could read. */
+    readonly rest?: { readonly piecesCount: number; readonly total: Digest | undefined };
+  };
+}
+
+/** A backup that has samples which have since vanished (held-backups.ts). */
+export interface HeldBackup {
+  readonly name: string;
+  readonly days: readonly { readonly startMs: number; readonly samplesCount: number }[];
 }
 
 export interface BackupList {
@@ -22,10 +37,18 @@ export interface BackupList {
   readonly origin: string;
   /** By the cluster's clock. The backup has what was acknowledged before. */
   readonly beganMs: number;
+  /** Its place in the order, and the lists without a number that come before it whatever their times say (history.ts). */
+  readonly number?: number | undefined;
+  readonly follows?: readonly string[] | undefined;
+  /** How many runs a single node has begun with this one (ownership.ts). */
+  readonly runsCount?: number | undefined;
   readonly retainedFromMs: number;
   readonly deletes: readonly RememberedDelete[];
+  readonly heardDeletes?: readonly HeardDelete[];
   readonly areDeletesSettled: boolean;
+  /** A complete list has one if it has carried days over. */
   readonly warnings: readonly string[];
+  readonly held?: readonly HeldBackup[] | undefined;
   /** A piece of one file. Undefined in an unfinished list. */
   readonly metadata: SavedPiece | undefined;
   /** Likewise. Left out if the cluster has no documents. */
@@ -34,14 +57,27 @@ export interface BackupList {
   readonly spans: readonly SavedSpan[];
 }
 
-export const piecesOf = ({ spans, metadata, documents }: BackupList): SavedPiece[] => [
+export const piecesOf = ({ spans, metadata, documents }: Omit<BackupList, 'name'>): SavedPiece[] => [
   ...spans.flatMap(({ pieces }) => pieces),
   ...[metadata, documents].filter((piece) => piece !== undefined),
 ];
 
-/** Names sort by time. */
+/** The spans of each day as one. */
+export function daysOf(spans: readonly SavedSpan[]): SavedSpan[] {
+  const byDay = Map.groupBy(spans, ({ startMs }) => Math.floor(startMs / dayMs) * dayMs);
+  return Array.from(byDay, ([startMs, inside]) => ({
+    startMs,
+    endMs: startMs + dayMs,
+    totals: inside.map(({ totals }) => totals).reduce(addTotals),
+    pieces: inside.flatMap(({ pieces }) => pieces),
+  }));
+}
+
 export const backupName = (beganMs: number, id: string): string =>
   `${new Date(beganMs).toISOString().replace(/[-:]|\.\d+/g, '')}-${id}`;
+
+export const timeOfName = (name: string): number =>
+  Date.parse(name.replace(/^(....)(..)(..)T(..)(..)(..)Z.*/, '$1-$2-$3T$4:$5:$6Z'));
 
 export const listKey = (name: string): string => `backups/${name}.json`;
 
@@ -49,7 +85,7 @@ export interface FoundList extends StoredObject {
   readonly name: string;
 }
 
-/** The newest first. Objects with other names are not ours. */
+/** By name, the latest time first; history.ts has their order. Objects with other names are not ours. */
 export async function findLists(objects: ObjectStore): Promise<FoundList[]> {
   const found: FoundList[] = [];
   for await (const object of objects.list('backups/')) {
@@ -91,16 +127,4 @@ export async function readList(objects: ObjectStore, name: string): Promise<Back
   }
   // The hash is right, so `writeList` has written this. The key counts, because an operator may have copied the object.
   return { ...(fromJson(utf8Text(body)) as BackupList), name };
-}
-
-/** The backup with this name, or the newest complete one. Throws BACKUP_NOT_FOUND, and the errors of `readList`. */
-export async function chooseBackup(objects: ObjectStore, name: string | undefined): Promise<BackupList> {
-  const found = await findLists(objects);
-  for (const each of name === undefined ? found : found.filter((other) => other.name === name)) {
-    const list = await readList(objects, each.name);
-    if (list && (name === undefined ? list.state === 'complete' : list.state !== 'unfinished')) return list;
-  }
-  const what = name === undefined ? 'no complete backup' : `no finished backup ${name}`;
-  const remedy = found.length === 0 ? 'Check the address' : '`timbala backup list` shows what there is';
-  throw new TimbalaError('BACKUP_NOT_FOUND', `${objects.place} has ${what}. ${remedy}`);
 }

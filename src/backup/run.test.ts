@@ -3,9 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimObjectStore } from '../../sim/object-store.ts';
 import { dayMs, hourMs, mib, present, TimbalaError } from '../base/index.ts';
+import { ruleSeriesNames } from '../documents/index.ts';
 import { Matcher } from '../model/index.ts';
 import { Comparison } from './compare.ts';
-import { chooseBackup, listKey } from './list.ts';
+import { chooseBackup } from './choice.ts';
+import { listKey } from './list.ts';
 import { pruneBackups, usualKeepRule } from './prune.ts';
 import type { BackupResult } from './run.ts';
 import { SavedOrigin } from './saved-origin.ts';
@@ -74,12 +76,21 @@ test('a span that came from several copies counts each sample once, and is saved
   assert.equal((await origin.backUp(objects)).saved.length, 4);
 });
 
-test('expired days leave the backup, and the day that is expiring is not saved again', async () => {
+test('expired days leave the backup, and the day that is expiring is saved again only if its samples have changed', async () => {
   const { origin, objects } = prepare();
   await origin.backUp(objects);
   origin.retainedFromMs = borderMs - 7.7 * dayMs;
   const { list, saved } = await origin.backUp(objects);
-  assert.deepEqual([saved, list.spans.map(spanName).at(-1)], [[], '2026-01-19']);
+  assert.deepEqual([saved.map(spanName), list.spans.map(spanName).at(-1)], [['2026-01-19'], '2026-01-19']);
+  origin.retainedFromMs += hourMs;
+  assert.deepEqual(savedNames(await origin.backUp(objects)), []);
+  const lastMs = borderMs - 7.01 * dayMs;
+  // A late sample, its correction, and its delete.
+  for (const value of [7, 3, undefined]) {
+    origin.set(upA, lastMs + 1, value);
+    const [day = assert.fail(`${value} is not saved`)] = (await origin.backUp(objects)).saved;
+    assert.deepEqual(day.totals, origin.totalsOf(day));
+  }
   await assertSame(origin, objects);
 });
 
@@ -190,7 +201,7 @@ test('a prune keeps all recent backups, the last of each day and of each month, 
     origin.time += 12 * hourMs - 1000;
   }
   const rule = { allMs: dayMs, dailyMs: 3 * dayMs, monthlyMs: 365 * dayMs };
-  const trial = await pruneBackups(objects, rule, true);
+  const trial = await pruneBackups(objects, rule, { isTrial: true });
   const countBefore = objects.objects.size;
   const pruned = await pruneBackups(objects, rule);
   assert.deepEqual(pruned, trial);
@@ -246,6 +257,31 @@ test('a comparison names the days and series that differ, without own metrics an
   origin.retainedFromMs = borderMs - 39.9 * dayMs;
   assert.deepEqual(await differences(), all.slice(0, 2));
   assert.equal((await Comparison.prepare(ends, always, scratch())).unretainedBeforeMs, borderMs - 39 * dayMs);
+});
+
+test('the state of rules is no difference, also beside a list without its totals, and a result is one', async () => {
+  const sites = [new TestOrigin().fill([0, 1]), new TestOrigin().fill([0, 1])] as const;
+  const { alertsName, ...stateNames } = ruleSeriesNames;
+  for (const [i, site] of sites.entries()) {
+    for (const name of Object.values(stateNames)) {
+      for (const more of [{}, { job: 'timbala' }, { __tenant__: 'shop' }])
+        site.set({ __name__: name, ...more }, borderMs + i, i);
+    }
+    site.set({ __name__: alertsName }, borderMs + dayMs, i);
+    site.set({ __name__: stateNames.slotName }, borderMs + dayMs, i);
+  }
+  const objects = new SimObjectStore(sites[0]);
+  const { list } = await sites[0].backUp(objects);
+  const spans = list.spans.map((span) => ({
+    ...span,
+    totals: span.totals && { all: span.totals.all, own: span.totals.own },
+  }));
+  for (const first of [sites[0], new SavedOrigin(objects, list), new SavedOrigin(objects, { ...list, spans })]) {
+    const comparison = await Comparison.prepare([first, sites[1]], always, scratch());
+    const [day = assert.fail(), ...others] = await comparison.days();
+    const named = await Array.fromAsync(comparison.series(day), ({ labels }) => String(labels));
+    assert.deepEqual([spanName(day), day.samplesCounts, others, named], ['2026-01-28', [9, 9], [], ['ALERTS']]);
+  }
 });
 
 test('files are cut into objects, and read across their borders', async () => {

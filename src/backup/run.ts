@@ -6,25 +6,30 @@
 import { dayMs, errorMessage, hasCode, minuteMs, TimbalaError } from '../base/index.ts';
 import type { PieceWindow, StoredWindow } from '../model/index.ts';
 import type { Clock, ObjectStore, Random } from '../ports/index.ts';
-import type { SpanOrigin, OriginFacts, ReadablePiece } from './contracts.ts';
-import {
-  type BackupList,
-  backupName,
-  findLists,
-  type FoundList,
-  piecesOf,
-  readList,
-  type SavedSpan,
-  writeList,
-} from './list.ts';
+import { carriedDay } from './carried-day.ts';
+import type { OpenSpan, OriginFacts, ReadablePiece, RunningOrigin } from './contracts.ts';
+import { readHeld, stillHeld, vanishedDays } from './held-backups.ts';
+import { doubtsOf, type History, type KnownList, newestComplete, orderAfter, readHistory } from './history.ts';
+import { type BackupList, backupName, type HeldBackup, piecesOf, readList, type SavedSpan, writeList } from './list.ts';
+import { Ownership } from './ownership.ts';
 import { isOutlived } from './prune.ts';
 import { Inventory, type SavedPiece, savePiece } from './saved-piece.ts';
-import { addDigests, areEqualDigests, lengthOf, liesIn, noSamples, savedSpansOver, spanName } from './spans.ts';
+import {
+  addDigests,
+  areEqualDigests,
+  daysText,
+  lengthOf,
+  liesIn,
+  noSamples,
+  overlapMs,
+  savedSpansOver,
+  spanName,
+  spansOver,
+} from './spans.ts';
 import { withSpan } from './with-span.ts';
 
 /** An interrupted run loses the work of this time. */
 const checkpointIntervalMs = 2 * minuteMs;
-const ownerKey = 'owner';
 
 export interface BackupProgress {
   /** From 0 to 1, by the sizes of the windows. */
@@ -37,17 +42,17 @@ export interface BackupProgress {
 }
 
 export interface BackupOptions {
-  readonly origin: SpanOrigin;
+  readonly origin: RunningOrigin;
   readonly objects: ObjectStore;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly random: Pick<Random, 'fill'>;
   /** Go on if samples may be missing. */
   readonly isPartial?: boolean;
-  /** Go on if the store has the backups of another cluster. */
+  /** Go on if the store has the backups of another cluster or copy, or has lost those of this one. */
   readonly takesOver?: boolean;
   /** Ends the run after the present object. */
   readonly signal?: AbortSignal;
-  /** Gets the name of the backup before anything is written. */
+  /** Gets each name of the run's list before it is written. */
   readonly onNamed?: (name: string) => void;
   readonly onProgress?: (progress: BackupProgress) => void;
   /** Gets what is wrong with earlier backups. It does not hinder this one. */
@@ -61,7 +66,7 @@ export interface BackupResult {
   readonly writtenBytes: number;
 }
 
-/** Throws BACKUP_OTHER_OWNER, BACKUP_INCOMPLETE, BACKUP_VERSION, BACKUP_DAMAGED, and the errors of the origin and the store. */
+/** Throws BACKUP_OTHER_OWNER, BACKUP_PLACE_LOST, BACKUP_INCOMPLETE, BACKUP_VERSION, BACKUP_DAMAGED, and the errors of both ends. */
 export async function runBackup(options: BackupOptions): Promise<BackupResult> {
   const facts = await options.origin.facts();
   return new BackupRun(options, facts).run();
@@ -69,8 +74,9 @@ export async function runBackup(options: BackupOptions): Promise<BackupResult> {
 
 /** What a run continues. */
 interface Bases {
+  readonly history: History;
   /** The newest complete list. */
-  readonly complete: (FoundList & Pick<BackupList, 'spans'>) | undefined;
+  readonly complete: (KnownList & BackupList) | undefined;
   /** Of the two newest lists after it: one of them may be that of a run which has only just begun. */
   readonly later: readonly SavedSpan[];
 }
@@ -78,14 +84,17 @@ interface Bases {
 class BackupRun {
   readonly #options: BackupOptions;
   readonly #facts: OriginFacts;
-  readonly #name: string;
+  /** Those under which this run has written its list. Only a bucket that replaces no object makes it need more than one. */
+  readonly #names: string[] = [];
+  #order: Pick<BackupList, 'number' | 'follows' | 'runsCount'> = {};
+  /** The newest complete backup, without the spans that are damaged. */
+  #before: BackupList | undefined;
   /** Spans of earlier runs that this one may still keep, those of newer lists first. */
   #earlier: SavedSpan[] = [];
   readonly #spans: SavedSpan[] = [];
   readonly #saved: SavedSpan[] = [];
   readonly #warnings = new Set<string>();
-  /** The names of lists that are damaged or gone. */
-  readonly #unreadable = new Set<string>();
+  readonly #carried: PieceWindow[] = [];
   /** The starts of the spans that need no further look. Several windows may lie in one day. */
   readonly #done = new Set<number>();
   #progress: BackupProgress = { share: 0, samplesCount: 0, writtenBytes: 0, span: '' };
@@ -94,13 +103,11 @@ class BackupRun {
   constructor(options: BackupOptions, facts: OriginFacts) {
     this.#options = options;
     this.#facts = facts;
-    this.#name = backupName(facts.nowMs, this.#randomId(4));
   }
 
   async run(): Promise<BackupResult> {
     const { origin, objects } = this.#options;
-    this.#options.onNamed?.(this.#name);
-    await this.#begin();
+    const bases = await this.#begin();
     const windows = this.#facts.windows.toSorted((a, b) => b.startMs - a.startMs);
     const totalBytes = windows.reduce((sum, window) => sum + weightOf(window), 0);
     try {
@@ -113,90 +120,100 @@ class BackupRun {
     const metadata = await this.#savePiece('metadata', pieceOf(await origin.metadata()));
     const texts = await origin.documents();
     const documents = texts.length > 0 && { documents: await this.#savePiece('documents', pieceOf(texts)) };
-    const state = this.#warnings.size > 0 ? 'partial' : 'complete';
-    const list: BackupList = { ...this.#list(state, this.#spans), metadata, ...documents };
+    const isWhole = this.#warnings.size === 0;
+    const held = isWhole ? await this.#held(bases) : [];
+    if (this.#carried.length > 0) {
+      const what = `${origin.place} can't read all samples of ${daysText(this.#carried)}`;
+      this.#warnings.add(`${what}. These are carried over from the backup before, and may lack what has come since`);
+    }
+    const spans = this.#list(isWhole ? 'complete' : 'partial', this.#spans);
+    const list = { ...spans, metadata, ...documents, ...(held.length > 0 && { held }) };
     const inventory = await Inventory.take(objects);
     const [fault] = piecesOf(list).flatMap((piece) => inventory.faultsOf(piece));
     if (fault) throw fault;
-    await writeList(objects, list);
-    return { list, saved: this.#saved, writtenBytes: this.#progress.writtenBytes };
+    return { list: await this.#write(list), saved: this.#saved, writtenBytes: this.#progress.writtenBytes };
   }
 
-  async #begin(): Promise<void> {
-    const { objects, warn } = this.#options;
+  async #begin(): Promise<Bases> {
+    const { objects, origin, takesOver = false, warn } = this.#options;
     let bases = await this.#readBases();
-    await this.#own();
+    for (const { error } of doubtsOf(bases.history)) warn(errorMessage(error));
+    const ownership = new Ownership(objects, origin, this.#facts.id);
+    const runsCount = await ownership.claim(bases.history, takesOver);
+    this.#order = { ...orderAfter(bases.history, this.#facts.nowMs), ...(runsCount !== undefined && { runsCount }) };
     for (let before: Bases | undefined; !before || before.complete?.name !== bases.complete?.name;) {
       // Lists that continue each other share most of their spans.
       const spans = [...bases.later, ...(bases.complete?.spans ?? [])];
-      this.#earlier = [...new Map(spans.map((span) => [pathOf(span), span])).values()];
+      this.#earlier = [...new Map(spans.map((span) => [pathsOf(span), span])).values()];
       await this.#checkpoint();
-      [before, bases] = [bases, await this.#readBases()];
+      [before, bases] = [bases, await this.#readBases(bases.history)];
     }
+    await ownership.note();
     const { complete } = bases;
-    const named = new Set(complete?.spans.map(pathOf));
+    const named = new Set(complete?.spans.map(pathsOf));
     const inventory = await Inventory.take(objects);
     const isAtRisk = (piece: SavedPiece): boolean =>
       complete !== undefined && inventory.foundOf(piece).some((object) => isOutlived(object, complete));
     this.#earlier = this.#earlier.filter((span) => {
-      if (!named.has(pathOf(span)) && span.pieces.some(isAtRisk)) return false;
+      if (!named.has(pathsOf(span)) && span.pieces.some(isAtRisk)) return false;
       const [fault] = span.pieces.flatMap((piece) => inventory.faultsOf(piece));
       if (fault) warn(errorMessage(fault));
       return !fault;
     });
+    const sound = new Set(this.#earlier.map(pathsOf));
+    this.#before = complete && { ...complete, spans: complete.spans.filter((span) => sound.has(pathsOf(span))) };
+    return bases;
   }
 
-  /** Begins again without a list that cannot be read. If a prune has removed it, there is a newer one. */
-  async #readBases(): Promise<Bases> {
-    const { objects, warn } = this.#options;
-    const later: BackupList[] = [];
-    const laterSpans = (): SavedSpan[] => later.flatMap(({ spans }) => spans);
-    for (const found of await findLists(objects)) {
-      if (found.name === this.#name || this.#unreadable.has(found.name)) continue;
-      const list = await readList(objects, found.name).catch((error: unknown) => {
-        if (!hasCode(error, 'BACKUP_DAMAGED')) throw error;
-        warn(errorMessage(error));
-      });
-      if (!list) {
-        this.#unreadable.add(found.name);
-        return this.#readBases();
-      }
-      if (list.state === 'complete') return { complete: { ...found, spans: list.spans }, later: laterSpans() };
-      if (later.length < 2) later.push(list);
+  /** Does without a damaged list. */
+  async #readBases(known?: History): Promise<Bases> {
+    const { objects } = this.#options;
+    const history = await readHistory(objects, known);
+    const newer = doubtsOf(history).find(({ error }) => hasCode(error, 'BACKUP_VERSION'));
+    if (newer) throw newer.error;
+    const newest = newestComplete(history);
+    const others = history.lists.filter(({ name }) => !this.#names.includes(name));
+    const later: SavedSpan[] = [];
+    for (const { name } of others.slice(0, newest ? Math.min(2, others.indexOf(newest)) : 2)) {
+      const list = await readList(objects, name);
+      // It has been finished meanwhile, so a prune may rely on it.
+      if (list?.state === 'complete') return this.#readBases();
+      later.push(...(list?.spans ?? []));
     }
-    return { complete: undefined, later: laterSpans() };
+    const complete = newest && (await readList(objects, newest.name));
+    // If a prune has removed it, there is a newer one.
+    if (newest && !complete) return this.#readBases();
+    return { history, complete: complete && { ...(newest as KnownList), ...complete }, later };
   }
 
-  /** An empty cluster at the address of a lost one must not push its backups out. */
-  async #own(): Promise<void> {
-    const { objects, takesOver } = this.#options;
-    const { id } = this.#facts;
-    const bytes = await objects.get(ownerKey).catch((error: unknown) => {
-      if (!hasCode(error, 'OBJECT_NOT_FOUND')) throw error;
-    });
-    const owner = bytes && Buffer.from(bytes.subarray(0, 64)).toString('latin1').trim();
-    if (owner === id) return;
-    if (owner !== undefined && !takesOver) {
-      throw new TimbalaError(
-        'BACKUP_OTHER_OWNER',
-        `${objects.place}/${ownerKey} says that these are the backups of cluster ${JSON.stringify(owner)}, and this is ${id}. Choose ` +
-          'another place. If this cluster replaces that one, restore it first, and then run `timbala backup --take-over` once',
-      );
-    }
-    await objects.put(ownerKey, Buffer.from(`${id}\n`));
+  /** The last backup of another cluster stays anyway. */
+  async #held({ history, complete }: Bases): Promise<HeldBackup[]> {
+    const { objects, origin } = this.#options;
+    const held = stillHeld(await readHeld(objects, history), this.#spans, this.#facts);
+    if (complete?.origin !== this.#facts.id || vanishedDays(complete, this.#spans, this.#facts).length === 0)
+      return held;
+    // A delete or retention may have come during the run.
+    const days = vanishedDays(complete, this.#spans, await origin.facts());
+    return days.length > 0 ? [...held, { name: complete.name, days }] : held;
   }
 
   /** `share`: of the whole work. */
   async #window(window: PieceWindow, share: number): Promise<void> {
     const { nowMs, retainedFromMs } = this.#facts;
-    const spans = savedSpansOver(window, nowMs).filter(
-      ({ startMs, endMs }) => endMs > retainedFromMs && !this.#done.has(startMs),
-    );
+    // Today is one span too if some of it can't be read.
+    const spans = spansOver(window, dayMs)
+      .flatMap((day) =>
+        this.#isUnreadable(day) ? day : savedSpansOver(lengthOf(window) < dayMs ? window : day, nowMs),
+      )
+      .filter((span) => span.endMs > retainedFromMs && !this.#done.has(span.startMs));
     const shareBefore = this.#progress.share;
     const isKept = spans.length > 1 && (await this.#keepsWhole(window));
     for (const [i, span] of isKept ? [] : spans.entries()) {
       this.#report({ share: shareBefore + (share * i) / spans.length, span: spanName(span) });
-      const found = (await this.#equalEarlier(span)) ?? (await this.#save(span));
+      const found =
+        this.#before && this.#isUnreadable(span)
+          ? await this.#carry(span, this.#before)
+          : ((await this.#equalEarlier(span)) ?? (await this.#save(span)));
       if (found.pieces.length > 0) this.#spans.push(found);
       this.#done.add(span.startMs);
       this.#earlier = this.#earlier.filter((other) => !liesIn(other, span));
@@ -216,34 +233,50 @@ class BackupRun {
     const saved = days.reduce((sum, { totals }) => addDigests(sum, totals?.all ?? noSamples), noSamples);
     const total = await this.#options.origin.totalOf(window, 'all');
     if (!total || !areEqualDigests(total, saved)) return false;
-    this.#spans.push(...days);
+    this.#spans.push(...days.map(withoutCarried));
     this.#earlier = this.#earlier.filter((span) => !liesIn(span, window));
     return true;
   }
 
   async #equalEarlier(span: PieceWindow): Promise<SavedSpan | undefined> {
     const same = this.#earlier.filter((other) => other.totals && liesIn(other, span) && liesIn(span, other));
-    // A day that is expiring would differ in every run.
-    if (same.length === 0 || span.startMs < this.#facts.retainedFromMs) return same[0];
+    if (same.length === 0) return undefined;
     const total = await this.#options.origin.totalOf(span, 'all');
-    return total && same.find(({ totals }) => totals && areEqualDigests(totals.all, total));
+    const equal = total && same.find(({ totals }) => totals && areEqualDigests(totals.all, total));
+    return equal && withoutCarried(equal);
+  }
+
+  #isUnreadable(span: PieceWindow): boolean {
+    return this.#facts.unreadable.some((window) => overlapMs(window, span) > 0);
+  }
+
+  async #carry(day: PieceWindow, before: BackupList): Promise<SavedSpan> {
+    const carried = await withSpan(this.#options.origin, day, (rest) =>
+      carriedDay(day, before, this.#facts, rest, async () => (await this.#saveOpen(day, rest)).pieces),
+    );
+    this.#carried.push(carried);
+    return carried;
   }
 
   #save(span: PieceWindow): Promise<SavedSpan> {
-    return withSpan(this.#options.origin, span, async (open) => {
+    return withSpan(this.#options.origin, span, (open) => {
       this.#admit(span, open.warnings);
-      const pieces: SavedPiece[] = [];
-      for (const piece of open.pieces) pieces.push(await this.#savePiece(spanName(span), piece));
-      const saved = { startMs: span.startMs, endMs: span.endMs, totals: open.totals, pieces };
-      if (pieces.length > 0) this.#saved.push(saved);
-      this.#report({ samplesCount: this.#progress.samplesCount + (open.totals?.all.samplesCount ?? 0) });
-      return saved;
+      return this.#saveOpen(span, open);
     });
+  }
+
+  async #saveOpen(span: PieceWindow, open: OpenSpan): Promise<SavedSpan> {
+    const pieces: SavedPiece[] = [];
+    for (const piece of open.pieces) pieces.push(await this.#savePiece(spanName(span), piece));
+    const saved = { startMs: span.startMs, endMs: span.endMs, totals: open.totals, pieces };
+    if (pieces.length > 0) this.#saved.push(saved);
+    this.#report({ samplesCount: this.#progress.samplesCount + (open.totals?.all.samplesCount ?? 0) });
+    return saved;
   }
 
   #admit(span: PieceWindow, warnings: readonly string[]): void {
     if (warnings.length > 0 && !this.#options.isPartial) {
-      const remedy = 'Bring the nodes back and run it again, or save what there is with --partial';
+      const remedy = 'Bring the nodes or the bucket back and run it again, or save what there is with --partial';
       throw new TimbalaError(
         'BACKUP_INCOMPLETE',
         `samples of ${spanName(span)} may be missing: ${warnings.join('; ')}. ${remedy}`,
@@ -265,16 +298,34 @@ class BackupRun {
   }
 
   async #checkpoint(): Promise<void> {
-    const { objects, clock } = this.#options;
-    await writeList(objects, this.#list('unfinished', [...this.#spans, ...this.#earlier]));
-    this.#checkpointDueMs = clock.monotonicMs() + checkpointIntervalMs;
+    await this.#write(this.#list('unfinished', [...this.#spans, ...this.#earlier]));
+    this.#checkpointDueMs = this.#options.clock.monotonicMs() + checkpointIntervalMs;
   }
 
-  #list(state: BackupList['state'], spans: readonly SavedSpan[]): BackupList {
-    const { id: origin, nowMs: beganMs, retainedFromMs, deletes, areDeletesSettled } = this.#facts;
-    const facts = { origin, beganMs, retainedFromMs, deletes, areDeletesSettled };
+  /** Replaces the list of this run. If the bucket forbids that, the list gets a new name, and the old one stays as unfinished. */
+  async #write(unnamed: Omit<BackupList, 'name'>): Promise<BackupList> {
+    const writeAs = async (name: string): Promise<BackupList> => {
+      const list = { name, ...unnamed };
+      await writeList(this.#options.objects, list);
+      return list;
+    };
+    const [first, second] = this.#names;
+    try {
+      if (first !== undefined && second === undefined) return await writeAs(first);
+    } catch (error) {
+      if (!hasCode(error, 'OBJECTS_DENIED')) throw error;
+    }
+    const name = backupName(this.#facts.nowMs, this.#randomId(4));
+    this.#names.push(name);
+    this.#options.onNamed?.(name);
+    return writeAs(name);
+  }
+
+  #list(state: BackupList['state'], spans: readonly SavedSpan[]): Omit<BackupList, 'name'> {
+    const { id: origin, nowMs: beganMs, retainedFromMs, deletes, heardDeletes = [], areDeletesSettled } = this.#facts;
+    const facts = { origin, beganMs, ...this.#order, retainedFromMs, deletes, heardDeletes, areDeletesSettled };
     const sorted = spans.toSorted((a, b) => b.startMs - a.startMs);
-    return { name: this.#name, state, ...facts, warnings: [...this.#warnings], metadata: undefined, spans: sorted };
+    return { state, ...facts, warnings: [...this.#warnings], metadata: undefined, spans: sorted };
   }
 
   #randomId(bytesCount: number): string {
@@ -284,8 +335,16 @@ class BackupRun {
   }
 }
 
-/** Tells spans apart, because no two share a piece. */
-const pathOf = ({ pieces }: SavedSpan): string | undefined => pieces[0]?.path;
+/** Tells spans apart. */
+const pathsOf = ({ pieces }: SavedSpan): string => pieces.map(({ path }) => path).join();
+
+/** For a span whose total is the origin's again. */
+const withoutCarried = ({ startMs, endMs, totals, pieces }: SavedSpan): SavedSpan => ({
+  startMs,
+  endMs,
+  totals,
+  pieces,
+});
 
 /** Windows with samples in heads only may have no size. */
 const weightOf = ({ sizeBytes }: StoredWindow): number => sizeBytes + 1;

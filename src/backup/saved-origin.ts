@@ -1,9 +1,10 @@
 // A backup as the origin of a restore or a comparison. Reading it writes nothing to its store.
-import { dayMs, present } from '../base/index.ts';
+import { present } from '../base/index.ts';
 import type { Digest, PieceWindow } from '../model/index.ts';
 import type { ObjectStore } from '../ports/index.ts';
-import type { OpenSpan, SpanOrigin, OriginFacts, ReadablePiece, SpanTotals } from './contracts.ts';
-import type { BackupList, SavedSpan } from './list.ts';
+import { missedDeletesOf } from './carried-day.ts';
+import type { OpenSpan, SpanOrigin, OriginFacts, ReadablePiece, RememberedDelete, SpanTotals } from './contracts.ts';
+import { type BackupList, daysOf, type SavedSpan } from './list.ts';
 import { PieceOpener, type SavedPiece } from './saved-piece.ts';
 import { addTotals, liesIn, noTotals } from './spans.ts';
 
@@ -11,30 +12,26 @@ export class SavedOrigin implements SpanOrigin {
   readonly place: string;
   readonly list: BackupList;
   readonly #opener: PieceOpener;
-  /** The spans of each day as one. */
   readonly #days: readonly SavedSpan[];
+  readonly #laterDeletes: readonly RememberedDelete[];
 
-  constructor(objects: ObjectStore, list: BackupList) {
+  constructor(objects: ObjectStore, list: BackupList, laterDeletes: readonly RememberedDelete[] = []) {
     this.place = `backup ${list.name} of ${objects.place}`;
     this.list = list;
     this.#opener = new PieceOpener(objects);
-    const byDay = Map.groupBy(list.spans, ({ startMs }) => Math.floor(startMs / dayMs) * dayMs);
-    this.#days = Array.from(byDay, ([startMs, spans]) => ({
-      startMs,
-      endMs: startMs + dayMs,
-      totals: spans.map(({ totals }) => totals).reduce(addTotals),
-      pieces: spans.flatMap(({ pieces }) => pieces),
-    }));
+    this.#days = daysOf(list.spans);
+    this.#laterDeletes = laterDeletes;
   }
 
   async facts(): Promise<OriginFacts> {
-    const { origin: id, beganMs: nowMs, retainedFromMs, deletes, areDeletesSettled } = this.list;
+    const { origin: id, beganMs: nowMs, retainedFromMs, deletes, heardDeletes = [], areDeletesSettled } = this.list;
     const windows = this.#days.map(({ startMs, endMs, pieces }) => ({
       startMs,
       endMs,
       sizeBytes: pieces.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     }));
-    return { id, nowMs, retainedFromMs, windows, unreadable: [], deletes, areDeletesSettled };
+    const others = { heardDeletes, laterDeletes: this.#laterDeletes, missedDeletes: missedDeletesOf(this.list) };
+    return { id, nowMs, retainedFromMs, windows, unreadable: [], deletes, ...others, areDeletesSettled };
   }
 
   async totalOf(span: PieceWindow, of: keyof SpanTotals): Promise<Digest | undefined> {

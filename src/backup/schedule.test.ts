@@ -6,8 +6,10 @@ import { SimObjectStore } from '../../sim/object-store.ts';
 import { SimRandom } from '../../sim/random.ts';
 import { dayMs, hourMs, minuteMs, TimbalaError } from '../base/index.ts';
 import type { Clock, Log } from '../ports/index.ts';
+import { findLists } from './list.ts';
+import { usualKeepRule } from './prune.ts';
 import { BackupSchedule, type BackupSettings } from './schedule.ts';
-import { TestOrigin } from './test-origin.ts';
+import { borderMs, TestOrigin } from './test-origin.ts';
 
 /** Hashes are computed in real time, so virtual time moves only when every schedule waits for its timer. */
 class Members {
@@ -15,6 +17,8 @@ class Members {
   readonly objects = new SimObjectStore(this.origin);
   readonly clients = [0, 1, 2].map(() => new SimObjectStore(this.origin, this.objects.objects));
   readonly events: string[] = [];
+  /** How far the clock of each member is ahead. */
+  readonly offsetsMs = [0, 0, 0];
   readonly #startMs = this.origin.time;
   readonly #timers = new Map<number, { readonly dueMs: number; readonly run: () => void }>();
   readonly schedules: readonly BackupSchedule[];
@@ -27,7 +31,7 @@ class Members {
     const note = (event: string): void =>
       void this.events.push(`${(this.origin.time - this.#startMs) / minuteMs} ${rank} ${event}`);
     const clock = {
-      nowMs: () => this.origin.time,
+      nowMs: () => this.origin.time + (this.offsetsMs[rank] ?? 0),
       monotonicMs: () => this.origin.time,
       setTimer: (delayMs: number, run: () => void) => {
         this.#timers.set(rank, { dueMs: this.origin.time + delayMs, run });
@@ -53,6 +57,7 @@ class Members {
       if (rank === undefined || !timer || timer.dueMs >= endMs) break;
       this.#timers.delete(rank);
       this.origin.time = timer.dueMs;
+      this.origin.aheadMs = this.offsetsMs[rank] ?? 0;
       timer.run();
       while (!this.#timers.has(rank)) await tick();
     }
@@ -119,6 +124,87 @@ test('a prune that fails is shown until the next run, and the backup counts', as
   const { last, failure } = members.schedules[0]?.status() ?? assert.fail();
   assert.ok(last);
   assert.match(failure ?? '', /20200101T000000Z-00.json does not match its hash/);
+});
+
+for (const offsetDays of [400, 3, -400]) {
+  test(`after all clocks were off by ${offsetDays} days, the schedule goes on, and has pruned nothing early`, async () => {
+    const members = new Members({ keep: usualKeepRule });
+    await members.pass(13 * hourMs);
+    members.offsetsMs.fill(offsetDays * dayMs);
+    assert.deepEqual(await members.pass(hourMs, /done|failed|pruned/), ['780 0 backup-done']);
+    members.offsetsMs.fill(0);
+    const { origin, schedules } = members;
+    assert.equal((await members.pass(11 * hourMs, /done|failed|pruned/)).at(-1), '1440 0 backup-done');
+    assert.equal(schedules[1]?.status().last?.beganMs, origin.time - hourMs);
+    assert.ok((await findLists(members.objects)).length >= 6);
+  });
+
+  test(`one member whose clock is off by ${offsetDays} days neither stops the others nor makes them race`, async () => {
+    const members = new Members();
+    members.offsetsMs[1] = offsetDays * dayMs;
+    const events = await members.pass(25 * hourMs);
+    assert.ok(events.length <= 15 && events.every((event) => event.endsWith('done')), events.join());
+    const ageMs = members.origin.time - (members.schedules[2]?.status().last?.beganMs ?? 0);
+    assert.ok(ageMs > 0 && ageMs <= hourMs, `${ageMs}`);
+  });
+}
+
+test('a backup from the future is never the last success, also when its time has come', async () => {
+  const members = new Members();
+  await members.pass(minuteMs);
+  const { last } = members.schedules[0]?.status() ?? assert.fail();
+  members.origin.aheadMs = 20 * hourMs;
+  await members.origin.backUp(members.objects);
+  for (const client of members.clients) {
+    client.onOperation = ({ kind }) => assert.notEqual(kind, 'put');
+  }
+  await members.pass(21 * hourMs);
+  assert.deepEqual(members.schedules[0]?.status().last, last);
+});
+
+test('an unfinished list that the store dates in the future delays a run by an hour', async () => {
+  const members = new Members();
+  const ahead = new SimObjectStore({ nowMs: () => members.origin.time + 400 * dayMs }, members.objects.objects);
+  ahead.onOperation = ({ kind, key }) => assert.ok(kind !== 'put' || !key.startsWith('pieces/'));
+  await assert.rejects(members.origin.backUp(ahead));
+  members.origin.time -= 1000;
+  assert.deepEqual(await members.pass(2 * hourMs), ['60 0 backup-done']);
+});
+
+test('a place that has lost its backups is shown at once, gets nothing, and is used again when they are back', async () => {
+  const members = new Members();
+  await members.pass(hourMs);
+  const { objects } = members.objects;
+  const [before, { last }] = [new Map(objects), members.schedules[0]?.status() ?? assert.fail()];
+  objects.clear();
+  assert.equal((await members.pass(7 * hourMs))[0], '60 0 backup-failed');
+  assert.match(members.schedules[0]?.status().failure ?? '', /BACKUP_PLACE_LOST: .*mounted.*--take-over/);
+  assert.deepEqual([objects.size, members.schedules[0]?.status().last], [0, last]);
+  for (const [key, object] of before) objects.set(key, object);
+  assert.match((await members.pass(3 * hourMs)).join(), /^\d+ \d backup-done$/);
+});
+
+test('a held backup, days that are carried over and a refused prune are problems until they end', async () => {
+  const members = new Members();
+  const { origin, clients, schedules } = members;
+  const problems = (): string => JSON.stringify(schedules[0]?.status().problems);
+  origin.fill([-1]);
+  await members.pass(hourMs);
+  const { name } = schedules[0]?.status().last ?? assert.fail();
+  origin.set({ __name__: 'up', job: 'a' }, borderMs + dayMs, undefined);
+  origin.unreadable = [{ startMs: borderMs - dayMs, endMs: borderMs }];
+  (clients[0] as SimObjectStore).onOperation = ({ kind }) => {
+    if (kind === 'remove') throw new TimbalaError('OBJECTS_DENIED', 'locked');
+  };
+  assert.deepEqual(await members.pass(dayMs, /failed/), []);
+  assert.match(
+    problems(),
+    new RegExp(`2026-01-28 have vanished.*--release=${name}.*2026-01-26.*carried over.*stay.*locked`),
+  );
+  origin.fill([1]).unreadable = [];
+  (clients[0] as SimObjectStore).onOperation = () => undefined;
+  await members.pass(6 * hourMs);
+  assert.equal(problems(), '[]');
 });
 
 test('the backups of another cluster are no success, and stay', async () => {

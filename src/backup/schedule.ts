@@ -1,9 +1,14 @@
 // Backups that a node makes by itself. Members agree on nothing: each looks at the place, and runs a backup that is due unless the place
 // shows that another is at work. They look one after the other, so usually only the first runs. Two runners would only waste work.
-import { errorMessage, hasCode, hourMs, minuteMs, secondMs } from '../base/index.ts';
+//
+// Only the time of a backup follows the clock. Waits are monotonic, and a backup from the future does not count as the last one.
+import { errorMessage, hourMs, minuteMs, secondMs } from '../base/index.ts';
 import type { Clock, Log, ObjectPlace, ObjectStore, OpenObjectStore, Random, Timer } from '../ports/index.ts';
-import type { SpanOrigin } from './contracts.ts';
-import { type BackupList, findLists, type FoundList, piecesOf, readList } from './list.ts';
+import type { RunningOrigin } from './contracts.ts';
+import { heldProblem, readHeld } from './held-backups.ts';
+import { type History, type KnownList, newestComplete, readHistory, skewMsMax } from './history.ts';
+import type { HeldBackup } from './list.ts';
+import { Ownership } from './ownership.ts';
 import { type KeepRule, pruneBackups } from './prune.ts';
 import { type BackupProgress, runBackup } from './run.ts';
 
@@ -35,6 +40,8 @@ export interface ScheduleStatus {
   /** Why this node's last attempt has failed, until a backup has succeeded. */
   readonly failure: string | null;
   readonly failuresCount: number;
+  /** What needs an operator although backups succeed. */
+  readonly problems: readonly { readonly what: string; readonly remedy: string }[];
 }
 
 export interface SchedulePorts {
@@ -42,12 +49,17 @@ export interface SchedulePorts {
   readonly log: Log;
   readonly random: Random;
   readonly openObjects: OpenObjectStore;
-  readonly origin: SpanOrigin;
+  readonly origin: RunningOrigin;
   /** The id of the cluster, and how many living members come before this one. Undefined while the node is not ready. */
   readonly standing: () => Promise<{ readonly id: string; readonly rank: number } | undefined>;
 }
 
-type SeenList = FoundList & Pick<BackupList, 'state' | 'origin' | 'beganMs'> & { readonly savedBytes: number };
+/** Of one state of a list, as this node found it at first sight. */
+interface Sighting {
+  readonly isFromFuture: boolean;
+  /** Monotonic. */
+  readonly writtenMs: number;
+}
 
 export class BackupSchedule {
   readonly #settings: BackupSettings;
@@ -55,15 +67,21 @@ export class BackupSchedule {
   readonly #stop = new AbortController();
   #objects: ObjectStore | undefined;
   #timer: Timer | undefined;
-  /** From the newest list to the last complete one. */
-  #seen: readonly SeenList[] = [];
-  #last: SeenList | undefined;
+  #history: History | undefined;
+  readonly #sightings = new WeakMap<KnownList, Sighting>();
+  /** The cluster that may use the place as `#history` has it. */
+  #checkedId: string | undefined;
+  #last: KnownList | undefined;
+  #held: readonly HeldBackup[] = [];
+  /** Why the last prune of this node could not remove all that it should. */
+  #denial: string | undefined;
   #progress: BackupProgress | undefined;
+  /** `retryMs` is monotonic. */
   #failure: { readonly reason: string; readonly count: number; readonly retryMs: number } | undefined;
   #failuresCount = 0;
   /** Stays true if the prune fails, so that this is shown until the next run. */
   #isPruning = false;
-  /** Since when a backup has been due, as far as this node knows. Nodes that start together take their turns from then on. */
+  /** Monotonic: since when a backup has been due, as far as this node knows. Nodes that start together take their turns from then on. */
   #dueSinceMs: number | undefined;
   /** The lists of runs that have failed here. They show no work of another member. */
   readonly #ownNames = new Set<string>();
@@ -81,15 +99,18 @@ export class BackupSchedule {
   }
 
   status(): ScheduleStatus {
+    const { clock } = this.#ports;
     const last = this.#last;
+    const pauseMs = Math.max(0, (this.#failure?.retryMs ?? -Infinity) - clock.monotonicMs());
     return {
       place: this.#objects?.place ?? null,
       everyMs: this.#settings.everyMs,
       last: last ? { name: last.name, beganMs: last.beganMs, sizeBytes: last.savedBytes } : null,
-      nextMs: Math.max(this.#dueMs, this.#failure?.retryMs ?? 0, this.#ports.clock.nowMs()),
+      nextMs: Math.max(this.#dueMs, Math.round(clock.nowMs() + pauseMs)),
       progress: this.#progress ?? null,
       failure: this.#failure?.reason ?? null,
       failuresCount: this.#failuresCount,
+      problems: this.#problems(),
     };
   }
 
@@ -118,16 +139,15 @@ export class BackupSchedule {
     if (!standing) return false;
     const objects = (this.#objects ??= await openObjects(this.#settings.place, 'write'));
     await this.#read(objects, standing.id);
-    const nowMs = clock.nowMs();
-    if (nowMs < this.#dueMs) {
+    if (clock.nowMs() < this.#dueMs) {
       if (!this.#isPruning) this.#failure = undefined;
       this.#dueSinceMs = undefined;
       return true;
     }
+    const nowMs = clock.monotonicMs();
     this.#dueSinceMs ??= nowMs;
-    const others = this.#seen.filter((list) => list.state === 'unfinished' && !this.#ownNames.has(list.name));
-    const freeFromMs = Math.max(this.#dueSinceMs, ...others.map(({ writtenMs }) => writtenMs + silenceMsMax));
-    if (nowMs < Math.max(freeFromMs + standing.rank * turnMs, this.#failure?.retryMs ?? 0)) return true;
+    const freeFromMs = Math.max(this.#dueSinceMs, this.#freeFromMs);
+    if (nowMs < Math.max(freeFromMs + standing.rank * turnMs, this.#failure?.retryMs ?? -Infinity)) return true;
     await this.#run(objects, standing.id).finally(() => (this.#progress = undefined));
     return true;
   }
@@ -151,31 +171,63 @@ export class BackupSchedule {
     this.#ownNames.clear();
     await this.#read(objects, id);
     log.info('backup-done', { name: list.name, writtenBytes, durationMs: Math.round(clock.monotonicMs() - startMs) });
+    for (const reason of list.warnings) log.warn('backup-carried-over', { reason });
+    for (const { name, days } of this.#held) log.warn('backup-held', { name, daysCount: days.length });
     this.#isPruning = true;
-    const { backups, sizeBytes } = await pruneBackups(objects, this.#settings.keep);
+    const { backups, sizeBytes, denial } = await pruneBackups(objects, this.#settings.keep);
     this.#isPruning = false;
+    this.#denial = denial?.message;
+    if (this.#denial) log.warn('backups-not-pruned', { reason: this.#denial });
     if (backups.length > 0 || sizeBytes > 0) log.info('backups-pruned', { backups, sizeBytes });
   }
 
-  /** Reads only the lists that are new or have changed. */
+  /** Throws if this cluster may make no backups there. What the place has is then no success of this one. */
   async #read(objects: ObjectStore, id: string): Promise<void> {
-    const seen: SeenList[] = [];
-    for (const found of await findLists(objects)) {
-      const isSame = (each: SeenList): boolean =>
-        each.key === found.key && each.writtenMs === found.writtenMs && each.sizeBytes === found.sizeBytes;
-      const list = this.#seen.find(isSame) ?? (await seenOf(objects, found));
-      if (list) seen.push(list);
-      if (list?.state === 'complete') break;
+    const { clock, origin } = this.#ports;
+    const history = await readHistory(objects, this.#history);
+    const isNew = (list: KnownList): boolean => !this.#sightings.has(list);
+    if (this.#last?.origin !== id) this.#last = undefined;
+    // The check asks all members, so it is not repeated while nothing changes.
+    if (history.lists.some(isNew) || history.lists.length !== this.#history?.lists.length) this.#checkedId = undefined;
+    this.#history = history;
+    for (const list of history.lists.filter(isNew)) {
+      const writtenMs = clock.monotonicMs() - Math.max(0, clock.nowMs() - list.writtenMs);
+      this.#sightings.set(list, { isFromFuture: list.beganMs > clock.nowMs() + skewMsMax, writtenMs });
     }
-    this.#seen = seen;
-    this.#last = seen.find(({ state, origin }) => state === 'complete' && origin === id);
+    if (this.#checkedId !== id) await new Ownership(objects, origin, id).check(history);
+    this.#checkedId = id;
+    const isPast = (list: KnownList): boolean =>
+      !this.#sightings.get(list)?.isFromFuture && list.beganMs <= clock.nowMs() + skewMsMax;
+    this.#last = history.lists.find((list) => list.state === 'complete' && list.origin === id && isPast(list));
+    this.#held = await readHeld(objects, history);
+  }
+
+  /** Monotonic: since when no other member has shown that it is at work. */
+  get #freeFromMs(): number {
+    const lists = this.#history?.lists ?? [];
+    const newest = lists.findIndex(({ state }) => state === 'complete');
+    const others = lists
+      .slice(0, newest < 0 ? undefined : newest)
+      .filter(({ state, name }) => state === 'unfinished' && !this.#ownNames.has(name));
+    return Math.max(...others.map((list) => (this.#sightings.get(list)?.writtenMs ?? -Infinity) + silenceMsMax));
+  }
+
+  #problems(): ScheduleStatus['problems'] {
+    const warnings = (this.#history && newestComplete(this.#history)?.warnings) ?? [];
+    const mend = 'Remove the cause, or restore these days from this backup. The next run then saves them again.';
+    const allow = 'Let the keys remove objects. If the bucket has a lock, set keep.all to its time at least.';
+    return [
+      ...this.#held.map((held) => heldProblem(held, this.#objects?.place ?? '')),
+      ...warnings.map((warning) => ({ what: `The last backup has a warning: ${warning}.`, remedy: mend })),
+      ...(this.#denial === undefined ? [] : [{ what: `Old backups stay: ${this.#denial}.`, remedy: allow }]),
+    ];
   }
 
   #fail(error: unknown): void {
     if (this.#stop.signal.aborted) return;
     const { clock, log } = this.#ports;
     const reason = errorMessage(error);
-    const nowMs = clock.nowMs();
+    const nowMs = clock.monotonicMs();
     // Looks that fail before the next attempt are not counted.
     if (reason === this.#failure?.reason && nowMs < this.#failure.retryMs) return;
     const count = this.#failure?.count ?? 0;
@@ -184,14 +236,4 @@ export class BackupSchedule {
     this.#failuresCount++;
     log.error('backup-failed', { reason });
   }
-}
-
-/** Undefined for a list that is gone or damaged. Runs and prunes report damage. */
-async function seenOf(objects: ObjectStore, found: FoundList): Promise<SeenList | undefined> {
-  const list = await readList(objects, found.name).catch((error: unknown) => {
-    if (!hasCode(error, 'BACKUP_DAMAGED')) throw error;
-  });
-  if (!list) return undefined;
-  const savedBytes = piecesOf(list).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-  return { ...found, state: list.state, origin: list.origin, beganMs: list.beganMs, savedBytes };
 }

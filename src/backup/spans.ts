@@ -54,6 +54,23 @@ export function spanName(span: PieceWindow): string {
   return lengthOf(span) < dayMs ? `${day}T${time.slice(0, 2)}` : day;
 }
 
+/** Spans that touch each other as one, the oldest first. They must not overlap. */
+export function joined(spans: readonly PieceWindow[]): PieceWindow[] {
+  const ranges: { startMs: number; endMs: number }[] = [];
+  for (const { startMs, endMs } of spans.toSorted((a, b) => a.startMs - b.startMs)) {
+    const last = ranges.at(-1);
+    if (last?.endMs === startMs) last.endMs = endMs;
+    else ranges.push({ startMs, endMs });
+  }
+  return ranges;
+}
+
+/** For messages: `2026-12-24`, or `3 days from 2026-12-01 to 2026-12-24`. */
+export function daysText(days: readonly PieceWindow[]): string {
+  const names = days.map(spanName).sort();
+  return names.length > 1 ? `${names.length} days from ${names[0]} to ${names.at(-1)}` : names.join();
+}
+
 /** The spans in which a backup keeps a window, the newest first: days that have ended, and otherwise two hours. */
 export function savedSpansOver(window: PieceWindow, nowMs: number): PieceWindow[] {
   return spansOver(window, dayMs).flatMap((day) =>

@@ -9,10 +9,18 @@ import { PartWriter } from '../storage/part/index.ts';
 import { bitsOf, fillBuffer, kernel, type PlainSeries, sourceOf, testOptions } from '../storage/part/test-support.ts';
 import { readFile } from '../storage/read-file.ts';
 import { catalogWindow, levelOfWindow } from '../storage/windows.ts';
-import type { OpenSpan, SpanOrigin, OriginFacts, ReadablePiece, SpanTotals } from './contracts.ts';
+import type {
+  OpenSpan,
+  OriginFacts,
+  ReadablePiece,
+  Recalled,
+  RunNews,
+  RunningOrigin,
+  SpanTotals,
+} from './contracts.ts';
 import { type BackupOptions, type BackupResult, runBackup } from './run.ts';
 import type { ScratchPorts } from './copied-span.ts';
-import { addDigests, noSamples, spanName } from './spans.ts';
+import { addDigests, noSamples, overlapMs, spanName } from './spans.ts';
 
 /** The start of a window of 32 days: 2026-01-27. */
 export const borderMs = 640 * 32 * dayMs;
@@ -21,10 +29,12 @@ const random = new SimRandom(1);
 
 export const scratch = (): ScratchPorts => ({ disk: new SimDisk(), kernel });
 
-export class TestOrigin implements SpanOrigin {
+export class TestOrigin implements RunningOrigin {
   readonly place = 'the test';
   id = 'a'.repeat(32);
   time = borderMs + 3.5 * dayMs;
+  /** How far the clock of the node that is asked is ahead of `time`. */
+  aheadMs = 0;
   retainedFromMs = -Infinity;
   deletes: OriginFacts['deletes'] = [];
   warnings: readonly string[] = [];
@@ -33,6 +43,12 @@ export class TestOrigin implements SpanOrigin {
   /** The names of the spans whose totals were asked for, with their days. */
   readonly asked: string[] = [];
   openCount = 0;
+  /** In these, only the series of the job `late` can be read. */
+  unreadable: readonly PieceWindow[] = [];
+  selectorHorizonMs = -Infinity;
+  readonly places = new Set<string>();
+  /** Set for a single node. */
+  runsCount: number | undefined;
   readonly #series = new Map<string, { readonly labels: Labels; readonly values: Map<number, number> }>();
 
   nowMs(): number {
@@ -69,9 +85,23 @@ export class TestOrigin implements SpanOrigin {
     const windows = new Map(
       timesMs.map((timeMs) => catalogWindow(timeMs, this.time)).map((each) => [each.startMs, each]),
     );
-    const { id, time: nowMs, retainedFromMs, deletes } = this;
+    const nowMs = this.time + this.aheadMs;
+    const { id, retainedFromMs, selectorHorizonMs, deletes, unreadable } = this;
     const sized = Array.from(windows.values(), ({ startMs, endMs }) => ({ startMs, endMs, sizeBytes: 100 }));
-    return { id, nowMs, retainedFromMs, deletes, areDeletesSettled: true, windows: sized, unreadable: [] };
+    return {
+      id,
+      nowMs,
+      retainedFromMs,
+      selectorHorizonMs,
+      deletes,
+      areDeletesSettled: true,
+      windows: sized,
+      unreadable,
+    };
+  }
+
+  #isUnreadable(span: PieceWindow): boolean {
+    return this.unreadable.some((window) => overlapMs(window, span) > 0);
   }
 
   #within({ startMs, endMs }: PieceWindow): PlainSeries[] {
@@ -80,6 +110,9 @@ export class TestOrigin implements SpanOrigin {
       labels,
       samples: [...values]
         .filter(([timeMs]) => timeMs >= fromMs && timeMs < endMs)
+        .filter(
+          ([timeMs]) => labels.get('job') === 'late' || !this.#isUnreadable({ startMs: timeMs, endMs: timeMs + 1 }),
+        )
         .sort(([a], [b]) => a - b)
         .map(([timeMs, value]) => [timeMs, bitsOf(value)] as const),
     }));
@@ -88,7 +121,7 @@ export class TestOrigin implements SpanOrigin {
 
   async totalOf(span: PieceWindow, of: keyof SpanTotals): Promise<Digest | undefined> {
     this.asked.push(`${spanName(span)} +${Math.floor((span.endMs - span.startMs) / dayMs)}`);
-    return span.endMs <= this.cleanUntilMs ? this.totalsOf(span)[of] : undefined;
+    return span.endMs <= this.cleanUntilMs && !this.#isUnreadable(span) ? this.totalsOf(span)[of] : undefined;
   }
 
   totalsOf(span: PieceWindow): SpanTotals {
@@ -105,7 +138,15 @@ export class TestOrigin implements SpanOrigin {
     const pieces = shares.filter((share) => share.length > 0).map((share) => pieceOf(span, share));
     this.openCount++;
     const release = async (): Promise<void> => void this.openCount--;
-    return { pieces, totals: isClean ? this.totalsOf(span) : undefined, warnings: this.warnings, release };
+    const warnings = this.#isUnreadable(span) ? ['objects are missing'] : this.warnings;
+    return { pieces, totals: isClean ? this.totalsOf(span) : undefined, warnings, release };
+  }
+
+  async remember({ place, runsCount = 0 }: RunNews): Promise<Recalled> {
+    if (place !== undefined) this.places.add(place);
+    if (this.runsCount === undefined) return { places: [...this.places], deletes: [] };
+    this.runsCount = Math.max(this.runsCount, runsCount);
+    return { places: [...this.places], deletes: [], runsCount: this.runsCount };
   }
 
   async documents(): Promise<Uint8Array> {

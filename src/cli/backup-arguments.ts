@@ -73,7 +73,13 @@ export type BackupAction =
   | CompareAction
   | { readonly action: 'list'; readonly place: ObjectPlace }
   | ({ readonly action: 'verify'; readonly readsAll: boolean } & NamedBackup)
-  | { readonly action: 'prune'; readonly place: ObjectPlace; readonly keep: KeepRule; readonly isTrial: boolean };
+  | {
+      readonly action: 'prune';
+      readonly place: ObjectPlace;
+      readonly keep: KeepRule;
+      readonly isTrial: boolean;
+      readonly released?: readonly string[];
+    };
 
 export type BackupCommand = { readonly kind: 'backups' } & BackupAction;
 
@@ -122,7 +128,10 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
         '',
         'if too many nodes are down or data is damaged, saves the rest; without this option, that is an error',
       ],
-      'take-over': ['', 'goes on although the place has the backups of another cluster, which this one replaces'],
+      'take-over': [
+        '',
+        'goes on although the place has the backups of another cluster or copy, has lost its backups, or lacks parent folders',
+      ],
     },
     parse: (options, environment) => ({
       action: 'save',
@@ -157,6 +166,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
       'keep-all': ['TIME', 'how long every backup is kept; by default 2d'],
       'keep-daily': ['TIME', 'the same for the last of each day; by default 30d'],
       'keep-monthly': ['TIME', 'the same for the last of each month; by default 1y'],
+      release: ['NAME', 'gives up the samples for which this backup is held; it is then pruned like any other'],
       'dry-run': ['', 'only says what would be removed'],
     },
     parse: (options) => ({
@@ -164,6 +174,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
       place: placeOf(options, 'from'),
       keep: keepOf(options),
       isTrial: options.has('dry-run'),
+      ...(options.has('release') && { released: options.all('release') }),
     }),
   },
   restore: {

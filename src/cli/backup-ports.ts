@@ -1,5 +1,5 @@
 // What the commands of backups use of the machine, and how they reach the origins that an operator names.
-import { chooseBackup, type Destination, type SpanOrigin, SavedOrigin, type ScratchPorts } from '../backup/index.ts';
+import { type Destination, openBackup, type SpanOrigin, type ScratchPorts } from '../backup/index.ts';
 import type { OpenObjectStore, Random } from '../ports/index.ts';
 import type { ProgressPorts } from './progress.ts';
 import type { NamedOrigin } from './backup-arguments.ts';
@@ -20,9 +20,13 @@ export interface BackupPorts extends ProgressPorts {
 export async function openOrigin(named: NamedOrigin, ports: BackupPorts): Promise<SpanOrigin> {
   if (typeof named === 'string') return ports.connect(named);
   const objects = await ports.openObjects(named.place, 'read');
-  const list = await chooseBackup(objects, named.name);
-  for (const warning of list.warnings) ports.tell(`Backup ${list.name} is partial: ${warning}.\n`);
-  return new SavedOrigin(objects, list);
+  const origin = await openBackup(objects, named.name);
+  const { name, state, warnings, held = [] } = origin.list;
+  for (const warning of warnings)
+    ports.tell(`Backup ${name} ${state === 'partial' ? 'is partial' : 'has a warning'}: ${warning}.\n`);
+  for (const each of held)
+    ports.tell(`Backup ${name} lacks samples that vanished without a reason. Backup ${each.name} had them.\n`);
+  return origin;
 }
 
 export function sizeText(sizeBytes: number): string {

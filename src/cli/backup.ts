@@ -2,15 +2,18 @@
 import {
   type BackupList,
   chooseBackup,
-  findLists,
+  daysOf,
+  heldProblem,
   piecesOf,
   pruneBackups,
+  readHeld,
+  readHistory,
   readList,
   runBackup,
   spanName,
   verifyBackup,
 } from '../backup/index.ts';
-import { dayMs, errorMessage, hasCode, TimbalaError } from '../base/index.ts';
+import { errorMessage, TimbalaError } from '../base/index.ts';
 import { count, Progress } from './progress.ts';
 import type { BackupAction, SaveAction } from './backup-arguments.ts';
 import { type BackupPorts, sizeText } from './backup-ports.ts';
@@ -20,8 +23,6 @@ type Action<Name> = Extract<BackupAction, { action: Name }>;
 const faultsShownMax = 50;
 
 const bytesOf = (list: BackupList): number => piecesOf(list).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-const daysOf = (spans: BackupList['spans']): number =>
-  new Set(spans.map(({ startMs }) => Math.floor(startMs / dayMs))).size;
 
 /** Spans without totals are not counted. */
 function samplesText({ spans }: BackupList): string {
@@ -30,7 +31,7 @@ function samplesText({ spans }: BackupList): string {
 }
 
 const contentsText = (list: BackupList): string =>
-  `${count(daysOf(list.spans), 'day')}, ${samplesText(list)}, ${sizeText(bytesOf(list))}`;
+  `${count(daysOf(list.spans).length, 'day')}, ${samplesText(list)}, ${sizeText(bytesOf(list))}`;
 
 export async function save(
   { httpAddress, place, isPartial, takesOver }: SaveAction,
@@ -38,7 +39,7 @@ export async function save(
 ): Promise<void> {
   const { clock, random, print, tell } = ports;
   const origin = ports.connect(httpAddress);
-  const objects = await ports.openObjects(place, 'write');
+  const objects = await ports.openObjects(place, takesOver ? 'create' : 'write');
   const progress = new Progress(ports);
   const { list, saved, writtenBytes } = await runBackup({
     origin,
@@ -54,29 +55,34 @@ export async function save(
     },
   }).finally(() => progress.end());
   print(`Backup ${list.name} of ${objects.place} is ${list.state}: ${contentsText(list)}.\n`);
-  print(`This run has written ${sizeText(writtenBytes)} of ${count(daysOf(saved), 'day')}.\n`);
+  print(`This run has written ${sizeText(writtenBytes)} of ${count(daysOf(saved).length, 'day')}.\n`);
   for (const warning of list.warnings) tell(`Samples may be missing: ${warning}.\n`);
+  tellHeld(list.held, objects.place, ports);
 }
 
 /** Throws BACKUP_DAMAGED at the end if a list cannot be read. */
 export async function list({ place }: Action<'list'>, { openObjects, print }: BackupPorts): Promise<void> {
   const objects = await openObjects(place, 'read');
-  const found = await findLists(objects);
-  const faults: string[] = [];
-  if (found.length === 0) print(`${objects.place} has no backups.\n`);
-  for (const { name } of found) {
-    const each = await readList(objects, name).catch((error: unknown) => {
-      if (!hasCode(error, 'BACKUP_DAMAGED') && !hasCode(error, 'BACKUP_VERSION')) throw error;
-      faults.push(errorMessage(error));
-      print(`${name}  unreadable\n`);
-    });
-    if (!each) continue;
-    const days = [each.spans.at(-1), each.spans[0]].map((span) => span && spanName(span).slice(0, 10));
-    const contents =
-      each.state === 'unfinished' ? '' : `  ${contentsText(each)}${days[0] ? `, ${days.join(' to ')}` : ''}`;
-    print(`${name}  ${each.state.padEnd(10)}  cluster ${each.origin.slice(0, 8)}${contents}\n`);
+  const history = await readHistory(objects);
+  const { lists, unreadable } = history;
+  const held = await readHeld(objects, history);
+  if (lists.length + unreadable.length === 0) print(`${objects.place} has no backups.\n`);
+  for (const [i, { name, state, beganMs, origin }] of lists.entries()) {
+    // In a bucket that replaces no object, a run leaves its earlier lists behind.
+    if (state === 'unfinished' && lists[i - 1]?.beganMs === beganMs) continue;
+    const each = state === 'unfinished' ? undefined : await readList(objects, name);
+    const days = [each?.spans.at(-1), each?.spans[0]].map((span) => span && spanName(span).slice(0, 10));
+    const contents = each ? `  ${contentsText(each)}${days[0] ? `, ${days.join(' to ')}` : ''}` : '';
+    const carried = each?.spans.some((span) => span.carried) ? ', some carried over' : '';
+    const hold = held.some((other) => other.name === name) ? ', held' : '';
+    print(`${name}  ${state.padEnd(10)}  cluster ${origin.slice(0, 8)}${contents}${carried}${hold}\n`);
   }
-  if (faults.length > 0) throw failed(faults, 'lists cannot be read');
+  for (const { name } of unreadable) print(`${name}  unreadable\n`);
+  if (unreadable.length > 0)
+    throw failed(
+      unreadable.map(({ error }) => errorMessage(error)),
+      'lists cannot be read',
+    );
 }
 
 /** Throws BACKUP_DAMAGED. */
@@ -95,7 +101,8 @@ export async function verify({ place, name, readsAll }: Action<'verify'>, ports:
     ? `${count(samplesCount, 'sample')} in ${sizeText(bytesOf(chosen))} were read, and are those that were saved`
     : `all objects are there (${sizeText(bytesOf(chosen))}). --read also checks their contents`;
   ports.print(`Backup ${chosen.name}: ${checked}.\n`);
-  for (const warning of chosen.warnings) ports.tell(`It is partial: ${warning}.\n`);
+  for (const warning of chosen.warnings)
+    ports.tell(`It ${chosen.state === 'partial' ? 'is partial' : 'has a warning'}: ${warning}.\n`);
 }
 
 function failed(faults: readonly string[], what: string): TimbalaError {
@@ -104,13 +111,19 @@ function failed(faults: readonly string[], what: string): TimbalaError {
   return new TimbalaError('BACKUP_DAMAGED', `${what}:${lines.join('')}${more}`);
 }
 
-export async function prune(
-  { place, keep, isTrial }: Action<'prune'>,
-  { openObjects, print }: BackupPorts,
-): Promise<void> {
-  // Opened for reading, so that a mistyped directory is not created.
-  const { backups, objectsCount, sizeBytes } = await pruneBackups(await openObjects(place, 'read'), keep, isTrial);
+/** Throws OBJECTS_DENIED at the end if the store has kept something that should go. */
+export async function prune({ place, keep, ...options }: Action<'prune'>, ports: BackupPorts): Promise<void> {
+  const { print } = ports;
+  // Opened for reading, so that a mistyped directory is an error.
+  const objects = await ports.openObjects(place, 'read');
+  const { backups, objectsCount, sizeBytes, held, denial } = await pruneBackups(objects, keep, options);
   for (const name of backups) print(`${name}\n`);
   const what = `${count(backups.length, 'backup')} and ${count(objectsCount, 'object')} (${sizeText(sizeBytes)})`;
-  print(isTrial ? `Would remove ${what}.\n` : `Removed ${what}.\n`);
+  print(options.isTrial ? `Would remove ${what}.\n` : `Removed ${what}.\n`);
+  tellHeld(held, objects.place, ports);
+  if (denial) throw denial;
+}
+
+function tellHeld(held: BackupList['held'], place: string, { tell }: BackupPorts): void {
+  for (const { what, remedy } of held?.map((each) => heldProblem(each, place)) ?? []) tell(`${what} ${remedy}\n`);
 }

@@ -12,6 +12,7 @@ import {
   isObjectKey,
   type ObjectRange,
   type ObjectStore,
+  type ObjectUse,
   type StoredObject,
 } from '../ports/index.ts';
 
@@ -34,24 +35,31 @@ const failures = [
 
 export class DirectoryObjects implements ObjectStore {
   readonly place: string;
-  readonly #use: 'read' | 'write';
+  readonly #use: ObjectUse;
   #sweptMs = -Infinity;
+  /** The file system on which this store has last had objects. */
+  #device: number | undefined;
 
-  private constructor(directory: string, use: 'read' | 'write') {
+  private constructor(directory: string, use: ObjectUse) {
     this.place = resolve(directory);
     this.#use = use;
   }
 
-  static async open(directory: string, use: 'read' | 'write'): Promise<DirectoryObjects> {
+  static async open(directory: string, use: ObjectUse): Promise<DirectoryObjects> {
     const objects = new DirectoryObjects(directory, use);
-    await objects.#attempt('open', '', () => objects.#ensureDirectory());
+    await objects.#attempt('open', '', async () => {
+      if (use === 'create') await objects.#makeDirectory();
+      await (use === 'read' ? objects.#demandDirectory() : objects.#writableDevice());
+    });
     return objects;
   }
 
   async put(key: string, bytes: Uint8Array): Promise<void> {
     checkObjectKey(this.place, key);
     await this.#attempt('write', key, async () => {
-      await this.#ensureDirectory();
+      if (this.#use === 'read') await this.#demandDirectory();
+      const device = await this.#writableDevice();
+      await this.#makeDirectory();
       await this.#sweep();
       const temporary = join(this.place, `.timbala-${randomUUID()}.tmp`);
       try {
@@ -61,6 +69,7 @@ export class DirectoryObjects implements ObjectStore {
         await rm(temporary, { force: true }).catch(() => undefined);
         throw error;
       }
+      this.#device = device;
       // Also folders that were there: the `put` that has made them may not have synced them yet.
       for (const folder of [...this.#foldersOf(key), this.place]) await syncFolder(folder);
     });
@@ -72,7 +81,7 @@ export class DirectoryObjects implements ObjectStore {
     return await this.#attempt('read', key, async () => {
       const bytes = await readRange(path, range).catch(ignore(noObject));
       if (bytes) return bytes;
-      if (this.#use === 'read') await this.#ensureDirectory();
+      if (this.#use === 'read') await this.#demandDirectory();
       throw new TimbalaError('OBJECT_NOT_FOUND', `${path} does not exist`);
     });
   }
@@ -81,7 +90,7 @@ export class DirectoryObjects implements ObjectStore {
     checkObjectPrefix(this.place, prefix);
     const names = await this.#attempt('list', prefix, async () => {
       const found = await readdir(join(this.place, prefix)).catch(ignore(noObject));
-      if (!found && this.#use === 'read') await this.#ensureDirectory();
+      if (!found && this.#use === 'read') await this.#demandDirectory();
       return found ?? [];
     });
     for (const key of names.map((name) => prefix + name)) {
@@ -109,20 +118,39 @@ export class DirectoryObjects implements ObjectStore {
     return [...key.matchAll(/\//g)].map(({ index }) => join(this.place, key.slice(0, index))).toReversed();
   }
 
-  /** A writer creates the directory. A reader must not take a lost mount for an empty store. */
-  async #ensureDirectory(): Promise<void> {
-    if (this.#use === 'write') {
-      const first = await mkdir(this.place, { recursive: true });
-      if (first === undefined) return;
-      for (let made = this.place; made.length >= first.length; made = dirname(made)) await syncFolder(dirname(made));
-      return;
-    }
+  /** A reader must not take a lost mount for an empty store. */
+  async #demandDirectory(): Promise<void> {
     const found = await stat(this.place).catch(ignore(noObject));
     if (found?.isDirectory()) return;
     throw new TimbalaError(
       'OBJECTS_MISSING',
       `${this.place} ${found ? 'is a file, not a directory' : 'does not exist'}; check the path, and that its file system is mounted`,
     );
+  }
+
+  /** Nor must a writer fill the disk below a mount point. A file system that is mounted again may have another number, but not be empty. */
+  async #writableDevice(): Promise<number> {
+    const parent = dirname(this.place);
+    const found = await stat(this.place).catch(ignore(['ENOENT']));
+    const device = (found ?? (await stat(parent).catch(ignore(['ENOENT']))))?.dev;
+    if (device === undefined) {
+      const remedy = 'check the path, and that its file system is mounted. If both are right, create that folder';
+      throw new TimbalaError('OBJECTS_MISSING', `${parent} does not exist, so ${this.place} is not made; ${remedy}`);
+    }
+    if (found?.isDirectory() && device === this.#device) return device;
+    if (found && (await readdir(this.place)).length > 0) return (this.#device = device);
+    if ((this.#device ?? device) === device) return device;
+    const remedy = 'mount that again. If the change is meant, start this program again';
+    throw new TimbalaError(
+      'OBJECTS_MISSING',
+      `${this.place} is no longer on the file system that has its objects; ${remedy}`,
+    );
+  }
+
+  async #makeDirectory(): Promise<void> {
+    const first = await mkdir(this.place, { recursive: true });
+    if (first === undefined) return;
+    for (let made = this.place; made.length >= first.length; made = dirname(made)) await syncFolder(dirname(made));
   }
 
   async #sweep(): Promise<void> {

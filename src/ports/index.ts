@@ -24,7 +24,14 @@ export type {
   StreamHandlers,
   StreamListener,
 } from './network.ts';
-export type { ObjectPlace, ObjectRange, ObjectStore, OpenObjectStore, StoredObject } from './object-store.ts';
+export type {
+  ObjectPlace,
+  ObjectRange,
+  ObjectStore,
+  ObjectUse,
+  OpenObjectStore,
+  StoredObject,
+} from './object-store.ts';
 export { checkObjectKey, checkObjectPrefix, isObjectKey } from './object-store.ts';
 export type { ProcessUsage } from './process.ts';
 export type { Random } from './random.ts';

@@ -4,7 +4,7 @@
 // there as a whole or not at all, and a `put` that has resolved is durable and seen by every later `get` and `list`.
 //
 // Implementations repeat what may pass, within deadlines. Their errors name the place, the key and a remedy, and never
-// a secret: OBJECT_NOT_FOUND; OBJECTS_DENIED (wrong keys, no permission); OBJECTS_MISSING (no such bucket);
+// a secret: OBJECT_NOT_FOUND; OBJECTS_DENIED (wrong keys, no permission, a lock); OBJECTS_MISSING (no such bucket);
 // OBJECTS_FULL; OBJECTS_FAILED (anything else). After an error, a `put` or `remove` may still have happened.
 // OBJECTS_INVALID is a mistake in the settings, or a text that is no key.
 import { assert, TimbalaError } from '../base/index.ts';
@@ -24,6 +24,8 @@ export interface ObjectRange {
 export interface ObjectStore {
   /** The directory or URL, for messages. Has no secret. */
   readonly place: string;
+  /** Tells two buckets with one name apart. Has no secret. */
+  readonly server?: string;
   /** Replaces an object with this key. The caller may reuse `bytes` when the promise has settled. */
   put(key: string, bytes: Uint8Array): Promise<void>;
   /** The result is shorter than the range only at the end of the object. The caller owns it. */
@@ -48,8 +50,14 @@ export interface ObjectPlace {
   readonly credentials?: 'aws' | undefined;
 }
 
-/** With `read`, a missing directory is an error, and nothing is created. Throws OBJECTS_INVALID, OBJECTS_MISSING. */
-export type OpenObjectStore = (place: ObjectPlace, use: 'read' | 'write') => Promise<ObjectStore>;
+/**
+ * Matters only for a directory. `read`: it must exist. `write`: the first `put` makes it, but its parent must exist, because the path may
+ * be mistyped or lead into a file system that is not mounted. `create`: it is made at once, with all parents.
+ */
+export type ObjectUse = 'read' | 'write' | 'create';
+
+/** Throws OBJECTS_INVALID, OBJECTS_MISSING. */
+export type OpenObjectStore = (place: ObjectPlace, use: ObjectUse) => Promise<ObjectStore>;
 
 /** Paths and URLs resolve `.`, `..` and empty names, and some a backslash. A key with these could lead out of its place. */
 export function isObjectKey(text: string): boolean {

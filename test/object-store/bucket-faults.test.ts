@@ -93,7 +93,8 @@ test('a refusal names the object and the remedy, and no key', async () => {
   const cases: [RequestListener, RegExp, number][] = [
     [refusal(403, 'InvalidAccessKeyId', echo), /^OBJECTS_DENIED: .*check the keys from the environment$/, 1],
     [refusal(400, 'ExpiredToken'), /^OBJECTS_DENIED: .*check the keys/, 3],
-    [refusal(403, 'AccessDenied'), /^OBJECTS_DENIED: .*s3:PutObject/, 1],
+    [refusal(403, 'AccessDenied'), /^OBJECTS_DENIED: .*s3:PutObject.*lock .* refuses to replace/, 1],
+    [refusal(409, 'ObjectLockedByBucketPolicy'), /^OBJECTS_DENIED: .*until the lock ends/, 1],
     [refusal(403, 'RequestTimeTooSkewed'), /^OBJECTS_DENIED: .*set the clock/, 1],
     [refusal(404, 'NoSuchBucket'), /^OBJECTS_MISSING: .*create the bucket b,/, 1],
     [refusal(403, 'QuotaExceeded'), /^OBJECTS_FULL: .*make room/, 1],
@@ -123,6 +124,14 @@ test('a refusal names the object and the remedy, and no key', async () => {
     }
     assert.equal(server.requests.length, operations.length * attemptsCount, String(expected));
   }
+});
+
+test('a write whose answer is lost has succeeded if the bucket denies its repetition, and has these bytes', async () => {
+  const lost: RequestListener = (request) => request.destroy();
+  const put = async (stored: string): Promise<void> =>
+    (await open(await serve(lost, refusal(403, 'AccessDenied'), object(stored)))).put('key', bytesOf('body'));
+  await put('body');
+  await assert.rejects(put('body of another'), { code: 'OBJECTS_DENIED' });
 });
 
 test('a large body waits for a refusal, but not for ever for "100 Continue"', async () => {

@@ -27,7 +27,7 @@ async function openBucket(url: string, variables: Record<string, string> = {}): 
 
 const stores: [string, string | false, () => Promise<ObjectStore>][] = [
   ['simulated', false, async () => new SimObjectStore(new SystemClock())],
-  ['directory', false, () => openObjectStore({ url: join(directory, `${placesCount++}`, 'new') }, 'write')],
+  ['directory', false, () => openObjectStore({ url: join(directory, `new-${placesCount++}`) }, 'write')],
   ['bucket', withoutS3, () => openBucket(`s3://BUCKET/site a/${placesCount++}`)],
 ];
 

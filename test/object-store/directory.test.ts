@@ -27,6 +27,21 @@ test('a reader creates nothing, and notices that its directory has gone', async 
   await assert.rejects(keysOf(objects, 'a/'), missing);
 });
 
+test('a writer makes its folder with its first object, and parents only if it is told to', async () => {
+  const url = newPath();
+  const nested = { url: join(url, 'a', 'b') };
+  const objects = await openObjectStore({ url }, 'write');
+  await assert.rejects(openObjectStore(nested, 'write'), new RegExp(`OBJECTS_MISSING: ${url}/a does not exist`));
+  assert.deepEqual([await keysOf(objects), existsSync(url)], [[], false]);
+  await objects.put('key', bytesOf('x'));
+  assert.deepEqual(readdirSync(url), ['key']);
+  const made = await openObjectStore(nested, 'create');
+  await made.put('key', bytesOf('x'));
+  removeDirectory(url);
+  await assert.rejects(made.put('key', bytesOf('x')), { code: 'OBJECTS_MISSING' });
+  assert.ok(!existsSync(url));
+});
+
 test('file:// names a directory, and a mistyped address does not', async () => {
   const path = `${newPath()} a`;
   assert.equal((await openObjectStore({ url: pathToFileURL(path).href }, 'write')).place, path);
@@ -61,7 +76,7 @@ test('a file or a folder in the way is named, and stays', async () => {
 
 test('temporary files are not listed, and those of a crash are removed a day later', async () => {
   const url = newPath();
-  const objects = await openObjectStore({ url }, 'write');
+  const objects = await openObjectStore({ url }, 'create');
   const [old, fresh] = [`.timbala-${randomUUID()}.tmp`, `.timbala-${randomUUID()}.tmp`];
   for (const name of [old, fresh, 'notes.tmp']) writeFileSync(join(url, name), '');
   const past = new Date(Date.now() - 2 * dayMs);
@@ -112,6 +127,32 @@ const unshare = ['unshare', '--map-root-user', '--mount'] as const;
 const withoutMounts =
   spawnSync(unshare[0], [...unshare.slice(1), 'mount', '-t', 'tmpfs', 'none', root]).status !== 0 &&
   'SKIPPED, NOT PROVED: this user can have no mounts of its own';
+
+test('nothing is written below a mount point, until its file system is back', { skip: withoutMounts }, async () => {
+  const [url, share] = [newPath(), newPath()];
+  for (const folder of [url, share]) mkdirSync(folder);
+  const program = `
+    const run = (...words) => process.getBuiltinModule('node:child_process').execFileSync(words[0], words.slice(1));
+    run('mount', '-t', 'tmpfs', 'none', '${share}');
+    const stores = [];
+    const put = async (key) => {
+      for (const objects of stores) await objects.put(key, new Uint8Array(1)).catch((error) => console.log(error.message));
+    };
+    run('mount', '--bind', '${share}', '${url}');
+    for (const url of ['${url}', '${url}/folder']) stores.push(await openObjectStore({ url }, 'write'));
+    await put('first');
+    run('umount', '${url}');
+    await put('second');
+    run('mount', '--bind', '${share}', '${url}');
+    await put('third');
+    console.log(...(await import('node:fs')).readdirSync('${url}/folder'));`;
+  const printed = await runProgram(program, {}, unshare);
+  assert.match(
+    printed,
+    /^(OBJECTS_MISSING: .* is no longer on the file system .*mount that again.*\n){2}first third\n$/,
+  );
+  assert.deepEqual(readdirSync(url), []);
+});
 
 test('a full disk keeps the old object, and no part of the new one', { skip: withoutMounts }, async () => {
   const url = newPath();

@@ -190,13 +190,19 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
   },
   TimbalaBackupTooOld: {
     labels: { instance },
-    bad: { timbala_backup_last_success_seconds: '0', timbala_backup_interval_seconds: '120' },
+    // First too old, then from the future.
+    bad: { timbala_backup_last_success_seconds: '0x30 999999x60', timbala_backup_interval_seconds: '120' },
     good: { timbala_backup_last_success_seconds: '0+60x90', timbala_backup_interval_seconds: '120' },
   },
   TimbalaBackupsFail: {
     labels: { instance },
     bad: { timbala_backup_failures_total: '0 1 2 3x10' },
     good: { timbala_backup_failures_total: '0x3 1x10' },
+  },
+  TimbalaBackupProblem: {
+    labels: { instance },
+    bad: { timbala_backup_problems: '1' },
+    good: { timbala_backup_problems: '0' },
   },
   TimbalaBucketAway: {
     labels: { instance },

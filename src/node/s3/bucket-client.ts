@@ -31,6 +31,8 @@ export interface BucketCall<Result> extends BucketRequest {
   readonly alsoStatus?: number;
   /** A string says what is wrong with the answer. */
   read(answer: BucketAnswer): { readonly result: Result } | string;
+  /** Asked if a repetition is denied. A bucket that replaces no object does so if only the answer of an earlier attempt was lost. */
+  earlierOutcome?(): Promise<{ readonly result: Result } | undefined>;
 }
 
 export class BucketClient {
@@ -70,6 +72,9 @@ export class BucketClient {
       if (secrets) {
         const outcome = await this.#attempt(call, secrets.keys, secrets.authority);
         if ('result' in outcome) return outcome.result;
+        const isRepetitionDenied = attempt > 1 && outcome.code === 'OBJECTS_DENIED' && !outcome.mayPass;
+        const earlier = isRepetitionDenied && (await call.earlierOutcome?.());
+        if (earlier) return earlier.result;
         if (!outcome.mayPass || pauseMs === undefined) throw this.#error(call, outcome, secrets.keys, attempt);
       }
       await sleep((pauseMs ?? 0) * (1 - Math.random() / 2));

@@ -17,6 +17,9 @@ const notS3 = 'check that the endpoint is the S3 interface of the server, and ch
 /** Of Amazon, MinIO, Ceph and Backblaze. Some come with status 403, like wrong keys. */
 const fullCodes = /Quota|StorageFull|InsufficientCapacity|InsufficientStorage|cap_?exceeded/i;
 const keyCodes = /^(InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken|ExpiredToken|TokenRefreshRequired)$/;
+/** Of Google, Cloudflare, MinIO and others, with various statuses. */
+const lockWords = /RetentionPolicy|retention policy|ObjectLocked|object lock|Immutab|\bWORM\b/i;
+const lockRemedy = 'A bucket with a lock or a retention policy refuses to replace or remove an object';
 const passingCodes = /^(RequestTimeout|SlowDown|OperationAborted|BadDigest|IncompleteBody|InternalError)$/;
 
 /** `keysName` says where the keys come from. */
@@ -59,10 +62,14 @@ export function refusalOf(
   }
   // The next attempt reads the keys again, and an expired token may have been replaced by then.
   if (keyCodes.test(name)) return failure('OBJECTS_DENIED', `check the keys from ${keysName}`, name === 'ExpiredToken');
+  if (status < 500 && lockWords.test(`${name} ${message}`)) {
+    return failure('OBJECTS_DENIED', `wait until the lock ends, or choose another bucket. ${lockRemedy}`);
+  }
   if (status === 401 || status === 403) {
     return failure(
       'OBJECTS_DENIED',
-      `check the keys from ${keysName}. Reading needs s3:ListBucket and s3:GetObject, writing s3:PutObject, and removing s3:DeleteObject`,
+      `check the keys from ${keysName}. Reading needs s3:ListBucket and s3:GetObject, writing s3:PutObject, and removing ` +
+        `s3:DeleteObject. ${lockRemedy}`,
     );
   }
   if ((status >= 500 && status !== 501) || status === 408 || status === 429 || passingCodes.test(name)) {

@@ -26,10 +26,12 @@ interface ListPage {
 
 export class S3Objects implements ObjectStore {
   readonly place: string;
+  readonly server: string;
   readonly #client: BucketClient;
 
   private constructor(client: BucketClient) {
     this.place = client.address.place;
+    this.server = client.address.url;
     this.#client = client;
   }
 
@@ -46,6 +48,10 @@ export class S3Objects implements ObjectStore {
       headers: { 'content-md5': await md5Of(bytes), 'content-type': 'application/octet-stream' },
       body: bytes,
       read: ({ headers }) => (headers.etag ? { result: undefined } : 'the answer has no ETag'),
+      earlierOutcome: async () => {
+        const found = await this.get(key).catch(() => undefined);
+        return found && Buffer.compare(found, bytes) === 0 ? { result: undefined } : undefined;
+      },
     });
   }
 

@@ -2,13 +2,19 @@
 import type { ScheduleStatus } from '../../backup/index.ts';
 import { type MetricFamily, single } from './registry.ts';
 
-export function backupFamilies({ last, everyMs, nextMs, failuresCount }: ScheduleStatus): MetricFamily[] {
+export function backupFamilies({ last, everyMs, nextMs, failuresCount, problems }: ScheduleStatus): MetricFamily[] {
   const lastHelp = 'Start of the newest complete backup of the cluster, Unix seconds; 0 if none is known.';
   return [
     single('timbala_backup_last_success_seconds', 'gauge', lastHelp, (last?.beganMs ?? 0) / 1000),
     single('timbala_backup_next_seconds', 'gauge', 'When the next backup is due, Unix seconds.', nextMs / 1000),
     single('timbala_backup_interval_seconds', 'gauge', 'Time between two backups.', everyMs / 1000),
     single('timbala_backup_bytes', 'gauge', 'Size of the newest complete backup.', last?.sizeBytes ?? 0),
+    single(
+      'timbala_backup_problems',
+      'gauge',
+      'Backups that are held, warnings of the last one, and a refused prune.',
+      problems.length,
+    ),
     single(
       'timbala_backup_failures_total',
       'counter',

@@ -69,15 +69,10 @@ function readiness({ isReady, hindrance, storage, replay }: ProblemSources): Pro
 }
 
 function backups({ storage }: ProblemSources): Problem[] {
-  const failure = storage?.backups?.failure;
-  if (!failure) return [];
-  return [
-    {
-      level: 'warning',
-      what: `A backup has failed: ${failure}.`,
-      remedy: 'Remove the cause. The node tries again by itself.',
-    },
-  ];
+  const { failure, problems = [] } = storage?.backups ?? {};
+  const remedy = 'Remove the cause. The node tries again by itself.';
+  const failed = failure ? [{ what: `A backup has failed: ${failure}.`, remedy }] : [];
+  return [...failed, ...problems].map((problem) => ({ level: 'warning', ...problem }));
 }
 
 function disk({ storage, generationsCount }: ProblemSources): Problem[] {

@@ -16,7 +16,7 @@ export function Backups({ backups, nowMs }: { readonly backups: ShownBackups | n
       </p>
     );
   }
-  const { place, everyMs, last, nextMs, progress, failure } = backups;
+  const { place, everyMs, last, nextMs, progress, failure, problems } = backups;
   const next = nextMs - nowMs < 1000 ? 'now' : `in ${roughSpan(nextMs - nowMs)}`;
   return (
     <>
@@ -25,6 +25,11 @@ export function Backups({ backups, nowMs }: { readonly backups: ShownBackups | n
           {failure}
         </Notice>
       )}
+      {problems.map(({ what, remedy }) => (
+        <Notice key={what} kind="warning" title={what}>
+          {remedy}
+        </Notice>
+      ))}
       <dl class="storage-figures">
         <div>
           <dt>Last backup</dt>

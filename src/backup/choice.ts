@@ -1,0 +1,47 @@
+// Finds the backup that an operator means.
+import { TimbalaError } from '../base/index.ts';
+import type { ObjectStore } from '../ports/index.ts';
+import type { RememberedDelete } from './contracts.ts';
+import { doubtsOf, type History, newestComplete, readHistory } from './history.ts';
+import { type BackupList, readList } from './list.ts';
+import { distinct } from './open-deletes.ts';
+import { SavedOrigin } from './saved-origin.ts';
+
+/** The backup with this name, or the newest complete one. Throws BACKUP_NOT_FOUND, and the errors of `readList`. */
+export async function chooseBackup(objects: ObjectStore, name: string | undefined): Promise<BackupList> {
+  return chosenOf(objects, await readHistory(objects), name);
+}
+
+/** Likewise, as an origin that knows what newer lists have deleted. */
+export async function openBackup(objects: ObjectStore, name: string | undefined): Promise<SavedOrigin> {
+  const history = await readHistory(objects);
+  const list = await chosenOf(objects, history, name);
+  const deletesOf = (each: BackupList | undefined): RememberedDelete[] => [
+    ...(each?.deletes ?? []),
+    ...(each?.heardDeletes ?? []),
+  ];
+  let later: RememberedDelete[] = [];
+  for (const newer of history.lists) {
+    if (newer.name === list.name) break;
+    later = distinct([...later, ...deletesOf(await readList(objects, newer.name))]);
+  }
+  const known = new Set(deletesOf(list).map(({ id }) => id));
+  return new SavedOrigin(
+    objects,
+    list,
+    later.filter(({ id }) => !known.has(id)),
+  );
+}
+
+async function chosenOf(objects: ObjectStore, history: History, name: string | undefined): Promise<BackupList> {
+  const { lists, unreadable } = history;
+  const [doubt] = name === undefined ? doubtsOf(history) : unreadable.filter((each) => each.name === name);
+  if (doubt) throw doubt.error;
+  const chosen = name === undefined ? newestComplete(history) : lists.find((each) => each.name === name);
+  const list = chosen && chosen.state !== 'unfinished' ? await readList(objects, chosen.name) : undefined;
+  if (list) return list;
+  const what = name === undefined ? 'no complete backup' : `no finished backup ${name}`;
+  const remedy =
+    lists.length + unreadable.length === 0 ? 'Check the address' : '`timbala backup list` shows what there is';
+  throw new TimbalaError('BACKUP_NOT_FOUND', `${objects.place} has ${what}. ${remedy}`);
+}

@@ -1,0 +1,74 @@
+// Samples only leave a store by a delete or by retention. If a backup lacks others, the one before it is *held*: no prune removes it until
+// the samples are back or past retention, or an operator releases it. Each complete list names all backups that are held.
+import { dayMs, TimbalaError } from '../base/index.ts';
+import type { ObjectStore } from '../ports/index.ts';
+import type { OriginFacts } from './contracts.ts';
+import type { History } from './history.ts';
+import { type BackupList, daysOf, type HeldBackup, type SavedSpan } from './list.ts';
+import { daysText } from './spans.ts';
+
+/** A crash may take back the last samples that were read but not acknowledged, and that is no loss. */
+const lostShareMin = 0.01;
+const releasedPrefix = 'released/';
+
+type HeldDay = HeldBackup['days'][number];
+
+/** Without the own metrics, which a sync does not bring back. Undefined if the day has no totals. */
+const countOf = ({ totals }: SavedSpan): number | undefined =>
+  totals && totals.all.samplesCount - totals.own.samplesCount;
+
+/** Those of the days of which the spans have too little, although they are retained. */
+function lacking(days: readonly HeldDay[], spans: readonly SavedSpan[], { retainedFromMs }: OriginFacts): HeldDay[] {
+  const counts = new Map(daysOf(spans).map((day) => [day.startMs, countOf(day) ?? Infinity]));
+  return days.filter(
+    ({ startMs, samplesCount }) =>
+      startMs >= retainedFromMs && (counts.get(startMs) ?? 0) < samplesCount * (1 - lostShareMin),
+  );
+}
+
+/** The days of `before` that have vanished or shrunk in `spans` without a reason. Totals do not tell what a delete has matched. */
+export function vanishedDays(before: BackupList, spans: readonly SavedSpan[], facts: OriginFacts): HeldDay[] {
+  const applied = new Set(before.areDeletesSettled ? before.deletes.map(({ id }) => id) : []);
+  for (const id of before.spans.flatMap(({ carried }) => carried?.missedDeletes ?? [])) applied.delete(id);
+  const deletes = facts.deletes.filter(({ id }) => !applied.has(id));
+  const days = daysOf(before.spans)
+    .filter(({ startMs }) => startMs >= (facts.selectorHorizonMs ?? -Infinity))
+    .filter((day) => !deletes.some(({ startMs, endMs }) => startMs < day.endMs && endMs >= day.startMs))
+    .map((day) => ({ startMs: day.startMs, samplesCount: countOf(day) ?? 1 }));
+  return lacking(days, spans, facts);
+}
+
+/** What remains of the holds if a backup has these spans. */
+export function stillHeld(held: readonly HeldBackup[], spans: readonly SavedSpan[], facts: OriginFacts): HeldBackup[] {
+  return held
+    .map(({ name, days }) => ({ name, days: lacking(days, spans, facts) }))
+    .filter(({ days }) => days.length > 0);
+}
+
+/** The backups that are held now. Release 0.3.0 passes no holds on, so its lists do not count. */
+export async function readHeld(objects: ObjectStore, { lists }: History): Promise<HeldBackup[]> {
+  const { held = [] } = lists.find(({ state, number }) => state === 'complete' && number !== undefined) ?? {};
+  if (held.length === 0) return [];
+  const released = await Array.fromAsync(objects.list(releasedPrefix), ({ key }) => key);
+  return held.filter(({ name }) => lists.some((list) => list.name === name) && !released.includes(releaseKey(name)));
+}
+
+export const releaseKey = (name: string): string => `${releasedPrefix}${name}`;
+
+/** Returns the other holds. Throws BACKUP_NOT_FOUND. */
+export function withoutReleased(held: readonly HeldBackup[], names: readonly string[], place: string): HeldBackup[] {
+  const unknown = names.find((name) => !held.some((each) => each.name === name));
+  if (unknown === undefined) return held.filter(({ name }) => !names.includes(name));
+  const remedy = 'Nothing was removed. `timbala backup list` shows which are';
+  throw new TimbalaError('BACKUP_NOT_FOUND', `${place} has no backup ${unknown} that is held. ${remedy}`);
+}
+
+export function heldProblem({ name, days }: HeldBackup, place: string): { what: string; remedy: string } {
+  const lost = daysText(days.map(({ startMs }) => ({ startMs, endMs: startMs + dayMs })));
+  return {
+    what: `Samples of ${lost} have vanished without a delete or retention. Backup ${name} has them, and is not pruned.`,
+    remedy:
+      `Get them back by \`timbala restore --from=${place} --backup=${name}\`, ` +
+      `or give them up by \`timbala backup prune --from=${place} --release=${name}\` with your usual --keep options.`,
+  };
+}
