@@ -220,7 +220,9 @@ export interface StorageStatusPage {
     readonly samplesCount: number;
     /** Size of the parts that are past retention. They are removed within a day. */
     readonly expiredBytes: number;
+    /** Those of `unreadable` that are damaged on this disk. */
     readonly damagedCount: number;
+    readonly unreadable: readonly ShownUnreadable[];
   };
   /** Samples that are not in parts yet. `logBytes`: size of their WAL. */
   readonly head: {
@@ -237,6 +239,8 @@ export interface StorageStatusPage {
     readonly sizeBytes: number | null;
     /** Samples before this time are hidden or deleted. Null: there is no such time. */
     readonly horizonMs: number | null;
+    /** Null unless the parts exceed the size, and it waits before it deletes. */
+    readonly sizeExcess: ShownSizeExcess | null;
     /** Retention by selector, as it is in force. */
     readonly entries: readonly ShownEntry[];
   };
@@ -249,6 +253,26 @@ export interface StorageStatusPage {
   readonly bucket: ShownBucket | null;
   readonly deletesCount: number;
   readonly deletes: readonly ShownDelete[];
+}
+
+/** A part that the node can't read completely. */
+export interface ShownUnreadable {
+  readonly id: number;
+  /** Of its samples; inclusive. */
+  readonly minTimeMs: number;
+  readonly maxTimeMs: number;
+  readonly samplesCount: number;
+  /** `damaged` on the disk; or its objects are `missing` or `wrong`; or the bucket was `away` when a command asked. */
+  readonly cause: 'damaged' | 'missing' | 'wrong' | 'away';
+  readonly reason: string;
+}
+
+export interface ShownSizeExcess {
+  readonly sizeBytes: number;
+  /** The size would delete the samples before this time. */
+  readonly beforeMs: number;
+  /** When it will, if the node keeps running. Null: it waits for parts to move to the bucket. */
+  readonly restEndMs: number | null;
 }
 
 export interface ShownVitals {

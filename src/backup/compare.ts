@@ -112,7 +112,10 @@ export class Comparison {
     return withSpan(end, day, ({ pieces, warnings }) => {
       if (warnings.length === 0) return CopiedSpan.of(pieces, day, this.#scratch);
       const what = `${end.place} may have more samples in ${spanName(day)} than it can give: ${warnings.join('; ')}`;
-      throw new TimbalaError('COMPARE_INCOMPLETE', `${what}. Bring the nodes back`);
+      throw new TimbalaError(
+        'COMPARE_INCOMPLETE',
+        `${what}. Bring back the nodes that are away; restore or give up what timbala lost list shows`,
+      );
     });
   }
 }

@@ -54,7 +54,7 @@ export interface OriginFacts {
   /** Spans that do not overlap, and together have all samples, also those in heads. Sizes are estimates for one copy. */
   readonly windows: readonly StoredWindow[];
   /**
-   * Spans in which a running origin knows that it can't read all of its samples. They do not overlap. In them `totalOf` is undefined,
+   * Spans in which a running origin knows that no owner can read some of its samples. They do not overlap. In them `totalOf` is undefined,
    * `open` gives the rest with a warning, and `isOnAllOwners` is false. A backup has none, and members of release 0.3.0 tell of none.
    */
   readonly unreadable: readonly PieceWindow[];
@@ -106,6 +106,7 @@ export interface OpenSpan {
 export interface SpanOrigin {
   /** For messages. Has no secret. */
   readonly place: string;
+  /** A running origin lists its bucket for this, so a run asks once. */
   facts(): Promise<OriginFacts>;
   /**
    * Each sample counts once. Undefined if only the pieces can tell: copies may differ, or release 0.3.0 is asked for `rules`. For `all`,
@@ -154,6 +155,12 @@ export interface Destination extends RunningOrigin {
   store(day: PieceWindow, pieces: readonly ReadablePiece[], choice: SampleChoice): Promise<number>;
   /** Remembers them durably, and deletes nothing. */
   storeDeletes(deletes: readonly HeardDelete[]): Promise<void>;
+  /**
+   * To be called after the last `store`. Has the unreadable parts replaced whose samples have come, and waits for the moves to a bucket
+   * that a limit by size needs. `restoredFromMs`: no earlier sample was stored; infinite if none was. Resolves with the spans in which a
+   * member still can't read all. Throws RESTORE_NO_ROOM, as `store` does.
+   */
+  settle(restoredFromMs: number): Promise<readonly PieceWindow[]>;
   /** Adds what `metadata` of an origin gave, durably. */
   storeMetadata(metadata: Uint8Array): Promise<void>;
   /** Adds those of an origin's documents that the destination has never had. Resolves to their number. */

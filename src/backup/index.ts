@@ -9,7 +9,7 @@ export { type BackupOptions, type BackupProgress, type BackupResult, runBackup }
 export { SavedOrigin } from './saved-origin.ts';
 export type { ScratchPorts } from './copied-span.ts';
 export * from './share-calls.ts';
-export { RunningStore } from './running-store.ts';
+export { type LostPart, RunningStore } from './running-store.ts';
 export { spanName } from './spans.ts';
 export { verifyBackup } from './verify.ts';
 export { Comparison, type DifferingDay } from './compare.ts';

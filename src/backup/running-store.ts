@@ -2,6 +2,7 @@
 import { dayMs, type ErrorCode, hasCode, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
 import type { Digest, PieceChunk, PieceWindow } from '../model/index.ts';
 import type { Clock, Random } from '../ports/index.ts';
+import type { UnreadablePart } from '../storage/index.ts';
 import {
   chunkBytesMax,
   type Destination,
@@ -23,11 +24,12 @@ import {
   encodeShareMessage,
   isChange,
   type MemberCalls,
+  type MemberSurvey,
   type ResultOf,
   type SpanPlan,
   unlessUnknown,
 } from './share-calls.ts';
-import { addDigests, addTotals, areEqualDigests, liesIn, noSamples, noTotals, outermost } from './spans.ts';
+import { addDigests, addTotals, areEqualDigests, liesIn, noSamples, noTotals, outermost, overlapMs } from './spans.ts';
 
 /** Together they outlast the restart of a node. */
 const pausesMs = [0.2, 1, 2, 5, 10, 20, 30].map((seconds) => seconds * secondMs);
@@ -39,6 +41,10 @@ export interface RunningStoreOptions {
   readonly send: (message: Uint8Array, isChange: boolean) => Promise<Uint8Array>;
   readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>;
   readonly random: Pick<Random, 'fill'>;
+}
+
+export interface LostPart extends UnreadablePart {
+  readonly member: string;
 }
 
 type Given<Kind extends keyof MemberCalls> = Omit<ArgumentsOf<MemberCalls, Kind>, 'job'>;
@@ -100,6 +106,8 @@ class Job {
 export class RunningStore implements Destination {
   readonly place: string;
   readonly #options: RunningStoreOptions;
+  /** As of the last survey. */
+  #lost: readonly LostPart[] = [];
 
   constructor(options: RunningStoreOptions) {
     this.place = options.place;
@@ -109,8 +117,7 @@ export class RunningStore implements Destination {
   facts(): Promise<OriginFacts> {
     return this.#patiently(async () => {
       const { id, nowMs, heard, copiesCount, warnings } = await this.#cluster();
-      await using job = new Job(this.#options, heard);
-      const surveys = await job.finish('survey', {});
+      const surveys = await this.#survey(heard);
       const all = surveys.flatMap(({ windows }) => windows);
       const bytesIn = (span: PieceWindow): number =>
         all.reduce((sum, window) => sum + (liesIn(window, span) ? window.sizeBytes : 0), 0) / copiesCount;
@@ -125,7 +132,7 @@ export class RunningStore implements Destination {
         retainedFromMs: Math.max(...surveys.map(({ retainedFromMs }) => retainedFromMs)),
         selectorHorizonMs: Math.max(...surveys.map(({ selectorHorizonMs }) => selectorHorizonMs)),
         windows: spans.map((span) => ({ ...span, sizeBytes: bytesIn(span) })),
-        unreadable: outermost(surveys.flatMap(({ unreadable = [] }) => unreadable)),
+        unreadable: await this.#unreadableSpans(),
         deletes,
         heardDeletes: remembered.filter((each): each is HeardDelete => each.from !== undefined),
         areDeletesSettled: surveys.every(({ areDeletesSettled }) => areDeletesSettled),
@@ -133,10 +140,80 @@ export class RunningStore implements Destination {
     });
   }
 
+  async #survey(members: readonly string[]): Promise<MemberSurvey[]> {
+    await using job = new Job(this.#options, members);
+    const surveys = await job.finish('survey', {});
+    this.#lost = surveys.flatMap(({ unreadable = [], retainedFromMs }, i) =>
+      unreadable.flatMap((part) => (part.maxTimeMs < retainedFromMs ? [] : { ...part, member: members[i] as string })),
+    );
+    return surveys;
+  }
+
+  /** Those for which the other owners do not suffice. */
+  async #unreadableSpans(): Promise<PieceWindow[]> {
+    const spans: PieceWindow[] = [];
+    for (const span of outermost(this.#lost)) if (this.#lacksOf(await this.#plan(span)).length > 0) spans.push(span);
+    return spans;
+  }
+
+  #lostIn(span: PieceWindow): LostPart[] {
+    return this.#lost.filter((part) => overlapMs(part, span) > 0);
+  }
+
+  /** A warning for each member that has a share, and can't read all of it. */
+  #lacksOf(plan: SpanPlan): string[] {
+    return membersOf(plan).flatMap((name) => {
+      const part = this.#lostIn(plan).find(({ member }) => member === name);
+      if (!part) return [];
+      const [from, to] = [part.minTimeMs, part.maxTimeMs].map((timeMs) => new Date(timeMs).toISOString());
+      return `${name} can't read samples from ${from} to ${to} (${part.reason})`;
+    });
+  }
+
+  /** The parts that the members can't read, after a listing of their buckets. `away`: the members that have not answered. */
+  lostParts(): Promise<{ readonly parts: readonly LostPart[]; readonly away: readonly string[] }> {
+    return this.#patiently(async () => {
+      const { heard, away } = await this.#cluster();
+      await this.#survey(heard);
+      return { parts: this.#lost, away };
+    });
+  }
+
+  /**
+   * Removes those of these parts that still can't be read, and resolves with their number. All members first mark what they hold, so
+   * repair brings back whatever one of them can still read. Throws RESTORE_MEMBER_AWAY.
+   */
+  async giveUp(parts: readonly LostPart[]): Promise<number> {
+    await this.#demandAllMembers();
+    await this.#patiently(async () => {
+      await using job = new Job(this.#options, (await this.#wholeCluster()).heard);
+      await job.finish('mark', {});
+    });
+    let count = 0;
+    for (const [member, own] of Map.groupBy(parts, (part) => part.member)) {
+      count += await this.#patiently(async () => {
+        await using job = new Job(this.#options, [member]);
+        return (await job.finish('give-up', { ids: own.map(({ id }) => id) }))[0] ?? 0;
+      });
+    }
+    return count;
+  }
+
+  settle(restoredFromMs: number): Promise<PieceWindow[]> {
+    const settleOne = async (member: string): Promise<readonly UnreadablePart[]> => {
+      await using job = new Job(this.#options, [member]);
+      return (await unlessUnknown(job.finish('settle', { restoredFromMs })))?.[0] ?? [];
+    };
+    return this.#patiently(async () => {
+      const { owners } = await this.#wholeCluster();
+      return outermost((await Promise.all(owners.map(settleOne))).flat());
+    });
+  }
+
   totalOf(span: PieceWindow, of: keyof SpanTotals): Promise<Digest | undefined> {
     return this.#patiently(async () => {
       const plan = await this.#plan(span);
-      if (!plan.isAlone || plan.warnings.length > 0) return undefined;
+      if (!plan.isAlone || plan.warnings.length > 0 || this.#lacksOf(plan).length > 0) return undefined;
       await using job = new Job(this.#options, membersOf(plan));
       const totals = job.finish('total', { span: plan, of });
       return (await (of === 'rules' ? unlessUnknown(totals) : totals))?.reduce(addDigests, noSamples);
@@ -149,7 +226,8 @@ export class RunningStore implements Destination {
       const members = membersOf(plan);
       const job = new Job(this.#options, members);
       const release = (): Promise<void> => job[Symbol.asyncDispose]();
-      const made = await job.finish('make', { span: plan }).catch(async (error: unknown) => {
+      const lacks = this.#lacksOf(plan);
+      const made = await job.finish('make', { span: plan, mayLack: lacks.length > 0 }).catch(async (error: unknown) => {
         await release();
         throw error;
       });
@@ -163,7 +241,7 @@ export class RunningStore implements Destination {
       return {
         pieces,
         totals: plan.isAlone || pieces.length < 2 ? totals : undefined,
-        warnings: plan.warnings,
+        warnings: [...plan.warnings, ...lacks],
         release,
       };
     });
@@ -226,6 +304,7 @@ export class RunningStore implements Destination {
 
   isOnAllOwners(span: PieceWindow, total: Digest): Promise<boolean> {
     return this.#patiently(async () => {
+      if (this.#lostIn(span).length > 0) return false;
       const { owners, copiesCount, topology } = await this.#wholeCluster();
       const { fromMs } = await this.#plan(span);
       await using job = new Job(this.#options, owners);
@@ -268,7 +347,8 @@ export class RunningStore implements Destination {
   }
 
   async #plan({ startMs, endMs }: PieceWindow): Promise<SpanPlan> {
-    return (await this.#ask('plan', { span: { startMs, endMs } })).result;
+    const avoided = [...new Set(this.#lostIn({ startMs, endMs }).map(({ member }) => member))];
+    return (await this.#ask('plan', { span: { startMs, endMs }, avoided })).result;
   }
 
   async #ask<Kind extends keyof DoorCalls>(

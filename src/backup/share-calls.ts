@@ -5,6 +5,7 @@
 // no answer takes long, and every call may be sent twice.
 import { ByteReader, ByteWriter, hasCode, minuteMs, utf8Text } from '../base/index.ts';
 import type { Digest, PieceChunk, PieceWindow, StoredWindow } from '../model/index.ts';
+import type { UnreadablePart } from '../storage/index.ts';
 import type { BackupMemory, Recalled, RememberedDelete, RunNews, SampleChoice, SpanTotals } from './contracts.ts';
 import { fromJson, toJson } from './json.ts';
 
@@ -44,8 +45,8 @@ export interface ClusterFacts {
 
 export interface MemberSurvey {
   readonly windows: readonly StoredWindow[];
-  /** The windows of the parts that it can't read. Release 0.3.0 does not tell. */
-  readonly unreadable?: readonly PieceWindow[];
+  /** After a listing of its bucket. Release 0.3.0 does not tell. */
+  readonly unreadable?: readonly UnreadablePart[];
   readonly retainedFromMs: number;
   readonly selectorHorizonMs: number;
   readonly deletes: readonly RememberedDelete[];
@@ -62,7 +63,8 @@ export interface SpanPlan extends SharedSpan {
 /** Each call with its arguments and its result. The door answers these itself. */
 export interface DoorCalls {
   facts(call: object): ClusterFacts;
-  plan(call: { readonly span: PieceWindow }): SpanPlan;
+  /** `avoided`: members that get a share only if the others do not suffice. */
+  plan(call: { readonly span: PieceWindow; readonly avoided?: readonly string[] | undefined }): SpanPlan;
   /** The metadata is in the bytes of the answer, or of the call. */
   metadata(call: object): null;
   'store-metadata'(call: object): null;
@@ -82,8 +84,9 @@ interface OfJob {
 export interface MemberCalls {
   survey(call: OfJob): MemberSurvey | null;
   total(call: OfJob & { readonly span: SharedSpan; readonly of: keyof SpanTotals }): Digest | null;
+  /** `mayLack`: parts that are known to be unreadable are left out. */
   make(
-    call: OfJob & { readonly span: SharedSpan },
+    call: OfJob & { readonly span: SharedSpan; readonly mayLack?: boolean | undefined },
   ): { readonly fileSizes: readonly number[]; readonly totals: SpanTotals } | null;
   read(call: OfJob & { readonly chunk: PieceChunk }): null;
   receive(call: OfJob & { readonly fileSizes: readonly number[] }): true | null;
@@ -91,6 +94,12 @@ export interface MemberCalls {
   /** The result is the number of samples that the member will store. */
   sift(call: OfJob & { readonly span: SharedSpan; readonly choice: SampleChoice }): number | null;
   commit(call: OfJob): true | null;
+  /** Ends a restore whose oldest stored sample has this time; infinite if it has stored none. The result is what stays unreadable. */
+  settle(call: OfJob & { readonly restoredFromMs: number }): readonly UnreadablePart[] | null;
+  /** Sets the dirty marks of all that the member holds. */
+  mark(call: OfJob): true | null;
+  /** The result is the number of these parts that were still unreadable, and are gone now. */
+  'give-up'(call: OfJob & { readonly ids: readonly number[] }): number | null;
   /** Only keeps the job from being given up. */
   touch(call: OfJob): null;
   release(call: OfJob): null;
@@ -111,9 +120,21 @@ export type DoorCall =
   | { [Kind in keyof DoorCalls]: { readonly kind: Kind } & ArgumentsOf<DoorCalls, Kind> }[keyof DoorCalls]
   | (MemberCall & { readonly members: readonly string[] });
 
-/** These calls put a client's bytes on the disks of a cluster. */
-export const isChange = (kind: DoorCall['kind']): boolean =>
-  ['receive', 'write', 'sift', 'commit', 'store-metadata', 'store-documents', 'store-memory'].includes(kind);
+const changingKinds: ReadonlySet<DoorCall['kind']> = new Set([
+  'receive',
+  'write',
+  'sift',
+  'commit',
+  'settle',
+  'mark',
+  'give-up',
+  'store-metadata',
+  'store-documents',
+  'store-memory',
+]);
+
+/** These calls change what is on the disks of a cluster. */
+export const isChange = (kind: DoorCall['kind']): boolean => changingKinds.has(kind);
 
 /** Undefined if the call is newer than release 0.3.0, and a node of that release has refused it. */
 export function unlessUnknown<Result>(answer: Promise<Result>): Promise<Result | undefined> {

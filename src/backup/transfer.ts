@@ -34,6 +34,8 @@ export interface TransferResult {
   readonly samplesCount: number;
   /** Which samples the origin may lack. */
   readonly warnings: readonly string[];
+  /** Spans in which the destination still has samples that it can't read. */
+  readonly unreadable: readonly PieceWindow[];
 }
 
 export class SampleTransfer {
@@ -88,6 +90,7 @@ export class SampleTransfer {
     const warnings = new Set<string>();
     let daysCount = 0;
     let samplesCount = 0;
+    let restoredFromMs = Infinity;
     // First, so that no corrected value is there without the delete that protects it.
     if (this.#handedOn.length > 0) await destination.storeDeletes(this.#handedOn);
     const metadata = await origin.metadata();
@@ -102,9 +105,10 @@ export class SampleTransfer {
         const storedCount = await this.#store(day, warnings);
         samplesCount += storedCount;
         if (storedCount > 0) daysCount++;
+        if (storedCount > 0) restoredFromMs = Math.max(day.startMs, this.#choice.startMs);
       },
     });
-    return { daysCount, samplesCount, warnings: [...warnings] };
+    return { daysCount, samplesCount, warnings: [...warnings], unreadable: await destination.settle(restoredFromMs) };
   }
 
   /** False if the destination has what the origin has in the span, and nothing else but local series. */

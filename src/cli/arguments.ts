@@ -3,6 +3,7 @@
 // Kubernetes and others set variables with the same prefix.
 import { TimbalaError } from '../base/index.ts';
 import { type BackupCommand, backupCommandNames, parseBackupCommand } from './backup-arguments.ts';
+import { type LostCommand, parseLostCommand } from './lost-arguments.ts';
 import { type BucketCommand, parseBucketCommand } from './bucket-arguments.ts';
 import { CommandOptions, httpAddressOption, httpAddressVariable, type OptionTable } from './command-options.ts';
 import { type ExportCommand, parseExportCommand } from './export-arguments.ts';
@@ -20,6 +21,7 @@ export type Command =
   | ExportCommand
   | BackupCommand
   | BucketCommand
+  | LostCommand
   | ReportCommand
   | RuleCommand
   | {
@@ -47,7 +49,17 @@ export interface ClusterCommand {
   readonly waitMs?: number;
 }
 
-const commandNames = ['cluster', 'import', 'export', 'rules', 'config', ...backupCommandNames, 'bucket', 'report'];
+const commandNames = [
+  'cluster',
+  'import',
+  'export',
+  'rules',
+  'config',
+  ...backupCommandNames,
+  'bucket',
+  'lost',
+  'report',
+];
 const isHelpOption = (argument: string | undefined): boolean => argument === '--help' || argument === '-h';
 const clusterUsage =
   'timbala cluster status|may-stop|decommission|recommission|remove NODE [--http-addr=HOST:PORT|URL] [--wait=TIME] [--force]';
@@ -100,6 +112,7 @@ export function parseArguments(
   if (first === 'help') return helpAbout(topic);
   if (first === 'cluster') return parseClusterCommand(argv.slice(1), environment);
   if (first === 'bucket') return parseBucketCommand(argv.slice(1), environment);
+  if (first === 'lost') return parseLostCommand(argv.slice(1), environment);
   if (first === 'report') return parseReportCommand(argv.slice(1), environment);
   if (first === 'import') return parseImportCommand(argv.slice(1), environment);
   if (first === 'export') return parseExportCommand(argv.slice(1), environment);

@@ -32,6 +32,7 @@ export function nodeHelp(): string {
       '  compare  says in which days and series two clusters or backups differ\n' +
       '  sync     sends a running cluster what it lacks of another\n' +
       '  bucket   lists the stores in the bucket for old samples, and removes a lost one\n' +
+      "  lost     lists the parts that a cluster can't read, and gives them up\n" +
       '  report   saves the status, metrics and profiles of a running node, for a bug report\n' +
       '  help     shows this text; timbala help COMMAND shows that of a command\n',
     ...others,

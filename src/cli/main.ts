@@ -45,6 +45,7 @@ import { type BackupCommand, placesOf } from './backup-arguments.ts';
 import type { ConfirmPorts } from './confirm-retention.ts';
 import type { ImportCommand } from './import-arguments.ts';
 import { checkObjectOptions } from './object-options.ts';
+import type { LostCommand } from './lost-arguments.ts';
 import type { ProgressPorts } from './progress.ts';
 
 const packageFile = new URL('../../package.json', import.meta.url);
@@ -245,6 +246,15 @@ async function runBackups(backupCommand: BackupCommand): Promise<void> {
   });
 }
 
+async function runLost(lostCommand: LostCommand): Promise<void> {
+  const [{ runLostCommand }, { connectRunning }] = await Promise.all([
+    import('./lost.ts'),
+    import('./running-store.ts'),
+  ]);
+  const store = connectRunning(lostCommand.httpAddress, new SystemClock(), new SystemRandom());
+  await runLostCommand(lostCommand, store, confirmPorts());
+}
+
 /** Ends the process if the command fails. */
 async function run(running: Promise<void>): Promise<void> {
   // The timers of a clock do not keep a process alive, so it would end while the command pauses before another attempt.
@@ -274,7 +284,8 @@ else if (command.kind === 'rules') {
 } else if (command.kind === 'bucket') {
   const { runBucketCommand } = await import('./bucket.ts');
   await run(runBucketCommand(command, confirmPorts()));
-} else if (command.kind === 'report') {
+} else if (command.kind === 'lost') await run(runLost(command));
+else if (command.kind === 'report') {
   const { runReportCommand } = await import('./report.ts');
   await run(runReportCommand(command, { ...progressPorts(), print }));
 } else if (command.kind === 'export') {

@@ -38,7 +38,7 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
     tell(`${destination.place} has retention by selector, which may hide samples up to ${day}. ${remedy}.\n`);
   }
   const progress = new Progress(ports);
-  const { daysCount, samplesCount, warnings } = await prepared
+  const { daysCount, samplesCount, warnings, unreadable } = await prepared
     .run((state) => progress.show({ ...state, what: state.span }))
     .finally(() => progress.end());
   if (samplesCount > 0) {
@@ -50,11 +50,17 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
     print(`Nothing was stored: ${destination.place} has the chosen samples of ${origin.place} already${why}.\n`);
   }
   await restoreDocuments(command, origin, destination, ports);
+  if (unreadable.length > 0) {
+    const remedy = 'timbala lost list shows which. Restore them from another backup, or run timbala lost give-up';
+    tell(
+      `${destination.place} has further samples that it can't read, so its answers still have warnings. ${remedy}.\n`,
+    );
+  }
   for (const warning of warnings) tell(`Samples may be missing: ${warning}.\n`);
   if (warnings.length > 0) {
     throw new TimbalaError(
       'SYNC_INCOMPLETE',
-      `${origin.place} could not give all samples; run it again when its nodes are back`,
+      `${origin.place} could not give all samples; run it again when its nodes are back, and timbala lost list shows nothing there`,
     );
   }
 }

@@ -83,9 +83,15 @@ export class MemberForBackups {
     return !isProposed && (clusterState.deletes.length === 0 || clusterState.settlesDeletes);
   }
 
-  /** `toMs` is inclusive. Throws BACKUP_OLDER_MEMBER, READ_NOT_MEMBER, READ_UNSETTLED. */
-  async plan(fromMs: number, toMs: number): Promise<SharesPlan> {
-    const { own, shares, dropsCounts, topologyHash, warnings, isAlone } = await this.#reader.planShares(fromMs, toMs);
+  /**
+   * `toMs` is inclusive. `avoided`: members to do without, if others suffice. Throws BACKUP_OLDER_MEMBER, READ_NOT_MEMBER, READ_UNSETTLED.
+   */
+  async plan(fromMs: number, toMs: number, avoided: readonly NodeName[] = []): Promise<SharesPlan> {
+    const { own, shares, dropsCounts, topologyHash, warnings, isAlone } = await this.#reader.planShares(
+      fromMs,
+      toMs,
+      avoided,
+    );
     const { clusterState, name } = this.#state;
     if (!commonFormats(clusterState, name, this.#toldFormats).has('pieces')) {
       const remedy = 'Upgrade all members; until then, take a snapshot of each';
@@ -130,6 +136,15 @@ export class MemberForBackups {
     const edition = editionOf('histograms');
     if (this.#state.clusterState.editionInUse < edition)
       await this.#state.change((latest) => latest.withEditionInUse(edition));
+  }
+
+  /** Marks all that this member holds, durably. Repair then sends it to the owners that lack it, and reads look here until then. */
+  async markAll(): Promise<void> {
+    const state = this.#state;
+    await state.betweenChanges(() => {
+      for (const partition of state.held) state.marks.markPartition(partition);
+      return state.store.saveState('marks', state.marks.encode(state.topology.hash));
+    });
   }
 
   noteStored(partitions: Uint32Array): void {

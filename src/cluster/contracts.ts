@@ -11,6 +11,7 @@ import {
   type PastRetention,
   type PieceChunk,
   type PieceExtent,
+  type PieceWindow,
   type ReadSegment,
   type ReceivedSamples,
   type SampleOrigin,
@@ -134,6 +135,12 @@ export interface PieceStore {
   commit(pieces: readonly CheckedPiece[]): Promise<void>;
 }
 
+/** The window of a part that a store cannot read. Its digests still count it. */
+export interface UnreadableWindow extends PieceWindow {
+  readonly id: number;
+  readonly cause: 'damaged' | 'missing' | 'wrong' | 'away';
+}
+
 /**
  * A node's own storage, as replication uses it. Everything that resolves is durable. Errors reject and change nothing that was
  * acknowledged; `STORE_FULL` and `STORE_BUSY` are refusals.
@@ -165,11 +172,18 @@ export interface LocalStore {
   readonly storedUntilMs?: number | undefined;
   /** Samples before this time are gone, or may go at any moment. */
   readonly removableMs?: number;
+  /** The oldest first. */
+  readonly unreadable?: readonly UnreadableWindow[];
   /**
-   * Asked before a damaged part, and with it this store's id, is given up: do other members have its samples? If unset, they do
+   * Removes those of `unreadable` whose samples from `fromMs` on have arrived in pieces. `confirmedIds`: the senders had confirmed all
+   * that this store has, so their values count.
+   */
+  replaceUnreadable?(terms: { readonly fromMs: number; readonly confirmedIds: readonly number[] }): Promise<void>;
+  /**
+   * Asked before a damaged part, and with it this store's id, is given up: have other members sent its window? If unset, they have
    * not.
    */
-  mayAbandon?: (() => boolean) | undefined;
+  mayAbandon?: ((partId: number) => boolean) | undefined;
   /** Saves another id for this directory and ends the process. The next start is that of a new store with the same samples. */
   abandon(reason: string): Promise<void>;
   /**

@@ -516,6 +516,12 @@ export class NodeState {
     return Number.isFinite(limitMs) ? windowStartOf(limitMs) : undefined;
   }
 
+  /** False if the store knows of a part in [startMs, endMs) that it cannot read. Equal digests then do not show that it has the samples. */
+  canRead(startMs = Number.NEGATIVE_INFINITY, endMs = Number.POSITIVE_INFINITY): boolean {
+    const fromMs = Math.max(startMs, this.#comparedLimitMs);
+    return !this.store.unreadable?.some((part) => part.endMs > fromMs && part.startMs < endMs);
+  }
+
   isCompared(windowStartMs: number): boolean {
     return windowStartMs + windowMs > this.#comparedLimitMs;
   }

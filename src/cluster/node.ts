@@ -99,7 +99,7 @@ export class ClusterNode {
     this.#toldFormats = ports.toldFormats ?? (() => undefined);
     this.#pacer = new Pacer(clock);
     this.#backoff = new Backoff(clock, timing.repairBackoffMs, this.#isAlive);
-    store.mayAbandon = () => this.#hasCompany;
+    store.mayAbandon = (partId) => this.#hasCompany && this.filler.mender.hasArrived(partId);
     this.#exchange = new Exchange(this.state, links);
     this.#greeter = new Greeter(this.state, this.#exchange, timing.askDeadlineMs, (member, token) => {
       this.#backoff.succeeded(member);

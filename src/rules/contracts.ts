@@ -25,6 +25,8 @@ export interface RuleResult {
   readonly samples: readonly RuleSample[];
   /** True if samples may be missing, although most members were heard. */
   readonly isDoubtful: boolean;
+  /** Set if samples are known to be missing, because a part can't be read: which ones. The result is then doubtful too. */
+  readonly lack?: string | undefined;
 }
 
 /** The samples in a closed range of the series that have these labels, and maybe others. */

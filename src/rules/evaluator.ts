@@ -1,11 +1,14 @@
 // Evaluates the rules of one group for one slot, in their order. A rule whose expression fails writes nothing, sends nothing, and keeps
 // its state. If the node can't query or write, the whole evaluation rejects. It may be repeated, here or elsewhere, and then writes the
 // same timestamps.
+//
+// A rule also fails if samples that it reads are known to be missing, because a stored result has no warning. Its firing alerts are
+// still sent, or Alertmanager would resolve them.
 import { type Alert, isActive, isDue, nextAlerts, noticeOf, samplesOf } from './alerts.ts';
 import type { AlertNotice, Delivery, EvaluationPorts, RuleResult, RuleSample } from './contracts.ts';
 import { batchesOf, type Rule, type RuleGroup } from './definitions.ts';
 import { endsOf, overLimit, recorded, sighted } from './results.ts';
-import { markOf, noState, type RuleState, statesBefore } from './stored-state.ts';
+import { lookBackMs, markOf, noState, type RuleState, statesBefore } from './stored-state.ts';
 
 export interface SlotTerms {
   readonly slotMs: number;
@@ -27,6 +30,8 @@ interface Step {
   readonly rule: Rule;
   readonly samples: readonly RuleSample[];
   readonly state?: RuleState;
+  /** Of a rule that lacks samples: the state that it had, whose alerts are sent again. */
+  readonly kept?: RuleState;
   readonly resultsCount: number;
   error: string;
 }
@@ -37,6 +42,8 @@ export class GroupEvaluator {
   readonly #ports: EvaluationPorts;
   readonly #states = new Map<string, RuleState>();
   readonly #outcomes = new Map<string, RuleOutcome>();
+  /** By rule, while it lacks samples: its last state, and the last slot that has kept it. The state does not age meanwhile. */
+  readonly #kept = new Map<string, { readonly state: RuleState; readonly timeMs: number }>();
   #batches: { readonly of: readonly Rule[]; readonly rules: readonly (readonly Rule[])[] } | undefined;
 
   constructor(ports: EvaluationPorts) {
@@ -80,7 +87,7 @@ export class GroupEvaluator {
       .flatMap(([id, { outputs }]) => [...endsOf(outputs, [], timeMs), markOf(group, id, timeMs, 0)]);
     if (samples.length > 0) await this.#ports.storage.append(samples);
     for (const [id] of removed) this.#states.delete(id);
-    for (const id of this.#outcomes.keys()) if (!ids.has(id)) this.#outcomes.delete(id);
+    for (const map of [this.#outcomes, this.#kept]) for (const id of map.keys()) if (!ids.has(id)) map.delete(id);
   }
 
   async #storeResults(group: RuleGroup, rules: readonly Rule[], terms: SlotTerms): Promise<Step[]> {
@@ -93,14 +100,20 @@ export class GroupEvaluator {
     const steps: Step[] = [];
     for (const [index, rule] of rules.entries()) {
       const result = results[index] as RuleResult | Error;
-      const step =
-        result instanceof Error ? result : await this.#step(group, rule, result, states.get(rule.id) ?? noState, terms);
+      const before = this.#stateBefore(group, rule, states.get(rule.id) ?? noState, timeMs);
+      const step = result instanceof Error ? result : await this.#step(group, rule, result, before, terms);
       steps.push(step instanceof Error ? { rule, samples: [], resultsCount: 0, error: step.message } : step);
     }
     await this.#append(steps.filter(({ samples }) => samples.length > 0));
     const durationMs = (clock.monotonicMs() - startedMs) / rules.length;
     for (const step of steps) this.#note(group, step, { slotMs: terms.slotMs, durationMs, error: step.error });
     return steps;
+  }
+
+  #stateBefore(group: RuleGroup, rule: Rule, stored: RuleState, timeMs: number): RuleState {
+    const kept = this.#kept.get(rule.id);
+    const isUsable = kept && kept.timeMs >= timeMs - lookBackMs(group) && kept.state.timeMs < timeMs;
+    return isUsable && kept.state.timeMs >= stored.timeMs ? kept.state : stored;
   }
 
   async #step(
@@ -112,6 +125,11 @@ export class GroupEvaluator {
   ): Promise<Step | Error> {
     const { slotMs, isCareful } = terms;
     const timeMs = slotMs - group.queryOffsetMs;
+    if (result.lack !== undefined) {
+      this.#kept.set(rule.id, { state: before, timeMs });
+      this.#states.set(rule.id, before);
+      return { rule, samples: [], kept: before, resultsCount: 0, error: `RULE_FAILED: ${result.lack}` };
+    }
     const stepOf = (
       samples: readonly RuleSample[],
       resultsCount: number,
@@ -154,7 +172,10 @@ export class GroupEvaluator {
     if (reason !== '' && !this.outcomeOf(rule)?.error)
       this.#ports.log.warn('rule-failed', { namespace, group, rule: rule.name, reason });
     this.#outcomes.set(rule.id, outcome);
-    if (state) this.#states.set(rule.id, state);
+    if (state) {
+      this.#states.set(rule.id, state);
+      this.#kept.delete(rule.id);
+    }
     this.counts.evaluations++;
     this.counts.failures += Number(reason !== '');
     this.counts.samples += resultsCount;
@@ -165,7 +186,7 @@ export class GroupEvaluator {
     const marks = steps.flatMap(({ rule, state, resultsCount }) =>
       state ? markOf(group, rule.id, state.timeMs, resultsCount) : [],
     );
-    const due = steps.flatMap(({ rule, state = noState }) => {
+    const due = steps.flatMap(({ rule, kept = noState, state = kept }) => {
       if (rule.kind === 'recording') return [];
       const alerts = [...state.alerts.values()].filter((alert) => isDue(alert, slotMs));
       return alerts.map((alert) => ({ alert, notice: noticeOf(group, rule, alert, slotMs) }));

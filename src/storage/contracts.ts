@@ -124,6 +124,32 @@ export interface IngesterStatus {
   readonly commitSeconds: number;
 }
 
+/** A part that a store knows it cannot read completely. */
+export interface UnreadablePart {
+  readonly id: number;
+  /** The window, half-open. */
+  readonly startMs: number;
+  readonly endMs: number;
+  /** The time range of the samples, inclusive. */
+  readonly minTimeMs: number;
+  readonly maxTimeMs: number;
+  readonly samplesCount: number;
+  /**
+   * `damaged`: its files on the disk. With the other causes it is *unavailable*: its objects are `missing` or have `wrong` bytes, or the
+   * bucket was `away` when a command wanted to rely on it.
+   */
+  readonly cause: 'damaged' | 'missing' | 'wrong' | 'away';
+  readonly reason: string;
+}
+
+/** What a caller knows about the samples that it has brought for unreadable parts. */
+export interface ReplacementTerms {
+  /** Earlier samples were left out, because they are past retention. */
+  readonly fromMs: number;
+  /** Parts for which other owners have sent their values, after they had confirmed that they have all that this store has. */
+  readonly confirmedIds?: readonly number[];
+}
+
 /** How far back a store reaches. The protocols of a cluster need to know it. */
 export interface StoreReach {
   /** Start of the oldest window for which the size limit leaves room; −∞ if everything fits. */
@@ -132,14 +158,15 @@ export interface StoreReach {
   readonly storedUntilMs: number | undefined;
   /** Samples before this time have been removed, or may be removed at any moment. */
   readonly removableMs: number;
+  readonly unreadable: readonly UnreadablePart[];
 }
 
 /** How a compactor reports to the protocols of a cluster, and what it asks them. */
 export interface CompactorListener {
   /** Called with the present state at once, and after each change. */
   reach(reach: StoreReach): void;
-  /** Whether other nodes have everything that this store holds. Only then may it drop a damaged part and become a new store. */
-  mayAbandon(): boolean | Promise<boolean>;
+  /** Whether other nodes have sent the window of this damaged part. Only then may the store drop it and become a new store. */
+  mayAbandon(partId: number): boolean | Promise<boolean>;
 }
 
 /** Figures of the compactor, for /metrics and status. */
@@ -168,6 +195,8 @@ export interface CompactorStatus {
   readonly partsCheckedTotal: number;
   readonly bytesCheckedTotal: number;
   readonly partsDamagedTotal: number;
+  /** Moved parts whose objects are missing or wrong now. */
+  readonly partsUnavailableCount: number;
 }
 
 /** A part that the compactor is writing, from the head or from other parts. */
@@ -248,12 +277,23 @@ export interface MovesStatus {
   readonly failuresTotal: number;
 }
 
+/** The parts exceed the limit by size, which does not delete yet. If the disk gets short of space, it does. */
+export interface SizeExcess {
+  readonly sizeBytes: number;
+  /** It would delete the samples before this time. */
+  readonly beforeMs: number;
+  /** The end of its day of rest, if the node keeps running. Undefined: it waits for parts to move to the bucket. */
+  readonly restEndMs: number | undefined;
+}
+
 /** What a compactor reports about itself. */
 export interface CompactorReport {
   readonly status: CompactorStatus;
   readonly usage: StoreUsage;
   readonly work: CompactorWork | undefined;
   readonly moves: MovesStatus;
+  readonly unreadable: readonly UnreadablePart[];
+  readonly sizeExcess: SizeExcess | undefined;
   /** Retention by selector. `restEndMs`: the samples that rest now are not given up before this time. */
   readonly horizons: { readonly entries: readonly EntryInForce[]; readonly restEndMs: number };
   /** Senders have stored no sample after this time. Infinite if that is unknown. */

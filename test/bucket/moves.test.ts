@@ -118,26 +118,33 @@ test('while the bucket is away, writes and merges go on, answers have a warning,
   );
 });
 
-test('a lost, cut or changed object is damage, and a wrong bucket is not', async () => {
-  const moved = await (await BucketStore.filled()).configure();
+test('a lost, cut or changed object makes a part unavailable until it is back, and never damaged', async () => {
+  const moved = await (await BucketStore.filled(asMember)).configure();
   const key = `parts/${moved.named()[0]}/pages.000000`;
   const { bytes } = moved.bucket.stored.get(key) ?? assert.fail();
   const spoil = (spoiled: Uint8Array) => (stored: typeof moved.bucket.stored) =>
     stored.set(key, { bytes: spoiled, writtenMs: 0 });
-  const cases: [change: (stored: typeof moved.bucket.stored) => unknown, damagedCount: number][] = [
-    [(stored) => stored.delete(key), 1],
-    [spoil(bytes.slice(0, -1)), 1],
-    [spoil(bytes.map((byte) => ~byte)), 1],
-    [(stored) => stored.clear(), 0],
+  const cases: [change: (stored: typeof moved.bucket.stored) => unknown, causes: string[]][] = [
+    [(stored) => stored.delete(key), ['missing']],
+    [spoil(bytes.slice(0, -1)), ['missing']],
+    [spoil(bytes.map((byte) => ~byte)), ['wrong']],
+    [(stored) => stored.clear(), ['missing', 'missing']],
   ];
-  for (const [change, damagedCount] of cases) {
+  for (const [change, causes] of cases) {
     const store = await moved.copy({ isAlone: true });
+    const causesOf = ({ compactor }: BucketStore): string[] => compactor.report().unreadable.map(({ cause }) => cause);
+    store.compactor.attach({ reach: () => undefined, mayAbandon: () => true });
     change(store.bucket.stored);
     await (await store.configure()).pass(minuteMs);
-    assert.equal(store.compactor.status().partsDamagedTotal, damagedCount);
+    assert.deepEqual([causesOf(store), store.compactor.status().partsDamagedTotal, store.world.fatal], [causes, 0, []]);
     assert.equal((await store.query()).warnings.length, 1);
-    if (damagedCount === 0)
+    if (causes.length === 2)
       assert.deepEqual([store.bucket.stored.size, /not the bucket/.test(store.moves.failure)], [0, true]);
+    assert.deepEqual(causesOf(await store.copy({ isAlone: true })), causes, 'a restart does not forget it');
+    for (const [name, object] of moved.bucket.stored)
+      if (name.startsWith('parts/')) store.bucket.stored.set(name, object);
+    await store.pass(10 * minuteMs);
+    assert.deepEqual([causesOf(store), (await store.query()).warnings, store.moves.failure], [[], [], '']);
   }
 });
 

@@ -1,5 +1,4 @@
-// A rotten part in one of three real nodes: no answer is wrong for it, the node takes itself for another store, and once it is
-// started again the others fill in what it lost.
+// A rotten part in one of three real nodes: no answer is wrong for it, and the node gets its samples from the others while it runs.
 import assert from 'node:assert/strict';
 import { mkdtempSync, openSync, closeSync, readdirSync, rmSync, statSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -58,7 +57,7 @@ async function until(what: string, timeoutMs: number, condition: () => Promise<b
   }
 }
 
-test('a rotten part is read elsewhere, set aside, and filled in by the others', { timeout: 180_000 }, async () => {
+test('a rotten part is read elsewhere, and replaced by pieces of the others', { timeout: 180_000 }, async () => {
   const directory = mkdtempSync(join(tmpdir(), 'timbala-rot-'));
   const cluster = await LocalCluster.start({ directory, nodesCount: 3 });
   try {
@@ -73,23 +72,12 @@ test('a rotten part is read elsewhere, set aside, and filled in by the others', 
     for (const node of cluster.nodes) await fetch(`${node.url}/internal/flush`, { method: 'POST' });
     const storeBefore = (await rotten.status())?.store;
     rot(rotten);
-    await until('the node ends its process', 60_000, async () => {
-      if (!rotten.isRunning) return true;
-      // Asked for its own part, it finds the damage, and ends: then it does not answer.
-      const answer = await count(rotten).catch((error: unknown) => {
-        if (error instanceof assert.AssertionError) throw error;
-      });
-      if (answer) assert.deepEqual(answer, { samples: all, warnings: [] });
-      return false;
+    await until('the part is replaced', 60_000, async () => {
+      // Asked for its own part, it finds the damage.
+      assert.deepEqual(await count(rotten), { samples: all, warnings: [] });
+      return rotten.process.logTail(100_000).includes('part-replaced');
     });
-    assert.match(rotten.process.logTail(100_000), /STORE_DAMAGED/);
-    assert.ok(readdirSync(join(rotten.directory, 'data', 'parts')).some((name) => name.endsWith('.damaged')));
-    assert.deepEqual(await count(first), { samples: all, warnings: [] });
-
-    await rotten.spawn();
-    await rotten.ready();
-    await until('the others fill it in', 90_000, isMended);
-    assert.notEqual((await rotten.status())?.store, storeBefore);
+    assert.equal((await rotten.status())?.store, storeBefore);
     // Alone it has everything again.
     await first.stop();
     assert.deepEqual(await count(rotten), { samples: all, warnings: [] });

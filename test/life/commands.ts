@@ -4,6 +4,7 @@ import { parseArguments } from '../../src/cli/arguments.ts';
 import { runBackupCommand } from '../../src/cli/backup-commands.ts';
 import { runBucketCommand } from '../../src/cli/bucket.ts';
 import { runClusterCommand } from '../../src/cli/cluster.ts';
+import { runLostCommand } from '../../src/cli/lost.ts';
 import { runRuleCommand } from '../../src/cli/rules.ts';
 import { connectRunning } from '../../src/cli/running-store.ts';
 import { PagesKernel } from '../../src/wasm/index.ts';
@@ -47,6 +48,8 @@ export async function runCommand(
     if (command.kind === 'cluster') return print(await runClusterCommand(command));
     if (command.kind === 'rules') return runRuleCommand(command, ports);
     if (command.kind === 'bucket') return runBucketCommand(command, ports);
+    if (command.kind === 'lost')
+      return runLostCommand(command, connectRunning(command.httpAddress, clock, random), ports);
     if (command.kind !== 'backups') throw new Error(`a life can't run ${words.join(' ')}`);
     return runBackupCommand(command, {
       ...ports,

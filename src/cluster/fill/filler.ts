@@ -12,6 +12,7 @@ import { PartitionSet } from '../partition-set.ts';
 import type { Liveness } from '../status.ts';
 import type { Topology } from '../topology.ts';
 import type { FilledPartitions } from './filled.ts';
+import { Mender } from './mender.ts';
 import type { Sender } from './plan.ts';
 import type { FillStatus } from './progress.ts';
 import { type FillContext, fillingQuestion, offerQuestion } from './questions.ts';
@@ -29,6 +30,7 @@ export interface FillerPorts {
 }
 
 export class Filler {
+  readonly mender: Mender;
   readonly #context: FillContext;
   readonly #filled: FilledPartitions;
   readonly #ports: FillerPorts;
@@ -69,6 +71,12 @@ export class Filler {
         this.#storedStartsMs.add(startMs);
       },
     };
+    this.mender = new Mender(context, {
+      ...this.#host,
+      onStored: () => undefined,
+      isPossible: () => this.#allReadPieces,
+      askForOffers: () => this.#askForOffers(),
+    });
     exchange.answer(fillingQuestion, async ({ from, body: { partitions } }) => {
       if (partitions.size === 0) this.#others.delete(from);
       else this.#others.set(from, { partitions, untilMs: state.clock.monotonicMs() + timing.leaseMs });
@@ -77,10 +85,15 @@ export class Filler {
   }
 
   start(): void {
+    this.mender.start();
+    this.#schedule();
+  }
+
+  #schedule(): void {
     const { state, timing } = this.#context;
     this.#timer = state.clock.setTimer(timing.repairIntervalMs, () => {
       this.#turn();
-      this.start();
+      this.#schedule();
     });
   }
 
@@ -88,6 +101,7 @@ export class Filler {
     this.#stop.abort();
     this.#timer?.cancel();
     this.#sender.stop();
+    this.mender.stop();
   }
 
   /** Whether repair must leave a partition of this or another node to pieces. */
@@ -104,6 +118,11 @@ export class Filler {
     return status && (status.windowsCount > 0 || status.trouble !== undefined) ? status : undefined;
   }
 
+  get #allReadPieces(): boolean {
+    const { clusterState, name } = this.#context.state;
+    return commonFormats(clusterState, name, this.#ports.toldFormats).has('pieces');
+  }
+
   get #stalledMs(): number {
     return this.#stall ? this.#context.state.clock.monotonicMs() - this.#stall.sinceMs : 0;
   }
@@ -115,7 +134,7 @@ export class Filler {
 
   #turn(): void {
     const { state } = this.#context;
-    const { topology, dropsCount, clusterState, name, clock } = state;
+    const { topology, dropsCount, clock } = state;
     // Without a trusted clock it would fetch what is past retention.
     if (!state.isReady || !state.clocks.hasHeard) return;
     if (this.#seen?.topology !== topology || this.#seen.dropsCount !== dropsCount) {
@@ -124,7 +143,7 @@ export class Filler {
       this.#noteLacking();
     }
     if (this.#lacking.length > 0) {
-      this.#isPossible = commonFormats(clusterState, name, this.#ports.toldFormats).has('pieces');
+      this.#isPossible = this.#allReadPieces;
       if (!this.#isWorking && clock.monotonicMs() >= this.#roundDueMs) void this.#work();
     }
     this.#tell();

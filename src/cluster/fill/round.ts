@@ -45,12 +45,15 @@ export class Round {
     this.progress = new FillProgress(clock, this.#windows);
   }
 
-  /** Resolves with false if it has ended early, because owners have changed. Throws the errors of this node's store. */
-  async run(): Promise<boolean> {
+  /**
+   * `which`: `all` also fetches the partitions that this node has already, by their counts. Resolves with false if it has ended early,
+   * because owners have changed. Throws the errors of this node's store.
+   */
+  async run(which: 'lacking' | 'all' = 'lacking'): Promise<boolean> {
     const { state } = this.#context;
     const { topology } = state;
     if (this.#windows.length === 0) return true;
-    this.#ownWindows = await state.store.pieces.windows();
+    if (which === 'lacking') this.#ownWindows = await state.store.pieces.windows();
     const left = this.#windows.toReversed();
     const work = async (): Promise<void> => {
       while (state.topology.hasOwnersOf(topology) && !this.#host.signal.aborted) {

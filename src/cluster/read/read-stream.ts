@@ -4,6 +4,7 @@ import type { ReadSegment } from '../../model/index.ts';
 import { hasCode, TimbalaError } from '../../base/index.ts';
 import type { Clock, Timer } from '../../ports/index.ts';
 import type { NodeName, StateHash, ReadSelection } from '../contracts.ts';
+import { replicasCount } from '../decisions.ts';
 import type { AssumedMarks } from '../messages.ts';
 import type { ReadCounters } from './counters.ts';
 import type { Share } from './shares.ts';
@@ -36,7 +37,8 @@ export type ReadEvent =
 export interface ReadStream {
   /**
    * One call at a time. Throws READ_UNSETTLED if the cluster changes faster than plans are made, READ_NOT_MEMBER on a node that
-   * answers no queries now, READ_TOO_LARGE, QUERY_TIMEOUT, QUERY_CANCELLED; BUCKET_UNAVAILABLE if a second source fails with it.
+   * answers no queries now, READ_TOO_LARGE, QUERY_TIMEOUT, QUERY_CANCELLED; BUCKET_UNAVAILABLE if as many sources fail with it as a
+   * partition has owners.
    *
    * `wantedOfShared`, after a plan: by node, what to request for its shared part instead of what the selection wants. By then
    * the reader knows what it has itself.
@@ -186,7 +188,7 @@ export class ClusterReadStream implements ReadStream {
   async #run(): Promise<void> {
     const excluded = new Map<NodeName, string>();
     const forgiven = new Set<NodeName>();
-    let bucketFailuresCount = 0;
+    const withoutBucket: NodeName[] = [];
     for (let attempt = 0; attempt < attemptsMax && !this.#failure; attempt++) {
       try {
         const planned = await this.#host.plan(excluded);
@@ -206,10 +208,13 @@ export class ClusterReadStream implements ReadStream {
         if (!(error instanceof PlanStale)) throw error;
         // The caller cancelled; nothing was wrong with the plan.
         if (this.#failure) return;
-        // Nodes usually share their bucket, so leaving out one after the other would leave none.
-        if (hasCode(error.cause, 'BUCKET_UNAVAILABLE') && ++bucketFailuresCount > 1) throw error.cause;
+        if (hasCode(error.cause, 'BUCKET_UNAVAILABLE')) withoutBucket.push(error.source ?? '');
+        if (withoutBucket.length >= replicasCount) throw error.cause;
         this.#host.noteStale(error);
         if (error.source !== undefined) excluded.set(error.source, error.reason);
+        // Nodes usually share their bucket, so leaving out one after the other would leave none. As suspects they are still avoided
+        // wherever a third owner can answer.
+        if (withoutBucket.length > 1) for (const name of withoutBucket) excluded.delete(name);
         this.#forget();
       }
     }

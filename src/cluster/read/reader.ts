@@ -140,11 +140,17 @@ export class ClusterReader {
 
   /**
    * For backups: plans a read whose shares the caller asks for by itself, each partition from one node if the marks allow it. The
-   * caller must check the topology and the counts of drops afterwards. Throws READ_NOT_MEMBER and READ_UNSETTLED.
+   * caller must check the topology and the counts of drops afterwards. `avoided` nodes are read only if the others do not suffice. Throws
+   * READ_NOT_MEMBER and READ_UNSETTLED.
    */
-  async planShares(fromMs: number, toMs: number): Promise<PlannedRead & { readonly isAlone: boolean }> {
+  async planShares(
+    fromMs: number,
+    toMs: number,
+    avoided: readonly NodeName[],
+  ): Promise<PlannedRead & { readonly isAlone: boolean }> {
     let isAlone = false;
-    const plan = (input: PlanInput): ReadPlan => {
+    const plan = (surveyed: PlanInput): ReadPlan => {
+      const input = { ...surveyed, suspects: new Set([...surveyed.suspects, ...avoided]) };
       const alone = planWholeAlone(input, this.#memory.alone);
       isAlone = alone !== undefined;
       return alone ?? planRead(input, this.#memory.plans);

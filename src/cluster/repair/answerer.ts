@@ -74,6 +74,8 @@ export class RepairAnswerer {
     const own = await (windowStartMs === undefined
       ? state.store.digestsOf(partitions, fromMs ?? Number.NEGATIVE_INFINITY, toMs ?? Number.POSITIVE_INFINITY)
       : this.#context.cellDigests.of(partitions, windowStartMs));
+    const canRead =
+      windowStartMs === undefined ? state.canRead(fromMs, toMs) : state.canRead(windowStartMs, windowStartMs + 1);
     return digests.map((theirs, index) => {
       const ours = own[index] ?? empty;
       const { partition } = theirs;
@@ -86,6 +88,8 @@ export class RepairAnswerer {
         return 'differs';
       }
       if (!isEqual) return this.#differs({ from, store, scope: { partition, windowStartMs }, mark, theirs, ours });
+      // The other node must keep its mark, and so its copy, until this one can read its own again.
+      if (!canRead && ours.samplesCount > 0) return 'leased';
       if (mark && state.topology === topology) this.#confirm({ partition, windowStartMs }, mark.version, from, store);
       // Also if the message that should end its lease was lost. After a range with an end, it goes on with other times.
       if (isAll) this.#leases.end(partition, from);
@@ -126,6 +130,7 @@ export class RepairAnswerer {
     const { asked } = body;
     if (asked.length > digestsMax) throw new TimbalaError('PEER_FAILED', `${asked.length} ranges in one question`);
     const { decisions, topology, dropsCount } = this.#state;
+    if (!this.#state.canRead(body.fromMs, body.toMs)) return asked.map(() => undefined);
     const own = await this.#digests(body);
     return asked.map((theirs, index) => {
       const { partition } = theirs;

@@ -127,9 +127,11 @@ export class OwnerSession {
     digests: readonly Digest[],
   ): Promise<readonly Finding[]> {
     const { counters, state } = this.#context;
-    // If a range without an end is equal, the owner takes that as a confirmation of its own mark. So only all of the time may have none.
+    // If a range without an end is equal, the owner takes that as a confirmation of its own mark. So only all of the time may have none,
+    // and only if this node can read it.
     const isPartial =
-      range.windowStartMs === undefined && (range.fromMs ?? -Infinity) > (state.comparedFromMs ?? -Infinity);
+      range.windowStartMs === undefined &&
+      ((range.fromMs ?? -Infinity) > (state.comparedFromMs ?? -Infinity) || !state.canRead());
     const toMs = range.toMs ?? (isPartial ? endOfTimeMs : undefined);
     const asked = partitions.map((partition, index) => ({
       partition,

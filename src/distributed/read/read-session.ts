@@ -66,8 +66,8 @@ export class ClusterSession implements Queryable {
   #surveyId: number | undefined;
   readonly #warnings = new Set<string>();
   #isClosed = false;
-  /** The bucket has failed other nodes, which are now asked for what they have without it. */
-  #mayLack = false;
+  /** Set if the bucket has failed other nodes, which are now asked for what they have without it. */
+  #ofOthersBucket: string | undefined;
   /** False if other nodes were read for the older half of a selected range. Usually they are read for the current window only. */
   isMostlyOwn = true;
   /** True if this holds for one of its reads (ReadEvent). */
@@ -78,8 +78,13 @@ export class ClusterSession implements Queryable {
   }
 
   warnings(): readonly string[] {
+    return [...this.#warnings, ...this.lacks()];
+  }
+
+  /** Those of the warnings that tell of samples which a node has and can't read. With the others, samples only may be missing. */
+  lacks(): readonly string[] {
     const own = [...this.#sessions].flatMap((session) => session.warnings());
-    return [...this.#warnings, ...own];
+    return this.#ofOthersBucket === undefined ? own : [this.#ofOthersBucket, ...own];
   }
 
   /**
@@ -106,15 +111,14 @@ export class ClusterSession implements Queryable {
 
   async select(requests: readonly SelectRequest[], control: QueryControl): Promise<Selection[]> {
     if (requests.length === 0) return [];
-    if (!this.#mayLack) {
+    if (this.#ofOthersBucket === undefined) {
       const counted = new CountedControl(control);
       try {
         return await this.#select(requests, counted);
       } catch (error) {
         if (!hasCode(error, 'BUCKET_UNAVAILABLE')) throw error;
         counted.giveBack();
-        this.#mayLack = true;
-        this.#warn([`other nodes can't read the bucket; old samples may be missing (${errorMessage(error)})`]);
+        this.#ofOthersBucket = `other nodes can't read the bucket; old samples may be missing (${errorMessage(error)})`;
       }
     }
     return this.#select(

@@ -24,6 +24,7 @@ import type {
   RequestedDelete,
   CompactorListener,
   RegisteredSeries,
+  ReplacementTerms,
   StoreReach,
 } from '../../storage/index.ts';
 import { readCancelled, type ReplicaCompactor, type ReplicaIngester, type ReplicaReader } from './replica-store.ts';
@@ -60,6 +61,7 @@ type CompactorMethods = {
   readonly dropBefore: (argument: { readonly past: PastRetention; readonly rules: readonly RequestedDelete[] }) => void;
   readonly applyDeletes: (rules: readonly RequestedDelete[]) => Promise<AppliedDeletes>;
   readonly setHorizons: (retention: SelectorRetention) => void;
+  readonly replaceUnreadable: (terms: ReplacementTerms) => void;
   readonly windows: (argument: Record<string, never>) => StoredWindow[];
   readonly catalogVersion: (argument: Record<string, never>) => number;
   readonly tombstoneSeq: (deleteIds: readonly string[]) => number;
@@ -69,7 +71,7 @@ type CompactorMethods = {
 /** Served by the protocols' thread to the compactor. */
 type ListenerMethods = {
   readonly reach: (reach: StoreReach) => void;
-  readonly mayAbandon: (argument: Record<string, never>) => boolean;
+  readonly mayAbandon: (partId: number) => boolean;
 };
 
 interface OfPartitions {
@@ -171,6 +173,7 @@ export function serveReplicaCompactor(channel: Channel, compactor: ReplicaCompac
     dropBefore: ({ past, rules }) => compactor.dropBefore(past, rules),
     applyDeletes: (rules) => compactor.applyDeletes(rules),
     setHorizons: (retention) => compactor.setHorizons(retention),
+    replaceUnreadable: (terms) => compactor.replaceUnreadable(terms),
     windows: () => compactor.pieces.windows(),
     catalogVersion: () => compactor.pieces.catalogVersion(),
     tombstoneSeq: (deleteIds) => compactor.pieces.tombstoneSeq(deleteIds),
@@ -179,7 +182,7 @@ export function serveReplicaCompactor(channel: Channel, compactor: ReplicaCompac
   const peer = new RpcPeer<ListenerMethods>(channel, handlers);
   compactor.attach({
     reach: (reach) => peer.notify('reach', reach),
-    mayAbandon: () => peer.call('mayAbandon', {}),
+    mayAbandon: (partId) => peer.call('mayAbandon', partId),
   });
 }
 
@@ -191,13 +194,14 @@ export function connectReplicaCompactor(channel: Channel): ReplicaCompactor {
       reached = reach;
       attached?.reach(reach);
     },
-    mayAbandon: () => attached?.mayAbandon() ?? false,
+    mayAbandon: (partId) => attached?.mayAbandon(partId) ?? false,
   };
   const peer = new RpcPeer<CompactorMethods>(channel, handlers);
   return {
     dropBefore: (past, rules) => peer.call('dropBefore', { past, rules }),
     applyDeletes: (rules) => peer.call('applyDeletes', rules),
     setHorizons: (retention) => peer.call('setHorizons', retention),
+    replaceUnreadable: (terms) => peer.call('replaceUnreadable', terms),
     pieces: {
       windows: () => peer.call('windows', {}),
       catalogVersion: () => peer.call('catalogVersion', {}),

@@ -25,6 +25,7 @@ import type {
   GroupPayload,
   CompactorListener,
   RegisteredSeries,
+  ReplacementTerms,
   StoreReach,
   WriteRejection,
   WrittenCounts,
@@ -56,6 +57,7 @@ export interface ReplicaCompactor {
   dropBefore(past: PastRetention, rules: readonly RequestedDelete[]): Promise<void>;
   applyDeletes(rules: readonly RequestedDelete[]): Promise<AppliedDeletes>;
   setHorizons(retention: SelectorRetention): Promise<void>;
+  replaceUnreadable(terms: ReplacementTerms): Promise<void>;
   attach(listener: CompactorListener): void;
 }
 
@@ -92,8 +94,8 @@ const releaseLingerMs = 100;
 export class ReplicaStore implements LocalStore {
   readonly id: string;
   readonly pieces: PieceStore;
-  /** Set by the protocols. Returns whether other members have everything that this store holds. */
-  mayAbandon: (() => boolean) | undefined;
+  /** Set by the protocols. Returns whether other members have sent the window of this part. */
+  mayAbandon: ((partId: number) => boolean) | undefined;
   readonly #options: ReplicaStoreOptions;
   #isReady = false;
   #ready: Promise<Float64Array> | undefined;
@@ -103,6 +105,7 @@ export class ReplicaStore implements LocalStore {
     sizeFloorMs: Number.NEGATIVE_INFINITY,
     storedUntilMs: undefined,
     removableMs: Number.NEGATIVE_INFINITY,
+    unreadable: [],
   };
   #applied: AppliedDeletes = { throughSeq: 0, unsettled: [] };
   #dropping: { readonly partitions: Set<number>; readonly done: Promise<void> } | undefined;
@@ -119,7 +122,7 @@ export class ReplicaStore implements LocalStore {
       reach: (reach) => {
         this.#reach = reach;
       },
-      mayAbandon: () => this.mayAbandon?.() ?? false,
+      mayAbandon: (partId) => this.mayAbandon?.(partId) ?? false,
     });
   }
 
@@ -270,6 +273,14 @@ export class ReplicaStore implements LocalStore {
 
   get removableMs(): number {
     return this.#reach.removableMs;
+  }
+
+  get unreadable(): StoreReach['unreadable'] {
+    return this.#reach.unreadable;
+  }
+
+  replaceUnreadable(terms: ReplacementTerms): Promise<void> {
+    return this.#options.compactor.replaceUnreadable(terms);
   }
 
   dropBefore(past: PastRetention, deletes: readonly DeleteRequest[]): Promise<void> {

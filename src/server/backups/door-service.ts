@@ -77,7 +77,7 @@ export class DoorService {
   async #answer(call: DoorCall, bytes: Uint8Array, message: Uint8Array): Promise<ShareMessage> {
     const { ingester } = this.#options.storage;
     if (call.kind === 'facts') return { value: await this.#facts() };
-    if (call.kind === 'plan') return { value: await this.#plan(call.span) };
+    if (call.kind === 'plan') return { value: await this.#plan(call.span, call.avoided) };
     if (call.kind === 'remember') return { value: await this.#remember(call) };
     if (call.kind === 'store-memory') return { value: await this.#unite(call) };
     if (call.kind === 'metadata') return { value: null, bytes: await ingester.call('allMetadata', undefined) };
@@ -126,12 +126,12 @@ export class DoorService {
     return { id, nowMs, topology, heard, owners, away, copiesCount, rank, warnings };
   }
 
-  async #plan({ startMs, endMs }: PieceWindow): Promise<SpanPlan> {
+  async #plan({ startMs, endMs }: PieceWindow, avoided: readonly string[] | undefined): Promise<SpanPlan> {
     const member = this.#options.member?.();
     const fromMs = Math.max(startMs, await this.#own.horizonMs());
     const all = { member: singleName, partitions: new Uint8Array(partitionsBytes).fill(0xff), dropsCount: 0 };
     const alone = { topology: '', shares: [all], isAlone: true, warnings: [] };
-    const { topology, shares, isAlone, warnings } = (await member?.plan(startMs, endMs - 1)) ?? alone;
+    const { topology, shares, isAlone, warnings } = (await member?.plan(startMs, endMs - 1, avoided)) ?? alone;
     const told = shares.map((share) => ({ ...share, partitions: Buffer.from(share.partitions).toString('base64') }));
     return { startMs, endMs, fromMs, topology, shares: fromMs < endMs ? told : [], isAlone, warnings };
   }

@@ -5,7 +5,12 @@ import type { PieceSieve, PieceTotals, SiftedPiece, StoreSurvey } from '../../st
 export type ShareMethods = {
   readonly survey: (argument: undefined) => StoreSurvey;
   readonly total: (argument: { extent: PieceExtent; of: keyof PieceTotals }) => Digest;
-  readonly make: (argument: { id: number; extent: PieceExtent; catalogVersion: number }) => {
+  readonly make: (argument: {
+    id: number;
+    extent: PieceExtent;
+    catalogVersion: number;
+    leftOutIds: readonly number[];
+  }) => {
     fileSizes: number[];
     totals: PieceTotals;
   };

@@ -2,6 +2,8 @@
 //
 // A share is read after its plan was made, and its plan is checked afterwards, as in a query. A restored part is newer than all deletes
 // that the runner has seen. Later deletes hide its samples, as they would hide samples that were written.
+//
+// The digests of a part that can't be read still count its samples. So no total is given for its time.
 import {
   isChange,
   type MemberCall,
@@ -9,10 +11,17 @@ import {
   type SampleChoice,
   type SharedSpan,
   type ShareMessage,
+  type SpanTotals,
 } from '../../backup/index.ts';
 import { holdsPartition, partitionsCount, TimbalaError } from '../../base/index.ts';
-import type { PieceExtent } from '../../model/index.ts';
-import { decodeSelectors, encodeSelectors, type SiftedPiece, type StoreSurvey } from '../../storage/index.ts';
+import type { Digest, PieceExtent } from '../../model/index.ts';
+import {
+  decodeSelectors,
+  encodeSelectors,
+  type SiftedPiece,
+  type StoreSurvey,
+  type UnreadablePart,
+} from '../../storage/index.ts';
 import { PieceWorker } from '../cluster/piece-worker.ts';
 import type { BackupDoorOptions } from './door.ts';
 import { type ShareJob, ShareJobs } from './jobs.ts';
@@ -31,6 +40,8 @@ function partitionsIn(bitmap?: Uint8Array): Uint32Array {
 interface Sifted {
   readonly piece: SiftedPiece;
   readonly span: SharedSpan;
+  /** No earlier sample was chosen. */
+  readonly fromMs: number;
 }
 
 export class ShareService {
@@ -54,7 +65,7 @@ export class ShareService {
       void this.#jobs.release(call.job);
       return { value: null };
     }
-    const begins = ['survey', 'total', 'make', 'receive'].includes(call.kind);
+    const begins = ['survey', 'total', 'make', 'receive', 'settle', 'mark', 'give-up'].includes(call.kind);
     const job = begins ? this.#jobs.open(call.job) : this.#jobs.get(call.job);
     const id = job.pieceId;
     // The files of a piece that is sent may be those of live parts, which nothing must write to.
@@ -72,16 +83,18 @@ export class ShareService {
   }
 
   async #step(call: MemberCall, job: ShareJob): Promise<unknown> {
+    const { compactor } = this.#options.storage;
     const id = job.pieceId;
     switch (call.kind) {
       case 'survey':
-        return job.step(call.kind, () => this.#survey());
+        return job.step(call.kind, async () => {
+          const unreadable = await compactor.call('unreadable', { isConfirmed: true });
+          return { ...(await this.#survey()), unreadable };
+        });
       case 'total':
-        return job.step(call.kind, () =>
-          this.#read(call.span, (extent) => this.#worker.peer().call('total', { extent, of: call.of })),
-        );
+        return job.step(call.kind, () => this.#read(call.span, (extent) => this.#total(extent, call.of)));
       case 'make':
-        return job.step(call.kind, () => this.#read(call.span, (extent) => this.#make(id, extent)));
+        return job.step(call.kind, () => this.#read(call.span, (extent) => this.#make(id, extent, call.mayLack)));
       case 'receive':
         return job.step(call.kind, () =>
           this.#worker
@@ -93,6 +106,12 @@ export class ShareService {
         return (await job.step(call.kind, () => this.#sift(id, call.span, call.choice)))?.piece.samplesCount ?? null;
       case 'commit':
         return job.step(call.kind, () => this.#commit(job));
+      case 'settle':
+        return job.step(call.kind, () => this.#settle(call.restoredFromMs));
+      case 'mark':
+        return job.step(call.kind, () => Promise.resolve(this.#options.member?.().markAll()).then(() => true));
+      case 'give-up':
+        return job.step(call.kind, () => compactor.call('giveUpUnreadable', call.ids));
       default:
         return null;
     }
@@ -148,16 +167,29 @@ export class ShareService {
     return this.#options.member?.().ownedPartitions() ?? partitionsIn();
   }
 
+  async #unreadableIn({ fromMs, endMs }: PieceExtent): Promise<UnreadablePart[]> {
+    const all = await this.#options.storage.compactor.call('unreadable', { isConfirmed: false });
+    return all.filter(({ minTimeMs, maxTimeMs }) => maxTimeMs >= fromMs && minTimeMs < endMs);
+  }
+
+  /** The runner does not ask for a span that the survey has named, so this throws only for a part that was found since. */
+  async #total(extent: PieceExtent, of: keyof SpanTotals): Promise<Digest> {
+    const [part] = await this.#unreadableIn(extent);
+    if (!part) return this.#worker.peer().call('total', { extent, of });
+    const what = `part ${part.id} can't be read (${part.reason}); run the command again`;
+    throw new TimbalaError(part.cause === 'damaged' ? 'PART_CORRUPT' : 'BUCKET_UNAVAILABLE', what);
+  }
+
   /** A piece is made of parts, so the head must not have samples of it. */
-  async #make(id: number, extent: PieceExtent): Promise<ReturnType<ShareMethods['make']>> {
+  async #make(id: number, extent: PieceExtent, mayLack = false): Promise<ReturnType<ShareMethods['make']>> {
     const { ingester, compactor } = this.#options.storage;
     const { headRanges } = await this.#surveyStore();
     if (headRanges.some(({ startMs, endMs }) => startMs < extent.endMs && endMs >= extent.fromMs)) {
       await ingester.call('flush', undefined);
     }
-    return this.#worker
-      .peer()
-      .call('make', { id, extent, catalogVersion: await compactor.call('catalogVersion', undefined) });
+    const leftOutIds = mayLack ? (await this.#unreadableIn(extent)).map((part) => part.id) : [];
+    const catalogVersion = await compactor.call('catalogVersion', undefined);
+    return this.#worker.peer().call('make', { id, extent, catalogVersion, leftOutIds });
   }
 
   async #sift(id: number, span: SharedSpan, choice: SampleChoice): Promise<Sifted> {
@@ -174,13 +206,14 @@ export class ShareService {
     const sieve = { startMs, endMs, withOwnMetrics, leftOut, selectors: encodeSelectors(choice.selectors) };
     this.#options.member?.().demandUnchanged(span.topology);
     const extent = extentOf(span, this.#owned());
-    return { span, piece: await this.#worker.peer().call('sift', { id, extent, tombstoneSeq, sieve }) };
+    const fromMs = Math.max(extent.fromMs, startMs);
+    return { span, fromMs, piece: await this.#worker.peer().call('sift', { id, extent, tombstoneSeq, sieve }) };
   }
 
   async #commit(job: ShareJob): Promise<true> {
     const sifted = (await job.resultOf('sift')) as Sifted | undefined;
     if (!sifted) throw new TimbalaError('BACKUP_CALL_INVALID', 'the job has nothing to commit');
-    const { piece, span } = sifted;
+    const { piece, span, fromMs } = sifted;
     const { directories, samplesCount } = piece;
     const member = this.#options.member?.();
     if (piece.hasCompanions) await member?.allowCompanions();
@@ -190,10 +223,18 @@ export class ShareService {
       await this.#options.storage.compactor.call('commitRestored', { directories, dayStartMs: span.startMs });
       member?.noteStored(piece.partitions);
       this.#options.log.info('day-restored', { fromMs: span.startMs, samplesCount });
+      await this.#options.storage.compactor.call('awaitRoom', fromMs);
     }
     // A new owner may have been filled before this commit. The day is then stored again, also on it.
     member?.demandUnchanged(span.topology);
     return true;
+  }
+
+  async #settle(restoredFromMs: number): Promise<UnreadablePart[]> {
+    const { compactor } = this.#options.storage;
+    await compactor.call('endRestore', { fromMs: await this.horizonMs() });
+    if (Number.isFinite(restoredFromMs)) await compactor.call('awaitRoom', restoredFromMs);
+    return compactor.call('unreadable', { isConfirmed: false });
   }
 }
 

@@ -28,7 +28,7 @@ export function bucketProblems(bucket: ShownBucket | null | undefined): Problem[
         remedy:
           bucket.place === null
             ? 'Put the section timbala.bucket back. To give a bucket up, set its after to never.'
-            : 'Remove the cause. Nothing is lost, and the node goes on by itself.',
+            : 'Remove the cause, and the node goes on by itself. If the bucket is gone for good, make a new one and run timbala restore.',
       },
     ];
   }

@@ -210,6 +210,12 @@ function compactorFamilies(compactor: CompactorStatus): MetricFamily[] {
     single('timbala_parts_checked_bytes_total', 'counter', 'Bytes checked for damage.', compactor.bytesCheckedTotal),
     single('timbala_parts_damaged_total', 'counter', 'Parts found damaged.', compactor.partsDamagedTotal),
     single(
+      'timbala_parts_unavailable',
+      'gauge',
+      'Parts whose objects in the bucket are missing or wrong.',
+      compactor.partsUnavailableCount,
+    ),
+    single(
       'timbala_partition_drops',
       'gauge',
       'Dropped partitions whose samples are still in parts.',

@@ -342,7 +342,8 @@ class QueryRole {
         throw new TimbalaError('READ_INCOMPLETE', session.warnings().join('; '));
       }
       const isForOthers = isFirst && session instanceof ClusterSession && session.leaveDamageToOthers();
-      if (!isForOthers) return packSamples(value, session.warnings().length > 0);
+      const [lack] = session instanceof ClusterSession ? session.lacks() : session.warnings();
+      if (!isForOthers) return { ...packSamples(value, session.warnings().length > 0), lack };
     } catch (error) {
       const { type, message } = toApiError(error);
       if (!['bad_data', 'execution', 'timeout'].includes(type)) throw error;

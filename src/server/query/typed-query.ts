@@ -17,6 +17,8 @@ export interface PackedSamples {
   readonly histograms: ReadonlyMap<number, FloatHistogram>;
   /** True if samples may be missing. */
   readonly isDoubtful: boolean;
+  /** As in RuleResult. */
+  readonly lack?: string | undefined;
 }
 
 /** An `error` is one of the query itself, and would be the same on every node. */

@@ -3,12 +3,13 @@ import { test } from 'node:test';
 import { dayMs } from '../../base/index.ts';
 import { openPort } from '../http/open-ports.ts';
 import { type ProblemSources, problemsOf } from './problems.ts';
-import type { StorageStatusPage } from '../../api/index.ts';
+import type { ShownUnreadable, StorageStatusPage } from '../../api/index.ts';
 
 const storage = {
   nowMs: 0,
   disk: { freeBytes: 1, isFull: false },
-  parts: { damagedCount: 0 },
+  parts: { unreadable: [] },
+  retention: { sizeExcess: null },
   head: { isReplaying: false },
   forecast: { outcome: 'lasts' },
 } as unknown as StorageStatusPage;
@@ -33,6 +34,16 @@ const fullIn = (days: number): StorageStatusPage => ({
   forecast: { outcome: 'full', atMs: days * dayMs, growth },
 });
 
+function unreadable(...causes: ShownUnreadable['cause'][]): Partial<ProblemSources> {
+  const parts = causes.map((cause, id) => ({ id, cause, reason: '', minTimeMs: 0, maxTimeMs: dayMs, samplesCount: 1 }));
+  return { storage: { ...storage, parts: { ...storage.parts, unreadable: parts } } };
+}
+
+function aboveSize(restEndMs: number | null): Partial<ProblemSources> {
+  const sizeExcess = { sizeBytes: 1, beforeMs: dayMs, restEndMs };
+  return { storage: { ...storage, retention: { ...storage.retention, sizeExcess } } };
+}
+
 test('a healthy node has no problems, and each problem has a remedy', () => {
   assert.deepEqual(problemsOf(well), []);
   assert.deepEqual(problemsOf({ ...well, storage: fullIn(30) }), []);
@@ -46,7 +57,15 @@ test('a healthy node has no problems, and each problem has a remedy', () => {
     [{ storage: undefined }, /storage .* does not respond/, /log/],
     [{ storage: { ...storage, disk: { freeBytes: 0, isFull: true } } }, /disk is full/, /--retention/],
     [{ storage: fullIn(3) }, /full in 3 days/, /larger/],
-    [{ storage: { ...storage, parts: { ...storage.parts, damagedCount: 2 } } }, /2 damaged parts/, /part-damaged/],
+    [
+      unreadable('damaged', 'damaged'),
+      /damaged 2 parts with samples from 1970-01-01T00:00Z to 1970-01-02/,
+      /part-damaged/,
+    ],
+    [unreadable('missing', 'wrong'), /lost or changed the values of 2 parts/, /timbala restore/],
+    [unreadable('away'), /can't be listed, so backups do without 1 part /, /cause/],
+    [aboveSize(2 * dayMs), /will delete the samples before 1970-01-02T00:00Z at 1970-01-03T00:00Z/, /larger size/],
+    [aboveSize(null), /wait for the bucket/, /larger size/],
     [{ replay: damaged }, /damaged in 1 place /, /log-damaged/],
     [{ generationsCount: 4 }, /not written to parts/, /flush-failed/],
     [

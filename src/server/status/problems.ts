@@ -6,6 +6,7 @@ import { dayMs } from '../../base/index.ts';
 import type { ReplayReport } from '../../storage/index.ts';
 import { bucketProblems } from '../bucket/status.ts';
 import type { OpenPort } from '../http/open-ports.ts';
+import { sizeProblems, unreadableProblems } from './sample-problems.ts';
 
 export interface ProblemSources {
   readonly isReady: boolean;
@@ -39,6 +40,7 @@ export function problemsOf(sources: ProblemSources): Problem[] {
     ...readiness(sources),
     ...disk(sources),
     ...damage(sources),
+    ...(sources.storage ? sizeProblems(sources.storage) : []),
     ...memory(sources),
     ...(sources.limitProblems ?? []),
     ...backups(sources),
@@ -112,16 +114,7 @@ function disk({ storage, generationsCount }: ProblemSources): Problem[] {
 }
 
 function damage({ storage, replay }: ProblemSources): Problem[] {
-  const problems: Problem[] = [];
-  const partsCount = storage?.parts.damagedCount ?? 0;
-  if (partsCount > 0) {
-    problems.push({
-      level: 'error',
-      what: `${partsCount} damaged ${partsCount === 1 ? 'part was' : 'parts were'} found since the start.`,
-      remedy:
-        'Look for part-damaged in the log, which names the file. Check the disk. On a single node, restore the part from a backup.',
-    });
-  }
+  const problems = storage ? unreadableProblems(storage) : [];
   const damages = replay?.damage.filter(({ kind }) => kind === 'corrupt') ?? [];
   if (damages.length > 0) {
     problems.push({

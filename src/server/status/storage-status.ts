@@ -23,7 +23,7 @@ export interface StorageSources {
 
 export function storageStatusPage(sources: StorageSources): StorageStatusPage {
   const { instance, nowMs, compactor, ingester, retention, isMember, bucket = null } = sources;
-  const { status, usage, work } = compactor;
+  const { status, usage, work, unreadable, sizeExcess } = compactor;
   const { timeMs, sizeBytes } = retention;
   return {
     instance,
@@ -34,7 +34,8 @@ export function storageStatusPage(sources: StorageSources): StorageStatusPage {
       sizeBytes: status.partsBytes,
       samplesCount: status.partSamplesCount,
       expiredBytes: status.restingBytes,
-      damagedCount: status.partsDamagedTotal,
+      damagedCount: unreadable.filter(({ cause }) => cause === 'damaged').length,
+      unreadable: unreadable.map(({ startMs: _startMs, endMs: _endMs, ...shown }) => shown),
     },
     head: {
       seriesCount: ingester.seriesCount,
@@ -48,6 +49,7 @@ export function storageStatusPage(sources: StorageSources): StorageStatusPage {
       timeMs: timeMs ?? null,
       sizeBytes: sizeBytes ?? null,
       horizonMs: status.horizonMs === Number.MIN_SAFE_INTEGER ? null : status.horizonMs,
+      sizeExcess: sizeExcess ? { ...sizeExcess, restEndMs: sizeExcess.restEndMs ?? null } : null,
       entries: shownEntries(compactor.horizons, sources.tenants),
     },
     forecast: forecastDisk({

@@ -45,7 +45,11 @@ export async function startCompactorRole(role: RoleContext): Promise<void> {
     snapshot: () => compactor.snapshot(),
     catalogVersion: () => compactor.pieces.catalogVersion(),
     tombstoneSeq: (deleteIds) => compactor.pieces.tombstoneSeq(deleteIds),
-    commitRestored: ({ directories, dayStartMs }) => compactor.pieces.commitRestored(directories, dayStartMs),
+    commitRestored: ({ directories, dayStartMs }) => compactor.commitRestored(directories, dayStartMs),
+    awaitRoom: (restoredFromMs) => compactor.awaitRoom(restoredFromMs),
+    unreadable: ({ isConfirmed }) => compactor.unreadable(isConfirmed),
+    endRestore: (terms) => compactor.endRestore(terms),
+    giveUpUnreadable: (ids) => compactor.giveUpUnreadable(ids),
     close: () => compactor.close(),
   };
   const main = new RpcPeer<CompactorEvents>(role.channel, handlers);

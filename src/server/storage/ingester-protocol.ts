@@ -11,6 +11,7 @@ import type {
   MetadataDifference,
   MetadataPage,
   RemovedStore,
+  ReplacementTerms,
   ReplayReport,
   RequestedDelete,
   SeriesReport,
@@ -18,6 +19,7 @@ import type {
   SeriesTotals,
   StoreIdentity,
   StoreInBucket,
+  UnreadablePart,
 } from '../../storage/index.ts';
 import type { BodyMessage, ResultMessage } from './write-messages.ts';
 
@@ -103,6 +105,11 @@ export type CompactorHandlers = {
     readonly directories: readonly string[];
     readonly dayStartMs: number;
   }) => Promise<void>;
+  /** This and the next three: see Compactor. */
+  readonly awaitRoom: (restoredFromMs: number) => Promise<void>;
+  readonly unreadable: (argument: { readonly isConfirmed: boolean }) => Promise<UnreadablePart[]>;
+  readonly endRestore: (terms: ReplacementTerms) => Promise<void>;
+  readonly giveUpUnreadable: (ids: readonly number[]) => Promise<number>;
   readonly close: (argument: undefined) => Promise<void>;
 };
 

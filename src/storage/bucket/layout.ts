@@ -22,6 +22,13 @@ export function objectKey(objects: string, file: string, offset: number): string
   return `${partPrefix(objects)}${file}.${String(Math.floor(offset / objectBytes)).padStart(6, '0')}`;
 }
 
+/** The ranges of a file that are one object each. */
+export function* cutsOf(fileBytes: number): Generator<ObjectRange> {
+  for (let offset = 0; offset < fileBytes; offset += objectBytes) {
+    yield { offset, sizeBytes: Math.min(objectBytes, fileBytes - offset) };
+  }
+}
+
 export interface KeyedRange extends ObjectRange {
   readonly key: string;
 }

@@ -8,7 +8,7 @@ import { hasCode, hourMs, utf8Text } from '../../base/index.ts';
 import type { Clock, Disk, Log, Random } from '../../ports/index.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { storedIdentity } from '../state/store-identity.ts';
-import { type BucketPort, markKey, marksPrefix, storeOf, unavailable } from './layout.ts';
+import { type BucketPort, markKey, marksPrefix, storeOf, storePrefix, unavailable } from './layout.ts';
 
 /** A store reads its mark this often... */
 export const lookIntervalMs = 3 * hourMs;
@@ -127,12 +127,18 @@ export class OwnMark {
     return this.#options.clock.monotonicMs() - this.#heldSinceMs >= restMs;
   }
 
-  /** Makes sure that the mark is this run's, and that it names what is `named` of other stores. `store` may change. */
-  async hold(node: string, named: ReadonlySet<string>): Promise<void> {
+  /**
+   * Makes sure that the mark is this run's, and that it names what is `named` of other stores. `store` may change. `expected`: objects
+   * without which this would be a wrong bucket.
+   */
+  async hold(node: string, named: ReadonlySet<string>, expected: readonly string[]): Promise<void> {
     const { bucket, disk, clock, log } = this.#options;
     let found = await readMark(bucket, this.store);
-    if (!found && named.values().some((objects) => storeOf(objects) === this.store)) {
-      throw unavailable(`${markKey(this.store)} is not there, so this is not the bucket to which the parts have moved`);
+    if (!found && expected.some((objects) => storeOf(objects) === this.store)) {
+      const listed = await Array.fromAsync(bucket.objects.list(storePrefix(this.store)));
+      const what = `neither ${markKey(this.store)} nor an object of its parts is there`;
+      if (listed.length === 0)
+        throw unavailable(`${what}: the bucket was emptied, or is not the bucket to which they have moved`);
     }
     const tokens = Number.isFinite(this.#heldSinceMs) ? [this.#token] : this.#saved.tokens;
     // A torn mark is written again, and is then held no longer than a new one.

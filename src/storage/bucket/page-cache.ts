@@ -7,7 +7,7 @@ import { gib, kib, TimbalaError } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { RemoteFile, RemotePages } from '../index/block-cache.ts';
 import type { BlockPointer } from '../index/block-file.ts';
-import { type BucketPort, objectBytes, objectKey, rangeBytesMax, rangesBytesMax, unavailable } from './layout.ts';
+import { type BucketPort, objectBytes, objectKey, rangeBytesMax, rangesBytesMax } from './layout.ts';
 
 /** About four frames. Objects consist of whole chunks. */
 const chunkBytes = 256 * kib;
@@ -111,7 +111,8 @@ class PageCache implements RemotePages {
       const answer = answers[index] as Uint8Array;
       if (answer.length !== sizeBytes) {
         if (index > 0) continue;
-        throw unavailable(`${objectKey(file.objects, 'pages', offset)}: ${answer.length} of ${sizeBytes} bytes came`);
+        const what = `${objectKey(file.objects, 'pages', offset)}: ${answer.length} of ${sizeBytes} bytes came`;
+        throw new TimbalaError('OBJECT_NOT_FOUND', what);
       }
       if (!isKept) continue;
       for (let at = 0; at < sizeBytes; at += chunkBytes) {

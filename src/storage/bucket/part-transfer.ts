@@ -1,6 +1,6 @@
 // Makes the moved twin of a local part, and the local twin of a moved one. A twin is a new part with the same samples, in a directory that
 // the compactor commits like the result of a merge. It is complete and checked when a call resolves, and the original is never changed.
-import { hasCode, mib, type Steps, TimbalaError } from '../../base/index.ts';
+import { mib, type Steps } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import {
@@ -15,7 +15,7 @@ import {
   readMeta,
   writeMeta,
 } from '../part/index.ts';
-import { type BucketPort, markKey, objectBytes, objectKey, partPrefix, storeOf, unavailable } from './layout.ts';
+import { type BucketPort, cutsOf, objectKey, unavailable } from './layout.ts';
 
 export interface PartTransfer {
   readonly disk: Disk;
@@ -97,12 +97,6 @@ async function withPart<Result>(
   }
 }
 
-function* cutsOf(fileBytes: number): Generator<{ offset: number; sizeBytes: number }> {
-  for (let offset = 0; offset < fileBytes; offset += objectBytes) {
-    yield { offset, sizeBytes: Math.min(objectBytes, fileBytes - offset) };
-  }
-}
-
 /** Nodes only read `pages` from the bucket. With the other two files, a person can put the part together when its disk is lost. */
 function* objectsOfPart(disk: Disk, directory: string, objects: string): Generator<[key: string, bytes: Uint8Array]> {
   for (const name of ['pages', 'index', 'meta.json']) {
@@ -117,34 +111,4 @@ function* objectsOfPart(disk: Disk, directory: string, objects: string): Generat
       file.close();
     }
   }
-}
-
-/**
- * Checks that the objects of `pages` are there with their sizes. Throws PART_CORRUPT only if a second request confirms the loss, and the
- * bucket has the mark of their store: otherwise it may be a wrong bucket. All other failures are BUCKET_UNAVAILABLE.
- */
-export async function checkObjects(
-  { objects: store }: BucketPort,
-  { objects }: Moved,
-  pagesBytes: number,
-): Promise<void> {
-  let lost: string | undefined;
-  try {
-    const listed = await Array.fromAsync(store.list(partPrefix(objects)));
-    const sizes = new Map(listed.map(({ key, sizeBytes }) => [key, sizeBytes]));
-    const odd = cutsOf(pagesBytes).find((cut) => sizes.get(objectKey(objects, 'pages', cut.offset)) !== cut.sizeBytes);
-    if (!odd) return;
-    lost = objectKey(objects, 'pages', odd.offset);
-    const bytes = await store.get(lost).catch((error: unknown) => {
-      if (!hasCode(error, 'OBJECT_NOT_FOUND')) throw error;
-    });
-    if (bytes?.length === odd.sizeBytes) throw unavailable(`the list of ${partPrefix(objects)} is not right`);
-    await store.get(markKey(storeOf(objects)));
-  } catch (error) {
-    throw hasCode(error, 'BUCKET_UNAVAILABLE') ? error : unavailable((error as Error).message);
-  }
-  throw new TimbalaError(
-    'PART_CORRUPT',
-    `the bucket has lost ${lost}, or its end; restore it from a replica or a backup`,
-  );
 }

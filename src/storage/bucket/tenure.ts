@@ -67,15 +67,18 @@ export class Tenure {
     return !this.#isSweepDue && this.#neededMs.size === 0;
   }
 
-  /** Finds what is named, and checks the mark. Throws BUCKET_UNAVAILABLE and the bucket's errors. */
-  async look(node: string): Promise<void> {
+  /**
+   * Finds what is named, and checks the mark. `isLossAccepted`: the store goes on in this bucket even if that has nothing of it. Throws
+   * BUCKET_UNAVAILABLE and the bucket's errors.
+   */
+  async look(node: string, isLossAccepted = false): Promise<void> {
     const { clock, disk, partIds } = this.#options;
-    const { named, isCertain } = namedObjects(disk, partIds());
+    const { named, ofManifest, isCertain } = namedObjects(disk, partIds());
     this.#isCertain = isCertain;
     // One time for both: however long the request takes, what is named now has not rested.
     const nowMs = clock.monotonicMs();
     for (const objects of named) this.#neededMs.set(objects, nowMs);
-    await this.#mark.hold(node, named);
+    await this.#mark.hold(node, named, isLossAccepted ? [] : ofManifest);
     this.#lookedMs = nowMs;
   }
 
@@ -178,7 +181,10 @@ function needsOf(marks: ReadonlyMap<string, StoreMark>): Set<string> {
 }
 
 /** All directories of parts count, also those that wait for a reader, or were set aside as damaged. */
-function namedObjects(disk: Disk, partIds: Iterable<number>): { named: Set<string>; isCertain: boolean } {
+function namedObjects(
+  disk: Disk,
+  partIds: Iterable<number>,
+): { named: Set<string>; ofManifest: string[]; isCertain: boolean } {
   const within = (folder: string): string[] =>
     (disk.exists(folder) ? disk.list(folder) : []).flatMap(({ name, isDirectory }) =>
       isDirectory ? `${folder}/${name}` : [],
@@ -186,15 +192,17 @@ function namedObjects(disk: Disk, partIds: Iterable<number>): { named: Set<strin
   const inManifest = Array.from(partIds, (id) => `parts/${id}`);
   const inSnapshots = within('snapshots').flatMap((snapshot) => within(`${snapshot}/parts`));
   const named = new Set<string>();
+  const ofManifest: string[] = [];
   let isCertain = true;
   for (const directory of new Set([...inManifest, ...within('parts'), ...inSnapshots])) {
     try {
       const { moved } = readMeta(disk, directory).meta;
       if (moved) named.add(moved.objects);
+      if (moved && inManifest.includes(directory)) ofManifest.push(moved.objects);
     } catch (error) {
       if (!isPartDamage(error)) throw error;
       if (inManifest.includes(directory)) isCertain = false;
     }
   }
-  return { named, isCertain };
+  return { named, ofManifest, isCertain };
 }

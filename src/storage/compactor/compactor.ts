@@ -7,8 +7,9 @@
 //
 // All other work goes on during a merge. It can take hours, while writes wait for flushes, and the cluster state waits for deletes and
 // retention.
+import { isDeepStrictEqual } from 'node:util';
 import { type PastRetention, type SelectorRetention, type WantedRetention } from '../../model/index.ts';
-import { hasCode, RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
+import { dayMs, hasCode, RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import type { Channel, Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
 import { sizeOf } from '../compact/plan.ts';
@@ -19,18 +20,21 @@ import type {
   CompactorListener,
   CompactorReport,
   CompactorStatus,
+  ReplacementTerms,
   Retention,
   StoragePorts,
   StoreReach,
   StoreUsage,
+  UnreadablePart,
 } from '../contracts.ts';
 import { diskBytesOf, type ManifestEdit, type PartEntry } from '../manifest/manifest-edit.ts';
 import { Manifest } from '../manifest/manifest-file.ts';
+import { manifestPath } from '../manifest/manifest-reader.ts';
 import type { Catalog, FlushRequest, CompactorForIngester, IngesterForCompactor, Policy } from '../protocol.ts';
 import { awaitWithReserve, hasRoom, renewReserve, withReserve } from '../space/reserve.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { renewStore } from '../state/store-identity.ts';
-import { CatalogVersions, partPath } from './catalog.ts';
+import { CatalogVersions } from './catalog.ts';
 import { CorrectionWork } from './correction-work.ts';
 import { DeleteWork } from './delete-work.ts';
 import { Expiry } from './expiry.ts';
@@ -46,6 +50,8 @@ import { PartJobs } from './part-jobs.ts';
 import { recoverParts } from './part-recovery.ts';
 import { PartitionDrops } from './partition-drops.ts';
 import { PieceCommits } from './piece-commits.ts';
+import { ReplacementWork } from './replacement-work.ts';
+import { awaitRoom } from './restore-room.ts';
 import { removeUnfinished, takeSnapshot } from './snapshot.ts';
 import { storeUsage } from './store-usage.ts';
 import { WorkUnderWay } from './work-under-way.ts';
@@ -58,8 +64,8 @@ export interface CompactorOptions extends StoragePorts {
   /** One channel for each ingester. */
   readonly ingesters: readonly Channel[];
   /**
-   * True if the node is a member of a cluster (`attach`). Two things change then. If a part is damaged, the directory becomes a new store
-   * without that part, and peers fill it again. And the size limit does not remove anything: the compactor only reports how much should go,
+   * True if the node is a member of a cluster (`attach`). Two things change then. If a damaged part can't be replaced, the directory
+   * becomes a new store without it. And the size limit does not remove anything: the compactor only reports how much should go,
    * and the cluster decides.
    */
   readonly isReplica?: boolean;
@@ -92,6 +98,7 @@ export class Compactor {
   readonly #expiry: Expiry;
   readonly #horizons: HorizonWork;
   readonly #checks: PartChecks;
+  readonly #replacements: ReplacementWork;
   readonly #deletes: DeleteWork;
   /** Only members of a cluster compare digests. */
   readonly #corrections: CorrectionWork | undefined;
@@ -116,6 +123,7 @@ export class Compactor {
   static async open(options: CompactorOptions): Promise<Compactor> {
     const { disk, log, random, onFatal } = options;
     refuseNewerFormats(disk);
+    const isNew = !disk.exists(manifestPath);
     const manifest = Manifest.open({ disk, random, onFatal });
     const lost = recoverParts({ disk, log }, manifest);
     // If the cluster repeated a lost delete, it would also hide samples that arrived since. As a new store, this directory is compared with
@@ -124,13 +132,13 @@ export class Compactor {
     for (const each of manifest.damage) {
       log[each.kind === 'torn-tail' ? 'warn' : 'error']('manifest-damaged', { ...each });
     }
-    const compactor = new Compactor(options, manifest);
+    const compactor = new Compactor(options, manifest, isNew && manifest.state.parts.size === 0);
     for (const id of lost.parts) compactor.#checks.suspect(id);
     removeUnfinished(disk, log);
     return compactor;
   }
 
-  private constructor(options: CompactorOptions, manifest: Manifest) {
+  private constructor(options: CompactorOptions, manifest: Manifest, isNew: boolean) {
     this.#options = options;
     this.#manifest = manifest;
     this.damage = manifest.damage;
@@ -142,7 +150,7 @@ export class Compactor {
     this.#writers = new Writers({ ...options, files, own: new PartJobs({ ...options, memory }, kernel) });
     this.#drops = new PartitionDrops(options.disk, kernel, manifest.state);
     const installedMs = (id: number): number | undefined => this.#files.installedMs(id);
-    this.#expiry = new Expiry({ ...options, installedMs }, manifest.state, kernel);
+    this.#expiry = new Expiry({ ...options, installedMs, isNew, moves: () => this.moves }, manifest.state, kernel);
     this.#horizons = new HorizonWork({ ...options, kernel });
     this.#catalog = new CatalogVersions(options.disk, options.log, this.#catalogContent());
     this.#ingesters = options.ingesters.map((channel) => this.#serveIngester(channel));
@@ -150,7 +158,7 @@ export class Compactor {
       ...options,
       pages: options.modules.pages,
       parts: () => manifest.state.parts,
-      onDamaged: (part, reason) => this.#onDamaged(part, reason),
+      onChange: () => this.#onUnreadable(),
     });
     const commit = (edit: ManifestEdit): void => this.#commit(edit);
     const shared = {
@@ -175,7 +183,8 @@ export class Compactor {
       catalog: this.#catalog,
       whileOpen: (job) => this.#whileOpen(job),
     });
-    this.moves = new MoveWork({ ...shared, choice: this.#choice, exclusive: (job) => this.#exclusive(job) });
+    this.moves = new MoveWork({ ...shared, choice: this.#choice, isHeld, exclusive: (job) => this.#exclusive(job) });
+    this.#replacements = new ReplacementWork({ ...shared, onLossAccepted: () => this.moves.acceptLoss() });
     // An ingester may ask soon whether the disk has room.
     this.#renewReserve();
     this.#schedule(maintenanceIntervalMs);
@@ -293,6 +302,7 @@ export class Compactor {
     if (!this.#flushing) this.#renewReserve();
     this.#tellReach();
     this.#tidyDrops();
+    await this.#replacements.replace();
     await runWithPauses(this.#options.clock, this.#deletes.survey());
     await runWithPauses(this.#options.clock, this.#horizons.survey(this.#checks));
     const plans = this.#choice.next(eager, this.#writers.mergesMax);
@@ -405,47 +415,70 @@ export class Compactor {
 
   #tellReach(): void {
     if (!this.#listener) return;
-    const reach = this.#expiry.reach();
-    const { sizeFloorMs, storedUntilMs, removableMs } = reach;
-    const last = this.#reach;
-    const isSame = last?.sizeFloorMs === sizeFloorMs && last.storedUntilMs === storedUntilMs;
-    if (isSame && last.removableMs === removableMs) return;
+    const reach = { ...this.#expiry.reach(), unreadable: this.#checks.unreadable.list() };
+    if (isDeepStrictEqual(reach, this.#reach)) return;
     this.#reach = reach;
     this.#listener.reach(reach);
   }
 
-  // ---- damage ----
+  // ---- unreadable parts, and restores ----
 
-  #onDamaged(part: PartEntry, reason: string): void {
-    const { log } = this.#options;
-    log.error('part-damaged', { part: part.id, fromMs: part.minTimeMs, toMs: part.maxTimeMs, reason });
+  #onUnreadable(): void {
+    // With a new catalog, readers report their failures again.
+    this.#catalog.publish(this.#catalogContent(), []);
+    this.#tellReach();
     void this.#giveUpDamaged();
   }
 
-  /** Gives up damaged parts, once other nodes have their samples. Until then, queries read what is still readable. */
+  /** Gives up damaged parts, once other nodes have sent their windows. */
   async #giveUpDamaged(): Promise<void> {
     const { log, isReplica } = this.#options;
-    for (const [id, reason] of this.#checks.damaged) {
-      if (isReplica !== true || !this.#listener || !this.#manifest.state.parts.has(id)) continue;
+    for (const { id, cause, reason } of this.#checks.unreadable.list()) {
+      if (isReplica !== true || !this.#listener || cause !== 'damaged' || this.#checks.isSuspect(id)) continue;
       try {
-        if (await this.#listener.mayAbandon()) await this.#exclusive(() => this.#quarantine(id, reason));
+        if (await this.#listener.mayAbandon(id)) await this.#exclusive(() => this.#replacements.quarantine(id, reason));
       } catch (error) {
         if (!this.#closing) log.error('damaged-part-not-moved', { part: id, reason: String(error) });
       }
     }
   }
 
-  /**
-   * Without the part, the directory lacks acknowledged samples. So it first becomes a new store, which peers fill instead of relying on it.
-   * Ends the process.
-   */
-  #quarantine(id: number, reason: string): void {
-    const { disk, random, onFatal } = this.#options;
-    if (!this.#manifest.state.parts.has(id)) return;
-    renewStore(new StateFiles(disk, onFatal), random, disk.identity());
-    this.#files.setAside(id);
-    const consequence = `it is kept as ${partPath(id)}.damaged; started again, this is a new store that its peers fill`;
-    onFatal(new TimbalaError('STORE_DAMAGED', `${reason}; ${consequence}`));
+  /** `isConfirmed`: first lists the bucket, and waits for urgent checks. */
+  async unreadable(isConfirmed: boolean): Promise<UnreadablePart[]> {
+    if (isConfirmed) await this.#whileOpen(() => this.#checks.confirm());
+    return this.#checks.unreadable.list();
+  }
+
+  /** Removes the unreadable parts whose samples have arrived. */
+  async replaceUnreadable(terms: ReplacementTerms): Promise<void> {
+    if (this.#checks.unreadable.list().length > 0) await this.#exclusive(() => this.#replacements.replace(terms));
+  }
+
+  /** See ReplacementWork. */
+  giveUpUnreadable(ids: readonly number[]): Promise<number> {
+    return this.#exclusive(() => this.#replacements.giveUp(ids));
+  }
+
+  /** Commits one day of a restore. `awaitRoom` must follow. */
+  async commitRestored(directories: readonly string[], dayStartMs: number): Promise<void> {
+    this.#expiry.noteRestored();
+    await this.pieces.commitRestored(directories, dayStartMs);
+    const isOfDay = ({ startMs, endMs }: UnreadablePart): boolean => startMs < dayStartMs + dayMs && dayStartMs < endMs;
+    if (this.#checks.unreadable.list().some((part) => part.cause === 'missing' && isOfDay(part)))
+      this.moves.acceptLoss();
+  }
+
+  /** No further day follows. */
+  endRestore(terms: ReplacementTerms): Promise<void> {
+    this.pieces.endRestore();
+    return this.replaceUnreadable(terms);
+  }
+
+  /** See restore-room.ts. */
+  awaitRoom(restoredFromMs: number): Promise<void> {
+    const merge = (): Promise<void> => this.#repeat(() => this.#maintain(false));
+    const { clock } = this.#options;
+    return awaitRoom({ clock, expiry: this.#expiry, moves: this.moves, pieces: this.pieces, merge }, restoredFromMs);
   }
 
   // ---- deletes ----
@@ -485,6 +518,9 @@ export class Compactor {
       partsCheckedTotal: this.#checks.totals.parts,
       bytesCheckedTotal: this.#checks.totals.bytes,
       partsDamagedTotal: this.#checks.totals.damaged,
+      partsUnavailableCount: this.#checks.unreadable
+        .list()
+        .filter(({ cause }) => cause === 'missing' || cause === 'wrong').length,
     };
   }
 
@@ -496,6 +532,8 @@ export class Compactor {
       usage: this.#usage.usage,
       work: this.#work.current,
       moves: this.moves.status(),
+      unreadable: this.#checks.unreadable.list(),
+      sizeExcess: this.#expiry.sizeExcess(),
       horizons: { entries: this.#horizons.current.entries, restEndMs: this.#horizons.restEndMs },
       storedUntilMs: this.#expiry.limit.storedUntilMs,
     };

@@ -7,7 +7,7 @@ import type { PagesKernel } from '../../wasm/index.ts';
 import type { BucketPort } from '../bucket/layout.ts';
 import { remotePages } from '../bucket/page-cache.ts';
 import type { ManifestState, PartEntry } from '../manifest/manifest-edit.ts';
-import { damagedPartId, openPart, type Part, PartCaches } from '../part/index.ts';
+import { damagedPartId, openPart, type Part, PartCaches, unreadablePartId } from '../part/index.ts';
 import { computeCorrection } from '../partitions/correction.ts';
 import { basisOf, CorrectionFiles, nameOf } from '../partitions/correction-files.ts';
 import { groupsOf, needsCorrection, type PartGroup } from '../partitions/part-groups.ts';
@@ -82,6 +82,8 @@ export class CorrectionWork {
           yield* this.#correct(group, deletions);
         } catch (error) {
           if (!hasCode(error, 'BUCKET_UNAVAILABLE')) throw error;
+          const lostId = unreadablePartId(error);
+          if (lostId !== undefined) checks.suspect(lostId);
           this.#done.set(nameOf(group), { basis, atMs: startMs - trustMs + restMs });
         }
       }

@@ -4,11 +4,14 @@
 // A single node computes the limit from its own clock, and hides older samples. In a cluster, all members share one limit, which the
 // protocols set (`tell`). The protocols leave out older samples themselves, in writes, comparisons and reads. So the storage of a member
 // hides nothing, and may learn of the limit a little later.
+//
+// The limit by size waits during its day of rest (retention/size-rest.ts), and while parts are due for the bucket. If the disk is short of
+// space, it waits only for moves that succeed.
 import type { PastRetention } from '../../model/index.ts';
 import { gib, hourMs, minuteMs } from '../../base/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
-import type { RequestedDelete, Retention, StoreReach } from '../contracts.ts';
+import type { RequestedDelete, Retention, SizeExcess, StoreReach } from '../contracts.ts';
 import {
   diskBytesOf,
   type ManifestEdit,
@@ -26,6 +29,7 @@ import {
   sizeFloorMs,
 } from '../retention/retention.ts';
 import { SendersTime } from '../retention/senders.ts';
+import { SizeRest } from '../retention/size-rest.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { isPending, isSettled, deleteIdOf } from '../tombstones.ts';
 import { partPath } from './catalog.ts';
@@ -42,6 +46,11 @@ export interface ExpiryOptions {
   readonly ruleNames?: () => readonly string[];
   /** Monotonic time at which this process wrote a part; undefined for parts of earlier runs. */
   readonly installedMs: (partId: number) => number | undefined;
+  /** The directory was empty at this start. */
+  readonly isNew: boolean;
+  /** With a bucket, the size waits for `setMovesAfter`. */
+  readonly bucket?: unknown;
+  readonly moves: () => { leaving(): readonly PartEntry[]; readonly isFailing: boolean };
 }
 
 /** Name of the state file in the data directory. */
@@ -65,6 +74,8 @@ export class Expiry {
   readonly #senders: SendersTime;
   readonly #files: StateFiles;
   readonly #resting: RestingHorizon;
+  readonly #sizeRest: SizeRest;
+  #isExcessLogged = false;
   #notedMs: number;
   #savedMs: number;
   /** The limit of the cluster; undefined until this process has received one. */
@@ -82,7 +93,61 @@ export class Expiry {
     this.#resting = this.#load();
     this.#notedMs = clock.monotonicMs();
     this.#savedMs = this.#notedMs;
+    this.#sizeRest = new SizeRest(options);
+    if (!options.bucket) this.setMovesAfter(Infinity);
     this.lookAt(state.parts.values());
+  }
+
+  /** Takes the age at which parts move to the bucket; infinite if they never do. */
+  setMovesAfter(afterMs: number): void {
+    this.#sizeRest.take({ sizeBytes: this.#options.retention.sizeBytes ?? Infinity, afterMs });
+  }
+
+  /** Gives the size a day of rest, in which the operator can make room for what a restore has brought. */
+  noteRestored(): void {
+    this.#sizeRest.renew();
+  }
+
+  /** What the limit by size leaves for further parts. Negative above it; infinite without one. */
+  get sizeLeftBytes(): number {
+    return (this.#options.retention.sizeBytes ?? Infinity) - this.#partsBytes;
+  }
+
+  get #partsBytes(): number {
+    return this.#state.parts.values().reduce((sum, part) => sum + diskBytesOf(part), 0);
+  }
+
+  /** The size has deleted the samples before this time, or will, even if all parts that are due move to the bucket. */
+  get sizeCutMs(): number {
+    const leaving = new Set(this.#options.moves().leaving());
+    const staying = [...this.#state.parts.values()].filter((part) => !leaving.has(part));
+    return Math.max(this.#state.sizeHorizonMs, this.#cutOf(staying) ?? -Infinity);
+  }
+
+  /** Undefined if the size deletes none of these parts that is not past retention. */
+  #cutOf(parts: Iterable<PartEntry>): number | undefined {
+    const { sizeBytes } = this.#options.retention;
+    return decideRetention({ ...this.#input(), parts, sizeBytes, mayShorten: true }).sizeHorizonMs;
+  }
+
+  /** Undefined also while parts move as they should, which soon ends the excess. */
+  sizeExcess(): SizeExcess | undefined {
+    const { clock, moves } = this.#options;
+    const { sizeLeftBytes } = this;
+    if (sizeLeftBytes >= 0) return undefined;
+    const { leftMs = 0 } = this.#sizeRest;
+    const isMoving = moves().leaving().length > 0;
+    if (isMoving ? !moves().isFailing && this.sizeCutMs <= this.horizonMs : leftMs === 0) return undefined;
+    const beforeMs = this.#cutOf(this.#state.parts.values());
+    if (beforeMs === undefined) return undefined;
+    return { sizeBytes: -sizeLeftBytes, beforeMs, restEndMs: leftMs > 0 ? clock.nowMs() + leftMs : undefined };
+  }
+
+  #isSizeWaiting(isShort: boolean): boolean {
+    const moves = this.#options.moves();
+    const { leftMs } = this.#sizeRest;
+    if (leftMs === undefined || (leftMs > 0 && !isShort)) return true;
+    return moves.leaving().length > 0 && !(isShort && moves.isFailing);
   }
 
   #load(): RestingHorizon {
@@ -162,6 +227,7 @@ export class Expiry {
   /** Notes the present limit. Returns the edit that removes parts and deletes whose time is over, except parts that are `inUse`. */
   decide(inUse: readonly PartEntry[]): ManifestEdit | undefined {
     this.#note();
+    this.#noteSize();
     const { parts, tombstones } = this.#state;
     const { obsolete, sizeHorizonMs } = decideRetention(this.#input());
     const remove = obsolete
@@ -199,27 +265,34 @@ export class Expiry {
     return sinceMs !== undefined && clock.monotonicMs() - sinceMs < freshMs;
   }
 
-  /** The report for the protocols of a cluster. The requested size floor never moves back. */
-  reach(): StoreReach {
+  /** The report for the protocols of a cluster. The requested size floor moves back only as long as the cluster has not followed it. */
+  reach(): Omit<StoreReach, 'unreadable'> {
     // Expired parts are removed first to make room, and only the cluster knows which parts are expired.
     if (this.#told && this.#options.retention.sizeBytes !== undefined) {
-      this.#wishMs = Math.max(this.#wishMs, sizeFloorMs(this.#input(), this.#state.sizeHorizonMs));
+      const followedMs = Math.min(this.#wishMs, this.#told.bySizeMs);
+      this.#wishMs = Math.max(followedMs, sizeFloorMs(this.#input(), this.#state.sizeHorizonMs));
     }
     return { sizeFloorMs: this.#wishMs, storedUntilMs: this.#storedUntilMs, removableMs: this.removableMs };
   }
 
   #input(): RetentionInput {
-    const parts = [...this.#state.parts.values()];
-    const partsBytes = parts.reduce((sum, part) => sum + diskBytesOf(part), 0);
     const { disk, retention, isReplica } = this.#options;
+    const lackedBytes = Math.min(spareBytesMax, this.#partsBytes) - disk.freeBytes();
     return {
-      parts,
+      parts: [...this.#state.parts.values()],
       horizonMs: this.horizonMs,
       removableMs: this.removableMs,
-      sizeBytes: retention.sizeBytes,
+      sizeBytes: this.#isSizeWaiting(lackedBytes > 0) ? undefined : retention.sizeBytes,
       mayShorten: isReplica !== true,
-      lackedBytes: Math.min(spareBytesMax, partsBytes) - disk.freeBytes(),
+      lackedBytes,
     };
+  }
+
+  #noteSize(): void {
+    const excess = this.sizeExcess();
+    if (excess && !this.#isExcessLogged) this.#options.log.warn('retention-size-exceeded', { ...excess });
+    this.#isExcessLogged = excess !== undefined;
+    this.#sizeRest.count();
   }
 
   #note(): void {
@@ -242,6 +315,7 @@ export class Expiry {
 
   /** Saves how long expired parts have rested, so that the next run continues the count. */
   close(): void {
+    this.#sizeRest.count(true);
     if (this.#options.clock.monotonicMs() - this.#savedMs >= runWorthSavingMs) this.#save();
   }
 

@@ -13,6 +13,7 @@ import type { ManifestEdit, ManifestState, PartEntry } from '../manifest/manifes
 import {
   cutsRange,
   hullOfRanges,
+  isLostObject,
   isPartDamage,
   type LabelRange,
   labelRangeOf,
@@ -92,8 +93,8 @@ export class MergeWork {
       log.info('parts-merged', { ...fields, ...sizes });
     } catch (error) {
       if (hasCode(error, 'MERGE_OUTDATED')) return;
-      if (!isPartDamage(error)) throw error;
-      // The checks will find the damaged part and exclude it, and other merges can go on.
+      if (!isPartDamage(error) && !isLostObject(error)) throw error;
+      // The checks will find the unreadable part and exclude it, and other merges can go on.
       for (const id of remove) checks.suspect(id);
     }
   }

@@ -22,7 +22,13 @@ import { bringBack, moveOut, type PartTransfer } from '../bucket/part-transfer.t
 import { type RemovedStore, type StoreInBucket, Tenure } from '../bucket/tenure.ts';
 import { sizeOf } from '../compact/plan.ts';
 import type { BucketSettings, MovesStatus, StoragePorts } from '../contracts.ts';
-import { isMoved, type ManifestEdit, type ManifestState, type PartEntry } from '../manifest/manifest-edit.ts';
+import {
+  diskBytesOf,
+  isMoved,
+  type ManifestEdit,
+  type ManifestState,
+  type PartEntry,
+} from '../manifest/manifest-edit.ts';
 import { isPartDamage, readMeta, removeUnfinishedParts, unfinishedDirectory } from '../part/index.ts';
 import { alignedWindow, windowWidthsMs } from '../windows.ts';
 import { partPath } from './catalog.ts';
@@ -40,6 +46,8 @@ export interface MoveWorkOptions extends StoragePorts {
   readonly checks: PartChecks;
   readonly expiry: Expiry;
   readonly choice: MergeChoice;
+  /** True for parts to which a restore will add more. */
+  readonly isHeld: (part: PartEntry) => boolean;
   readonly commit: (edit: ManifestEdit) => void;
   /** Runs a job while no merge does. */
   readonly exclusive: (job: () => void) => Promise<void>;
@@ -64,6 +72,8 @@ export class MoveWork {
   #isRunning = false;
   #isClosed = false;
   #isLookWanted = false;
+  /** Until the next look has succeeded. */
+  #isLossAccepted = false;
   /** Parts with numbers below this one need no rest. */
   #hurriedBelowId = 0;
   #nextJobId = firstJobId;
@@ -80,9 +90,42 @@ export class MoveWork {
   /** Undefined: the node has no bucket. */
   configure(settings: BucketSettings | undefined): void {
     [this.#settings, this.#isLookWanted, this.#failure, this.#retryMs] = [settings, true, '', retryMsMin];
+    this.#options.expiry.setMovesAfter(settings?.afterMs ?? Infinity);
     this.#trimTimer?.cancel();
     this.#trim();
     this.#schedule(0);
+  }
+
+  /**
+   * To be called when samples of parts with missing objects have come from elsewhere, or were given up. Until then a bucket that has
+   * nothing of this store is taken for a wrong one, and nothing is written to it.
+   */
+  acceptLoss(): void {
+    [this.#isLossAccepted, this.#isLookWanted, this.#retryMs] = [true, true, retryMsMin];
+    this.#schedule(0);
+  }
+
+  /** The readable parts that are due for the bucket, the oldest first. */
+  leaving(): PartEntry[] {
+    const { unreadable } = this.#options.checks;
+    return this.#misplaced().filter((part) => !isMoved(part) && !unreadable.causeOf(part.id));
+  }
+
+  get isFailing(): boolean {
+    return this.#failure !== '';
+  }
+
+  /** Whether parts that could move now take room that is needed. */
+  get isBehind(): boolean {
+    const { checks, isHeld } = this.#options;
+    const leaving = this.leaving();
+    return this.#isPressing(leaving) && leaving.some((part) => !isHeld(part) && !checks.isSuspect(part.id));
+  }
+
+  /** A node that replaces another may get more than its disk holds, or than its limit by size allows. */
+  #isPressing(leaving: readonly PartEntry[]): boolean {
+    const { disk, expiry } = this.#options;
+    return sizeOf(leaving) > disk.freeBytes() / 4 || expiry.sizeLeftBytes < 0;
   }
 
   /** Lets the present parts move without a rest. */
@@ -108,10 +151,12 @@ export class MoveWork {
       if (this.#isUnused) return turnMs;
       const tenure = this.#held();
       if (this.#isLookWanted || tenure.isLookDue) {
-        await tenure.look(settings.node);
+        const isLossAccepted = this.#isLossAccepted;
+        await tenure.look(settings.node, isLossAccepted);
+        if (isLossAccepted) this.#isLossAccepted = false;
         await tenure.sweep();
         if (settings.afterMs === Infinity && tenure.isEmpty) await this.#leave(tenure);
-        if (this.#settings === settings) this.#isLookWanted = false;
+        if (this.#settings === settings) this.#isLookWanted = this.#isLossAccepted;
       }
       const part = this.#next();
       if (part) await this.#move(part, settings, tenure);
@@ -122,8 +167,9 @@ export class MoveWork {
       const retryMs = this.#retryMs;
       [this.#failure, this.#retryMs] = [errorMessage(error), Math.min(2 * retryMs, retryMsMax)];
       this.#totals.failuresTotal++;
+      if (!hasCode(error, 'DISK_FULL')) this.#options.checks.objects.listSoon();
       this.#options.log.warn('bucket-work-failed', { reason: this.#failure, retryMs });
-      return retryMs;
+      return this.#isLossAccepted ? retryMsMin : retryMs;
     }
   }
 
@@ -162,20 +208,28 @@ export class MoveWork {
 
   /** Throws DISK_FULL if the only work is to bring back a part for which there is no room. */
   #next(): PartEntry | undefined {
-    const { disk, clock, files, checks, choice } = this.#options;
+    const { disk, clock, files, checks, choice, expiry } = this.#options;
     const misplaced = this.#misplaced();
     if (misplaced.length === 0) return undefined;
     const sound = new Set(checks.sound());
     const { out = [], back = [] } = Object.groupBy(misplaced, (part) => (isMoved(part) ? 'back' : 'out'));
-    // A node that replaces another may get more than its disk holds.
-    const isPressing = sizeOf(out) > disk.freeBytes() / 4;
+    const isPressing = this.#isPressing(out);
     const hasRested = ({ id }: PartEntry): boolean =>
       isPressing ||
       id < this.#hurriedBelowId ||
       clock.monotonicMs() - (files.installedMs(id) ?? -Infinity) >= newPartRestMs;
     const leaving = out.find((part) => sound.has(part) && hasRested(part) && !choice.willMerge(part));
     const returning = back.findLast((part) => sound.has(part));
-    if (leaving || !returning || returning.sizeBytes <= disk.freeBytes() / 2) return leaving ?? returning;
+    if (leaving || !returning) return leaving;
+    // All or none: at its limit, the size would delete many moved parts to make room for a few new samples.
+    const lackedBytes = sizeOf(back) - back.reduce((sum, part) => sum + diskBytesOf(part), 0) - expiry.sizeLeftBytes;
+    if (lackedBytes > 0) {
+      throw new TimbalaError(
+        'DISK_FULL',
+        `parts come back only if the size in --retention is ${lackedBytes} bytes larger`,
+      );
+    }
+    if (returning.sizeBytes <= disk.freeBytes() / 2) return returning;
     const what = `part ${returning.id} has ${returning.sizeBytes} bytes, and comes back only if twice as many are free`;
     throw new TimbalaError('DISK_FULL', what);
   }

@@ -43,9 +43,17 @@ function open(partsCount: number, sizeBytes: number): World {
     parts.set(id, { ...zero, id, seriesCount: 20, samplesCount: 1, sizeBytes, tombstoneSeq: 0 });
   }
   const damaged: number[] = [];
-  const onDamaged = ({ id }: PartEntry): void => void damaged.push(id);
+  const onChange = (): void => void damaged.push(...checks.unreadable.list().map(({ id }) => id));
   const pages = loadTestModule('pages');
-  const checks = new PartChecks({ disk, clock, random: new SimRandom(1), log, pages, parts: () => parts, onDamaged });
+  const checks: PartChecks = new PartChecks({
+    disk,
+    clock,
+    random: new SimRandom(1),
+    log,
+    pages,
+    parts: () => parts,
+    onChange,
+  });
   return { clock, disk, parts, checks, damaged };
 }
 

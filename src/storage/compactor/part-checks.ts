@@ -2,16 +2,19 @@
 // about once a month. A part is read in short steps, so that flushes need not wait. Parts are immutable, so a check needs no lock. If a
 // part is merged away meanwhile, its check ends.
 //
-// The monthly check of a moved part lists its objects, and downloads only a few blocks.
-import { dayMs, errorMessage, hasCode, kib, mib, minuteMs, secondMs } from '../../base/index.ts';
+// The monthly check of a moved part lists its objects, and downloads only a few blocks. Only what is on the disk can be damaged. If its
+// objects are at fault, the part is unavailable, and is tried again: several nodes may lose theirs together, and get them back.
+import { dayMs, errorMessage, hasCode, hourMs, kib, mib, minuteMs, secondMs } from '../../base/index.ts';
 import type { Clock, Disk, Log, Random, Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
 import { type BucketPort, unavailable } from '../bucket/layout.ts';
+import { findLostObjects } from '../bucket/lost-objects.ts';
 import { remotePages } from '../bucket/page-cache.ts';
-import { checkObjects } from '../bucket/part-transfer.ts';
 import { diskBytesOf, type PartEntry } from '../manifest/manifest-edit.ts';
-import { isPartDamage, openPart, type Part, PartCaches } from '../part/index.ts';
+import { isLostObject, isPartDamage, openPart, type Part, PartCaches } from '../part/index.ts';
 import { partPath } from './catalog.ts';
+import { ObjectChecks } from './object-checks.ts';
+import { type PartFinding, UnreadableParts } from './unreadable-parts.ts';
 
 export interface PartChecksOptions {
   readonly disk: Disk;
@@ -22,8 +25,8 @@ export interface PartChecksOptions {
   readonly pages: WebAssembly.Module;
   /** The present parts. */
   readonly parts: () => ReadonlyMap<number, PartEntry>;
-  /** Called once for each part that cannot be read completely. */
-  readonly onDamaged: (part: PartEntry, reason: string) => void;
+  /** Called when a part was found unreadable, or no longer is. */
+  readonly onChange: () => void;
 }
 
 /** Each part is read once in this period... */
@@ -35,6 +38,8 @@ const turnMs = 10 * secondMs;
 const idleMs = 10 * minuteMs;
 /** Pause after the operating system refused to read a part. */
 const retryMs = minuteMs;
+/** The pause after wrong bytes doubles up to this, because each attempt may download most of the part. */
+const wrongRetryMsMax = 6 * hourMs;
 /** The longest time for which a check may hold up other work of the thread. */
 const sliceMs = 20;
 const cacheBytes = 16 * mib;
@@ -42,6 +47,8 @@ const cacheBytes = 16 * mib;
 const sampledCount = 4;
 
 export class PartChecks {
+  readonly unreadable: UnreadableParts;
+  readonly objects: ObjectChecks;
   readonly #options: PartChecksOptions;
   readonly #kernel: PagesKernel;
   /** Monotonic time at which each part was checked. For a part that this process wrote, the time when it was first seen. */
@@ -49,7 +56,7 @@ export class PartChecks {
   readonly #suspects = new Set<number>();
   /** Parts that the operating system or the bucket did not let us read, with the time of the next attempt. */
   readonly #postponedMs = new Map<number, number>();
-  readonly #damaged = new Map<number, string>();
+  readonly #wrongRetriesMs = new Map<number, number>();
   /** Parts with numbers up to this one were written by earlier runs. */
   readonly #lastIdAtStart: number;
   /** Gives the parts a different order after each start, so that frequent restarts do not always leave out the same parts. */
@@ -66,22 +73,37 @@ export class PartChecks {
     const salt = new Uint32Array(1);
     options.random.fill(new Uint8Array(salt.buffer));
     this.#salt = salt[0] as number;
-    this.#schedule(turnMs);
+    this.unreadable = new UnreadableParts(options);
+    const hooks = { onChange: () => this.noteChange(), suspect: (id: number) => this.suspect(id) };
+    this.objects = new ObjectChecks({ ...options, ...hooks, unreadable: this.unreadable });
+    // An operator may have put files or objects right while the node was stopped.
+    for (const { id, cause } of this.unreadable.list()) if (cause !== 'missing') this.#suspects.add(id);
+    this.#schedule(this.#suspects.size > 0 ? 0 : turnMs);
   }
 
   /** Completed checks, bytes read, and parts found damaged. */
   get totals(): { readonly parts: number; readonly bytes: number; readonly damaged: number } {
-    return { parts: this.#partsTotal, bytes: this.#bytesTotal, damaged: this.#damaged.size };
+    return { parts: this.#partsTotal, bytes: this.#bytesTotal, damaged: this.unreadable.everDamaged.size };
   }
 
-  /** Parts that cannot be read completely, with the reason. Includes parts that were removed since. */
-  get damaged(): ReadonlyMap<number, string> {
-    return this.#damaged;
-  }
-
-  /** The present parts, without damaged ones and those that wait for an urgent check. */
+  /** The present parts, without unreadable ones and those that wait for an urgent check. */
   sound(): PartEntry[] {
-    return [...this.#options.parts().values()].filter(({ id }) => !this.#damaged.has(id) && !this.isSuspect(id));
+    return [...this.#options.parts().values()].filter(({ id }) => !this.unreadable.causeOf(id) && !this.isSuspect(id));
+  }
+
+  /** Brings `unreadable` up to date for a caller that is about to rely on the parts: lists the bucket, and ends the urgent checks. */
+  async confirm(): Promise<void> {
+    await this.objects.listNow();
+    for (const id of Array.from(this.#suspects)) {
+      const part = this.#options.parts().get(id);
+      if (part && this.#suspects.has(id) && this.unreadable.causeOf(id) !== 'away') await this.#examine(part);
+    }
+  }
+
+  /** To be called after an unreadable part was removed. */
+  noteChange(): void {
+    this.unreadable.save();
+    this.#options.onChange();
   }
 
   isSuspect(id: number): boolean {
@@ -90,18 +112,20 @@ export class PartChecks {
 
   /** To be called if a part could not be read; it is then checked at once. */
   suspect(id: number): void {
-    if (this.#isClosed || this.#damaged.has(id) || this.#suspects.has(id) || !this.#options.parts().has(id)) return;
+    if (this.#isClosed || this.unreadable.causeOf(id) || this.#suspects.has(id) || !this.#options.parts().has(id))
+      return;
     this.#suspects.add(id);
-    this.#timer?.cancel();
     this.#schedule(0);
   }
 
   close(): void {
     this.#isClosed = true;
+    this.objects.close();
     this.#timer?.cancel();
   }
 
   #schedule(delayMs: number): void {
+    this.#timer?.cancel();
     if (this.#isClosed) return;
     this.#timer = this.#options.clock.setTimer(delayMs, () => {
       void this.#turn().then((restMs) => this.#schedule(restMs));
@@ -113,14 +137,8 @@ export class PartChecks {
     const { clock } = this.#options;
     const part = this.#next();
     if (!part) return this.#postponedMs.size > 0 ? retryMs : idleMs;
-    const isUrgent = this.#suspects.has(part.id);
     const startMs = clock.monotonicMs();
-    try {
-      await this.#check(part, isUrgent);
-      this.#settle(part.id);
-    } catch (error) {
-      this.#judge(part, error);
-    }
+    await this.#examine(part);
     this.#forgetGone();
     if (this.#nextSuspect()) return 0;
     const dueMs = (diskBytesOf(part) / this.#bytesPerSecond()) * secondMs;
@@ -128,8 +146,43 @@ export class PartChecks {
     return this.#suspects.size > 0 ? Math.min(retryMs, restMs) : restMs;
   }
 
+  /** Never rejects. */
+  async #examine(part: PartEntry): Promise<void> {
+    const { clock, log, parts } = this.#options;
+    const { id } = part;
+    const isUrgent = this.#suspects.has(id);
+    // If the part was merged away during the check, its files are gone.
+    const isOver = (): boolean => this.#isClosed || !parts().has(id);
+    let finding: PartFinding | undefined;
+    try {
+      finding = await this.#check(part, isUrgent);
+    } catch (error) {
+      if (isOver()) return;
+      if (!isPartDamage(error)) return this.#noteFailure(id, error);
+      finding = { cause: 'damaged', reason: errorMessage(error) };
+    }
+    if (isOver()) return;
+    const before = this.unreadable.causeOf(id);
+    // A check of a few blocks proves nothing against what was found meanwhile.
+    if (!isUrgent && !finding) return this.#noteChecked(id);
+    if (!finding && !before) log.warn('part-damage-not-found', { part: id, remedy: 'look at the disk' });
+    this.#settle(id);
+    if (finding?.cause === 'missing') this.objects.listSoon();
+    if (finding?.cause === 'wrong') {
+      const pauseMs = this.#wrongRetriesMs.get(id) ?? retryMs;
+      this.#wrongRetriesMs.set(id, Math.min(2 * pauseMs, wrongRetryMsMax));
+      this.#postponedMs.set(id, clock.monotonicMs() + pauseMs);
+      this.#suspects.add(id);
+    }
+    if (this.unreadable.note(part, finding) || finding?.cause === 'damaged') this.noteChange();
+  }
+
   #settle(id: number): void {
     this.#suspects.delete(id);
+    this.#noteChecked(id);
+  }
+
+  #noteChecked(id: number): void {
     this.#postponedMs.delete(id);
     this.#checkedMs.set(id, this.#options.clock.monotonicMs());
   }
@@ -154,7 +207,7 @@ export class PartChecks {
     const nowMs = this.#options.clock.monotonicMs();
     let next: PartEntry | undefined;
     for (const part of this.#options.parts().values()) {
-      if (this.#damaged.has(part.id) || this.#isPostponed(part.id)) continue;
+      if (this.unreadable.causeOf(part.id) || this.#isPostponed(part.id)) continue;
       if (nowMs - this.#lastCheckedMs(part.id, nowMs) < periodMs) continue;
       if (!next || this.#rank(part.id) < this.#rank(next.id)) next = part;
     }
@@ -182,71 +235,75 @@ export class PartChecks {
     return Math.max(bytesPerSecondMin, (bytes / periodMs) * secondMs);
   }
 
-  /** Throws PART_CORRUPT, and the disk's errors. */
-  async #check(entry: PartEntry, isUrgent: boolean): Promise<void> {
-    const { disk, clock } = this.#options;
+  /** Returns what is wrong with the objects of a moved part. Throws PART_CORRUPT, BUCKET_UNAVAILABLE, and the disk's errors. */
+  async #check(entry: PartEntry, isUrgent: boolean): Promise<PartFinding | undefined> {
+    const { disk, bucket } = this.#options;
     const caches = new PartCaches({ bytesMax: cacheBytes, remote: remotePages(this.#options) });
     const part = openPart(disk, partPath(entry.id), this.#kernel, caches);
+    const { moved, pagesBytes } = part.meta;
+    try {
+      await this.#read(entry, moved ? part.sampling(() => false) : part.verifying(), isUrgent);
+      if (moved) {
+        if (!bucket) throw unavailable('the node has no bucket');
+        const [reason] = (await findLostObjects(bucket, [{ objects: moved.objects, pagesBytes }])).values();
+        if (reason !== undefined) return { cause: 'missing', reason };
+        try {
+          await this.#read(entry, isUrgent ? part.verifying() : this.#sampling(part), true);
+        } catch (error) {
+          // All that is on the disk has just been found whole.
+          if (!isLostObject(error) && !hasCode(error, 'PART_CORRUPT')) throw error;
+          return { cause: 'wrong', reason: errorMessage(error).replace(/^[A-Z_]+: /, '') };
+        }
+      }
+      this.#partsTotal++;
+      return undefined;
+    } finally {
+      part.close();
+    }
+  }
+
+  /** Takes the steps, unless the part goes meanwhile. Each says how many bytes it has read. */
+  async #read({ id }: PartEntry, steps: Iterable<number>, isUrgent: boolean): Promise<void> {
+    const { clock, parts } = this.#options;
     const bytesPerSecond = this.#bytesPerSecond();
     const startMs = clock.monotonicMs();
     let sliceStartMs = startMs;
     let read = 0;
-    try {
-      for (const bytes of part.meta.moved ? await this.#stepsOfMoved(part, isUrgent) : part.verifying()) {
-        read += bytes;
-        const nowMs = clock.monotonicMs();
-        const aheadMs = isUrgent ? 0 : (read / bytesPerSecond) * secondMs - (nowMs - startMs);
-        if (aheadMs < turnMs && nowMs - sliceStartMs < sliceMs) continue;
-        await new Promise<void>((resolve) => clock.setTimer(Math.max(0, aheadMs), resolve));
-        if (this.#isClosed || !this.#options.parts().has(entry.id)) return;
-        sliceStartMs = clock.monotonicMs();
-      }
-      this.#partsTotal++;
-    } finally {
-      this.#bytesTotal += read;
-      part.close();
+    for (const bytes of steps) {
+      read += bytes;
+      this.#bytesTotal += bytes;
+      const nowMs = clock.monotonicMs();
+      const aheadMs = isUrgent ? 0 : (read / bytesPerSecond) * secondMs - (nowMs - startMs);
+      if (aheadMs < turnMs && nowMs - sliceStartMs < sliceMs) continue;
+      await new Promise<void>((resolve) => clock.setTimer(Math.max(0, aheadMs), resolve));
+      if (this.#isClosed || !parts().has(id)) return;
+      sliceStartMs = clock.monotonicMs();
     }
-    if (isUrgent) this.#options.log.warn('part-damage-not-found', { part: entry.id, remedy: 'look at the disk' });
   }
 
-  async #stepsOfMoved(part: Part, isUrgent: boolean): Promise<Iterable<number>> {
-    const { bucket, random } = this.#options;
-    const { moved, pagesBytes } = part.meta;
-    if (!bucket || !moved) throw unavailable('the node has no bucket');
-    await checkObjects(bucket, moved, pagesBytes);
-    if (isUrgent) return part.verifying();
+  #sampling(part: Part): Iterable<number> {
     const draws = new Uint32Array(sampledCount);
-    random.fill(new Uint8Array(draws.buffer));
-    const places = Array.from(draws, (draw) => (draw / 2 ** 32) * pagesBytes);
+    this.#options.random.fill(new Uint8Array(draws.buffer));
+    const places = Array.from(draws, (draw) => (draw / 2 ** 32) * part.meta.pagesBytes);
     return part.sampling(({ offset, bytesCount }) => places.some((at) => offset <= at && at < offset + bytesCount));
   }
 
-  #judge(part: PartEntry, error: unknown): void {
-    // If the part was merged away during the check, its files are gone.
-    if (this.#isClosed || !this.#options.parts().has(part.id)) return;
-    const reason = errorMessage(error);
-    if (hasCode(error, 'DISK_UNAVAILABLE', 'BUCKET_UNAVAILABLE')) {
-      this.#postponedMs.set(part.id, this.#options.clock.monotonicMs() + retryMs);
-      // A bucket that is away is reported once, and not for each of its parts.
-      this.#options.log[hasCode(error, 'DISK_UNAVAILABLE') ? 'error' : 'debug']('part-check-failed', {
-        part: part.id,
-        reason,
-        retryMs,
-      });
-      return;
+  /** For a check that has found out nothing. */
+  #noteFailure(id: number, error: unknown): void {
+    const { clock, log } = this.#options;
+    const fields = { part: id, reason: errorMessage(error) };
+    if (!hasCode(error, 'DISK_UNAVAILABLE', 'BUCKET_UNAVAILABLE')) {
+      this.#settle(id);
+      return log.error('part-check-failed', fields);
     }
-    this.#settle(part.id);
-    if (!isPartDamage(error)) {
-      this.#options.log.error('part-check-failed', { part: part.id, reason });
-      return;
-    }
-    this.#damaged.set(part.id, reason);
-    this.#options.onDamaged(part, reason);
+    this.#postponedMs.set(id, clock.monotonicMs() + retryMs);
+    // A bucket that is away is reported once, and not for each of its parts.
+    log[hasCode(error, 'DISK_UNAVAILABLE') ? 'error' : 'debug']('part-check-failed', { ...fields, retryMs });
   }
 
   #forgetGone(): void {
     const parts = this.#options.parts();
-    for (const map of [this.#checkedMs, this.#postponedMs]) {
+    for (const map of [this.#checkedMs, this.#postponedMs, this.#wrongRetriesMs]) {
       for (const id of map.keys()) if (!parts.has(id)) map.delete(id);
     }
   }

@@ -1,8 +1,8 @@
 // The directories in parts/. A part gets its number when it is complete, and is renamed to parts/<id>.tmp and then to parts/<id>. Nothing
 // relies on it before MANIFEST names it.
 //
-// In a cluster, a damaged part is renamed to parts/<id>.damaged, and its peers still have its samples. Nothing removes such a directory, so
-// that an operator can examine it. It has the same effect as the edit that removes the part, since a crash may come between the two.
+// A damaged part that is given up is renamed to parts/<id>.damaged. Nothing removes such a directory, so that an operator can examine it.
+// It has the same effect as the edit that removes the part, since a crash may come between the two.
 import { TimbalaError } from '../../base/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
@@ -94,13 +94,12 @@ export class PartFiles {
     }
   }
 
-  /** Renames a damaged part, or marks a missing one, and removes it from MANIFEST, durably. Throws the disk's errors. */
+  /** Renames a damaged part, or marks a missing one, durably. The caller then removes it from MANIFEST. Throws the disk's errors. */
   setAside(id: number): void {
     const { disk } = this.#ports;
     const aside = `${partPath(id)}${asideSuffix}`;
     if (disk.exists(partPath(id))) disk.rename(partPath(id), aside);
     else disk.makeDirectory(aside);
     disk.syncDirectory('parts');
-    this.#manifest.commit({ remove: [id] });
   }
 }

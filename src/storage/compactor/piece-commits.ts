@@ -82,6 +82,11 @@ export class PieceCommits {
       dayStartMs > window.startMs ? { window, untilMs: clock.monotonicMs() + restorePauseMs } : undefined;
   }
 
+  /** The last window may be merged now. */
+  endRestore(): void {
+    this.#restored = undefined;
+  }
+
   /** True for the parts of a window in which a restore is going on. */
   isHeld(part: PartEntry): boolean {
     const restored = this.#restored;

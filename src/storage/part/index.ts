@@ -1,6 +1,6 @@
 export { PartCaches, type PartCachesOptions } from '../index/block-cache.ts';
 export { mergeParts } from './merge.ts';
-export { damagedPartId, isPartDamage } from './damage.ts';
+export { damagedPartId, isLostObject, isPartDamage, unreadablePartId } from './damage.ts';
 export { DigestTable, partitionOf } from './digests.ts';
 export {
   boundsOfRanges,

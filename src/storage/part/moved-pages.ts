@@ -5,6 +5,7 @@ import type { Disk } from '../../ports/index.ts';
 import type { PartCaches } from '../index/block-cache.ts';
 import { BlockFile, BlockFileWriter, blockKind, type BlockPointer } from '../index/block-file.ts';
 import { BlockTree, BlockTreeWriter, type Leaf } from '../index/block-tree.ts';
+import { lostObject } from './damage.ts';
 import { keptMagic, partFile } from './meta.ts';
 import type { Moved } from './types.ts';
 
@@ -72,7 +73,7 @@ export class MovedPages extends BlockFile {
   override readBlock(kind: number, pointer: BlockPointer): Uint8Array {
     if (!isMovedKind(kind)) return this.parseBlock(kind, this.#keptTree().leafAt(pointer.offset).block, pointer.offset);
     const block = this.#download(pointer, this.ahead ?? (() => [{ offset: pointer.offset, bytesCount: mib }]));
-    // The cache is never synced, and an answer may be wrong once. Only a second wrong copy is damage.
+    // The cache is never synced, and an answer may be wrong once. Only a second wrong copy counts.
     return this.isWhole(block, pointer.offset)
       ? this.parseBlock(kind, block, pointer.offset)
       : this.readAnew(kind, pointer);
@@ -80,7 +81,9 @@ export class MovedPages extends BlockFile {
 
   /** Like `readBlock`, but asks the bucket even if the cache has the block. */
   readAnew(kind: number, pointer: BlockPointer): Uint8Array {
-    return this.parseBlock(kind, this.#download(pointer, 'anew'), pointer.offset);
+    const block = this.#download(pointer, 'anew');
+    if (!this.isWhole(block, pointer.offset)) throw this.#lost(`the checksum at offset ${pointer.offset} is wrong`);
+    return this.parseBlock(kind, block, pointer.offset);
   }
 
   #download(pointer: BlockPointer, ahead: 'anew' | (() => Iterable<BlockPointer>)): Uint8Array {
@@ -89,11 +92,13 @@ export class MovedPages extends BlockFile {
     try {
       return remote.read({ objects: this.#moved.objects, sizeBytes: this.#sizeBytes }, pointer, ahead);
     } catch (error) {
-      if (!hasCode(error, 'OBJECT_NOT_FOUND')) throw error;
-      // The node may have been given a wrong bucket. The check of the part finds out whether this is damage.
-      this.caches.onCorrupt(this.path);
-      throw new TimbalaError('BUCKET_UNAVAILABLE', (error as Error).message);
+      throw hasCode(error, 'OBJECT_NOT_FOUND') ? this.#lost((error as Error).message) : error;
     }
+  }
+
+  #lost(reason: string): TimbalaError {
+    this.caches.onCorrupt(this.path);
+    return lostObject(this.path, reason);
   }
 
   #keptTree(): BlockTree<KeptLeaf> {

@@ -283,6 +283,20 @@ export class Part implements Holder {
     into.count = at;
   }
 
+  /** Replaces the contents of `into` by the timestamps of a series, with any values. A moved part has them on the disk. */
+  readTimestamps(position: number, into: SampleBuffer): void {
+    this.#checkPosition(position);
+    const timelineId = this.#series.timelineId(position);
+    const { count, pieces } = this.#timelines.view(timelineId, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY);
+    const timeline = this.#timelines.pagesOf(timelineId);
+    into.clear();
+    into.reserve(count);
+    for (const piece of pieces) {
+      into.timestampsMs.set(this.#timelines.timesOf(timeline, piece), into.count);
+      into.count += piece.to - piece.from;
+    }
+  }
+
   /** Decodes nothing, so it may run in the middle of a `read`. */
   *#framesOf(
     first: number,

@@ -11,7 +11,7 @@ import type { Catalog } from '../protocol.ts';
 import type { Reader } from '../reader/reader.ts';
 import { hasRoom } from '../space/reserve.ts';
 import { checkPiece } from './piece-check.ts';
-import { removeUnfinishedParts, unfinishedDirectory } from '../part/index.ts';
+import { damagedPartId, removeUnfinishedParts, unfinishedDirectory } from '../part/index.ts';
 import { filesOfPart, filesPerPart } from './piece-paths.ts';
 import { type PieceSieve, type SiftedPiece, siftPiece } from './piece-sieve.ts';
 import { type PieceTotals, totalsOfPiece } from './piece-totals.ts';
@@ -52,16 +52,23 @@ export class PieceFiles {
 
   /**
    * Makes a piece of this version of the catalog, or a later one. Resolves with the sizes of its files; there are none if it has no
-   * samples. `isMerged`: no sample is in two of its parts. Throws PART_CORRUPT, PIECE_INVALID, PIECE_RELEASED and the disk's errors.
+   * samples. `isMerged`: no sample is in two of its parts. `leftOutIds`: parts that are not read. Throws PART_CORRUPT, PIECE_INVALID,
+   * PIECE_RELEASED and the disk's errors.
    */
-  make(pieceId: number, extent: PieceExtent, catalogVersionMin: number, isMerged = false): Promise<number[]> {
+  make(
+    pieceId: number,
+    extent: PieceExtent,
+    catalogVersionMin: number,
+    isMerged = false,
+    leftOutIds: readonly number[] = [],
+  ): Promise<number[]> {
     const piece: OpenPiece = { directories: [], promisedBytes: 0 };
     this.#open.set(pieceId, piece);
     const made = this.#writing.then(async () => {
       refuseReleased(piece);
       piece.catalog = await this.#options.reader.enterCatalog(catalogVersionMin);
       const writer = new PieceWriter(this.#options, piece.catalog, extent);
-      this.#promiseRoom(piece, await this.#run(writer.choose(isMerged)));
+      this.#promiseRoom(piece, await this.#run(writer.choose(isMerged, leftOutIds)));
       await this.#run(writer.write(pieceId, () => this.#refuseGoingOn(piece)));
       piece.promisedBytes = 0;
       piece.directories = writer.directories;
@@ -76,7 +83,13 @@ export class PieceFiles {
   /** The totals of a piece that was made with `isMerged`. */
   totalsOf(pieceId: number): Promise<PieceTotals> {
     const piece = this.#piece(pieceId);
-    return this.#workOn(piece, this.#run(totalsOfPiece(this.#options, piece.directories)));
+    const totals = this.#run(totalsOfPiece(this.#options, piece.directories)).catch((error: unknown) => {
+      // The next run then knows that the part can't be read.
+      const id = damagedPartId(error);
+      if (id !== undefined) this.#options.reader.suspect(`parts/${id}/`);
+      throw error;
+    });
+    return this.#workOn(piece, totals);
   }
 
   /** The caller owns the result. It is shorter than the chunk only at the end of the file. */

@@ -52,13 +52,13 @@ export class PieceWriter {
    * Decides which parts go as they are. Returns about how many bytes must be written for the others. `isMerged`: no sample may be
    * in two parts. Throws PART_CORRUPT.
    */
-  *choose(isMerged: boolean): Steps<number> {
+  *choose(isMerged: boolean, leftOutIds: readonly number[]): Steps<number> {
     const { reader } = this.#options;
     const { fromMs, endMs } = this.#extent;
     let writtenBytes = 0;
     const whole: PartEntry[] = [];
     for (const entry of this.#catalog.parts) {
-      if (entry.maxTimeMs < fromMs || entry.minTimeMs >= endMs) continue;
+      if (entry.maxTimeMs < fromMs || entry.minTimeMs >= endMs || leftOutIds.includes(entry.id)) continue;
       const drops = reader.deletions(this.#catalog).drops(entry.tombstoneSeq);
       let samplesCount = 0;
       for (const { partition, count } of reader.part(entry).digests()) {

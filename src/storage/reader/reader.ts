@@ -54,7 +54,7 @@ export class Reader {
   readonly #inUse = new Map<number, number>();
   #catalog: Catalog;
   #reportedVersion = 0;
-  /** Parts that were reported to the compactor. */
+  /** Parts that were reported to the compactor since the last catalog. */
   readonly #suspects = new Set<number>();
   #breathedMs = 0;
   #waiting: { readonly version: number; resolve(): void }[] = [];
@@ -93,7 +93,7 @@ export class Reader {
     this.#caches = new PartCaches({
       ...options.caches,
       remote: remotePages(options),
-      onCorrupt: (path) => this.#suspect(path),
+      onCorrupt: (path) => this.suspect(path),
     });
     this.disk = options.disk;
     this.ingester = new RpcPeer<IngesterForReader>(options.ingester);
@@ -116,6 +116,7 @@ export class Reader {
   setCatalog(catalog: Catalog): void {
     if (catalog.version <= this.#catalog.version) return;
     this.#catalog = catalog;
+    this.#suspects.clear();
     this.#reportVersions();
     const ready = this.#waiting.filter(({ version }) => version <= catalog.version);
     this.#waiting = this.#waiting.filter(({ version }) => version > catalog.version);
@@ -165,7 +166,7 @@ export class Reader {
     try {
       part = openPart(this.#options.disk, directory, this.#kernel, this.#caches);
     } catch (error) {
-      if (!hasCode(error, 'DISK_UNAVAILABLE')) this.#suspect(`${directory}/`);
+      if (!hasCode(error, 'DISK_UNAVAILABLE')) this.suspect(`${directory}/`);
       throw error;
     }
     this.#parts.set(entry.id, part);
@@ -173,7 +174,7 @@ export class Reader {
   }
 
   /** Asks the compactor to check a part in which something could not be read. */
-  #suspect(path: string): void {
+  suspect(path: string): void {
     const id = Number(/^parts\/(\d+)\//.exec(path)?.[1]);
     if (this.#suspects.has(id)) return;
     this.#suspects.add(id);

@@ -1,7 +1,7 @@
 // Decides which samples are past retention, and which parts to remove.
 //
 // Samples before the horizon are refused and hidden. Their parts rest on disk for a while (resting.ts), so that everything can be shown
-// again if the horizon was wrong. The size limit removes parts at once, oldest first.
+// again if the horizon was wrong. The size limit removes parts without hiding them first, the oldest first.
 import { dayMs, hourMs } from '../../base/index.ts';
 import { diskBytesOf, type PartEntry } from '../manifest/manifest-edit.ts';
 import { alignedWindow } from '../windows.ts';

@@ -50,6 +50,14 @@ function Store({ status }: { readonly status: StorageStatusPage }) {
           Parts could not be read. The node&apos;s log names them (part-damaged) and says what follows.
         </Notice>
       )}
+      {parts.unreadable.length > parts.damagedCount && (
+        <Notice
+          kind="warning"
+          title={`${(parts.unreadable.length - parts.damagedCount).toLocaleString('en')} unavailable in the bucket`}
+        >
+          The values of these parts can&apos;t be read. The page Status says what to do.
+        </Notice>
+      )}
       <Room status={status} />
       <Figures status={status} />
       <section class="storage-section">

@@ -1,0 +1,35 @@
+// The arguments and the help of `timbala lost`.
+import {
+  commandHelp,
+  CommandOptions,
+  httpAddressOption,
+  httpAddressVariable,
+  type OptionTable,
+} from './command-options.ts';
+
+export interface LostCommand {
+  readonly kind: 'lost';
+  readonly action: 'list' | 'give-up';
+  readonly httpAddress: string;
+  readonly isConfirmed: boolean;
+}
+
+const usage = 'timbala lost list|give-up [options]';
+const about =
+  "list shows the parts that a running node or its cluster can't read: they are damaged, or the bucket has lost their objects.\n" +
+  'give-up removes them for good, which ends the warnings. Try timbala restore first. See docs/operating/bucket.md.';
+const table: OptionTable = { yes: ['', 'gives up without asking'], 'http-addr': httpAddressOption };
+
+/** Throws COMMAND_INVALID. */
+export function parseLostCommand(
+  argv: readonly string[],
+  environment: Readonly<Record<string, string | undefined>>,
+): LostCommand | { readonly kind: 'help'; readonly text: string } {
+  const given = new CommandOptions(argv, table, usage);
+  const [action] = given.words;
+  if (given.isHelpWanted || action === 'help') return { kind: 'help', text: commandHelp(usage, about, table) };
+  if (given.words.length !== 1 || (action !== 'list' && action !== 'give-up'))
+    throw given.refuse(`lost ${given.words.join(' ')}`.trim());
+  const httpAddress = given.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
+  return { kind: 'lost', action, httpAddress, isConfirmed: given.has('yes') };
+}

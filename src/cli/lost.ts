@@ -1,0 +1,51 @@
+// `timbala lost …`: shows the parts that a node or cluster can't read, and has them given up.
+import type { LostPart, RunningStore } from '../backup/index.ts';
+import { TimbalaError } from '../base/index.ts';
+import type { ConfirmPorts } from './confirm-retention.ts';
+import type { LostCommand } from './lost-arguments.ts';
+import { count } from './progress.ts';
+import { tableRows } from './table.ts';
+
+const states: Readonly<Record<LostPart['cause'], string>> = {
+  damaged: 'damaged on the disk',
+  missing: 'objects missing',
+  wrong: 'objects wrong',
+  away: 'bucket away',
+};
+
+/** Throws COMMAND_INVALID, CLUSTER_NOT_REACHED, RESTORE_MEMBER_AWAY, and the errors of the node. */
+export async function runLostCommand(
+  { action, isConfirmed }: LostCommand,
+  store: Pick<RunningStore, 'place' | 'lostParts' | 'giveUp'>,
+  { print, ask }: ConfirmPorts,
+): Promise<void> {
+  const { parts, away } = await store.lostParts();
+  if (away.length > 0) print(`Not asked, because ${store.place} does not hear them: ${away.join(', ')}.\n`);
+  if (parts.length === 0) return print(`${store.place} knows of no part that it can't read.\n`);
+  print(tableOf(parts));
+  if (action === 'list') return;
+  if (!isConfirmed) {
+    print('Their samples are then gone without a warning, unless another member or a backup has them.\n');
+    if (parts.some(({ cause }) => cause === 'away')) print('A bucket that is away may still have all of them.\n');
+    if (!ask) throw new TimbalaError('COMMAND_INVALID', 'nothing was given up; add --yes to give these parts up');
+    if (!/^y(?:es)?$/i.test((await ask('Give these parts up? [y/N] ')).trim())) {
+      throw new TimbalaError('COMMAND_INVALID', 'nothing was given up');
+    }
+  }
+  print(`Gave up ${count(await store.giveUp(parts), 'part')}.\n`);
+}
+
+function tableOf(parts: readonly LostPart[]): string {
+  const time = (timeMs: number): string => `${new Date(timeMs).toISOString().slice(0, 16)}Z`;
+  const rows = parts.map(({ member, id, minTimeMs, maxTimeMs, samplesCount, cause }) => [
+    member,
+    String(id),
+    time(minTimeMs),
+    time(maxTimeMs),
+    samplesCount.toLocaleString('en'),
+    states[cause],
+  ]);
+  // The text of a failure comes from the bucket's server.
+  const reason = parts[0]?.reason.replaceAll(/\p{Cc}/gu, ' ');
+  return `${tableRows([['NODE', 'PART', 'FROM', 'TO', 'SAMPLES', 'STATE'], ...rows]).join('\n')}\nThe first of them: ${reason}.\n`;
+}

@@ -1,0 +1,57 @@
+// The problems of the status page that are about stored samples: those that can't be read, and those that the size is about to delete.
+import type { Problem, ShownUnreadable, StorageStatusPage } from '../../api/index.ts';
+
+const timeText = (timeMs: number): string => `${new Date(timeMs).toISOString().slice(0, 16)}Z`;
+const wayOut = 'Otherwise run timbala restore, and timbala lost give-up for what no backup has.';
+
+function partsText(parts: readonly ShownUnreadable[]): string {
+  const from = timeText(Math.min(...parts.map(({ minTimeMs }) => minTimeMs)));
+  const to = timeText(Math.max(...parts.map(({ maxTimeMs }) => maxTimeMs)));
+  return `${parts.length} ${parts.length === 1 ? 'part' : 'parts'} with samples from ${from} to ${to}`;
+}
+
+export function unreadableProblems({ parts: { unreadable }, bucket }: StorageStatusPage): Problem[] {
+  const { damaged, missing = [], wrong = [], away } = Object.groupBy(unreadable, ({ cause }) => cause);
+  const lost = [...missing, ...wrong];
+  const problems: Problem[] = [];
+  if (damaged) {
+    problems.push({
+      level: 'error',
+      what: `The disk has damaged ${partsText(damaged)}.`,
+      remedy: `Look for part-damaged in the log, and check the disk. A member gets the samples from its peers. ${wayOut}`,
+    });
+  }
+  if (lost.length > 0) {
+    problems.push({
+      level: 'error',
+      what: `The bucket has lost or changed the values of ${partsText(lost)}: ${lost[0]?.reason}.`,
+      remedy: `Put the objects back, or correct timbala.bucket. A member gets the samples from peers that can read theirs. ${wayOut}`,
+    });
+  }
+  // Otherwise the bucket has a problem of its own.
+  if (away && bucket?.state !== 'away') {
+    const what = `The bucket can't be listed, so backups do without ${partsText(away)}: ${away[0]?.reason}.`;
+    problems.push({ level: 'warning', what, remedy: 'Remove the cause. The node tries again by itself.' });
+  }
+  return problems;
+}
+
+export function sizeProblems({ retention: { sizeExcess } }: StorageStatusPage): Problem[] {
+  if (!sizeExcess) return [];
+  const { beforeMs, restEndMs } = sizeExcess;
+  const samples = `the samples before ${timeText(beforeMs)}`;
+  const early = 'less than 1 GiB of the disk is free';
+  return [
+    restEndMs === null
+      ? {
+          level: 'warning',
+          what: `The parts exceed the size in --retention while they wait for the bucket. It deletes up to ${samples} if ${early}.`,
+          remedy: 'Make the bucket work again, or start the node with a larger size.',
+        }
+      : {
+          level: 'warning',
+          what: `The size in --retention will delete ${samples} at ${timeText(restEndMs)}, or earlier if ${early}.`,
+          remedy: 'To keep them, start the node with a larger size before then.',
+        },
+  ];
+}

@@ -1,0 +1,95 @@
+// The parts of MANIFEST that the store knows it cannot read, and why.
+//
+// They are kept in a state file (docs/formats/state.md), so that a restore after a restart does not count on them. The checks confirm or
+// clear each entry after a start. So the loss of the file costs only the time until a query or a check finds the part again.
+import { errorMessage, utf8Text } from '../../base/index.ts';
+import type { Disk, Log } from '../../ports/index.ts';
+import type { UnreadablePart } from '../contracts.ts';
+import type { PartEntry } from '../manifest/manifest-edit.ts';
+import { StateFiles } from '../state/state-files.ts';
+
+export type PartFinding = Pick<UnreadablePart, 'cause' | 'reason'>;
+
+export interface UnreadablePartsOptions {
+  readonly disk: Disk;
+  readonly log: Log;
+  /** The present parts. */
+  readonly parts: () => ReadonlyMap<number, PartEntry>;
+}
+
+const stateName = 'unreadable';
+
+export class UnreadableParts {
+  /** Parts that were found damaged since the start. */
+  readonly everDamaged = new Set<number>();
+  readonly #options: UnreadablePartsOptions;
+  readonly #files: StateFiles;
+  readonly #findings: Map<number, PartFinding>;
+  #savedText: string;
+
+  constructor(options: UnreadablePartsOptions) {
+    this.#options = options;
+    this.#files = new StateFiles(options.disk, () => undefined, '.');
+    this.#findings = this.#load();
+    this.#savedText = JSON.stringify([...this.#findings]);
+  }
+
+  #load(): Map<number, PartFinding> {
+    try {
+      const bytes = this.#files.load(stateName);
+      return new Map(bytes ? (JSON.parse(utf8Text(bytes)) as [number, PartFinding][]) : []);
+    } catch (error) {
+      this.#options.log.warn('unreadable-state-lost', { reason: errorMessage(error) });
+      return new Map();
+    }
+  }
+
+  causeOf(id: number): PartFinding['cause'] | undefined {
+    return this.#findings.get(id)?.cause;
+  }
+
+  /** The oldest first. */
+  list(): UnreadablePart[] {
+    const found = [...this.#findings].flatMap(([id, finding]) => {
+      const part = this.#options.parts().get(id);
+      if (!part) return [];
+      const { startMs, endMs, minTimeMs, maxTimeMs, samplesCount } = part;
+      return { id, startMs, endMs, minTimeMs, maxTimeMs, samplesCount, ...finding };
+    });
+    return found.sort((a, b) => a.minTimeMs - b.minTimeMs || a.id - b.id);
+  }
+
+  /** Undefined: the part can be read. Returns whether that is new. */
+  note({ id, minTimeMs: fromMs, maxTimeMs: toMs }: PartEntry, finding: PartFinding | undefined): boolean {
+    const { log } = this.#options;
+    const before = this.causeOf(id);
+    if (finding) this.#findings.set(id, finding);
+    else this.#findings.delete(id);
+    const fields = { part: id, fromMs, toMs, reason: finding?.reason };
+    if (finding?.cause === 'damaged' && !this.everDamaged.has(id)) {
+      this.everDamaged.add(id);
+      log.error('part-damaged', fields);
+    }
+    if (finding?.cause === before) return false;
+    // A bucket that is away is reported once, and not for each of its parts.
+    if (finding?.cause === 'missing' || finding?.cause === 'wrong') log.error('part-unavailable', fields);
+    if (!finding && before !== 'away') log.info('part-readable', { part: id });
+    return true;
+  }
+
+  /** Forgets the parts that are gone, and saves the rest. Never throws. */
+  save(): void {
+    const { disk, log, parts } = this.#options;
+    for (const id of this.#findings.keys()) if (!parts().has(id)) this.#findings.delete(id);
+    const lasting = [...this.#findings].filter(([, { cause }]) => cause !== 'away');
+    const text = JSON.stringify(lasting);
+    if (text === this.#savedText) return;
+    try {
+      if (lasting.length > 0) this.#files.save(stateName, new TextEncoder().encode(text));
+      else if (disk.exists(stateName)) disk.removeFile(stateName);
+      this.#savedText = text;
+    } catch (error) {
+      log.warn('unreadable-state-lost', { reason: errorMessage(error) });
+    }
+  }
+}

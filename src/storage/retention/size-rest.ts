@@ -1,0 +1,102 @@
+// The day in which a limit by size deletes nothing, so that an operator can take a mistake back. It begins when the size is set or lowered,
+// when parts stay longer on the disk before they move to a bucket, and when a restore adds samples.
+//
+// As in resting.ts, only the time in which the node runs counts. The state file (docs/formats/state.md) exists only while there is a
+// size. If it is lost, the size counts as new.
+import { errorMessage, hourMs, utf8Text } from '../../base/index.ts';
+import type { Clock, Disk, Log } from '../../ports/index.ts';
+import { StateFiles } from '../state/state-files.ts';
+import { restMs } from './retention.ts';
+
+/** What decides how much a size deletes. Each is infinite if it is not set. */
+export interface SizeTerms {
+  readonly sizeBytes: number;
+  /** When parts move to the bucket. */
+  readonly afterMs: number;
+}
+
+interface Saved {
+  /** The terms that have had their day. */
+  readonly rested: SizeTerms;
+  readonly given: SizeTerms;
+  readonly leftMs: number;
+}
+
+export interface SizeRestOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** The directory was empty at this start, so its first terms can't delete anything by mistake. */
+  readonly isNew: boolean;
+}
+
+const stateName = 'retention-size';
+const noLimit: SizeTerms = { sizeBytes: Infinity, afterMs: Infinity };
+
+const isStricter = (terms: SizeTerms, other: SizeTerms): boolean =>
+  terms.sizeBytes < other.sizeBytes || (terms.sizeBytes < Infinity && terms.afterMs > other.afterMs);
+
+export class SizeRest {
+  readonly #options: SizeRestOptions;
+  readonly #files: StateFiles;
+  #saved: Saved | undefined;
+  /** Monotonic time at which `#saved` was true. Undefined until the terms of this run are known. */
+  #savedMs: number | undefined;
+
+  constructor(options: SizeRestOptions) {
+    this.#options = options;
+    this.#files = new StateFiles(options.disk, () => undefined, '.');
+    try {
+      const bytes = this.#files.load(stateName);
+      this.#saved = bytes && (JSON.parse(utf8Text(bytes), (_key, value: unknown) => value ?? Infinity) as Saved);
+    } catch (error) {
+      options.log.warn('retention-state-lost', {
+        reason: errorMessage(error),
+        consequence: 'the size rests for a day',
+      });
+    }
+  }
+
+  /** 0 if the size may delete. Undefined until the terms of this run are known. */
+  get leftMs(): number | undefined {
+    if (this.#savedMs === undefined) return undefined;
+    return Math.max(0, (this.#saved?.leftMs ?? 0) - (this.#options.clock.monotonicMs() - this.#savedMs));
+  }
+
+  /** To be called at a start, and after each change. */
+  take(given: SizeTerms): void {
+    const first = this.#options.isNew ? given : noLimit;
+    const before = this.#saved ?? { rested: first, given: first, leftMs: 0 };
+    const leftMs = this.leftMs ?? before.leftMs;
+    const rested = leftMs > 0 ? before.rested : before.given;
+    if (!isStricter(given, rested)) this.#save({ rested: given, given, leftMs: 0 });
+    else this.#save({ rested, given, leftMs: isStricter(given, before.given) ? restMs : leftMs });
+  }
+
+  /** Begins a whole day. */
+  renew(): void {
+    if (this.#saved && this.#saved.given.sizeBytes < Infinity)
+      this.#save({ rested: noLimit, given: this.#saved.given, leftMs: restMs });
+  }
+
+  /** Saves how much of the day is left: every hour, at its end, and if the node stops. */
+  count(isStopping = false): void {
+    const [saved, { leftMs }] = [this.#saved, this];
+    if (!saved || leftMs === undefined || saved.leftMs === 0) return;
+    if (isStopping || leftMs === 0 || saved.leftMs - leftMs >= hourMs) this.#save({ ...saved, leftMs });
+  }
+
+  #save(next: Saved): void {
+    const { disk, clock, log } = this.#options;
+    const text = JSON.stringify(next);
+    const isSame = text === JSON.stringify(this.#saved);
+    [this.#saved, this.#savedMs] = [next, clock.monotonicMs()];
+    if (isSame) return;
+    try {
+      if (next.given.sizeBytes < Infinity) this.#files.save(stateName, new TextEncoder().encode(text));
+      else if (disk.exists(stateName)) disk.removeFile(stateName);
+    } catch (error) {
+      log.warn('retention-state-not-saved', { reason: errorMessage(error) });
+    }
+  }
+}
