@@ -28,6 +28,9 @@ const keptSpacings = [
   { ageMs: 360 * dayMs, laterMs: 31 * dayMs },
 ];
 
+/** Two members may run at once, and either may count as the later one. */
+const sameMomentMs = 2 * secondMs;
+
 export class Archive {
   readonly place: Place;
   /** The oldest first. */
@@ -103,15 +106,14 @@ export class Archive {
   #checkPruned({ name, madeMs }: Backup): void {
     const ageMs = (this.newest?.madeMs ?? madeMs) - madeMs;
     const { laterMs } = keptSpacings.find((spacing) => ageMs < spacing.ageMs) ?? { laterMs: Infinity };
-    if (!this.kept.some((other) => madeMs < other.madeMs && other.madeMs <= madeMs + laterMs))
+    if (!this.kept.some((other) => madeMs - sameMomentMs < other.madeMs && other.madeMs <= madeMs + laterMs))
       throw new Violation('recovery', `backup ${name} was pruned at the age of ${Math.round(ageMs / hourMs)} hours`);
   }
 
   async #checkNewest(site: Saved): Promise<void> {
     if (!this.newest) return;
     const { name, madeMs } = this.newest;
-    // Two members may run at the same moment.
-    const newest = this.kept.filter((each) => each.madeMs > madeMs - 2 * secondMs);
+    const newest = this.kept.filter((each) => each.madeMs > madeMs - sameMomentMs);
     const { status, output } = await site.command(['backup', 'verify', `--from=${this.place.url}`]);
     if (status !== 0 || !newest.some((each) => output.includes(`Backup ${each.name}:`)))
       throw new Violation('command', `the site's last backup is ${name}, but verify says: ${output.trim()}`);

@@ -14,7 +14,7 @@ interface Task {
 }
 
 /** A thread ends after so many lives, which frees the memories of its kernels. */
-const seedsPerThread = 5;
+const seedsPerThread = 10;
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 

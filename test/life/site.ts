@@ -94,16 +94,17 @@ export class Site {
     if (!mistake) this.#hasStartedWithMistake = false;
   }
 
-  /** If the node refuses a mistyped file, the operator reverts it. `writer`: for the places. */
-  async start(machine: Machine, writer: unknown = this): Promise<void> {
+  /** If the node refuses a mistyped file, the operator reverts it. A machine that is not the site's gets no peers. */
+  async start(machine: Machine): Promise<void> {
     const { days, sizeBytes } = this.retention;
+    const isOwn = this.machines.includes(machine);
     const peers = this.machines.map(({ host }) => `${host}:7946`).join();
     const config = parseConfig(
       {
         'http-bind-addr': `${machine.host}:9080`,
         'config-file': paths.config,
         retention: `${days}d`,
-        ...(this.isCluster && { 'gossip-bind-addr': `${machine.host}:7946`, peers }),
+        ...(this.isCluster && { 'gossip-bind-addr': `${machine.host}:7946`, ...(isOwn && { peers }) }),
         ...(this.plan.hasTenants && { 'web-config-file': paths.web }),
       },
       machine.host,
@@ -111,12 +112,12 @@ export class Site {
     // The option takes no size below a gigabyte.
     const retention = { ...config.retention, ...(sizeBytes !== undefined && { sizeBytes }) };
     try {
-      await machine.start({ ...config, retention }, this.#files, writer);
-      this.#hasStartedWithMistake ||= this.mistake !== undefined;
+      await machine.start({ ...config, retention }, this.#files, isOwn ? this : machine);
+      this.#hasStartedWithMistake ||= isOwn && this.mistake !== undefined;
     } catch (error) {
       if (!this.mistake || !hasCode(error, 'CONFIG_FILE', 'RULES_INVALID')) throw error;
       this.edit(this.settings);
-      await this.start(machine, writer);
+      await this.start(machine);
     }
   }
 

@@ -83,7 +83,7 @@ export const tryCopy: Step = async ({ life, site, random }) => {
     return `the disk of ${original.host} is copied`;
   }
   life.copies.delete(site);
-  await site.start(copy, copy);
+  await site.start(copy);
   await life.pass(7 * hourMs);
   copy.kill();
   return 'the copy runs for 7 hours';
@@ -106,7 +106,7 @@ export const jumpClock: Step = async (scene) => {
 /** The manual allows this at any time. Without it, the cache would hide what happens to the bucket. */
 function dropCaches({ machines }: Site): void {
   for (const { disk } of machines) {
-    if (disk.exists('cache')) for (const { name } of disk.list('cache')) disk.removeFile(`cache/${name}`);
+    if (disk.exists('cache')) disk.removeTree('cache');
   }
 }
 
