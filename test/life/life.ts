@@ -1,5 +1,5 @@
 // One life: its sites, how time passes in them, and the checks after each step.
-import { dayMs, hourMs, minuteMs, present, secondMs, SeededRandom } from '../../src/base/index.ts';
+import { dayMs, hourMs, minuteMs, secondMs, SeededRandom } from '../../src/base/index.ts';
 import { Archive } from './archive.ts';
 import type { Machine } from './machine.ts';
 import { absent, type Deletion, Holding, type Sample } from './model.ts';
@@ -19,7 +19,7 @@ export interface Birth {
 }
 
 export const pick = <Item>(random: SeededRandom, items: readonly Item[]): Item =>
-  present(items[random.below(items.length)], 'something to choose from');
+  items[random.below(items.length)] as Item;
 
 const firstBirthMs = Date.UTC(2030, 0, 1);
 const historyDays = 118;
