@@ -6,7 +6,16 @@ import { optionalTimeParameter } from './call.ts';
 import { ApiError, successAnswer } from './errors.ts';
 import { readChangeParameters } from './parameters.ts';
 
+const modes = ['fill', 'preview', 'admit'] as const;
+
+/**
+ * `fill` stores the results that are missing. The others prepare the replacement of a history: `preview` stores nothing, and `admit` only
+ * the first result of each series.
+ */
+export type BackfillMode = (typeof modes)[number];
+
 export interface BackfillCall {
+  readonly mode: BackfillMode;
   readonly tenant: string;
   readonly rule: string;
   /** Several rules may have one name. */
@@ -24,19 +33,42 @@ export interface BackfillPart {
   readonly rulesCount: number;
 }
 
+/** Stored samples of one series, in a closed range. */
+export interface PreviewedRun {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly samplesCount: number;
+  /** Whether the rule has results to put in their place. */
+  readonly isReplaced: boolean;
+}
+
+export interface PreviewedPart extends Omit<BackfillPart, 'samplesCount'> {
+  /** The stored series with the name of the rule. Their labels lack this name. */
+  readonly series: readonly {
+    readonly labels: Readonly<Record<string, string>>;
+    readonly runs: readonly PreviewedRun[];
+  }[];
+  /** Nothing is replaced before this time, because the retention of `match` may have removed what the rule reads. */
+  readonly sourcesWhole: { readonly fromMs: number; readonly match: string };
+}
+
 export function backfillHandler(
-  backfill: (call: BackfillCall) => Promise<BackfillPart>,
+  backfill: (call: BackfillCall) => Promise<BackfillPart | PreviewedPart>,
   loadNumbers: () => Promise<typeof PromqlNumbers>,
   nowMs: () => number,
 ): HttpHandler {
   return async (request) => {
-    const parameters = await readChangeParameters(request, { once: ['rule', 'position', 'start', 'end'] });
+    const parameters = await readChangeParameters(request, { once: ['rule', 'position', 'start', 'end', 'mode'] });
     const numbers = await loadNumbers();
     const time = (name: string): number => optionalTimeParameter({ numbers }, { parameters }, name, Number.NaN);
     const [startMs, endMs] = [time('start'), Math.min(time('end'), nowMs())];
     const [rule, position] = [parameters.get('rule'), parameters.integer('position', 0, 'position must be a number')];
     if (rule === '' || Number.isNaN(startMs + endMs))
       throw new ApiError('bad_data', 'the parameters rule, start and end are needed');
-    return successAnswer(await backfill({ tenant: request.tenant ?? defaultTenant, rule, position, startMs, endMs }));
+    const mode = modes.find((each) => each === (parameters.get('mode') || 'fill'));
+    if (!mode) throw new ApiError('bad_data', `mode must be one of ${modes.join(', ')}`);
+    return successAnswer(
+      await backfill({ mode, tenant: request.tenant ?? defaultTenant, rule, position, startMs, endMs }),
+    );
   };
 }

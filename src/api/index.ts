@@ -71,7 +71,14 @@ export {
 export { type BackupAnswerer, backupHandler } from './backup.ts';
 export type * from './status-pages.ts';
 export type * from './rule-pages.ts';
-export { type BackfillCall, backfillHandler, type BackfillPart } from './backfill.ts';
+export {
+  type BackfillCall,
+  backfillHandler,
+  type BackfillPart,
+  type BackfillMode,
+  type PreviewedPart,
+  type PreviewedRun,
+} from './backfill.ts';
 export {
   changeDocumentsHandler,
   type DocumentControl,

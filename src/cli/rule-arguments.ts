@@ -54,7 +54,7 @@ const actions = {
     options: {
       start: ['TIME', 'the first time, such as 2024-01-31T13:00:00Z or 2024-01-31 (UTC); required'],
       end: ['TIME', 'the last time, in the same form; by default five minutes ago'],
-      replace: ['', 'first deletes the metric in this range. Shows what that would remove, and needs --yes to do it'],
+      replace: ['', 'deletes the old samples for which the rule has results. Shows how many, and needs --yes to do it'],
       yes: ['', 'confirms --replace'],
       ...asking,
     },

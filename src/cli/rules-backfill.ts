@@ -1,18 +1,25 @@
 // `timbala rules backfill`. The node evaluates and stores; this command only goes through the range, part by part.
-import { setTimeout as sleep } from 'node:timers/promises';
+//
+// A delete can't be undone. So `--replace` first evaluates the whole range, then lets the node accept each series of the results, and
+// only then deletes the samples for which there are results.
 import { hasCode, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
-import type { ClusterStatusPage } from '../server/index.ts';
+import type { BackfillPart, BackfillMode, ClusterStatusPage, PreviewedPart } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
 import type { AskedNode } from './asked-node.ts';
+import { HistoryReplacement, type PlannedDelete, type ReplacedRange } from './history-replacement.ts';
 import { count, Progress, type ProgressPorts } from './progress.ts';
 import type { RuleCommand } from './rule-arguments.ts';
 import { tenantNode } from './tenant-node.ts';
 
 type Ports = ProgressPorts & { readonly print: (text: string) => void };
+type PartOf<Mode extends BackfillMode> = Mode extends 'preview' ? PreviewedPart : BackfillPart;
 
 /** Newer samples may not have arrived yet. */
 const recentMs = 5 * minuteMs;
 const pausesMs = [1, 2, 5, 10, 30].map((seconds) => seconds * secondMs);
+/** As many as a tenant has in an hour. */
+const deletesMax = 10;
+const byHand = 'delete the range yourself, and run the command without --replace';
 
 const secondsOf = (timeMs: number): string => String(timeMs / secondMs);
 
@@ -21,74 +28,148 @@ export async function backfill(command: RuleCommand, ports: Ports): Promise<void
   const node = await tenantNode(command);
   const endMs = Math.min(givenEndMs ?? ports.clock.nowMs() - recentMs, ports.clock.nowMs());
   if (endMs < startMs) throw options.refuse('--start must be before the end, which by default is five minutes ago');
-  // An empty range stores nothing. It shows that each rule exists and that this user may do it, before anything is deleted.
-  const rulesCounts: number[] = [];
-  for (const rule of words) rulesCounts.push((await askPart(node, rule, 0, 1, 0)).rulesCount);
-  if (options.has('replace')) await deleteHistory(node, words, startMs, endMs, options.has('yes'), ports);
-  for (const [index, rule] of words.entries()) {
-    const progress = new Progress(ports);
-    const rulesCount = rulesCounts[index] ?? 1;
+  const rules = words.map((name) => new RuleHistory(node, name, { fromMs: startMs, toMs: endMs }, ports));
+  for (const rule of rules) await rule.find();
+  if (!options.has('replace')) {
+    for (const rule of rules) await rule.fill();
+    return;
+  }
+  await demandAllMembers(node);
+  const plans = [];
+  for (const rule of rules) plans.push(await rule.planDeletes(ports.print));
+  if (!options.has('yes')) throw new TimbalaError('COMMAND_INVALID', 'nothing was changed; add --yes to delete them');
+  // A later rule may read what an earlier one has just replaced.
+  for (const [index, rule] of rules.entries())
+    await rule.replace((index === 0 && plans[0]) || (await rule.planDeletes()));
+}
+
+/** The history of the rules that record one name. */
+class RuleHistory {
+  readonly #node: AskedNode;
+  readonly #name: string;
+  readonly #range: ReplacedRange;
+  readonly #ports: Ports;
+  #rulesCount = 0;
+
+  constructor(node: AskedNode, name: string, range: ReplacedRange, ports: Ports) {
+    this.#node = node;
+    this.#name = name;
+    this.#range = range;
+    this.#ports = ports;
+  }
+
+  /** An empty range stores nothing. It shows that the rule exists, and that this user may backfill it. */
+  async find(): Promise<void> {
+    this.#rulesCount = (await this.#ask('fill', 0, { fromMs: 1, toMs: 0 })).rulesCount;
+  }
+
+  async fill(): Promise<void> {
+    let samplesCount = 0;
+    await this.#walk('fill', (part) => (samplesCount += part.samplesCount));
+    this.#ports.print(`${this.#name}: stored ${count(samplesCount, 'sample')}.\n`);
+  }
+
+  /** Changes nothing. Throws RULE_FAILED if the samples with results can't be deleted apart from the others. */
+  async planDeletes(print?: Ports['print']): Promise<PlannedDelete[]> {
+    const replacement = new HistoryReplacement(this.#name, this.#range);
+    let whole = { fromMs: this.#range.fromMs, match: '' };
+    await this.#walk('preview', (part, position) => {
+      replacement.add(position, part);
+      if (part.sourcesWhole.fromMs > whole.fromMs) whole = part.sourcesWhole;
+    });
+    const { replaced, kept } = replacement.figures();
+    const text = ({ samplesCount, seriesCount }: typeof kept): string =>
+      `${count(samplesCount, 'sample')} of ${seriesCount.toLocaleString('en')} series`;
+    print?.(`${this.#name}: --replace deletes about ${text(replaced)}, also those that a Prometheus has recorded.\n`);
+    if (kept.samplesCount > 0) {
+      const retention = `Before ${new Date(whole.fromMs).toISOString()}, retention${whole.match && ` of ${whole.match}`}`;
+      const why = whole.fromMs > this.#range.fromMs ? `${retention} may have removed what the rule reads. ` : '';
+      print?.(`  ${text(kept)} stay: the rule can't make them again. ${why}To be rid of them, ${byHand}.\n`);
+    }
+    const deletes = replacement.deletes(deletesMax);
+    if (deletes) return deletes;
+    const what = `${this.#name}: the samples with and without results alternate too often for ${deletesMax} deletes`;
+    throw new TimbalaError('RULE_FAILED', `${what}; its history is unchanged. Choose a shorter range, or ${byHand}`);
+  }
+
+  async replace(deletes: readonly PlannedDelete[]): Promise<void> {
+    if (deletes.length > 0) await this.#walk('admit', () => undefined);
+    try {
+      for (const { selectors, fromMs, toMs } of deletes) {
+        const form = new URLSearchParams({ start: secondsOf(fromMs), end: secondsOf(toMs) });
+        for (const selector of selectors) form.append('match[]', selector);
+        await askApi(this.#node, 'admin/tsdb/delete_series', form, 'admin');
+      }
+    } finally {
+      // If a delete fails, those before it have still left gaps.
+      await this.fill();
+    }
+  }
+
+  async #walk<Mode extends BackfillMode>(
+    mode: Mode,
+    take: (part: PartOf<Mode>, position: number) => unknown,
+  ): Promise<void> {
+    const { fromMs, toMs } = this.#range;
+    const progress = new Progress(this.#ports);
     let samplesCount = 0;
     try {
-      for (let position = 0; position < rulesCount; position++) {
-        for (let nextMs = startMs; nextMs <= endMs;) {
-          const part = await askPart(node, rule, position, nextMs, endMs);
+      for (let position = 0; position < this.#rulesCount; position++) {
+        for (let nextMs = fromMs; nextMs <= toMs;) {
+          const part = await this.#ask(mode, position, { fromMs: nextMs, toMs });
+          take(part, position);
           ({ nextMs } = part);
-          samplesCount += part.samplesCount;
-          progress.show({
-            share: (position + Math.min(1, (nextMs - startMs) / (endMs - startMs + 1))) / rulesCount,
-            samplesCount,
-            what: rule,
-          });
+          const share = (position + Math.min(1, (nextMs - fromMs) / (toMs - fromMs + 1))) / this.#rulesCount;
+          if (mode !== 'fill') progress.show({ share, what: `${this.#name}, on trial` });
+          else
+            progress.show({
+              share,
+              what: this.#name,
+              samplesCount: (samplesCount += (part as BackfillPart).samplesCount),
+            });
         }
       }
     } finally {
       progress.end();
     }
-    ports.print(`${rule}: stored ${count(samplesCount, 'sample')}.\n`);
   }
-}
 
-async function askPart(node: AskedNode, rule: string, position: number, startMs: number, endMs: number) {
-  const form = new URLSearchParams({
-    rule,
-    position: String(position),
-    start: secondsOf(startMs),
-    end: secondsOf(endMs),
-  });
-  for (let attempt = 0; ; attempt++) {
-    try {
-      return await askApi<{ samplesCount: number; nextMs: number; rulesCount: number }>(
-        node,
-        'rules/backfill',
-        form,
-        'rules',
-      );
-    } catch (error) {
-      const isPassing = hasCode(
-        error,
-        'WRITE_UNAVAILABLE',
-        'WRITE_QUEUE_FULL',
-        'LANE_BUSY',
-        'READ_UNSETTLED',
-        'RULES_UNAVAILABLE',
-        'RPC_CLOSED',
-      );
-      if (!isPassing || attempt === pausesMs.length) throw error;
-      await sleep(pausesMs[attempt]);
+  async #ask<Mode extends BackfillMode>(mode: Mode, position: number, range: ReplacedRange): Promise<PartOf<Mode>> {
+    const [start, end] = [secondsOf(range.fromMs), secondsOf(range.toMs)];
+    // Release 0.3.0 refuses this parameter, so it deletes nothing unchecked.
+    const form = new URLSearchParams({
+      rule: this.#name,
+      position: String(position),
+      start,
+      end,
+      ...(mode !== 'fill' && { mode }),
+    });
+    const passing = [
+      'WRITE_UNAVAILABLE',
+      'WRITE_QUEUE_FULL',
+      'LANE_BUSY',
+      'READ_UNSETTLED',
+      'RULES_UNAVAILABLE',
+      'RPC_CLOSED',
+    ] as const;
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await askApi<PartOf<Mode>>(this.#node, 'rules/backfill', form, 'rules');
+      } catch (error) {
+        const pauseMs = pausesMs[attempt];
+        if (mode !== 'fill' && hasCode(error, 'REQUEST_NOT_UNDERSTOOD'))
+          throw new TimbalaError(
+            'CLUSTER_REFUSED',
+            '--replace needs a node of release 0.4.0 or later; nothing was changed',
+          );
+        if (pauseMs === undefined || !hasCode(error, ...passing)) throw error;
+        await new Promise<void>((resolve) => this.#ports.clock.setTimer(pauseMs, resolve));
+      }
     }
   }
 }
 
-/** One delete for all rules and the whole range: each delete costs a flush on every node. */
-async function deleteHistory(
-  node: AskedNode,
-  rules: readonly string[],
-  startMs: number,
-  endMs: number,
-  isConfirmed: boolean,
-  { print }: Ports,
-) {
+async function demandAllMembers(node: AskedNode): Promise<void> {
   // A bound user may not see the members. They all run this release then, or there would be no tenants.
   const { members } = await askApi<ClusterStatusPage>(node, 'status/cluster').catch((error: unknown) => {
     if (hasCode(error, 'OPERATOR_NEEDED')) return { members: [] };
@@ -97,24 +178,10 @@ async function deleteHistory(
   const unfit = members.filter(
     ({ state, presence, isEarlier }) => state !== 'left' && state !== 'removed' && (presence === 'away' || isEarlier),
   );
-  if (unfit.length > 0) {
-    const names = unfit.map(({ name }) => name).join(', ');
-    throw new TimbalaError(
-      'DELETE_UNAVAILABLE',
-      `${names} must be running this release, or the delete could hide the new results; nothing was changed`,
-    );
-  }
-  const range = rules.map((rule): [string, string] => ['match[]', `{__name__=${JSON.stringify(rule)}}`]);
-  range.push(['start', secondsOf(startMs)], ['end', secondsOf(endMs)]);
-  const preview = new URLSearchParams([...range, ['partial_response', 'false']]);
-  const { seriesCount, samplesCount } = await askApi<{ seriesCount: number; samplesCount: number }>(
-    node,
-    'admin/tsdb/delete_series/preview',
-    preview,
+  if (unfit.length === 0) return;
+  const names = unfit.map(({ name }) => name).join(', ');
+  throw new TimbalaError(
+    'DELETE_UNAVAILABLE',
+    `${names} must be running this release, or the delete could hide the new results; nothing was changed`,
   );
-  print(
-    `--replace deletes about ${count(samplesCount, 'sample')} of ${seriesCount} series, also those that a Prometheus has recorded.\n`,
-  );
-  if (!isConfirmed) throw new TimbalaError('COMMAND_INVALID', 'nothing was changed; add --yes to delete them');
-  if (seriesCount > 0) await askApi(node, 'admin/tsdb/delete_series', new URLSearchParams(range), 'admin');
 }

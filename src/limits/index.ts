@@ -1,2 +1,2 @@
-export type { Limits, RetentionEntry, TenantLimits } from './limits.ts';
+export type { Limits, PlainSelector, RetentionEntry, TenantLimits } from './limits.ts';
 export { limitsAt, parseLimits } from './parse.ts';

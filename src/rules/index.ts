@@ -1,8 +1,8 @@
 export { Notifier } from './alertmanager/notifier.ts';
 export type { AlertQueue } from './alertmanager/queue.ts';
-export { backfill } from './backfill.ts';
+export { admit, backfill, previewReplacement } from './backfill/index.ts';
 export type * from './contracts.ts';
-export { markName, sinceName, slotName } from './definitions.ts';
+export { markName, type RuleGroup, sinceName, slotName } from './definitions.ts';
 export { type DocumentText, RuleManager } from './manager.ts';
 export { groupReport } from './report.ts';
 export { notAVector } from './results.ts';

@@ -1,4 +1,11 @@
-export type { RetentionPreview, ShownHiding } from '../api/index.ts';
+export type {
+  BackfillPart,
+  BackfillMode,
+  PreviewedPart,
+  PreviewedRun,
+  RetentionPreview,
+  ShownHiding,
+} from '../api/index.ts';
 export { mayStop } from './cluster/may-stop.ts';
 export type { ClusterStatusPage } from './cluster/status.ts';
 export { formatHostPort, type NodeConfig, type NodeFacts, parseConfig } from './config.ts';

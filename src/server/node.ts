@@ -232,6 +232,7 @@ class Node implements StartedNode {
       logLevel,
       queries: this.#queries,
       queue: this.#queue,
+      keptOf: (tenant) => this.#retention.keptOf(tenant),
       member: config.cluster && (() => this.#joinedMember()),
     });
     this.#documents = new DocumentService({

@@ -213,7 +213,7 @@ export function selectorsOf(expression: Expression): readonly VectorSelector[] {
   return childrenOf(expression).flatMap(selectorsOf);
 }
 
-function childrenOf(expression: Expression): readonly Expression[] {
+export function childrenOf(expression: Expression): readonly Expression[] {
   switch (expression.kind) {
     case 'subquery':
     case 'unary':

@@ -4,6 +4,7 @@
 import type { Problem, ShownHiding } from '../../api/index.ts';
 import { errorMessage, hasCode, retentionText, type RpcPeer, TimbalaError } from '../../base/index.ts';
 import { type DocumentSet, limitsName } from '../../documents/index.ts';
+import type { TenantLimits } from '../../limits/index.ts';
 import { hiddenBeforeMsOf, type KeepEntry, type WantedRetention } from '../../model/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
@@ -73,6 +74,14 @@ export class RetentionService {
   get #timeMs(): number {
     const { member, timeMs } = this.#options;
     return member ? member()?.retentionMs || Infinity : timeMs;
+  }
+
+  /** What limits the samples of a tenant. `--retention` is an entry without matchers. */
+  keptOf(tenant: string): Pick<TenantLimits, 'drop' | 'retention'> {
+    const { current } = this.#options.limits;
+    const scopes = [current, current?.tenants.get(tenant)].filter((scope) => scope !== undefined);
+    const retention = [{ match: [], keepMs: this.#timeMs }, ...scopes.flatMap((scope) => scope.retention)];
+    return { retention, drop: scopes.flatMap((scope) => scope.drop) };
   }
 
   /** The entries of a text that are new, or shorter than before. Throws LIMITS_INVALID, also if one is longer than `--retention`. */

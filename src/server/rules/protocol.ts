@@ -1,10 +1,11 @@
 // The messages between the main thread and the rules worker.
-import type { BackfillCall, BackfillPart } from '../../api/index.ts';
+import type { BackfillPart, PreviewedPart } from '../../api/index.ts';
 import type { DocumentChange } from '../../documents/index.ts';
 import type { DocumentText, Duty, RuleFileText } from '../../rules/index.ts';
 import type { AlertingSettings } from '../../rules/settings/index.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import type { TypedQuery, TypedResult } from '../query/typed-query.ts';
+import type { BackfillOrder } from './backfill-calls.ts';
 
 export interface RulesState {
   /** All that are not removed. */
@@ -24,7 +25,7 @@ export type RulesHandlers = {
   readonly metrics: () => MetricFamily[];
   /** What is wrong on this node, as sentences. */
   readonly troubles: () => string[];
-  readonly backfill: (call: BackfillCall) => Promise<BackfillPart>;
+  readonly backfill: (order: BackfillOrder) => Promise<BackfillPart | PreviewedPart>;
   readonly stop: () => void;
 };
 

@@ -4,6 +4,7 @@ import {
   backfillHandler,
   type BackfillPart,
   type DocumentControl,
+  type PreviewedPart,
   rulerHandlers,
 } from '../../api/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
@@ -14,7 +15,7 @@ import type { TenantSwitch } from '../tenants/switch.ts';
 export interface RuleRouteDependencies {
   readonly documents: DocumentControl;
   readonly tenantSwitch: TenantSwitch;
-  backfill(call: BackfillCall): Promise<BackfillPart>;
+  backfill(call: BackfillCall): Promise<BackfillPart | PreviewedPart>;
   nowMs(): number;
 }
 
@@ -38,7 +39,7 @@ export function ruleRoutes({ documents, tenantSwitch, backfill, nowMs }: RuleRou
   ]);
   return [
     route('rules', 'POST /api/v1/rules/backfill', 'Evaluates a recording rule for the past', fill, {
-      parameters: 'rule position start end',
+      parameters: 'rule position start end mode',
       tenancy: 'one',
     }),
     ...withTenancy('one', ofMimir),

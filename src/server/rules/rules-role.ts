@@ -1,12 +1,11 @@
 // The rules worker: reads and checks rules, runs their groups, expands templates, and talks to Alertmanagers. Query workers evaluate the
 // expressions.
 import { type Channel } from '../../ports/index.ts';
-import type { BackfillCall, BackfillPart, RuleReport } from '../../api/index.ts';
+import type { RuleReport } from '../../api/index.ts';
 import { RpcPeer, TimbalaError } from '../../base/index.ts';
 import { type DocumentChange, globalName, groupDocumentName, groupOfName } from '../../documents/index.ts';
 import { portableText } from '../../documents/yaml/index.ts';
 import {
-  backfill,
   changeOf,
   documentsOfFiles,
   type DocumentText,
@@ -19,6 +18,7 @@ import {
 import { parseGlobal } from '../../rules/settings/index.ts';
 import type { RoleContext, ThreadPorts } from '../role.ts';
 import { BodyEncoder } from '../write/typed-append.ts';
+import { answerBackfill } from './backfill-calls.ts';
 import { ruleFamilies } from './metrics.ts';
 import type { RulesHandlers, RulesListener } from './protocol.ts';
 import { WorkerStorage } from './worker-storage.ts';
@@ -46,7 +46,11 @@ class RulesRole {
         failure === '' ? [] : `Alerts do not reach ${url}: ${failure}.`,
       ),
     ],
-    backfill: (call) => backfillPart(this.#manager, call, this.#storageOf(call.tenant)),
+    backfill: (order) => {
+      const groups = [...this.#manager.runners].sort(byName).map(([, { group }]) => group);
+      const own = groups.filter(({ tenant }) => tenant === order.tenant);
+      return answerBackfill(order, own, this.#storageOf(order.tenant));
+    },
     stop: () => {
       this.#manager.stop();
       this.#notifier.stop();
@@ -98,24 +102,4 @@ function checked({ name, text }: DocumentText): DocumentChange {
     'DOCUMENT_INVALID',
     `the group ${JSON.stringify(group.group)} belongs into ${groupDocumentName(group)}, not ${name}`,
   );
-}
-
-async function backfillPart(
-  manager: RuleManager,
-  { tenant, rule: name, position, startMs, endMs }: BackfillCall,
-  storage: RuleStorage,
-): Promise<BackfillPart> {
-  const found = [...manager.runners]
-    .filter(([, { group }]) => group.tenant === tenant)
-    .sort(byName)
-    .flatMap(([, { group }]) =>
-      group.rules.flatMap((rule) => (rule.kind === 'recording' && rule.name === name ? { group, rule } : [])),
-    );
-  const chosen = found[position];
-  if (!chosen)
-    throw new TimbalaError(
-      'RULE_NOT_FOUND',
-      `no recording rule has the name ${JSON.stringify(name)}; add the rule first`,
-    );
-  return { ...(await backfill(chosen.group, chosen.rule, startMs, endMs, storage)), rulesCount: found.length };
 }

@@ -1,6 +1,6 @@
 // The main thread's side of rules. It gives the rules worker the documents and the Alertmanagers, and serves its queries and writes. The
 // worker runs only while there are groups or Alertmanagers. If it dies, another one goes on from the stored state.
-import type { BackfillCall, BackfillPart, GatheredReports, Problem } from '../../api/index.ts';
+import type { BackfillCall, BackfillPart, GatheredReports, PreviewedPart, Problem } from '../../api/index.ts';
 import { minuteMs, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
 import { type DocumentChange, type DocumentSet, groupOfName } from '../../documents/index.ts';
 import { defaultTenant } from '../../model/index.ts';
@@ -14,6 +14,7 @@ import type { QueryPool } from '../query/pool.ts';
 import type { StorageStart } from '../role.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 import type { BodyQueue } from '../write/body-queue.ts';
+import type { BackfillOrder } from './backfill-calls.ts';
 import type { RulesHandlers, RulesListener } from './protocol.ts';
 
 export interface RuleServiceOptions {
@@ -25,6 +26,7 @@ export interface RuleServiceOptions {
   readonly queries: QueryPool;
   readonly queue: BodyQueue;
   readonly tenantSwitch: TenantSwitch;
+  readonly keptOf: (tenant: string) => BackfillOrder['kept'];
   /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
   readonly member: (() => ClusterMember) | undefined;
 }
@@ -155,9 +157,10 @@ export class RuleService {
     return troubles.map((what) => ({ level: 'warning', what, remedy }));
   }
 
-  async backfill(call: BackfillCall): Promise<BackfillPart> {
+  async backfill(call: BackfillCall): Promise<BackfillPart | PreviewedPart> {
     await this.#demandStarted();
-    return this.#worker.use((peer) => peer.call('backfill', call));
+    const order = { ...call, nowMs: this.#options.clock.nowMs(), kept: this.#options.keptOf(call.tenant) };
+    return this.#worker.use((peer) => peer.call('backfill', order));
   }
 
   /** A slot that is under way is left to the next owner, or to the next start. */

@@ -1,0 +1,2 @@
+export { backfill } from './fill.ts';
+export { admit, previewReplacement } from './replacement.ts';

@@ -1,0 +1,46 @@
+// The samples that an expression reads, and since when they are all still there.
+import type { Matcher } from '../../model/index.ts';
+import { childrenOf, type Expression, parseExpression, resolveDurations } from '../../promql/parse/index.ts';
+
+export interface RuleSource {
+  readonly matchers: readonly Matcher[];
+  /** An evaluation reads the time that ends `offsetMs` before it, and is `rangeMs` long. 0 stands for the newest sample. */
+  readonly rangeMs: number;
+  readonly offsetMs: number;
+}
+
+function sourcesIn(expression: Expression, rangeMs: number, offsetMs: number): RuleSource[] {
+  if (expression.kind === 'vector-selector')
+    return [{ matchers: expression.matchers, rangeMs, offsetMs: offsetMs + expression.offsetMs }];
+  if (expression.kind === 'matrix-selector')
+    return sourcesIn(expression.selector, rangeMs + expression.rangeMs, offsetMs);
+  if (expression.kind === 'subquery')
+    return sourcesIn(expression.expression, rangeMs + expression.rangeMs, offsetMs + expression.offsetMs);
+  return childrenOf(expression).flatMap((child) => sourcesIn(child, rangeMs, offsetMs));
+}
+
+export const sourcesOf = (text: string): RuleSource[] =>
+  sourcesIn(resolveDurations(parseExpression(text), { stepMs: 0, rangeMs: 0 }), 0, 0);
+
+/** The values of its label that a matcher allows, if they are few. */
+const valuesOf = ({ operator, value, alternatives }: Matcher): readonly string[] | undefined =>
+  operator === '=' ? [value] : operator === '=~' ? alternatives : undefined;
+
+const excludes = (a: Matcher, b: Matcher): boolean =>
+  a.name === b.name &&
+  (valuesOf(a)?.every((value) => !b.matches(value)) === true ||
+    (a.value === b.value && ['=!=', '=~!~'].includes(a.operator + b.operator)));
+
+/** False only if the matchers themselves show that no series has both. */
+export const mayOverlap = (some: readonly Matcher[], others: readonly Matcher[]): boolean =>
+  !some.some((a) => others.some((b) => excludes(a, b) || excludes(b, a)));
+
+/** An expression that has a result if any source has a sample in its time, moved back by `earlierMs`. */
+export function presenceOf(sources: readonly RuleSource[], earlierMs: number): string {
+  const each = sources.map(({ matchers, rangeMs, offsetMs }) => {
+    const [selector, offset] = [`{${matchers.join()}}`, `offset ${offsetMs + earlierMs}ms`];
+    // Unlike other functions, this one keeps the names, without which two series may be equal.
+    return `group(${rangeMs > 0 ? `last_over_time(${selector}[${rangeMs}ms] ${offset})` : `${selector} ${offset}`})`;
+  });
+  return `(${each.join(' or ')})`;
+}
