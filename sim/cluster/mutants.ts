@@ -30,6 +30,7 @@ import {
   leftTogether,
   refusedAndRepeated,
   refusedButHeard,
+  wipedAndJoinedUninformed,
 } from './operator-cases.ts';
 import type { Plant } from './process.ts';
 import type { Case } from './stage.ts';
@@ -130,6 +131,10 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'a copy that calls its former cluster': { decisions: { asksFormerMembers: () => true } },
   'a clone that passes for a moved member': { case: clonedWhileRunning, decisions: { isTwin: () => false } },
   'a refused delete that returns': { case: refusedAndRepeated, decisions: { fencedStores: () => [] } },
+  'a refused delete that returns with a new disk': {
+    case: wipedAndJoinedUninformed,
+    decisions: { keptFences: () => [] },
+  },
   'a refused delete that one node has applied': { case: refusedButHeard, decisions: { takesRefused: () => false } },
   'leaves that count on each other': { case: leftTogether, decisions: { staysActive: () => true } },
   'resting samples left behind': {

@@ -61,6 +61,33 @@ const repeatedThenWiped: Case = async (seed, plant) => {
   return stage.end();
 };
 
+/** The same, but the empty disk joins through the first node, which has not heard of the repeated delete. */
+export const wipedAndJoinedUninformed: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 3);
+  const { cluster } = stage;
+  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const { remove, correct } = await wrongValues(stage);
+  stage.split(a);
+  await stage.finish(remove(a));
+  await correct(b);
+  cluster.crash(b);
+  cluster.network.heal();
+  stage.split(c);
+  cluster.wipe(b, [a]);
+  await stage.pass(5 * secondMs);
+  // The first node hears of the rest only through the new disk, or only from the third node.
+  cluster.network.heal();
+  stage.cut(c, seed % 2 === 0 ? a : b);
+  await stage.pass(5 * secondMs);
+  cluster.network.heal();
+  const [missed, asked] = seed % 4 < 2 ? [b, c] : [c, a];
+  stage.split(missed);
+  await stage.finish(cluster.delete([series + 1], stage.node(asked)));
+  cluster.network.heal();
+  await stage.readAtRest();
+  return stage.end();
+};
+
 /** A delete reaches one other node, which fails before it answers. It is repeated while that node is away. */
 export const refusedButHeard: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 3);
@@ -206,6 +233,7 @@ export const clonedWhileRunning: Case = async (seed, plant) => {
 export const operatorCases: Readonly<Record<string, Case>> = {
   refusedAndRepeated,
   repeatedThenWiped,
+  wipedAndJoinedUninformed,
   refusedButHeard,
   savedAndUntold,
   leftTogether,

@@ -138,6 +138,11 @@ export const decisions = {
     return isAnyMissed;
   },
 
+  /** The fences of a lost store that this node takes over, if the store that replaces it has not heard of them. */
+  keptFences(lost: readonly StoreId[]): readonly StoreId[] {
+    return lost;
+  },
+
   /** The stores whose proposed deletes are void after a later delete. */
   fencedStores(stores: readonly StoreId[]): readonly StoreId[] {
     return stores;

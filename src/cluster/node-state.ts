@@ -18,7 +18,14 @@ import { diskFailureCode } from './disk-failure.ts';
 import { type Life, SeenLives } from './lives.ts';
 import { MarksTable } from './marks/index.ts';
 import { PartitionSet } from './partition-set.ts';
-import { ClusterState, type Member, soleActive, withProposalsHeard } from './cluster-state/index.ts';
+import {
+  ClusterState,
+  lostFences,
+  type Member,
+  soleActive,
+  withFences,
+  withProposalsHeard,
+} from './cluster-state/index.ts';
 import { type Place, Topology } from './topology.ts';
 
 export interface StateOptions {
@@ -301,7 +308,7 @@ export class NodeState {
   async merge(other: ClusterState): Promise<void> {
     try {
       await this.change((clusterState) => {
-        if (clusterState.clusterId === other.clusterId) return clusterState.merge(other);
+        if (clusterState.clusterId === other.clusterId) return this.#merged(clusterState, other);
         throw new TimbalaError(
           'CLUSTER_OTHER',
           `cluster ${other.clusterId} is not ${clusterState.clusterId}; nothing was merged`,
@@ -320,6 +327,13 @@ export class NodeState {
       }
       throw new TimbalaError(code, trouble, { cause });
     }
+  }
+
+  #merged(own: ClusterState, other: ClusterState): ClusterState {
+    const merged = own.merge(other);
+    const self = merged.member(this.name);
+    if (self?.store !== this.store.id) return merged;
+    return withFences(merged, self, this.decisions.keptFences(lostFences(merged, own, other)));
   }
 
   /** Changes the cluster state, which is saved first. Changes run one after another; `step` gets the result of those before. */

@@ -15,11 +15,12 @@ import { entryFields } from './entry-fields.ts';
 
 export type Proposal = ReturnType<typeof entryFields.proposals.of>[number];
 
+const fencesOf = (member: Member | undefined, store: StoreId): number =>
+  entryFields.fences.of(member).find((fence) => fence.store === store)?.count ?? 0;
+
 /** How often members have fenced this store. */
-function fencesCountOf({ entries }: ClusterState, store: StoreId): number {
-  const fences = entries.flatMap((member) => entryFields.fences.of(member));
-  return fences.reduce((sum, fence) => sum + (fence.store === store ? fence.count : 0), 0);
-}
+const fencesCountOf = ({ entries }: ClusterState, store: StoreId): number =>
+  entries.reduce((sum, member) => sum + fencesOf(member, store), 0);
 
 /** The proposals of a member that are neither in force nor void. */
 export function pendingProposals(clusterState: ClusterState, member: Member | undefined): Proposal[] {
@@ -64,13 +65,28 @@ export function withProposalsHeard(clusterState: ClusterState, self: Member): Cl
   return entryFields.proposals.of(self).length === 0 ? heard : withOwnProposals(heard, self, (pending) => pending);
 }
 
-/** Voids the present proposals of these stores, also those that the node `self` has not heard of. */
+/** Voids the present proposals of these stores, also those that the node `self` has not heard of. A store may be named several times. */
 export function withFences(clusterState: ClusterState, self: Member, stores: readonly StoreId[]): ClusterState {
   if (stores.length === 0) return clusterState;
-  const before = entryFields.fences.of(self);
   const fences = clusterState.members.flatMap(({ store }) => {
-    const count = (before.find((fence) => fence.store === store)?.count ?? 0) + Number(stores.includes(store));
+    const count = fencesOf(self, store) + stores.filter((each) => each === store).length;
     return count > 0 ? [{ store, count }] : [];
   });
   return clusterState.withOwn(self.name, entryFields.fences.set(self, fences));
+}
+
+/**
+ * The fences that a merge has lost: a store for each. A new disk takes over the fences of its name, but only those that it hears of when it
+ * joins. The node that sees the former entry give way must keep the others, or a void proposal would be pending again.
+ */
+export function lostFences(merged: ClusterState, ...inputs: readonly ClusterState[]): StoreId[] {
+  const beaten = inputs
+    .flatMap(({ entries }) => entries)
+    .filter(({ name, store }) => merged.member(name)?.store !== store);
+  return beaten.flatMap((former) =>
+    merged.members.flatMap(({ store }) => {
+      const length = fencesOf(former, store) - fencesOf(merged.member(former.name), store);
+      return Array.from({ length }, () => store);
+    }),
+  );
 }
