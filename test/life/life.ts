@@ -61,8 +61,9 @@ export class Life {
       // Each site has times of its own.
       const timesMs = this.daysMs.flatMap((startMs) => [3, 11, 22].map((hour) => startMs + (hour + index) * hourMs));
       await this.write(site, this.samplesAt(timesMs, this.series, this.#random), this.#random);
+      for (const machine of site.machines) await site.insist(machine, 'POST /internal/flush');
     }
-    await this.pass(6 * hourMs);
+    await this.pass(4 * hourMs);
   }
 
   /** Starts a site with empty disks. */

@@ -2,7 +2,7 @@
 import { errorMessage, SeededRandom } from '../../src/base/index.ts';
 import { type Birth, Life, pick } from './life.ts';
 import type { FileSettings } from './settings.ts';
-import { lastSteps, otherSteps, type StepName, steps, usualSteps } from './steps/index.ts';
+import { lastSteps, type StepName, steps, themes } from './steps/index.ts';
 import type { Step } from './steps/step.ts';
 import { Violation } from './surroundings.ts';
 
@@ -24,17 +24,17 @@ export interface Played {
   readonly violation: Violation | undefined;
 }
 
-const stepsCount = 24;
+const stepsCount = 20;
 
 /** Odd seeds give a cluster. */
 export function planOf(seed: number): LifePlan {
   const random = new SeededRandom(seed);
   const has = (share: number): boolean => random.float() < share;
   const settings = (): FileSettings => ({
-    bucket: has(0.6) ? 'on' : 'off',
-    hasSchedule: has(0.5),
+    bucket: has(0.7) ? 'on' : 'off',
+    hasSchedule: has(0.4),
     hasRules: has(0.4),
-    entry: has(0.15) ? pick(random, ['everything', 'tests']) : undefined,
+    entry: has(0.1) ? pick(random, ['everything', 'tests']) : undefined,
   });
   const birth = {
     seed,
@@ -44,7 +44,8 @@ export function planOf(seed: number): LifePlan {
     settings: settings(),
     secondSite: has(0.3) ? settings() : undefined,
   };
-  const names = [...Object.keys(usualSteps), ...Object.keys(otherSteps).filter(() => has(0.35))] as StepName[];
+  const others = (Object.keys(steps) as StepName[]).filter(() => has(0.15));
+  const names: StepName[] = ['backup', 'backup', 'passHours', ...pick(random, themes), ...others];
   return {
     birth,
     steps: Array.from({ length: stepsCount }, () => ({ name: pick(random, names), seed: random.uint32() })),

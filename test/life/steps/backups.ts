@@ -72,7 +72,6 @@ async function send({ life, site }: Scene, sending: Sending): Promise<CommandOut
   const { expected } = site;
   const known = [from, ...others].reduce((all, each) => all.union(each.known), expected.contents.known);
   const stored = transferred({ from, choice, deleted, known, all: life.deletions });
-  const { applied } = expected.contents;
   // The site may now have samples again that a delete had removed from it.
   if (deleted === 'restore') expected.change({ known: expected.contents.known.intersection(from.applied) });
   let outcome: CommandOutcome = { status: 1, output: '' };
@@ -80,7 +79,8 @@ async function send({ life, site }: Scene, sending: Sending): Promise<CommandOut
     outcome = await site.command([...words, ...(deleted ? [`--deleted=${deleted}`] : [])], killedAt);
     return outcome.status === 0;
   });
-  expected.change({ applied });
+  const isWhole = outcome.status === 0 && !sending.choice && deleted !== 'restore';
+  if (isWhole) expected.change({ known: expected.contents.known.union(from.known) });
   return outcome;
 }
 
@@ -190,6 +190,10 @@ export const recoverBucket: Step = async (scene) => {
     ? await restoreFrom(scene, site, newest, { deleted: 'skip' })
     : { status: 0, output: '' };
   if (status !== 0) throw new Violation('recovery', `the restore after the loss of the bucket fails: ${output}`);
+  // What the backup lacks is missing with a warning until the operator gives it up.
+  await scene.life.checkAnswers(site, true);
+  const givenUp = await site.command(['lost', 'give-up', '--yes', to(scene)]);
+  if (givenUp.status !== 0) throw new Violation('command', givenUp.output);
   site.expected.giveUpLosses();
   return 'recover from the loss of the bucket';
 };

@@ -36,7 +36,7 @@ async function remove(
   );
   const { applied, known } = expected.contents;
   const added = new Set([deletion]);
-  expected.change({ applied: applied.union(added), known: site.isCluster ? known.union(added) : known });
+  expected.change({ applied: applied.union(added), known: known.union(added) });
   return deletion;
 }
 

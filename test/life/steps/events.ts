@@ -1,5 +1,5 @@
 // What happens to a site: time passes, and machines, clocks, the bucket and the place of backups fail.
-import { dayMs, hourMs, minuteMs, SeededRandom } from '../../../src/base/index.ts';
+import { dayMs, hourMs, minuteMs, secondMs, SeededRandom } from '../../../src/base/index.ts';
 import { pick } from '../life.ts';
 import { Machine } from '../machine.ts';
 import type { Site } from '../site.ts';
@@ -110,11 +110,12 @@ function dropCaches({ machines }: Site): void {
   }
 }
 
-export const bucketAway: Step = async ({ site }) => {
+export const bucketAway: Step = async ({ life, site }) => {
   const { bucket } = site.plan;
   if (!bucket.isAway && bucket.objects.size === 0) return undefined;
   bucket.isAway = !bucket.isAway;
   dropCaches(site);
+  await life.around.wait(10 * secondMs);
   return bucket.isAway ? 'the bucket is away' : 'the bucket is back';
 };
 

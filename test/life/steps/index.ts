@@ -6,15 +6,8 @@ import * as events from './events.ts';
 import * as settings from './settings.ts';
 import type { Step } from './step.ts';
 
-/** Every life has these. */
-export const usualSteps = {
+export const steps = {
   write: data.write,
-  backup: backups.backup,
-  passHours: events.passHours,
-} as const;
-
-/** A life has only some of these, and so has each of them often enough to meet the others. */
-export const otherSteps = {
   writeLate: data.writeLate,
   deleteSamples: data.deleteSamples,
   correct: data.correct,
@@ -25,6 +18,7 @@ export const otherSteps = {
   mistypeFile: settings.mistypeFile,
   mistypeTime: settings.mistypeTime,
   mistypeSize: settings.mistypeSize,
+  backup: backups.backup,
   prune: backups.prune,
   verify: backups.verify,
   restore: backups.restore,
@@ -32,6 +26,7 @@ export const otherSteps = {
   compare: backups.compare,
   loseSite: backups.loseSite,
   recoverBucket: backups.recoverBucket,
+  passHours: events.passHours,
   passDays: events.passDays,
   killNode: events.killNode,
   wipeNode: events.wipeNode,
@@ -44,6 +39,17 @@ export const otherSteps = {
   bucketEmptied: events.bucketEmptied,
   unmount: events.unmount,
 } as const;
+
+export type StepName = keyof typeof steps;
+
+/** A life has the steps of one of these, and a few others. If it had all, those that belong together would seldom meet. */
+export const themes: readonly (readonly StepName[])[] = [
+  ['bucketAway', 'bucketLoses', 'bucketEmptied', 'recoverBucket', 'compare', 'restore', 'setBucket', 'writeLate'],
+  ['deleteSamples', 'correct', 'restore', 'restore', 'sync', 'loseSite', 'backfill'],
+  ['setEntry', 'setBucket', 'setSchedule', 'mistypeFile', 'mistypeTime', 'mistypeSize', 'restore', 'killNode'],
+  ['killNode', 'wipeNode', 'addNode', 'removeNode', 'bucketLoses', 'correct', 'restore'],
+  ['passDays', 'jumpClock', 'tryCopy', 'unmount', 'prune', 'verify', 'loseSite', 'write'],
+];
 
 /** The operator mends what is broken, and takes back what was mistyped. */
 const mend: Step = async (scene) => {
@@ -66,6 +72,3 @@ const drill: Step = async (scene) =>
 const rest: Step = async ({ life }) => life.pass(2 * hourMs).then(() => '2 hours pass');
 
 export const lastSteps: readonly Step[] = [mend, backups.recoverBucket, rest, drill];
-
-export const steps = { ...usualSteps, ...otherSteps };
-export type StepName = keyof typeof steps;
