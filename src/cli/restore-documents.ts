@@ -46,10 +46,12 @@ export async function restoreDocuments(
 ): Promise<void> {
   const { action, selectors, startMs, endMs, tenant, httpAddress } = command;
   if (action !== 'restore') return;
-  const saved = (await documentsOf(origin)).filter(({ name }) => !tenant || (tenantOfName(name) ?? tenant) === tenant);
+  const isWhole = selectors.length === 0 && !Number.isFinite(startMs) && !Number.isFinite(endMs);
+  // Selectors and times are also the way around a damaged object. It must not fail a restore that does not need it.
+  const all = await documentsOf(origin).catch((error: unknown) => (isWhole ? Promise.reject(error) : []));
+  const saved = all.filter(({ name }) => !tenant || (tenantOfName(name) ?? tenant) === tenant);
   if (saved.length === 0) return;
   const plan = planRestore(saved, await documentsOf(destination));
-  const isWhole = selectors.length === 0 && !Number.isFinite(startMs) && !Number.isFinite(endMs);
   const unchosen = (name: string): string | undefined => {
     if (!isWhole) return 'a restore with selectors or times brings only samples';
     return tenant && tenantOfName(name) === undefined ? 'it applies to all tenants' : undefined;

@@ -2,7 +2,7 @@
 // the line and the rule. The document of a group is printed again, so it does not depend on comments or indentation.
 import { stringify } from 'yaml';
 import * as z from 'zod';
-import { errorMessage, hashText } from '../base/index.ts';
+import { errorMessage, hashText, TimbalaError } from '../base/index.ts';
 import { documentBytesMax, type DocumentChange, groupDocumentName } from '../documents/index.ts';
 import { ConfigFile, integer, list, section } from '../documents/yaml/index.ts';
 import { compareUtf8, defaultTenant, metricNameLabel } from '../model/index.ts';
@@ -115,8 +115,20 @@ export function groupsOfFile({ text: yaml, path, namespace }: RuleFileText): Gro
   }).groups;
 }
 
-export const documentsOfFiles = (files: readonly RuleFileText[]): DocumentChange[] =>
-  files.flatMap(groupsOfFile).map((group) => changeOf(group, true));
+/** The error has a line for each file with a mistake. */
+export function documentsOfFiles(files: readonly RuleFileText[]): DocumentChange[] {
+  const mistakes: string[] = [];
+  const groups = files.flatMap((file) => {
+    try {
+      return groupsOfFile(file);
+    } catch (error) {
+      mistakes.push(errorMessage(error).replace('RULES_INVALID: ', ''));
+      return [];
+    }
+  });
+  if (mistakes.length > 0) throw new TimbalaError('RULES_INVALID', mistakes.join('\n'));
+  return groups.map((group) => changeOf(group, true));
+}
 
 export const changeOf = (group: GroupDefinition, isFromFile: boolean): DocumentChange => ({
   name: groupDocumentName(group),

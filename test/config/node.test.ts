@@ -6,9 +6,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { NodeStatusPage, StorageStatusPage } from '../../src/api/index.ts';
 import { dayMs } from '../../src/base/index.ts';
-import { startTestNode, type TestNode } from '../../src/server/test-node.ts';
+import { TestCluster } from '../../src/server/test-cluster.ts';
+import { startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
 import { timbala } from '../e2e/backup-support.ts';
+import { entriesAt } from '../node/old-samples.ts';
 import { groupsAt, Scratch } from '../rules/support.ts';
+import { freeGossipPort } from '../support/local-cluster.ts';
 import { countOf, run, start, writeAged } from './support.ts';
 
 const scratch = new Scratch();
@@ -41,6 +44,27 @@ test('a mistyped retention hides samples, and its revert has brought them back w
   const again = await start(t, {}, node.disk);
   await writeAged(again, 'sales', 50);
   assert.equal(await countOf(again, 'sales'), 3);
+});
+
+test('in a cluster, a revert at one member ends the limits for all, and needs no restart of the others', async (t) => {
+  const limits = { timbala: { limits: { retention: [{ keep: '7d' }] } } };
+  const files = [limits, limits, {}].map((content, index) => scratch.write(`member-${index}.yml`, content));
+  const ports = [await freeGossipPort(), await freeGossipPort(), await freeGossipPort()];
+  const cluster = new TestCluster(ports, [], (index) => ({ 'config-file': files[index] ?? '' }));
+  t.after(() => cluster.close());
+  await cluster.start();
+  await cluster.ready();
+  const haveEntries = (count: number) => async (): Promise<boolean> =>
+    (await Promise.all(cluster.nodes.map(({ url }) => entriesAt(url)))).every(({ length }) => length === count);
+  await until(haveEntries(1), 'the entry is in force');
+  assert.equal(await reload(cluster.at(2)), '200');
+  assert.match(await run('config list', cluster.at(2)), /^limits/);
+  assert.equal(await reload(cluster.at(1)), '200');
+  scratch.write('member-0.yml', {});
+  assert.equal(await reload(cluster.at(0)), '200');
+  await until(haveEntries(0), 'the entry has ended');
+  assert.equal(await reload(cluster.at(1)), '200');
+  assert.equal(await run('config list', cluster.at(1)), 'There are no documents.\n');
 });
 
 test('a refused file changes nothing, and the check, the reload and the start name the same mistake', async (t) => {

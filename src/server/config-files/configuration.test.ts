@@ -295,6 +295,12 @@ test('groups go at once after a reload, or if rule_files no longer names their f
   assert.equal(host.inForce, '');
 });
 
+test('the mistakes of all rule files are named at once', async () => {
+  const host = await withRuleFiles();
+  for (const name of ['a', 'b']) host.files.set(`rules/${name}.yml`, 'groups: [');
+  await assert.rejects(host.configuration.reload(), /RULES_INVALID: rules\/a\.yml, line 1.*\nrules\/b\.yml, line 1/);
+});
+
 test('objects of one file may have groups of one name, and the first keeps its namespace', async () => {
   const object = (team: string): string => `{kind: PrometheusRule, metadata: {name: ${team}}, spec: {${rules('g')}}}`;
   const texts = [

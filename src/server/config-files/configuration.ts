@@ -2,7 +2,7 @@
 // loaded whole, and then handed to all that follow it. A file with a mistake changes nothing.
 //
 // A start is the exception, because it has no earlier file to keep. After a mistake that leaves the rest readable, it applies the rest.
-// It then removes no document, and reports the mistake like a reload.
+// It then removes no limits, and reports the mistake like a reload.
 import type { Problem } from '../../api/index.ts';
 import { type ErrorCode, hasCode, secondMs } from '../../base/index.ts';
 import type { Clock, Log, SettingChecks } from '../../ports/index.ts';

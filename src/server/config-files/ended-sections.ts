@@ -10,13 +10,12 @@ const consequences = {
   'timbala.backup': 'this node makes no backups',
   'timbala.bucket': "this node moves no parts, and can't read those that it has moved",
   alerting: 'this node sends no alerts',
-  'timbala.limits': 'the limits and the retention that came from the file end',
   rule_files: 'the rules that came from files go on',
 };
 type SectionName = keyof typeof consequences;
 
 const names = Object.keys(consequences) as SectionName[];
-/** The other two become documents. What remains of them is a matter of the whole cluster (documents/document-service.ts). */
+/** Rules are documents, so what remains of `rule_files` shows in those. */
 const lasting: readonly SectionName[] = ['timbala.backup', 'timbala.bucket', 'alerting'];
 /** The name of the note in the file of the documents (docs/formats/documents.md). */
 const noteName = 'sections';
@@ -40,13 +39,11 @@ export class EndedSections {
   }
 
   /** `file`: the one that is now in force. Never rejects. */
-  async follow({ backup, bucket, alerting, documents, declined, mistake }: CheckedFile): Promise<void> {
+  async follow({ backup, bucket, alerting, documents, declined }: CheckedFile): Promise<void> {
     const given: Readonly<Record<SectionName, unknown>> = {
       'timbala.backup': backup,
       'timbala.bucket': bucket,
       alerting: alerting?.alertmanagers.length,
-      // A file with a mistake ends no documents.
-      'timbala.limits': documents.limits ?? (mistake && this.#known.includes('timbala.limits')),
       rule_files: documents.rules,
     };
     const gone = this.#known.filter((name) => !given[name]);

@@ -123,7 +123,12 @@ export class DocumentService implements DocumentControl {
     const spread = (change: () => Promise<void>): Promise<void> =>
       this.#spread(async () => (files === this.#files ? change() : undefined));
     try {
+      const before = this.limitsFromFile;
       await this.#publisher.publish(files, { spread });
+      if (before && !this.limitsFromFile && files.limits === 'none') {
+        const consequence = 'the limits and the retention that came from a file have ended';
+        log.warn('config-section-ended', { section: 'timbala.limits', consequence });
+      }
       this.#hindrance = '';
     } catch (error) {
       if (this.#hindrance === '') log.warn('rules-not-published', { reason: errorMessage(error) });
