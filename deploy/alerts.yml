@@ -362,6 +362,15 @@ groups:
           summary: '{{ $labels.instance }} cannot read old samples from its bucket.'
           runbook_url: docs/operating/alerts.md#timbalabucketaway
 
+      - alert: TimbalaPartUnavailable
+        expr: max by (instance) (timbala_parts_unavailable > 0)
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The bucket has lost old samples of {{ $labels.instance }}.'
+          runbook_url: docs/operating/alerts.md#timbalapartunavailable
+
       - alert: TimbalaBucketWorkFails
         expr: max by (instance) (increase(timbala_bucket_work_failures_total[90m]) > 0)
         for: 2h

@@ -27,6 +27,12 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
   'npm ci && npm run demo': ['demo/demo.long.test.ts', "from './demo.ts'"],
   'timbala config set limits limits.yml': ['test/e2e/flood.ts', "command('timbala config set limits limits.yml')"],
   'timbala bucket list': ['test/bucket/cluster.ts', "command('timbala bucket list')"],
+  'timbala lost list': ['test/bucket/emptied.long.test.ts', "command('timbala lost list')"],
+  'timbala lost give-up': ['test/bucket/emptied.long.test.ts', "command('timbala lost give-up')"],
+  'timbala restore --from=s3://backups/': [
+    'test/bucket/emptied.long.test.ts',
+    "command('timbala restore --from=s3://backups/')",
+  ],
   'timbala bucket remove': ['test/bucket/cluster.ts', "command('timbala bucket remove')"],
   ...Object.fromEntries(
     ['curl -fo cpu.pb.gz', 'go tool pprof -top', 'timbala report'].map((beginning) => [

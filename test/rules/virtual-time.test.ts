@@ -18,13 +18,25 @@ const high =
   (minute: number): number =>
     spans.some(([from, until]) => minute >= from && minute < until) ? 20 + minute : 1;
 
-async function play(rules: readonly object[], loads: Loads, minutesCount: number, more = {}) {
+/** `lacksAt`: whether the results of a minute are known to lack samples. */
+async function play(
+  rules: readonly object[],
+  loads: Loads,
+  minutesCount: number,
+  more = {},
+  lacksAt = (_minute: number): boolean => false,
+) {
   const world = new SimWorld(1);
   const storage = new MemoryStorage(minuteMs);
   storage.showUntil(Infinity);
   const sent: (AlertNotice & { readonly minute: number })[] = [];
   let firstMs = 0;
   const minuteOf = (timeMs: number): number => (timeMs - firstMs) / minuteMs;
+  const query = storage.query.bind(storage);
+  storage.query = async (queries) =>
+    (await query(queries)).map((result) =>
+      result instanceof Error || !lacksAt(minuteOf(world.clock.nowMs())) ? result : { ...result, lack: 'a part' },
+    );
   const manager = new RuleManager(() => ({
     storage,
     clock: world.clock,
@@ -102,6 +114,17 @@ test('pending, firing, resolved: each change is sent at once, and repeated after
   ];
   const found = await Promise.all([0.5, 3.5, 4, 7.5, 8].map((minute) => stored('ALERTS', minute)));
   assert.deepEqual(found, [[], series('pending'), series('firing'), series('firing'), []]);
+});
+
+test('while samples are known to be missing no alert begins or ends, and one that fires is sent for hours', async () => {
+  const loads = { ends: high([1, 10], [130, 140]), begins: high([20, 30]) };
+  const lacksAt = (minute: number): boolean => minute >= 5 && minute < 135;
+  const { changes, sent, stored } = await play([{ alert: 'A', expr: 'load > 10' }], loads, 141, {}, lacksAt);
+  assert.deepEqual(changes, [['0 inactive', '1 firing', '5 RULE_FAILED: a part', '135 firing', '140 inactive']]);
+  const firing = sent.filter(({ minute }) => minute < 140);
+  assert.equal(new Set(firing.map(({ labels, startsAtMs }) => `${labels.get('id')} ${startsAtMs}`)).size, 1);
+  assert.ok(firing.every(({ minute }, i) => (firing[i + 1]?.minute ?? 140) - minute <= 1.5));
+  assert.deepEqual([(await stored('ALERTS', 6)).length, await stored('last_over_time(ALERTS[2h])', 130)], [1, []]);
 });
 
 test('an alert that comes back is a new one, and the end of the old one is not repeated', async () => {

@@ -1,5 +1,5 @@
-// A real S3 server for tests: SeaweedFS, on loopback only, with one bucket. It takes some seconds to start, so the tests
-// of a file share one. It creates a missing bucket at the first `put`, unlike Amazon.
+// A real S3 server for tests: SeaweedFS, on loopback only, with one bucket unless a test wants more. It takes some seconds to start, so the
+// tests of a file share one. It creates a missing bucket at the first `put`, unlike Amazon.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -26,7 +26,7 @@ export interface S3Server {
   stop(): Promise<void>;
 }
 
-export async function startS3Server(): Promise<S3Server> {
+export async function startS3Server(furtherBuckets: readonly string[] = []): Promise<S3Server> {
   if (weed === undefined) throw new Error(String(withoutS3));
   const directory = temporaryDirectory('s3');
   const ports = new Map<number, string>();
@@ -51,7 +51,7 @@ export async function startS3Server(): Promise<S3Server> {
     removeDirectory(directory);
   };
   try {
-    await createBucket(server);
+    for (const name of [bucket, ...furtherBuckets]) await createBucket(server, name);
   } catch (error) {
     await stop();
     throw error;
@@ -95,7 +95,7 @@ function prepare(directory: string): string[] {
 }
 
 /** The server answers before it can store, so this also waits until it has taken an object. */
-async function createBucket(server: ServerProcess): Promise<void> {
+async function createBucket(server: ServerProcess, name: string): Promise<void> {
   const client = new AwsClient({ accessKeyId, secretAccessKey, service: 's3', region: 'us-east-1', retries: 0 });
   for (const [method, path, body] of [
     ['PUT', '', null],
@@ -105,7 +105,7 @@ async function createBucket(server: ServerProcess): Promise<void> {
     for (;;) {
       const signal = AbortSignal.timeout(startMsMax);
       const answer = await client
-        .fetch(`${server.url}/${bucket}${path}`, { method, body, signal })
+        .fetch(`${server.url}/${name}${path}`, { method, body, signal })
         .catch(() => undefined);
       await answer?.arrayBuffer();
       if (answer?.ok) break;

@@ -209,6 +209,11 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
     bad: { timbala_bucket_up: '0' },
     good: { timbala_bucket_up: '1' },
   },
+  TimbalaPartUnavailable: {
+    labels: { instance },
+    bad: { timbala_parts_unavailable: '2' },
+    good: { timbala_parts_unavailable: '0' },
+  },
   TimbalaBucketWorkFails: {
     labels: { instance },
     bad: { timbala_bucket_work_failures_total: '0 1x59 2x59 3x59' },

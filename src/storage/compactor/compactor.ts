@@ -446,7 +446,13 @@ export class Compactor {
   /** `isConfirmed`: first lists the bucket, and waits for urgent checks. */
   async unreadable(isConfirmed: boolean): Promise<UnreadablePart[]> {
     if (isConfirmed) await this.#whileOpen(() => this.#checks.confirm());
-    return this.#checks.unreadable.list();
+    return this.#retainedUnreadable();
+  }
+
+  /** Nothing reads the others, and they go with their rest. */
+  #retainedUnreadable(): UnreadablePart[] {
+    const { horizonMs } = this.#expiry;
+    return this.#checks.unreadable.list().filter(({ maxTimeMs }) => maxTimeMs >= horizonMs);
   }
 
   /** Removes the unreadable parts whose samples have arrived. */
@@ -518,9 +524,8 @@ export class Compactor {
       partsCheckedTotal: this.#checks.totals.parts,
       bytesCheckedTotal: this.#checks.totals.bytes,
       partsDamagedTotal: this.#checks.totals.damaged,
-      partsUnavailableCount: this.#checks.unreadable
-        .list()
-        .filter(({ cause }) => cause === 'missing' || cause === 'wrong').length,
+      partsUnavailableCount: this.#retainedUnreadable().filter(({ cause }) => cause === 'missing' || cause === 'wrong')
+        .length,
     };
   }
 
@@ -532,7 +537,7 @@ export class Compactor {
       usage: this.#usage.usage,
       work: this.#work.current,
       moves: this.moves.status(),
-      unreadable: this.#checks.unreadable.list(),
+      unreadable: this.#retainedUnreadable(),
       sizeExcess: this.#expiry.sizeExcess(),
       horizons: { entries: this.#horizons.current.entries, restEndMs: this.#horizons.restEndMs },
       storedUntilMs: this.#expiry.limit.storedUntilMs,
