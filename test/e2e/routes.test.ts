@@ -27,7 +27,7 @@ for (const kind of ['single node', 'member']) {
     await postWrite(node.url, writeBody([oneSample({ __name__: 'up', job: 'node' }, Date.now(), 1)]));
     const failures: string[] = [];
     for (const { path, methods, parameters = '' } of routes.toSorted((a, b) => isLast(a) - isLast(b))) {
-      const names = parameters.match(/\S+/g) ?? [];
+      const names: string[] = parameters.match(/\S+/g) ?? [];
       const usual = new URLSearchParams(names.map((name): [string, string] => [name, exampleOf(name)]));
       // A profile takes half a minute by default.
       const queries = new Set([names.includes('seconds') ? `?${usual}` : '', names.length > 0 ? `?${usual}` : '']);
