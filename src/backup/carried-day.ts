@@ -32,9 +32,9 @@ export async function carriedDay(
 }
 
 /** The deletes of a list whose samples its carried days may still have, cut to these days. */
-export function missedDeletesOf({ deletes, spans }: BackupList): RememberedDelete[] {
+export function missedDeletesOf({ deletes, heardDeletes = [], spans }: BackupList): RememberedDelete[] {
   const carried = spans.filter((span) => span.carried);
-  return deletes.flatMap((each) =>
+  return [...deletes, ...heardDeletes].flatMap((each) =>
     joined(carried.filter((span) => span.carried?.missedDeletes.includes(each.id))).map(({ startMs, endMs }) => ({
       ...each,
       startMs: Math.max(each.startMs, startMs),

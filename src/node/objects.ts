@@ -1,10 +1,8 @@
 // Opens the ObjectStore that an operator has named. No error repeats an address that it refuses: it may hold a secret.
 import { fileURLToPath } from 'node:url';
 import { errorMessage, TimbalaError } from '../base/index.ts';
-import type { OpenObjectStore } from '../ports/index.ts';
+import { isBucketUrl, type OpenObjectStore } from '../ports/index.ts';
 import { DirectoryObjects } from './directory-objects.ts';
-
-export const isBucketUrl = (url: string): boolean => /^s3:\/\//i.test(url);
 
 export const openObjectStore: OpenObjectStore = async (place, use) => {
   if (!isBucketUrl(place.url)) return await DirectoryObjects.open(directoryOf(place.url), use);

@@ -3,9 +3,9 @@ import { readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { errorMessage, hasCode, TimbalaError } from '../base/index.ts';
-import type { SettingChecks } from '../ports/index.ts';
+import { isBucketUrl, type SettingChecks } from '../ports/index.ts';
 import { parseCertificates } from './certificates.ts';
-import { directoryOf, isBucketUrl } from './objects.ts';
+import { directoryOf } from './objects.ts';
 
 /** They stand for keys that come from the environment or from a role. Nothing is signed with them. */
 const anyKeys = { AWS_ACCESS_KEY_ID: 'any', AWS_SECRET_ACCESS_KEY: 'any' };

@@ -50,6 +50,8 @@ export interface ObjectPlace {
   readonly credentials?: 'aws' | undefined;
 }
 
+export const isBucketUrl = (url: string): boolean => /^s3:\/\//i.test(url);
+
 /**
  * Matters only for a directory. `read`: it must exist. `write`: the first `put` makes it, but its parent must exist, because the path may
  * be mistyped or lead into a file system that is not mounted. `create`: it is made at once, with all parents.

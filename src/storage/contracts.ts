@@ -255,6 +255,8 @@ export interface BucketSettings {
   readonly afterMs: number;
   /** Names this node to people who look into the bucket. */
   readonly node: string;
+  /** Set if the bucket is a directory, which looks empty while its file system is not mounted. */
+  readonly directory?: string | undefined;
 }
 
 export interface MovesStatus {

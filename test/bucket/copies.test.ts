@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hourMs } from '../../src/base/index.ts';
-import { BucketStore } from './store.ts';
+import { BucketStore, usualAfterMs } from './store.ts';
 
 async function passTogether(hoursCount: number, ...stores: BucketStore[]): Promise<void> {
   for (let hour = 0; hour < hoursCount; hour++) for (const store of stores) await store.pass(hourMs);
@@ -98,4 +98,20 @@ test('a process that is frozen for a day while it reads its mark removes nothing
   };
   await store.pass(28 * hourMs);
   await store.assertWhole();
+});
+
+test('no part moves to a directory that has had the mark and is empty, also after a restart, until it has any file', async () => {
+  const useDirectory = async (store: BucketStore, afterMs: number, directory = '/mnt/share'): Promise<BucketStore> => {
+    store.compactor.moves.configure({ afterMs, node: 'node', directory });
+    await store.pass(hourMs);
+    return store;
+  };
+  const first = await useDirectory(await BucketStore.filled(), 1000 * usualAfterMs);
+  const restart = (): Promise<BucketStore> => first.startFrom(first.world.disk.afterCrash(undefined), new Map());
+  const unmounted = await useDirectory(await restart(), usualAfterMs);
+  assert.match(unmounted.moves.failure, /\/mnt\/share has had objects of this node, and is empty; check .* mounted/);
+  assert.equal(unmounted.bucket.stored.size, 0);
+  unmounted.bucket.stored.set('note', first.bucket.stored.values().next().value ?? assert.fail());
+  assert.equal((await useDirectory(unmounted, usualAfterMs)).moves.partsCount, 2);
+  assert.equal((await useDirectory(await restart(), usualAfterMs, '/mnt/other')).moves.partsCount, 2);
 });

@@ -4,17 +4,18 @@
 // the bucket is *away*: reads fail at once, until a probe is answered.
 import type { ShownRequests } from '../../api/index.ts';
 import { errorMessage, hasCode, RpcPeer, secondMs, type Served, TimbalaError, Transferred } from '../../base/index.ts';
-import type {
-  Channel,
-  Clock,
-  Log,
-  ObjectPlace,
-  ObjectRange,
-  ObjectStore,
-  OpenObjectStore,
-  StoredObject,
-  Timer,
-  Workers,
+import {
+  type Channel,
+  type Clock,
+  isBucketUrl,
+  type Log,
+  type ObjectPlace,
+  type ObjectRange,
+  type ObjectStore,
+  type OpenObjectStore,
+  type StoredObject,
+  type Timer,
+  type Workers,
 } from '../../ports/index.ts';
 import type { BucketSettings, KeyedRange } from '../../storage/index.ts';
 import { answerStates, answerViews, type BucketHandlers } from '../storage/bucket-protocol.ts';
@@ -84,7 +85,12 @@ export class BucketService {
 
   /** Tells the compactor the settings, now and after each change. */
   begin(node: string, tell: (settings: BucketSettings | undefined) => void): void {
-    this.#tell = () => tell(this.#section && { afterMs: this.#section.afterMs, node });
+    const settingsOf = ({ afterMs, place: { url } }: BucketSection): BucketSettings => ({
+      afterMs,
+      node,
+      ...(!isBucketUrl(url) && { directory: url }),
+    });
+    this.#tell = () => tell(this.#section && settingsOf(this.#section));
     this.#tell();
   }
 

@@ -81,6 +81,8 @@ interface Saved {
   readonly store: string;
   readonly place: string;
   readonly tokens: readonly string[];
+  /** The bucket that has had the mark, if that is a directory. */
+  readonly heldIn?: string | undefined;
 }
 
 export class OwnMark {
@@ -152,18 +154,38 @@ export class OwnMark {
     const member = storedIdentity(new StateFiles(disk, () => undefined)) ?? '';
     const mark: StoreMark = { version: 1, token: this.#token, node, startedMs: this.#startedMs, member, needs };
     if (JSON.stringify(found) !== JSON.stringify(mark)) {
-      const saved = { ...this.#saved, tokens: [this.#token, ...(found ? [found.token] : [])] };
-      this.#files.save(bucketStateName, new TextEncoder().encode(JSON.stringify(saved)));
-      this.#saved = saved;
+      this.#save({ tokens: [this.#token, ...(found ? [found.token] : [])] });
       if (!found) this.#heldSinceMs = Infinity;
       await writeMark(bucket, this.store, mark);
     }
     this.#heldSinceMs = Math.min(this.#heldSinceMs, clock.monotonicMs());
   }
 
+  /** A mount point would take the mark and then the parts, and the next mount would hide them. Throws BUCKET_UNAVAILABLE. */
+  async demandMounted(directory: string | undefined): Promise<void> {
+    if (directory === undefined || directory !== this.#saved.heldIn) return;
+    const { bucket } = this.#options;
+    if (await readMark(bucket, this.store)) return;
+    if ((await Array.fromAsync(bucket.objects.list(''))).length > 0) return;
+    const remedy = 'check that its file system is mounted. If it was emptied for good, put any file into it';
+    throw unavailable(`${directory} has had objects of this node, and is empty; ${remedy}`);
+  }
+
+  /** To be called after `hold`. */
+  noteHeldIn(directory: string | undefined): void {
+    if (directory !== this.#saved.heldIn) this.#save({ heldIn: directory });
+  }
+
+  #save(change: Partial<Saved>): void {
+    const saved = { ...this.#saved, ...change };
+    this.#files.save(bucketStateName, new TextEncoder().encode(JSON.stringify(saved)));
+    this.#saved = saved;
+  }
+
   /** For a store that has no objects any more. */
   async remove(): Promise<void> {
     await this.#options.bucket.objects.remove(markKey(this.store));
     if (this.#options.disk.exists(bucketStateName)) this.#options.disk.removeFile(bucketStateName);
+    this.#saved = { ...this.#saved, heldIn: undefined };
   }
 }

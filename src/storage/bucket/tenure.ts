@@ -4,6 +4,7 @@
 // another store does. The bucket is listed only after a start and after such a change, so an idle store just reads its mark.
 import { TimbalaError } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
+import type { BucketSettings } from '../contracts.ts';
 import { isPartDamage, readMeta } from '../part/index.ts';
 import { markKey, objectsOfKey, storeOf, storePrefix } from './layout.ts';
 import {
@@ -71,14 +72,16 @@ export class Tenure {
    * Finds what is named, and checks the mark. `isLossAccepted`: the store goes on in this bucket even if that has nothing of it. Throws
    * BUCKET_UNAVAILABLE and the bucket's errors.
    */
-  async look(node: string, isLossAccepted = false): Promise<void> {
+  async look({ node, directory }: BucketSettings, isLossAccepted = false): Promise<void> {
     const { clock, disk, partIds } = this.#options;
     const { named, ofManifest, isCertain } = namedObjects(disk, partIds());
     this.#isCertain = isCertain;
     // One time for both: however long the request takes, what is named now has not rested.
     const nowMs = clock.monotonicMs();
     for (const objects of named) this.#neededMs.set(objects, nowMs);
+    if (!isLossAccepted) await this.#mark.demandMounted(directory);
     await this.#mark.hold(node, named, isLossAccepted ? [] : ofManifest);
+    this.#mark.noteHeldIn(directory);
     this.#lookedMs = nowMs;
   }
 

@@ -152,7 +152,7 @@ export class MoveWork {
       const tenure = this.#held();
       if (this.#isLookWanted || tenure.isLookDue) {
         const isLossAccepted = this.#isLossAccepted;
-        await tenure.look(settings.node, isLossAccepted);
+        await tenure.look(settings, isLossAccepted);
         if (isLossAccepted) this.#isLossAccepted = false;
         await tenure.sweep();
         if (settings.afterMs === Infinity && tenure.isEmpty) await this.#leave(tenure);
@@ -254,13 +254,13 @@ export class MoveWork {
       run: (steps) => runWithPauses(clock, checked(steps, check)),
       goOn: async () => {
         check();
-        if (tenure.isLookDue) await tenure.look(settings.node);
+        if (tenure.isLookDue) await tenure.look(settings);
       },
     };
     try {
       const objects = isMoved(part) ? undefined : tenure.newObjects();
       await (objects === undefined ? bringBack(transfer) : moveOut(transfer, objects));
-      if (objects !== undefined) await tenure.look(settings.node);
+      if (objects !== undefined) await tenure.look(settings);
       // The other holder of the id may have removed these objects.
       if (objects !== undefined && storeOf(objects) !== tenure.store) throw unavailable('the store has got a new id');
       await exclusive(() => {

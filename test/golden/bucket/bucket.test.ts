@@ -47,7 +47,7 @@ test('a moved part opens with its objects, which also make a local part, and its
     onFatal: assert.ifError,
     partIds: () => [1],
   });
-  await tenure.look('again');
+  await tenure.look({ afterMs: Infinity, node: 'again' });
   assert.deepEqual(
     (await tenure.stores()).map(({ node, isOwn }) => [node, isOwn]),
     [['again', true]],
