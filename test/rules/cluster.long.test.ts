@@ -153,7 +153,9 @@ suite('rules in five nodes', { skip: withoutAlertmanager }, () => {
     const single = await startTimbala({ directory: join(scratch.directory, 'single') });
     after(() => single.kill());
     await timbala(['restore', `--from=${place}`, `--http-addr=${single.url}`]);
-    assert.equal(await timbala(['config', 'list', `--http-addr=${single.url}`]), await run('config', 'list'));
+    // The files have stayed behind.
+    const listed = (await run('config', 'list')).replaceAll(', from --config-file', '');
+    assert.equal(await timbala(['config', 'list', `--http-addr=${single.url}`]), listed);
     await until(
       async () => (await groupsAt(single.url)).filter(({ rules }) => rules[0]?.health === 'ok').length === 2,
       'it evaluates',
