@@ -84,7 +84,7 @@ interface OfJob {
 export interface MemberCalls {
   survey(call: OfJob): MemberSurvey | null;
   total(call: OfJob & { readonly span: SharedSpan; readonly of: keyof SpanTotals }): Digest | null;
-  /** `mayLack`: parts that are known to be unreadable are left out. */
+  /** `mayLack`: of parts that are known to be unreadable, the piece has only what can be read. */
   make(
     call: OfJob & { readonly span: SharedSpan; readonly mayLack?: boolean | undefined },
   ): { readonly fileSizes: readonly number[]; readonly totals: SpanTotals } | null;

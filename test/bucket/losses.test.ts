@@ -167,6 +167,23 @@ for (const [name, share] of [
   });
 }
 
+test('without a backup, a partial one saves the series of a damaged part that can still be read', async (t) => {
+  const site = await BucketSite.empty(t, { bucket: 'off' });
+  await site.write(
+    Array.from({ length: 9000 }, (_, i) => oldestMs + hourMs + i * 20_000),
+    [ledger, seriesNamed('a')],
+  );
+  await site.settle();
+  rot(site, 'pages', 0.5);
+  await site.restart();
+  assert.equal(await site.warnersCount(), 1);
+  const [name] = /\d{8}T\d{6}Z-\w+/.exec(await site.must('backup', `--to=${site.backups}`, '--partial', site.at)) ?? [];
+  await site.must('lost', 'give-up', '--yes', site.at);
+  await restore(site, `--backup=${name}`);
+  const [{ samples, warnings } = assert.fail()] = await site.site.read(site.node(0));
+  assert.ok(warnings.length === 0 && samples.length > 0 && samples.length < site.samples.length, `${samples.length}`);
+});
+
 test('a part without a description stays after a restore, and is kept aside when it is given up', async (t) => {
   const site = await BucketSite.filled(t, { bucket: 'off' });
   rot(site, 'meta.json', 0.5);

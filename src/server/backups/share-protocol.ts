@@ -9,7 +9,7 @@ export type ShareMethods = {
     id: number;
     extent: PieceExtent;
     catalogVersion: number;
-    leftOutIds: readonly number[];
+    unreadableIds: readonly number[];
   }) => {
     fileSizes: number[];
     totals: PieceTotals;

@@ -187,9 +187,9 @@ export class ShareService {
     if (headRanges.some(({ startMs, endMs }) => startMs < extent.endMs && endMs >= extent.fromMs)) {
       await ingester.call('flush', undefined);
     }
-    const leftOutIds = mayLack ? (await this.#unreadableIn(extent)).map((part) => part.id) : [];
+    const unreadableIds = mayLack ? (await this.#unreadableIn(extent)).map((part) => part.id) : [];
     const catalogVersion = await compactor.call('catalogVersion', undefined);
-    return this.#worker.peer().call('make', { id, extent, catalogVersion, leftOutIds });
+    return this.#worker.peer().call('make', { id, extent, catalogVersion, unreadableIds });
   }
 
   async #sift(id: number, span: SharedSpan, choice: SampleChoice): Promise<Sifted> {

@@ -14,8 +14,8 @@ export async function startSharesRole(role: RoleContext): Promise<void> {
   const handlers: Served<ShareMethods> = {
     survey: () => surveyStore(reader, role.ports.clock.nowMs()),
     total: ({ extent, of }) => totalOfExtent(reader, extent, of),
-    make: async ({ id, extent, catalogVersion, leftOutIds }) => ({
-      fileSizes: await files.make(id, extent, catalogVersion, true, leftOutIds),
+    make: async ({ id, extent, catalogVersion, unreadableIds }) => ({
+      fileSizes: await files.make(id, extent, catalogVersion, true, unreadableIds),
       totals: await files.totalsOf(id),
     }),
     read: ({ id, chunk }) => {

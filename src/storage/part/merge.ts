@@ -3,15 +3,21 @@
 import { present } from '../../base/index.ts';
 import { compareValueBits, type Labels, SampleBuffer, uniteBodies } from '../../model/index.ts';
 import { compareLabelBytes } from '../index/label-rows.ts';
+import { isPartDamage } from './damage.ts';
 import type { Part } from './part.ts';
 import { lowerBound } from './slots.ts';
 import type { MergeOptions, PartSeries, SeriesSource, TimeInterval } from './types.ts';
+
+interface PartMergeOptions extends MergeOptions {
+  /** A series that can't be read in one of these inputs is left out of it. In any other input, that is an error. */
+  readonly damaged?: ReadonlySet<Part>;
+}
 
 /**
  * Merges `inputs` into a source for a PartWriter. Inputs may overlap in time. Each series that it yields is valid until the
  * next call. Series without remaining samples are left out.
  */
-export function mergeParts(inputs: readonly Part[], options: MergeOptions = {}): SeriesSource {
+export function mergeParts(inputs: readonly Part[], options: PartMergeOptions = {}): SeriesSource {
   return new PartMerger(inputs, options);
 }
 
@@ -27,14 +33,14 @@ interface Cursor {
 }
 
 class PartMerger implements SeriesSource {
-  readonly #options: MergeOptions;
+  readonly #options: PartMergeOptions;
   /** Ordered by the time of their parts, so that samples of inputs that do not overlap can be read one after another. */
   #cursors: Cursor[] = [];
   #samples = new SampleBuffer();
   #other = new SampleBuffer();
   #merged = new SampleBuffer();
 
-  constructor(inputs: readonly Part[], options: MergeOptions) {
+  constructor(inputs: readonly Part[], options: PartMergeOptions) {
     this.#options = options;
     const { after, through } = options.labelRange ?? {};
     for (const part of [...inputs].sort((a, b) => a.meta.minTimeMs - b.meta.minTimeMs)) {
@@ -89,12 +95,18 @@ class PartMerger implements SeriesSource {
     const lastMs = samples.count > 0 ? present(samples.timestampsMs[samples.count - 1], 'sample') : -Infinity;
     const { startMs, endMs } = this.#options.range ?? allTime;
     const following = part.meta.moved && (() => positionsFrom(position + 1, end));
-    if (deleted.length === 0 && lastMs < part.timeRange(position).minTimeMs) {
+    const isDamaged = this.#options.damaged?.has(part) ?? false;
+    if (!isDamaged && deleted.length === 0 && lastMs < part.timeRange(position).minTimeMs) {
       part.read(position, startMs, endMs, samples, undefined, following);
       return;
     }
     this.#other.clear();
-    part.read(position, startMs, endMs, this.#other, undefined, following);
+    try {
+      part.read(position, startMs, endMs, this.#other, undefined, following);
+    } catch (error) {
+      if (isDamaged && isPartDamage(error)) return;
+      throw error;
+    }
     for (const interval of deleted) removeInterval(this.#other, interval);
     unite(samples, this.#other, this.#merged);
     [this.#samples, this.#merged] = [this.#merged, samples];

@@ -52,15 +52,15 @@ export class PieceFiles {
 
   /**
    * Makes a piece of this version of the catalog, or a later one. Resolves with the sizes of its files; there are none if it has no
-   * samples. `isMerged`: no sample is in two of its parts. `leftOutIds`: parts that are not read. Throws PART_CORRUPT, PIECE_INVALID,
-   * PIECE_RELEASED and the disk's errors.
+   * samples. `isMerged`: no sample is in two of its parts. `unreadableIds`: parts of which it may lack samples. Throws PART_CORRUPT,
+   * PIECE_INVALID, PIECE_RELEASED and the disk's errors.
    */
   make(
     pieceId: number,
     extent: PieceExtent,
     catalogVersionMin: number,
     isMerged = false,
-    leftOutIds: readonly number[] = [],
+    unreadableIds: readonly number[] = [],
   ): Promise<number[]> {
     const piece: OpenPiece = { directories: [], promisedBytes: 0 };
     this.#open.set(pieceId, piece);
@@ -68,7 +68,7 @@ export class PieceFiles {
       refuseReleased(piece);
       piece.catalog = await this.#options.reader.enterCatalog(catalogVersionMin);
       const writer = new PieceWriter(this.#options, piece.catalog, extent);
-      this.#promiseRoom(piece, await this.#run(writer.choose(isMerged, leftOutIds)));
+      this.#promiseRoom(piece, await this.#run(writer.choose(isMerged, unreadableIds)));
       await this.#run(writer.write(pieceId, () => this.#refuseGoingOn(piece)));
       piece.promisedBytes = 0;
       piece.directories = writer.directories;

@@ -10,7 +10,9 @@ import { partPath } from '../compactor/catalog.ts';
 import { compressionLevelOf } from '../compactor/part-jobs.ts';
 import { isMoved, type PartEntry } from '../manifest/manifest-edit.ts';
 import {
+  isPartDamage,
   mergeParts,
+  type Part,
   partitionOf,
   type PartSeries,
   PartWriter,
@@ -39,6 +41,7 @@ export class PieceWriter {
   /** 1 for each partition of the extent. */
   readonly #wanted = new Uint8Array(partitionsCount);
   readonly #inputs: PartEntry[] = [];
+  readonly #damaged = new Set<Part>();
 
   /** The caller keeps the catalog's parts on disk until the piece has been read. */
   constructor(options: PieceWriterOptions, catalog: Catalog, extent: PieceExtent) {
@@ -50,21 +53,25 @@ export class PieceWriter {
 
   /**
    * Decides which parts go as they are. Returns about how many bytes must be written for the others. `isMerged`: no sample may be
-   * in two parts. Throws PART_CORRUPT.
+   * in two parts. `unreadableIds`: parts of which the piece may lack samples. Throws PART_CORRUPT.
    */
-  *choose(isMerged: boolean, leftOutIds: readonly number[]): Steps<number> {
+  *choose(isMerged: boolean, unreadableIds: readonly number[]): Steps<number> {
     const { reader } = this.#options;
     const { fromMs, endMs } = this.#extent;
     let writtenBytes = 0;
     const whole: PartEntry[] = [];
     for (const entry of this.#catalog.parts) {
-      if (entry.maxTimeMs < fromMs || entry.minTimeMs >= endMs || leftOutIds.includes(entry.id)) continue;
+      if (entry.maxTimeMs < fromMs || entry.minTimeMs >= endMs) continue;
+      const isUnreadable = unreadableIds.includes(entry.id);
+      if (isUnreadable && !(yield* this.#hasOnlyValuesDamaged(entry))) continue;
+      if (isUnreadable) this.#damaged.add(reader.part(entry));
       const drops = reader.deletions(this.#catalog).drops(entry.tombstoneSeq);
       let samplesCount = 0;
       for (const { partition, count } of reader.part(entry).digests()) {
         if (this.#wanted[partition] === 1 && !drops.has(partition)) samplesCount += count;
       }
-      if (samplesCount === entry.samplesCount && !isMoved(entry) && this.#isWhollyShown(entry)) whole.push(entry);
+      if (samplesCount === entry.samplesCount && !isMoved(entry) && !isUnreadable && this.#isWhollyShown(entry))
+        whole.push(entry);
       else if (samplesCount > 0) {
         this.#inputs.push(entry);
         writtenBytes += (entry.sizeBytes * samplesCount) / entry.samplesCount;
@@ -77,6 +84,18 @@ export class PieceWriter {
     }
     this.directories.push(...whole.map(({ id }) => partPath(id)));
     return writtenBytes;
+  }
+
+  /** The other series of such a part can be read. Of a moved part, each series would cost a failed request. */
+  *#hasOnlyValuesDamaged(entry: PartEntry): Steps<boolean> {
+    if (isMoved(entry)) return false;
+    try {
+      for (const _ of this.#options.reader.part(entry).sampling(() => false)) yield;
+      return true;
+    } catch (error) {
+      if (!isPartDamage(error)) throw error;
+      return false;
+    }
   }
 
   #isWhollyShown(part: PartEntry): boolean {
@@ -103,6 +122,7 @@ export class PieceWriter {
       this.#inputs.map((entry) => reader.part(entry)),
       {
         range: { startMs: this.#extent.fromMs, endMs: this.#extent.endMs - 1 },
+        damaged: this.#damaged,
         deletedIntervals: (fingerprint, labels, input) => deletions.ofPart(input)?.(fingerprint, labels) ?? [],
         isDropped: (fingerprint) => this.#wanted[partitionOf(fingerprint)] !== 1,
       },
