@@ -69,6 +69,6 @@ export async function runCommand(
     },
   );
   const status = await around.until(Promise.race([ended, killed.promise]), `timbala ${words.join(' ')}`);
-  around.show(`$ timbala ${words.join(' ')}\n${output.trimEnd()}\n(${status})`);
+  around.show(`$ timbala ${words.join(' ')}\n${output.trimEnd()}\n(status ${status}, ${requestsCount} requests)`);
   return { status, output };
 }

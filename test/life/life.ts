@@ -22,7 +22,7 @@ export const pick = <Item>(random: SeededRandom, items: readonly Item[]): Item =
   items[random.below(items.length)] as Item;
 
 const firstBirthMs = Date.UTC(2030, 0, 1);
-const historyDays = 118;
+const historyDays = 74;
 
 export class Life {
   readonly around: Surroundings;

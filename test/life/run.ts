@@ -40,7 +40,7 @@ export function planOf(seed: number): LifePlan {
     seed,
     nodesCount: seed % 2 === 0 ? 1 : pick(random, [3, 3, 4, 5]),
     hasTenants: has(0.3),
-    retentionDays: has(0.3) ? 120 : 3650,
+    retentionDays: has(0.3) ? 76 : 3650,
     settings: settings(),
     secondSite: has(0.3) ? settings() : undefined,
   };

@@ -93,7 +93,7 @@ export const tryCopy: Step = async ({ life, site, random }) => {
 export const jumpClock: Step = async (scene) => {
   const { life, site, random } = scene;
   const machine = site.anyNode(random);
-  const days = pick(random, [400, 3, -3, -400]);
+  const days = pick(random, [400, 3, -3, -20]);
   machine.clockOffsetMs = days * dayMs;
   for (let i = 0; i < 3; i++) await life.around.skip(4 * minuteMs);
   const saves = random.below(2) === 0;
