@@ -3,7 +3,7 @@
 import { dayMs, TimbalaError } from '../base/index.ts';
 import type { ObjectStore } from '../ports/index.ts';
 import type { OriginFacts } from './contracts.ts';
-import type { History } from './history.ts';
+import { type History, readHistory } from './history.ts';
 import { type BackupList, daysOf, type HeldBackup, type SavedSpan } from './list.ts';
 import { daysText } from './spans.ts';
 
@@ -53,14 +53,16 @@ export async function readHeld(objects: ObjectStore, { lists }: History): Promis
   return held.filter(({ name }) => lists.some((list) => list.name === name) && !released.includes(releaseKey(name)));
 }
 
-export const releaseKey = (name: string): string => `${releasedPrefix}${name}`;
+const releaseKey = (name: string): string => `${releasedPrefix}${name}`;
 
-/** Returns the other holds. Throws BACKUP_NOT_FOUND. */
-export function withoutReleased(held: readonly HeldBackup[], names: readonly string[], place: string): HeldBackup[] {
-  const unknown = names.find((name) => !held.some((each) => each.name === name));
-  if (unknown === undefined) return held.filter(({ name }) => !names.includes(name));
-  const remedy = 'Nothing was removed. `timbala backup list` shows which are';
-  throw new TimbalaError('BACKUP_NOT_FOUND', `${place} has no backup ${unknown} that is held. ${remedy}`);
+/** From now on a prune treats the backup like any other. Throws BACKUP_NOT_FOUND, and the errors of the store. */
+export async function releaseBackup(objects: ObjectStore, name: string): Promise<void> {
+  const held = await readHeld(objects, await readHistory(objects));
+  if (!held.some((each) => each.name === name)) {
+    const remedy = '`timbala backup list` shows which are';
+    throw new TimbalaError('BACKUP_NOT_FOUND', `${objects.place} has no backup ${name} that is held. ${remedy}`);
+  }
+  await objects.put(releaseKey(name), new Uint8Array());
 }
 
 export function heldProblem({ name, days }: HeldBackup, place: string): { what: string; remedy: string } {
@@ -69,6 +71,6 @@ export function heldProblem({ name, days }: HeldBackup, place: string): { what: 
     what: `Samples of ${lost} have vanished without a delete or retention. Backup ${name} has them, and is not pruned.`,
     remedy:
       `Get them back by \`timbala restore --from=${place} --backup=${name}\`, ` +
-      `or give them up by \`timbala backup prune --from=${place} --release=${name}\` with your usual --keep options.`,
+      `or give them up by \`timbala backup release --from=${place} --backup=${name}\`.`,
   };
 }

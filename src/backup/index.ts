@@ -1,7 +1,7 @@
 export * from './contracts.ts';
 export { fromJson, toJson } from './json.ts';
 export { chooseBackup, openBackup } from './choice.ts';
-export { heldProblem, readHeld } from './held-backups.ts';
+export { heldProblem, readHeld, releaseBackup } from './held-backups.ts';
 export { readHistory } from './history.ts';
 export { type BackupList, daysOf, findLists, piecesOf, readList, type SavedSpan } from './list.ts';
 export { type KeepRule, pruneBackups, type Pruned, usualKeepRule } from './prune.ts';

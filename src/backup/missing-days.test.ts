@@ -5,6 +5,7 @@ import { SimObjectStore } from '../../sim/object-store.ts';
 import { dayMs, hourMs } from '../base/index.ts';
 import { Matcher } from '../model/index.ts';
 import { chooseBackup, openBackup } from './choice.ts';
+import { releaseBackup } from './held-backups.ts';
 import { pruneBackups } from './prune.ts';
 import { spanName } from './spans.ts';
 import { borderMs, scratch, TestOrigin } from './test-origin.ts';
@@ -106,13 +107,11 @@ for (const [what, jobs] of [
     await savedCount(origin, objects);
     await savedCount(origin, objects);
     assert.equal((await verifyBackup(objects, await chooseBackup(objects, name), scratch())).samplesCount, 36);
-    await assert.rejects(pruneBackups(objects, keepsNewest, { released: ['x'] }), /BACKUP_NOT_FOUND: .*x that is held/);
-    assert.deepEqual((await pruneBackups(objects, keepsNewest, { released: [name], isTrial: true })).backups, [name]);
+    await assert.rejects(releaseBackup(objects, 'x'), /BACKUP_NOT_FOUND: .*x that is held/);
     assert.deepEqual((await pruneBackups(objects, keepsNewest)).held, [
       { name, days: [{ startMs: oldMs, samplesCount: 8 }] },
     ]);
-    const released = await pruneBackups(objects, { ...keepsNewest, allMs: 100 * dayMs }, { released: [name] });
-    assert.deepEqual([released.backups, released.held], [[], []]);
+    await releaseBackup(objects, name);
     assert.deepEqual((await pruneBackups(objects, keepsNewest)).backups, [name]);
   });
 }

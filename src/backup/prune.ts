@@ -4,7 +4,7 @@
 // wrong, so a leap among them counts only in part.
 import { dayMs, hasCode, hourMs } from '../base/index.ts';
 import type { ObjectStore, StoredObject } from '../ports/index.ts';
-import { readHeld, releaseKey, withoutReleased } from './held-backups.ts';
+import { readHeld } from './held-backups.ts';
 import { type KnownList, newestComplete, readHistory } from './history.ts';
 import { findLists, type HeldBackup, piecesOf, readList } from './list.ts';
 
@@ -26,13 +26,6 @@ const believedGapMsMin = 6 * hourMs;
 export const isOutlived = (object: StoredObject, newest: StoredObject): boolean =>
   object.writtenMs < newest.writtenMs - graceMs;
 
-export interface PruneOptions {
-  /** Only says what would go. */
-  readonly isTrial?: boolean;
-  /** The names of held backups. From now on the rule decides about them, as about any other. */
-  readonly released?: readonly string[];
-}
-
 export interface Pruned {
   readonly backups: readonly string[];
   readonly objectsCount: number;
@@ -42,16 +35,14 @@ export interface Pruned {
   readonly denial: Error | undefined;
 }
 
-/** Throws BACKUP_DAMAGED, BACKUP_VERSION, BACKUP_NOT_FOUND, and the errors of the store. */
-export async function pruneBackups(objects: ObjectStore, rule: KeepRule, options: PruneOptions = {}): Promise<Pruned> {
-  const { isTrial = false, released = [] } = options;
+/** `isTrial`: only says what would go. Throws BACKUP_DAMAGED, BACKUP_VERSION, and the errors of the store. */
+export async function pruneBackups(objects: ObjectStore, rule: KeepRule, isTrial = false): Promise<Pruned> {
   const history = await readHistory(objects);
   if (history.unreadable[0]) throw history.unreadable[0].error;
-  const held = withoutReleased(await readHeld(objects, history), released, objects.place);
+  const held = await readHeld(objects, history);
   let denial: Error | undefined;
   const newest = newestComplete(history);
   if (!newest) return { backups: [], objectsCount: 0, sizeBytes: 0, held, denial };
-  if (!isTrial) for (const name of released) await objects.put(releaseKey(name), new Uint8Array());
   // A bucket with a lock refuses until its time is over. Every run leaves unfinished lists there, which are not worth a word.
   const remove = async (key: string, matters = true): Promise<boolean> => {
     try {

@@ -201,7 +201,7 @@ test('a prune keeps all recent backups, the last of each day and of each month, 
     origin.time += 12 * hourMs - 1000;
   }
   const rule = { allMs: dayMs, dailyMs: 3 * dayMs, monthlyMs: 365 * dayMs };
-  const trial = await pruneBackups(objects, rule, { isTrial: true });
+  const trial = await pruneBackups(objects, rule, true);
   const countBefore = objects.objects.size;
   const pruned = await pruneBackups(objects, rule);
   assert.deepEqual(pruned, trial);

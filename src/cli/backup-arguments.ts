@@ -73,13 +73,8 @@ export type BackupAction =
   | CompareAction
   | { readonly action: 'list'; readonly place: ObjectPlace }
   | ({ readonly action: 'verify'; readonly readsAll: boolean } & NamedBackup)
-  | {
-      readonly action: 'prune';
-      readonly place: ObjectPlace;
-      readonly keep: KeepRule;
-      readonly isTrial: boolean;
-      readonly released?: readonly string[];
-    };
+  | { readonly action: 'release'; readonly place: ObjectPlace; readonly name: string }
+  | { readonly action: 'prune'; readonly place: ObjectPlace; readonly keep: KeepRule; readonly isTrial: boolean };
 
 export type BackupCommand = { readonly kind: 'backups' } & BackupAction;
 
@@ -117,10 +112,10 @@ const ends =
 
 const syntaxes: Readonly<Record<string, Syntax>> = {
   backup: {
-    usage: 'timbala backup --to=URL [--http-addr=HOST:PORT], or timbala backup list|verify|prune --from=URL',
+    usage: 'timbala backup --to=URL [--http-addr=HOST:PORT], or timbala backup list|verify|prune|release --from=URL',
     about:
       'Saves the cluster of a running node: one copy, and only the days that have changed since the last backup.\n' +
-      'timbala help backup list, verify and prune explain these.',
+      'timbala help backup list, verify, prune and release explain these.',
     options: {
       to: ['URL', 'where the backups are: s3://BUCKET/PREFIX, or a directory'],
       'http-addr': httpAddressOption,
@@ -166,7 +161,6 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
       'keep-all': ['TIME', 'how long every backup is kept; by default 2d'],
       'keep-daily': ['TIME', 'the same for the last of each day; by default 30d'],
       'keep-monthly': ['TIME', 'the same for the last of each month; by default 1y'],
-      release: ['NAME', 'gives up the samples for which this backup is held; it is then pruned like any other'],
       'dry-run': ['', 'only says what would be removed'],
     },
     parse: (options) => ({
@@ -174,8 +168,18 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
       place: placeOf(options, 'from'),
       keep: keepOf(options),
       isTrial: options.has('dry-run'),
-      ...(options.has('release') && { released: options.all('release') }),
     }),
+  },
+  'backup release': {
+    usage: 'timbala backup release --from=URL --backup=NAME',
+    about:
+      'Gives up the vanished samples for which a backup is held. It removes nothing; later prunes treat it like any other.',
+    options: { ...from, backup: ['NAME', 'one that timbala backup list shows as held'] },
+    parse: (options) => {
+      const { place, name } = backupOf(options);
+      if (name === undefined) throw options.refuse('--backup is missing');
+      return { action: 'release', place, name };
+    },
   },
   restore: {
     usage: 'timbala restore --from=URL [--backup=NAME] [SELECTOR]… [--start=TIME] [--end=TIME] [--http-addr=HOST:PORT]',

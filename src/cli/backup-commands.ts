@@ -1,7 +1,7 @@
 // Runs one of the commands of backups.
 import { unreachable } from '../base/index.ts';
 import type { BackupAction } from './backup-arguments.ts';
-import { list, prune, save, verify } from './backup.ts';
+import { list, prune, release, save, verify } from './backup.ts';
 import { compare } from './compare.ts';
 import type { BackupPorts } from './backup-ports.ts';
 import { restoreNamedDocuments } from './restore-documents.ts';
@@ -17,6 +17,8 @@ export function runBackupCommand(command: BackupAction, ports: BackupPorts): Pro
       return verify(command, ports);
     case 'prune':
       return prune(command, ports);
+    case 'release':
+      return release(command, ports);
     case 'restore':
     case 'sync':
       return transfer(command, ports);

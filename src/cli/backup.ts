@@ -9,6 +9,7 @@ import {
   readHeld,
   readHistory,
   readList,
+  releaseBackup,
   runBackup,
   spanName,
   verifyBackup,
@@ -112,16 +113,21 @@ function failed(faults: readonly string[], what: string): TimbalaError {
 }
 
 /** Throws OBJECTS_DENIED at the end if the store has kept something that should go. */
-export async function prune({ place, keep, ...options }: Action<'prune'>, ports: BackupPorts): Promise<void> {
+export async function prune({ place, keep, isTrial }: Action<'prune'>, ports: BackupPorts): Promise<void> {
   const { print } = ports;
   // Opened for reading, so that a mistyped directory is an error.
   const objects = await ports.openObjects(place, 'read');
-  const { backups, objectsCount, sizeBytes, held, denial } = await pruneBackups(objects, keep, options);
+  const { backups, objectsCount, sizeBytes, held, denial } = await pruneBackups(objects, keep, isTrial);
   for (const name of backups) print(`${name}\n`);
   const what = `${count(backups.length, 'backup')} and ${count(objectsCount, 'object')} (${sizeText(sizeBytes)})`;
-  print(options.isTrial ? `Would remove ${what}.\n` : `Removed ${what}.\n`);
+  print(isTrial ? `Would remove ${what}.\n` : `Removed ${what}.\n`);
   tellHeld(held, objects.place, ports);
   if (denial) throw denial;
+}
+
+export async function release({ place, name }: Action<'release'>, { openObjects, print }: BackupPorts): Promise<void> {
+  await releaseBackup(await openObjects(place, 'read'), name);
+  print(`Backup ${name} is no longer held. A prune removes it when its time is over.\n`);
 }
 
 function tellHeld(held: BackupList['held'], place: string, { tell }: BackupPorts): void {

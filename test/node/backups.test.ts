@@ -206,3 +206,19 @@ test('a clone of the whole disk is refused when the original has made a backup',
   nameIn(await backUp(original, place));
   assert.match(await backUp(clone, place), /^BACKUP_OTHER_OWNER: .*another copy of this node/);
 });
+
+test('a node that has lost a day says how to release the backup that has it', async (t) => {
+  const [original, place] = [await start(t), newPlace()];
+  nameIn(await backUp(original, place));
+  const setBack = await start(t, original.disk.afterCrash(undefined));
+  await write(original, 1);
+  const name = nameIn(await backUp(original, place));
+  const said = await backUp(setBack, place, '--take-over');
+  const [, command = ''] = /`timbala (backup release [^`]+)`/.exec(said) ?? assert.fail(said);
+  const prune = (): Promise<string> =>
+    timbala('backup', 'prune', `--from=${place}`, '--keep-all=0', '--keep-daily=0', '--keep-monthly=0');
+  await prune();
+  assert.match(await timbala('backup', 'list', `--from=${place}`), new RegExp(`\n${name} .*, held\n$`));
+  assert.match(await timbala(...command.split(' ')), /is no longer held/);
+  assert.match(await prune(), new RegExp(`^${name}\nRemoved 1 backup`));
+});
