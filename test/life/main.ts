@@ -14,7 +14,7 @@ interface Task {
 }
 
 /** A thread ends after so many lives, which frees the memories of its kernels. */
-const seedsPerThread = 10;
+const seedsPerThread = 15;
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
@@ -45,7 +45,7 @@ async function main(): Promise<void> {
       for (const text of reports) print(text);
       doneCount += task.seeds.length;
       failedCount += reports.length;
-      if (doneCount % 50 === 0 && doneCount < count) print(`${doneCount} of ${count} lives`);
+      if (doneCount < count) print(`${doneCount} of ${count} lives`);
     }
   };
   await Promise.all(Array.from({ length: values.show ? 1 : availableParallelism() }, work));

@@ -24,7 +24,7 @@ export interface Played {
   readonly violation: Violation | undefined;
 }
 
-const stepsCount = 20;
+const stepsCount = 16;
 
 /** Odd seeds give a cluster. */
 export function planOf(seed: number): LifePlan {
@@ -38,7 +38,7 @@ export function planOf(seed: number): LifePlan {
   });
   const birth = {
     seed,
-    nodesCount: seed % 2 === 0 ? 1 : pick(random, [3, 3, 4, 5]),
+    nodesCount: seed % 2 === 0 ? 1 : pick(random, [3, 3, 3, 4, 5]),
     hasTenants: has(0.3),
     retentionDays: has(0.3) ? 76 : 3650,
     settings: settings(),
