@@ -6,11 +6,11 @@ import { optionalTimeParameter } from './call.ts';
 import { ApiError, successAnswer } from './errors.ts';
 import { readChangeParameters } from './parameters.ts';
 
-const modes = ['fill', 'preview', 'admit'] as const;
+const modes = ['fill', 'preview', 'admit', 'refill'] as const;
 
 /**
- * `fill` stores the results that are missing. The others prepare the replacement of a history: `preview` stores nothing, and `admit` only
- * the first result of each series.
+ * `fill` stores the results that are missing. The others replace a history: `preview` stores nothing, and `admit` only the first result of
+ * each series. After the deletes, `refill` is like `fill`, but passes over what has stayed with other labels.
  */
 export type BackfillMode = (typeof modes)[number];
 
@@ -25,12 +25,29 @@ export interface BackfillCall {
   readonly endMs: number;
 }
 
-export interface BackfillPart {
+/** The rules with the name that was asked for. */
+export interface NamedRules {
+  readonly rulesCount: number;
+  /** The recorded names that they may read. Release 0.3.0 does not send this. */
+  readonly readNames?: readonly string[];
+}
+
+/** Slots in a row at which a rule fails, with the first reason. */
+export interface FailedSlots {
+  readonly rule: string;
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly slotsCount: number;
+  readonly reason: string;
+}
+
+export interface BackfillPart extends NamedRules {
+  /** With those of the rules that this one reads, if they read it in turn. */
   readonly samplesCount: number;
   /** The start of the next request. */
   readonly nextMs: number;
-  /** The number of rules with this name. */
-  readonly rulesCount: number;
+  /** Release 0.3.0 answers with an error instead. */
+  readonly failures?: readonly FailedSlots[];
 }
 
 /** Stored samples of one series, in a closed range. */
@@ -42,7 +59,8 @@ export interface PreviewedRun {
   readonly isReplaced: boolean;
 }
 
-export interface PreviewedPart extends Omit<BackfillPart, 'samplesCount'> {
+export interface PreviewedPart extends NamedRules {
+  readonly nextMs: number;
   /** The stored series with the name of the rule. Their labels lack this name. */
   readonly series: readonly {
     readonly labels: Readonly<Record<string, string>>;

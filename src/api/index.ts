@@ -75,6 +75,8 @@ export {
   type BackfillCall,
   backfillHandler,
   type BackfillPart,
+  type FailedSlots,
+  type NamedRules,
   type BackfillMode,
   type PreviewedPart,
   type PreviewedRun,

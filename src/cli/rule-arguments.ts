@@ -49,8 +49,7 @@ const actions = {
   'rules backfill': {
     words: 'RULE…',
     summary: 'gives recording rules of a cluster their history',
-    about:
-      'Takes the rules in this order, so name first those that others build on. It only adds what is missing, and can be repeated.',
+    about: 'Takes those first that others read. It only adds what is missing, and can be repeated.',
     options: {
       start: ['TIME', 'the first time, such as 2024-01-31T13:00:00Z or 2024-01-31 (UTC); required'],
       end: ['TIME', 'the last time, in the same form; by default five minutes ago'],

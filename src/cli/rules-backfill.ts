@@ -3,7 +3,7 @@
 // A delete can't be undone. So `--replace` first evaluates the whole range, then lets the node accept each series of the results, and
 // only then deletes the samples for which there are results.
 import { hasCode, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
-import type { BackfillPart, BackfillMode, ClusterStatusPage, PreviewedPart } from '../server/index.ts';
+import type { BackfillPart, BackfillMode, ClusterStatusPage, FailedSlots, PreviewedPart } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
 import type { AskedNode } from './asked-node.ts';
 import { HistoryReplacement, type PlannedDelete, type ReplacedRange } from './history-replacement.ts';
@@ -19,6 +19,7 @@ const recentMs = 5 * minuteMs;
 const pausesMs = [1, 2, 5, 10, 30].map((seconds) => seconds * secondMs);
 /** As many as a tenant has in an hour. */
 const deletesMax = 10;
+const failuresShownMax = 50;
 const byHand = 'delete the range yourself, and run the command without --replace';
 
 const secondsOf = (timeMs: number): string => String(timeMs / secondMs);
@@ -28,28 +29,69 @@ export async function backfill(command: RuleCommand, ports: Ports): Promise<void
   const node = await tenantNode(command);
   const endMs = Math.min(givenEndMs ?? ports.clock.nowMs() - recentMs, ports.clock.nowMs());
   if (endMs < startMs) throw options.refuse('--start must be before the end, which by default is five minutes ago');
-  const rules = words.map((name) => new RuleHistory(node, name, { fromMs: startMs, toMs: endMs }, ports));
-  for (const rule of rules) await rule.find();
-  if (!options.has('replace')) {
-    for (const rule of rules) await rule.fill();
-    return;
-  }
+  const named = words.map((name) => new RuleHistory(node, name, { fromMs: startMs, toMs: endMs }, ports));
+  for (const rule of named) await rule.find();
+  const rules = inOrderOfNeed(named);
+  if (options.has('replace')) await replace(node, rules, options.has('yes'), ports);
+  else for (const rule of rules) await rule.fill('fill');
+  const failures = rules.flatMap((rule) => rule.failures);
+  if (failures.length > 0) throw failedSlots(failures);
+}
+
+/** Each rule comes after those that it reads. */
+function inOrderOfNeed(rules: readonly RuleHistory[]): RuleHistory[] {
+  const [seen, ordered] = [new Set<RuleHistory>(), [] as RuleHistory[]];
+  const add = (rule: RuleHistory): void => {
+    if (seen.has(rule)) return;
+    seen.add(rule);
+    for (const other of rules) if (rule.reads(other)) add(other);
+    ordered.push(rule);
+  };
+  for (const rule of rules) add(rule);
+  return ordered;
+}
+
+async function replace(
+  node: AskedNode,
+  rules: readonly RuleHistory[],
+  isConfirmed: boolean,
+  ports: Ports,
+): Promise<void> {
   await demandAllMembers(node);
-  const plans = [];
-  for (const rule of rules) plans.push(await rule.planDeletes(ports.print));
-  if (!options.has('yes')) throw new TimbalaError('COMMAND_INVALID', 'nothing was changed; add --yes to delete them');
-  // A later rule may read what an earlier one has just replaced.
-  for (const [index, rule] of rules.entries())
-    await rule.replace((index === 0 && plans[0]) || (await rule.planDeletes()));
+  const plans = new Map<RuleHistory, PlannedDelete[]>();
+  for (const rule of rules) plans.set(rule, await rule.planDeletes(ports.print));
+  if (!isConfirmed) throw new TimbalaError('COMMAND_INVALID', 'nothing was changed; add --yes to delete them');
+  for (const [rule, plan] of plans) {
+    const isOutdated = rules.some((other) => rule.reads(other));
+    await rule.replace(isOutdated ? await rule.planDeletes() : plan);
+  }
+}
+
+function failedSlots(failures: readonly FailedSlots[]): TimbalaError {
+  const time = (timeMs: number): string => new Date(timeMs).toISOString();
+  // Rules that read each other are evaluated together, once for each that was named.
+  const distinct = [...new Map(failures.map((each) => [`${each.rule} ${each.fromMs}`, each])).values()];
+  const lines = distinct.map(
+    ({ rule, fromMs, toMs, reason }) => `\n  ${rule}, ${time(fromMs)} to ${time(toMs)}: ${reason}`,
+  );
+  const more = lines.length > failuresShownMax ? `\n  and ${lines.length - failuresShownMax} more` : '';
+  const slots = count(
+    distinct.reduce((sum, { slotsCount }) => sum + slotsCount, 0),
+    'evaluation',
+  );
+  const what = `${slots} failed, and stored nothing. All others are stored`;
+  return new TimbalaError('RULE_FAILED', `${what}.${lines.slice(0, failuresShownMax).join('')}${more}`);
 }
 
 /** The history of the rules that record one name. */
 class RuleHistory {
+  readonly failures: FailedSlots[] = [];
   readonly #node: AskedNode;
   readonly #name: string;
   readonly #range: ReplacedRange;
   readonly #ports: Ports;
   #rulesCount = 0;
+  #readNames: readonly string[] = [];
 
   constructor(node: AskedNode, name: string, range: ReplacedRange, ports: Ports) {
     this.#node = node;
@@ -60,12 +102,20 @@ class RuleHistory {
 
   /** An empty range stores nothing. It shows that the rule exists, and that this user may backfill it. */
   async find(): Promise<void> {
-    this.#rulesCount = (await this.#ask('fill', 0, { fromMs: 1, toMs: 0 })).rulesCount;
+    const { rulesCount, readNames = [] } = await this.#ask('fill', 0, { fromMs: 1, toMs: 0 });
+    [this.#rulesCount, this.#readNames] = [rulesCount, readNames];
   }
 
-  async fill(): Promise<void> {
+  reads(other: RuleHistory): boolean {
+    return this.#readNames.includes(other.#name);
+  }
+
+  async fill(mode: 'fill' | 'refill'): Promise<void> {
     let samplesCount = 0;
-    await this.#walk('fill', (part) => (samplesCount += part.samplesCount));
+    await this.#walk(mode, (part) => {
+      samplesCount += part.samplesCount;
+      this.failures.push(...(part.failures ?? []));
+    });
     this.#ports.print(`${this.#name}: stored ${count(samplesCount, 'sample')}.\n`);
   }
 
@@ -102,7 +152,7 @@ class RuleHistory {
       }
     } finally {
       // If a delete fails, those before it have still left gaps.
-      await this.fill();
+      await this.fill('refill');
     }
   }
 
@@ -120,7 +170,7 @@ class RuleHistory {
           take(part, position);
           ({ nextMs } = part);
           const share = (position + Math.min(1, (nextMs - fromMs) / (toMs - fromMs + 1))) / this.#rulesCount;
-          if (mode !== 'fill') progress.show({ share, what: `${this.#name}, on trial` });
+          if (mode === 'preview' || mode === 'admit') progress.show({ share, what: `${this.#name}, on trial` });
           else
             progress.show({
               share,

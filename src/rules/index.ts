@@ -1,6 +1,6 @@
 export { Notifier } from './alertmanager/notifier.ts';
 export type { AlertQueue } from './alertmanager/queue.ts';
-export { admit, backfill, previewReplacement } from './backfill/index.ts';
+export { admit, backfill, previewReplacement, rulesReadBy } from './backfill/index.ts';
 export type * from './contracts.ts';
 export { markName, type RuleGroup, sinceName, slotName } from './definitions.ts';
 export { type DocumentText, RuleManager } from './manager.ts';

@@ -1,5 +1,6 @@
 export type {
   BackfillPart,
+  FailedSlots,
   BackfillMode,
   PreviewedPart,
   PreviewedRun,

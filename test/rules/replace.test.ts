@@ -98,7 +98,8 @@ test('an expression that fails for a part of the past changes nothing there', as
   await node.write(sales, 1);
   await node.write({ __name__: 'price', list: 'old' }, 1);
   await node.write({ __name__: 'price', list: 'new' }, 1, 200);
-  await assertRefused(node, /RULE_FAILED.*duplicate series/);
+  assert.match((await node.backfill(replace)).output, /RULE_FAILED: 40 evaluations failed[^]*duplicate series/);
+  assert.deepEqual(await node.history(total.__name__), ['{} 200×1 40×9']);
 });
 
 test('a limit of series shows before anything is deleted', async (t) => {

@@ -1,28 +1,27 @@
 // Which stored samples of a recording rule a backfill could replace. A history is often the only record of its time, so a sample counts
 // only if the rule has a result for it, and has computed this from samples that are all still there.
-import type { PreviewedPart, PreviewedRun } from '../../api/index.ts';
+import type { NamedRules, PreviewedPart, PreviewedRun } from '../../api/index.ts';
 import { TimbalaError } from '../../base/index.ts';
-import { Labels, Matcher, metricNameLabel } from '../../model/index.ts';
+import type { Labels, Matcher } from '../../model/index.ts';
 import type { RuleSample } from '../contracts.ts';
-import type { RecordingRule } from '../definitions.ts';
+import { agreementWith } from './agreement.ts';
 import type { BackfillProgress } from './fill.ts';
-import { type BackfillTask, EvaluatedPart } from './part.ts';
-import { mayOverlap, presenceOf, type RuleSource, sourcesOf } from './sources.ts';
+import { type BackfillTask, EvaluatedPart, type GroupedRule } from './part.ts';
+import { circleOf, mayOverlap, presenceOf, type RuleSource, selectorOf, sourcesOf } from './sources.ts';
 
-/** What the node does not keep of a tenant's samples. */
-export interface Unkept {
+/** A tenant's recording rules, and what the node does not keep of its samples. */
+export interface TenantFacts {
+  readonly all: readonly GroupedRule[];
   /** Retention. No matchers stand for all series. */
   readonly horizons: readonly { readonly matchers: readonly Matcher[]; readonly beforeMs: number }[];
   readonly dropped: readonly (readonly Matcher[])[];
 }
 
-const selectorOf = ({ name }: RecordingRule): string => Labels.of([[metricNameLabel, name]]).toString();
-
 const isSelected = (matchers: readonly Matcher[], labels: Labels): boolean =>
   matchers.every((matcher) => matcher.matches(labels.get(matcher.name)));
 
 /** The first time at which retention has left all that the sources read, and the selector that decides this. */
-function wholeFrom(sources: readonly RuleSource[], { horizons }: Unkept): PreviewedPart['sourcesWhole'] {
+function wholeFrom(sources: readonly RuleSource[], { horizons }: TenantFacts): PreviewedPart['sourcesWhole'] {
   let found = { fromMs: 0, match: '' };
   for (const { matchers, beforeMs } of horizons) {
     for (const source of sources.filter((each) => mayOverlap(each.matchers, matchers))) {
@@ -46,65 +45,44 @@ function unfoundedText({ group, rule }: BackfillTask, sources: readonly RuleSour
 interface TrustedPart {
   readonly part: EvaluatedPart;
   readonly sourcesWhole: PreviewedPart['sourcesWhole'];
-  /** The results that may replace a history. Undefined if the sources may lack samples at this time. */
+  /** The results that may replace a history. Undefined if the rule fails, or its sources may lack samples. */
   trustedAt(timeMs: number): RuleSample[] | undefined;
 }
 
-async function trustedPart(task: BackfillTask, unkept: Unkept): Promise<TrustedPart> {
+async function trustedPart(task: BackfillTask, facts: TenantFacts): Promise<TrustedPart> {
   const { name, expression } = task.rule;
   const sources = sourcesOf(expression);
-  const own = [new Matcher(metricNameLabel, '=', name)];
-  if (sources.some(({ matchers }) => mayOverlap(matchers, own))) {
+  if (circleOf(task.rule, facts.all).length > 0) {
     const remedy = 'Delete the range yourself, and run the command without --replace';
     throw new TimbalaError('RULE_FAILED', `${name} may read its own results, which a delete would change. ${remedy}`);
   }
-  const sourcesWhole = wholeFrom(sources, unkept);
+  const sourcesWhole = wholeFrom(sources, facts);
   const part = await EvaluatedPart.of(task);
   const unfounded = sources.length > 0 ? await part.evaluate(unfoundedText(task, sources)) : new Map();
-  const isStored = ({ labels }: RuleSample): boolean => !unkept.dropped.some((each) => isSelected(each, labels));
-  const trustedAt = (timeMs: number): RuleSample[] | undefined =>
-    timeMs < sourcesWhole.fromMs || unfounded.has(timeMs) ? undefined : part.resultsAt(timeMs).filter(isStored);
+  const isStored = ({ labels }: RuleSample): boolean => !facts.dropped.some((each) => isSelected(each, labels));
+  const trustedAt = (timeMs: number): RuleSample[] | undefined => {
+    const results = timeMs < sourcesWhole.fromMs || unfounded.has(timeMs) ? undefined : part.resultsAt(timeMs);
+    return results instanceof Error ? undefined : results?.filter(isStored);
+  };
   return { part, sourcesWhole, trustedAt };
 }
 
-/**
- * Returns the test whether a stored series is that of one of the results. A corrected rule may group by other labels, and a Prometheus has
- * added its external ones, so only the labels that both have must agree.
- */
-function agreementWith(results: readonly RuleSample[]): (stored: Labels) => boolean {
-  const namesOf = (labels: Labels): string => JSON.stringify(labels.entries().map(([name]) => name));
-  const shapes = [...Map.groupBy(results, ({ labels }) => namesOf(labels)).values()].map((samples) => ({
-    samples,
-    /** By the names of a stored series: what the results have in these. */
-    shared: new Map<string, Set<string>>(),
-  }));
-  return (stored) =>
-    shapes.some(({ samples, shared }) => {
-      const names = namesOf(stored);
-      const keys =
-        shared.get(names) ?? new Set(samples.map(({ labels }) => labels.filter((name) => stored.has(name)).key()));
-      shared.set(names, keys);
-      return keys.has(stored.filter((name) => samples[0]?.labels.has(name) === true).key());
-    });
-}
+const agreementOf = (results: readonly RuleSample[] = []) => agreementWith(results.map(({ labels }) => labels));
 
 /** Does a first part of the range, and stores nothing. Throws the errors of an EvaluatedPart. */
 export async function previewReplacement(
   task: BackfillTask,
-  unkept: Unkept,
-): Promise<Omit<PreviewedPart, 'rulesCount'>> {
+  facts: TenantFacts,
+): Promise<Omit<PreviewedPart, keyof NamedRules>> {
   const { intervalMs } = task.group;
-  const { part, sourcesWhole, trustedAt } = await trustedPart(task, unkept);
+  const { part, sourcesWhole, trustedAt } = await trustedPart(task, facts);
   const stored = await part.evaluate(`count_over_time(${selectorOf(task.rule)}[${intervalMs}ms])`);
   const onSlots = await part.evaluate(`present_over_time(${selectorOf(task.rule)}[1ms])`);
   const series = new Map<string, { labels: Record<string, string>; runs: PreviewedRun[] }>();
-  let agreedBefore: ReturnType<typeof agreementWith> | undefined;
+  let agreedBefore: ReturnType<typeof agreementOf> | undefined;
   for (const timeMs of part.slotsMs) {
     const results = trustedAt(timeMs);
-    const [agreed, agrees] = [
-      agreedBefore ?? agreementWith(trustedAt(timeMs - intervalMs) ?? []),
-      agreementWith(results ?? []),
-    ];
+    const [agreed, agrees] = [agreedBefore ?? agreementOf(trustedAt(timeMs - intervalMs)), agreementOf(results)];
     const onSlot = new Set(onSlots.get(timeMs)?.map(({ labels }) => labels.key()));
     for (const { labels, value: samplesCount } of stored.get(timeMs) ?? []) {
       // A Prometheus has evaluated between the slots, and a series may have ended since.
@@ -122,10 +100,10 @@ export async function previewReplacement(
 }
 
 /** Stores only the first result of each series in a first part of the range. So a limit of series shows before a history is deleted. */
-export async function admit(task: BackfillTask, unkept: Unkept): Promise<BackfillProgress> {
-  const { part, trustedAt } = await trustedPart(task, unkept);
+export async function admit(task: BackfillTask, facts: TenantFacts): Promise<BackfillProgress> {
+  const { part, trustedAt } = await trustedPart(task, facts);
   const all = part.slotsMs.flatMap((timeMs) => trustedAt(timeMs) ?? []);
   const firsts = [...new Map(all.reverse().map((sample) => [sample.labels.key(), sample])).values()];
   await part.store(firsts);
-  return { samplesCount: firsts.length, nextMs: part.nextMs };
+  return { samplesCount: firsts.length, nextMs: part.nextMs, failures: [] };
 }

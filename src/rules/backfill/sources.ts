@@ -1,6 +1,8 @@
-// The samples that an expression reads, and since when they are all still there.
-import type { Matcher } from '../../model/index.ts';
+// The samples that an expression reads, and the rules that record them.
+import { Labels, Matcher, metricNameLabel } from '../../model/index.ts';
 import { childrenOf, type Expression, parseExpression, resolveDurations } from '../../promql/parse/index.ts';
+import type { RecordingRule } from '../definitions.ts';
+import type { GroupedRule } from './part.ts';
 
 export interface RuleSource {
   readonly matchers: readonly Matcher[];
@@ -43,4 +45,37 @@ export function presenceOf(sources: readonly RuleSource[], earlierMs: number): s
     return `group(${rangeMs > 0 ? `last_over_time(${selector}[${rangeMs}ms] ${offset})` : `${selector} ${offset}`})`;
   });
   return `(${each.join(' or ')})`;
+}
+
+/** Selects all series with the name of the rule. */
+export const selectorOf = ({ name }: RecordingRule): string => Labels.of([[metricNameLabel, name]]).toString();
+
+/** The rules whose results this one may read. */
+export function rulesReadBy({ expression }: RecordingRule, all: readonly GroupedRule[]): GroupedRule[] {
+  const sources = sourcesOf(expression);
+  return all.filter(({ rule }) => {
+    const fixed = [[metricNameLabel, rule.name], ...rule.labels].map(
+      ([name = '', value = '']) => new Matcher(name, '=', value),
+    );
+    return sources.some(({ matchers }) => mayOverlap(matchers, fixed));
+  });
+}
+
+/** The rules that this one reads and that read it, also through others. Empty unless it so reads itself. They keep their order. */
+export function circleOf(rule: RecordingRule, all: readonly GroupedRule[]): GroupedRule[] {
+  const reads = new Map<RecordingRule, RecordingRule[]>([[rule, []]]);
+  for (const [reader, read] of reads) {
+    read.push(...rulesReadBy(reader, all).map((each) => each.rule));
+    for (const other of read) if (!reads.has(other)) reads.set(other, []);
+  }
+  const readers = new Set<RecordingRule>();
+  const add = (target: RecordingRule): void => {
+    for (const [reader, read] of reads) {
+      if (!read.includes(target) || readers.has(reader)) continue;
+      readers.add(reader);
+      add(reader);
+    }
+  };
+  add(rule);
+  return all.filter((each) => readers.has(each.rule));
 }

@@ -50,11 +50,7 @@ export const parameterDescriptions: Readonly<Record<string, ParameterDescription
   store: parameter('string', '0f3c5e7a9b1d4f6082a4c6e8f0b2d4e6', 'The id of a store in the bucket'),
   partial_response: parameter('boolean', 'true', 'false: an error instead of an answer that may lack samples'),
   position: parameter('integer', '0', 'which of the rules with this name, from 0'),
-  mode: parameter(
-    'string',
-    'fill',
-    'fill stores what is missing; preview and admit prepare the replacement of a history',
-  ),
+  mode: parameter('string', 'fill', 'fill stores what is missing; preview, admit and refill replace a history'),
   query: parameter('string', 'up', 'a PromQL expression'),
   rule: parameter('string', 'job:up:sum', 'name of a recording rule'),
   'rule_group[]': repeated('node', 'name of a group; only such groups count'),

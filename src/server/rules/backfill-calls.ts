@@ -3,7 +3,14 @@ import type { BackfillCall, BackfillPart, PreviewedPart } from '../../api/index.
 import { TimbalaError } from '../../base/index.ts';
 import type { PlainSelector, TenantLimits } from '../../limits/index.ts';
 import { Matcher } from '../../model/index.ts';
-import { admit, backfill, previewReplacement, type RuleGroup, type RuleStorage } from '../../rules/index.ts';
+import {
+  admit,
+  backfill,
+  previewReplacement,
+  type RuleGroup,
+  rulesReadBy,
+  type RuleStorage,
+} from '../../rules/index.ts';
 
 export interface BackfillOrder extends BackfillCall {
   readonly nowMs: number;
@@ -19,20 +26,24 @@ export async function answerBackfill(
   groups: readonly RuleGroup[],
   storage: RuleStorage,
 ): Promise<BackfillPart | PreviewedPart> {
-  const found = groups.flatMap((group) =>
-    group.rules.flatMap((rule) => (rule.kind === 'recording' && rule.name === name ? { group, rule } : [])),
+  const all = groups.flatMap((group) =>
+    group.rules.flatMap((rule) => (rule.kind === 'recording' ? { group, rule } : [])),
   );
-  const [chosen, rulesCount] = [found[position], found.length];
+  const found = all.filter(({ rule }) => rule.name === name);
+  const chosen = found[position];
   if (!chosen) {
     const what = `no recording rule has the name ${JSON.stringify(name)}`;
     throw new TimbalaError('RULE_NOT_FOUND', `${what}; add the rule first`);
   }
+  const readNames = new Set(found.flatMap(({ rule }) => rulesReadBy(rule, all)).map(({ rule }) => rule.name));
+  const named = { rulesCount: found.length, readNames: [...readNames] };
   const task = { ...chosen, startMs, endMs, storage };
-  if (mode === 'fill') return { ...(await backfill(task)), rulesCount };
+  if (mode === 'fill' || mode === 'refill')
+    return { ...named, ...(await backfill(task, { all, doubles: mode === 'fill' ? 'refuse' : 'skip' })) };
   const horizons = kept.retention.map(({ match, keepMs }) => ({
     matchers: matchersOf(match),
     beforeMs: nowMs - keepMs,
   }));
-  const unkept = { horizons, dropped: kept.drop.map(matchersOf) };
-  return { ...(await (mode === 'admit' ? admit : previewReplacement)(task, unkept)), rulesCount };
+  const facts = { all, horizons, dropped: kept.drop.map(matchersOf) };
+  return { ...named, ...(await (mode === 'admit' ? admit : previewReplacement)(task, facts)) };
 }
