@@ -284,6 +284,7 @@ export class Expiry {
       removableMs: this.removableMs,
       sizeBytes: this.#isSizeWaiting(lackedBytes > 0) ? undefined : retention.sizeBytes,
       mayShorten: isReplica !== true,
+      presentMs: Math.min(this.#options.clock.nowMs(), this.#storedUntilMs ?? Number.POSITIVE_INFINITY),
       lackedBytes,
     };
   }

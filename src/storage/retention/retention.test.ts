@@ -14,6 +14,7 @@ const input: RetentionInput = {
   horizonMs: never,
   removableMs: never,
   mayShorten: true,
+  presentMs: 100 * dayMs,
   lackedBytes: 0,
 };
 const idsOf = ({ obsolete }: RetentionDecision): number[] => obsolete.map(({ id }) => id);
@@ -37,6 +38,11 @@ test('the size limit removes the oldest parts and moves the horizon after them',
   const decision = decideRetention({ ...input, sizeBytes: 15 });
   assert.deepEqual(idsOf(decision), [1, 2]);
   assert.equal(decision.sizeHorizonMs, 50 * dayMs + 1);
+});
+
+test('the size limit never moves the horizon into the future', () => {
+  const decision = decideRetention({ ...input, sizeBytes: 5, presentMs: 60 * dayMs });
+  assert.deepEqual([idsOf(decision), decision.sizeHorizonMs], [[1, 2], 50 * dayMs + 1]);
 });
 
 test('hidden parts make room for the size limit and for a full disk without moving the horizon', () => {

@@ -33,6 +33,8 @@ export interface RetentionInput {
   readonly sizeBytes?: number | undefined;
   /** Whether the size limit may remove samples that are not past retention. */
   readonly mayShorten: boolean;
+  /** The size limit leaves parts with later samples, as from a wrong clock. A horizon after them would refuse all that arrives now. */
+  readonly presentMs: number;
   /** Missing free space on the disk. Hidden parts are removed to provide it. */
   readonly lackedBytes: number;
 }
@@ -52,7 +54,8 @@ export function decideRetention(input: RetentionInput): RetentionDecision {
   let sizeHorizonMs: number | undefined;
   for (const part of oldestFirst) {
     const isHidden = part.maxTimeMs < horizonMs;
-    const isInTheWay = keptBytes > sizeBytes ? isHidden || input.mayShorten : isHidden && lackedBytes > 0;
+    const mayShorten = input.mayShorten && part.maxTimeMs <= input.presentMs;
+    const isInTheWay = keptBytes > sizeBytes ? isHidden || mayShorten : isHidden && lackedBytes > 0;
     if (part.maxTimeMs >= removableMs && !isInTheWay) break;
     obsolete.push(part);
     keptBytes -= diskBytesOf(part);
