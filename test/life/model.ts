@@ -22,7 +22,7 @@ export interface Deletion {
   readonly startMs: number;
   readonly endMs: number;
   /** What it has removed. */
-  readonly before: Holding;
+  before: Holding;
 }
 
 export type Choice = (cell: Omit<Cell, 'values'>) => boolean;

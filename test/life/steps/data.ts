@@ -1,7 +1,7 @@
 // Steps that write, delete and correct samples.
 import { dayMs, hourMs, minuteMs, secondMs } from '../../../src/base/index.ts';
 import { pick } from '../life.ts';
-import { absent, type Deletion, matching } from '../model.ts';
+import { absent, type Deletion, Holding, matching } from '../model.ts';
 import { ledger, samplesOf, type Series, seriesNamed } from '../series.ts';
 import { Violation } from '../surroundings.ts';
 import { dayText, type Scene, type Step } from './step.ts';
@@ -64,11 +64,13 @@ export const correct: Step = async (scene) => {
   const { life, site, random } = scene;
   const series = anySeries(scene);
   const startMs = pick(random, life.daysMs);
-  const { before } = await remove(scene, series, startMs, startMs + dayMs - secondMs);
-  const right = before.cells.flatMap(({ values, ...place }) => {
+  const deletion = await remove(scene, series, startMs, startMs + dayMs - secondMs);
+  const right = deletion.before.cells.flatMap(({ values, ...place }) => {
     const value = Math.max(...values);
     return value === absent ? [] : [{ ...place, value: series.kind === 'histogram' ? value : value / 2 }];
   });
+  // A histogram is written again as it was, so its return shows nothing.
+  if (series.kind === 'histogram') deletion.before = new Holding();
   await life.write(site, right, random);
   return `correct ${series.id} on ${dayText(startMs)}`;
 };
