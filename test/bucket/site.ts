@@ -177,7 +177,12 @@ export class BucketSite {
       const answers = await this.site.read(machine);
       const found = answers.flatMap(({ samples }) => samples.map(keyOf)).sort();
       if (answers.some(({ warnings }) => warnings.length > 0)) count++;
-      else assert.deepEqual(found, this.samples.map(keyOf).sort(), machine.host);
+      // Not deepEqual, whose report on long lists takes gigabytes.
+      else
+        assert.ok(
+          found.join() === this.samples.map(keyOf).sort().join(),
+          `${machine.host} has ${found.length} of ${this.samples.length} samples, or others`,
+        );
     }
     return count;
   }

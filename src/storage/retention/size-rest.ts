@@ -94,7 +94,11 @@ export class SizeRest {
     if (isSame) return;
     try {
       if (next.given.sizeBytes < Infinity) this.#files.save(stateName, new TextEncoder().encode(text));
-      else if (disk.exists(stateName)) disk.removeFile(stateName);
+      else if (disk.exists(stateName)) {
+        disk.removeFile(stateName);
+        // If the file came back after a loss of power, the next size would get only what was left of this day.
+        disk.syncDirectory('.');
+      }
     } catch (error) {
       log.warn('retention-state-not-saved', { reason: errorMessage(error) });
     }
