@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { planOf, play, report } from './run.ts';
 
 test('a life of a single node keeps every promise, and is the same each time', async () => {
-  const plan = planOf(8);
+  const plan = planOf(34);
   const logs: string[][] = [[], []];
   for (const lines of logs) {
     const played = await play(plan, (line) => lines.push(line));
