@@ -22,11 +22,8 @@ async function wrongValues(stage: Stage) {
   return { remove, correct };
 }
 
-/**
- * A delete reaches a node that is cut off, and is repeated at another one. After the correction the first node is back, and a
- * further delete misses another node.
- */
-export const refusedAndRepeated: Case = async (seed, plant) => {
+/** Of three nodes, `a` is cut off and has refused a delete. `b` has repeated it, and the values are corrected. */
+async function correctedWithoutFirst(...[seed, plant]: Parameters<Case>) {
   const stage = await Stage.set(seed, plant, 3);
   const { cluster } = stage;
   const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
@@ -34,6 +31,15 @@ export const refusedAndRepeated: Case = async (seed, plant) => {
   stage.split(a);
   await stage.finish(remove(a));
   await correct(b);
+  return { stage, cluster, a, b, c };
+}
+
+/**
+ * A delete reaches a node that is cut off, and is repeated at another one. After the correction the first node is back, and a
+ * further delete misses another node.
+ */
+export const refusedAndRepeated: Case = async (seed, plant) => {
+  const { stage, cluster, b, c } = await correctedWithoutFirst(seed, plant);
   cluster.network.heal();
   stage.split(c);
   await stage.finish(cluster.delete([series + 1], stage.node(b)));
@@ -44,13 +50,7 @@ export const refusedAndRepeated: Case = async (seed, plant) => {
 
 /** The same, and the node that has repeated the delete gets an empty disk before the first one is back. */
 const repeatedThenWiped: Case = async (seed, plant) => {
-  const stage = await Stage.set(seed, plant, 3);
-  const { cluster } = stage;
-  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
-  const { remove, correct } = await wrongValues(stage);
-  stage.split(a);
-  await stage.finish(remove(a));
-  await correct(b);
+  const { stage, cluster, b, c } = await correctedWithoutFirst(seed, plant);
   cluster.wipe(b, [c]);
   await stage.pass(5 * secondMs);
   cluster.network.heal();
@@ -63,13 +63,7 @@ const repeatedThenWiped: Case = async (seed, plant) => {
 
 /** The same, but the empty disk joins through the first node, which has not heard of the repeated delete. */
 export const wipedAndJoinedUninformed: Case = async (seed, plant) => {
-  const stage = await Stage.set(seed, plant, 3);
-  const { cluster } = stage;
-  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
-  const { remove, correct } = await wrongValues(stage);
-  stage.split(a);
-  await stage.finish(remove(a));
-  await correct(b);
+  const { stage, cluster, a, b, c } = await correctedWithoutFirst(seed, plant);
   cluster.crash(b);
   cluster.network.heal();
   stage.split(c);
