@@ -34,6 +34,8 @@ function pathOf({ disk }: Machine, name: string): string {
 function rot(machine: Machine, name: string): void {
   const file = machine.disk.open(pathOf(machine, name), 'write');
   file.write(new Uint8Array(8).fill(0xa5), 20);
+  // A stop of a simulated machine may lose what is not synced.
+  file.sync();
   file.close();
 }
 

@@ -18,6 +18,8 @@ function garble({ bucket: { objects } }: BucketSite): void {
 function rot(site: BucketSite, name: string, share: number): void {
   const file = site.node(0).disk.open(`parts/1/${name}`, 'write');
   file.write(new Uint8Array(8).fill(0xa5), Math.floor(file.sizeBytes() * share));
+  // A stop of a simulated machine may lose what is not synced.
+  file.sync();
   file.close();
 }
 
