@@ -5,7 +5,13 @@ import { TimbalaError } from '../base/index.ts';
 import { type BackupCommand, backupCommandNames, parseBackupCommand } from './backup-arguments.ts';
 import { type LostCommand, parseLostCommand } from './lost-arguments.ts';
 import { type BucketCommand, parseBucketCommand } from './bucket-arguments.ts';
-import { CommandOptions, httpAddressOption, httpAddressVariable, type OptionTable } from './command-options.ts';
+import {
+  CommandOptions,
+  type Environment,
+  httpAddressOf,
+  httpAddressOption,
+  type OptionTable,
+} from './command-options.ts';
 import { type ExportCommand, parseExportCommand } from './export-arguments.ts';
 import { type ClusterAction, clusterActions, clusterHelp, nodeHelp } from './help.ts';
 import { type ImportCommand, parseImportCommand } from './import-arguments.ts';
@@ -65,10 +71,7 @@ const clusterUsage =
   'timbala cluster status|may-stop|decommission|recommission|remove NODE [--http-addr=HOST:PORT|URL] [--wait=TIME] [--force]';
 
 /** Throws COMMAND_INVALID. */
-function parseClusterCommand(
-  argv: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
-): ClusterCommand | HelpCommand {
+function parseClusterCommand(argv: readonly string[], environment: Environment): ClusterCommand | HelpCommand {
   const [actionText, ...rest] = argv;
   if (actionText === 'help' || argv.some(isHelpOption)) {
     return { kind: 'help', text: clusterHelp(clusterActions.find((each) => argv.includes(each))) };
@@ -82,7 +85,7 @@ function parseClusterCommand(
   const given = new CommandOptions(rest, table, clusterUsage);
   if (!action || given.words.length !== Number(action === 'remove')) throw given.refuse(argv.join(' '));
   const [node = ''] = given.words;
-  const httpAddress = given.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
+  const httpAddress = httpAddressOf(given, environment);
   const [isForced, waitText] = [given.has('force'), given.one('wait')];
   return {
     kind: 'cluster',
@@ -101,10 +104,7 @@ function parseWait(text: string): number {
 }
 
 /** Throws OPTION_UNKNOWN, OPTION_INCOMPLETE, ARGUMENT_UNEXPECTED, COMMAND_INVALID. */
-export function parseArguments(
-  argv: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
-): Command {
+export function parseArguments(argv: readonly string[], environment: Environment): Command {
   const [first, topic = ''] = argv;
   if ((first === 'help' || isHelpOption(first)) && commandNames.includes(topic)) {
     return parseArguments([...argv.slice(1), '--help'], environment);
@@ -159,7 +159,7 @@ function optionNamed(text: string): OptionName {
   throw new TimbalaError('OPTION_UNKNOWN', `--${text}; did you mean --${nearest.name}? See --help`);
 }
 
-function doubtfulVariables(environment: Readonly<Record<string, string | undefined>>): string[] {
+function doubtfulVariables(environment: Environment): string[] {
   const names = optionNames.map(environmentName);
   return Object.keys(environment).filter((variable) => {
     if (!variable.startsWith('TIMBALA_') || names.includes(variable)) return false;

@@ -5,15 +5,14 @@ import { parseDurationMs } from '../server/index.ts';
 import {
   commandHelp,
   CommandOptions,
+  type Environment,
+  httpAddressOf,
   httpAddressOption,
-  httpAddressVariable,
   type OptionTable,
 } from './command-options.ts';
 import { objectOptions, objectPlace } from './object-options.ts';
 import { tenantOf } from './tenant-option.ts';
 import { timeOption } from './time-option.ts';
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 /** A backup in a place. Without a name: the newest complete one. */
 export interface NamedBackup {
@@ -264,9 +263,6 @@ const backupOf = (options: CommandOptions): NamedBackup => ({
   place: placeOf(options, 'from'),
   name: options.one('backup'),
 });
-
-const httpAddressOf = (options: CommandOptions, environment: Environment): string =>
-  options.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
 
 function timeOf(options: CommandOptions): ChosenTime {
   const [startMs = -Infinity, endMs = Infinity] = [timeOption(options, 'start'), timeOption(options, 'end')];

@@ -2,8 +2,9 @@
 import {
   commandHelp,
   CommandOptions,
+  type Environment,
+  httpAddressOf,
   httpAddressOption,
-  httpAddressVariable,
   type OptionTable,
 } from './command-options.ts';
 
@@ -24,13 +25,13 @@ const table: OptionTable = { yes: ['', 'removes without asking'], 'http-addr': h
 /** Throws COMMAND_INVALID. */
 export function parseBucketCommand(
   argv: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
+  environment: Environment,
 ): BucketCommand | { readonly kind: 'help'; readonly text: string } {
   const given = new CommandOptions(argv, table, usage);
   const [action, store] = given.words;
   if (given.isHelpWanted || action === 'help') return { kind: 'help', text: commandHelp(usage, about, table) };
   const wordsCount = action === 'list' ? 1 : action === 'remove' ? 2 : undefined;
   if (given.words.length !== wordsCount) throw given.refuse(`bucket ${given.words.join(' ')}`.trim());
-  const httpAddress = given.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
+  const httpAddress = httpAddressOf(given, environment);
   return { kind: 'bucket', store, httpAddress, isConfirmed: given.has('yes') };
 }

@@ -1,18 +1,18 @@
 // `timbala bucket …`: asks a running node for the stores in its bucket, and has a lost one removed.
-import { TimbalaError } from '../base/index.ts';
 import type { ListedStore, RemovedStore } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
 import { nodeAt } from './asked-node.ts';
 import { sizeText } from './backup-ports.ts';
 import type { BucketCommand } from './bucket-arguments.ts';
-import type { ConfirmPorts } from './confirm-retention.ts';
+import { type ConfirmPorts, demandYes } from './confirm.ts';
 import { tableRows } from './table.ts';
 
 /** Throws COMMAND_INVALID, CLUSTER_NOT_REACHED, and the errors of the node. */
 export async function runBucketCommand(
   { store, httpAddress, isConfirmed }: BucketCommand,
-  { print, ask }: ConfirmPorts,
+  ports: ConfirmPorts,
 ): Promise<void> {
+  const { print } = ports;
   const node = nodeAt(httpAddress);
   const stores = await askApi<ListedStore[]>(node, 'admin/bucket/stores', new URLSearchParams(), 'admin');
   if (store === undefined) return print(stores.length > 0 ? tableOf(stores) : 'The bucket has no stores.\n');
@@ -22,10 +22,7 @@ export async function runBucketCommand(
     print(
       `${tableOf([chosen])}If that node still runs, or its data directory is ever started again, it loses its old samples.\n`,
     );
-    if (!ask) throw new TimbalaError('COMMAND_INVALID', 'nothing was removed; add --yes to remove these objects');
-    if (!/^y(?:es)?$/i.test((await ask('Remove its objects? [y/N] ')).trim())) {
-      throw new TimbalaError('COMMAND_INVALID', 'nothing was removed');
-    }
+    await demandYes(ports, 'remove these objects', 'nothing was removed');
   }
   const form = new URLSearchParams({ store });
   const { removedBytes, keptBytes } = await askApi<RemovedStore>(node, 'admin/bucket/remove', form, 'admin');

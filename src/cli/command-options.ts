@@ -16,6 +16,11 @@ export const httpAddressOption: OptionTable[string] = [
   `the running node, by default localhost:9080. With a log-in, set ${httpAddressVariable}=https://NAME:PASSWORD@HOST:PORT instead`,
 ];
 
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+export const httpAddressOf = (options: CommandOptions, environment: Environment): string =>
+  options.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
+
 export class CommandOptions {
   /** Arguments that are not options. */
   readonly words: readonly string[];

@@ -1,17 +1,11 @@
 // Before `limits` is set: shows what new or shorter entries of retention would hide, and asks.
-import { TimbalaError } from '../base/index.ts';
 import { limitsName } from '../documents/index.ts';
 import { formatDuration } from '../promql/numbers/index.ts';
 import type { RetentionPreview, ShownHiding } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
 import type { AskedNode } from './asked-node.ts';
+import { type ConfirmPorts, demandYes } from './confirm.ts';
 import { count } from './progress.ts';
-
-export interface ConfirmPorts {
-  readonly print: (text: string) => void;
-  /** Resolves with the line that is typed. Undefined: there is no terminal. */
-  readonly ask: ((question: string) => Promise<string>) | undefined;
-}
 
 const timeText = (timeMs: number, length: number): string =>
   new Date(timeMs).toISOString().slice(0, length).replace('T', ' ');
@@ -61,16 +55,14 @@ export async function confirmRetention(
   node: AskedNode,
   text: string,
   isConfirmed: boolean,
-  { print, ask }: ConfirmPorts,
+  ports: ConfirmPorts,
 ): Promise<void> {
+  const { print } = ports;
   const hides = await hidingsOf(node, text);
   if (hides.length === 0) return;
   for (const entry of hides) print(await describe(node, entry));
   print(
     'Hidden samples come back if you remove or lengthen their entry within a day. After that they are removed for ever.\n',
   );
-  if (isConfirmed) return;
-  if (!ask) throw new TimbalaError('COMMAND_INVALID', 'nothing was changed; add --yes to apply this retention');
-  if (!/^y(?:es)?$/i.test((await ask('Apply this retention? [y/N] ')).trim()))
-    throw new TimbalaError('COMMAND_INVALID', 'nothing was changed');
+  if (!isConfirmed) await demandYes(ports, 'apply this retention', 'nothing was changed');
 }

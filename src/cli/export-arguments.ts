@@ -8,8 +8,9 @@ import {
 import {
   commandHelp,
   CommandOptions,
+  type Environment,
+  httpAddressOf,
   httpAddressOption,
-  httpAddressVariable,
   type OptionTable,
 } from './command-options.ts';
 import { tenantOf, tenantOption } from './tenant-option.ts';
@@ -52,7 +53,7 @@ const table: OptionTable = {
 /** Throws COMMAND_INVALID. */
 export function parseExportCommand(
   argv: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
+  environment: Environment,
 ): ExportCommand | { readonly kind: 'help'; readonly text: string } {
   const options = new CommandOptions(argv, table, exportUsage);
   if (options.isHelpWanted) {
@@ -72,7 +73,7 @@ export function parseExportCommand(
     output,
     range: { ...(startMs !== undefined && { startMs }), ...(endMs !== undefined && { endMs }) },
     isPartial: options.has('partial'),
-    httpAddress: options.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080'),
+    httpAddress: httpAddressOf(options, environment),
     tenant: tenantOf(options),
   };
 }

@@ -11,8 +11,9 @@ import type { ObjectPlace } from '../ports/index.ts';
 import {
   commandHelp,
   CommandOptions,
+  type Environment,
+  httpAddressOf,
   httpAddressOption,
-  httpAddressVariable,
   type OptionTable,
 } from './command-options.ts';
 import { tenantOf, tenantOption } from './tenant-option.ts';
@@ -76,7 +77,7 @@ const importHelp = (): string =>
 /** Throws COMMAND_INVALID. */
 export function parseImportCommand(
   argv: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
+  environment: Environment,
 ): ImportCommand | { readonly kind: 'help'; readonly text: string } {
   const options = new CommandOptions(argv, table, importUsage);
   if (options.isHelpWanted) return { kind: 'help', text: importHelp() };
@@ -92,7 +93,7 @@ export function parseImportCommand(
     kind: 'import',
     path,
     bucket: /^\w+:\/\//.test(path) ? objectPlace(path, options) : undefined,
-    httpAddress: options.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080'),
+    httpAddress: httpAddressOf(options, environment),
     tenant: tenantOf(options),
     labels,
     after: options.one('after') ?? '',

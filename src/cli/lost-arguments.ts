@@ -2,8 +2,9 @@
 import {
   commandHelp,
   CommandOptions,
+  type Environment,
+  httpAddressOf,
   httpAddressOption,
-  httpAddressVariable,
   type OptionTable,
 } from './command-options.ts';
 
@@ -23,13 +24,13 @@ const table: OptionTable = { yes: ['', 'gives up without asking'], 'http-addr': 
 /** Throws COMMAND_INVALID. */
 export function parseLostCommand(
   argv: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
+  environment: Environment,
 ): LostCommand | { readonly kind: 'help'; readonly text: string } {
   const given = new CommandOptions(argv, table, usage);
   const [action] = given.words;
   if (given.isHelpWanted || action === 'help') return { kind: 'help', text: commandHelp(usage, about, table) };
   if (given.words.length !== 1 || (action !== 'list' && action !== 'give-up'))
     throw given.refuse(`lost ${given.words.join(' ')}`.trim());
-  const httpAddress = given.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
+  const httpAddress = httpAddressOf(given, environment);
   return { kind: 'lost', action, httpAddress, isConfirmed: given.has('yes') };
 }

@@ -1,7 +1,6 @@
 // `timbala lost …`: shows the parts that a node or cluster can't read, and has them given up.
 import type { LostPart, RunningStore } from '../backup/index.ts';
-import { TimbalaError } from '../base/index.ts';
-import type { ConfirmPorts } from './confirm-retention.ts';
+import { type ConfirmPorts, demandYes } from './confirm.ts';
 import type { LostCommand } from './lost-arguments.ts';
 import { count } from './progress.ts';
 import { tableRows } from './table.ts';
@@ -17,8 +16,9 @@ const states: Readonly<Record<LostPart['cause'], string>> = {
 export async function runLostCommand(
   { action, isConfirmed }: LostCommand,
   store: Pick<RunningStore, 'place' | 'lostParts' | 'giveUp'>,
-  { print, ask }: ConfirmPorts,
+  ports: ConfirmPorts,
 ): Promise<void> {
+  const { print } = ports;
   const { parts, away } = await store.lostParts();
   if (away.length > 0) print(`Not asked, because ${store.place} does not hear them: ${away.join(', ')}.\n`);
   if (parts.length === 0) return print(`${store.place} knows of no part that it can't read.\n`);
@@ -27,10 +27,7 @@ export async function runLostCommand(
   if (!isConfirmed) {
     print('Their samples are then gone without a warning, unless another member or a backup has them.\n');
     if (parts.some(({ cause }) => cause === 'away')) print('A bucket that is away may still have all of them.\n');
-    if (!ask) throw new TimbalaError('COMMAND_INVALID', 'nothing was given up; add --yes to give these parts up');
-    if (!/^y(?:es)?$/i.test((await ask('Give these parts up? [y/N] ')).trim())) {
-      throw new TimbalaError('COMMAND_INVALID', 'nothing was given up');
-    }
+    await demandYes(ports, 'give these parts up', 'nothing was given up');
   }
   print(`Gave up ${count(await store.giveUp(parts), 'part')}.\n`);
 }

@@ -42,7 +42,7 @@ import {
 import { type NodeConfig, parseConfig, planMemory, type StartedNode, startNode } from '../server/index.ts';
 import { type Command, parseArguments } from './arguments.ts';
 import { type BackupCommand, placesOf } from './backup-arguments.ts';
-import type { ConfirmPorts } from './confirm-retention.ts';
+import type { ConfirmPorts } from './confirm.ts';
 import type { ImportCommand } from './import-arguments.ts';
 import { checkObjectOptions } from './object-options.ts';
 import type { LostCommand } from './lost-arguments.ts';

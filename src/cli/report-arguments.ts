@@ -4,8 +4,9 @@ import { profileSecondsMax } from '../server/index.ts';
 import {
   commandHelp,
   CommandOptions,
+  type Environment,
+  httpAddressOf,
   httpAddressOption,
-  httpAddressVariable,
   type OptionTable,
 } from './command-options.ts';
 
@@ -31,7 +32,7 @@ const table: OptionTable = {
 /** Throws COMMAND_INVALID. */
 export function parseReportCommand(
   argv: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
+  environment: Environment,
 ): ReportCommand | { readonly kind: 'help'; readonly text: string } {
   const given = new CommandOptions(argv, table, usage);
   if (given.isHelpWanted || given.words[0] === 'help') return { kind: 'help', text: commandHelp(usage, about, table) };
@@ -41,6 +42,6 @@ export function parseReportCommand(
     const expected = `expected a whole number from 0 to ${profileSecondsMax}`;
     throw new TimbalaError('COMMAND_INVALID', `--seconds=${seconds}; ${expected}`);
   }
-  const httpAddress = given.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
+  const httpAddress = httpAddressOf(given, environment);
   return { kind: 'report', output: given.one('output'), seconds: Number(seconds), httpAddress };
 }

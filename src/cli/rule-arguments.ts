@@ -3,8 +3,9 @@ import { TimbalaError } from '../base/index.ts';
 import {
   commandHelp,
   CommandOptions,
+  type Environment,
+  httpAddressOf,
   httpAddressOption,
-  httpAddressVariable,
   type OptionTable,
 } from './command-options.ts';
 import { tenantOf, tenantOption } from './tenant-option.ts';
@@ -95,7 +96,7 @@ export interface RuleCommand {
 export function parseRuleCommand(
   command: 'rules' | 'config',
   [first = '', ...rest]: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
+  environment: Environment,
 ): RuleCommand | { readonly kind: 'help'; readonly text: string } {
   const own = (Object.keys(actions) as RuleAction[]).filter((name) => name.startsWith(command));
   const action = own.find((name) => name === `${command} ${first}`);
@@ -123,7 +124,7 @@ export function parseRuleCommand(
   const [startMs, endMs] = [timeOption(options, 'start'), timeOption(options, 'end')];
   if (action === 'rules backfill' && startMs === undefined) throw options.refuse('--start is missing');
   if ((endMs ?? Infinity) < (startMs ?? -Infinity)) throw options.refuse('--end is before --start');
-  const httpAddress = options.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
+  const httpAddress = httpAddressOf(options, environment);
   return {
     kind: 'rules',
     action,
