@@ -1,5 +1,5 @@
 // A running node or cluster as an origin and a destination, by the calls of share-calls.ts.
-import { dayMs, type ErrorCode, hasCode, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
+import { dayMs, type ErrorCode, errorText, hasCode, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
 import type { Digest, PieceChunk, PieceWindow } from '../model/index.ts';
 import type { Clock, Random } from '../ports/index.ts';
 import type { UnreadablePart } from '../storage/index.ts';
@@ -373,7 +373,7 @@ export class RunningStore implements Destination {
         if (!hasCode(error, 'SPAN_LOST') || !mayRepeat(error)) throw error;
         const pauseMs = pausesMs[count];
         if (pauseMs === undefined) {
-          const reason = (error as Error).message.replace(/^SPAN_LOST: /, '');
+          const reason = errorText(error);
           throw new TimbalaError('BACKUP_INTERRUPTED', `${reason}. The next run continues this one`, { cause: error });
         }
         await this.#pause(pauseMs);

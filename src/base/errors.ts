@@ -27,6 +27,9 @@ export function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
+/** The same without the code, for a message that has a code of its own. */
+export const errorText = (error: unknown): string => errorMessage(error).replace(/^[A-Z_]+: /, '');
+
 /** A code that another thread or node has sent, which may run a later version. */
 export const receivedCode = (text: string): ErrorCode => text as ErrorCode;
 

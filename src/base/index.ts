@@ -2,7 +2,7 @@ export { assert, present, unreachable } from './assert.ts';
 export { discard, discardIfLarge, isLarge } from './buffers.ts';
 export { ByteReader, ByteWriter, compareBytes, signed, utf8Text } from './bytes.ts';
 export type { ErrorCode, SystemCode } from './error-codes.ts';
-export { codeOf, errorMessage, hasCode, receivedCode, TimbalaError } from './errors.ts';
+export { codeOf, errorMessage, errorText, hasCode, receivedCode, TimbalaError } from './errors.ts';
 export { hashBytes, hashText } from './hash.ts';
 export { holdsPartition, partitionsBytes, partitionsCount, windowMs } from './partitions.ts';
 export { type Handlers, type MessageChannelLike, RpcPeer, type Served, Transferred } from './rpc.ts';

@@ -2,7 +2,7 @@
 // the line and the rule. The document of a group is printed again, so it does not depend on comments or indentation.
 import { stringify } from 'yaml';
 import * as z from 'zod';
-import { errorMessage, hashText, TimbalaError } from '../base/index.ts';
+import { errorText, hashText, TimbalaError } from '../base/index.ts';
 import { documentBytesMax, type DocumentChange, groupDocumentName } from '../documents/index.ts';
 import { ConfigFile, integer, list, section } from '../documents/yaml/index.ts';
 import { compareUtf8, defaultTenant, metricNameLabel } from '../model/index.ts';
@@ -122,7 +122,7 @@ export function documentsOfFiles(files: readonly RuleFileText[]): DocumentChange
     try {
       return groupsOfFile(file);
     } catch (error) {
-      mistakes.push(errorMessage(error).replace('RULES_INVALID: ', ''));
+      mistakes.push(errorText(error));
       return [];
     }
   });
@@ -189,7 +189,7 @@ function ruleOf(given: z.output<typeof ruleShape>, id: string, all: TextPairs, r
     try {
       return work();
     } catch (error) {
-      return refuse(errorMessage(error).replace(/^[A-Z_]+: /, ''), ...within);
+      return refuse(errorText(error), ...within);
     }
   };
   const parsed = attempt(() => parseExpression(expr), 'expr');

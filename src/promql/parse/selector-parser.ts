@@ -1,5 +1,5 @@
 // Selectors (`name{label="value"}`), label sets and lists of label names.
-import { hasCode } from '../../base/index.ts';
+import { errorText, hasCode } from '../../base/index.ts';
 import { Labels, Matcher, metricNameLabel, nameMatcher } from '../../model/index.ts';
 import type { VectorSelector } from './ast.ts';
 import { quoteText, unquoteText } from './quote.ts';
@@ -62,7 +62,7 @@ function parseMatcher(tokens: TokenStream): Matcher {
     return new Matcher(name, operator, unquoteText(value.text));
   } catch (error) {
     if (!hasCode(error, 'REGEX_INVALID') || !(error instanceof Error)) throw error;
-    throw tokens.error({ start: label.start, end: value.end }, error.message.replace(/^REGEX_INVALID: /, ''));
+    throw tokens.error({ start: label.start, end: value.end }, errorText(error));
   }
 }
 

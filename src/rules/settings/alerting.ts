@@ -1,7 +1,7 @@
 // The section `alerting` of a configuration file, with Prometheus's keys. It has addresses and secrets, so it stays on its node and never
 // becomes a document. The result is plain data, which a worker can receive.
 import * as z from 'zod';
-import { errorMessage, secondMs } from '../../base/index.ts';
+import { errorText, secondMs } from '../../base/index.ts';
 import { type ConfigFile, flag, list, section, textMap, wholeNumber } from '../../documents/yaml/index.ts';
 import { compileRegex } from '../../model/index.ts';
 import type { ClientTls } from '../../ports/index.ts';
@@ -16,7 +16,7 @@ const regex = text.superRefine((pattern, context) => {
   try {
     compileRegex(pattern);
   } catch (error) {
-    context.addIssue(errorMessage(error).replace('REGEX_INVALID: ', ''));
+    context.addIssue(errorText(error));
   }
 });
 const actions = oneOf(

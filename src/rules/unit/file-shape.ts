@@ -1,6 +1,6 @@
 // The files of `promtool test rules`.
 import * as z from 'zod';
-import { errorMessage } from '../../base/index.ts';
+import { errorText } from '../../base/index.ts';
 import { flag, list, numberOf, section, textMap } from '../../documents/yaml/index.ts';
 import { parseValues } from '../../promql/notation/index.ts';
 import { parseGoFloat, parseTimestampMs } from '../../promql/numbers/index.ts';
@@ -13,7 +13,7 @@ const parsed = <Value>(parse: (given: string) => Value): z.ZodType<Value> =>
     try {
       return parse(given);
     } catch (error) {
-      context.addIssue(errorMessage(error).replace(/^[A-Z_]+: /, ''));
+      context.addIssue(errorText(error));
       return z.NEVER;
     }
   });

@@ -1,5 +1,5 @@
 // Runs a file of unit tests for rules, as `promtool test rules` does, with the evaluator that a node uses.
-import { minuteMs } from '../../base/index.ts';
+import { errorText, minuteMs } from '../../base/index.ts';
 import { ConfigFile } from '../../documents/yaml/index.ts';
 import { compareUtf8, Labels } from '../../model/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
@@ -42,9 +42,7 @@ export async function runUnitTests(
     if (!isChosen(test.name)) continue;
     const fail = (at: readonly (string | number)[], what: string): void => {
       const subject = test.name === '' ? '' : `test ${JSON.stringify(test.name)}`;
-      failures.push(
-        file.mistake(['tests', index, ...at].map(String), what, subject).message.replace('RULES_INVALID: ', ''),
-      );
+      failures.push(errorText(file.mistake(['tests', index, ...at].map(String), what, subject)));
     };
     await new UnitRun(test, definitions, given.evaluation_interval || minuteMs, {
       clock,

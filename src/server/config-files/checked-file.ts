@@ -1,6 +1,6 @@
 // Checks the file of --config-file as a whole, with its rule files, keys and certificates. `timbala config check`, the start and every
 // reload call this, so they find the same mistakes. It changes nothing, and sends no request.
-import { errorMessage, type TimbalaError } from '../../base/index.ts';
+import { errorText, type TimbalaError } from '../../base/index.ts';
 import { type DocumentChange, demandRoomFor, globalName, limitsName } from '../../documents/index.ts';
 import type { SettingChecks } from '../../ports/index.ts';
 import type { RuleFileText } from '../../rules/index.ts';
@@ -43,7 +43,7 @@ export async function checkNodeFile(
     try {
       await check();
     } catch (error) {
-      mistake ??= source.mistake(at, errorMessage(error).replace(/^[A-Z_]+: /, ''));
+      mistake ??= source.mistake(at, errorText(error));
     }
   };
   for (const [name, section] of Object.entries({ bucket, backup })) {
@@ -54,7 +54,7 @@ export async function checkNodeFile(
     const what = `${idle.folder} is a folder on this machine, so the endpoint, region and keys beside it have no effect`;
     const error = source.mistake(['timbala', name, 'url'], `${what}. ${idle.remedy}`);
     if (!idle.isInUse) throw error;
-    doubts.push(error.message.replace('CONFIG_FILE: ', ''));
+    doubts.push(errorText(error));
   }
   for (const [index, { tls }] of alerting?.alertmanagers.entries() ?? []) {
     if (tls) await attempt(['alerting', 'alertmanagers', `${index}`, 'tls_config'], () => settingChecks.checkTls(tls));

@@ -1,7 +1,7 @@
 // Reads the file of --config-file, and the files that it names. It may be the file of a Prometheus, with a further section `timbala`.
 import * as z from 'zod';
 import { type BackupSettings, usualKeepRule } from '../../backup/index.ts';
-import { dayMs, hourMs, minuteMs, type TimbalaError } from '../../base/index.ts';
+import { dayMs, errorText, hourMs, minuteMs, type TimbalaError } from '../../base/index.ts';
 import { limitsAt } from '../../limits/index.ts';
 import type { ObjectPlace } from '../../ports/index.ts';
 import type { RuleFileText } from '../../rules/index.ts';
@@ -139,7 +139,7 @@ export function parseNodeFile(path: string, { readText, findFiles, variable }: F
     doubts: later.flatMap((other) =>
       readSections
         .filter((name) => other.valueAt([name]) !== undefined)
-        .map((name) => other.mistake([name], unread).message.replace('CONFIG_FILE: ', '')),
+        .map((name) => errorText(other.mistake([name], unread))),
     ),
     source: file,
   };

@@ -4,7 +4,7 @@
 //
 // The monthly check of a moved part lists its objects, and downloads only a few blocks. Only what is on the disk can be damaged. If its
 // objects are at fault, the part is unavailable, and is tried again: several nodes may lose theirs together, and get them back.
-import { dayMs, errorMessage, hasCode, hourMs, kib, mib, minuteMs, secondMs } from '../../base/index.ts';
+import { dayMs, errorMessage, errorText, hasCode, hourMs, kib, mib, minuteMs, secondMs } from '../../base/index.ts';
 import type { Clock, Disk, Log, Random, Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
 import { type BucketPort, unavailable } from '../bucket/layout.ts';
@@ -252,7 +252,7 @@ export class PartChecks {
         } catch (error) {
           // All that is on the disk has just been found whole.
           if (!isLostObject(error) && !hasCode(error, 'PART_CORRUPT')) throw error;
-          return { cause: 'wrong', reason: errorMessage(error).replace(/^[A-Z_]+: /, '') };
+          return { cause: 'wrong', reason: errorText(error) };
         }
       }
       this.#partsTotal++;
