@@ -4,7 +4,7 @@
 // list with all pieces that it may keep, and makes sure that no backup was completed meanwhile. Every later prune sees that list, and an
 // earlier one spares the pieces that the newest complete list names or that are not outlived by it. The run keeps no others.
 import { dayMs, errorMessage, hasCode, minuteMs, TimbalaError } from '../base/index.ts';
-import type { PieceWindow, StoredWindow } from '../model/index.ts';
+import { liesIn, type PieceWindow, type StoredWindow } from '../model/index.ts';
 import type { Clock, ObjectStore, Random } from '../ports/index.ts';
 import { carriedDay } from './carried-day.ts';
 import type { OpenSpan, OriginFacts, ReadablePiece, RunningOrigin } from './contracts.ts';
@@ -19,7 +19,6 @@ import {
   areEqualDigests,
   daysText,
   lengthOf,
-  liesIn,
   noSamples,
   overlapMs,
   savedSpansOver,

@@ -1,6 +1,6 @@
 // A running node or cluster as an origin and a destination, by the calls of share-calls.ts.
 import { dayMs, type ErrorCode, errorText, hasCode, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
-import type { Digest, PieceChunk, PieceWindow } from '../model/index.ts';
+import { type Digest, liesIn, type PieceChunk, type PieceWindow } from '../model/index.ts';
 import type { Clock, Random } from '../ports/index.ts';
 import type { UnreadablePart } from '../storage/index.ts';
 import {
@@ -29,7 +29,7 @@ import {
   type SpanPlan,
   unlessUnknown,
 } from './share-calls.ts';
-import { addDigests, addTotals, areEqualDigests, liesIn, noSamples, noTotals, outermost, overlapMs } from './spans.ts';
+import { addDigests, addTotals, areEqualDigests, noSamples, noTotals, outermost, overlapMs } from './spans.ts';
 
 /** Together they outlast the restart of a node. */
 const pausesMs = [0.2, 1, 2, 5, 10, 20, 30].map((seconds) => seconds * secondMs);

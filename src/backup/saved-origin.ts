@@ -1,12 +1,12 @@
 // A backup as the origin of a restore or a comparison. Reading it writes nothing to its store.
 import { present } from '../base/index.ts';
-import type { Digest, PieceWindow } from '../model/index.ts';
+import { type Digest, liesIn, type PieceWindow } from '../model/index.ts';
 import type { ObjectStore } from '../ports/index.ts';
 import { missedDeletesOf } from './carried-day.ts';
 import type { OpenSpan, SpanOrigin, OriginFacts, ReadablePiece, RememberedDelete, SpanTotals } from './contracts.ts';
 import { type BackupList, daysOf, type SavedSpan } from './list.ts';
 import { PieceOpener, type SavedPiece } from './saved-piece.ts';
-import { addTotals, liesIn, noTotals } from './spans.ts';
+import { addTotals, noTotals } from './spans.ts';
 
 export class SavedOrigin implements SpanOrigin {
   readonly place: string;

@@ -1,6 +1,6 @@
 // Arithmetic of spans and their totals.
 import { dayMs, windowMs } from '../base/index.ts';
-import type { Digest, PieceWindow } from '../model/index.ts';
+import { type Digest, liesIn, type PieceWindow } from '../model/index.ts';
 import type { SpanTotals } from './contracts.ts';
 
 export const noSamples: Digest = { samplesCount: 0, sum: 0n };
@@ -22,9 +22,6 @@ export const subtractDigests = (a: Digest, b: Digest): Digest =>
 export const areEqualDigests = (a: Digest, b: Digest): boolean => a.samplesCount === b.samplesCount && a.sum === b.sum;
 
 export const lengthOf = ({ startMs, endMs }: PieceWindow): number => endMs - startMs;
-
-export const liesIn = (inner: PieceWindow, outer: PieceWindow): boolean =>
-  inner.startMs >= outer.startMs && inner.endMs <= outer.endMs;
 
 export const overlapMs = (a: PieceWindow, b: PieceWindow): number =>
   Math.max(0, Math.min(a.endMs, b.endMs) - Math.max(a.startMs, b.startMs));

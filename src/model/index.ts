@@ -41,7 +41,14 @@ export {
 } from './own-metrics.ts';
 export { appendSamples, mergeSamples } from './merge-samples.ts';
 export { compileRegex, Matcher, type MatchOperator, nameMatcher } from './matcher.ts';
-export type { CheckedPiece, PieceChunk, PieceExtent, PieceWindow, StoredWindow } from './pieces.ts';
+export {
+  type CheckedPiece,
+  liesIn,
+  type PieceChunk,
+  type PieceExtent,
+  type PieceWindow,
+  type StoredWindow,
+} from './pieces.ts';
 export {
   keepUsable,
   type RolledUp,

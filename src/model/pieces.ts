@@ -7,6 +7,9 @@ export interface PieceWindow {
   readonly endMs: number;
 }
 
+export const liesIn = (inner: PieceWindow, outer: PieceWindow): boolean =>
+  inner.startMs >= outer.startMs && inner.endMs <= outer.endMs;
+
 export interface StoredWindow extends PieceWindow {
   /** Of the parts in it. */
   readonly sizeBytes: number;

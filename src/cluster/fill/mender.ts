@@ -3,7 +3,7 @@
 // It only adds pieces. The store itself proves that they hold all samples of such a part, and then removes it. If no member can read the
 // window either, nothing changes, and the loop asks again later. A bucket that is merely away is no reason to fetch anything.
 import { errorMessage, hourMs, minuteMs, secondMs } from '../../base/index.ts';
-import type { PieceWindow } from '../../model/index.ts';
+import { liesIn, type PieceWindow } from '../../model/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { UnreadableWindow } from '../contracts.ts';
 import { overlap, type Sender } from './plan.ts';
@@ -117,6 +117,3 @@ export class Mender {
     return lacking;
   }
 }
-
-const liesIn = (inner: PieceWindow, outer: PieceWindow): boolean =>
-  inner.startMs >= outer.startMs && inner.endMs <= outer.endMs;
