@@ -1,5 +1,6 @@
 // `timbala lost …`: shows the parts that a node or cluster can't read, and has them given up.
 import type { LostPart, RunningStore } from '../backup/index.ts';
+import { TimbalaError } from '../base/index.ts';
 import { type ConfirmPorts, demandYes } from './confirm.ts';
 import type { LostCommand } from './lost-arguments.ts';
 import { count } from './progress.ts';
@@ -12,7 +13,7 @@ const states: Readonly<Record<LostPart['cause'], string>> = {
   away: 'bucket away',
 };
 
-/** Throws COMMAND_INVALID, CLUSTER_NOT_REACHED, RESTORE_MEMBER_AWAY, and the errors of the node. */
+/** Throws BUCKET_UNAVAILABLE, COMMAND_INVALID, CLUSTER_NOT_REACHED, RESTORE_MEMBER_AWAY, and the errors of the node. */
 export async function runLostCommand(
   { action, isConfirmed }: LostCommand,
   store: Pick<RunningStore, 'place' | 'lostParts' | 'giveUp'>,
@@ -24,9 +25,14 @@ export async function runLostCommand(
   if (parts.length === 0) return print(`${store.place} knows of no part that it can't read.\n`);
   print(tableOf(parts));
   if (action === 'list') return;
+  // Every moved part is in the list then, and an outage of a minute would cost them all.
+  if (parts.some(({ cause }) => cause === 'away')) {
+    const what = 'a bucket that is away may still have these parts, so nothing was given up';
+    const remedy = 'Wait until it answers. If it is gone for good, name an empty one in timbala.bucket';
+    throw new TimbalaError('BUCKET_UNAVAILABLE', `${what}. ${remedy}`);
+  }
   if (!isConfirmed) {
     print('Their samples are then gone without a warning, unless another member or a backup has them.\n');
-    if (parts.some(({ cause }) => cause === 'away')) print('A bucket that is away may still have all of them.\n');
     await demandYes(ports, 'give these parts up', 'nothing was given up');
   }
   print(`Gave up ${count(await store.giveUp(parts), 'part')}.\n`);

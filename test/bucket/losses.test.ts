@@ -144,6 +144,7 @@ test('while the bucket is away, no command counts on it, and nothing changes', a
   site.bucket.isAway = true;
   assert.match(await site.fails('compare', site.backups, site.address), /COMPARE_INCOMPLETE.*503/);
   assert.match(await site.must('lost', 'list', site.at), /bucket away/);
+  assert.match(await site.fails('lost', 'give-up', '--yes', site.at), /BUCKET_UNAVAILABLE.*nothing was given up/);
   site.bucket.isAway = false;
   await site.must('compare', site.backups, site.address);
   assert.match(await restore(site), /Nothing was stored/);
