@@ -1,6 +1,6 @@
 // `npm test`: kernels, web interface and bundle, static checks, then the tests; the exit status is non-zero when any of them failed.
 // `npm run test:long`: the tests that take minutes each, `*.long.test.ts`. Arguments choose test files, long ones too, and skip the static
-// checks: `npm test -- src/model`.
+// checks: `npm test -- src/model`. Each test then gets a line.
 // `npm run test:lanes`: the tests of storage and the comparisons with Prometheus, with four lanes and with another number at every start.
 import { spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
@@ -34,8 +34,9 @@ if (files.length === 0) {
 // Quick tests wait for timers and processes a third of their time. Long ones measure memory and patience, and have a core each.
 const concurrency = `--test-concurrency=${isLong ? 2 : 3}`;
 const seeded = `--import=${import.meta.resolve('./seed-properties.mjs')}`;
+const reporter = `--test-reporter=${named.length > 0 ? 'spec' : import.meta.resolve('./test-reporter.mjs')}`;
 for (const lanes of isLanes ? ['4', 'changing'] : [process.env.TIMBALA_TEST_LANES]) {
-  const tests = spawnSync(process.execPath, [seeded, '--test', concurrency, ...files.sort()], {
+  const tests = spawnSync(process.execPath, [seeded, '--test', concurrency, reporter, ...files.sort()], {
     cwd: root,
     stdio: 'inherit',
     env: { ...process.env, TIMBALA_TEST_LANES: lanes },

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+
+const files = {
+  'good.test.mjs': `test('fine', () => console.log('chatter')); test('left', { skip: 'SKIPPED: no tool; install it' });`,
+  'bad.test.mjs': `test('outer', (t) => t.test('inner', () => { console.log('a clue'); throw new Error('wrong value'); }));`,
+  'broken.test.mjs': `throw new Error('not loaded');`,
+};
+
+test('a run shows its failures and skips in full, and nothing of what has passed', (context) => {
+  const cwd = mkdtempSync(join(tmpdir(), 'timbala-reporter-'));
+  context.after(() => rmSync(cwd, { recursive: true }));
+  for (const [name, text] of Object.entries(files))
+    writeFileSync(join(cwd, name), `import { test } from 'node:test';\n${text}`);
+  const reporter = `--test-reporter=${import.meta.resolve('./test-reporter.mjs')}`;
+  const { status, stdout } = spawnSync(process.execPath, ['--test', reporter, ...Object.keys(files)], {
+    cwd,
+    encoding: 'utf8',
+    env: { TIMBALA_TEST_SEED: '7' },
+  });
+  assert.equal(status, 1);
+  assert.match(stdout, /^3 of 3 files$/m);
+  assert.match(
+    stdout,
+    /✖ inner\n +Error: wrong value[^]*a clue\n +To repeat it: TIMBALA_TEST_SEED=7 npm test -- bad\./,
+  );
+  assert.match(stdout, /✖ broken\.test\.mjs[^]*Error: not loaded[^]*npm test -- broken\./);
+  assert.match(stdout, /\n {2}no tool; install it\n +1 test in good\.test\.mjs\n/);
+  assert.match(stdout, /\n1 passed, 2 failed, 1 skipped, in \d+ s\.\n$/);
+  assert.doesNotMatch(stdout, /fine|chatter|outer/);
+});
