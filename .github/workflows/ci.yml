@@ -19,5 +19,6 @@ jobs:
         with:
           # The tests of versions take earlier releases from the history.
           fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
       # As root, because it installs packages and makes network namespaces.
       - run: sudo --preserve-env=CI env "PATH=$PATH" bash .ci/run
