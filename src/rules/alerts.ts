@@ -21,6 +21,8 @@ export interface Sighting {
 export interface Alert extends Sighting {
   readonly state: 'pending' | 'firing' | 'resolved';
   readonly activeAtMs: number;
+  /** The last slot in which the expression has given it. `for` has run until then, and its annotations are of then. */
+  readonly seenAtMs: number;
   /** The first slot of those in which the expression has not given it. */
   readonly absentSinceMs?: number | undefined;
   readonly resolvedAtMs?: number | undefined;
@@ -36,7 +38,10 @@ export const isActive = ({ state }: Alert): boolean => state !== 'resolved';
 const stateAt = (rule: AlertingRule, activeAtMs: number, slotMs: number): Alert['state'] =>
   slotMs - activeAtMs >= rule.forMs ? 'firing' : 'pending';
 
-/** `isCareful`: a missing result may be due to missing samples. */
+/**
+ * `isCareful`: a missing result may be due to missing samples. A pending alert then stays too. If it comes back, the caller must first
+ * have checked its `activeAtMs` (see confirmed.ts).
+ */
 export function nextAlerts(
   rule: AlertingRule,
   before: Alerts,
@@ -52,6 +57,7 @@ export function nextAlerts(
     alerts.set(sighting.labels.key(), {
       ...sighting,
       activeAtMs,
+      seenAtMs: slotMs,
       state,
       sentAtMs: state === last?.state ? last.sentAtMs : undefined,
     });
@@ -68,15 +74,25 @@ export function nextAlerts(
   return alerts;
 }
 
-export const isDue = ({ state, sentAtMs }: Alert, slotMs: number): boolean =>
-  state !== 'pending' && (sentAtMs === undefined || slotMs - sentAtMs > resendMs);
+export const isDue = ({ state, sentAtMs, resolvedAtMs }: Alert, slotMs: number): boolean =>
+  state !== 'pending' &&
+  (sentAtMs === undefined || (slotMs - sentAtMs > resendMs && slotMs - (resolvedAtMs ?? slotMs) <= resolvedKeptMs));
+
+const tenantLabel = 'tenant';
+
+/** No rule can pass for that of another tenant. An alert's own `tenant` gets another name, because it may tell alerts apart. */
+function withTenant(labels: Labels, rule: AlertingRule, tenant: string): Labels {
+  const isNamedByRule = rule.labels.some(([name, value]) => name === tenantLabel && value === tenant);
+  if (tenant === defaultTenant || (isNamedByRule && labels.get(tenantLabel) === tenant)) return labels;
+  let freeName = tenantLabel;
+  while (labels.has(freeName)) freeName = `exported_${freeName}`;
+  return Labels.of([...labels.entries(), [freeName, labels.get(tenantLabel)], [tenantLabel, tenant]]);
+}
 
 export function noticeOf(group: RuleGroup, rule: AlertingRule, alert: Alert, slotMs: number): AlertNotice {
   const { tenant, intervalMs, externalLabels, externalUrl } = group;
   const { annotations, activeAtMs, resolvedAtMs } = alert;
-  // Last, so that no rule can pass for that of another tenant.
-  const origin = tenant === defaultTenant ? [] : [['tenant', tenant] as const];
-  const labels = Labels.of([...externalLabels.entries(), ...alert.labels.entries(), ...origin]);
+  const labels = withTenant(Labels.of([...externalLabels.entries(), ...alert.labels.entries()]), rule, tenant);
   const generatorUrl = externalUrl + tableLink(rule.expression);
   // Computed, so that every node says the same.
   const startsAtMs = Math.min(activeAtMs + Math.ceil(rule.forMs / intervalMs) * intervalMs, resolvedAtMs ?? slotMs);
@@ -95,42 +111,50 @@ const escapedName = /^(?:exported_)*rule_id$/;
 const renamed = (labels: Labels, rename: (name: string) => string): [string, string][] =>
   labels.entries().map(([name, value]) => [escapedName.test(name) ? rename(name) : name, value]);
 
-/** ALERTS and ALERTS_FOR_STATE are for users. Only `timbala_alert_since` is read again. */
-export function samplesOf(rule: AlertingRule, alerts: Alerts, timeMs: number): RuleSample[] {
-  return [...alerts.values()].filter(isActive).flatMap(({ labels, state, activeAtMs }) => {
-    const own = Labels.of([
-      ...renamed(labels, (name) => `exported_${name}`),
-      [metricNameLabel, sinceName],
-      [ruleIdLabel, rule.id],
-    ]);
-    return [
-      {
-        labels: Labels.of([...labels.entries(), [metricNameLabel, alertsName], ['alertstate', state]]),
-        timeMs,
-        value: 1,
-      },
-      { labels: labels.with(metricNameLabel, forStateName), timeMs, value: Math.floor(activeAtMs / secondMs) },
-      // If two nodes write one slot, the larger value stays. With the minus, that is the earlier time.
-      { labels: own, timeMs, value: -activeAtMs / secondMs },
-    ];
+/** The values of `rule_id` under which `timbala_alert_since` has the three times of an alert. 0.3.0 reads only the first. */
+export const storedIdsOf = ({ id }: AlertingRule): string[] => [id, `${id}-seen`, `${id}-absent`];
+
+/** The samples from which another node goes on. */
+export function stateSamplesOf(rule: AlertingRule, alerts: Alerts, timeMs: number, slotMs: number): RuleSample[] {
+  const ids = storedIdsOf(rule);
+  return [...alerts.values()].filter(isActive).flatMap(({ labels, activeAtMs, seenAtMs, absentSinceMs }) => {
+    const own = renamed(labels, (name) => `exported_${name}`);
+    // If two nodes write one slot, the larger value stays: the earlier beginning, and the later end.
+    const valuesMs = [-activeAtMs, seenAtMs === slotMs ? undefined : seenAtMs, absentSinceMs];
+    return ids.flatMap((id, index) => {
+      const valueMs = valuesMs[index];
+      if (valueMs === undefined) return [];
+      const stored = Labels.of([...own, [metricNameLabel, sinceName], [ruleIdLabel, id]]);
+      return { labels: stored, timeMs, value: valueMs / secondMs };
+    });
   });
 }
 
-/** The alerts of a slot, from its samples of `timbala_alert_since`. `seen` gives them their annotations, which are not stored. */
-export function storedAlerts(
-  rule: AlertingRule,
-  stored: readonly RuleSample[],
-  seen: readonly Sighting[],
-  slotMs: number,
-): Alerts {
-  const sightings = new Map(seen.map((sighting) => [sighting.labels.key(), sighting]));
-  const entryOf = (sample: RuleSample): [string, Alert] => {
-    const labels = Labels.of(
-      renamed(sample.labels.without(metricNameLabel, ruleIdLabel), (name) => name.replace('exported_', '')),
-    );
-    const activeAtMs = Math.round(-sample.value * secondMs);
-    const sighting = sightings.get(labels.key()) ?? { labels, annotations: [], value: 0 };
-    return [labels.key(), { ...sighting, activeAtMs, state: stateAt(rule, activeAtMs, slotMs) }];
-  };
-  return new Map(stored.map(entryOf));
+/** ALERTS and ALERTS_FOR_STATE are for users, and are never read again. */
+export function samplesOf(rule: AlertingRule, alerts: Alerts, timeMs: number, slotMs: number): RuleSample[] {
+  const shown = [...alerts.values()].filter(isActive).flatMap(({ labels, state, activeAtMs }) => [
+    {
+      labels: Labels.of([...labels.entries(), [metricNameLabel, alertsName], ['alertstate', state]]),
+      timeMs,
+      value: 1,
+    },
+    { labels: labels.with(metricNameLabel, forStateName), timeMs, value: Math.floor(activeAtMs / secondMs) },
+  ]);
+  return shown.concat(stateSamplesOf(rule, alerts, timeMs, slotMs));
+}
+
+/** The alerts of a slot, from its samples for each of `storedIdsOf`. Their annotations and values are not stored. */
+export function storedAlerts(rule: AlertingRule, stored: readonly (readonly RuleSample[])[], slotMs: number): Alert[] {
+  const [since = [], ...others] = stored.map((samples) =>
+    samples.map(({ labels, value }) => ({
+      labels: Labels.of(renamed(labels.without(metricNameLabel, ruleIdLabel), (name) => name.replace('exported_', ''))),
+      valueMs: Math.round(value * secondMs),
+    })),
+  );
+  const [seen, absent] = others.map((times) => new Map(times.map(({ labels, valueMs }) => [labels.key(), valueMs])));
+  return since.map(({ labels, valueMs }) => {
+    const seenAtMs = seen?.get(labels.key()) ?? slotMs;
+    const times = { activeAtMs: -valueMs, seenAtMs, absentSinceMs: absent?.get(labels.key()) };
+    return { labels, annotations: [], value: Number.NaN, ...times, state: stateAt(rule, -valueMs, seenAtMs) };
+  });
 }

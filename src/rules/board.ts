@@ -6,8 +6,9 @@ import { type RuleGroup, slotName } from './definitions.ts';
 import { labelsOfGroup } from './stored-state.ts';
 
 /**
- * Added to the rank minus 1,000. In the last two stages the results are stored. `early`: samples may still have been on their way, so the
- * slot will be evaluated again. `unsent`: no Alertmanager has taken the alerts.
+ * Added to the rank minus 1,000. `begun` also stands at the slots that pass while an owner works on an earlier one. In the last two stages
+ * the slot needs nothing more for now. `early`: samples may still have been on their way, so the slot will be evaluated again. `unsent`:
+ * no Alertmanager has taken the alerts.
  */
 const stages = { begun: 0, failed: 0.5, early: 0.625, unsent: 0.75 } as const;
 const base = -1000;
@@ -16,7 +17,7 @@ export type BoardEntry =
   | { readonly stage: keyof typeof stages; readonly rank: number }
   | { readonly stage: 'done'; readonly durationMs: number };
 
-/** Whether the results of the slot are stored. */
+/** Whether an owner has come to the end of the slot. */
 export const isStored = (entry: BoardEntry | undefined): boolean =>
   entry !== undefined && entry.stage !== 'begun' && entry.stage !== 'failed';
 
@@ -31,6 +32,41 @@ export async function writeBoard(
       ? Math.max(1, Math.round(entry.durationMs)) / secondMs
       : base + entry.rank + stages[entry.stage];
   await storage.append([{ labels: labelsOfGroup(slotName, group), timeMs, value }]);
+}
+
+/** What an owner tells the others during one evaluation. If such a write fails, the next owner evaluates too, which does no harm. */
+export class Claims {
+  readonly #tell: (slotMs: number, stage: 'begun' | 'failed') => Promise<void>;
+  readonly #slotMs: number;
+  #newestMs: number;
+  #isBegun = false;
+  #mayExtend = true;
+
+  constructor(storage: RuleStorage, group: RuleGroup, rank: number, slotMs: number) {
+    this.#tell = (timeMs, stage) => writeBoard(storage, group, timeMs, { stage, rank });
+    this.#slotMs = this.#newestMs = slotMs;
+  }
+
+  begin(): void {
+    this.#isBegun = true;
+    this.#tell(this.#slotMs, 'begun').catch(() => undefined);
+  }
+
+  /** Claims a later slot. A claim also shows that there was no outage, so it needs the one before to be acknowledged. Never rejects. */
+  async extendTo(slotMs: number): Promise<void> {
+    if (slotMs <= this.#newestMs || !this.#mayExtend) return;
+    this.#newestMs = slotMs;
+    this.#mayExtend = false;
+    this.#mayExtend = await this.#tell(slotMs, 'begun').then(
+      () => true,
+      () => false,
+    );
+  }
+
+  giveUp(): void {
+    if (this.#isBegun) this.#tell(this.#slotMs, 'failed').catch(() => undefined);
+    if (this.#newestMs > this.#slotMs) this.#tell(this.#newestMs, 'failed').catch(() => undefined);
+  }
 }
 
 /** By slot, in time order. */

@@ -1,44 +1,68 @@
-// What follows an outage of a group. While no node evaluated it, senders probably could not write either, and they now send their backlog.
-// So for a while no alert resolves. After that time, the recording rules are evaluated for the slots that were missed, and once more for
-// those that were evaluated too early. Alerting rules are never evaluated for a slot before the newest one.
+// What follows if slots of a group were missed. Its recording rules are evaluated for them when the node has nothing else to do for the
+// group. Alerting rules are never evaluated for a slot before the newest one.
+//
+// After an *outage*, senders probably could not write either, and they now send their backlog. First comes a *hold*, in which no rule is
+// evaluated: a result that is too large could never be corrected, and an alert would fire for old samples. The hold is a part of the
+// longer *care*, in which no alert resolves. Missed slots wait for the end of the care, and those of the care are evaluated once more.
 import { minuteMs, secondMs } from '../base/index.ts';
-import { isStored, readBoard, writeBoard } from './board.ts';
+import { readBoard, writeBoard } from './board.ts';
 import type { EvaluationPorts } from './contracts.ts';
 import { type RuleGroup, slotsOf } from './definitions.ts';
 import { GroupEvaluator } from './evaluator.ts';
+import { sourcesDelayMs, sourcesOf } from './sources.ts';
 import { lookBackMs } from './stored-state.ts';
 
 /** A shorter delay is a takeover, or is within the usual query offset. */
 export const outageMsMin = 30 * secondMs;
-/** A node that is later than this goes on with the newest slot. It is longer than the patience of the last owner. */
-export const lateMsMax = 90 * secondMs;
 const careMsMax = 10 * minuteMs;
+/** Of an outage whose length the board does not tell. */
+const sharedCareMs = 270 * secondMs;
 /** Each owner leaves the work to the one before it for this long. */
 const turnMs = minuteMs;
 
 interface Backlog {
-  readonly group: RuleGroup;
   readonly slotsMs: number[];
-  readonly evaluator: GroupEvaluator;
+  /** From then on it no longer waits for its sources. They may never come to a slot, or wait for this group. */
+  readonly patientUntilMs: number;
+  /** Made again when the group changes. */
+  work?: {
+    readonly of: RuleGroup;
+    readonly group: RuleGroup;
+    readonly sources: RuleGroup[];
+    readonly evaluator: GroupEvaluator;
+  };
 }
 
 export class CatchUp {
   readonly #ports: EvaluationPorts;
+  readonly #allGroups: () => readonly RuleGroup[];
+  #holdUntilMs = Number.NEGATIVE_INFINITY;
   #careUntilMs = Number.NEGATIVE_INFINITY;
   #missedFromMs = Number.POSITIVE_INFINITY;
   #earlyFromMs = Number.POSITIVE_INFINITY;
   #backlog: Backlog | undefined;
 
-  constructor(ports: EvaluationPorts) {
+  constructor(ports: EvaluationPorts, allGroups: () => readonly RuleGroup[]) {
     this.#ports = ports;
+    this.#allGroups = allGroups;
   }
 
   /** Notes that no slot was evaluated from `fromMs` until `untilMs`. */
-  noteGap(group: RuleGroup, fromMs: number, untilMs: number): void {
-    const lengthMs = untilMs - fromMs;
-    const careMs = lengthMs > outageMsMin ? Math.min(careMsMax, 2 * lengthMs) : 0;
-    this.#careUntilMs = Math.max(this.#careUntilMs, untilMs + careMs);
+  noteMissed(group: RuleGroup, fromMs: number, untilMs: number): void {
+    this.#careUntilMs = Math.max(this.#careUntilMs, untilMs);
     this.#missedFromMs = Math.min(this.#missedFromMs, Math.max(fromMs, untilMs - lookBackMs(group)));
+  }
+
+  /** Notes that no owner could work from `fromMs` until `untilMs`. */
+  noteOutage(group: RuleGroup, fromMs: number, untilMs: number): void {
+    const lengthMs = untilMs - fromMs;
+    const careMs = Math.min(careMsMax, 2 * lengthMs);
+    if (lengthMs <= outageMsMin) return;
+    this.#careUntilMs = Math.max(this.#careUntilMs, untilMs + careMs);
+    if (untilMs + careMs <= this.#ports.clock.nowMs()) return;
+    // A sender that is three times as fast as its samples needs half of the outage.
+    const holdMs = Math.min(lengthMs, careMsMax) / 2 + sourcesDelayMs(group, this.#allGroups());
+    this.#holdUntilMs = Math.max(this.#holdUntilMs, untilMs + Math.min(holdMs, careMs));
   }
 
   /** Notes a slot that some node has evaluated with care. So care goes on if that node dies. */
@@ -46,52 +70,71 @@ export class CatchUp {
     this.#earlyFromMs = Math.min(this.#earlyFromMs, slotMs);
   }
 
-  /** Like `noteEarly`, for another node's slot. After a short outage the board has no gap that would tell its length. */
+  /** Like `noteEarly`, for another node's slot. If the outage was shorter than the interval, the board has no gap. */
   shareCare(slotMs: number): void {
     this.noteEarly(slotMs);
-    this.#careUntilMs = Math.max(this.#careUntilMs, this.#earlyFromMs + 3 * lateMsMax);
+    this.#careUntilMs = Math.max(this.#careUntilMs, this.#earlyFromMs + sharedCareMs);
+  }
+
+  /** A clock that was set back must not wait for the time that it showed. */
+  checkClock(): void {
+    if (this.#careUntilMs <= this.#ports.clock.nowMs() + careMsMax) return;
+    this.#holdUntilMs = this.#careUntilMs = Number.NEGATIVE_INFINITY;
+    this.#missedFromMs = this.#earlyFromMs = Number.POSITIVE_INFINITY;
+    this.#backlog = undefined;
   }
 
   get needsCare(): boolean {
     return this.#ports.clock.nowMs() < this.#careUntilMs;
   }
 
+  get holdUntilMs(): number {
+    return this.#holdUntilMs;
+  }
+
   /** Makes up for one slot, if one is due. Returns false if there was nothing to do. `newestMs`: no later slot is touched. */
   async step(group: RuleGroup, rank: number, newestMs: number): Promise<boolean> {
     const { storage, clock } = this.#ports;
     if (clock.nowMs() < this.#careUntilMs + rank * turnMs) return false;
-    this.#backlog ??= await this.#plan(group, newestMs);
-    const slotMs = this.#backlog?.slotsMs[0];
-    if (!this.#backlog || slotMs === undefined) {
-      this.#backlog = undefined;
-      return false;
+    if (!this.#backlog?.slotsMs.length) this.#backlog = await this.#plan(group, newestMs);
+    const backlog = this.#backlog;
+    const slotMs = backlog?.slotsMs[0];
+    if (!backlog || slotMs === undefined) return false;
+    if (backlog.work?.of !== group) {
+      const recording = { ...group, rules: group.rules.filter(({ kind }) => kind === 'recording') };
+      const sources = sourcesOf(recording, this.#allGroups());
+      backlog.work = { of: group, group: recording, sources, evaluator: new GroupEvaluator(this.#ports) };
     }
+    const { work } = backlog;
+    if (clock.nowMs() < backlog.patientUntilMs && !(await this.#haveDone(work.sources, slotMs - group.queryOffsetMs)))
+      return false;
     const startedMs = clock.monotonicMs();
-    await this.#backlog.evaluator.evaluate(this.#backlog.group, {
-      slotMs,
-      isCareful: false,
-      notify: async () => 'taken',
-    });
+    await work.evaluator.evaluate(work.group, { slotMs, isCareful: false, notify: async () => 'taken' });
     await writeBoard(storage, group, slotMs, { stage: 'done', durationMs: clock.monotonicMs() - startedMs });
-    this.#backlog.slotsMs.shift();
+    backlog.slotsMs.shift();
+    return true;
+  }
+
+  /** Whether these groups have their final results for this time. */
+  async #haveDone(sources: readonly RuleGroup[], timeMs: number): Promise<boolean> {
+    for (const source of sources) {
+      const slotMs = slotsOf(source)(timeMs + source.queryOffsetMs);
+      if ((await readBoard(this.#ports.storage, source, slotMs, slotMs)).get(slotMs)?.stage !== 'done') return false;
+    }
     return true;
   }
 
   async #plan(group: RuleGroup, newestMs: number): Promise<Backlog | undefined> {
     const fromMs = Math.max(Math.min(this.#missedFromMs, this.#earlyFromMs), newestMs - 2 * lookBackMs(group));
     if (fromMs > newestMs) return undefined;
-    const rules = group.rules.filter(({ kind }) => kind === 'recording');
-    const board = await readBoard(this.#ports.storage, group, fromMs, newestMs);
     const slotsMs: number[] = [];
-    for (
-      let slotMs = slotsOf(group)(fromMs - 1) + group.intervalMs;
-      slotMs <= newestMs && rules.length > 0;
-      slotMs += group.intervalMs
-    ) {
-      const entry = board.get(slotMs);
-      if (!isStored(entry) || entry?.stage === 'early') slotsMs.push(slotMs);
+    if (group.rules.some(({ kind }) => kind === 'recording')) {
+      const board = await readBoard(this.#ports.storage, group, fromMs, newestMs);
+      // `unsent` may hide `early`.
+      for (let slotMs = slotsOf(group)(fromMs - 1) + group.intervalMs; slotMs <= newestMs; slotMs += group.intervalMs)
+        if (board.get(slotMs)?.stage !== 'done') slotsMs.push(slotMs);
     }
     this.#missedFromMs = this.#earlyFromMs = Number.POSITIVE_INFINITY;
-    return { group: { ...group, rules }, slotsMs, evaluator: new GroupEvaluator(this.#ports) };
+    return { slotsMs, patientUntilMs: this.#ports.clock.nowMs() + careMsMax };
   }
 }

@@ -40,7 +40,7 @@ export interface SampleSearch {
 export interface RuleStorage {
   /** For each query its result, or the error that it would have on every node. */
   query(queries: readonly RuleQuery[]): Promise<(RuleResult | Error)[]>;
-  /** Leaves out stale markers. */
+  /** Leaves out stale markers. Series keep their replica labels, and are not united. */
   read(searches: readonly SampleSearch[]): Promise<(readonly RuleSample[])[]>;
   /** Resolves when the samples are durable. If some are invalid, the others are stored, and it resolves to the reason. */
   append(samples: readonly RuleSample[]): Promise<string | undefined>;

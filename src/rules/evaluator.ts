@@ -2,13 +2,15 @@
 // its state. If the node can't query or write, the whole evaluation rejects. It may be repeated, here or elsewhere, and then writes the
 // same timestamps.
 //
-// A rule also fails if samples that it reads are known to be missing, because a stored result has no warning. Its firing alerts are
-// still sent, or Alertmanager would resolve them.
-import { type Alert, isActive, isDue, nextAlerts, noticeOf, samplesOf } from './alerts.ts';
+// A rule also fails if samples that it reads are known to be missing, because a stored result has no warning. It then stores only the
+// unchanged state of its alerts, so that any node can go on sending those that fire. Otherwise Alertmanager would resolve them.
+import { secondMs } from '../base/index.ts';
+import { type Alert, isActive, isDue, nextAlerts, noticeOf, samplesOf, stateSamplesOf } from './alerts.ts';
+import { confirmed } from './confirmed.ts';
 import type { AlertNotice, Delivery, EvaluationPorts, RuleResult, RuleSample } from './contracts.ts';
-import { batchesOf, type Rule, type RuleGroup } from './definitions.ts';
+import { type AlertingRule, batchesOf, type Rule, type RuleGroup, slotsOf } from './definitions.ts';
 import { endsOf, overLimit, recorded, sighted } from './results.ts';
-import { lookBackMs, markOf, noState, type RuleState, statesBefore } from './stored-state.ts';
+import { markOf, newestMarks, noState, type RuleState, statesBefore } from './stored-state.ts';
 
 export interface SlotTerms {
   readonly slotMs: number;
@@ -30,8 +32,6 @@ interface Step {
   readonly rule: Rule;
   readonly samples: readonly RuleSample[];
   readonly state?: RuleState;
-  /** Of a rule that lacks samples: the state that it had, whose alerts are sent again. */
-  readonly kept?: RuleState;
   readonly resultsCount: number;
   error: string;
 }
@@ -42,8 +42,6 @@ export class GroupEvaluator {
   readonly #ports: EvaluationPorts;
   readonly #states = new Map<string, RuleState>();
   readonly #outcomes = new Map<string, RuleOutcome>();
-  /** By rule, while it lacks samples: its last state, and the last slot that has kept it. The state does not age meanwhile. */
-  readonly #kept = new Map<string, { readonly state: RuleState; readonly timeMs: number }>();
   #batches: { readonly of: readonly Rule[]; readonly rules: readonly (readonly Rule[])[] } | undefined;
 
   constructor(ports: EvaluationPorts) {
@@ -78,6 +76,21 @@ export class GroupEvaluator {
     return (await Promise.all(endings)).every(Boolean);
   }
 
+  /**
+   * Evaluates nothing, but sends the alerts of the newest stored state that are due, so that they do not expire. It may run beside
+   * `evaluate`. Returns as that does.
+   */
+  async sendAgain(group: RuleGroup, terms: Omit<SlotTerms, 'isCareful'>): Promise<boolean> {
+    const known = new Map(this.#states);
+    const hasFailed = ({ id }: Rule): boolean =>
+      (this.#outcomes.get(id)?.slotMs ?? Number.NEGATIVE_INFINITY) - group.queryOffsetMs >
+      (known.get(id) ?? noState).timeMs;
+    const rules = group.rules.filter((rule) => rule.kind === 'alerting').filter((rule) => !hasFailed(rule));
+    const states = await statesBefore(group, rules, terms.slotMs - group.queryOffsetMs + 1, known, this.#ports);
+    for (const [id, state] of states) if (this.#states.get(id) === known.get(id)) this.#states.set(id, state);
+    return this.#send(group, rules, terms);
+  }
+
   /** Ends the series of the rules that this node has evaluated last, except those of `kept`. */
   async retire(group: RuleGroup, timeMs: number, kept: readonly Rule[] = []): Promise<void> {
     const ids = new Set(kept.map(({ id }) => id));
@@ -87,7 +100,7 @@ export class GroupEvaluator {
       .flatMap(([id, { outputs }]) => [...endsOf(outputs, [], timeMs), markOf(group, id, timeMs, 0)]);
     if (samples.length > 0) await this.#ports.storage.append(samples);
     for (const [id] of removed) this.#states.delete(id);
-    for (const map of [this.#outcomes, this.#kept]) for (const id of map.keys()) if (!ids.has(id)) map.delete(id);
+    for (const id of this.#outcomes.keys()) if (!ids.has(id)) this.#outcomes.delete(id);
   }
 
   async #storeResults(group: RuleGroup, rules: readonly Rule[], terms: SlotTerms): Promise<Step[]> {
@@ -100,7 +113,7 @@ export class GroupEvaluator {
     const steps: Step[] = [];
     for (const [index, rule] of rules.entries()) {
       const result = results[index] as RuleResult | Error;
-      const before = this.#stateBefore(group, rule, states.get(rule.id) ?? noState, timeMs);
+      const before = states.get(rule.id) ?? noState;
       const step = result instanceof Error ? result : await this.#step(group, rule, result, before, terms);
       steps.push(step instanceof Error ? { rule, samples: [], resultsCount: 0, error: step.message } : step);
     }
@@ -108,12 +121,6 @@ export class GroupEvaluator {
     const durationMs = (clock.monotonicMs() - startedMs) / rules.length;
     for (const step of steps) this.#note(group, step, { slotMs: terms.slotMs, durationMs, error: step.error });
     return steps;
-  }
-
-  #stateBefore(group: RuleGroup, rule: Rule, stored: RuleState, timeMs: number): RuleState {
-    const kept = this.#kept.get(rule.id);
-    const isUsable = kept && kept.timeMs >= timeMs - lookBackMs(group) && kept.state.timeMs < timeMs;
-    return isUsable && kept.state.timeMs >= stored.timeMs ? kept.state : stored;
   }
 
   async #step(
@@ -126,9 +133,14 @@ export class GroupEvaluator {
     const { slotMs, isCareful } = terms;
     const timeMs = slotMs - group.queryOffsetMs;
     if (result.lack !== undefined) {
-      this.#kept.set(rule.id, { state: before, timeMs });
-      this.#states.set(rule.id, before);
-      return { rule, samples: [], kept: before, resultsCount: 0, error: `RULE_FAILED: ${result.lack}` };
+      const error = `RULE_FAILED: ${result.lack}`;
+      if (rule.kind === 'recording') return new Error(error);
+      const samples = stateSamplesOf(rule, before.alerts, timeMs, slotMs);
+      const outputs = new Map(
+        [...before.outputs, ...samples.map(({ labels }) => labels)].map((each) => [each.key(), each]),
+      );
+      const state = { timeMs, alerts: before.alerts, outputs: [...outputs.values()] };
+      return { rule, samples, state, resultsCount: [...before.alerts.values()].filter(isActive).length, error };
     }
     const stepOf = (
       samples: readonly RuleSample[],
@@ -148,13 +160,14 @@ export class GroupEvaluator {
     }
     const seen = await sighted(rule, group, result.samples, slotMs, this.#ports);
     if (seen instanceof Error) return seen;
-    const alerts = nextAlerts(rule, before.alerts, seen, slotMs, isCareful || result.isDoubtful);
+    const last = await confirmed(group, rule, before.alerts, seen, slotMs, this.#ports);
+    const alerts = nextAlerts(rule, last, seen, slotMs, isCareful || result.isDoubtful);
     const activeCount = [...alerts.values()].filter(isActive).length;
     // As in Prometheus, a rule above its limit forgets its alerts. The mark of 0 tells other nodes.
     const excess = overLimit(group.limit, activeCount, 'alerts');
     return excess
       ? stepOf([], 0, noState.alerts, excess.message)
-      : stepOf(samplesOf(rule, alerts, timeMs), activeCount, alerts);
+      : stepOf(samplesOf(rule, alerts, timeMs, slotMs), activeCount, alerts);
   }
 
   /** If samples are refused, each rule writes its own once more, to learn whose they were. */
@@ -172,30 +185,56 @@ export class GroupEvaluator {
     if (reason !== '' && !this.outcomeOf(rule)?.error)
       this.#ports.log.warn('rule-failed', { namespace, group, rule: rule.name, reason });
     this.#outcomes.set(rule.id, outcome);
-    if (state) {
-      this.#states.set(rule.id, state);
-      this.#kept.delete(rule.id);
-    }
+    if (state) this.#states.set(rule.id, state);
     this.counts.evaluations++;
     this.counts.failures += Number(reason !== '');
     this.counts.samples += resultsCount;
   }
 
-  async #markAndSend(group: RuleGroup, steps: readonly Step[], { slotMs, notify }: SlotTerms): Promise<boolean> {
-    const { storage } = this.#ports;
+  async #markAndSend(group: RuleGroup, steps: readonly Step[], terms: SlotTerms): Promise<boolean> {
     const marks = steps.flatMap(({ rule, state, resultsCount }) =>
       state ? markOf(group, rule.id, state.timeMs, resultsCount) : [],
     );
-    const due = steps.flatMap(({ rule, kept = noState, state = kept }) => {
-      if (rule.kind === 'recording') return [];
-      const alerts = [...state.alerts.values()].filter((alert) => isDue(alert, slotMs));
-      return alerts.map((alert) => ({ alert, notice: noticeOf(group, rule, alert, slotMs) }));
-    });
-    const [delivery] = await Promise.all([
-      due.length > 0 ? notify(due.map(({ notice }) => notice)) : 'taken',
-      marks.length > 0 && storage.append(marks),
+    const rules = steps.flatMap(({ rule, state }) => (state && rule.kind === 'alerting' ? rule : []));
+    const [isSent] = await Promise.all([
+      this.#send(group, rules, terms),
+      marks.length > 0 && this.#ports.storage.append(marks),
     ]);
+    return isSent;
+  }
+
+  async #send(group: RuleGroup, rules: readonly AlertingRule[], terms: Omit<SlotTerms, 'isCareful'>): Promise<boolean> {
+    // A message is valid from the newest slot on. Otherwise that of a slow group would have expired when it arrives.
+    const slotMs = Math.max(terms.slotMs, slotsOf(group)(this.#ports.clock.nowMs()));
+    const dueOf = ({ id }: Rule): Alert[] =>
+      [...(this.#states.get(id) ?? noState).alerts.values()].filter((alert) => isDue(alert, slotMs));
+    const current = await this.#notOvertaken(
+      group,
+      rules.filter((rule) => dueOf(rule).length > 0),
+    );
+    const due = current.flatMap((rule) =>
+      dueOf(rule).map((alert) => ({ alert, notice: noticeOf(group, rule, alert, slotMs) })),
+    );
+    const delivery = due.length > 0 ? await terms.notify(due.map(({ notice }) => notice)) : 'taken';
     if (delivery !== 'failed') for (const { alert } of due) alert.sentAtMs = slotMs;
     return delivery === 'taken';
+  }
+
+  /** Leaves out the rules that another node has evaluated for a later slot. Old news could fire a resolved alert again. */
+  async #notOvertaken(group: RuleGroup, rules: readonly AlertingRule[]): Promise<readonly AlertingRule[]> {
+    const { clock } = this.#ports;
+    const timeOf = (id: string): number => (this.#states.get(id) ?? noState).timeMs;
+    for (let isFirst = true; ; isFirst = false) {
+      const askedMs = clock.nowMs();
+      const toMs = askedMs - group.queryOffsetMs;
+      const late = rules.flatMap(({ id }) =>
+        toMs >= timeOf(id) + group.intervalMs ? { id, fromMs: timeOf(id) + 1 } : [],
+      );
+      const marks = await newestMarks(group, late, toMs, this.#ports);
+      // The node may have been paused during this read. If the next one takes long too, reads are slow.
+      if (isFirst && clock.nowMs() - askedMs > secondMs) continue;
+      const overtaken = late.filter(({ id }, index) => (marks[index]?.timeMs ?? Number.NEGATIVE_INFINITY) > timeOf(id));
+      return rules.filter((rule) => !overtaken.some(({ id }) => id === rule.id));
+    }
   }
 }

@@ -3,7 +3,7 @@ import { errorMessage } from '../base/index.ts';
 import { type DocumentChange, globalName, groupOfName } from '../documents/index.ts';
 import { defaultTenant } from '../model/index.ts';
 import type { RulePorts } from './contracts.ts';
-import { type GroupDefinition, withGlobal } from './definitions.ts';
+import { type GroupDefinition, type RuleGroup, withGlobal } from './definitions.ts';
 import { parseGroup } from './rule-file.ts';
 import { GroupRunner } from './runner.ts';
 import { parseGlobal, usualGlobal } from './settings/index.ts';
@@ -15,6 +15,7 @@ export class RuleManager {
   readonly runners = new Map<string, GroupRunner>();
   /** Why documents can't be read. A later version may have written them. */
   mistakes: readonly string[] = [];
+  #hasBegun = false;
   readonly #portsOf: (tenant: string) => RulePorts;
   #definitions = new Map<string, { readonly text: string; readonly definition: GroupDefinition }>();
 
@@ -40,6 +41,7 @@ export class RuleManager {
     };
     const globalText = documents.find(({ name }) => name === globalName)?.text ?? '';
     const global = attempt(defaultTenant, () => parseGlobal(globalText, globalName)) ?? usualGlobal;
+    const allGroups = (): RuleGroup[] => [...this.runners.values()].map(({ group }) => group);
     const before = this.#definitions;
     this.#definitions = new Map();
     for (const { name, text } of documents) {
@@ -53,7 +55,8 @@ export class RuleManager {
       this.#definitions.set(name, entry);
       const group = withGlobal(entry.definition, global, externalUrl);
       if (this.runners.has(name)) this.runners.get(name)?.update(group);
-      else this.runners.set(name, new GroupRunner(group, this.#portsOf(tenant)));
+      else
+        this.runners.set(name, new GroupRunner(group, this.#portsOf(tenant), { allGroups, isAdded: this.#hasBegun }));
     }
     for (const [name, runner] of this.runners) {
       if (this.#definitions.has(name)) continue;
@@ -61,6 +64,7 @@ export class RuleManager {
       void runner.remove();
     }
     this.mistakes = mistakes;
+    this.#hasBegun = true;
   }
 
   stop(): void {

@@ -1,24 +1,36 @@
 // Keeps one group going on one node. The owner of rank 0 evaluates each slot. Each further owner looks at the board a little later, and
 // evaluates a slot that is not done. There is no election: if two nodes evaluate one slot, they write the same timestamps.
 //
-// Slots are taken in time order, so that each builds on the state of the one before. A node that is too far behind goes on with the newest
-// slot, and leaves the others to CatchUp.
+// Slots are taken in time order, so that each builds on the state of the one before. A node that is too far behind, or whose evaluation
+// has taken longer than the interval, goes on with the newest slot, and leaves the others to CatchUp. While an evaluation lasts, the node
+// *claims* the slots that pass, so that the other owners wait, and it keeps sending the alerts that fire.
 import { dayMs, errorMessage, minuteMs, secondMs } from '../base/index.ts';
 import type { Timer } from '../ports/index.ts';
-import { type BoardEntry, isStored, readBoard, writeBoard } from './board.ts';
-import { CatchUp, lateMsMax, outageMsMin } from './catch-up.ts';
+import { type BoardEntry, Claims, isStored, readBoard, writeBoard } from './board.ts';
+import { CatchUp, outageMsMin } from './catch-up.ts';
 import type { AlertNotice, Delivery, Duty, RulePorts } from './contracts.ts';
 import { partitionOf, type RuleGroup, slotsOf } from './definitions.ts';
 import { GroupEvaluator } from './evaluator.ts';
 import { lookBackMs } from './stored-state.ts';
 
-/** How long a slot is left to a living owner that has begun it. The alerts that were last sent two minutes before must not expire. */
-const patienceMs = minuteMs;
+/** How often a runner looks whether its work takes long, and whether the process was paused. */
+const pulseMs = 10 * secondMs;
+/** How long a claim of a living owner counts. The alerts that were last sent two minutes before must not expire. */
+const patienceOf = ({ intervalMs }: RuleGroup): number => Math.max(minuteMs, intervalMs + 2 * pulseMs);
+/** Longer work is taken to be stuck. Then the next owner steps in, and a watchdog alert of a single node expires. */
+const busyMsMaxOf = ({ intervalMs }: RuleGroup): number => Math.max(10 * minuteMs, 6 * intervalMs);
 /** The wall clock and the owners may change meanwhile. */
 const sleepMsMax = 30 * secondMs;
 
 /** Time between the turns of two owners. */
 const turnOf = ({ intervalMs }: RuleGroup): number => Math.min(intervalMs / 4, 10 * secondMs);
+
+export interface RunnerTerms {
+  /** Those of this node, of all tenants. */
+  readonly allGroups: () => readonly RuleGroup[];
+  /** True if the group has come while the node was running. That it was not evaluated before is then no outage. */
+  readonly isAdded: boolean;
+}
 
 export class GroupRunner {
   readonly evaluator: GroupEvaluator;
@@ -36,16 +48,25 @@ export class GroupRunner {
   #handledMs: number | undefined;
   /** Slots before the chosen one that nobody has evaluated. */
   #skippedCount = 0;
+  /** A slot that was passed in a hold. If the hold ends before the next slot, it is evaluated after all. */
+  #heldMs: number | undefined;
+  /** Since then this node has run without a failure or a pause. So a later gap in the board is no outage. */
+  #wellSinceMs: number;
+  /** Set during a step. `claim` is set while it evaluates a slot. */
+  #work: { readonly sinceMs: number; claim?: (() => Promise<void>) | undefined; isSending?: boolean } | undefined;
+  #pulse: { readonly atMs: number; readonly timer: Timer } | undefined;
   #timer: Timer | undefined;
   #running: Promise<void>;
   #isStopped = false;
 
-  constructor(group: RuleGroup, ports: RulePorts) {
+  constructor(group: RuleGroup, ports: RulePorts, { allGroups, isAdded }: RunnerTerms) {
     this.#group = group;
     this.#slotAt = slotsOf(group);
     this.#ports = ports;
     this.evaluator = new GroupEvaluator(ports);
-    this.#catchUp = new CatchUp(ports);
+    this.#catchUp = new CatchUp(ports, allGroups);
+    this.#wellSinceMs = isAdded ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
+    this.#beat();
     this.#running = this.#run();
   }
 
@@ -67,6 +88,7 @@ export class GroupRunner {
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
+    this.#pulse?.timer.cancel();
   }
 
   /** Stops, and ends the series of the group if this node has evaluated it last. Never rejects. */
@@ -82,6 +104,30 @@ export class GroupRunner {
     if (!this.#isStopped) this.#timer = this.#ports.clock.setTimer(delayMs, () => void (this.#running = this.#run()));
   }
 
+  /** Notes if the pulse is overdue: the process was paused, and took no writes. */
+  #notePause(): void {
+    const nowMs = this.#ports.clock.nowMs();
+    if (this.#pulse && nowMs - this.#pulse.atMs > 2 * pulseMs) this.#wellSinceMs = Math.max(this.#wellSinceMs, nowMs);
+  }
+
+  #beat(): void {
+    const { clock } = this.#ports;
+    const [group, work, nowMs] = [this.#group, this.#work, clock.nowMs()];
+    this.#notePause();
+    this.#pulse = { atMs: nowMs, timer: clock.setTimer(pulseMs, () => this.#beat()) };
+    if (!work || nowMs - work.sinceMs > busyMsMaxOf(group)) return;
+    void work.claim?.();
+    if (work.isSending || nowMs - work.sinceMs < pulseMs) return;
+    work.isSending = true;
+    // If the node can't read, the step itself fails, and says why.
+    const end = (): void => void (work.isSending = false);
+    this.evaluator.sendAgain(group, { slotMs: this.#slotAt(nowMs), notify: this.#notifierOf(group) }).then(end, end);
+  }
+
+  #notifierOf(group: RuleGroup): (notices: readonly AlertNotice[]) => Promise<Delivery> {
+    return (notices) => this.#ports.notify(notices, turnOf(group));
+  }
+
   async #run(): Promise<void> {
     const { clock, log } = this.#ports;
     const group = this.#group;
@@ -94,8 +140,10 @@ export class GroupRunner {
       if (this.trouble === '' && !this.#isStopped)
         log.warn('rule-slot-failed', { tenant: group.tenant, namespace: group.namespace, group: group.group, reason });
       this.trouble = reason;
+      this.#wellSinceMs = Number.POSITIVE_INFINITY;
       wakeMs = clock.nowMs() + turnOf(group);
     }
+    this.#work = undefined;
     this.#sleep(Math.min(sleepMsMax, Math.ceil(wakeMs - clock.nowMs())));
   }
 
@@ -106,12 +154,21 @@ export class GroupRunner {
     const nowMs = this.#ports.clock.nowMs();
     // A clock that was set back must not wait for the time that it showed.
     if (!duty || (this.#handledMs ?? 0) > nowMs + intervalMs) this.#handledMs = undefined;
-    if (!duty) return slotAt(nowMs) + intervalMs;
+    this.#catchUp.checkClock();
+    if (!duty) {
+      this.#wellSinceMs = Number.POSITIVE_INFINITY;
+      return slotAt(nowMs) + intervalMs;
+    }
+    this.#work = { sinceMs: nowMs };
     const delayMs = duty.rank * turnOf(group);
     const dueMs = slotAt(nowMs - delayMs);
     const nextMs = dueMs + intervalMs + delayMs;
-    if ((this.#handledMs ?? Number.NEGATIVE_INFINITY) >= dueMs)
-      return (await this.#catchUp.step(group, duty.rank, dueMs)) ? nowMs : nextMs;
+    if ((this.#handledMs ?? Number.NEGATIVE_INFINITY) >= dueMs) {
+      if (this.#heldMs !== dueMs) return (await this.#catchUp.step(group, duty.rank, dueMs)) ? nowMs : nextMs;
+      if (nowMs < this.#catchUp.holdUntilMs) return Math.min(nextMs, this.#catchUp.holdUntilMs);
+      await this.#evaluate(group, duty, dueMs);
+      return nowMs;
+    }
     // No other owner has had its turn yet, so the board can say nothing new.
     const isFirst = duty.rank === 0 && this.#handledMs === dueMs - intervalMs && nowMs < dueMs + turnOf(group);
     const slotMs = isFirst ? dueMs : await this.#choose(group, duty, dueMs, nowMs);
@@ -119,6 +176,10 @@ export class GroupRunner {
     if (slotMs !== 'none') await this.#evaluate(group, duty, slotMs);
     this.#handledMs = Math.max(this.#handledMs ?? 0, slotMs === 'none' ? dueMs : slotMs);
     return nowMs;
+  }
+
+  get #wasSlow(): boolean {
+    return (this.last?.durationMs ?? 0) > this.#group.intervalMs;
   }
 
   /** The slot that this node must evaluate now. */
@@ -129,31 +190,52 @@ export class GroupRunner {
     nowMs: number,
   ): Promise<number | 'wait' | 'none'> {
     const { intervalMs } = group;
+    this.#notePause();
     const board = await this.#readBoard(group, nowMs);
-    const storedMs = [
-      ...(this.#handledMs === undefined ? [] : [this.#handledMs]),
-      ...[...board].flatMap(([ms, entry]) => (isStored(entry) ? ms : [])),
-    ];
-    for (const [index, slotMs] of storedMs.entries()) {
-      const expectedMs = (storedMs[index - 1] ?? slotMs) + intervalMs;
-      if (slotMs > expectedMs) this.#catchUp.noteGap(group, expectedMs, slotMs);
-    }
-    for (const [slotMs, { stage }] of board) if (stage === 'early') this.#catchUp.shareCare(slotMs);
-    const newestMs = storedMs.at(-1);
+    const newestMs = this.#noteGaps(group, board, nowMs);
     const [oldestMs = dueMs] = board.keys();
     const firstMs =
       newestMs === undefined ? this.#slotAt(Math.min(oldestMs, dueMs)) : this.#slotAt(newestMs) + intervalMs;
-    if (firstMs > dueMs) {
-      const entry = board.get(dueMs);
-      return entry?.stage === 'unsent' && entry.rank < rank && newestMs === dueMs ? dueMs : 'none';
+    const newest = newestMs === undefined ? undefined : board.get(newestMs);
+    const unsentRank = newest?.stage === 'unsent' && newest.rank < rank ? newest.rank : undefined;
+    if (firstMs > dueMs) return unsentRank !== undefined && newestMs === dueMs ? dueMs : 'none';
+    const [claimMs = 0, claim] = [...board].at(-1) ?? [];
+    // An owner that reaches no Alertmanager must not keep a slow group for itself.
+    const isInOtherHands =
+      claim?.stage === 'begun' &&
+      ![rank, unsentRank].includes(claim.rank) &&
+      areDead[claim.rank] === false &&
+      nowMs < claimMs + patienceOf(group) + (rank + claim.rank) * turnOf(group);
+    if (isInOtherHands) {
+      this.#handledMs = newestMs;
+      return 'wait';
     }
-    const slotMs = nowMs - firstMs > lateMsMax ? dueMs : firstMs;
-    const entry = board.get(slotMs);
-    const isInOtherHands = entry?.stage === 'begun' && entry.rank !== rank && areDead[entry.rank] === false;
-    if (isInOtherHands && nowMs < slotMs + patienceMs + rank * turnOf(group)) return 'wait';
-    if (newestMs !== undefined && nowMs - firstMs > outageMsMin) this.#catchUp.noteGap(group, firstMs, nowMs);
+    const isBehind = nowMs - firstMs > outageMsMin || (this.#wasSlow && this.last?.slotMs === newestMs);
+    const slotMs = isBehind ? dueMs : firstMs;
+    if (newestMs !== undefined && slotMs > firstMs) this.#catchUp.noteMissed(group, firstMs, slotMs);
     this.#skippedCount = (slotMs - firstMs) / intervalMs;
     return slotMs;
+  }
+
+  /** Tells CatchUp of missed slots and of outages. Returns the newest slot that is stored. */
+  #noteGaps(group: RuleGroup, board: ReadonlyMap<number, BoardEntry>, nowMs: number): number | undefined {
+    this.#wellSinceMs = Math.min(this.#wellSinceMs, nowMs);
+    let [storedMs, workedMs] = [this.#handledMs, this.#handledMs];
+    const noteWork = (atMs: number): void => {
+      if (workedMs !== undefined)
+        this.#catchUp.noteOutage(group, workedMs + group.intervalMs, Math.min(atMs, this.#wellSinceMs));
+      workedMs = atMs;
+    };
+    for (const [slotMs, entry] of board) {
+      if (entry.stage !== 'failed') noteWork(slotMs);
+      if (entry.stage === 'early') this.#catchUp.shareCare(slotMs);
+      if (!isStored(entry)) continue;
+      if (storedMs !== undefined && slotMs > storedMs + group.intervalMs)
+        this.#catchUp.noteMissed(group, storedMs + group.intervalMs, slotMs);
+      storedMs = slotMs;
+    }
+    noteWork(nowMs);
+    return storedMs;
   }
 
   /** If there is nothing recent, an older entry tells a long outage from a new group. */
@@ -169,41 +251,32 @@ export class GroupRunner {
   async #evaluate(group: RuleGroup, { rank, areDead }: Duty, slotMs: number): Promise<void> {
     const { storage, clock } = this.#ports;
     const startedMs = clock.monotonicMs();
-    // If such a write fails, the next owner evaluates the slot too, which does no harm.
-    const tell = (stage: 'begun' | 'failed'): void => {
-      if (areDead.length > 1) writeBoard(storage, group, slotMs, { stage, rank }).catch(() => undefined);
-    };
-    tell('begun');
+    const claims = new Claims(storage, group, rank, slotMs);
+    const claim = (): Promise<void> => claims.extendTo(slotsOf(group)(clock.nowMs() - rank * turnOf(group)));
+    if (areDead.length > 1) claims.begin();
+    void claim();
+    if (this.#work) this.#work.claim = claim;
+    const isHeld = clock.nowMs() < this.#catchUp.holdUntilMs;
     try {
-      const notify = (notices: readonly AlertNotice[]): Promise<Delivery> => this.#notify(group, slotMs, notices);
-      const isCareful = this.#catchUp.needsCare;
-      if (isCareful) this.#catchUp.noteEarly(slotMs);
-      const isSent = await this.evaluator.evaluate(group, { slotMs, isCareful, notify });
+      const terms = { slotMs, isCareful: this.#catchUp.needsCare, notify: this.#notifierOf(group) };
+      if (terms.isCareful) this.#catchUp.noteEarly(slotMs);
+      const isSent = await (isHeld ? this.evaluator.sendAgain(group, terms) : this.evaluator.evaluate(group, terms));
       const durationMs = clock.monotonicMs() - startedMs;
+      // Before the slot is done, or the next owner would begin the next slot too.
+      await claim();
       const isLast = rank === areDead.length - 1;
-      const stored = isCareful ? 'early' : 'done';
+      const stored = terms.isCareful ? 'early' : 'done';
       await writeBoard(storage, group, slotMs, { stage: isSent || isLast ? stored : 'unsent', rank, durationMs });
       this.last = { slotMs, durationMs };
     } catch (error) {
-      tell('failed');
+      claims.giveUp();
       this.counts.failed++;
       throw error;
     }
-    this.counts.slots++;
+    this.#heldMs = isHeld ? slotMs : undefined;
+    this.counts.slots += Number(!isHeld);
     this.counts.missed += this.#skippedCount;
     this.#skippedCount = 0;
-    this.counts.takenOver += Number(rank > 0);
-  }
-
-  /** A node that was paused sends nothing if another has come to a later slot: its message could fire a resolved alert again. */
-  async #notify(group: RuleGroup, slotMs: number, notices: readonly AlertNotice[]): Promise<Delivery> {
-    const { storage, clock, notify } = this.#ports;
-    const nowMs = clock.nowMs();
-    if (nowMs >= slotMs + group.intervalMs) {
-      const later = await readBoard(storage, group, slotMs + 1, nowMs);
-      // The pause may also come during this read.
-      if (later.size > 0 || clock.nowMs() - nowMs > Math.max(secondMs, turnOf(group))) return 'failed';
-    }
-    return notify(notices, turnOf(group));
+    this.counts.takenOver += Number(!isHeld && rank > 0);
   }
 }

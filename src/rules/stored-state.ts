@@ -4,9 +4,9 @@
 // leaves nothing, and the state stays that of the mark before.
 import { hourMs } from '../base/index.ts';
 import { Labels, metricNameLabel } from '../model/index.ts';
-import { type Alerts, ruleIdLabel, samplesOf, storedAlerts } from './alerts.ts';
+import { type Alert, type Alerts, ruleIdLabel, samplesOf, type Sighting, storedAlerts, storedIdsOf } from './alerts.ts';
 import type { EvaluationPorts, RuleSample, SampleSearch } from './contracts.ts';
-import { markName, type Rule, type RuleGroup, sinceName } from './definitions.ts';
+import { type AlertingRule, markName, type Rule, type RuleGroup, sinceName } from './definitions.ts';
 import { sighted } from './results.ts';
 
 /** What a rule has done at its last success. */
@@ -32,10 +32,15 @@ export const markOf = (group: RuleGroup, id: string, timeMs: number, resultsCoun
 /** Older states are forgotten, and older slots are not made up for. */
 export const lookBackMs = ({ intervalMs }: RuleGroup): number => Math.max(hourMs, 2 * intervalMs);
 
-function outputsAt(rule: Rule, timeMs: number): SampleSearch {
-  const pairs = rule.kind === 'recording' ? rule.labels : [[ruleIdLabel, rule.id] as const];
-  const name = rule.kind === 'recording' ? rule.name : sinceName;
-  return { labels: Labels.of([...pairs, [metricNameLabel, name]]), fromMs: timeMs, toMs: timeMs };
+/** Of the slots at which the kept alerts of a rule were last seen, so many are evaluated again for their annotations. */
+const annotatedSlotsMax = 16;
+
+function outputsAt(rule: Rule, timeMs: number): SampleSearch[] {
+  const all =
+    rule.kind === 'recording'
+      ? [Labels.of([...rule.labels, [metricNameLabel, rule.name]])]
+      : storedIdsOf(rule).map((id) => Labels.of({ [metricNameLabel]: sinceName, [ruleIdLabel]: id }));
+  return all.map((labels) => ({ labels, fromMs: timeMs, toMs: timeMs }));
 }
 
 /**
@@ -53,12 +58,14 @@ export async function statesBefore(
   const usable = (state = noState): RuleState => (state.timeMs >= fromMs && state.timeMs < timeMs ? state : noState);
   const states = new Map(rules.map(({ id }) => [id, usable(remembered.get(id))]));
   const unsure = rules.filter(({ id }) => states.get(id)?.timeMs !== timeMs - group.intervalMs);
-  if (unsure.length === 0) return states;
-  const allMarks = await ports.storage.read(
-    unsure.map(({ id }) => ({ labels: markOf(group, id, 0, 0).labels, fromMs, toMs: timeMs - 1 })),
+  const marks = await newestMarks(
+    group,
+    unsure.map(({ id }) => ({ id, fromMs })),
+    timeMs - 1,
+    ports,
   );
   for (const [index, rule] of unsure.entries()) {
-    const mark = allMarks[index]?.at(-1);
+    const mark = marks[index];
     if (!mark || mark.timeMs <= (states.get(rule.id) ?? noState).timeMs) continue;
     states.set(rule.id, mark.value === 0 ? noState : await stateAt(group, rule, mark.timeMs, ports));
   }
@@ -66,12 +73,63 @@ export async function statesBefore(
 }
 
 async function stateAt(group: RuleGroup, rule: Rule, timeMs: number, ports: EvaluationPorts): Promise<RuleState> {
-  const [stored = []] = await ports.storage.read([outputsAt(rule, timeMs)]);
-  if (rule.kind === 'recording') return { ...noState, timeMs, outputs: stored.map(({ labels }) => labels) };
-  // Alertmanager shows the annotations of the last message, also of the one that resolves an alert.
+  const stored = await ports.storage.read(outputsAt(rule, timeMs));
+  if (rule.kind === 'recording') return { ...noState, timeMs, outputs: stored.flat().map(({ labels }) => labels) };
   const slotMs = timeMs + group.queryOffsetMs;
-  const [result] = await ports.storage.query([{ text: rule.expression, timeMs }]);
-  const seen = !result || result instanceof Error ? [] : await sighted(rule, group, result.samples, slotMs, ports);
-  const alerts = storedAlerts(rule, stored, seen instanceof Error ? [] : seen, slotMs);
-  return { timeMs, alerts, outputs: samplesOf(rule, alerts, timeMs).map(({ labels }) => labels) };
+  const alerts = await annotated(group, rule, storedAlerts(rule, stored, slotMs), slotMs, ports);
+  return { timeMs, alerts, outputs: samplesOf(rule, alerts, timeMs, slotMs).map(({ labels }) => labels) };
+}
+
+/** What the expression gives now for an earlier slot, by the key of the labels. Undefined if it fails. */
+export async function sightedAt(
+  group: RuleGroup,
+  rule: AlertingRule,
+  slotMs: number,
+  ports: EvaluationPorts,
+): Promise<ReadonlyMap<string, Sighting> | undefined> {
+  const [result] = await ports.storage.query([{ text: rule.expression, timeMs: slotMs - group.queryOffsetMs }]);
+  if (!result || result instanceof Error) return undefined;
+  const seen = await sighted(rule, group, result.samples, slotMs, ports);
+  return seen instanceof Error ? undefined : new Map(seen.map((each) => [each.labels.key(), each]));
+}
+
+/** Alertmanager shows the annotations of the last message, also of the one that resolves an alert. So they are made again. */
+async function annotated(
+  group: RuleGroup,
+  rule: AlertingRule,
+  stored: readonly Alert[],
+  slotMs: number,
+  ports: EvaluationPorts,
+): Promise<Alerts> {
+  const alerts = new Map(stored.map((alert) => [alert.labels.key(), alert]));
+  const bare = new Map(alerts);
+  const take = (sighting: Sighting | undefined, alert: Alert | undefined): void => {
+    if (!sighting || !alert) return;
+    alerts.set(alert.labels.key(), { ...alert, ...sighting });
+    bare.delete(alert.labels.key());
+  };
+  const newestFirst = [...Map.groupBy(stored, ({ seenAtMs }) => seenAtMs)].sort(([a], [b]) => b - a);
+  for (const [seenAtMs, ofSlot] of newestFirst.slice(0, annotatedSlotsMax)) {
+    const seen = await sightedAt(group, rule, seenAtMs, ports);
+    for (const alert of ofSlot) take(seen?.get(alert.labels.key()), alert);
+  }
+  // The samples are gone, or the expression has changed. The templates still have the labels, but no value.
+  const samples = [...bare.values()].map(({ labels, value }) => ({ labels, timeMs: slotMs, value }));
+  const guessed = await sighted({ ...rule, labelTemplates: [] }, group, samples, slotMs, ports);
+  for (const sighting of guessed instanceof Error ? [] : guessed) take(sighting, bare.get(sighting.labels.key()));
+  return alerts;
+}
+
+/** For each rule its newest mark from `fromMs` to `toMs`. */
+export async function newestMarks(
+  group: RuleGroup,
+  searches: readonly { readonly id: string; readonly fromMs: number }[],
+  toMs: number,
+  { storage }: EvaluationPorts,
+): Promise<(RuleSample | undefined)[]> {
+  if (searches.length === 0) return [];
+  const all = await storage.read(
+    searches.map(({ id, fromMs }) => ({ labels: markOf(group, id, 0, 0).labels, fromMs, toMs })),
+  );
+  return all.map((marks) => marks.at(-1));
 }

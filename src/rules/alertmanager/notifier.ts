@@ -4,8 +4,9 @@ import { Labels } from '../../model/index.ts';
 import type { DnsAddress, Hashes, Timer } from '../../ports/index.ts';
 import type { AlertNotice, Delivery } from '../contracts.ts';
 import type { AlertingSettings, AlertmanagerSettings } from '../settings/index.ts';
+import { MergedAlerts } from './merged-alerts.ts';
 import { AlertQueue, type QueuePorts } from './queue.ts';
-import { type Relabeling, relabelingOf } from './relabel.ts';
+import { relabelingOf } from './relabel.ts';
 
 const refreshMsUsual = 30 * secondMs;
 
@@ -18,7 +19,7 @@ class AlertmanagerSet {
   queues: readonly AlertQueue[] = [];
   /** The URLs that relabeling has dropped. */
   dropped: readonly string[] = [];
-  readonly relabel: Relabeling;
+  readonly alerts: MergedAlerts;
   /** Resolves when names were looked up for the first time. */
   readonly ready: Promise<void>;
   readonly #settings: AlertmanagerSettings;
@@ -31,7 +32,7 @@ class AlertmanagerSet {
   constructor(settings: AlertmanagerSettings, common: AlertingSettings['relabeling'], ports: NotifierPorts) {
     this.#settings = settings;
     this.#ports = ports;
-    this.relabel = relabelingOf([...common, ...settings.alert_relabel_configs], ports.hashes);
+    this.alerts = new MergedAlerts(relabelingOf([...common, ...settings.alert_relabel_configs], ports.hashes));
     this.ready = this.#discover();
   }
 
@@ -128,10 +129,8 @@ export class Notifier {
   async #send(set: AlertmanagerSet, notices: readonly AlertNotice[]): Promise<Delivery> {
     await set.ready;
     const alerts = new Map<string, string>();
-    for (const notice of notices) {
-      const labels = set.relabel(notice.labels);
-      if (labels?.size) alerts.set(labels.key(), jsonOf(labels, notice));
-    }
+    for (const [key, notice] of set.alerts.merge(notices, this.#ports.clock.nowMs()))
+      alerts.set(key, jsonOf(notice.labels, notice));
     if (alerts.size === 0) return 'nowhere';
     const attempts = set.queues.map(
       async (queue) => (await queue.add(alerts)) || Promise.reject(new Error(queue.failure)),

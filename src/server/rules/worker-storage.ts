@@ -1,5 +1,6 @@
 // A tenant's storage as the rules worker reaches it: through the main thread's query workers and its queue of writes.
 import { type RpcPeer, TimbalaError } from '../../base/index.ts';
+import type { Labels } from '../../model/index.ts';
 import {
   notAVector,
   type RuleQuery,
@@ -11,6 +12,12 @@ import {
 import { type TypedResult, unpackSamples } from '../query/typed-query.ts';
 import type { BodyEncoder } from '../write/typed-append.ts';
 import type { RulesListener } from './protocol.ts';
+
+/** A selector that names a replica label gets each series as it is stored, and not those of several servers as one. */
+const selectorOf = (labels: Labels): string => {
+  const matchers = labels.entries().map(([name, value]) => `${JSON.stringify(name)}=${JSON.stringify(value)}`);
+  return `{${[...matchers, '__replica__=~".*"'].join()}}`;
+};
 
 export class WorkerStorage implements RuleStorage {
   readonly #main: RpcPeer<RulesListener>;
@@ -43,7 +50,7 @@ export class WorkerStorage implements RuleStorage {
 
   async read(searches: readonly SampleSearch[]): Promise<RuleSample[][]> {
     const queries = searches.map(({ labels, fromMs, toMs }) => ({
-      text: `${labels.toString()}[${Math.max(1, toMs - fromMs + 1)}ms]`,
+      text: `${selectorOf(labels)}[${Math.max(1, toMs - fromMs + 1)}ms]`,
       timeMs: toMs,
     }));
     return (await this.#results(queries)).map((result) => {
