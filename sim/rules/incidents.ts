@@ -146,8 +146,14 @@ export class Incidents {
       for (const instance of isMarked ? instances : []) {
         const [now] = at(named(sinceName, { instance }), timeMs);
         const before = since.get(instance);
+        // A pending alert whose results stay missing can't be told from one that has ended.
+        const wasMissing = (activeMs: number): boolean =>
+          Array.from({ length: forMs / intervalMs + 1 }, (_, i) => activeMs + i * intervalMs).some((ms) =>
+            this.#overlooked.has(`${instance} ${ms}`),
+          );
         if (
           before &&
+          !wasMissing(-before.value * secondMs - offsetMs) &&
           this.#staysDown(instance, -before.value * secondMs - offsetMs, timeMs) &&
           (now?.value ?? -Infinity) < before.value
         ) {
