@@ -85,6 +85,7 @@ const typeByCode: Readonly<Partial<Record<ErrorCode, ErrorType>>> = {
   RULES_UNAVAILABLE: 'unavailable',
   RULE_FAILED: 'execution',
   RULE_NOT_FOUND: 'not_found',
+  RULE_TOO_LARGE: 'bad_data',
   DOCUMENT_INVALID: 'bad_data',
   DOCUMENT_NOT_FOUND: 'not_found',
   DOCUMENT_FROM_FILE: 'conflict',

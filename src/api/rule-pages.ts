@@ -33,6 +33,8 @@ export interface ShownAlertingRule extends ShownRuleBase {
   readonly annotations: Texts;
   /** Null with `exclude_alerts`. */
   readonly alerts: readonly ShownAlert[] | null;
+  /** The active alerts that `alerts` lacks, because they are too many. */
+  readonly unlistedCount?: number;
 }
 
 export type ShownRule = ShownAlertingRule | (ShownRuleBase & { readonly type: 'recording' });

@@ -31,10 +31,18 @@ function groupsOf(tenants: Tenants, all: readonly ShownGroup[]): ShownGroup[] {
   });
 }
 
+const unlistedOf = ({ name: group, rules }: ShownGroup): string[] =>
+  rules.flatMap((rule) =>
+    rule.type === 'alerting' && rule.unlistedCount
+      ? `${rule.unlistedCount} alerts of the rule ${JSON.stringify(rule.name)} in the group ${JSON.stringify(group)} ` +
+        'are too many to list; query ALERTS for them'
+      : [],
+  );
+
 async function gather({
   view,
 }: QueryContext): Promise<{ readonly report: RuleReport; readonly more: { readonly warnings?: readonly string[] } }> {
-  const { reports, warnings } = await view.ruleReports();
+  const { reports, warnings: unheard } = await view.ruleReports();
   const all = reports.map(({ node, json }) => ({ node, ...(JSON.parse(json) as RuleReport) }));
   const groups = new Map(all[0]?.groups.map((group) => [keyOf(group), group]));
   for (const { node, groups: told } of all) {
@@ -48,9 +56,11 @@ async function gather({
     }
   }
   const united = (field: 'active' | 'dropped'): string[] => [...new Set(all.flatMap((report) => report[field]))].sort();
+  const shown = groupsOf(view.tenants, [...groups.values()]);
+  const warnings = [...unheard, ...shown.flatMap(unlistedOf)];
   return {
     report: {
-      groups: groupsOf(view.tenants, [...groups.values()]),
+      groups: shown,
       active: united('active'),
       dropped: united('dropped'),
     },

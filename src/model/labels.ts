@@ -44,7 +44,8 @@ export class Labels {
       const value = byName.get(name);
       if (value) pairs.push(name, value);
     }
-    return pairs.length === 0 ? Labels.empty : new Labels(pairs);
+    // An array that has grown has room for many more items; its copy has none.
+    return pairs.length === 0 ? Labels.empty : new Labels(pairs.slice());
   }
 
   get size(): number {

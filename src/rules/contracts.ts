@@ -2,6 +2,7 @@
 import type { Labels } from '../model/index.ts';
 import type { Clock, Log } from '../ports/index.ts';
 import type { FloatHistogram } from '../promql/index.ts';
+import type { RuleRoom } from './room.ts';
 
 export interface RuleSample {
   readonly labels: Labels;
@@ -13,11 +14,22 @@ export interface RuleSample {
   readonly isStale?: boolean;
 }
 
+/** Estimates of the memory that a result takes in the rules worker. */
+export interface ResultSize {
+  readonly seriesCount: number;
+  readonly seriesBytes: number;
+  readonly samplesBytes: number;
+}
+
+/** Is asked before a result takes its memory. Returns the error that stands for the result if there is no room. */
+export type ResultAdmission = (size: ResultSize) => Error | undefined;
+
 export interface RuleQuery {
   readonly text: string;
   readonly timeMs: number;
   /** Evaluates it at every step from `timeMs` to this time. */
   readonly until?: { readonly endMs: number; readonly stepMs: number };
+  readonly admit?: ResultAdmission | undefined;
 }
 
 export interface RuleResult {
@@ -34,6 +46,8 @@ export interface SampleSearch {
   readonly labels: Labels;
   readonly fromMs: number;
   readonly toMs: number;
+  /** If there is no room for the samples, none are found. */
+  readonly admit?: ResultAdmission | undefined;
 }
 
 /** Each method rejects if the node can't do it now, so that another node or a later attempt may do better. */
@@ -73,6 +87,8 @@ export interface EvaluationPorts {
   readonly storage: RuleStorage;
   readonly clock: Clock;
   readonly log: Log;
+  /** Undefined: rules may take any memory. */
+  readonly room?: RuleRoom;
 }
 
 export interface RulePorts extends EvaluationPorts {

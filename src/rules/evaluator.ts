@@ -104,10 +104,12 @@ export class GroupEvaluator {
   }
 
   async #storeResults(group: RuleGroup, rules: readonly Rule[], terms: SlotTerms): Promise<Step[]> {
-    const { storage, clock } = this.#ports;
+    const { storage, clock, room } = this.#ports;
     const startedMs = clock.monotonicMs();
     const timeMs = terms.slotMs - group.queryOffsetMs;
-    const results = await storage.query(rules.map(({ expression }) => ({ text: expression, timeMs })));
+    const results = await storage.query(
+      rules.map((rule) => ({ text: rule.expression, timeMs, admit: room?.admission(group, rule) })),
+    );
     const working = rules.filter((_, index) => !(results[index] instanceof Error));
     const states = await statesBefore(group, working, timeMs, this.#states, this.#ports);
     const steps: Step[] = [];
@@ -164,7 +166,7 @@ export class GroupEvaluator {
     const alerts = nextAlerts(rule, last, seen, slotMs, isCareful || result.isDoubtful);
     const activeCount = [...alerts.values()].filter(isActive).length;
     // As in Prometheus, a rule above its limit forgets its alerts. The mark of 0 tells other nodes.
-    const excess = overLimit(group.limit, activeCount, 'alerts');
+    const excess = overLimit(group.limit, activeCount, 'alerts') ?? this.#ports.room?.demandAlerts(group, rule, alerts);
     return excess
       ? stepOf([], 0, noState.alerts, excess.message)
       : stepOf(samplesOf(rule, alerts, timeMs, slotMs), activeCount, alerts);
@@ -179,11 +181,18 @@ export class GroupEvaluator {
     else for (const step of steps) await this.#append([step]);
   }
 
-  #note({ namespace, group }: RuleGroup, { rule, state, resultsCount }: Step, outcome: RuleOutcome): void {
+  #note(group: RuleGroup, { rule, state, resultsCount }: Step, outcome: RuleOutcome): void {
     const { error: reason } = outcome;
     // Once, and not at every slot.
     if (reason !== '' && !this.outcomeOf(rule)?.error)
-      this.#ports.log.warn('rule-failed', { namespace, group, rule: rule.name, reason });
+      this.#ports.log.warn('rule-failed', {
+        tenant: group.tenant,
+        namespace: group.namespace,
+        group: group.group,
+        rule: rule.name,
+        reason,
+      });
+    this.#ports.room?.settle(group, rule, state);
     this.#outcomes.set(rule.id, outcome);
     if (state) this.#states.set(rule.id, state);
     this.counts.evaluations++;

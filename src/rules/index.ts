@@ -4,7 +4,8 @@ export { admit, backfill, previewReplacement, rulesReadBy } from './backfill/ind
 export type * from './contracts.ts';
 export { markName, type RuleGroup, sinceName, slotName } from './definitions.ts';
 export { type DocumentText, RuleManager } from './manager.ts';
-export { groupReport } from './report.ts';
+export { groupReport, listedAlerts } from './report.ts';
 export { notAVector } from './results.ts';
+export { RuleRoom } from './room.ts';
 export { changeOf, documentsOfFiles, groupsOfFile, parseGroup, parseRuleFile, type RuleFileText } from './rule-file.ts';
 export type { GroupRunner } from './runner.ts';

@@ -1,4 +1,5 @@
-// What a node tells about its groups, in the form of Prometheus's API.
+// What a node tells about its groups, in the form of Prometheus's API. A report has bounded room for alerts, which the smallest rules
+// get first. So a flood is cut short, and the alerts of all other rules are listed.
 import type { ShownAlert, ShownGroup, ShownRule } from '../api/index.ts';
 import { secondMs } from '../base/index.ts';
 import { defaultTenant } from '../model/index.ts';
@@ -23,9 +24,48 @@ function alertReport({ labels, annotations, state, activeAtMs, absentSinceMs, va
   };
 }
 
-function ruleReport(rule: Rule, { evaluator, trouble }: GroupRunner): ShownRule {
+export interface ReportTerms {
+  /** The alerts that it lists, for the rules that have more. */
+  readonly listed?: ReadonlyMap<Rule, readonly Alert[]>;
+  hasRefused?(tenant: string, alertName: string): boolean;
+}
+
+const refusedText =
+  'ALERTS_REFUSED: an Alertmanager has called alerts of this rule invalid. Older ones take only letters, digits and _ in the names of ' +
+  'labels and annotations; an operator finds its answer in the log';
+
+/** About that of its JSON. */
+const lengthOf = ({ labels, annotations }: Alert): number =>
+  [...labels.pairs, ...annotations.flat()].reduce((sum, { length }) => sum + length + 3, 100);
+
+/** For `ReportTerms.listed`. `lengthMax`: of all alerts as JSON. */
+export function listedAlerts(runners: readonly GroupRunner[], lengthMax: number): Map<Rule, Alert[]> {
+  const all = runners.flatMap(({ group, evaluator }) =>
+    group.rules.map((rule) => {
+      const alerts = evaluator.activeAlertsOf(rule);
+      return { rule, alerts, length: alerts.reduce((sum, alert) => sum + lengthOf(alert), 0) };
+    }),
+  );
+  const listed = new Map<Rule, Alert[]>();
+  let restLength = lengthMax;
+  for (const [index, { rule, alerts, length }] of all.sort((a, b) => a.length - b.length).entries()) {
+    let share = restLength / (all.length - index);
+    restLength -= Math.min(length, share);
+    if (length <= share) continue;
+    const firingFirst = alerts.sort((a, b) => Number(b.state === 'firing') - Number(a.state === 'firing'));
+    listed.set(
+      rule,
+      firingFirst.filter((alert) => (share -= lengthOf(alert)) >= 0),
+    );
+  }
+  return listed;
+}
+
+function ruleReport(rule: Rule, { group, evaluator, trouble }: GroupRunner, terms: ReportTerms): ShownRule {
   const outcome = evaluator.outcomeOf(rule);
-  const lastError = trouble || outcome?.error;
+  const active = evaluator.activeAlertsOf(rule);
+  const isRefused = active.length > 0 && terms.hasRefused?.(group.tenant, rule.name);
+  const lastError = trouble || outcome?.error || (isRefused ? refusedText : '');
   const common = {
     name: rule.name,
     query: rule.expression,
@@ -36,8 +76,8 @@ function ruleReport(rule: Rule, { evaluator, trouble }: GroupRunner): ShownRule 
     lastEvaluation: timeText(outcome?.slotMs),
   } as const;
   if (rule.kind === 'recording') return { ...common, type: rule.kind };
-  const alerts = evaluator.activeAlertsOf(rule).map(alertReport);
-  const worst = (['firing', 'pending'] as const).find((state) => alerts.some((alert) => alert.state === state));
+  const alerts = (terms.listed?.get(rule) ?? active).map(alertReport);
+  const worst = (['firing', 'pending'] as const).find((state) => active.some((alert) => alert.state === state));
   return {
     ...common,
     type: rule.kind,
@@ -46,16 +86,17 @@ function ruleReport(rule: Rule, { evaluator, trouble }: GroupRunner): ShownRule 
     keepFiringFor: rule.keepFiringForMs / secondMs,
     annotations: Object.fromEntries(rule.annotationTemplates.map(([name, { text }]) => [name, text])),
     alerts,
+    ...(alerts.length < active.length && { unlistedCount: active.length - alerts.length }),
   };
 }
 
-export function groupReport(runner: GroupRunner): ShownGroup {
+export function groupReport(runner: GroupRunner, terms: ReportTerms = {}): ShownGroup {
   const { group, last } = runner;
   return {
     name: group.group,
     ...(group.tenant !== defaultTenant && { tenant: group.tenant }),
     file: group.namespace,
-    rules: group.rules.map((rule) => ruleReport(rule, runner)),
+    rules: group.rules.map((rule) => ruleReport(rule, runner, terms)),
     interval: group.intervalMs / secondMs,
     limit: group.limit,
     evaluationTime: (last?.durationMs ?? 0) / secondMs,

@@ -73,7 +73,9 @@ export async function statesBefore(
 }
 
 async function stateAt(group: RuleGroup, rule: Rule, timeMs: number, ports: EvaluationPorts): Promise<RuleState> {
-  const stored = await ports.storage.read(outputsAt(rule, timeMs));
+  // A state that is too large for this node is forgotten.
+  const admit = ports.room?.admission(group, rule, 'state');
+  const stored = await ports.storage.read(outputsAt(rule, timeMs).map((search) => ({ ...search, admit })));
   if (rule.kind === 'recording') return { ...noState, timeMs, outputs: stored.flat().map(({ labels }) => labels) };
   const slotMs = timeMs + group.queryOffsetMs;
   const alerts = await annotated(group, rule, storedAlerts(rule, stored, slotMs), slotMs, ports);
@@ -87,7 +89,8 @@ export async function sightedAt(
   slotMs: number,
   ports: EvaluationPorts,
 ): Promise<ReadonlyMap<string, Sighting> | undefined> {
-  const [result] = await ports.storage.query([{ text: rule.expression, timeMs: slotMs - group.queryOffsetMs }]);
+  const admit = ports.room?.admission(group, rule);
+  const [result] = await ports.storage.query([{ text: rule.expression, timeMs: slotMs - group.queryOffsetMs, admit }]);
   if (!result || result instanceof Error) return undefined;
   const seen = await sighted(rule, group, result.samples, slotMs, ports);
   return seen instanceof Error ? undefined : new Map(seen.map((each) => [each.labels.key(), each]));

@@ -59,6 +59,8 @@ export interface MemoryPlan {
   readonly queryCacheBytesMax: number;
   /** Intermediate results and answers of one query worker. */
   readonly queryMemoryBytesMax: number;
+  /** Definitions, results and alerts of all rules. It is a part of the heap of their worker. */
+  readonly rulesBytesMax: number;
   readonly heaps: Readonly<Record<HeapRole, HeapLimits>>;
 }
 
@@ -90,6 +92,9 @@ const shares = {
 /** Above this, most other parts have their full size, and memory is there for series. */
 const largeBytes = 16 * gib;
 const largeShares = { head: 0.3, queries: 0.2 };
+
+/** The rest is for code, for a result that has just arrived, and for a report. */
+const rulesShareOfHeap = 0.75;
 
 const processorsPerLaneThread = 4;
 
@@ -204,6 +209,7 @@ export function planMemory(
   const requestBytesMax = part(shares.request, 32 * mib);
   const decoderBytes = decoderBytesPerRequestByte * requestBytesMax + fronts.seriesCacheBytesMax;
   const pieceIndexBytesMax = part(shares.pieceIndex, 2 * gib);
+  const rules = heap(2048, 8);
   return {
     memoryBytes,
     ...lanes,
@@ -220,6 +226,7 @@ export function planMemory(
     ),
     queryCacheBytesMax,
     queryMemoryBytesMax,
+    rulesBytesMax: rulesShareOfHeap * rules.maxOldGenerationSizeMb * mib,
     heaps: {
       ingester: heap(512, 6, decoderBytes),
       front: heap(128, 6, decoderBytes),
@@ -232,7 +239,7 @@ export function planMemory(
       gossip: heap(256, 4),
       query: heap(2048, 24),
       otlp: heap(512, 16),
-      rules: heap(1024, 8),
+      rules,
       passwords: heap(128, 4),
     },
   };

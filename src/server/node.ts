@@ -229,7 +229,7 @@ class Node implements StartedNode {
       ...ports,
       tenantSwitch,
       documents,
-      logLevel,
+      start: { logLevel, rulesBytesMax: start.memory.rulesBytesMax },
       queries: this.#queries,
       queue: this.#queue,
       keptOf: (tenant) => this.#retention.keptOf(tenant),

@@ -6,12 +6,21 @@ import { Labels } from '../../model/index.ts';
 import { NodeHashes } from '../../node/index.ts';
 import type { DnsAddress, HttpClient } from '../../ports/index.ts';
 import { TestLog } from '../../server/test-node.ts';
+import type { AlertNotice } from '../contracts.ts';
 import { alertingAt } from '../settings/index.ts';
 import { Notifier } from './notifier.ts';
 
 const settingsOf = (alerting: object) =>
   alertingAt(new ConfigFile(JSON.stringify({ alerting }), 'p.yml', 'CONFIG_FILE'), (path) => `text of ${path}\n`);
 const at = (...targets: string[]): object => ({ static_configs: [{ targets }] });
+
+const noticeWith = (labels: Record<string, string>): AlertNotice => ({
+  labels: Labels.of(labels),
+  annotations: [],
+  startsAtMs: 0,
+  endsAtMs: 1,
+  generatorUrl: '',
+});
 
 /** Each Alertmanager answers with its port as the status, after a second. */
 function site(alerting: object) {
@@ -34,13 +43,7 @@ function site(alerting: object) {
   notifier.configure(settingsOf(alerting));
   const pass = (ms: number): Promise<boolean> => world.runSettledUntil(() => false, ms);
   const notify = async (...all: Record<string, string>[]): Promise<string> => {
-    const notices = all.map((labels) => ({
-      labels: Labels.of(labels),
-      annotations: [],
-      startsAtMs: 0,
-      endsAtMs: 1,
-      generatorUrl: '',
-    }));
+    const notices = all.map(noticeWith);
     return (await Promise.all([notifier.notify(notices, 5000), pass(60_000)]))[0];
   };
   return { notifier, posts, dns, notify, pass };
@@ -73,6 +76,40 @@ test('alerts go 256 at a time, and a full queue drops the oldest', async () => {
   assert.equal(await notify(...Array.from({ length: 10_300 }, (_, index) => ({ n: String(index) }))), 'failed');
   assert.deepEqual([posts[0]?.labels.length, posts[1]?.labels[0]], [256, { n: '300' }]);
   assert.deepEqual(notifier.queues[0]?.counts, { sent: 10_256, failed: 0, dropped: 44 });
+});
+
+test('a flood of alerts neither pushes out nor holds up those of another tenant or another rule', async () => {
+  const { notifier, posts, pass } = site({ alertmanagers: [at('a:200')] });
+  const send = (tenant: string, alertname: string, count: number): Promise<string> =>
+    notifier.notify(
+      Array.from({ length: count }, (_, n) => noticeWith({ alertname, n: String(n) })),
+      5000,
+      tenant,
+    );
+  const sent = [
+    send('shop', 'Flood', 300),
+    send('search', 'Old', 1),
+    send('shop', 'Small', 1),
+    send('shop', 'Flood', 30_000),
+  ];
+  await pass(60_000);
+  assert.deepEqual((await Promise.all(sent)).slice(1), ['taken', 'taken', 'failed']);
+  // The flood has had the first request.
+  assert.deepEqual(posts[2]?.labels, [{ alertname: 'Old', n: '0' }]);
+});
+
+test('a request with large alerts has few of them', async () => {
+  const { notifier, posts, pass } = site({ alertmanagers: [at('a:200')] });
+  const annotations = [['text', 'x'.repeat(600_000)] as const];
+  void notifier.notify(
+    [1, 2, 3].map((n) => ({ ...noticeWith({ n: String(n) }), annotations })),
+    5000,
+  );
+  await pass(60_000);
+  assert.deepEqual(
+    posts.map(({ labels }) => labels.length),
+    [2, 1],
+  );
 });
 
 test('addresses follow DNS, and stay if it fails', async () => {

@@ -1,6 +1,6 @@
 // Sends every alert to every Alertmanager of this node's configuration file. Alertmanagers remove duplicates themselves.
 import { errorMessage, secondMs } from '../../base/index.ts';
-import { Labels } from '../../model/index.ts';
+import { defaultTenant, Labels } from '../../model/index.ts';
 import type { DnsAddress, Hashes, Timer } from '../../ports/index.ts';
 import type { AlertNotice, Delivery } from '../contracts.ts';
 import type { AlertingSettings, AlertmanagerSettings } from '../settings/index.ts';
@@ -77,15 +77,6 @@ class AlertmanagerSet {
   }
 }
 
-const jsonOf = (labels: Labels, { annotations, startsAtMs, endsAtMs, generatorUrl }: AlertNotice): string =>
-  JSON.stringify({
-    labels: labels.toObject(),
-    annotations: Object.fromEntries(annotations),
-    startsAt: new Date(startsAtMs),
-    endsAt: new Date(endsAtMs),
-    generatorURL: generatorUrl,
-  });
-
 export class Notifier {
   readonly #ports: NotifierPorts;
   #sets: readonly AlertmanagerSet[] = [];
@@ -112,12 +103,12 @@ export class Notifier {
   }
 
   /** See RulePorts.notify. */
-  notify(notices: readonly AlertNotice[], patienceMs: number): Promise<Delivery> {
+  notify(notices: readonly AlertNotice[], patienceMs: number, tenant = defaultTenant): Promise<Delivery> {
     if (this.#sets.length === 0) return Promise.resolve('nowhere');
     const { promise, resolve } = Promise.withResolvers<Delivery>();
     const timer = this.#ports.clock.setTimer(patienceMs, () => resolve('failed'));
     const deliveries = this.#sets.map(async (set) => {
-      const delivery = await this.#send(set, notices);
+      const delivery = await this.#send(set, notices, tenant);
       if (delivery === 'taken') resolve(delivery);
       return delivery;
     });
@@ -126,14 +117,12 @@ export class Notifier {
     return promise.finally(() => timer.cancel());
   }
 
-  async #send(set: AlertmanagerSet, notices: readonly AlertNotice[]): Promise<Delivery> {
+  async #send(set: AlertmanagerSet, notices: readonly AlertNotice[], tenant: string): Promise<Delivery> {
     await set.ready;
-    const alerts = new Map<string, string>();
-    for (const [key, notice] of set.alerts.merge(notices, this.#ports.clock.nowMs()))
-      alerts.set(key, jsonOf(notice.labels, notice));
+    const alerts = set.alerts.merge(notices, this.#ports.clock.nowMs());
     if (alerts.size === 0) return 'nowhere';
     const attempts = set.queues.map(
-      async (queue) => (await queue.add(alerts)) || Promise.reject(new Error(queue.failure)),
+      async (queue) => (await queue.add(tenant, alerts)) || Promise.reject(new Error('not taken')),
     );
     return Promise.any(attempts).then(
       () => 'taken' as const,

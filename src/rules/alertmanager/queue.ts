@@ -1,36 +1,57 @@
 // The alerts that wait for one Alertmanager. One request is under way at a time, so messages about an alert arrive in order. A request that
-// fails is not repeated here: the rule sends its alerts again, and has newer news then.
-import { errorMessage, minuteMs } from '../../base/index.ts';
+// fails is not repeated here: the rule sends its alerts again, and has newer news then. A request has the alerts of one tenant only.
+import { errorMessage, mib, minuteMs } from '../../base/index.ts';
 import type { Clock, HttpClient, Log } from '../../ports/index.ts';
+import type { AlertNotice } from '../contracts.ts';
 import type { AlertmanagerSettings } from '../settings/index.ts';
+import { ruleOf, type WaitingAlert, WaitingAlerts } from './waiting.ts';
 
-const alertsMax = 10_000;
 const requestAlertsMax = 256;
+/** A request takes no further alert when it has this many characters. */
+const requestLengthUsual = mib;
 /** An older message could fire an alert that another node has resolved since. */
 const ageMsMax = minuteMs;
+/** Longer than it takes until a rule sends an alert again. */
+const refusalKeptMs = 5 * minuteMs;
 
 export interface QueuePorts {
   readonly clock: Clock;
   readonly log: Log;
   readonly client: HttpClient;
+  /** Of each tenant in each queue. Default: 10,000, as in Prometheus. */
+  readonly alertsMax?: number;
 }
 
-interface Waiting {
-  readonly json: string;
-  readonly sinceMs: number;
-  readonly end: (isTaken: boolean) => void;
+export interface SendFailure {
+  /** 0 if there was no answer. */
+  readonly status: number;
+  /** An answer may quote the request, so it is for operators only. */
+  readonly text: string;
 }
+
+const jsonOf = ({ labels, annotations, startsAtMs, endsAtMs, generatorUrl }: AlertNotice): string =>
+  JSON.stringify({
+    labels: labels.toObject(),
+    annotations: Object.fromEntries(annotations),
+    startsAt: new Date(startsAtMs),
+    endsAt: new Date(endsAtMs),
+    generatorURL: generatorUrl,
+  });
+
+const lengthOf = ({ labels, annotations, generatorUrl }: AlertNotice): number =>
+  [...labels.pairs, ...annotations.flat(), generatorUrl].reduce((sum, { length }) => sum + length, 0);
 
 export class AlertQueue {
   readonly url: string;
   /** Alerts since the start. */
   readonly counts = { sent: 0, failed: 0, dropped: 0 };
-  /** Why the last request has failed. Empty if it has not. */
-  failure = '';
+  /** Of the last request, if it has failed. */
+  failure: SendFailure | undefined;
   readonly #settings: AlertmanagerSettings;
   readonly #ports: QueuePorts;
-  /** By the alert's labels, the oldest first. */
-  readonly #waiting = new Map<string, Waiting>();
+  readonly #waiting = new WaitingAlerts();
+  /** By tenant and rule: when the Alertmanager has last called one of its alerts invalid. */
+  readonly #refusedMs = new Map<string, number>();
   #isSending = false;
 
   constructor(url: string, settings: AlertmanagerSettings, ports: QueuePorts) {
@@ -40,62 +61,83 @@ export class AlertQueue {
   }
 
   get length(): number {
-    return this.#waiting.size;
+    return this.#waiting.length;
   }
 
-  /** `alerts`: as JSON, by the key of their labels. Resolves to whether the Alertmanager has got all of them. */
-  async add(alerts: ReadonlyMap<string, string>): Promise<boolean> {
-    const sinceMs = this.#ports.clock.monotonicMs();
-    const endings = [...alerts].map(([key, json]) => {
-      const { promise, resolve: end } = Promise.withResolvers<boolean>();
-      this.#take(key)?.end(false);
-      this.#waiting.set(key, { json, sinceMs, end });
-      return promise;
-    });
+  /** Whether the Alertmanager has lately called an alert of this name invalid. */
+  hasRefused(tenant: string, alertName: string): boolean {
+    const refusedMs = this.#refusedMs.get(`${tenant} ${alertName}`) ?? Number.NEGATIVE_INFINITY;
+    return this.#ports.clock.monotonicMs() - refusedMs < refusalKeptMs;
+  }
+
+  /** `notices`: by the key of their labels; at least one. Resolves to whether the Alertmanager has got all of them. */
+  add(tenant: string, notices: ReadonlyMap<string, AlertNotice>): Promise<boolean> {
+    const { clock, alertsMax = 10_000 } = this.#ports;
+    const sinceMs = clock.monotonicMs();
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    let [openCount, areTaken] = [notices.size, true];
+    const end = (isTaken: boolean): void => {
+      areTaken &&= isTaken;
+      if (--openCount === 0) resolve(areTaken);
+    };
+    for (const [key, notice] of notices) this.#waiting.add(tenant, key, { notice, sinceMs, end })?.end(false);
     if (!this.#isSending) void this.#sendAll();
-    this.#dropWhile(() => this.#waiting.size > alertsMax);
-    return (await Promise.all(endings)).every(Boolean);
+    this.#drop(this.#waiting.takeSurplus(tenant, alertsMax));
+    return promise;
   }
 
-  #take(key: string): Waiting | undefined {
-    const waiting = this.#waiting.get(key);
-    this.#waiting.delete(key);
-    return waiting;
+  #drop(alerts: readonly WaitingAlert[]): void {
+    for (const { end } of alerts) end(false);
+    this.counts.dropped += alerts.length;
   }
 
-  #dropWhile(isDropped: (oldest: Waiting) => boolean): void {
-    for (const [key, waiting] of this.#waiting) {
-      if (!isDropped(waiting)) return;
-      this.#take(key)?.end(false);
-      this.counts.dropped++;
-    }
+  #takeBatch(): ReturnType<WaitingAlerts['takeTurn']> {
+    let [count, length] = [0, 0];
+    return this.#waiting.takeTurn(({ notice }) => {
+      if (count === requestAlertsMax || length >= requestLengthUsual) return false;
+      [count, length] = [count + 1, length + lengthOf(notice)];
+      return true;
+    });
   }
 
   async #sendAll(): Promise<void> {
     this.#isSending = true;
-    while (this.#waiting.size > 0) {
-      const batch: Waiting[] = [];
-      for (const key of this.#waiting.keys()) if (batch.push(this.#take(key) as Waiting) === requestAlertsMax) break;
-      const isTaken = await this.#send(batch);
-      for (const { end } of batch) end(isTaken);
-      this.#dropWhile(({ sinceMs }) => this.#ports.clock.monotonicMs() - sinceMs > ageMsMax);
+    for (let batch = this.#takeBatch(); batch; batch = this.#takeBatch()) {
+      const { tenant, alerts } = batch;
+      const failure = await this.#post(alerts);
+      this.#note(tenant, alerts.length, failure);
+      // After 400 it has the valid alerts, and would refuse the others from every node.
+      for (const { end } of alerts) end(!failure || failure.status === 400);
+      if (failure?.status === 400) await this.#findRefused(tenant, alerts);
+      this.#drop(this.#waiting.takeOlderThan(this.#ports.clock.monotonicMs() - ageMsMax));
     }
     this.#isSending = false;
   }
 
-  async #send(batch: readonly Waiting[]): Promise<boolean> {
-    const { client, log } = this.#ports;
+  async #post(alerts: readonly WaitingAlert[]): Promise<SendFailure | undefined> {
     const { timeoutMs, headers, tls } = this.#settings;
-    const { status, body } = await client
-      .post(this.url, 'application/json', `[${batch.map(({ json }) => json).join()}]`, timeoutMs, { headers, tls })
+    const json = `[${alerts.map(({ notice }) => jsonOf(notice)).join()}]`;
+    const { status, body } = await this.#ports.client
+      .post(this.url, 'application/json', json, timeoutMs, { headers, tls })
       .catch((error: unknown) => ({ status: 0, body: errorMessage(error) }));
-    const isDone = status >= 200 && status < 300;
-    const reason = isDone ? '' : `${status || ''} ${body.slice(0, 500)}`.trim();
-    if (!isDone && this.failure === '')
-      log.warn('alerts-not-sent', { alertmanager: this.url, alertsCount: batch.length, reason });
-    this.failure = reason;
-    this.counts[isDone ? 'sent' : 'failed'] += batch.length;
-    // After 400 it has the valid alerts, and would refuse the others from every node.
-    return isDone || status === 400;
+    return status >= 200 && status < 300 ? undefined : { status, text: `${status || ''} ${body.slice(0, 500)}`.trim() };
+  }
+
+  #note(tenant: string, alertsCount: number, failure: SendFailure | undefined): void {
+    if (failure && !this.failure)
+      this.#ports.log.warn('alerts-not-sent', { alertmanager: this.url, tenant, alertsCount, reason: failure.text });
+    this.failure = failure;
+    this.counts[failure ? 'failed' : 'sent'] += alertsCount;
+  }
+
+  /** The answer does not say which alerts were invalid. So each rule sends its own once more, unless that would hold up other alerts. */
+  async #findRefused(tenant: string, alerts: readonly WaitingAlert[]): Promise<void> {
+    const nowMs = this.#ports.clock.monotonicMs();
+    for (const [key, refusedMs] of this.#refusedMs) if (nowMs - refusedMs >= refusalKeptMs) this.#refusedMs.delete(key);
+    const byRule = Map.groupBy(alerts, ruleOf);
+    for (const [rule, own] of byRule) {
+      const isRefused = byRule.size === 1 || (this.length === 0 && (await this.#post(own))?.status === 400);
+      if (isRefused) this.#refusedMs.set(`${tenant} ${rule}`, nowMs);
+    }
   }
 }

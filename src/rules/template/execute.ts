@@ -251,6 +251,13 @@ class Execution {
     for (const value of piped) values.push(this.#checked(value, typeAt(values.length)));
     if (called === logical) return values.at(-1);
     this.#step(values.reduce((sum: number, value) => sum + sizeOf(value), 0) / 100);
+    const result = this.#resultOf(name, called, values, call);
+    // Variables can keep what functions make.
+    this.#step(sizeOf(result) / 100);
+    return result;
+  }
+
+  #resultOf(name: string, called: GoFunction, values: readonly GoValue[], call: SourcePlace): GoValue {
     try {
       const result = called.call(values, this.#world);
       if (typeof result === 'string') demandLength(result.length);

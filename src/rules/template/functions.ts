@@ -154,7 +154,13 @@ function stripDomain(text: string): string {
   return name.includes(':') ? `[${name}]:${port}` : `${name}:${port}`;
 }
 
-export const tableLink = (expression: string): string => `/graph?g0.expr=${escapeQuery(expression)}&g0.tab=1`;
+/** All alerts of a rule have the same link, and share one text. */
+const links = new LRUCache<string, string>({
+  max: 1,
+  memoMethod: (expression) => `/graph?g0.expr=${escapeQuery(expression)}&g0.tab=1`,
+});
+
+export const tableLink = (expression: string): string => links.memo(expression);
 
 export const prometheusFunctions: Readonly<Record<string, GoFunction>> = {
   query: goFunction<[string]>('string', ([text], world) => world.query(text)),

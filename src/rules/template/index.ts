@@ -38,6 +38,8 @@ export interface ExpansionTerms {
   readonly externalUrl: string;
   /** Resolves to the error of an expression that has failed. If it rejects, so does the expansion. */
   query(text: string): Promise<readonly RuleSample[] | Error>;
+  /** Is awaited before each template. After false, texts are empty. */
+  mayGoOn?(): Promise<boolean>;
 }
 
 /** Expands the templates of one rule at one time. Each expression of `query` is evaluated only once. */
@@ -68,12 +70,14 @@ export class Expansion {
         parsed ? await this.#run(parsed, `__alert_${alertName}`, { type: dataType, fields }) : text,
       ]);
     }
-    return expanded;
+    // An array that has grown has room for many more items, and each alert keeps this one.
+    return expanded.slice();
   }
 
   /** The interpreter does not wait. If it needs the answer to a query, it stops, and begins again when the answer is there. */
   async #run(template: ParsedTemplate, name: string, data: GoObject): Promise<string> {
     for (let queriesCount = 0; ; queriesCount++) {
+      if ((await this.#terms.mayGoOn?.()) === false) return '';
       const query = (text: string): GoObject => {
         const answer = this.#answers.get(text);
         if (answer instanceof Error) throw answer;

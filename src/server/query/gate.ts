@@ -1,5 +1,6 @@
 // Limits the number of queries that are evaluated at the same time. Others wait, at most for the timeout of a query. Those of rules have
-// half as many places of their own, so they never wait for a client's query.
+// half as many places of their own, so they never wait for a client's query. Slow ones have as many again, so quick
+// ones never wait for them.
 import { ApiError } from '../../api/index.ts';
 import { defaultTenant } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
@@ -10,23 +11,26 @@ interface WaitingClient extends Waiting {
   refuse(error: ApiError): void;
 }
 
+export type RulePace = 'quick' | 'slow';
+
 export class QueryGate {
   readonly #clock: Clock;
   readonly #ofClients: Places<WaitingClient>;
-  readonly #ofRules: Places;
+  readonly #ofRules: Readonly<Record<RulePace, Places>>;
 
   constructor(clock: Clock, activeMax: number) {
     this.#clock = clock;
     this.#ofClients = new Places(activeMax);
-    this.#ofRules = new Places(Math.max(1, activeMax >> 1));
+    const rulesMax = Math.max(1, activeMax >> 1);
+    this.#ofRules = { quick: new Places(rulesMax), slow: new Places(rulesMax) };
   }
 
   get activeCount(): number {
-    return this.#ofClients.takenCount + this.#ofRules.takenCount;
+    return this.#ofClients.takenCount + this.#ofRules.quick.takenCount + this.#ofRules.slow.takenCount;
   }
 
   get waitingCount(): number {
-    return this.#ofClients.waitingCount + this.#ofRules.waitingCount;
+    return this.#ofClients.waitingCount + this.#ofRules.quick.waitingCount + this.#ofRules.slow.waitingCount;
   }
 
   /**
@@ -44,8 +48,8 @@ export class QueryGate {
   }
 
   /** Runs `work` in a place, for which it waits without a limit. */
-  async forRules<Result>(work: () => Promise<Result>, tenant = defaultTenant): Promise<Result> {
-    const places = this.#ofRules;
+  async forRules<Result>(work: () => Promise<Result>, tenant: string, pace: RulePace): Promise<Result> {
+    const places = this.#ofRules[pace];
     if (!places.take(tenant)) await new Promise<void>((admit) => places.wait({ tenant, admit }));
     try {
       return await work();

@@ -45,6 +45,8 @@ export class SharedQueryControl implements QueryControl {
   readonly #memory: QueryMemory;
   readonly remainingMs: () => number;
   readonly countRead: (samplesCount: number) => void;
+  /** True if it has failed for the memory that other queries hold. */
+  wasCrowded = false;
   #takenBytes = 0;
 
   constructor(limits: SharedQueryLimits, memory: QueryMemory) {
@@ -72,6 +74,7 @@ export class SharedQueryControl implements QueryControl {
       this.#memory.add(count);
     } catch (error) {
       this.#own.addBytes(-count);
+      this.wasCrowded = true;
       throw error;
     }
     this.#takenBytes += count;

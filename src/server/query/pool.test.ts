@@ -17,7 +17,7 @@ import { planMemory } from '../memory-plan.ts';
 import { queriesActiveMax, queryStuckMs, queryTimeoutMs } from '../limits.ts';
 import { QueryPool } from './pool.ts';
 import { QueryProgress } from './progress.ts';
-import type { AnswerHead, QueryCall } from './protocol.ts';
+import type { AnswerHead, QueryCall, TypedCall } from './protocol.ts';
 import { TestLog } from '../test-node.ts';
 
 const utf8 = new TextEncoder();
@@ -29,6 +29,8 @@ class ScriptedWorker {
   readonly chunks: string[] = [];
   readonly dropped: number[] = [];
   rulesCount = 0;
+  /** Calls of a rule that takes for ever. */
+  heavyCount = 0;
   readonly end: (reason: unknown) => void;
   readonly handle: WorkerHandle;
   readonly whenOpened: Promise<void>;
@@ -55,7 +57,10 @@ class ScriptedWorker {
         const text = this.chunks.shift() ?? '';
         return { chunk: chunk(text), isLast: this.chunks.length === 0 };
       },
-      evaluate: () => [{ error: String(++this.rulesCount) }],
+      evaluate: ({ queries: [query], patienceMs }: TypedCall) => {
+        if (query?.text !== 'heavy') return [{ error: String(++this.rulesCount) }];
+        return patienceMs === undefined ? new Promise(() => this.heavyCount++) : ['slow'];
+      },
       drop: ({ id }: { id: number }) => this.dropped.push(id),
     });
   }
@@ -81,7 +86,12 @@ function deafPeer<Remote extends Handlers>(): RpcPeer<Remote> {
   return new RpcPeer<Remote>({ post() {}, onMessage() {} });
 }
 
-function newPool(): { pool: QueryPool; workers: ScriptedWorkers; log: TestLog; clock: SimClock } {
+function newPool(memory = planMemory(16 * gib, 2)): {
+  pool: QueryPool;
+  workers: ScriptedWorkers;
+  log: TestLog;
+  clock: SimClock;
+} {
   const clock = new SimClock(1000);
   const workers = new ScriptedWorkers();
   const log = new TestLog();
@@ -96,7 +106,7 @@ function newPool(): { pool: QueryPool; workers: ScriptedWorkers; log: TestLog; c
       retention: { timeMs: 1 },
       modules,
       logLevel: 'info',
-      memory: planMemory(16 * gib, 2),
+      memory,
       evaluationIntervalMs: 60_000,
     },
     ingester: deafPeer<IngesterHandlers>(),
@@ -241,6 +251,20 @@ test('rules wait neither for a place nor for a worker that clients keep busy, an
   assert.deepEqual(
     [workers.all.map(({ rulesCount }) => rulesCount), workers.all[2]?.calls, pool.activeCount],
     [[1, 0, queriesActiveMax], [], 0],
+  );
+});
+
+test('on a small node too, a slow rule holds up no quick one', async () => {
+  const { pool, workers } = newPool(planMemory(gib, 2, true));
+  void pool.evaluate([{ text: 'heavy', timeMs: 0 }], 'shop');
+  await settle();
+  assert.deepEqual(await pool.evaluate([{ text: '1', timeMs: 0 }], 'search'), [{ error: '1' }]);
+  assert.deepEqual(
+    workers.all.map(({ heavyCount, rulesCount }) => [heavyCount, rulesCount]),
+    [
+      [1, 0],
+      [0, 1],
+    ],
   );
 });
 

@@ -9,9 +9,10 @@ import type { Clock, HttpAnswer, HttpRequest, Log, Timer, WorkerHandle, Workers 
 import { chooseEncoding } from './answer-encoder.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
 import { queryStuckMs, queryTimeoutMs, threadIdleMsMax } from '../limits.ts';
-import { QueryGate } from './gate.ts';
+import { QueryGate, type RulePace } from './gate.ts';
 import { QueryProgress } from './progress.ts';
 import type { AnswerChunk, QueryCall, QueryHandlers, QueryListener, StepsCall, StepsMessage } from './protocol.ts';
+import { quickMsMax, SlowRules } from './slow-rules.ts';
 import { transferSteps } from './steps-message.ts';
 import type { StorageStart } from '../role.ts';
 import type { TypedQuery, TypedResult } from './typed-query.ts';
@@ -25,12 +26,12 @@ interface QueryWorker {
   readonly endReads: () => void;
   /** True when the worker serves calls. */
   isOpen: boolean;
-  /** True: clients' queries do not go there. */
-  readonly isForRules: boolean;
+  /** If set, no other queries go there. */
+  readonly forRules: RulePace | undefined;
   /** Calls that the worker is evaluating. */
   activeCount: number;
   /** The calls of rules among them. */
-  rulesCount: number;
+  readonly rulesCounts: Record<RulePace, number>;
   /** Answers that clients are still reading. */
   answersCount: number;
   /** When it last finished a call, by the monotonic clock. */
@@ -55,13 +56,14 @@ type LoggedCall = Pick<QueryCall, 'id' | 'endpoint' | 'parameterTexts'>;
 
 // Delay before a worker is replaced: a worker that dies at once would probably die again.
 const respawnDelayMs = secondMs;
-/** A node with less memory for all its queries can't spare a further worker for rules. */
-const queriesBytesForRulesMin = 512 * mib;
+/** A node with less memory for all its queries can't spare a further worker for slow rules. */
+const queriesBytesForSlowRulesMin = 512 * mib;
 
 export class QueryPool {
   readonly watched: WatchedQueries;
   readonly #options: QueryPoolOptions;
   readonly #gate: QueryGate;
+  readonly #slowRules: SlowRules;
   readonly #reads: ReadService | undefined;
   readonly #workers = new Set<QueryWorker>();
   #nextWorkerId = 1;
@@ -75,6 +77,7 @@ export class QueryPool {
     this.#options = options;
     this.watched = new WatchedQueries(options.clock, options.log);
     this.#gate = new QueryGate(options.clock, options.start.memory.queriesActiveMax);
+    this.#slowRules = new SlowRules(options.clock);
     this.#reads = options.clusterReads && new ReadService(options.clusterReads);
   }
 
@@ -96,7 +99,7 @@ export class QueryPool {
     return this.#gate.waitingCount;
   }
 
-  #spawn(isForRules = false): QueryWorker {
+  #spawn(forRules?: RulePace): QueryWorker {
     const { workers, start, ingester, compactor } = this.#options;
     const id = this.#nextWorkerId++;
     const [ingesterEnd, readerOfIngester] = workers.createChannel();
@@ -120,9 +123,9 @@ export class QueryPool {
       peer,
       endReads,
       isOpen: false,
-      isForRules,
+      forRules,
       activeCount: 0,
-      rulesCount: 0,
+      rulesCounts: { quick: 0, slow: 0 },
       answersCount: 0,
       usedMs: this.#options.clock.monotonicMs(),
       death: undefined,
@@ -138,7 +141,7 @@ export class QueryPool {
   }
 
   get #forClients(): QueryWorker[] {
-    return [...this.#workers].filter(({ isForRules }) => !isForRules);
+    return [...this.#workers].filter(({ forRules }) => !forRules);
   }
 
   #endWhenIdle(worker: QueryWorker): void {
@@ -256,27 +259,37 @@ export class QueryPool {
   }
 
   /** Evaluates queries of rules: at least the first. Throws if the node can't do that now. */
-  async evaluate(queries: readonly TypedQuery[], tenant = defaultTenant): Promise<TypedResult[]> {
+  async evaluate(all: readonly TypedQuery[], tenant = defaultTenant): Promise<TypedResult[]> {
+    const { pace, queries } = this.#slowRules.firstOf(tenant, all);
+    let answers: (TypedResult | 'slow')[];
     try {
-      return await this.#gate.forRules(() => this.#evaluate(queries, tenant), tenant);
+      answers = await this.#gate.forRules(() => this.#evaluate(queries, tenant, pace), tenant, pace);
     } catch (error) {
       // One of them has taken all memory of its worker, or was stuck.
       if (!(error instanceof ApiError) || error.type === 'unavailable') throw error;
-      return queries.length > 1 ? this.evaluate(queries.slice(0, 1), tenant) : [{ error: error.message }];
+      if (queries.length > 1) return this.evaluate(queries.slice(0, 1), tenant);
+      if (pace === 'slow') return [{ error: error.message }];
+      // It may have been another query in that worker. If it was this one, it must not end the worker of quick rules again.
+      answers = ['slow'];
     }
+    const slow = queries[answers.indexOf('slow')];
+    if (slow) this.#slowRules.note(tenant, slow);
+    const results = answers.filter((answer) => answer !== 'slow');
+    return results.length > 0 ? results : this.evaluate(all, tenant);
   }
 
-  async #evaluate(queries: readonly TypedQuery[], tenant: string): Promise<TypedResult[]> {
+  async #evaluate(queries: readonly TypedQuery[], tenant: string, pace: RulePace): Promise<(TypedResult | 'slow')[]> {
     const call = {
       id: this.#nextCallId++,
       tenants: [tenant],
       queries,
+      patienceMs: pace === 'quick' ? quickMsMax : undefined,
       queuedMs: 0,
       progress: new QueryProgress().memory,
     };
-    const worker = this.#bestForRules();
+    const worker = this.#bestForRules(pace);
     worker.activeCount++;
-    worker.rulesCount++;
+    worker.rulesCounts[pace]++;
     const stuck = this.#watchStuck(
       worker,
       { ...call, endpoint: 'rules', parameterTexts: queries.map(({ text }) => text) },
@@ -288,21 +301,21 @@ export class QueryPool {
       throw worker.death === undefined ? error : deathError(worker.death);
     } finally {
       worker.activeCount--;
-      worker.rulesCount--;
+      worker.rulesCounts[pace]--;
       worker.usedMs = this.#options.clock.monotonicMs();
       stuck.cancel();
     }
   }
 
-  /** A worker finishes one query before it begins the next. So rules get a further one when clients keep all others busy. */
-  #bestForRules(): QueryWorker {
+  /** A worker finishes one query before it begins the next. So rules get a further one when others keep all workers busy. */
+  #bestForRules(pace: RulePace): QueryWorker {
     const usual = this.#leastBusy();
-    const own = [...this.#workers].find(({ isForRules }) => isForRules);
-    const hasClients = usual.activeCount > usual.rulesCount;
-    if (own) return hasClients || own.activeCount <= usual.activeCount ? own : usual;
+    const own = [...this.#workers].find(({ forRules }) => forRules === pace);
+    const hasOthers = usual.activeCount > usual.rulesCounts[pace];
+    if (own) return hasOthers || own.activeCount <= usual.activeCount ? own : usual;
     const { queryWorkersMax, queryMemoryBytesMax } = this.#options.start.memory;
-    const hasRoom = queryWorkersMax * queryMemoryBytesMax >= queriesBytesForRulesMin;
-    return hasClients && hasRoom && !this.#isClosed ? this.#spawn(true) : usual;
+    const hasRoom = pace === 'quick' || queryWorkersMax * queryMemoryBytesMax >= queriesBytesForSlowRulesMin;
+    return hasOthers && hasRoom && !this.#isClosed ? this.#spawn(pace) : usual;
   }
 
   /** Idle workers that could help. If there are none, this starts another worker for later calls. */

@@ -64,6 +64,8 @@ export interface StepsMessage {
 
 export interface TypedCall extends Pick<QueryCall, 'id' | 'tenants' | 'queuedMs' | 'progress'> {
   readonly queries: readonly TypedQuery[];
+  /** A query that has computed for this long is given up. Undefined: none is. */
+  readonly patienceMs: number | undefined;
 }
 
 /** Calls that a query worker serves. Chunks are transferred. */
@@ -77,8 +79,8 @@ export type QueryHandlers = {
   readonly next: (argument: { readonly id: number }) => AnswerChunk;
   readonly drop: (argument: { readonly id: number }) => void;
   readonly evaluateSteps: (call: StepsCall) => Promise<StepsMessage>;
-  /** Answers at least the first query. Throws READ_INCOMPLETE if most members were not heard. */
-  readonly evaluate: (call: TypedCall) => Promise<TypedResult[]>;
+  /** Answers at least the first query; `slow` ends the list. Throws RULES_UNAVAILABLE, and READ_INCOMPLETE in a minority. */
+  readonly evaluate: (call: TypedCall) => Promise<(TypedResult | 'slow')[]>;
 };
 
 /** Calls that the main thread serves for a query worker. */

@@ -2,7 +2,7 @@
 // in a cluster, it also reads from other nodes. Answers wait here as generators until the main thread pulls their next
 // chunk.
 import { answerCall, type ApiCall, evaluateSteps, Parameters, type QueryContext, toApiError } from '../../api/index.ts';
-import { minuteMs, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
+import { mib, minuteMs, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
 import type { ClusterReadHandlers } from '../../distributed/index.ts';
 import { ClusterSession, type ClusterSessionOptions, ReadIds } from '../../distributed/read/index.ts';
 import type { Channel, Clock } from '../../ports/index.ts';
@@ -86,6 +86,8 @@ const suspicionMs = minuteMs;
 
 /** After this time, a call with several queries begins no further one, so that others get their turn. */
 const typedCallMs = secondMs;
+/** The same for the size of its results, because the rules worker counts them only when they have arrived. */
+const typedCallBytes = 2 * mib;
 
 /** The memory of a call and its answer, until the answer has been sent. */
 interface Held {
@@ -103,6 +105,9 @@ class QueryRole {
   readonly #replicaLabels: ReplicaLabels;
   readonly #known = new KnownSelectors();
   readonly #sampleText: TextKernel;
+  readonly #rulesBytesMax: number;
+  /** The progress of the query that has last checked its limits, and when. */
+  readonly #lastCheck: { progress?: QueryProgress; atMs: number } = { atMs: 0 };
   readonly #cluster: Pick<ClusterSessionOptions, 'main' | 'readIds' | 'growthKernel'> | undefined;
   readonly #running = new Map<number, RunningAnswer>();
   /** Monotonic time when an answer was last cut off because of damage. */
@@ -123,6 +128,7 @@ class QueryRole {
     const growthKernel = new HistogramsKernel(start.modules.histograms);
     this.#engine = new PromqlEngine({ subqueryStepMs: start.evaluationIntervalMs, growthKernel });
     this.#reader = reader;
+    this.#rulesBytesMax = start.memory.rulesBytesMax;
     this.#replicaLabels = new ReplicaLabels(start.replicaLabels);
     this.#sampleText = new TextKernel(start.modules.text);
     this.#cluster = cluster && {
@@ -137,19 +143,26 @@ class QueryRole {
 
   /**
    * The limits of a call. Its `timeoutMs` counts from its arrival at the node; it reached this worker at the monotonic
-   * time `startMs`.
+   * time `startMs`. It is cancelled when it has had the worker to itself for `patienceMs`.
    */
   #control(
     call: Pick<QueryCall, 'queuedMs'>,
     progress: QueryProgress,
     startMs: number,
     timeoutMs: number | undefined,
+    patienceMs = Number.POSITIVE_INFINITY,
   ): SharedQueryControl {
     const limitMs = Math.min(timeoutMs ?? queryTimeoutMs, queryTimeoutMs) - call.queuedMs;
     const deadlineMs = startMs + limitMs;
+    const last = this.#lastCheck;
+    let usedMs = 0;
     const state = (): 'run' | 'cancelled' | 'timeout' => {
-      if (progress.isCancelled) return 'cancelled';
-      return this.#clock.monotonicMs() > deadlineMs ? 'timeout' : 'run';
+      const nowMs = this.#clock.monotonicMs();
+      if (last.progress === progress) usedMs += nowMs - last.atMs;
+      last.progress = progress;
+      last.atMs = nowMs;
+      if (progress.isCancelled || usedMs > patienceMs) return 'cancelled';
+      return nowMs > deadlineMs ? 'timeout' : 'run';
     };
     const remainingMs = (): number => Math.max(0, deadlineMs - this.#clock.monotonicMs());
     const countRead = (samplesCount: number): void => progress.countRead(samplesCount);
@@ -319,19 +332,29 @@ class QueryRole {
     }
   }
 
-  async #evaluateAll(call: TypedCall): Promise<TypedResult[]> {
+  async #evaluateAll(call: TypedCall): Promise<(TypedResult | 'slow')[]> {
     const endMs = this.#clock.monotonicMs() + typedCallMs;
-    const results: TypedResult[] = [];
+    const results: (TypedResult | 'slow')[] = [];
+    let bytes = 0;
     for (const query of call.queries) {
-      results.push(await this.#evaluateTyped(call, query, true));
-      if (this.#clock.monotonicMs() > endMs) break;
+      const result = await this.#evaluateTyped(call, query, true);
+      results.push(result);
+      if (result === 'slow') break;
+      bytes += result.size ? result.size.seriesBytes + result.size.samplesBytes : 0;
+      if (this.#clock.monotonicMs() > endMs || bytes > typedCallBytes) break;
     }
     return results;
   }
 
-  async #evaluateTyped(call: TypedCall, query: TypedQuery, isFirst: boolean): Promise<TypedResult> {
+  async #evaluateTyped(call: TypedCall, query: TypedQuery, isFirst: boolean): Promise<TypedResult | 'slow'> {
     const { text, timeMs, until } = query;
-    const control = this.#control(call, new QueryProgress(call.progress), this.#clock.monotonicMs(), undefined);
+    const control = this.#control(
+      call,
+      new QueryProgress(call.progress),
+      this.#clock.monotonicMs(),
+      undefined,
+      call.patienceMs,
+    );
     const session = this.#openSession(call);
     try {
       const view = this.#view(session, call);
@@ -343,9 +366,12 @@ class QueryRole {
       }
       const isForOthers = isFirst && session instanceof ClusterSession && session.leaveDamageToOthers();
       const [lack] = session instanceof ClusterSession ? session.lacks() : session.warnings();
-      if (!isForOthers) return { ...packSamples(value, session.warnings().length > 0), lack };
+      if (!isForOthers) return { ...packSamples(value, session.warnings().length > 0, this.#rulesBytesMax), lack };
     } catch (error) {
       const { type, message } = toApiError(error);
+      if (type === 'canceled') return 'slow';
+      // Not a fault of the rule: another attempt may succeed.
+      if (control.wasCrowded) throw new TimbalaError('RULES_UNAVAILABLE', message, { cause: error });
       if (!['bad_data', 'execution', 'timeout'].includes(type)) throw error;
       return { error: message };
     } finally {

@@ -2,13 +2,15 @@
 // more than a small query.
 import { Labels } from '../../model/index.ts';
 import type { FloatHistogram, QueryValue } from '../../promql/index.ts';
-import type { RuleQuery, RuleSample } from '../../rules/index.ts';
+import type { ResultSize, RuleQuery, RuleSample } from '../../rules/index.ts';
+import { labelsBytes, tooLarge } from '../../rules/size/index.ts';
 
-export type TypedQuery = RuleQuery;
+export type TypedQuery = Omit<RuleQuery, 'admit'>;
 
 /** Samples in a form that crosses threads quickly. */
 export interface PackedSamples {
   readonly kind: QueryValue['kind'];
+  readonly size: ResultSize;
   /** The pairs of each series. */
   readonly labelPairsJson: string;
   /** For each sample: the index of its series, its time and its value. */
@@ -22,9 +24,17 @@ export interface PackedSamples {
 }
 
 /** An `error` is one of the query itself, and would be the same on every node. */
-export type TypedResult = PackedSamples | { readonly error: string };
+export type TypedResult = PackedSamples | { readonly error: string; readonly size?: ResultSize };
 
-export function packSamples(value: QueryValue, isDoubtful: boolean): PackedSamples {
+/** A rule holds the labels of its result several times. */
+const seriesShareMax = 1 / 3;
+const sampleBytes = 100;
+/** Without its buckets. */
+const histogramBytes = 600;
+const bucketBytes = 16;
+
+/** `bytesMax`: the memory for all rules. A result that could never fit is not packed. */
+export function packSamples(value: QueryValue, isDoubtful: boolean, bytesMax: number): TypedResult {
   const rows: number[] = [];
   const histograms = new Map<number, FloatHistogram>();
   const add = (series: number, timeMs: number, number: number | undefined, histogram?: FloatHistogram): void => {
@@ -43,8 +53,18 @@ export function packSamples(value: QueryValue, isDoubtful: boolean): PackedSampl
       for (const { timeMs, histogram } of series.histograms ?? []) add(i, timeMs, 0, histogram);
     }
   }
+  const seriesBytes = labels.reduce((sum, each) => sum + labelsBytes(each), 0);
+  const samplesBytes = histograms
+    .values()
+    .reduce(
+      (sum, each) => sum + histogramBytes + bucketBytes * (each.positive.counts.length + each.negative.counts.length),
+      (sampleBytes * rows.length) / 3,
+    );
+  const size = { seriesCount: labels.length, seriesBytes, samplesBytes };
+  if (seriesBytes > seriesShareMax * bytesMax || seriesBytes + samplesBytes > bytesMax)
+    return { error: tooLarge(`${rows.length / 3} samples of ${labels.length} series`, bytesMax).message, size };
   const labelPairsJson = JSON.stringify(labels.map(({ pairs }) => pairs));
-  return { kind: value.kind, labelPairsJson, rows: Float64Array.from(rows), histograms, isDoubtful };
+  return { kind: value.kind, size, labelPairsJson, rows: Float64Array.from(rows), histograms, isDoubtful };
 }
 
 export function unpackSamples({ labelPairsJson, rows, histograms }: PackedSamples): RuleSample[] {

@@ -5,7 +5,10 @@ import type { DocumentText, Duty, RuleFileText } from '../../rules/index.ts';
 import type { AlertingSettings } from '../../rules/settings/index.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import type { TypedQuery, TypedResult } from '../query/typed-query.ts';
+import type { StorageStart } from '../role.ts';
 import type { BackfillOrder } from './backfill-calls.ts';
+
+export type RulesStart = Pick<StorageStart, 'logLevel'> & Pick<StorageStart['memory'], 'rulesBytesMax'>;
 
 export interface RulesState {
   /** All that are not removed. */
@@ -20,11 +23,13 @@ export type RulesHandlers = {
   /** Both throw RULES_INVALID. `check` also throws DOCUMENT_INVALID. */
   readonly readFiles: (files: readonly RuleFileText[]) => DocumentChange[];
   readonly check: (documents: readonly DocumentText[]) => DocumentChange[];
+  /** Throws RULE_TOO_LARGE if the worker could not run these documents beside those that it has. */
+  readonly demandRoom: (documents: readonly DocumentText[]) => void;
   /** A RuleReport as JSON. `isForPeer` leaves out the groups that this node has not evaluated. */
   readonly report: (argument: { readonly isForPeer: boolean }) => string;
   readonly metrics: () => MetricFamily[];
   /** What is wrong on this node, as sentences. */
-  readonly troubles: () => string[];
+  readonly troubles: (argument: { readonly isForOperator: boolean }) => string[];
   readonly backfill: (order: BackfillOrder) => Promise<BackfillPart | PreviewedPart>;
   readonly stop: () => void;
 };

@@ -2,17 +2,21 @@
 // expressions.
 import { type Channel } from '../../ports/index.ts';
 import type { RuleReport } from '../../api/index.ts';
-import { RpcPeer, TimbalaError } from '../../base/index.ts';
+import { kib, mib, RpcPeer, TimbalaError } from '../../base/index.ts';
 import { type DocumentChange, globalName, groupDocumentName, groupOfName } from '../../documents/index.ts';
 import { portableText } from '../../documents/yaml/index.ts';
 import {
+  type AlertQueue,
   changeOf,
   documentsOfFiles,
   type DocumentText,
   groupReport,
+  listedAlerts,
   Notifier,
   parseGroup,
   RuleManager,
+  type RuleGroup,
+  RuleRoom,
   type RuleStorage,
 } from '../../rules/index.ts';
 import { parseGlobal } from '../../rules/settings/index.ts';
@@ -20,35 +24,52 @@ import type { RoleContext, ThreadPorts } from '../role.ts';
 import { BodyEncoder } from '../write/typed-append.ts';
 import { answerBackfill } from './backfill-calls.ts';
 import { ruleFamilies } from './metrics.ts';
-import type { RulesHandlers, RulesListener } from './protocol.ts';
+import type { RulesHandlers, RulesListener, RulesStart } from './protocol.ts';
 import { WorkerStorage } from './worker-storage.ts';
 
-export async function startRulesRole({ ports, channel }: RoleContext): Promise<void> {
-  void new RulesRole(channel, ports);
+/** A member sends its report as one message, and a query worker holds those of all members. */
+const reportShareOfRoom = 1 / 12;
+const reportLengthMax = 32 * mib;
+/** No alert takes less. So a queue holds all alerts that the rules of a tenant can have. */
+const alertBytesMin = kib;
+
+export async function startRulesRole({ ports, channel, start }: RoleContext): Promise<void> {
+  void new RulesRole(channel, ports, start as RulesStart);
 }
 
 class RulesRole {
   readonly #notifier: Notifier;
   readonly #storageOf: (tenant: string) => RuleStorage;
   readonly #manager: RuleManager;
+  readonly #room: RuleRoom;
+  readonly #log: ThreadPorts['log'];
+  /** By the name of the document, the tenants of the groups that have found no room. */
+  #unfitting = new Map<string, string>();
   readonly #handlers: RulesHandlers = {
     follow: ({ documents, alerting, externalUrl }) => {
       this.#notifier.configure(alerting ?? { relabeling: [], alertmanagers: [] });
-      this.#manager.follow(documents, externalUrl);
+      this.#manager.follow(this.#fitting(documents), externalUrl);
+      this.#room.keepOnly(this.#groups);
     },
     readFiles: documentsOfFiles,
     check: (documents) => documents.map(checked),
+    demandRoom: (documents) => {
+      const refusals = documents.map((document) => this.#demandDefinition(document));
+      this.#room.keepOnly(this.#groups);
+      const refusal = refusals.find(Boolean);
+      if (refusal) throw refusal;
+    },
     report: ({ isForPeer }) => JSON.stringify(this.#report(isForPeer)),
     metrics: () => ruleFamilies([...this.#manager.runners.values()], this.#notifier.queues),
-    troubles: () => [
+    troubles: ({ isForOperator }) => [
       ...this.#manager.mistakes.map((mistake) => `A document can't be read: ${mistake}.`),
-      ...this.#notifier.queues.flatMap(({ url, failure }) =>
-        failure === '' ? [] : `Alerts do not reach ${url}: ${failure}.`,
+      ...new Set(
+        this.#unfitting.values().map((tenant) => `This node has no memory for some groups of the tenant ${tenant}.`),
       ),
+      ...this.#notifier.queues.flatMap((queue) => troubleOf(queue, isForOperator) ?? []),
     ],
     backfill: (order) => {
-      const groups = [...this.#manager.runners].sort(byName).map(([, { group }]) => group);
-      const own = groups.filter(({ tenant }) => tenant === order.tenant);
+      const own = this.#groups.filter(({ tenant }) => tenant === order.tenant);
       return answerBackfill(order, own, this.#storageOf(order.tenant));
     },
     stop: () => {
@@ -57,27 +78,69 @@ class RulesRole {
     },
   };
 
-  constructor(channel: Channel, ports: ThreadPorts) {
+  constructor(channel: Channel, ports: ThreadPorts, { rulesBytesMax }: RulesStart) {
     const { clock, log } = ports;
-    const notifier = new Notifier(ports);
+    const notifier = new Notifier({ ...ports, alertsMax: rulesBytesMax / alertBytesMin });
     const main = new RpcPeer<RulesListener>(channel, this.#handlers);
     this.#notifier = notifier;
+    this.#room = new RuleRoom(rulesBytesMax);
+    this.#log = log;
     const encoder = new BodyEncoder();
     this.#storageOf = (tenant) => new WorkerStorage(main, encoder, tenant);
     this.#manager = new RuleManager((tenant) => ({
       storage: this.#storageOf(tenant),
       clock,
       log,
+      room: this.#room,
       duty: (partition) => main.call('duty', partition),
-      notify: (notices, patienceMs) => notifier.notify(notices, patienceMs),
+      notify: (notices, patienceMs) => notifier.notify(notices, patienceMs, tenant),
     }));
+  }
+
+  get #groups(): RuleGroup[] {
+    return [...this.#manager.runners].sort(byName).map(([, { group }]) => group);
+  }
+
+  #demandDefinition({ name, text }: DocumentText): Error | undefined {
+    const tenant = groupOfName(name)?.tenant;
+    return tenant === undefined || text === '' ? undefined : this.#room.demandDefinition(name, tenant, text);
+  }
+
+  /** Files, a restore and other members bring groups without asking this node for room. The smallest get it first. */
+  #fitting(documents: readonly DocumentText[]): DocumentText[] {
+    const before = this.#unfitting;
+    this.#unfitting = new Map();
+    for (const document of documents.toSorted((a, b) => a.text.length - b.text.length)) {
+      const refusal = this.#demandDefinition(document);
+      if (!refusal) continue;
+      if (!before.has(document.name)) this.#log.error('document-not-read', { reason: refusal.message });
+      this.#unfitting.set(document.name, groupOfName(document.name)?.tenant ?? '');
+    }
+    return documents.flatMap((document) => {
+      if (!this.#unfitting.has(document.name)) return document;
+      const running = this.#manager.runners.get(document.name);
+      return running ? { ...document, text: running.group.text } : [];
+    });
   }
 
   #report(isForPeer: boolean): RuleReport {
     const runners = [...this.#manager.runners].filter(([, { last }]) => last !== undefined || !isForPeer).sort(byName);
     const { queues, droppedUrls: dropped } = this.#notifier;
-    return { groups: runners.map(([, runner]) => groupReport(runner)), active: queues.map(({ url }) => url), dropped };
+    const shown = runners.map(([, runner]) => runner);
+    const listed = listedAlerts(shown, Math.min(reportLengthMax, reportShareOfRoom * this.#room.bytesMax));
+    const hasRefused = (tenant: string, name: string): boolean =>
+      queues.some((queue) => queue.hasRefused(tenant, name));
+    return {
+      groups: shown.map((runner) => groupReport(runner, { listed, hasRefused })),
+      active: queues.map(({ url }) => url),
+      dropped,
+    };
   }
+}
+
+function troubleOf({ url, failure }: AlertQueue, isForOperator: boolean): string | undefined {
+  const isShown = isForOperator || failure?.status === 0;
+  return failure && `Alerts do not reach ${url}: ${isShown ? failure.text : `it answers ${failure.status}`}.`;
 }
 
 const byName = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => (a < b ? -1 : 1);

@@ -1,7 +1,7 @@
 // The main thread's side of rules. It gives the rules worker the documents and the Alertmanagers, and serves its queries and writes. The
 // worker runs only while there are groups or Alertmanagers. If it dies, another one goes on from the stored state.
 import type { BackfillCall, BackfillPart, GatheredReports, PreviewedPart, Problem } from '../../api/index.ts';
-import { minuteMs, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
+import { hasCode, minuteMs, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
 import { type DocumentChange, type DocumentSet, groupOfName } from '../../documents/index.ts';
 import { defaultTenant } from '../../model/index.ts';
 import type { Clock, Log, Workers } from '../../ports/index.ts';
@@ -11,17 +11,16 @@ import type { ClusterMember } from '../cluster/member.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import { OnDemandWorker } from '../on-demand-worker.ts';
 import type { QueryPool } from '../query/pool.ts';
-import type { StorageStart } from '../role.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 import type { BodyQueue } from '../write/body-queue.ts';
 import type { BackfillOrder } from './backfill-calls.ts';
-import type { RulesHandlers, RulesListener } from './protocol.ts';
+import type { RulesHandlers, RulesListener, RulesStart } from './protocol.ts';
 
 export interface RuleServiceOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly workers: Workers;
-  readonly logLevel: StorageStart['logLevel'];
+  readonly start: RulesStart;
   readonly documents: DocumentSet;
   readonly queries: QueryPool;
   readonly queue: BodyQueue;
@@ -32,11 +31,16 @@ export interface RuleServiceOptions {
 }
 
 const respawnDelayMs = secondMs;
+/** Tools send one group after the other. */
+const checkerIdleMsMax = 10 * secondMs;
 const noReport = '{"groups":[],"active":[],"dropped":[]}';
 
 export class RuleService {
   readonly #options: RuleServiceOptions;
   readonly #worker: OnDemandWorker<RulesHandlers>;
+  /** Parses what users send. That can take seconds and all memory of a thread, so it is not the one that runs rules. */
+  readonly #checker: OnDemandWorker<RulesHandlers>;
+  #checked: Promise<unknown> = Promise.resolve();
   #alerting: AlertingSettings | undefined;
   /** Undefined until the node is ready. */
   #externalUrl: string | undefined;
@@ -46,7 +50,7 @@ export class RuleService {
   #isClosed = false;
 
   constructor(options: RuleServiceOptions) {
-    const { clock, log, workers, logLevel, documents, queries, queue, member } = options;
+    const { clock, log, workers, start, documents, queries, queue, member } = options;
     this.#options = options;
     const listener: RulesListener = {
       query: ({ tenant, queries: all }) => queries.evaluate(all, tenant),
@@ -61,11 +65,17 @@ export class RuleService {
       name: 'rules worker',
       clock,
       idleMsMax: minuteMs,
-      start: () => ({ worker: workers.spawn('rules', { logLevel }), listener }),
+      start: () => ({ worker: workers.spawn('rules', start), listener }),
       onDeath: (error) => {
         log.error('rules-worker-died', { error });
         clock.setTimer(respawnDelayMs, () => this.#follow());
       },
+    });
+    this.#checker = new OnDemandWorker({
+      name: 'worker that checks rules',
+      clock,
+      idleMsMax: checkerIdleMsMax,
+      start: () => ({ worker: workers.spawn('rules', start) }),
     });
     documents.onChange(() => this.#follow());
   }
@@ -86,9 +96,23 @@ export class RuleService {
     return this.#worker.use((peer) => peer.call('readFiles', files));
   }
 
-  /** Groups and `global` in the form in which they are stored. Changes nothing. Throws RULES_INVALID, DOCUMENT_INVALID. */
-  check(documents: readonly DocumentText[]): Promise<DocumentChange[]> {
-    return this.#worker.use((peer) => peer.call('check', documents));
+  /** Groups and `global` in the form in which they are stored. Changes nothing. Throws RULES_INVALID, DOCUMENT_INVALID, RULE_TOO_LARGE. */
+  async check(documents: readonly DocumentText[]): Promise<DocumentChange[]> {
+    // One at a time, so that only the request that has ended the thread fails.
+    const checking = this.#checked.then(() => this.#checker.use((peer) => peer.call('check', documents)));
+    this.#checked = checking.catch(() => undefined);
+    const changes = await checking.catch((cause: unknown) => {
+      if (!hasCode(cause, 'RPC_CLOSED') || !String(cause).includes('out of memory')) throw cause;
+      const what = `reading ${documents
+        .map(({ name }) => name)
+        .slice(0, 3)
+        .join(', ')} takes more memory than this node has`;
+      throw new TimbalaError('RULE_TOO_LARGE', `${what}; nothing was changed. Divide the rules into smaller groups`, {
+        cause,
+      });
+    });
+    await (this.#isAtWork ? this.#worker : this.#checker).use((peer) => peer.call('demandRoom', changes));
+    return changes;
   }
 
   setAlerting(alerting: AlertingSettings | undefined): void {
@@ -149,8 +173,8 @@ export class RuleService {
     return this.#ask([], (peer) => peer.call('metrics', undefined));
   }
 
-  async problems(): Promise<Problem[]> {
-    const troubles = await this.#ask([], (peer) => peer.call('troubles', undefined)).catch(() => [
+  async problems(isForOperator: boolean): Promise<Problem[]> {
+    const troubles = await this.#ask([], (peer) => peer.call('troubles', { isForOperator })).catch(() => [
       'The rules worker has ended.',
     ]);
     const remedy = 'Remove the cause; the log has more. The node tries again by itself.';
@@ -168,6 +192,6 @@ export class RuleService {
     this.#isClosed = true;
     if (this.#isAtWork) this.#worker.peer().notify('stop', undefined);
     this.#isAtWork = false;
-    await this.#worker.close();
+    await Promise.all([this.#worker.close(), this.#checker.close()]);
   }
 }

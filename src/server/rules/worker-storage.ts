@@ -30,12 +30,16 @@ export class WorkerStorage implements RuleStorage {
     this.#tenant = tenant;
   }
 
+  /** Each result is admitted as soon as it arrives, so that those without room do not pile up. */
   async #results(queries: readonly RuleQuery[]): Promise<TypedResult[]> {
     const results: TypedResult[] = [];
-    while (results.length < queries.length)
-      results.push(
-        ...(await this.#main.call('query', { tenant: this.#tenant, queries: queries.slice(results.length) })),
-      );
+    while (results.length < queries.length) {
+      const rest = queries.slice(results.length).map((query) => ({ ...query, admit: undefined }));
+      for (const result of await this.#main.call('query', { tenant: this.#tenant, queries: rest })) {
+        const refusal = result.size && queries[results.length]?.admit?.(result.size);
+        results.push(refusal ? { error: refusal.message } : result);
+      }
+    }
     return results;
   }
 
@@ -49,14 +53,15 @@ export class WorkerStorage implements RuleStorage {
   }
 
   async read(searches: readonly SampleSearch[]): Promise<RuleSample[][]> {
-    const queries = searches.map(({ labels, fromMs, toMs }) => ({
+    const queries = searches.map(({ labels, fromMs, toMs, admit }) => ({
       text: `${selectorOf(labels)}[${Math.max(1, toMs - fromMs + 1)}ms]`,
       timeMs: toMs,
+      admit,
     }));
-    return (await this.#results(queries)).map((result) => {
-      if ('error' in result)
-        throw new TimbalaError('RULES_UNAVAILABLE', `the stored state can't be read: ${result.error}`);
-      return unpackSamples(result);
+    return (await this.#results(queries)).map((result, index) => {
+      if (!('error' in result)) return unpackSamples(result);
+      if (searches[index]?.admit && /^(?:RULE_TOO_LARGE|QUERY_TOO_MUCH_MEMORY):/.test(result.error)) return [];
+      throw new TimbalaError('RULES_UNAVAILABLE', `the stored state can't be read: ${result.error}`);
     });
   }
 

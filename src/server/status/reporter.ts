@@ -154,7 +154,7 @@ export class NodeReporter {
       this.storageStatus().catch(() => undefined),
       this.#ingesterStatus().catch(() => undefined),
       condition().member?.status(),
-      this.#sources.rules.problems(),
+      this.#sources.rules.problems(tenants === 'all'),
       this.#sources.series.problems(tenants).catch(() => []),
     ]);
     const { isReady, member, replay, openPort } = condition();

@@ -1,0 +1,36 @@
+// A set of label sets that makes no keys. `Labels.key` would stay with each of them, and double the memory of a large result.
+import type { Labels } from '../model/index.ts';
+
+/** FNV-1a, cut to what the engine stores without an allocation. */
+function hashOf({ pairs }: Labels): number {
+  let hash = 0x811c9dc5;
+  for (const text of pairs) {
+    for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+    hash = Math.imul(hash, 0x01000193);
+  }
+  return hash >> 2;
+}
+
+const areEqual = ({ pairs: a }: Labels, { pairs: b }: Labels): boolean =>
+  a.length === b.length && a.every((text, at) => text === b[at]);
+
+export class LabelsSet {
+  readonly #byHash = new Map<number, Labels>();
+  /** The keys of those whose hash another one has. */
+  readonly #others = new Set<string>();
+
+  /** Returns false if it was in the set. */
+  add(labels: Labels): boolean {
+    const hash = hashOf(labels);
+    const known = this.#byHash.get(hash);
+    if (!known) this.#byHash.set(hash, labels);
+    else if (areEqual(known, labels) || this.#others.has(labels.key())) return false;
+    else this.#others.add(labels.key());
+    return true;
+  }
+
+  has(labels: Labels): boolean {
+    const known = this.#byHash.get(hashOf(labels));
+    return known !== undefined && (areEqual(known, labels) || this.#others.has(labels.key()));
+  }
+}
