@@ -2,7 +2,14 @@
 import { TimbalaError } from '../base/index.ts';
 import type { HttpRequest } from '../ports/index.ts';
 import type { WriteRejection } from '../storage/index.ts';
-import { senderOf, type WriteBody, type WriteLimits, type WriteObserver, type WriteQueue } from './write.ts';
+import {
+  senderOf,
+  type WriteBody,
+  type WriteLimits,
+  type WriteObserver,
+  type WriteQueue,
+  type WriteResult,
+} from './write.ts';
 
 export interface TranslatedWrites {
   /** In the order in which they must be written. */
@@ -28,15 +35,29 @@ export interface TranslatingDependencies<Body> {
   readonly observer: WriteObserver;
 }
 
-/** Writes one body after the other, so that a large request does not fill the queue. Throws the first error. */
+/** Of one request: half a minute. */
+const pausesMax = 120;
+
+const isBusy = (result: WriteResult): boolean =>
+  'errorCode' in result && /\b(?:LANE|STORE)_BUSY\b/.test(result.errorMessage);
+
+/**
+ * Writes one body after the other, so that a large request does not fill the queue. Throws the first error. A later body waits for room:
+ * a repeated request would begin with the first body again, and might never get further.
+ */
 export async function writeAll(
   queue: WriteQueue,
   bodies: readonly WriteBody[],
   request: Pick<HttpRequest, 'span' | 'tenant' | 'user' | 'clientAddress'>,
 ): Promise<WriteRejection[]> {
   const byReason = new Map<string, WriteRejection>();
+  let pausesCount = 0;
   for (const [index, body] of bodies.entries()) {
-    const result = await queue.write({ ...body, tenant: request.tenant, sender: senderOf(request) }, request.span);
+    const write = (): Promise<WriteResult> =>
+      queue.write({ ...body, tenant: request.tenant, sender: senderOf(request) }, request.span);
+    let result = await write();
+    const mayWait = (): boolean => index > 0 && pausesCount++ < pausesMax;
+    while (isBusy(result) && queue.pause && mayWait()) result = await queue.pause().then(write);
     if ('errorCode' in result) {
       const { errorCode, errorMessage: message } = result;
       const reason = message.replace(`${errorCode}: `, '');

@@ -29,6 +29,8 @@ export type WriteResult =
 
 /** The way of writes to storage. The implementation limits how many of them wait. */
 export interface WriteQueue {
+  /** Resolves after a moment, in which a flush may have made room. */
+  pause?(): Promise<void>;
   takeBuffer(lengthBytes: number): SharedArrayBuffer;
   giveBuffer(buffer: SharedArrayBuffer): void;
   /** Resolves when all accepted samples are on disk. Rejects only if the storage has ended. `span`: of a traced request. */

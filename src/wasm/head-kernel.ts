@@ -128,6 +128,9 @@ export interface ScratchRegion {
   readonly bytes: number;
 }
 
+/** HEAD_MEMORY_FULL for the memory that threads take for a moment, and not for that of series and samples. */
+export class ScratchFull extends TimbalaError {}
+
 export class HeadKernel {
   readonly memory: WebAssembly.Memory;
   readonly exports: HeadExports;
@@ -192,7 +195,7 @@ export class HeadKernel {
   /** Readers get this error, too, so its text must not mention writes. */
   #scratchFull(bytes: number): TimbalaError {
     const inUse = `${this.stats().scratchBytes} of at most ${scratchExtentsMax * extentBytes} bytes are in use`;
-    return new TimbalaError(
+    return new ScratchFull(
       'HEAD_MEMORY_FULL',
       `there is no memory for ${bytes} bytes that all threads share: ${inUse}; nothing was done, try again`,
     );

@@ -180,6 +180,11 @@ export class Lanes {
     };
   }
 
+  /** The share of its memory that the fullest lane uses. */
+  get fullestShare(): number {
+    return Math.max(...this.#heads.map((head) => head.stats()).map(({ bytes, bytesMax }) => bytes / bytesMax));
+  }
+
   /** The figures of a generation in each lane. */
   laneStats(slot: number): GenerationStats[] {
     return this.#heads.map((head) => head.generationStats(slot));

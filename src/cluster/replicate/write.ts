@@ -147,6 +147,8 @@ class Attempt {
   /** Hash of the deletes that were known when the write began: its samples are newer than those. */
   readonly #takenUnder: StateHash;
   readonly #groups: Group[];
+  /** Set if this node could never store the request. If the others do not store it either, sending it again can't help. */
+  #tooLarge: Error | undefined;
   readonly #failures: string[] = [];
   #openCount = 0;
   #late: Timer | undefined;
@@ -218,6 +220,7 @@ class Attempt {
       delivery.outcome = 'stored';
     } catch (error) {
       this.#failures.push(errorMessage(error));
+      if (hasCode(error, 'WIRE_TOO_LARGE')) this.#tooLarge = error as Error;
       delivery.outcome = hasCode(error, 'PEER_BUSY') || hasCode(error, 'STORE_BUSY') ? 'busy' : 'failed';
     }
     this.#openCount--;
@@ -286,7 +289,7 @@ class Attempt {
     const quorum = this.#state.decisions.quorum(this.#state.clusterState, this.#state.name);
     const reasons = [`${storedCount} of ${quorum} have`, ...new Set(this.#failures)].slice(0, 4).join('; ');
     const message = `too few nodes have stored it: ${why} (${reasons}); send it again`;
-    this.#settled?.reject(new TimbalaError('WRITE_UNAVAILABLE', message));
+    this.#settled?.reject(this.#tooLarge ?? new TimbalaError('WRITE_UNAVAILABLE', message));
     this.#settled = undefined;
   }
 }

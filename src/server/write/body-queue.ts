@@ -7,12 +7,17 @@ import { BodyBuffers } from './body-buffers.ts';
 import { BodyRoom } from '../body-room.ts';
 import { writeQueueBytesMax } from '../limits.ts';
 
+const pauseMs = 250;
+
 export abstract class BodyQueue implements WriteQueue {
   readonly #buffers = new BodyBuffers();
   /** Memory of bodies that are being read or wait for their answer. */
   readonly room: BodyRoom;
 
+  readonly #clock: Clock;
+
   constructor(clock: Clock) {
+    this.#clock = clock;
     this.room = new BodyRoom(clock, writeQueueBytesMax, queueFull);
   }
 
@@ -34,6 +39,10 @@ export abstract class BodyQueue implements WriteQueue {
       this.giveBuffer(buffer);
       held.release();
     }
+  }
+
+  pause(): Promise<void> {
+    return new Promise((resolve) => this.#clock.setTimer(pauseMs, resolve));
   }
 
   takeBuffer(lengthBytes: number): SharedArrayBuffer {

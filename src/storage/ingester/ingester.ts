@@ -34,12 +34,11 @@ import { defaultIngesterLimits, type IngesterLimits, isHeadFull } from './limits
 import { MetadataStore } from './metadata-store.ts';
 import { Replay } from './replay.ts';
 import { IngesterReplication } from './replication.ts';
+import { type HeadUse, refusalForGood, useOf } from './request-fit.ts';
 import { ReaderService } from './snapshots.ts';
 import { StandaloneDeletes } from './standalone-deletes.ts';
 
 const tickMs = 30 * secondMs;
-/** A request that takes this share of an empty head will not fit into the next head either. */
-const requestShareMax = 0.5;
 
 export class Ingester {
   /** Resolves when the ingester has read the WAL of earlier runs. Until then, queries fail with STORAGE_REPLAYING. */
@@ -223,21 +222,25 @@ export class Ingester {
   // Synchronous, so that no other request comes between decoding, appending and logging a body.
   #store(body: Uint8Array, terms: WriteTerms): WriteOutcome {
     return this.#withActive((active) => {
-      const { head } = active.live;
-      const before = head.stats();
+      const before = useOf(active.live);
       const batch = this.#decode(body, terms);
-      try {
-        const outcome = this.#ingest.store(batch, active, this.#tombstones, terms, (reason) => this.#busy(reason));
-        this.#active.samplesCount += outcome.samplesCount;
-        return outcome;
-      } catch (error) {
-        const takenBytes = head.stats().bytes - before.bytes;
-        if (!hasCode(error, 'HEAD_MEMORY_FULL') || takenBytes < requestShareMax * before.bytesMax) throw error;
-        this.#active.makeRoom();
-        const need = `the new series of one request need more than ${takenBytes} of ${before.bytesMax} bytes for recent samples`;
-        throw new TimbalaError('WIRE_TOO_LARGE', `${need}; send fewer at once, or give the node more --memory`);
-      }
+      const outcome = this.#ifItCanFit(active.live, before, () =>
+        this.#ingest.store(batch, active, this.#tombstones, terms, (reason) => this.#busy(reason)),
+      );
+      this.#active.samplesCount += outcome.samplesCount;
+      return outcome;
     });
+  }
+
+  /** Runs `work` for a client's request. Throws WIRE_TOO_LARGE instead of HEAD_MEMORY_FULL if sending it again can't help. */
+  #ifItCanFit<Result>(live: LiveHead, before: HeadUse, work: () => Result): Result {
+    try {
+      return work();
+    } catch (error) {
+      const refusal = refusalForGood(error, live, before);
+      if (refusal) this.#active.makeRoom();
+      throw refusal ?? error;
+    }
   }
 
   #requestOf(body: Uint8Array, terms: WriteTerms): SentRequest {
@@ -299,6 +302,7 @@ export class Ingester {
       inTurn: (body, taken, store) => this.#inTurn(body, taken, store),
       withActive: (work) => this.#withActive(work),
       withHead: (work) => this.#withHead(work),
+      ifItCanFit: (live, before, work) => this.#ifItCanFit(live, before, work),
       get tombstones() {
         return tombstones();
       },

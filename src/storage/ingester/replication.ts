@@ -34,6 +34,7 @@ import { withoutDeleted } from './hidden-samples.ts';
 import type { Ingest, StagedExtras } from './ingest.ts';
 import { copyColumns, KeptRequests } from './kept-requests.ts';
 import { registerRecord } from './register-record.ts';
+import { type HeadUse, useOf, differenceOf } from './request-fit.ts';
 import { SettlingDeletes, type SettlingHost } from './settling-deletes.ts';
 
 /** What this needs of its ingester. */
@@ -48,6 +49,8 @@ export interface ReplicationHost extends SettlingHost {
   withActive<Result>(work: (active: Generation) => Result): Result;
   /** Runs `work` synchronously on the present head. `work` must not append. Throws LANE_BUSY. */
   withHead<Result>(work: (live: LiveHead) => Result): Result;
+  /** Runs `work` for a client's request. Throws WIRE_TOO_LARGE if that is too large for any head. */
+  ifItCanFit<Result>(live: LiveHead, before: HeadUse, work: () => Result): Result;
   readonly head: LiveHead;
   /** The present head, or an earlier one that still holds samples. */
   headOf(headId: number): LiveHead | undefined;
@@ -67,6 +70,8 @@ const noTombstones = new TombstoneIndex([]);
 export class IngesterReplication {
   readonly #host: ReplicationHost;
   readonly #kept = new KeptRequests(keptBytesMax, keptIdleBytesMax);
+  /** For each kept request, what its new series have taken of the head. */
+  readonly #uses = new Map<number, HeadUse>();
   readonly #appends = new Set<Promise<unknown>>();
   readonly #deletes: SettlingDeletes;
   #destinations = DestinationGroups.ofPartitions();
@@ -122,12 +127,10 @@ export class IngesterReplication {
     const { ingest } = this.#host;
     return this.#host.withHead((live) => {
       const { head, headId } = live;
+      const before = useOf(live);
       const request = this.#host.decode(body, taken);
-      const { columns, bodies, rejections, written } = ingest.take(
-        request,
-        live,
-        this.#tombstones,
-        answers ? { ...taken, answers } : taken,
+      const { columns, bodies, rejections, written } = this.#host.ifItCanFit(live, before, () =>
+        ingest.take(request, live, this.#tombstones, answers ? { ...taken, answers } : taken),
       );
       head.stageCopy(columns);
       head.markPassing();
@@ -137,6 +140,7 @@ export class IngesterReplication {
       const writeId = this.#kept.keep(head.staged, headId, bodies);
       try {
         const payloads = this.#payloads(writeId, groups, live);
+        this.#uses.set(writeId, differenceOf(useOf(live), before));
         const hasCompanions = request.hasMoreThanFloats && taken.takesCompanions !== false;
         return { writeId, samplesCount, groups, rejections, written: written(samplesCount), hasCompanions, payloads };
       } catch (error) {
@@ -183,18 +187,22 @@ export class IngesterReplication {
 
   /** Appends the samples of a kept request in some groups. Resolves with their cells when they are on disk. */
   appendKept(writeId: number, groups: Uint16Array): Promise<AppendedCells> {
-    return this.#append('written', ({ live }) => {
-      if (!this.#kept.has(writeId)) {
-        throw new TimbalaError('LANE_BUSY', 'the request waited too long for a delete; send it again');
-      }
-      this.#stageKept(writeId, live);
-      const { refs } = live.head.keepGroups(groups);
-      const { record, bodies } = this.#kept.get(writeId);
-      return {
-        bodies: bodiesOf(refs, bodies),
-        record: record && isSameSet(record.groups, groups) ? record.bytes : undefined,
-      };
-    });
+    return this.#append(
+      'written',
+      ({ live }) => {
+        if (!this.#kept.has(writeId)) {
+          throw new TimbalaError('LANE_BUSY', 'the request waited too long for a delete; send it again');
+        }
+        this.#stageKept(writeId, live);
+        const { refs } = live.head.keepGroups(groups);
+        const { record, bodies } = this.#kept.get(writeId);
+        return {
+          bodies: bodiesOf(refs, bodies),
+          record: record && isSameSet(record.groups, groups) ? record.bytes : undefined,
+        };
+      },
+      this.#uses.get(writeId),
+    );
   }
 
   #stageKept(writeId: number, live: LiveHead): void {
@@ -206,6 +214,7 @@ export class IngesterReplication {
   }
 
   release(writeId: number): void {
+    this.#uses.delete(writeId);
     this.#kept.release(writeId);
   }
 
@@ -310,15 +319,20 @@ export class IngesterReplication {
     });
   }
 
-  async #append(origin: SampleOrigin, stageBatch: (active: Generation) => StagedExtras): Promise<AppendedCells> {
+  /** `own`: what a client's request has taken of the head when it was decoded. */
+  async #append(
+    origin: SampleOrigin,
+    stageBatch: (active: Generation) => StagedExtras,
+    own?: HeadUse,
+  ): Promise<AppendedCells> {
     const { count } = this.#deletes;
-    let cells = this.#appendNow(origin, stageBatch);
+    let cells = this.#appendNow(origin, stageBatch, own);
     while (!cells) {
       await this.#deletes.changed;
       if (this.#deletes.count > count) {
         throw new TimbalaError('LANE_BUSY', 'series were deleted while this waited; nothing was stored, send it again');
       }
-      cells = this.#appendNow(origin, stageBatch);
+      cells = this.#appendNow(origin, stageBatch, own);
     }
     const durable = this.#host.commit();
     this.#appends.add(durable);
@@ -334,13 +348,17 @@ export class IngesterReplication {
   #appendNow(
     origin: SampleOrigin,
     stageBatch: (active: Generation) => StagedExtras,
+    own: HeadUse | undefined,
   ): AppendedCells['cells'] | undefined {
     return this.#host.withActive((active) => {
       const extras = stageBatch(active);
       const { head } = active.live;
       if (this.#deletes.holdsUp(head.staged, active.live)) return undefined;
       const found = head.stagedCells();
-      const { appended, duplicates } = this.#host.ingest.appendStaged(active, origin, extras);
+      const append = (): ReturnType<Ingest['appendStaged']> => this.#host.ingest.appendStaged(active, origin, extras);
+      const { appended, duplicates } = own
+        ? this.#host.ifItCanFit(active.live, differenceOf(useOf(active.live), own), append)
+        : append();
       this.#host.countSamples(appended, duplicates);
       return found;
     });

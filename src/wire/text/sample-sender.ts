@@ -44,6 +44,8 @@ export interface SendingOptions {
   /** Labels that each series gets. One that has such a label keeps its own value, unless `replacesLabels`. */
   readonly labels: TextLabels;
   readonly replacesLabels?: boolean;
+  /** Of one request, if fewer than usual. */
+  readonly samplesMax?: number;
   /** Takes the body of a request. Resolves when another one may be sent. */
   readonly send: (body: Uint8Array<ArrayBuffer>) => Promise<void>;
   /** Called for a sample that has the time of the one before it in its series, but another value. */
@@ -218,7 +220,7 @@ export class SampleSender {
 
   /** If true, call `flush`. */
   get isFull(): boolean {
-    return this.#count >= samplesMax || this.#labelsBytes >= labelsBytesMax;
+    return this.#count >= (this.#options.samplesMax ?? samplesMax) || this.#labelsBytes >= labelsBytesMax;
   }
 
   /** Sends the collected samples. Resolves when more can be added. Throws the errors of sending. */

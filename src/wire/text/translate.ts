@@ -21,6 +21,9 @@ export interface TranslatedText {
   readonly samplesCount: number;
 }
 
+/** So many new series fit into the head of the smallest node. */
+const bodySamplesMax = 10_000;
+
 /** `bytesMax`: limit for all bodies together. Throws TEXT_INVALID, WIRE_TOO_LARGE. */
 export async function translateText(text: Uint8Array, terms: TextTerms, bytesMax: number): Promise<TranslatedText> {
   async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -37,7 +40,7 @@ export async function translateText(text: Uint8Array, terms: TextTerms, bytesMax
     bodies.push(body);
   };
   const source = new TextSource(chunks(), { mayBeCut: false });
-  const samples = new SampleSender({ labels: terms.labels, replacesLabels: true, send });
+  const samples = new SampleSender({ labels: terms.labels, replacesLabels: true, samplesMax: bodySamplesMax, send });
   const refuse = (line: number, what: string): TimbalaError =>
     new TimbalaError('TEXT_INVALID', `line ${line}: ${what}; nothing was stored`);
   if (text[0] === 0x1f && text[1] === 0x8b)
