@@ -66,6 +66,7 @@ export { laneBytesMax } from './head/head-shape.ts';
 export { laneBytesMin, lanesMax } from '../wasm/index.ts';
 export { serveLanes } from './head/lane-threads.ts';
 export { ActiveSeriesFile } from './active-series/active-series-file.ts';
+export type { RuleMetricNames } from './active-series/admission.ts';
 export type { SeriesShare } from './active-series/counts-encoding.ts';
 export {
   isFlood,

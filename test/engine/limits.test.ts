@@ -1,11 +1,12 @@
 // Active series, `drop` and limits in the whole storage, in virtual time.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hourMs, mib, minuteMs, SeededRandom, secondMs } from '../../src/base/index.ts';
+import { hourMs, mib, minuteMs, partitionsBytes, SeededRandom, secondMs } from '../../src/base/index.ts';
 import { parseLimits } from '../../src/limits/index.ts';
 import { staleMarkerHigh, staleMarkerLow } from '../../src/model/index.ts';
 import { countingHistograms } from '../../src/model/test-histograms.ts';
 import { ActiveSeriesFile, type MetricUse, type WriteOutcome } from '../../src/storage/index.ts';
+import { ActiveSeries } from '../../src/storage/active-series/active-series.ts';
 import { HeldFronts } from '../../src/storage/ingester/test-fronts.ts';
 import { encodeSymbolizedRequest, type SymbolizedSeries } from '../../src/wasm/test-wire-symbols.ts';
 import { encodeHistogramMessage, wrapSnappy } from '../../src/wire/index.ts';
@@ -37,7 +38,7 @@ const reasonsOf = ({ rejections }: WriteOutcome): string[] =>
   rejections.map(({ reason, samplesCount }) => `${reason} ${samplesCount}`);
 
 const setLimits = ({ storage }: World, yaml: string): void =>
-  storage.ingester.activeSeries.setLimits(parseLimits(yaml, 'limits'), ['ALERTS']);
+  storage.ingester.activeSeries.setLimits(parseLimits(yaml, 'limits'), { ofAlerts: ['ALERTS'], ofMarks: ['mark'] });
 const useOf = ({ storage }: World, name: string, tenant = 'default'): MetricUse | undefined =>
   storage.ingester.activeSeries.report([tenant]).metrics.find(({ metric }) => metric === name);
 const pass = ({ clock }: World, durationMs: number): Promise<void> => clock.advance(durationMs);
@@ -173,7 +174,7 @@ test('no cache lets a series past a drop, or back in after it has ended', async 
   assert.equal(await finish(start(many('b', 10))), 0);
 });
 
-test("the node's own metrics and the series of alerts have no limit, but a sender's alerts do", async () => {
+test("the node's own metrics and the series of its alerts are beside the limit, but a sender's alerts are not", async () => {
   const world = await openLimited(`series: 5\ndrop: ['{code="0"}']`);
   const own = many('timbala_x', 9).map((labels) => [...labels, 'job', 'timbala']);
   const body = wrapSnappy(
@@ -182,6 +183,70 @@ test("the node's own metrics and the series of alerts have no limit, but a sende
   const { samplesCount } = await world.clock.runUntil(world.storage.ingester.write(body, 2));
   assert.equal(samplesCount, 9 + 5 + 9);
   assert.equal(await write(world, many('ALERTS', 9, 100)), 0);
+});
+
+test('the series of alerts close no other metric, and have a limit of their own', async () => {
+  const world = await openLimited('series: 100');
+  const writeOwn = async (all: readonly Labelled[]): Promise<WriteOutcome> =>
+    world.clock.runUntil(world.storage.ingester.write(wrapSnappy(encodeSymbolizedRequest(floatsOf(world, all))), 2));
+  assert.equal(await write(world, many('flood', 500)), 100);
+  const outcome = await writeOwn([...many('ALERTS', 1000), ...many('mark', 5)]);
+  assert.equal(outcome.samplesCount, 405);
+  assert.match(outcome.rejections[0]?.text ?? '', /alerts have reached their limit of 400 /);
+  assert.equal(await write(world, many('fresh', 5)), 5);
+});
+
+const usual = (): Labelled[] => Array.from({ length: 8 }, (_, i) => many(`usual_${i}`, 100)).flat();
+
+for (const floodGoesOn of [true, false]) {
+  test(`usual series get their places back after ${floodGoesOn ? 'their sender was cut off' : 'a time without writes'}`, async () => {
+    const world = await openLimited('series: 1000');
+    await write(world, usual());
+    assert.equal(await write(world, many('flood', 1200)), 200);
+    for (let round = 1; round <= 8; round++) {
+      await pass(world, 5 * minuteMs + secondMs);
+      if (floodGoesOn || round === 8) await write(world, many('flood', 1200, 1200 * round));
+    }
+    assert.equal(useOf(world, 'flood')?.activeCount, 200);
+    assert.equal(await write(world, usual()), 800);
+  });
+}
+
+test('a member that was down for an hour keeps the places of its usual series', async () => {
+  const before = await openLimited('series: 1000');
+  await write(before, [...usual(), ...many('flood', 1200)]);
+  const owners = { catchUp: async () => undefined, ask: async (keys: Float64Array) => new Uint8Array(keys.length) };
+  const clock = new SimClock(startMs + hourMs);
+  const member = new ActiveSeries({ clock, headBytesMax: 16 * mib, owners, clearCaches: () => undefined });
+  member.restore(before.storage.ingester.activeSeries.encode());
+  member.setOwn(new Uint8Array(partitionsBytes).fill(0xff));
+  const world = await openLimited('series: 1000');
+  world.storage.ingester.activeSeries.admission = (...all) => member.admission(...all);
+  member.setLimits(parseLimits('series: 1000', 'limits'), { ofAlerts: [], ofMarks: [] });
+  assert.equal(member.totals().activeCount, 0);
+  assert.equal(await write(world, many('flood', 1200, 1200)), 200);
+  assert.equal(await write(world, usual()), 800);
+});
+
+test('a few series that are refused at each scrape do not make their metric a flood', async () => {
+  const world = await openLimited('series: 1000\nmetrics: {small: 10}');
+  await write(world, many('flood', 2000));
+  for (let scrape = 0; scrape < 60; scrape++) assert.equal(await write(world, many('small', 15)), 10);
+  setLimits(world, 'series: 1000');
+  assert.equal(await write(world, many('small', 15)), 15);
+});
+
+test('a first limit that comes with a restart knows the series of before', async () => {
+  const open = ({ storage, disk, clock }: World): ActiveSeriesFile =>
+    new ActiveSeriesFile(storage.ingester.activeSeries, { disk, clock, log: quietLog }, assert.ifError);
+  const world = await openLimited('');
+  await write(world, usual());
+  await world.clock.runUntil(world.storage.ingester.flushNow());
+  await world.clock.runUntil(open(world).close());
+  const again = await openWorld(world.disk.afterCrash(undefined), { seed: 2 });
+  open(again);
+  setLimits(again, 'series: 1000');
+  assert.equal(await write(again, many('flood', 1200)), 200);
 });
 
 test('after a crash, the file and the WAL tell which series are active', async () => {

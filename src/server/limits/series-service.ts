@@ -33,8 +33,9 @@ export class SeriesService {
     this.#limits = limits;
     this.#member = member;
     // Without its marks, a rule would be evaluated again and again. And a flood must not keep alerts from firing.
-    const sparedNames = Object.values(ruleSeriesNames);
-    const send = (current: Limits | undefined): void => ingester.notify('setLimits', { limits: current, sparedNames });
+    const { slotName, markName, ...ofAlerts } = ruleSeriesNames;
+    const ruleNames = { ofAlerts: Object.values(ofAlerts), ofMarks: [slotName, markName] };
+    const send = (current: Limits | undefined): void => ingester.notify('setLimits', { limits: current, ruleNames });
     this.opened = limits.settled.then(() => {
       limits.onChange(send);
       return send(limits.current);

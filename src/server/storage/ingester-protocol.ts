@@ -14,6 +14,7 @@ import type {
   ReplacementTerms,
   ReplayReport,
   RequestedDelete,
+  RuleMetricNames,
   SeriesReport,
   SeriesShare,
   SeriesTotals,
@@ -54,11 +55,7 @@ export type IngesterHandlers = {
   /** This and the next serve backups. The second saves the file at once, and throws METADATA_NOT_SAVED. */
   readonly allMetadata: (argument: undefined) => Uint8Array;
   readonly restoreMetadata: (entries: Uint8Array) => void;
-  /** `sparedNames`: metrics that are neither dropped nor refused if the node itself writes them. */
-  readonly setLimits: (argument: {
-    readonly limits: Limits | undefined;
-    readonly sparedNames: readonly string[];
-  }) => void;
+  readonly setLimits: (argument: { readonly limits: Limits | undefined; readonly ruleNames: RuleMetricNames }) => void;
   readonly seriesReport: (tenants: Tenants) => SeriesReport;
   readonly seriesTotals: (argument: undefined) => SeriesTotals;
   /** This and the next two serve other members; see LocalActiveSeries. */

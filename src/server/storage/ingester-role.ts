@@ -91,8 +91,8 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     mergeMetadata: (entries) => ingester.metadata.merge(entries),
     allMetadata: () => ingester.metadata.encode(),
     restoreMetadata: (entries) => metadataFile.restore(entries),
-    setLimits: ({ limits, sparedNames }) => {
-      activeSeries.setLimits(limits, sparedNames);
+    setLimits: ({ limits, ruleNames }) => {
+      activeSeries.setLimits(limits, ruleNames);
       seriesFile.follow();
     },
     seriesReport: (tenants) => activeSeries.report(tenants),

@@ -1,6 +1,6 @@
 // Keeps the active series in the file `active-series` while there are limits of series (docs/formats/active-series.md). After a restart
 // the WAL may hold only seconds, and a flood would take the places of the series that it lacks. No write waits for the file, and a node
-// also runs without it.
+// also runs without it. It is saved at every stop, because the first limit may come with the next start.
 import { discard, errorMessage, secondMs } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { StoragePorts } from '../contracts.ts';
@@ -58,11 +58,11 @@ export class ActiveSeriesFile {
   }
 
   /** Without limits, it removes the file: nothing would keep it up to date. */
-  async #save(): Promise<void> {
+  async #save(isWanted = this.#series.limitsSeries): Promise<void> {
     const { disk, log } = this.#ports;
     this.#saved = this.#series.progress;
     try {
-      if (!this.#series.limitsSeries) {
+      if (!isWanted) {
         if (disk.exists(activeSeriesStateName)) disk.removeFile(activeSeriesStateName);
       } else if (hasRoom(disk)) {
         const content = this.#series.encode();
@@ -78,6 +78,6 @@ export class ActiveSeriesFile {
     this.#isClosed = true;
     this.#timer?.cancel();
     await this.#saving;
-    if (this.#series.limitsSeries) await this.#save();
+    await this.#save(this.#series.limitsSeries || this.#series.progress.size > 0);
   }
 }

@@ -15,8 +15,9 @@ import {
   type AdmissionTerms,
   Doubt,
   type HistogramFingerprint,
+  type RuleMetricNames,
 } from './admission.ts';
-import { encodeCounts, mergeCounts, type SeriesShare } from './counts-encoding.ts';
+import { encodeCounts, mergeCounts, ownCountsIn, type SeriesShare } from './counts-encoding.ts';
 import { Examples } from './examples.ts';
 import { roundMs, SeriesCounts } from './series-counts.ts';
 import { SeriesName } from './series-name.ts';
@@ -53,6 +54,8 @@ export class ActiveSeries {
   readonly #seen = new WeakMap<LiveHead, Uint8Array>();
   #roundEndMs: number;
   #caughtUp: Promise<void> | undefined;
+  /** What a member has restored, until it knows its partitions. */
+  #restored: Uint8Array | undefined;
   /** Since the caches were cleared: series have stopped being active, and series have been refused. */
   #hasEnded = false;
   #hasRefused = false;
@@ -70,7 +73,7 @@ export class ActiveSeries {
       rules: new SeriesRules(),
       examples: new Examples(),
       name: new SeriesName(),
-      sparedNames: [],
+      ruleNames: { ofAlerts: [], ofMarks: [] },
       onRefused: (seriesCount) => {
         this.#refusedTotal += seriesCount;
         this.#hasRefused = true;
@@ -78,10 +81,10 @@ export class ActiveSeries {
     };
   }
 
-  /** `sparedNames`: metrics that are neither dropped nor refused if the node itself writes them. */
-  setLimits(limits: Limits | undefined, sparedNames: readonly string[]): void {
+  setLimits(limits: Limits | undefined, ruleNames: RuleMetricNames): void {
     const rules = new SeriesRules(limits);
-    this.#context = { ...this.#context, rules, sparedNames };
+    this.#context = { ...this.#context, rules, ruleNames };
+    this.#context.counts.setRuleNames([...ruleNames.ofAlerts, ...ruleNames.ofMarks]);
     // Series that the table had no room for are in the caches too.
     if (rules.hasDrops || rules.limitsSeries) this.#clearCaches();
   }
@@ -98,7 +101,11 @@ export class ActiveSeries {
 
   /** `own`: a bitmap of the partitions that this member owns. */
   setOwn(own: Uint8Array): void {
-    this.#context.counts.setOwn(own);
+    const { counts } = this.#context;
+    counts.setOwn(own);
+    if (!this.#restored || counts.scale === 0) return;
+    counts.setUsual(ownCountsIn(this.#restored, counts));
+    this.#restored = undefined;
   }
 
   /** To be called about twice a minute. */
@@ -258,11 +265,13 @@ export class ActiveSeries {
 
   /**
    * Adds what this node has encoded in an earlier run. On a single node, series have not aged since: nobody could send them, and a flood
-   * would take their places. Throws what `merge` throws.
+   * would take their places. On a member they have, because the others may have run. If none has, the usual counts keep the places.
+   * Throws what `merge` throws.
    */
   restore(encoded: Uint8Array): void {
     const { owners, clock } = this.#options;
     mergeCounts(this.#context.counts, encoded, owners && clock.nowMs());
+    if (owners) this.#restored = encoded;
   }
 
   report(tenants: Tenants): SeriesReport {

@@ -29,18 +29,26 @@ export interface AdmissionTerms {
   readonly answers?: ReadonlyMap<number, boolean> | undefined;
 }
 
+/** The metrics that rules write besides their results. If the node itself writes them, they are not dropped. */
+export interface RuleMetricNames {
+  /** They have a limit of their own. */
+  readonly ofAlerts: readonly string[];
+  /** They have no limit: there is one series for each group or rule. */
+  readonly ofMarks: readonly string[];
+}
+
 export interface AdmissionContext {
   readonly counts: SeriesCounts;
   readonly rules: SeriesRules;
   readonly examples: Examples;
   readonly name: SeriesName;
-  /** Metrics that are neither dropped nor refused if the node itself writes them. */
-  readonly sparedNames: readonly string[];
+  readonly ruleNames: RuleMetricNames;
   onRefused(seriesCount: number): void;
 }
 
 interface Refused {
   readonly index: number;
+  readonly key: number;
   readonly metric: MetricCount;
   readonly reached: ReachedLimit;
 }
@@ -81,13 +89,15 @@ export class SeriesAdmission {
 
   /** `index`: among the new series of the batch. */
   accepts(index: number, labels: Uint8Array): boolean {
-    const { counts, rules, examples, sparedNames } = this.#context;
+    const { counts, rules, examples, ruleNames } = this.#context;
     const { sender } = this.#terms;
     counts.table.fetchAhead(this.#keys, index);
     const name = this.#context.name.read(labels);
     const fingerprint = this.fingerprints[index] as Uint8Array;
     const row = this.#batch.newSeriesRow(index);
-    const isSpared = sender === undefined && (!name.isCounted || sparedNames.includes(name.metric));
+    const isOfAlert = sender === undefined && ruleNames.ofAlerts.includes(name.metric);
+    const isSpared =
+      isOfAlert || (sender === undefined && (!name.isCounted || ruleNames.ofMarks.includes(name.metric)));
     if (rules.hasDrops && !isSpared && rules.isDropped(name, labels)) {
       this.droppedRows.add(row);
       return false;
@@ -97,13 +107,17 @@ export class SeriesAdmission {
     const key = hasHistograms ? seriesKeyOf(this.#histogramFingerprint(labels)) : (this.#keys[index] as number);
     if (counts.table.touch(key, 0)) return true;
     const metric = counts.metricOf(name.tenant, name.metric);
-    const reached = isSpared ? undefined : rules.reachedBy(metric, counts);
+    const reached = isOfAlert
+      ? rules.reachedByAlerts(metric, counts)
+      : isSpared
+        ? undefined
+        : rules.reachedBy(metric, counts);
     const hasOnlyExemplars = !hasHistograms && this.#hasExemplars && this.#floatsCount(row) === 0;
     if (reached) {
       // Exemplars may belong to histograms, and histograms may continue floats.
       const other = hasOnlyExemplars ? this.#histogramFingerprint(labels) : fingerprint;
       if (!this.#isActive(hasOnlyExemplars || hasHistograms ? [key, seriesKeyOf(other)] : [key])) {
-        this.#refused.push({ index, metric, reached });
+        this.#refused.push({ index, key, metric, reached });
         return false;
       }
     }
@@ -151,8 +165,8 @@ export class SeriesAdmission {
     const [first] = this.#refused;
     if (!first) return;
     const batch = this.#batch;
-    for (const { index, metric } of this.#refused) {
-      metric.note(0, 1);
+    for (const { index, key, metric } of this.#refused) {
+      this.#context.counts.noteRefused(key, metric);
       this.#context.examples.offer(
         metric,
         batch.newSeriesLabels(index),
@@ -170,10 +184,11 @@ export class SeriesAdmission {
   #describe({ index, metric, reached }: Refused): string {
     const { rules } = this.#context;
     const series = decodeLabels(this.#batch.newSeriesLabels(index)).without(tenantLabel);
-    const reason =
-      reached === 'metric'
-        ? `its metric has reached its limit of ${rules.limitOfMetric(metric)} active series`
-        : `the limit of ${rules.limitOfTenant(metric.tenant.name)} active series is reached`;
+    const reason = {
+      metric: `its metric has reached its limit of ${rules.limitOfMetric(metric)} active series`,
+      tenant: `the limit of ${rules.limitOfTenant(metric.tenant.name)} active series is reached`,
+      alerts: `alerts have reached their limit of ${rules.limitOfAlerts(metric.tenant.name)} active series`,
+    }[reached];
     return `series ${series}: it is new, and ${reason}; send fewer series, or raise the limit in the document limits`;
   }
 }

@@ -40,11 +40,37 @@ export function encodeCounts(counts: SeriesCounts, nowMs: number, share?: Series
 /** Adds the series to `counts`. With `nowMs`, they have aged since they were encoded. Throws ACTIVE_SERIES_VERSION, DECODE_…. */
 export function mergeCounts(counts: SeriesCounts, encoded: Uint8Array, nowMs = Number.NEGATIVE_INFINITY): void {
   const reader = new ByteReader(encoded);
+  const passedRounds = Math.max(0, Math.round((nowMs - readTimeMs(reader)) / roundMs));
+  readSeries(reader, counts, passedRounds <= ageMax, (key, metric, savedAge) => {
+    const age = savedAge + passedRounds;
+    if (age <= ageMax && !counts.table.touch(key, age)) counts.add(key, metric, age, false);
+  });
+}
+
+/** How many series of this node's partitions each metric had. `mergeCounts` must have accepted the bytes. */
+export function ownCountsIn(encoded: Uint8Array, counts: SeriesCounts): Map<MetricCount, number> {
+  const reader = new ByteReader(encoded);
+  const ownCounts = new Map<MetricCount, number>();
+  readTimeMs(reader);
+  readSeries(reader, counts, false, (key, metric) => {
+    if (counts.isOwn(key)) ownCounts.set(metric, (ownCounts.get(metric) ?? 0) + 1);
+  });
+  return ownCounts;
+}
+
+function readTimeMs(reader: ByteReader): number {
   const found = reader.u8();
   if (found !== version)
     throw new TimbalaError('ACTIVE_SERIES_VERSION', `active series have the version ${found}, not ${version}`);
-  const passedRounds = Math.max(0, Math.round((nowMs - reader.varint()) / roundMs));
-  if (passedRounds > ageMax) return;
+  return reader.varint();
+}
+
+function readSeries(
+  reader: ByteReader,
+  counts: SeriesCounts,
+  takesGains: boolean,
+  visit: (key: number, metric: MetricCount, age: number) => void,
+): void {
   const metrics: MetricCount[] = [];
   while (reader.remaining > 0) {
     const key = reader.u16() * 2 ** 32 + reader.u32();
@@ -53,12 +79,11 @@ export function mergeCounts(counts: SeriesCounts, encoded: Uint8Array, nowMs = N
     if (number === metrics.length) {
       const metric = counts.metricOf(reader.string(), reader.string());
       const missedCount = reader.uvarint() - metric.gainedCount;
-      if (missedCount >= 1) metric.note(missedCount, 0);
+      if (takesGains && missedCount >= 1) metric.note(missedCount, 0);
       metrics.push(metric);
     }
     const metric = metrics[number];
     if (!metric) throw new TimbalaError('DECODE_RANGE', `the metric ${number} of an active series is not defined`);
-    const age = (packed % 8) + passedRounds;
-    if (age <= ageMax && !counts.table.touch(key, age)) counts.add(key, metric, age, false);
+    visit(key, metric, packed % 8);
   }
 }

@@ -89,7 +89,7 @@ export function totalsOf({ counts, rules }: AdmissionContext, refusedTotal: numb
   const totals = { activeCount: 0, floodsCount: 0, limitShareMax: 0, refusedTotal };
   for (const tenant of counts.tenants.values()) {
     const ofTenant = counts.activeCountOf(tenant);
-    totals.activeCount += ofTenant;
+    totals.activeCount += ofTenant + counts.activeCountOf({ ownCount: tenant.ownOfRulesCount });
     totals.limitShareMax = Math.max(totals.limitShareMax, ofTenant / rules.limitOfTenant(tenant.name));
     for (const metric of tenant.metrics.values()) {
       const activeCount = counts.activeCountOf(metric);

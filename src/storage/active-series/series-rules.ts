@@ -2,6 +2,7 @@
 import type { Limits, TenantLimits } from '../../limits/index.ts';
 import { decodeLabels, Matcher, metricNameLabel } from '../../model/index.ts';
 import { isSelected } from '../selectors.ts';
+import { ageMax } from './active-table.ts';
 import type { MetricCount, SeriesCounts } from './series-counts.ts';
 import type { SeriesName } from './series-name.ts';
 
@@ -10,8 +11,11 @@ const allClosedFactor = 1.2;
 /** If no metric floods, the fastest is taken to have grown by this share of the limit, so that small metrics stay open. */
 const pressureShareMin = 0.05;
 
-/** The limit that closes a metric: its own, or that of its tenant. */
-export type ReachedLimit = 'metric' | 'tenant';
+/** The series of alerts may be this multiple of a tenant's limit, beside it. An alert has three, and a fourth when it begins to fire. */
+const ofAlertsFactor = 4;
+
+/** The limit that closes a metric: its own, that of its tenant, or that for the series of its tenant's alerts. */
+export type ReachedLimit = 'metric' | 'tenant' | 'alerts';
 
 type Selector = readonly Matcher[];
 
@@ -72,10 +76,27 @@ export class SeriesRules {
     if (counts.activeCountOf(metric) >= this.limitOfMetric(metric)) return 'metric';
     const { tenant } = metric;
     const limit = this.limitOfTenant(tenant.name);
-    const activeCount = counts.activeCountOf(tenant);
-    if (activeCount < limit) return undefined;
+    const scaled = (ownCount: number): number => counts.activeCountOf({ ownCount });
+    // A usual count above that is of a time with a higher limit, or with none.
+    const isUsualKept = scaled(tenant.ownUsualCount) <= allClosedFactor * limit;
+    if (isUsualKept && metric.ownCount < metric.ownUsualCount) return undefined;
+    // The places of missing series are not for a known flood. After a start, no flood is known yet.
+    const keptCount = isUsualKept && (metric.refusedCount > 0 || counts.round <= ageMax) ? tenant.ownMissingCount : 0;
+    const ownCount = tenant.ownCount + (metric.isOfRules ? tenant.ownOfRulesCount : 0);
+    if (scaled(ownCount + keptCount) < limit) return undefined;
+    const activeCount = Math.max(limit, scaled(ownCount));
     const fastestShare = Math.min(1, Math.max(pressureShareMin, tenant.pressureMax / limit));
     return metric.pressure >= fastestShare * (allClosedFactor * limit - activeCount) ? 'tenant' : undefined;
+  }
+
+  limitOfAlerts(tenant: string): number {
+    return ofAlertsFactor * this.limitOfTenant(tenant);
+  }
+
+  /** Like `reachedBy`, for the series that the node's own rules write for alerts. */
+  reachedByAlerts({ tenant }: MetricCount, counts: SeriesCounts): ReachedLimit | undefined {
+    const activeCount = counts.activeCountOf({ ownCount: tenant.ownOfRulesCount });
+    return activeCount >= this.limitOfAlerts(tenant.name) ? 'alerts' : undefined;
   }
 }
 
