@@ -28,7 +28,11 @@ export interface TestAlertmanager {
   stop(): Promise<void>;
 }
 
-export async function startAlertmanager(scratch: Scratch): Promise<TestAlertmanager> {
+/** It takes the alerts of `mutedTenant`, but notifies nobody of them. */
+export async function startAlertmanager(
+  scratch: Pick<Scratch, 'directory' | 'write'>,
+  mutedTenant?: string,
+): Promise<TestAlertmanager> {
   const certificates = new TestCertificates();
   certificates.make('ca', undefined, '');
   certificates.make('server', 'ca', 'IP:127.0.0.1', ...signsNobody);
@@ -41,8 +45,18 @@ export async function startAlertmanager(scratch: Scratch): Promise<TestAlertmana
   });
   await once(receiver.listen(0, '127.0.0.1'), 'listening');
   const config = {
-    route: { receiver: 'test', group_by: ['...'], group_wait: '0s', group_interval: '1s', repeat_interval: '1h' },
+    route: {
+      receiver: 'test',
+      group_by: ['...'],
+      group_wait: '0s',
+      group_interval: '1s',
+      repeat_interval: '1h',
+      routes: mutedTenant
+        ? [{ receiver: 'nobody', matchers: [`tenant=${mutedTenant}`], group_by: ['alertname'], group_interval: '5m' }]
+        : [],
+    },
     receivers: [
+      { name: 'nobody' },
       { name: 'test', webhook_configs: [{ url: `http://127.0.0.1:${(receiver.address() as AddressInfo).port}` }] },
     ],
   };
