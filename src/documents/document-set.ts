@@ -1,6 +1,7 @@
 // The documents of one node. They are saved together, so that a crash never leaves half of a change. Every change is on the disk before
 // anyone can see it, and changes run one after another.
 import { ByteReader, ByteWriter, hashText, mib, TimbalaError } from '../base/index.ts';
+import { defaultTenant } from '../model/index.ts';
 import {
   type ClusterDocument,
   decodeDocuments,
@@ -10,9 +11,14 @@ import {
   encodeDocuments,
   isNewer,
 } from './document.ts';
-import { ruleSeriesNames } from './names.ts';
+import { ruleSeriesNames, tenantOfName } from './names.ts';
 
 const allBytesMax = 32 * mib;
+/** A tenant other than `default` leaves this share of its own size free. */
+const spareShare = 1 / 8;
+
+const bytesOf = (documents: readonly ClusterDocument[]): number =>
+  documents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 
 /** Decides about a change when its turn has come. It may throw, and then nothing changes. */
 export type DocumentsPlan = (documents: DocumentSet) => readonly DocumentChange[];
@@ -97,12 +103,16 @@ export class DocumentSet {
       new TimbalaError('DOCUMENTS_TOO_LARGE', `${what}. Nothing was changed`);
     const large = changed.find(({ text }) => Buffer.byteLength(text) > documentBytesMax);
     if (large) throw refuse(`${large.name} has more than ${documentBytesMax / mib} MiB; divide it`);
-    const growthBytes = changed.reduce(
-      (sum, { name, sizeBytes }) => sum + sizeBytes - (this.get(name)?.sizeBytes ?? 0),
-      0,
-    );
-    if (growthBytes > 0 && this.all.reduce((sum, { sizeBytes }) => sum + sizeBytes, growthBytes) > allBytesMax) {
+    const growthOf = (some: readonly ClusterDocument[]): number =>
+      bytesOf(some) - bytesOf(some.flatMap(({ name }) => this.get(name) ?? []));
+    const freeBytes = allBytesMax - bytesOf(this.all) - growthOf(changed);
+    if (growthOf(changed) > 0 && freeBytes < 0)
       throw refuse(`all documents together would have more than ${allBytesMax / mib} MiB; remove some`);
+    for (const [tenant, own] of Map.groupBy(changed, ({ name }) => tenantOfName(name) ?? defaultTenant)) {
+      if (tenant === defaultTenant || growthOf(own) <= 0) continue;
+      const ownBytes = bytesOf(this.all.filter(({ name }) => tenantOfName(name) === tenant)) + growthOf(own);
+      if (freeBytes < spareShare * ownBytes)
+        throw refuse(`the rules of the tenant ${tenant} would leave too little room for those of others; remove some`);
     }
   }
 
