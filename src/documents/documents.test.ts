@@ -78,7 +78,7 @@ test('each group has one name', () => {
 test('a tenant leaves room for the documents of others, and can still shrink its own', async () => {
   const documents = newSet();
   const put = (name: string, sizeBytes: number): Promise<void> =>
-    documents.change(() => [change(name, 'x'.repeat(sizeBytes))]);
+    documents.change(() => [{ ...change('', 'x'.repeat(sizeBytes)), name }]);
   for (let index = 0; index < 28; index++) await put(`rules/shop/big/${index}`, mib);
   await assert.rejects(put('rules/shop/big/28', mib), /DOCUMENTS_TOO_LARGE: the rules of the tenant shop /);
   await put('rules/bank/small/0', mib);
