@@ -59,9 +59,8 @@ export function documentsHandler(control: DocumentControl): HttpHandler {
 export const notUnderstood = (what: string): ApiError =>
   new ApiError('bad_data', `REQUEST_NOT_UNDERSTOOD: ${what}; nothing was changed`);
 
-/** The body of a request that changes something, and has no parameters. */
+/** The body of a request that changes something. */
 export async function readChangeText(request: HttpRequest, bytesMax: number): Promise<string> {
-  if (request.queryText !== '') throw notUnderstood('unknown parameter in the URL; this route has none');
   const body = await request.readBody(bytesMax, (length) => new Uint8Array(length));
   try {
     return utf8Text(body).replace(/^\ufeff/, '');
@@ -72,6 +71,7 @@ export async function readChangeText(request: HttpRequest, bytesMax: number): Pr
 
 export function changeDocumentsHandler(control: DocumentControl): HttpHandler {
   return async (request) => {
+    if (request.queryText !== '') throw notUnderstood('unknown parameter in the URL; this route has none');
     const text = await readChangeText(request, wishBytesMax);
     const shape = z.strictObject({
       documents: z.array(z.strictObject({ name: z.string(), text: z.string() })),

@@ -96,7 +96,10 @@ export async function answerRules(context: QueryContext, { parameters }: ApiCall
     throw invalidParameter('exclude_alerts', `error converting exclude_alerts: ${badGoBoolean(excludesAlerts)}`);
   }
   checkPage(parameters);
-  const [names, groupNames, files] = ['rule_name[]', 'rule_group[]', 'file[]'].map((name) => parameters.all(name));
+  // Without brackets they are Mimir's, which Grafana sends to a node.
+  const [names, groupNames, files] = ['rule_name', 'rule_group', 'file'].map((name) =>
+    [parameters.all(`${name}[]`), parameters.all(name)].find(({ length }) => length > 0),
+  );
   const isAmong = (value: string, chosen: readonly string[] = []): boolean =>
     chosen.length === 0 || chosen.includes(value);
   const isChosen = (rule: ShownRule): boolean =>

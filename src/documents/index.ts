@@ -9,6 +9,7 @@ export {
 } from './document.ts';
 export { demandRoomFor, DocumentSet, type DocumentsPlan, writtenNamesIn } from './document-set.ts';
 export { FilePublisher, type FileDocuments, type DocumentSpread } from './file-publisher.ts';
+export { delayComment, escapeUnreadable, groupAsSent, unreadableCharacters, withLabelsInRules } from './group-text.ts';
 export {
   globalName,
   groupDocumentName,

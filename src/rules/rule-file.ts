@@ -1,10 +1,18 @@
 // Reads rules: Prometheus's rule files, PrometheusRule objects of Kubernetes, and the documents of a cluster. An error names the file,
 // the line and the rule. The document of a group is printed again, so it does not depend on comments or indentation.
-import { stringify } from 'yaml';
+import { Document, Scalar, visit } from 'yaml';
 import * as z from 'zod';
 import { errorText, hashText, TimbalaError } from '../base/index.ts';
-import { documentBytesMax, type DocumentChange, groupDocumentName } from '../documents/index.ts';
-import { ConfigFile, integer, list, section } from '../documents/yaml/index.ts';
+import {
+  delayComment,
+  documentBytesMax,
+  type DocumentChange,
+  escapeUnreadable,
+  groupAsSent,
+  groupDocumentName,
+  unreadableCharacters,
+} from '../documents/index.ts';
+import { ConfigFile, flag, integer, list, section } from '../documents/yaml/index.ts';
 import { compareUtf8, defaultTenant, metricNameLabel } from '../model/index.ts';
 import { formatDuration } from '../promql/numbers/index.ts';
 import { expressionToString, parseExpression, selectorsOf } from '../promql/parse/index.ts';
@@ -36,8 +44,17 @@ const groupShape = section({
   limit: integer.transform((limit) => Math.max(0, limit)).default(0),
   labels,
   rules: list(ruleShape),
-  /** Of Thanos, and without effect. PrometheusRule objects may have it. */
+  /** Of Thanos. Whatever it says, a rule fails if samples are known to be missing, because a stored result has no warning. */
   partial_response_strategy: text,
+  // These three are Mimir's. The first is its older name for `query_offset`.
+  evaluation_delay: duration.optional(),
+  source_tenants: list(z.unknown()).refine(
+    ({ length }) => length === 0,
+    'a group reads only the series of its own tenant; remove this, and give each tenant the group',
+  ),
+  align_evaluation_time_on_interval: flag
+    .refine((isAligned) => !isAligned, 'groups are spread over their interval, and none can be aligned; remove this')
+    .optional(),
 });
 /** `namespace` is mimirtool's. */
 const fileShape = section({ namespace: text, groups: list(z.unknown()) });
@@ -57,7 +74,7 @@ export const parseGroup = (
   namespace: string,
   tenant = defaultTenant,
 ): GroupDefinition => ({
-  ...groupAt(new ConfigFile(yaml, place, 'RULES_INVALID', groupAliasBytesMax), [], namespace),
+  ...groupAt(new ConfigFile(groupAsSent(yaml), place, 'RULES_INVALID', groupAliasBytesMax), [], namespace),
   tenant,
 });
 
@@ -159,6 +176,9 @@ function groupAt(file: ConfigFile, at: readonly string[], namespace: string): Gr
     throw file.mistake([...at, ...within], what, subjectOf(file, at, within));
   };
   if (given.name === '') refuse('it needs a name');
+  const queryOffsetMs = given.query_offset ?? given.evaluation_delay;
+  if ((given.evaluation_delay ?? queryOffsetMs) !== queryOffsetMs)
+    refuse('it is another name for query_offset, which has a different value; remove one of them', 'evaluation_delay');
   const equalsCounts = new Map<string, number>();
   const rules = given.rules.map((rule, index) => {
     const all = sorted([...given.labels, ...rule.labels]);
@@ -168,7 +188,7 @@ function groupAt(file: ConfigFile, at: readonly string[], namespace: string): Gr
     const id = hashText(`${identity}${position}`).slice(0, 16);
     return ruleOf(rule, id, all, (what, ...within) => refuse(what, 'rules', String(index), ...within));
   });
-  const { name: group, interval: intervalMs, query_offset: queryOffsetMs, limit } = given;
+  const { name: group, interval: intervalMs, limit } = given;
   return {
     tenant: defaultTenant,
     namespace,
@@ -177,7 +197,7 @@ function groupAt(file: ConfigFile, at: readonly string[], namespace: string): Gr
     queryOffsetMs,
     limit,
     rules,
-    text: printed(given),
+    text: printed(given, queryOffsetMs),
   };
 }
 
@@ -217,8 +237,12 @@ function ruleOf(given: z.output<typeof ruleShape>, id: string, all: TextPairs, r
   };
 }
 
-/** Leaves out what is not set. */
-function printed(group: z.output<typeof groupShape>): string {
+/** Whether the text would not come back as it is, from go-yaml or from the package `yaml`, if it were printed in the usual way. */
+const needsQuotes = (value: string): boolean =>
+  /^\n*\t|^\s+$|^<<$/.test(value) || value.search(unreadableCharacters) >= 0;
+
+/** Leaves out what is not set. documents/group-text.ts relies on the layout. */
+function printed(group: z.output<typeof groupShape>, queryOffsetMs: number | undefined): string {
   const time = (ms: number): string | undefined => (ms > 0 ? formatDuration(ms) : undefined);
   const map = (pairs: TextPairs): Map<string, string> | undefined =>
     pairs.length > 0 ? new Map(sorted(pairs)) : undefined;
@@ -230,12 +254,19 @@ function printed(group: z.output<typeof groupShape>): string {
     labels: map(rule.labels),
     annotations: map(rule.annotations),
   }));
-  const offset = group.query_offset === undefined ? undefined : formatDuration(group.query_offset);
+  const offset = queryOffsetMs === undefined ? undefined : new Scalar(formatDuration(queryOffsetMs));
+  if (offset && group.evaluation_delay !== undefined) offset.comment = delayComment(group.query_offset !== undefined);
   const head = {
     name: group.name,
     interval: time(group.interval),
     query_offset: offset,
     limit: group.limit || undefined,
   };
-  return stringify({ ...head, labels: map(group.labels), rules }, { lineWidth: 0 });
+  const document = new Document({ ...head, labels: map(group.labels), rules });
+  visit(document, {
+    Scalar(_, scalar) {
+      if (needsQuotes(String(scalar.value))) scalar.type = 'QUOTE_DOUBLE';
+    },
+  });
+  return escapeUnreadable(document.toString({ lineWidth: 0 }));
 }

@@ -119,7 +119,9 @@ test('pending, firing, resolved: each change is sent at once, and repeated after
 test('while samples are known to be missing no alert begins or ends, and one that fires is sent for hours', async () => {
   const loads = { ends: high([1, 10], [130, 140]), begins: high([20, 30]) };
   const lacksAt = (minute: number): boolean => minute >= 5 && minute < 135;
-  const { changes, sent, stored } = await play([{ alert: 'A', expr: 'load > 10' }], loads, 141, {}, lacksAt);
+  // Thanos would go on with what it has.
+  const lenient = { partial_response_strategy: 'warn' };
+  const { changes, sent, stored } = await play([{ alert: 'A', expr: 'load > 10' }], loads, 141, lenient, lacksAt);
   assert.deepEqual(changes, [['0 inactive', '1 firing', '5 RULE_FAILED: a part', '135 firing', '140 inactive']]);
   const firing = sent.filter(({ minute }) => minute < 140);
   assert.equal(new Set(firing.map(({ labels, startsAtMs }) => `${labels.get('id')} ${startsAtMs}`)).size, 1);

@@ -53,7 +53,7 @@ const answeredByWorkers: readonly QueryRoute[] = [
     'GET /api/v1/rules',
     'rules',
     'Groups of rules, and their last evaluation',
-    'match[] type rule_name[] rule_group[] file[] exclude_alerts group_limit group_next_token',
+    'match[] type rule_name[] rule_group[] file[] rule_name rule_group file exclude_alerts group_limit group_next_token',
   ],
   [
     'GET POST /api/v1/search/metric_names',
