@@ -1,18 +1,26 @@
-// The calls of a backfill in the rules worker.
+// The calls of a backfill in their worker.
 import type { BackfillCall, BackfillPart, PreviewedPart } from '../../api/index.ts';
 import { TimbalaError } from '../../base/index.ts';
+import { globalName, groupOfName } from '../../documents/index.ts';
 import type { PlainSelector, TenantLimits } from '../../limits/index.ts';
 import { Matcher } from '../../model/index.ts';
 import {
   admit,
   backfill,
+  type DocumentText,
+  type GroupDefinition,
+  parseGroup,
   previewReplacement,
   type RuleGroup,
   rulesReadBy,
   type RuleStorage,
+  withGlobal,
 } from '../../rules/index.ts';
+import { parseGlobal } from '../../rules/settings/index.ts';
 
 export interface BackfillOrder extends BackfillCall {
+  /** `global` and the groups of the tenant, in the same order at each call. */
+  readonly documents: readonly DocumentText[];
   readonly nowMs: number;
   /** What is in force for the tenant. `--retention` is an entry without matchers. */
   readonly kept: Pick<TenantLimits, 'drop' | 'retention'>;
@@ -20,13 +28,32 @@ export interface BackfillOrder extends BackfillCall {
 
 const matchersOf = (selector: PlainSelector): Matcher[] => selector.map((each) => new Matcher(...each));
 
-/** `groups`: of the tenant, in the same order at each call. Throws RULE_NOT_FOUND, and the errors of the mode. */
+/** A backfill has many calls, which need not parse the same groups again. */
+let parsed = new Map<string, GroupDefinition | undefined>();
+
+/** Without those that can't be read, which the worker that runs rules reports. */
+function groupsOf(documents: readonly DocumentText[]): RuleGroup[] {
+  const global = parseGlobal(documents.find(({ name }) => name === globalName)?.text ?? '', globalName);
+  const keyOf = ({ name, text }: DocumentText): string => `${name} ${text}`;
+  parsed = new Map(documents.map((each) => [keyOf(each), parsed.get(keyOf(each)) ?? definitionOf(each)]));
+  return [...parsed.values()].flatMap((definition) => (definition ? withGlobal(definition, global, '') : []));
+}
+
+function definitionOf({ name, text }: DocumentText): GroupDefinition | undefined {
+  const place = groupOfName(name);
+  try {
+    return place && parseGroup(text, name, place.namespace, place.tenant);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Throws RULE_NOT_FOUND, and the errors of the mode. */
 export async function answerBackfill(
-  { mode, rule: name, position, startMs, endMs, nowMs, kept }: BackfillOrder,
-  groups: readonly RuleGroup[],
+  { mode, rule: name, position, startMs, endMs, documents, nowMs, kept }: BackfillOrder,
   storage: RuleStorage,
 ): Promise<BackfillPart | PreviewedPart> {
-  const all = groups.flatMap((group) =>
+  const all = groupsOf(documents).flatMap((group) =>
     group.rules.flatMap((rule) => (rule.kind === 'recording' ? { group, rule } : [])),
   );
   const found = all.filter(({ rule }) => rule.name === name);

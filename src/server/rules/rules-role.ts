@@ -68,10 +68,7 @@ class RulesRole {
       ),
       ...this.#notifier.queues.flatMap((queue) => troubleOf(queue, isForOperator) ?? []),
     ],
-    backfill: (order) => {
-      const own = this.#groups.filter(({ tenant }) => tenant === order.tenant);
-      return answerBackfill(order, own, this.#storageOf(order.tenant));
-    },
+    backfill: (order) => answerBackfill(order, this.#storageOf(order.tenant)),
     stop: () => {
       this.#manager.stop();
       this.#notifier.stop();
@@ -98,7 +95,7 @@ class RulesRole {
   }
 
   get #groups(): RuleGroup[] {
-    return [...this.#manager.runners].sort(byName).map(([, { group }]) => group);
+    return [...this.#manager.runners.values()].map(({ group }) => group);
   }
 
   #demandDefinition({ name, text }: DocumentText): Error | undefined {

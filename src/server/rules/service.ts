@@ -1,19 +1,20 @@
 // The main thread's side of rules. It gives the rules worker the documents and the Alertmanagers, and serves its queries and writes. The
 // worker runs only while there are groups or Alertmanagers. If it dies, another one goes on from the stored state.
 import type { BackfillCall, BackfillPart, GatheredReports, PreviewedPart, Problem } from '../../api/index.ts';
-import { hasCode, minuteMs, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
-import { type DocumentChange, type DocumentSet, groupOfName } from '../../documents/index.ts';
+import { minuteMs, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
+import { type DocumentChange, type DocumentSet, globalName, groupOfName } from '../../documents/index.ts';
 import { defaultTenant } from '../../model/index.ts';
 import type { Clock, Log, Workers } from '../../ports/index.ts';
 import type { DocumentText, RuleFileText } from '../../rules/index.ts';
 import type { AlertingSettings } from '../../rules/settings/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
-import { OnDemandWorker } from '../on-demand-worker.ts';
+import { OnDemandWorker, type StartedWorker } from '../on-demand-worker.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 import type { BodyQueue } from '../write/body-queue.ts';
 import type { BackfillOrder } from './backfill-calls.ts';
+import { ErrandWorker } from './errand-worker.ts';
 import type { RulesHandlers, RulesListener, RulesStart } from './protocol.ts';
 
 export interface RuleServiceOptions {
@@ -31,16 +32,13 @@ export interface RuleServiceOptions {
 }
 
 const respawnDelayMs = secondMs;
-/** Tools send one group after the other. */
-const checkerIdleMsMax = 10 * secondMs;
 const noReport = '{"groups":[],"active":[],"dropped":[]}';
 
 export class RuleService {
   readonly #options: RuleServiceOptions;
   readonly #worker: OnDemandWorker<RulesHandlers>;
-  /** Parses what users send. That can take seconds and all memory of a thread, so it is not the one that runs rules. */
-  readonly #checker: OnDemandWorker<RulesHandlers>;
-  #checked: Promise<unknown> = Promise.resolve();
+  readonly #checker: ErrandWorker;
+  readonly #backfiller: ErrandWorker;
   #alerting: AlertingSettings | undefined;
   /** Undefined until the node is ready. */
   #externalUrl: string | undefined;
@@ -61,22 +59,19 @@ export class RuleService {
       },
       duty: (partition) => (member ? member().forRules.rules.dutyOf(partition) : { rank: 0, areDead: [false] }),
     };
+    const spawn = (): StartedWorker => ({ worker: workers.spawn('rules', start), listener });
     this.#worker = new OnDemandWorker({
       name: 'rules worker',
       clock,
       idleMsMax: minuteMs,
-      start: () => ({ worker: workers.spawn('rules', start), listener }),
+      start: spawn,
       onDeath: (error) => {
         log.error('rules-worker-died', { error });
         clock.setTimer(respawnDelayMs, () => this.#follow());
       },
     });
-    this.#checker = new OnDemandWorker({
-      name: 'worker that checks rules',
-      clock,
-      idleMsMax: checkerIdleMsMax,
-      start: () => ({ worker: workers.spawn('rules', start) }),
-    });
+    this.#checker = new ErrandWorker({ name: 'worker that checks rules', clock, start: spawn });
+    this.#backfiller = new ErrandWorker({ name: 'worker of backfills', clock, start: spawn });
     documents.onChange(() => this.#follow());
   }
 
@@ -97,22 +92,16 @@ export class RuleService {
   }
 
   /** Groups and `global` in the form in which they are stored. Changes nothing. Throws RULES_INVALID, DOCUMENT_INVALID, RULE_TOO_LARGE. */
-  async check(documents: readonly DocumentText[]): Promise<DocumentChange[]> {
-    // One at a time, so that only the request that has ended the thread fails.
-    const checking = this.#checked.then(() => this.#checker.use((peer) => peer.call('check', documents)));
-    this.#checked = checking.catch(() => undefined);
-    const changes = await checking.catch((cause: unknown) => {
-      if (!hasCode(cause, 'RPC_CLOSED') || !String(cause).includes('out of memory')) throw cause;
-      const what = `reading ${documents
-        .map(({ name }) => name)
-        .slice(0, 3)
-        .join(', ')} takes more memory than this node has`;
-      throw new TimbalaError('RULE_TOO_LARGE', `${what}; nothing was changed. Divide the rules into smaller groups`, {
-        cause,
-      });
-    });
-    await (this.#isAtWork ? this.#worker : this.#checker).use((peer) => peer.call('demandRoom', changes));
-    return changes;
+  check(documents: readonly DocumentText[]): Promise<DocumentChange[]> {
+    const names = documents.slice(0, 3).map(({ name }) => name);
+    const check = async (peer: RpcPeer<RulesHandlers>): Promise<DocumentChange[]> => {
+      const changes = await peer.call('check', documents);
+      const demandRoom = (judge: RpcPeer<RulesHandlers>): Promise<void> => judge.call('demandRoom', changes);
+      await (this.#isAtWork ? this.#worker.use(demandRoom) : demandRoom(peer));
+      return changes;
+    };
+    const remedy = 'Nothing was changed; divide the rules into smaller groups';
+    return this.#checker.run(check, `reading ${names.join(', ')}`, remedy);
   }
 
   setAlerting(alerting: AlertingSettings | undefined): void {
@@ -183,8 +172,13 @@ export class RuleService {
 
   async backfill(call: BackfillCall): Promise<BackfillPart | PreviewedPart> {
     await this.#demandStarted();
-    const order = { ...call, nowMs: this.#options.clock.nowMs(), kept: this.#options.keptOf(call.tenant) };
-    return this.#worker.use((peer) => peer.call('backfill', order));
+    const { clock, keptOf } = this.#options;
+    const documents = this.#options.documents.present
+      .filter(({ name }) => name === globalName || groupOfName(name)?.tenant === call.tenant)
+      .map(({ name, text }) => ({ name, text }));
+    const order = { ...call, documents, nowMs: clock.nowMs(), kept: keptOf(call.tenant) };
+    const remedy = 'Aggregate or narrow the expression, or give the node more --memory';
+    return this.#backfiller.run((peer) => peer.call('backfill', order), `the backfill of ${call.rule}`, remedy);
   }
 
   /** A slot that is under way is left to the next owner, or to the next start. */
@@ -192,6 +186,6 @@ export class RuleService {
     this.#isClosed = true;
     if (this.#isAtWork) this.#worker.peer().notify('stop', undefined);
     this.#isAtWork = false;
-    await Promise.all([this.#worker.close(), this.#checker.close()]);
+    await Promise.all([this.#worker.close(), this.#checker.close(), this.#backfiller.close()]);
   }
 }

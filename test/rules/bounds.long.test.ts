@@ -20,7 +20,7 @@ async function rulesOf(client: Client): Promise<Map<string, ShownAlertingRule>> 
   return new Map(groups.flatMap(({ rules }) => rules.map((rule) => [rule.name, rule as ShownAlertingRule])));
 }
 
-test('large results, reports and groups, and invalid alerts, stay with their tenant', async (context) => {
+test('large results, reports, groups and backfills, and invalid alerts, stay with their tenant', async (context) => {
   const alertmanager = createServer((request, response) => {
     void readText(request).then((body) => response.writeHead(body.includes('secret.name') ? 400 : 200).end(body));
   });
@@ -72,6 +72,14 @@ test('large results, reports and groups, and invalid alerts, stay with their ten
   assert.equal(outcome(await shop.setDocument('rules/shop/n/m', multiplied)), '400 RULE_TOO_LARGE');
   const dense = { name: 'd', rules: Array.from({ length: 300_000 }, () => []) };
   assert.equal(outcome(await shop.setDocument('rules/shop/n/d', dense)), '400 RULE_TOO_LARGE');
+
+  const pastS = Math.floor(Date.now() / 1000) - 1800;
+  const past = series.map((_, n) => oneSample({ __name__: 'past', n: `${n}` }, pastS * 1000, 1));
+  await shop.send('/api/v1/write', { method: 'POST', headers: writeHeaders, body: writeBody(past) });
+  const expr = `label_replace(past, "text", "${'x'.repeat(25_000)}", "", "")`;
+  await shop.setDocument('rules/shop/n/b', { name: 'b', rules: [{ record: 'wide', expr }] });
+  const fill = await shop.post('rules/backfill', { rule: 'wide', start: pastS, end: pastS + 200 });
+  assert.equal(outcome(fill), '400 RULE_TOO_LARGE');
 
   const { health, alerts: small } = (await rulesOf(search)).get('Small') ?? assert.fail();
   assert.deepEqual([health, small?.length], ['ok', 1]);
