@@ -50,7 +50,7 @@ export async function writeAll(
   bodies: readonly WriteBody[],
   request: Pick<HttpRequest, 'span' | 'tenant' | 'user' | 'clientAddress'>,
 ): Promise<WriteRejection[]> {
-  const byReason = new Map<string, WriteRejection>();
+  const byCause = new Map<string, WriteRejection>();
   let pausesCount = 0;
   for (const [index, body] of bodies.entries()) {
     const write = (): Promise<WriteResult> =>
@@ -68,9 +68,10 @@ export async function writeAll(
       );
     }
     for (const rejection of result.outcome.rejections) {
-      const earlier = byReason.get(rejection.reason) ?? { ...rejection, samplesCount: 0 };
-      byReason.set(rejection.reason, { ...earlier, samplesCount: earlier.samplesCount + rejection.samplesCount });
+      const cause = rejection.cause ?? rejection.reason;
+      const earlier = byCause.get(cause) ?? { ...rejection, samplesCount: 0 };
+      byCause.set(cause, { ...earlier, samplesCount: earlier.samplesCount + rejection.samplesCount });
     }
   }
-  return [...byReason.values()];
+  return [...byCause.values()];
 }

@@ -5,6 +5,7 @@ import type { WriteSender } from '../model/index.ts';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { WriteOutcome, WriteRejection, WrittenCounts } from '../storage/index.ts';
 import { readWriteHeaders, type WriteVersion } from '../wire/index.ts';
+import { jsonHeaders } from './errors.ts';
 
 export interface WriteBody {
   readonly buffer: SharedArrayBuffer;
@@ -50,8 +51,10 @@ export interface WriteObserver {
   refused(request: HttpRequest, code: string, status: number, message: string): void;
 }
 
-/** Number of skipped samples of a request. The log and the metrics have the reasons. */
+/** Number of skipped samples of a request. */
 export const skippedHeader = 'x-timbala-skipped-samples';
+/** With this header, a sender gets the reasons too. Usual senders would ignore a body, or take it for a failure. */
+const reasonsHeader = 'x-timbala-skipped-reasons';
 
 const plainText = { 'content-type': 'text/plain; charset=utf-8' };
 export const textAnswer = (status: number, body: string, more: Readonly<Record<string, string>> = {}): HttpAnswer => ({
@@ -112,7 +115,7 @@ export function writeHandler(queue: WriteQueue, limits: WriteLimits, observer: W
       );
       if ('errorCode' in result) return refuse(request, result.errorCode, result.errorMessage, version);
       observer.skipped(request, result.outcome.rejections);
-      return answerOutcome(result.outcome, version);
+      return answerOutcome(result.outcome, version, request.header(reasonsHeader) === 'true');
     } catch (error) {
       return refuse(request, codeOf(error) in statusByCode ? codeOf(error) : 'INTERNAL', errorMessage(error), version);
     } finally {
@@ -131,9 +134,13 @@ export function concernsSamples({ reason }: WriteRejection): boolean {
  * anything but 2xx, and Prometheus would count all its samples as failed. Senders of 2.0 expect 400 in this case, and
  * count by the headers.
  */
-function answerOutcome(outcome: WriteOutcome, version: WriteVersion): HttpAnswer {
+function answerOutcome(outcome: WriteOutcome, version: WriteVersion, wantsReasons: boolean): HttpAnswer {
   const headers = writtenHeaders(version, outcome.written);
   const rejections = outcome.rejections.filter(concernsSamples);
+  if (wantsReasons && outcome.rejections.length > 0) {
+    const told = { ...headers, ...jsonHeaders, [skippedHeader]: String(samplesIn(rejections)) };
+    return { status: 200, headers: told, body: JSON.stringify(outcome.rejections) };
+  }
   if (rejections.length === 0) return { status: 204, headers };
   const skipped = skippedAnswer(rejections);
   if (version === 2) return { ...skipped, headers: { ...headers, ...skipped.headers } };

@@ -5,9 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { test, type TestContext } from 'node:test';
+import { dayMs, errorMessage } from '../base/index.ts';
 import { openInputFile, SystemClock, writeTextFile } from '../node/index.ts';
+import { setLimits } from '../../test/node/limits-support.ts';
 import { freePort } from '../../test/support/processes.ts';
-import { oneSample, postWrite, startTestNode, type TestNode, writeBody } from '../server/test-node.ts';
+import { oneSample, postWrite, startTestNode, type TestNode, until, writeBody } from '../server/test-node.ts';
 import { parseArguments } from './arguments.ts';
 import { runExportCommand } from './export.ts';
 import { runTextImport } from './import-text.ts';
@@ -133,9 +135,48 @@ test('an import warns of what may be wrong, and fails if the node lacks samples 
   writeFileSync(file, `shown 2\nshown 3\nshown 4 ${Date.now() + 3_600_000}\n`);
   await assert.rejects(commands.run(node, 'import', file, '--time=now'), {
     code: 'IMPORT_INCOMPLETE',
-    message: /The node skipped 1 sample;.*\npage\.prom, line 2: a series has two values in one millisecond/,
+    message:
+      /the node skipped 1 sample\..*\n +OUT_OF_BOUNDS_FUTURE, 1 sample: .*\npage\.prom, line 2: a series has two values in one millisecond/,
   });
   assert.match(commands.told, /^Imported in part: 2 samples/);
+});
+
+test('an import counts each cause for which the node has not stored samples, and so does the route for text', async (t) => {
+  const commands = new Commands(t);
+  const node = await startTestNode(undefined, { retention: '1y' });
+  t.after(() => node.node.close());
+  await node.node.ready;
+  await setLimits([node], 'series_per_metric: 2\ndrop: [debug]\nretention: [{match: brief, keep: 7d}]', 2);
+  const lines = (series: string, daysCount: number, linesCount = 1): string =>
+    Array.from({ length: linesCount }, (_, i) => `${series} 1 ${Date.now() - daysCount * dayMs - i}\n`).join('');
+  const post = async (body: string): Promise<string> =>
+    (await fetch(`${node.url}/api/v1/import/prometheus`, { method: 'POST', body })).text();
+  await until(async () => (await post(lines('brief', 30))) !== '', 'the retention is in force');
+  const file = commands.path('page.prom');
+  writeFileSync(file, lines('debug', 0, 3) + lines('good', 0));
+  assert.match(
+    await commands.run(node, 'import', file),
+    /^Warning: not stored: DROPPED, 3 samples: .*\nImported: 1 sample /,
+  );
+
+  // The samples of the first cause fill several requests.
+  const wide = ['a', 'b', 'c'].map((id) => lines(`wide{id="${id}"}`, 0)).join('');
+  const text = lines('brief', 30, 60_000) + lines('old', 400, 2) + wide;
+  writeFileSync(file, text);
+  const [first, ...causes] = (await commands.run(node, 'import', file).catch(errorMessage)).split('\n    ');
+  assert.match(first ?? '', /^IMPORT_INCOMPLETE: SAMPLES_SKIPPED: the node skipped 60,003 samples/);
+  const expected = [
+    /^OUT_OF_BOUNDS_OLD, 2 samples: series .*old.* --retention$/,
+    /^OUT_OF_BOUNDS_OLD, 60,000 samples: series .*brief.* the retention that the document limits sets/,
+    /^SERIES_LIMIT, 1 sample: series .*wide.* its limit of 2 active series/,
+  ];
+  assert.equal(causes.length, expected.length);
+  for (const [i, cause] of causes.sort().entries()) assert.match(cause, expected[i] as RegExp);
+  assert.match(commands.told, /^Imported in part: 2 samples/);
+  const answer = await post(text);
+  for (const each of [/--retention \(2\)/, /that entry \(60000\)/, /limits \(1\)/]) assert.match(answer, each);
+  const logged = node.log.lines.filter(({ fields }) => fields['reason'] === 'OUT_OF_BOUNDS_OLD');
+  assert.equal(logged.length, 2, 'the log has an example of each cause');
 });
 
 test('a selector may name a label that begins with U+FEFF', async (t) => {

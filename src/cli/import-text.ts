@@ -6,6 +6,7 @@ import { nodeAt } from './asked-node.ts';
 import type { ImportCommand } from './import-arguments.ts';
 import { count, Progress, type ProgressPorts } from './progress.ts';
 import { tenantNode } from './tenant-node.ts';
+import { Unstored } from './unstored.ts';
 import { demandNode, writeToNode } from './write-to-node.ts';
 
 export interface TextImportPorts extends ProgressPorts {
@@ -23,6 +24,7 @@ export async function runTextImport(command: ImportCommand, ports: TextImportPor
   // Finds a wrong address at once, instead of after minutes of attempts.
   if (!command.isDryRun) await demandNode(node);
   const progress = new Progress(ports);
+  const unstored = new Unstored();
   const { sizeBytes } = file;
   let readBytes = 0;
   async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -37,7 +39,7 @@ export async function runTextImport(command: ImportCommand, ports: TextImportPor
       chunks: chunks(),
       reading: { ...reading, timeMs },
       labels: command.labels,
-      send: command.isDryRun ? async () => 0 : (body) => writeToNode(node, body, clock),
+      send: async (body) => unstored.add(command.isDryRun ? [] : await writeToNode(node, body, clock)),
       onProgress: (samplesCount) =>
         progress.show({
           samplesCount,
@@ -45,7 +47,7 @@ export async function runTextImport(command: ImportCommand, ports: TextImportPor
         }),
     });
     progress.end();
-    report(imported, command, ports);
+    report(imported, unstored, command, ports);
   } finally {
     progress.end();
   }
@@ -76,13 +78,16 @@ const meanings: Readonly<Record<TextFinding, { readonly isLoss?: true; readonly 
 };
 
 /** Throws IMPORT_INCOMPLETE unless the node has taken every sample of the file. */
-function report(imported: ImportedText, { isDryRun }: ImportCommand, { file, print, tell }: TextImportPorts): void {
-  const { format, samplesCount, example, skippedCount, findings } = imported;
-  const losses: string[] = [];
-  if (skippedCount > 0) {
-    const reason = 'its log says why, such as times before its --retention, or in the future';
-    losses.push(`The node skipped ${count(skippedCount, 'sample')}; ${reason}`);
-  }
+function report(
+  imported: ImportedText,
+  unstored: Unstored,
+  { isDryRun }: ImportCommand,
+  { file, print, tell }: TextImportPorts,
+): void {
+  const { format, example, findings } = imported;
+  const storedCount = imported.samplesCount - unstored.samplesCount;
+  const losses = unstored.loss ? [unstored.loss] : [];
+  tell(unstored.warnings);
   for (const [finding, { count: times, firstLine }] of findings) {
     const { isLoss, text } = meanings[finding];
     const said = `${file.name}, line ${firstLine}: ${text(times)}`;
@@ -90,9 +95,9 @@ function report(imported: ImportedText, { isDryRun }: ImportCommand, { file, pri
     else tell(`Warning: ${said}.\n`);
   }
   const what = isDryRun ? 'Read, and sent nothing' : `Imported${losses.length > 0 ? ' in part' : ''}`;
-  print(`${what}: ${count(samplesCount - skippedCount, 'sample')} from ${file.name}, read as ${format}.\n`);
+  print(`${what}: ${count(storedCount, 'sample')} from ${file.name}, read as ${format}.\n`);
   if (example !== '') print(`The first one: ${example}\n`);
-  if (!isDryRun && samplesCount > skippedCount) {
+  if (!isDryRun && storedCount > 0) {
     print('A smaller value does not replace a stored one of the same time. To correct values, delete them first.\n');
   }
   if (losses.length > 0) throw new TimbalaError('IMPORT_INCOMPLETE', losses.join('\n'));

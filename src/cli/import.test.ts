@@ -4,6 +4,7 @@ import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { SimObjectStore } from '../../sim/object-store.ts';
+import { setLimits } from '../../test/node/limits-support.ts';
 import { removeDirectory, temporaryDirectory } from '../../test/support/processes.ts';
 import { PrometheusApi } from '../../test/support/prometheus-api.ts';
 import { errorMessage, hourMs, secondMs, TimbalaError } from '../base/index.ts';
@@ -312,6 +313,20 @@ test('samples that the node skips make the import fail', async (t) => {
   source.block(0, 10);
   source.segment('wal/00000000', series(1, load), walRecords.floatWithStart(1, [originMs + hourMs, 1], originMs));
   await assert.rejects(source.import(), /Imported in part: 0 samples.*skipped 2 samples.*--retention/s);
+});
+
+test('an import of blocks names the limit that it meets, and does not blame --retention', async (t) => {
+  const source = await Source.start(t);
+  await setLimits([source.api], 'series_per_metric: 1', 1);
+  const chunk = floatChunk([[Date.now() - secondMs, 1]]);
+  const many = ['a', 'b', 'c'].map((id) => [{ ...load, id }, chunk] as const);
+  source.block(0, 10, { startMs: Date.now() - hourMs, endMs: Date.now(), series: many });
+  const told = await source.import().catch(errorMessage);
+  assert.match(
+    told,
+    /in part: 1 sample .*\n {4}SERIES_LIMIT, 2 samples: series .*load.* its limit of 1 active series/s,
+  );
+  assert.doesNotMatch(told, /retention|\blog\b/);
 });
 
 test('series of a bucket get the labels of their block, and keep their own under another name', async (t) => {

@@ -13,7 +13,6 @@ import {
   type PlannedHead,
   type Sending,
   type SendWrite,
-  type SentCounts,
 } from '../import/index.ts';
 import { requestHttp } from '../node/index.ts';
 import { type AskedNode, nodeAt } from './asked-node.ts';
@@ -21,6 +20,7 @@ import type { ImportCommand } from './import-arguments.ts';
 import { inFolder, planText, timeText } from './import-plan.ts';
 import { count, Progress, type ProgressPorts, type ProgressState } from './progress.ts';
 import { tenantNode } from './tenant-node.ts';
+import { Unstored } from './unstored.ts';
 import { demandNode, writeToNode } from './write-to-node.ts';
 
 const walInBucket = 'a WAL is read only from a directory';
@@ -48,8 +48,7 @@ export async function runImportCommand(command: ImportCommand, ports: ImportPort
   if (!isDryRun) await demandNode(node);
   const replicaLabels = isDryRun || plan.replicaLabels.size === 0 ? [] : await replicaLabelsOf(node);
   if (replicaLabels.length > 0) plan = planWith(replicaLabels);
-  const send: SendWrite = isDryRun ? async () => 0 : (body, version) => writeToNode(node, body, ports.clock, version);
-  await new SourceImport(command, plan, send, ports).run(() => planWith(replicaLabels));
+  await new SourceImport(command, plan, node, ports).run(() => planWith(replicaLabels));
 }
 
 function withoutHeads(plan: ImportPlan): ImportPlan {
@@ -84,6 +83,7 @@ class SourceImport {
   readonly #command: ImportCommand;
   readonly #plan: ImportPlan;
   readonly #send: SendWrite;
+  readonly #unstored = new Unstored();
   readonly #ports: ImportPorts;
   readonly #progress: Progress;
   /** The blocks to send. A Prometheus that runs may add more. */
@@ -94,13 +94,13 @@ class SourceImport {
   readonly #vanished: PlannedBlock[] = [];
   /** The `sources` of all blocks that have been read. */
   readonly #readSources = new Set<string>();
-  readonly #totals = { samplesCount: 0, skippedCount: 0, blocksCount: 0 };
+  readonly #totals = { samplesCount: 0, blocksCount: 0 };
   /** Samples that `meta.json` counts, of all blocks and of those that are finished. */
   readonly #work = { all: 0, done: 0 };
   /** The last block that `--after` can name. */
   #last: string;
 
-  constructor(command: ImportCommand, plan: ImportPlan, send: SendWrite, ports: ImportPorts) {
+  constructor(command: ImportCommand, plan: ImportPlan, node: AskedNode, ports: ImportPorts) {
     const { after, path } = command;
     const first = plan.blocks.findIndex(({ meta }) => meta.id === after) + 1;
     if (after !== '' && first === 0) {
@@ -110,7 +110,8 @@ class SourceImport {
     this.#blocks = plan.blocks.slice(first);
     this.#command = command;
     this.#plan = plan;
-    this.#send = send;
+    this.#send = async (body, version) =>
+      this.#unstored.add(command.isDryRun ? [] : await writeToNode(node, body, ports.clock, version));
     this.#ports = ports;
     this.#progress = new Progress(ports);
     this.#last = after;
@@ -172,7 +173,7 @@ class SourceImport {
       const { id, directory, minTimeMs, maxTimeMs } = block.meta;
       const imported = await importBlock(this.#ports.source, block, this.#sending());
       const { samplesCount, damage, failure, replacedNames } = imported;
-      this.#add(imported);
+      this.#totals.samplesCount += samplesCount;
       this.#totals.blocksCount++;
       this.#work.done += block.meta.samplesCount;
       const lost = [
@@ -204,7 +205,7 @@ class SourceImport {
   async #sendHead(files: HeadFiles, head: PlannedHead): Promise<void> {
     const imported = await importHead(files, head, this.#sending());
     const { samplesCount, exemplarsCount, lastMs, damage, namelessCount, outOfOrderCount, isUnfinished } = imported;
-    this.#add(imported);
+    this.#totals.samplesCount += samplesCount;
     const wal = `the WAL${inFolder(head.folder)}`;
     const until = lastMs === -Infinity ? '' : `, up to ${timeText(lastMs)}`;
     this.#tell(`${wal}: ${count(samplesCount, 'sample')} and ${count(exemplarsCount, 'exemplar')}${until}`);
@@ -239,11 +240,6 @@ class SourceImport {
     return { share, samplesCount: before + samplesCount, what: `${blocksCount} of ${this.#blocks.length} blocks` };
   }
 
-  #add({ samplesCount, skippedCount }: SentCounts): void {
-    this.#totals.samplesCount += samplesCount;
-    this.#totals.skippedCount += skippedCount;
-  }
-
   #tell(line: string): void {
     this.#progress.end();
     this.#ports.tell(`${line}\n`);
@@ -254,22 +250,18 @@ class SourceImport {
     for (const { meta } of this.#vanished.filter((block) => !this.#isRead(block))) {
       losses.push(`BLOCK_REMOVED: ${meta.directory} was removed during the import. Import again, or from a snapshot`);
     }
-    const { skippedCount } = this.#totals;
-    if (skippedCount > 0) {
-      const remedy =
-        'Its log says why. If its --retention or a limit of series keeps them out, raise that and import again';
-      losses.push(`SAMPLES_SKIPPED: the node skipped ${count(skippedCount, 'sample')}. ${remedy}`);
-    }
-    return losses;
+    const { loss } = this.#unstored;
+    return loss ? [...losses, loss] : losses;
   }
 
   #report(): void {
-    const { samplesCount, skippedCount, blocksCount } = this.#totals;
+    const { samplesCount, blocksCount } = this.#totals;
+    this.#ports.tell(this.#unstored.warnings);
     const losses = this.#allLosses();
     const imported = losses.length > 0 ? 'Imported in part' : 'Imported';
     const headsCount = this.#plan.heads.length;
     const heads = headsCount === 0 ? '' : ` and ${count(headsCount, 'WAL')}`;
-    const what = `${count(samplesCount - skippedCount, 'sample')} in ${count(blocksCount, 'block')}${heads}`;
+    const what = `${count(samplesCount - this.#unstored.samplesCount, 'sample')} in ${count(blocksCount, 'block')}${heads}`;
     this.#ports.print(`${this.#command.isDryRun ? 'Read, and sent nothing' : imported}: ${what}.\n`);
     if (losses.length === 0) return;
     throw new TimbalaError('IMPORT_INCOMPLETE', ['samples are missing, so keep the source:', ...losses].join('\n  '));

@@ -18,7 +18,7 @@ const body = writeBody([{ labels: ['__name__', 'load'], timestampsMs: [Date.now(
 
 async function write(address: string): Promise<void> {
   await demandNode(nodeAt(address));
-  assert.equal(await writeToNode(nodeAt(address), body, new SystemClock()), 0);
+  assert.deepEqual(await writeToNode(nodeAt(address), body, new SystemClock()), []);
 }
 
 /** Returns HOST:PORT. */
@@ -64,6 +64,13 @@ test('a write follows a redirect, and takes no page of a proxy for a success', a
   );
   const page = nodeAt(await startProxy(t, (_request, answer) => answer.end('<h1>Log in</h1>')));
   await assert.rejects(writeToNode(page, body, new SystemClock()), /200 is not the answer of a node/);
+});
+
+test('what a node of an older release has skipped is counted, and no cause is guessed', async (t) => {
+  const skipped = { 'x-timbala-skipped-samples': '7' };
+  const older = nodeAt(await startProxy(t, (_request, answer) => answer.writeHead(204, skipped).end()));
+  const [{ samplesCount, text } = assert.fail()] = await writeToNode(older, body, new SystemClock());
+  assert.match(`${samplesCount} ${text}`, /^7 the node is too old to say why/);
 });
 
 suite('a refusal by TLS', { skip: hasOpenssl ? false : 'SKIPPED, NOT PROVED: no openssl' }, () => {

@@ -3,6 +3,7 @@
 import { minuteMs, secondMs, TimbalaError } from '../base/index.ts';
 import { requestHttp } from '../node/index.ts';
 import type { Clock } from '../ports/index.ts';
+import type { WriteRejection } from '../server/index.ts';
 import { answerFailure, type AskedNode, connectionFailure, failureText, type RequestFailure } from './asked-node.ts';
 
 /** How long to repeat a request while the node is busy or restarts. */
@@ -10,6 +11,7 @@ const patienceMs = 10 * minuteMs;
 const retryAfterMs = 2 * secondMs;
 /** A request without series, as a snappy block. */
 const emptyRequest = Uint8Array.of(0);
+const untold = 'the node is too old to say why; an operator finds samples-skipped in its log';
 
 interface WriteFailure extends RequestFailure {
   /** Undefined: there was no answer. */
@@ -19,23 +21,23 @@ interface WriteFailure extends RequestFailure {
 /** Checks that the node answers, and lets this user write. Throws IMPORT_REFUSED. */
 export async function demandNode(node: AskedNode): Promise<void> {
   const failure = await tryWrite(node, emptyRequest, 1);
-  if (typeof failure === 'number') return;
+  if (Array.isArray(failure)) return;
   // A node that is busy gives a code. A proxy that reaches no node gives none.
   if (/^503 [A-Z_]+: /.test(failure.reason)) return;
   throw new TimbalaError('IMPORT_REFUSED', `${node.url}: ${failureText(node, failure)}`);
 }
 
-/** Returns the number of samples that the node has skipped. Throws IMPORT_REFUSED. */
+/** Returns what the node has not stored. Throws IMPORT_REFUSED. */
 export async function writeToNode(
   node: AskedNode,
   body: Uint8Array<ArrayBuffer>,
   clock: Clock,
   version: 1 | 2 = 1,
-): Promise<number> {
+): Promise<WriteRejection[]> {
   const endMs = clock.monotonicMs() + patienceMs;
   for (;;) {
     const failure = await tryWrite(node, body, version);
-    if (typeof failure === 'number') return failure;
+    if (Array.isArray(failure)) return failure;
     const { status, reason, remedy } = failure;
     const isTemporary = status === undefined ? remedy === undefined : status >= 500 || status === 429;
     if (!isTemporary || clock.monotonicMs() > endMs) {
@@ -46,20 +48,24 @@ export async function writeToNode(
   }
 }
 
-async function tryWrite(node: AskedNode, body: Uint8Array, version: 1 | 2): Promise<number | WriteFailure> {
+async function tryWrite(node: AskedNode, body: Uint8Array, version: 1 | 2): Promise<WriteRejection[] | WriteFailure> {
   const headers = {
     ...node.headers,
     'content-type': `application/x-protobuf${version === 2 ? ';proto=io.prometheus.write.v2.Request' : ''}`,
     'content-encoding': 'snappy',
     'x-prometheus-remote-write-version': version === 2 ? '2.0.0' : '0.1.0',
+    'x-timbala-skipped-reasons': 'true',
   };
   try {
     const response = await requestHttp(`${node.url}/api/v1/write`, { method: 'POST', headers, body });
     const { status, ok } = response;
     const text = await response.text();
     const skipped = response.headers.get('x-timbala-skipped-samples');
-    // 200 is no success: the log-in page of a proxy has it. In 2.0, skipped samples give 400, and the others are stored.
-    if (status === 204 || (status === 400 && skipped !== null)) return Number(skipped ?? 0);
+    if (skipped !== null && status === 200) return JSON.parse(text) as WriteRejection[];
+    // Older nodes answer as to any sender: with 204 to 1.0, and with 400 and a text to 2.0.
+    if (skipped !== null) return [{ reason: 'UNKNOWN', text: text.trim() || untold, samplesCount: Number(skipped) }];
+    // 200 alone is no success: the log-in page of a proxy has it.
+    if (status === 204) return [];
     return { status, ...answerFailure(node, status, ok ? 'is not the answer of a node to a write' : text, 'write') };
   } catch (cause) {
     return connectionFailure(cause);

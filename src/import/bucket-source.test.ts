@@ -48,9 +48,8 @@ async function importOnly(source: ImportSource) {
   const [planned] = planImport(source.tree, { labels: [], replicaLabels: [] }).blocks;
   assert.ok(planned);
   const bodies: Uint8Array[] = [];
-  const send = async (body: Uint8Array): Promise<number> => {
+  const send = async (body: Uint8Array): Promise<void> => {
     bodies.push(body.slice());
-    return 0;
   };
   return { ...(await importBlock(source, planned, { send })), bodies };
 }

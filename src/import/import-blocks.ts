@@ -5,14 +5,15 @@ import { Block } from './block.ts';
 import { removeRanges } from './chunk-samples.ts';
 import { Damage } from './damage.ts';
 import type { PlannedBlock } from './plan.ts';
-import { type Sending, type SentCounts, SeriesSender } from './series-sender.ts';
+import { type Sending, SeriesSender } from './series-sender.ts';
 import { SeriesLabeller } from './source-labels.ts';
 import type { ImportSource } from './source.ts';
 
 /** Errors of damaged or missing files. All others are of sending or of a bucket, and end the import. */
 const readingCodes = /^(?:BLOCK|DECODE|DISK)_/;
 
-export interface ImportedBlock extends SentCounts {
+export interface ImportedBlock {
+  readonly samplesCount: number;
   /** Chunks that could not be read. */
   readonly damage: Damage;
   /** Why whole series are missing. Undefined: none is. */

@@ -12,7 +12,7 @@ export {
   tenantLabel,
 } from './plan.ts';
 export type { SendWrite } from './requests.ts';
-export type { Sending, SentCounts } from './series-sender.ts';
+export type { Sending } from './series-sender.ts';
 export { directorySource, type ImportSource } from './source.ts';
 export { letterCases } from './text/csv-header.ts';
 export { type ImportedText, importText, textFormatNames, type TextReading } from './text/import-text.ts';

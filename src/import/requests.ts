@@ -5,14 +5,13 @@ import type { WriteVersion } from '../wire/index.ts';
 export const samplesPerRequest = 50_000;
 const requestsMax = 4;
 
-/** Sends the body of a remote write request, by default of 1.0. Returns the number of samples that the node has skipped. */
-export type SendWrite = (body: Uint8Array<ArrayBuffer>, version?: WriteVersion) => Promise<number>;
+/** Sends the body of a remote write request, by default of 1.0. */
+export type SendWrite = (body: Uint8Array<ArrayBuffer>, version?: WriteVersion) => Promise<void>;
 
 export class WriteRequests {
   readonly #send: SendWrite;
   readonly #open = new Set<Promise<void>>();
   #error: unknown;
-  skippedCount = 0;
 
   constructor(send: SendWrite) {
     this.#send = send;
@@ -29,8 +28,7 @@ export class WriteRequests {
   /** Never rejects. */
   async #run(body: Uint8Array<ArrayBuffer>, version?: WriteVersion): Promise<void> {
     try {
-      const skippedCount = await this.#send(body, version);
-      this.skippedCount += skippedCount;
+      await this.#send(body, version);
     } catch (error) {
       this.#error ??= error;
     }

@@ -23,12 +23,6 @@ export interface Sending {
   readonly onProgress?: (samplesCount: number) => void;
 }
 
-export interface SentCounts {
-  readonly samplesCount: number;
-  /** Those of them that the node has not stored. */
-  readonly skippedCount: number;
-}
-
 type Floats = FloatColumns & Pick<SampleBuffer, 'values'>;
 type Builder = WriteRequestBuilder | StartRequestBuilder;
 
@@ -82,10 +76,10 @@ export class SeriesSender {
   }
 
   /** Sends the rest, and waits until the node has stored everything. */
-  async end(): Promise<SentCounts> {
+  async end(): Promise<{ readonly samplesCount: number }> {
     for (const builder of [this.#builder, this.#withStarts]) if (builder.sizeBytes > 0) await this.#flush(builder);
     await this.#requests.settled();
-    return { samplesCount: this.#samplesCount, skippedCount: this.#requests.skippedCount };
+    return { samplesCount: this.#samplesCount };
   }
 
   async #flush(builder: Builder): Promise<void> {

@@ -44,6 +44,8 @@ export const writeRejectionReasons: readonly string[] = [
 export interface WriteRejection {
   /** A stable code, one of `writeRejectionReasons`. */
   readonly reason: string;
+  /** Set if the reason usually has another cause, with another remedy. Rejections of different causes are not added up. */
+  readonly cause?: 'retention by selector';
   /** Names one of the refused series and says why. */
   readonly text: string;
   readonly samplesCount: number;

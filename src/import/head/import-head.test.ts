@@ -38,7 +38,7 @@ async function read(files: Readonly<Record<string, Uint8Array>>): Promise<Import
   const opened = HeadFiles.open(disk, '');
   const planned = { folder: '', labels: { external: [], added: [] }, fromMs: -Infinity };
   const before = process.cpuUsage();
-  const imported = await importHead(opened, planned, { send: async () => 0 });
+  const imported = await importHead(opened, planned, { send: async () => {} });
   opened.close();
   const { user, system } = process.cpuUsage(before);
   assert.ok(user + system < 5e6, `it took ${user + system} µs of CPU time`);

@@ -8,7 +8,7 @@ import { Damage, inputProblem } from '../damage.ts';
 import type { FileWindow } from '../file-window.ts';
 import type { PlannedHead } from '../plan.ts';
 import { RecordReader } from '../record-reader.ts';
-import { type Sending, type SentCounts, SeriesSender } from '../series-sender.ts';
+import { type Sending, SeriesSender } from '../series-sender.ts';
 import { SeriesLabeller } from '../source-labels.ts';
 import { isInRanges } from '../time-ranges.ts';
 import { readHeadChunks } from './chunks.ts';
@@ -22,7 +22,8 @@ import { type HeadSeries, SeriesTable } from './series-table.ts';
 const metadataPerRequest = 1000;
 const knownTypes = new Set<number>([...Object.values(recordType), ...bookkeepingTypes]);
 
-export interface ImportedHead extends SentCounts {
+export interface ImportedHead {
+  readonly samplesCount: number;
   readonly exemplarsCount: number;
   /** Time of the newest sample. −Infinity if there is none. */
   readonly lastMs: number;

@@ -50,8 +50,6 @@ export interface ImportedText {
   readonly samplesCount: number;
   /** The first sample, to show to the user. Empty if there is none. */
   readonly example: string;
-  /** Number of samples that the node has skipped. */
-  readonly skippedCount: number;
   readonly findings: TextSource['findings'];
 }
 
@@ -83,7 +81,7 @@ export async function importText(file: TextImport): Promise<ImportedText> {
     await readers[format](source, samples, { ...reading, isNamedOpenMetrics: ['om', 'openmetrics'].includes(ending) });
     await end();
     const { samplesCount, example } = samples;
-    return { format, samplesCount, example, skippedCount: requests.skippedCount, findings: source.findings };
+    return { format, samplesCount, example, findings: source.findings };
   } catch (error) {
     if (!(error instanceof TextProblem)) throw error;
     // Sends the samples before the mistake, so that the next attempt has less to do.

@@ -72,9 +72,8 @@ export async function importOf(
     for (let at = 0; at < bytes.length; at += chunkBytes) yield bytes.subarray(at, at + chunkBytes);
   }
   const lines: string[] = [];
-  const send = async (body: Uint8Array): Promise<number> => {
+  const send = async (body: Uint8Array): Promise<void> => {
     lines.push(...samplesIn(body));
-    return 0;
   };
   const imported = await importText({ name, chunks: chunks(), reading, labels, send });
   return { ...imported, lines: lines.sort() };

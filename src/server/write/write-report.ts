@@ -1,6 +1,6 @@
 // Reports rejected samples to the operator. A sender gets 204 if the valid samples of its request are stored, so it
 // does not report the skipped ones. They are counted by reason and logged with an example and its sender, at most one
-// line a minute for each reason.
+// line a minute for each cause.
 import { summarizeSender, type WriteObserver } from '../../api/index.ts';
 import { minuteMs } from '../../base/index.ts';
 import type { Clock, HttpRequest, Log } from '../../ports/index.ts';
@@ -23,7 +23,7 @@ export class WriteReport implements WriteObserver {
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #metrics: NodeMetrics;
-  /** By reason or error code. Both are small fixed sets. */
+  /** By reason, cause or error code. All are small fixed sets. */
   readonly #held = new Map<string, Held>();
 
   constructor(clock: Clock, log: Log, metrics: NodeMetrics) {
@@ -33,11 +33,11 @@ export class WriteReport implements WriteObserver {
   }
 
   skipped(request: HttpRequest, rejections: readonly WriteRejection[]): void {
-    for (const { reason, text, samplesCount } of rejections) {
+    for (const { reason, cause, text, samplesCount } of rejections) {
       this.#metrics.countRejectedSamples(reason, samplesCount);
       // The operator has asked for that.
       if (reason === 'DROPPED') continue;
-      this.#line(reason, samplesCount, (count) =>
+      this.#line(cause ?? reason, samplesCount, (count) =>
         this.#log.warn('samples-skipped', { reason, samplesCount: count, example: text, ...summarizeSender(request) }),
       );
     }

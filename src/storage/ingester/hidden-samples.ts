@@ -36,7 +36,7 @@ export function withoutExpired(columns: SampleBatch, live: LiveHead, horizons: H
   return without(columns, live, {
     range: before(horizons.latestMs),
     intervals: (_ref, labels) => [before(horizons.of(labels()))],
-    why: 'is past the retention that the document limits sets for this series',
+    why: 'is past the retention that the document limits sets for this series; lengthen that entry',
   });
 }
 

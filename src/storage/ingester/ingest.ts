@@ -145,14 +145,18 @@ export class Ingest {
         const samples = samplesCount - histogramsCount + dropped.samples;
         return { samples, histograms: histogramsCount + dropped.histograms, exemplars: exemplarsCount };
       };
-    const refuse = (reason: string, before: SampleBatch, { kept, droppedCount, firstDropped: text }: Sifted): void => {
+    const refuse = (
+      why: Pick<WriteRejection, 'reason' | 'cause'>,
+      before: SampleBatch,
+      { kept, droppedCount, firstDropped: text }: Sifted,
+    ): void => {
       const samplesCount = text === undefined ? 0 : droppedCount - (besideIn(before) - besideIn(kept));
-      if (text !== undefined && samplesCount > 0) rejections.push({ reason, text, samplesCount });
+      if (text !== undefined && samplesCount > 0) rejections.push({ ...why, text, samplesCount });
     };
     const unexpired = withoutExpired(columns, live, this.horizons);
-    refuse('OUT_OF_BOUNDS_OLD', columns, unexpired);
+    refuse({ reason: 'OUT_OF_BOUNDS_OLD', cause: 'retention by selector' }, columns, unexpired);
     const undeleted = withoutDeleted(unexpired.kept, live, tombstones);
-    refuse('DELETED', unexpired.kept, undeleted);
+    refuse({ reason: 'DELETED' }, unexpired.kept, undeleted);
     const { kept, firstDropped } = undeleted;
     return { columns: kept, bodies, rejections, firstDropped, written: writtenOf(besideIn(kept)) };
   }
