@@ -1,5 +1,5 @@
 // Reads rules: Prometheus's rule files, PrometheusRule objects of Kubernetes, and the documents of a cluster. An error names the file,
-// the line and the rule. The document of a group is printed again, so it does not depend on comments or indentation.
+// the line and the rule. The document of a group is printed again, so it does not depend on the layout of its source.
 import { Document, Scalar, visit } from 'yaml';
 import * as z from 'zod';
 import { errorText, hashText, TimbalaError } from '../base/index.ts';

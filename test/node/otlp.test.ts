@@ -214,6 +214,52 @@ test('with its option a node stores deltas as they come, and the documented quer
   assert.match(await (await fetch(`${node.url}/api/v1/metadata?metric=runs_total`)).text(), /"type":"unknown"/);
 });
 
+test('deltas of one millisecond are added up, and a request that is sent twice counts once', async (t) => {
+  const node = await startTestNode(undefined, { 'otlp-native-delta-ingestion': 'on' });
+  t.after(() => node.node.close());
+  await node.node.ready;
+  const endMs = Date.now();
+  const body = otlpJson(
+    shop,
+    [5, 3, 3].flatMap((count) => counted(1, endMs - count, endMs, count)),
+  );
+  for (const _ of [1, 2]) assert.equal(await (await post(json, body, node)).text(), '{}');
+  const sums = ['runs_total', 'classic_bucket{le="2"}', 'classic_count', 'classic_sum'];
+  for (const query of [...sums, 'histogram_count(native)', 'histogram_sum(native)']) {
+    assert.deepEqual(await valuesOf(node, query, endMs), [11], query);
+  }
+  assert.deepEqual(await valuesOf(node, 'level', endMs), [5]);
+  // The two halves of (1, 2] at scale 1, (1, 4] at scale −1, and an empty point that is coarser still.
+  const dataPoints = [
+    {
+      scale: 1,
+      count: 4,
+      zeroCount: 1,
+      positive: { bucketCounts: [1, 1] },
+      negative: { offset: 4, bucketCounts: [1] },
+    },
+    { scale: -4 },
+    { scale: -1, count: 13, zeroCount: 2, positive: { offset: -1, bucketCounts: [7, 4] } },
+    { scale: 0, count: 99 },
+  ].map((point) => ({ ...atMs(endMs), ...point }));
+  const mixed = otlpJson(shop, [{ name: 'mixed', exponentialHistogram: { aggregationTemporality: 1, dataPoints } }]);
+  assert.match(await (await post(json, mixed, node)).text(), /"rejectedDataPoints":"1".*HISTOGRAM_INVALID/);
+  const { data } = JSON.parse(await (await fetch(`${node.url}/api/v1/query?query=mixed`)).text());
+  const { count, buckets } = data.result[0].histogram[1];
+  assert.deepEqual(
+    [count, buckets.map(([, from, to, inside]: string[]) => [from, to, inside].map(Number))],
+    [
+      '17',
+      [
+        [-16, -4, 1],
+        [-1e-128, 1e-128, 3],
+        [0.25, 1, 7],
+        [1, 4, 6],
+      ],
+    ],
+  );
+});
+
 test('the smallest node stores a large request with start times', async (t) => {
   const node = await startTestNode(undefined, { memory: '384MiB' });
   t.after(() => node.node.close());

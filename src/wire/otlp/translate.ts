@@ -1,16 +1,19 @@
 // Translates an OTLP metrics request to remote write 2.0, so that it can be stored like any other write. Names, labels
 // and series are the same as in Prometheus 3.16 with the same settings. Invalid data points and metrics are refused one
-// by one, and the rest is translated.
+// by one, and the rest is translated. Unlike in Prometheus, deltas of one series and millisecond are added up.
 import { errorMessage, hasCode, minuteMs } from '../../base/index.ts';
 import type { MetricMetadata } from '../../wasm/index.ts';
 import { type OtlpRefusalReason, otlpRefusalReasons } from '../otlp-answers.ts';
 import type { Attribute } from './attributes.ts';
+import { type NativePoint, sumOfHistograms, sumOfNative, sumOfNumbers } from './delta-sums.ts';
 import { nativeHistogramOf } from './exponential-histogram.ts';
 import type { OtlpExemplar } from './exemplars.ts';
 import type { FieldReader } from '../field-reader.ts';
 import {
   type DataPoint,
   type HistogramPoint,
+  type NumberPoint,
+  type ObservedPoint,
   type OtlpMetric,
   readExponentialPoint,
   readHistogramPoint,
@@ -22,7 +25,15 @@ import {
 import type { LabelCache } from './label-cache.ts';
 import { labelName, metadataUnit, metricName } from './names.ts';
 import { plainDecimal } from './plain-decimal.ts';
-import { pointLabels, type Target, targetAttributes, targetOf, translateLabels } from './series-labels.ts';
+import { RepeatedDeltas } from './repeated-deltas.ts';
+import {
+  pointLabels,
+  type PointLabels,
+  type Target,
+  targetAttributes,
+  targetOf,
+  translateLabels,
+} from './series-labels.ts';
 import { type OwnLabel, SeriesWriter } from './series-writer.ts';
 
 export interface OtlpRefusal {
@@ -52,14 +63,21 @@ const targetInfoSamplesMax = 1000;
  * settings, shared by many requests. Throws WIRE_CORRUPT and WIRE_TOO_LARGE.
  */
 export function translateOtlp(request: Uint8Array, bytesMax: number, labels: LabelCache): OtlpTranslation {
-  const translator = new Translator(new SeriesWriter(bytesMax), labels);
-  for (const { attributes, metrics } of readResources(request)) translator.addResource(attributes, metrics);
-  return translator.finish();
+  const deltas = new RepeatedDeltas(bytesMax);
+  const translate = (): OtlpTranslation => {
+    const translator = new Translator(new SeriesWriter(bytesMax), labels, deltas);
+    for (const { attributes, metrics } of readResources(request)) translator.addResource(attributes, metrics);
+    return translator.finish();
+  };
+  // No variable keeps the bodies of the first translation in memory during the second.
+  const unlessRepeated = (first: OtlpTranslation) => (deltas.findRepeated() ? undefined : first);
+  return unlessRepeated(translate()) ?? translate();
 }
 
 class Translator {
   readonly #series: SeriesWriter;
   readonly #labels: LabelCache;
+  readonly #deltas: RepeatedDeltas;
   readonly #refusals = new Map<OtlpRefusalReason, { text: string; pointsCount: number }>();
   #target: Target = { job: '', instance: '', promoted: [] };
   /** The earliest data point of the resource. */
@@ -67,9 +85,10 @@ class Translator {
   #latestMs = Number.NEGATIVE_INFINITY;
   #pointsCount = 0;
 
-  constructor(series: SeriesWriter, labels: LabelCache) {
+  constructor(series: SeriesWriter, labels: LabelCache, deltas: RepeatedDeltas) {
     this.#series = series;
     this.#labels = labels;
+    this.#deltas = deltas;
   }
 
   addResource(attributes: readonly Attribute[], metrics: Iterable<OtlpMetric>): void {
@@ -81,6 +100,7 @@ class Translator {
   }
 
   finish(): OtlpTranslation {
+    this.#deltas.writeHeld();
     return {
       bodies: this.#series.finish(),
       pointsCount: this.#pointsCount,
@@ -98,14 +118,15 @@ class Translator {
     if (translated === undefined) {
       return this.#refuse('OTLP_NAME', metric, pointsCount, 'its name has no letter or digit');
     }
-    this.#series.setMetric({
+    const metadata = {
       metric: translated,
       // No type means deltas. With that of a counter, Grafana would suggest `rate`.
       type: temporality === 'delta' ? 'unknown' : metadataType[kind],
       help: metric.description,
       unit: metadataUnit(unit),
-    });
-    const add = this.#adderOf(metric, translated);
+    };
+    this.#series.setMetric(metadata);
+    const add = this.#adderOf(metric, metadata);
     for (const point of metric.points) {
       try {
         add(point);
@@ -124,35 +145,62 @@ class Translator {
     else this.#refusals.set(reason, { text: `metric ${JSON.stringify(name)}: ${why}`, pointsCount });
   }
 
-  #adderOf({ kind, temporality }: OtlpMetric, name: string): (reader: FieldReader) => void {
+  #adderOf({ kind, temporality }: OtlpMetric, metadata: MetricMetadata): (reader: FieldReader) => void {
+    const { metric: name } = metadata;
+    const isDelta = temporality === 'delta';
+    const adder = <Point extends ObservedPoint>(
+      type: string,
+      read: (reader: FieldReader) => Point,
+      sumOf: (points: readonly Point[]) => Point,
+      add: (point: Point) => void,
+    ): ((reader: FieldReader) => void) => {
+      const metric = `${type} ${name}`;
+      return (reader) => {
+        const point = read(reader);
+        const labels = this.#begin(point);
+        if (!isDelta) return add(point);
+        const write = (points: readonly Point[]): void => {
+          const sum = points.length > 1 ? sumOf(points) : (points[0] as Point);
+          this.#series.setMetric(metadata);
+          this.#series.setPoint(labels, sum.startMs);
+          add(sum);
+        };
+        if (!this.#deltas.holds({ metric, labels, point, write })) add(point);
+      };
+    };
     switch (kind) {
       case 'histogram':
-        return (reader) => this.#addHistogram(name, readHistogramPoint(reader));
+        return adder(kind, readHistogramPoint, sumOfHistograms, (point) => this.#addHistogram(name, point));
       case 'exponential histogram':
-        return (reader) => this.#addExponential(name, reader, temporality === 'delta');
+        return adder(
+          kind,
+          (reader) => readNativePoint(reader, isDelta),
+          sumOfNative,
+          (point) => this.#addNative(name, point),
+        );
       case 'summary':
         return (reader) => this.#addSummary(name, readSummaryPoint(reader));
       default:
-        return (reader) => {
-          const point = readNumberPoint(reader);
-          this.#begin(point);
-          const value = point.hasValue ? point.value : undefined;
-          this.#series.addSample(name, point.timeMs, value, undefined, point.exemplars);
-        };
+        return adder('number', readNumberPoint, sumOfNumbers, (point) => this.#addNumber(name, point));
     }
   }
 
   /** Sets the labels and the start for the following series of this data point. Throws OTLP_NAME. */
-  #begin({ attributes, startMs, timeMs }: DataPoint): void {
-    this.#series.setPoint(this.#labels.labelsOf(attributes, this.#target), startMs);
+  #begin({ attributes, startMs, timeMs }: DataPoint): PointLabels {
+    const labels = this.#labels.labelsOf(attributes, this.#target);
+    this.#series.setPoint(labels, startMs);
     this.#earliestMs = Math.min(this.#earliestMs, timeMs);
     this.#latestMs = Math.max(this.#latestMs, timeMs);
+    return labels;
+  }
+
+  #addNumber(name: string, { timeMs, hasValue, value, exemplars }: NumberPoint): void {
+    this.#series.addSample(name, timeMs, hasValue ? value : undefined, undefined, exemplars);
   }
 
   #addHistogram(name: string, point: HistogramPoint): void {
     const { timeMs, hasValue, count, sum, bucketCounts, bounds } = point;
     let { exemplars } = point;
-    this.#begin(point);
     const add = (metric: string, value: number, own?: OwnLabel, examples?: readonly OtlpExemplar[]): void =>
       this.#series.addSample(metric, timeMs, hasValue ? value : undefined, own, examples);
     if (sum !== undefined) add(`${name}_sum`, sum);
@@ -169,13 +217,10 @@ class Translator {
     add(`${name}_bucket`, count, ['le', '+Inf'], exemplars);
   }
 
-  #addExponential(name: string, reader: FieldReader, isDelta: boolean): void {
-    const point = readExponentialPoint(reader);
+  #addNative(name: string, { timeMs, histogram, exemplars }: NativePoint): void {
+    if (histogram) this.#series.addHistogram(name, timeMs, histogram, exemplars);
     // All kinds of series have the same stale marker.
-    const histogram = point.hasValue ? nativeHistogramOf(point, isDelta) : undefined;
-    this.#begin(point);
-    if (histogram) this.#series.addHistogram(name, point.timeMs, histogram, point.exemplars);
-    else this.#series.addSample(name, point.timeMs, undefined);
+    else this.#series.addSample(name, timeMs, undefined);
   }
 
   #addSummary(name: string, point: SummaryPoint): void {
@@ -206,6 +251,14 @@ class Translator {
     }
     this.#series.addSample(targetInfo.metric, this.#latestMs, 1);
   }
+}
+
+/** Throws HISTOGRAM_INVALID. */
+function readNativePoint(reader: FieldReader, isDelta: boolean): NativePoint {
+  const point = readExponentialPoint(reader);
+  const { attributes, timeMs, startMs, hasValue, exemplars } = point;
+  const histogram = hasValue ? nativeHistogramOf(point, isDelta) : undefined;
+  return { attributes, timeMs, startMs, hasValue, exemplars, histogram };
 }
 
 const temporalityRemedy = {
