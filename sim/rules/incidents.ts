@@ -1,178 +1,121 @@
-// What is true in a simulation of rules, and the promises that follow from it. The expressions are names, and their answers are scripted:
-// instances that are down, a number that depends on the time, and that number as it was recorded.
+// What is true in a simulation of rules, and what queries see of it. The expressions are names, and their answers are scripted: instances
+// that are down, a number that falls, and that number as it was recorded.
 import { minuteMs, secondMs, type SeededRandom } from '../../src/base/index.ts';
 import { Labels } from '../../src/model/index.ts';
-import {
-  type AlertNotice,
-  markName,
-  type RuleQuery,
-  type RuleSample,
-  sinceName,
-  slotName,
-} from '../../src/rules/index.ts';
-import type { Sight, Site } from './site.ts';
+import type { RuleQuery, RuleSample } from '../../src/rules/index.ts';
+import type { Sight } from './site.ts';
 
-export const intervalMs = 10 * secondMs;
-const offsetMs = 30 * secondMs;
-const forMs = 30 * secondMs;
-const instances = ['a', 'b', 'c'];
+export const offsetMs = 30 * secondMs;
+export const tenant = 'shop';
+/** An evaluation of a slow group takes up to so many intervals. */
+export const slowIntervalsMax = 5;
 
-export const groupText = `name: g
-interval: 10s
-rules:
-  - {record: first, expr: number}
-  - {alert: Down, expr: down, for: 30s, annotations: {summary: '{{ $labels.instance }} is down'}}
-  - {record: second, expr: first}
-`;
+/** They differ only in the labels that a node gives a meaning of its own. */
+export const instances: readonly Labels[] = [
+  Labels.of({ tenant: 'anna', __replica__: 'a' }),
+  Labels.of({ tenant: 'anna', __replica__: 'b' }),
+  Labels.of({ tenant: 'bert', __replica__: 'a' }),
+];
 
-const named = (name: string, others: Readonly<Record<string, string>> = {}): Labels =>
-  Labels.of({ __name__: name, ...others });
-const numberAt = (timeMs: number): number => (timeMs / secondMs) % 1000;
+/** Durations are in intervals. The expression of each is its name, and gives the instances that are down. */
+export const alertRules = [
+  { name: 'Down', forCount: 3, keepCount: 0 },
+  { name: 'Kept', forCount: 0, keepCount: 4 },
+] as const;
+export type ScriptedRule = (typeof alertRules)[number];
+
+export function groupText(intervalMs: number): string {
+  const [down, kept] = alertRules.map(({ name, forCount, keepCount }) => ({
+    alert: name,
+    expr: name,
+    for: `${forCount * intervalMs}ms`,
+    keep_firing_for: `${keepCount * intervalMs}ms`,
+    annotations: { summary: '{{ $labels.tenant }} has {{ $value }}' },
+  }));
+  const rules = [{ record: 'first', expr: 'number' }, down, { record: 'second', expr: 'first' }, kept];
+  return JSON.stringify({ name: 'g', interval: `${intervalMs}ms`, rules });
+}
+
+export const named = (name: string): Labels => Labels.of({ __name__: name });
+/** It falls, so a result from old samples is too large, and stays. */
+export const numberAt = (timeMs: number): number => 2e9 - timeMs / secondMs;
+
+export interface IncidentTerms {
+  readonly intervalMs: number;
+  /** From then on nothing changes, fails or is slow. */
+  readonly quietFromMs: number;
+  readonly isSlow: boolean;
+}
+
+/** Samples from `fromMs` on arrive only at `untilMs`, and then four times as fast as they were taken. */
+interface SenderBacklog {
+  readonly fromMs: number;
+  readonly untilMs: number;
+  /** Whether queries get the last sample that has arrived, or nothing. */
+  readonly looksBack: boolean;
+}
 
 export class Incidents {
-  readonly violations: string[] = [];
-  noticesCount = 0;
-  /** Samples from `fromMs` on arrive only at `untilMs`, and then four times as fast as they were taken. */
-  backlog = { fromMs: 0, untilMs: 0 };
+  readonly terms: IncidentTerms;
+  backlog: SenderBacklog = { fromMs: 0, untilMs: 0, looksBack: false };
+  /** The slots for which an answer has lacked an instance that was down. */
+  readonly overlooked = instances.map(() => new Set<number>());
+  /** When an answer may have been incomplete. */
+  readonly doubtsMs: number[] = [];
   readonly #random: SeededRandom;
   readonly #nowMs: () => number;
-  readonly #quietFromMs: number;
   /** By instance: the times at which it goes down, comes up, goes down, … */
-  readonly #turnsMs = new Map<string, number[]>();
-  /** What an Alertmanager would hold. */
-  readonly #held = new Map<string, AlertNotice>();
-  /** Instance and time, for each instance that was down and was missing from an incomplete answer. */
-  readonly #overlooked = new Set<string>();
+  readonly #turnsMs: number[][];
 
-  constructor(random: SeededRandom, nowMs: () => number, durationMs: number) {
+  constructor(random: SeededRandom, nowMs: () => number, terms: IncidentTerms) {
+    const { intervalMs, quietFromMs } = terms;
+    this.terms = terms;
     this.#random = random;
     this.#nowMs = nowMs;
-    this.#quietFromMs = nowMs() + durationMs;
-    for (const instance of instances) {
+    // Peaks that are shorter than `for`, and incidents that outlast an expiry in Alertmanager.
+    const lengthMs = (): number => intervalMs / 2 + random.below(([2, 4, 18, 40][random.below(4)] ?? 0) * intervalMs);
+    this.#turnsMs = instances.map(() => {
       const turnsMs: number[] = [];
-      for (
-        let ms = nowMs() + random.below(minuteMs);
-        ms < this.#quietFromMs;
-        ms += 5 * secondMs + random.below(3 * minuteMs)
-      )
-        turnsMs.push(ms);
-      this.#turnsMs.set(instance, turnsMs);
-    }
+      for (let ms = nowMs() + random.below(minuteMs); ms < quietFromMs; ms += lengthMs()) turnsMs.push(ms);
+      return turnsMs;
+    });
   }
 
-  #isDown(instance: string, timeMs: number): boolean {
-    return (this.#turnsMs.get(instance) ?? []).filter((ms) => ms <= timeMs).length % 2 === 1;
+  /** Whether the instance is down in the samples that a slot reads. */
+  isDown(instance: number, slotMs: number): boolean {
+    return ((this.#turnsMs[instance] ?? []).findLastIndex((ms) => ms <= slotMs - offsetMs) + 1) % 2 === 1;
   }
 
-  #staysDown(instance: string, fromMs: number, toMs: number): boolean {
-    return this.#isDown(instance, fromMs) && !this.#turnsMs.get(instance)?.some((ms) => ms > fromMs && ms <= toMs);
+  /** The expression of one alert fails in some slots, on every node. A slow group might meet only those. */
+  fails(name: string, slotMs: number): boolean {
+    const { intervalMs, quietFromMs, isSlow } = this.terms;
+    return name === 'Down' && !isSlow && slotMs < quietFromMs && Math.floor(slotMs / intervalMs) % 7 === 3;
   }
 
-  /** The expression of the alert fails at some times, on every node. */
-  #fails(timeMs: number): boolean {
-    return timeMs < this.#quietFromMs && Math.floor(timeMs / intervalMs) % 7 === 3;
-  }
-
-  #fail(what: string): void {
-    this.violations.push(what);
+  durationMsOf({ text }: RuleQuery): number {
+    const { intervalMs, quietFromMs, isSlow } = this.terms;
+    if (!isSlow || this.#nowMs() >= quietFromMs || (text !== 'number' && text !== 'first')) return 0;
+    return this.#random.below(6) === 0 ? 0 : this.#random.below((slowIntervalsMax * intervalMs) / 2);
   }
 
   answer({ text, timeMs }: RuleQuery, sight: Sight): readonly RuleSample[] | Error {
+    const slotMs = timeMs + offsetMs;
+    if (sight.isDoubtful) this.doubtsMs.push(this.#nowMs());
     if (text === 'first') return sight.read({ labels: named('first'), fromMs: timeMs, toMs: timeMs });
-    if (text === 'down' && this.#fails(timeMs)) return new Error('many-to-many matching not allowed');
-    // A query looks back, so it can do without the last seconds.
-    const neededMs = timeMs - 15 * secondMs;
-    const { fromMs, untilMs } = this.backlog;
-    if (neededMs > fromMs && this.#nowMs() < untilMs + (neededMs - fromMs) / 4) return [];
+    if (this.fails(text, slotMs)) return new Error('many-to-many matching not allowed');
+    const { fromMs, untilMs, looksBack } = this.backlog;
+    const arrivedMs = fromMs + 4 * Math.max(0, this.#nowMs() - untilMs);
+    // A query can do without the last scrape. An outage between two slots leaves no trace that a node could find.
+    const isBehind = timeMs - this.terms.intervalMs - 5 * secondMs > arrivedMs;
+    const readMs = isBehind ? arrivedMs : timeMs;
+    const isSeen = (labels: Labels): boolean => sight.hears(labels) && (looksBack || !isBehind);
     if (text === 'number')
-      return sight.hears(named(text)) ? [{ labels: Labels.empty, timeMs, value: numberAt(timeMs) }] : [];
-    const down = instances
-      .filter((instance) => this.#isDown(instance, timeMs))
-      .map((instance) => named(text, { instance }));
-    const seen = down.filter((labels) => sight.hears(labels) && !(sight.isDoubtful && this.#random.below(3) === 0));
-    for (const labels of down) if (!seen.includes(labels)) this.#overlooked.add(`${labels.get('instance')} ${timeMs}`);
-    return seen.map((labels) => ({ labels, timeMs, value: 1 }));
-  }
-
-  notified(notices: readonly AlertNotice[]): void {
-    for (const notice of notices) {
-      this.noticesCount++;
-      const instance = notice.labels.get('instance');
-      const last = this.#held.get(instance);
-      const isEnd = (each: AlertNotice): boolean => each.endsAtMs <= this.#nowMs();
-      if (isEnd(notice) && this.#isDown(instance, notice.endsAtMs - offsetMs))
-        this.#fail(`${instance} resolves early, at ${notice.endsAtMs}`);
-      if (
-        !isEnd(notice) &&
-        last &&
-        isEnd(last) &&
-        notice.endsAtMs - 4 * minuteMs < last.endsAtMs - intervalMs &&
-        last.startsAtMs === notice.startsAtMs
-      ) {
-        if (!this.#isDown(instance, this.#nowMs() - offsetMs))
-          this.#fail(`a late message fires ${instance} again, at ${this.#nowMs()}`);
-      }
-      this.#held.set(instance, notice);
-    }
-  }
-
-  /** To be called now and then while a majority works. */
-  checkHeld(): void {
-    const nowMs = this.#nowMs();
-    for (const [instance, { startsAtMs, endsAtMs }] of this.#held) {
-      if (endsAtMs <= nowMs && this.#staysDown(instance, startsAtMs - offsetMs, nowMs))
-        this.#fail(`${instance} has expired at ${endsAtMs}`);
-    }
-  }
-
-  /** Returns the number of slots. `hadOutage`: alerting rules may have missed some. */
-  checkEnd(site: Site, hadOutage: boolean): number {
-    const nowMs = this.#nowMs();
-    const at = (labels: Labels, timeMs: number): RuleSample[] => site.read({ labels, fromMs: timeMs, toMs: timeMs });
-    const [first] = site.read({ labels: named(slotName), fromMs: 0, toMs: nowMs });
-    const since = new Map<string, RuleSample>();
-    let slotsCount = 0;
-    for (
-      let timeMs = (first?.timeMs ?? nowMs) - offsetMs;
-      timeMs < nowMs - 2 * minuteMs;
-      timeMs += intervalMs, slotsCount++
-    ) {
-      for (const name of ['first', 'second']) {
-        const values = at(named(name), timeMs).map(({ value }) => value);
-        if (values.join() !== String(numberAt(timeMs))) this.#fail(`${name} has [${values.join()}] at ${timeMs}`);
-      }
-      const isMarked = at(named(markName), timeMs).length === 3;
-      if (!isMarked && !hadOutage && !this.#fails(timeMs)) this.#fail(`the alert was not evaluated at ${timeMs}`);
-      for (const instance of isMarked ? instances : []) {
-        const [now] = at(named(sinceName, { instance }), timeMs);
-        const before = since.get(instance);
-        // A pending alert whose results stay missing can't be told from one that has ended.
-        const wasMissing = (activeMs: number): boolean =>
-          Array.from({ length: forMs / intervalMs + 1 }, (_, i) => activeMs + i * intervalMs).some((ms) =>
-            this.#overlooked.has(`${instance} ${ms}`),
-          );
-        if (
-          before &&
-          !wasMissing(-before.value * secondMs - offsetMs) &&
-          this.#staysDown(instance, -before.value * secondMs - offsetMs, timeMs) &&
-          (now?.value ?? -Infinity) < before.value
-        ) {
-          this.#fail(`for of ${instance} begins again at ${timeMs}`);
-        }
-        // A node may write the beginning of an alert and die before its mark. If the next node overlooks it, the alert has not begun.
-        const isUnconfirmed =
-          now?.value === -(timeMs + offsetMs) / secondMs && this.#overlooked.has(`${instance} ${timeMs}`);
-        if (now && !isUnconfirmed) since.set(instance, now);
-        else since.delete(instance);
-      }
-    }
-    if (slotsCount === 0) this.#fail('no slot was evaluated');
-    for (const instance of instances) {
-      const { endsAtMs = 0, annotations = [] } = this.#held.get(instance) ?? {};
-      const isFiring = endsAtMs > nowMs && annotations.join() === `summary,${instance} is down`;
-      if (isFiring !== this.#staysDown(instance, nowMs - offsetMs - forMs, nowMs))
-        this.#fail(`${instance} ends as ${isFiring ? 'firing' : 'resolved'}`);
-    }
-    return slotsCount;
+      return isSeen(named(text)) ? [{ labels: Labels.empty, timeMs, value: numberAt(readMs) }] : [];
+    return instances.flatMap((labels, index) => {
+      const isLeftOut = sight.isDoubtful && this.#random.below(3) === 0;
+      if (this.isDown(index, readMs + offsetMs) && isSeen(labels) && !isLeftOut) return { labels, timeMs, value: 1 };
+      if (this.isDown(index, slotMs)) this.overlooked[index]?.add(slotMs);
+      return [];
+    });
   }
 }

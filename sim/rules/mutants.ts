@@ -1,6 +1,6 @@
 // Planted bugs in the evaluation of rules. The simulator must catch each. That of old rule files is among sim/cluster/mutants.ts.
+import { minuteMs } from '../../src/base/index.ts';
 import { markName, type RuleSample, sinceName, slotName } from '../../src/rules/index.ts';
-import { intervalMs } from './incidents.ts';
 import { runRuleScenario } from './scenario.ts';
 import type { RulePlant } from './site.ts';
 
@@ -27,7 +27,7 @@ export const ruleMutants: Readonly<Record<string, RulePlant>> = {
     storage: (storage) => ({
       ...storage,
       read: (searches) =>
-        storage.read(searches.map((each) => (isMark(each) ? { ...each, fromMs: each.toMs + 1 - intervalMs } : each))),
+        storage.read(searches.map((each) => (isMark(each) ? { ...each, fromMs: each.toMs + 1 - minuteMs / 6 } : each))),
     }),
   },
   'the memory of a rule used after a failure': {

@@ -43,6 +43,8 @@ export interface Sight {
 
 export interface Script {
   answer(query: RuleQuery, sight: Sight): readonly RuleSample[] | Error;
+  /** How long a query takes, beyond the usual. */
+  durationMsOf(query: RuleQuery): number;
   notified(notices: readonly AlertNotice[]): void;
   /** Called before and after each step of a machine that uses a port. */
   onStep(machine: Machine): void;
@@ -70,7 +72,7 @@ export class Site {
   readonly #copies = new Map<string, Map<number, Copy[]>>();
   readonly #unrepaired = new Set<Copy>();
   /** When each machine has last reached each other. */
-  readonly #heardMs = new Map<string, number>();
+  readonly #heardMs: number[][];
 
   /** Machines whose indexes differ by 3 are in one zone. */
   constructor(
@@ -87,6 +89,7 @@ export class Site {
       manager: undefined,
       deferred: undefined,
     }));
+    this.#heardMs = this.machines.map(() => []);
     this.#documents = documents;
     this.#script = script;
     this.#plant = plant;
@@ -95,8 +98,8 @@ export class Site {
 
   #tick(): void {
     this.world.schedule(secondMs, () => this.#tick());
-    for (const from of this.machines)
-      for (const to of this.#heardBy(from)) this.#heardMs.set(`${from.index} ${to.index}`, this.world.nowMs);
+    for (const [index, row] of this.#heardMs.entries())
+      for (const to of this.#heardBy(this.machines[index] as Machine)) row[to.index] = this.world.nowMs;
     for (const copy of this.#unrepaired) {
       const reached = [...copy.holders].flatMap((holder) => this.#heardBy(holder));
       for (const owner of copy.owners) if (reached.includes(owner)) copy.holders.add(owner);
@@ -207,9 +210,9 @@ export class Site {
       if (machine.deferred) machine.deferred.push(() => run(act));
       else act();
     };
-    const later = (): Promise<void> =>
+    const later = (extraMs = 0): Promise<void> =>
       new Promise((resolve) =>
-        world.schedule(1 + world.random.below(40), () =>
+        world.schedule(extraMs + 1 + world.random.below(40), () =>
           run(() => {
             script.onStep(machine);
             run(resolve);
@@ -217,20 +220,23 @@ export class Site {
         ),
       );
     /** A fault may come before the work, and between the work and its answer. */
-    const step = async <Result>(work: () => Result): Promise<Result> => {
+    const step = async <Result>(work: () => Result, durationMs = 0): Promise<Result> => {
       await later();
       const result = work();
-      await later();
+      await later(durationMs);
       return result;
     };
     const storage: RuleStorage = {
       query: (queries) =>
-        step(() => {
-          const sight = this.#sightOf(machine);
-          const resultOf = (samples: readonly RuleSample[] | Error): RuleResult | Error =>
-            samples instanceof Error ? samples : { ...sight, samples };
-          return queries.map((query) => resultOf(script.answer(query, sight)));
-        }),
+        step(
+          () => {
+            const sight = this.#sightOf(machine);
+            const resultOf = (samples: readonly RuleSample[] | Error): RuleResult | Error =>
+              samples instanceof Error ? samples : { ...sight, samples };
+            return queries.map((query) => resultOf(script.answer(query, sight)));
+          },
+          queries.reduce((sumMs, query) => sumMs + script.durationMsOf(query), 0),
+        ),
       read: (searches) => step(() => searches.map(this.#sightOf(machine).read)),
       // Each sample has its own way, so a write that is cut off leaves a part.
       append: async (samples) => {
@@ -250,7 +256,7 @@ export class Site {
       duty: async (partition) => {
         const owners = this.#ownersAt(partition);
         const isDead = ({ index }: Machine): boolean =>
-          world.nowMs - (this.#heardMs.get(`${machine.index} ${index}`) ?? 0) > suspicionMs;
+          world.nowMs - (this.#heardMs[machine.index]?.[index] ?? 0) > suspicionMs;
         return owners.includes(machine)
           ? { rank: owners.indexOf(machine), areDead: owners.map((owner) => owner !== machine && isDead(owner)) }
           : undefined;
