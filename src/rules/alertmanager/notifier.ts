@@ -119,7 +119,7 @@ export class Notifier {
 
   async #send(set: AlertmanagerSet, notices: readonly AlertNotice[], tenant: string): Promise<Delivery> {
     await set.ready;
-    const alerts = set.alerts.merge(notices, this.#ports.clock.nowMs());
+    const alerts = set.alerts.merge(tenant, notices, this.#ports.clock.nowMs());
     if (alerts.size === 0) return 'nowhere';
     const attempts = set.queues.map(
       async (queue) => (await queue.add(tenant, alerts)) || Promise.reject(new Error('not taken')),
