@@ -1,13 +1,15 @@
-// Compares what a simulation of rules has stored and sent with one ideal Prometheus, which has every sample in time and is never away.
+// Compares what a simulation of rules has stored and sent with one ideal Prometheus.
 //
-// Like Prometheus, a slow group skips slots. So the ideal one evaluates the slots that the cluster has evaluated, and a check of its own
-// says that these were enough. The differences that docs/operating/rules.md names are allowed: for a while after an outage, and while
-// answers may be incomplete, alerts may begin and end late.
+// Like Prometheus, a slow group skips slots. A slot *counts* for a rule if its mark was stored before anybody began a later one; a check
+// of its own says that enough slots count. A slot that an owner has evaluated beside another one, or did not finish, may count or not.
+// So each alert lies between two readings: the *least* has such slots only where the condition is false, the *most* where it is true.
+// Without such slots the two are equal. Every tolerance is stated under "When something fails" in docs/operating/rules.md.
 import { minuteMs, secondMs } from '../../src/base/index.ts';
-import type { Labels } from '../../src/model/index.ts';
-import { type AlertNotice, markName, slotName } from '../../src/rules/index.ts';
+import { type AlertNotice, slotName } from '../../src/rules/index.ts';
+import { type Episode, idealEpisodes, never, type Truth } from './ideal.ts';
 import {
   alertRules,
+  type Answer,
   type Incidents,
   instances,
   named,
@@ -26,60 +28,49 @@ export interface Outage {
 
 export type SentNotice = AlertNotice & { readonly atMs: number };
 
+export interface StoredMark {
+  /** Of the rule. */
+  readonly name: string | undefined;
+  readonly slotMs: number;
+  readonly atMs: number;
+}
+
 export interface RuleHistory {
   readonly incidents: Incidents;
   readonly site: Site;
   readonly outages: readonly Outage[];
   readonly sent: readonly SentNotice[];
-  /** By the name of the rule. */
-  readonly ruleIds: ReadonlyMap<string, string>;
+  readonly marks: readonly StoredMark[];
+  /** Those that a node has looked for while their stores were out of its reach. */
+  readonly hidden: readonly StoredMark[];
   readonly endMs: number;
-}
-
-/** An alert of the ideal Prometheus. */
-interface Episode {
-  readonly activeAtMs: number;
-  firedMs: number;
-  resolvedMs: number;
 }
 
 /** One alert: what the ideal Prometheus makes of it, and what was sent. */
 interface CheckedAlert {
-  readonly rule: ScriptedRule;
-  readonly instance: number;
-  readonly ideal: readonly Episode[];
+  readonly forMs: number;
+  readonly summary: string;
+  readonly least: readonly Episode[];
+  readonly most: readonly Episode[];
+  /** The slots at which a pending alert must end. */
+  readonly falseMs: readonly number[];
+  /** The answers that lack it, although its condition was true. */
+  readonly lacking: readonly Answer[];
   readonly notices: readonly SentNotice[];
-  readonly fail: (what: string) => void;
+  isTrue(slotMs: number): boolean;
+  /** When the first mark of a slot was stored. */
+  storedAtMs(slotMs: number): number;
+  /** Whether samples may be missing at this slot. */
+  isKept(slotMs: number): boolean;
+  fail(what: string): void;
 }
 
+/** A shorter one is not taken for an outage. */
+const outageMsMin = 30 * secondMs;
 /** An owner that takes over in the care after an outage goes on with it for this long. */
 const sharedCareMs = 270 * secondMs;
-const never = Number.POSITIVE_INFINITY;
 
-/** The episodes that have fired. Written from Prometheus's specification for alert generators, not from src/rules. */
-function idealEpisodes(
-  rule: ScriptedRule,
-  intervalMs: number,
-  slotsMs: readonly number[],
-  isTrue: (slotMs: number) => boolean,
-): Episode[] {
-  const episodes: Episode[] = [];
-  let open: Episode | undefined;
-  let falseSinceMs = never;
-  for (const slotMs of slotsMs) {
-    if (isTrue(slotMs)) {
-      if (!open) episodes.push((open = { activeAtMs: slotMs, firedMs: never, resolvedMs: never }));
-      if (slotMs >= open.activeAtMs + rule.forCount * intervalMs) open.firedMs = Math.min(open.firedMs, slotMs);
-      falseSinceMs = never;
-    } else if (open) {
-      falseSinceMs = Math.min(falseSinceMs, slotMs);
-      if (open.firedMs < never && slotMs < falseSinceMs + rule.keepCount * intervalMs) continue;
-      open.resolvedMs = slotMs;
-      open = undefined;
-    }
-  }
-  return episodes.filter(({ firedMs }) => firedMs < never);
-}
+const ascending = (timesMs: Iterable<number>): number[] => [...new Set(timesMs)].sort((a, b) => a - b);
 
 export class RuleChecker {
   readonly violations: string[] = [];
@@ -87,7 +78,7 @@ export class RuleChecker {
   readonly slotsMs: number[] = [];
   readonly #history: RuleHistory;
   readonly #intervalMs: number;
-  /** From a slot to its last message. It covers the takeover from an owner that was nearly done. */
+  /** From a slot to its last message. In a slow group: the evaluation before, one that was nearly done, and that of the next owner. */
   readonly #lateMs: number;
 
   constructor(history: RuleHistory) {
@@ -96,41 +87,76 @@ export class RuleChecker {
     this.#intervalMs = intervalMs;
     this.#lateMs = minuteMs + (isSlow ? 3 * slowIntervalsMax * intervalMs : 0);
     const [first] = history.site.read({ labels: named(slotName), fromMs: 0, toMs: history.endMs });
-    for (let ms = first?.timeMs ?? never; ms < history.endMs - 2 * minuteMs; ms += intervalMs) this.slotsMs.push(ms);
+    // Owners that start together may begin with the first slot and the second at once.
+    for (let ms = (first?.timeMs ?? never) + intervalMs; ms < history.endMs - 2 * minuteMs; ms += intervalMs)
+      this.slotsMs.push(ms);
   }
 
   check(): void {
-    const { sent } = this.#history;
+    const { sent, site } = this.#history;
     if (this.slotsMs.length === 0) this.violations.push('no slot was evaluated');
     for (const slotMs of this.slotsMs) {
+      const timeMs = slotMs - offsetMs;
       for (const name of ['first', 'second']) {
-        const values = this.#stored(named(name), slotMs).map(({ value }) => value);
-        if (values.join() !== String(numberAt(slotMs - offsetMs)))
+        const values = site.read({ labels: named(name), fromMs: timeMs, toMs: timeMs }).map(({ value }) => value);
+        if (values.join() !== String(numberAt(timeMs)))
           this.violations.push(`${name} has [${values.join()}] at ${slotMs}`);
       }
     }
     const unknown = new Set(sent);
-    for (const rule of alertRules) {
-      const slotsMs = this.#evaluatedSlots(rule);
-      for (const [instance, own] of instances.entries()) {
-        const labels = own
-          .with('alertname', rule.name)
-          .with('exported_tenant', own.get('tenant'))
-          .with('tenant', tenant);
-        const notices = sent.filter((notice) => notice.labels.equals(labels));
-        for (const notice of notices) unknown.delete(notice);
-        const fail = (what: string): void => void this.violations.push(`${labels.toString()} ${what}`);
-        const isTrue = (slotMs: number): boolean => this.#history.incidents.isDown(instance, slotMs);
-        const alert = { rule, instance, notices, fail, ideal: idealEpisodes(rule, this.#intervalMs, slotsMs, isTrue) };
-        for (const notice of notices) this.#checkNotice(alert, notice);
-        this.#checkHeld(alert);
+    for (const alert of alertRules.flatMap((rule) => this.#alertsOf(rule))) {
+      for (const notice of alert.notices) {
+        unknown.delete(notice);
+        this.#checkStart(alert, notice);
+        this.#checkNotice(alert, notice);
       }
+      this.#checkHeld(alert);
     }
     for (const { labels } of unknown) this.violations.push(`${labels.toString()} is no alert of Prometheus`);
   }
 
-  #stored(labels: Labels, slotMs: number): ReturnType<Site['read']> {
-    return this.#history.site.read({ labels, fromMs: slotMs - offsetMs, toMs: slotMs - offsetMs });
+  #alertsOf({ name, forCount, keepCount }: ScriptedRule): CheckedAlert[] {
+    const { incidents, sent, marks, outages } = this.#history;
+    const answers = incidents.answers.filter((answer) => answer.name === name);
+    const countedMs = this.#countedSlots(name, answers);
+    const askedMs = ascending(answers.map(({ slotMs }) => slotMs));
+    // The time of an outage counts towards `for` only where the samples agree.
+    const missedMs = this.slotsMs.filter(
+      (ms) =>
+        !incidents.fails(name, ms) &&
+        outages.some(
+          ({ fromMs, untilMs }) => untilMs - fromMs > outageMsMin + this.#intervalMs && ms > fromMs && ms < untilMs,
+        ),
+    );
+    const isKept = (slotMs: number): boolean =>
+      this.#isAfterOutage(slotMs, 2, sharedCareMs) || answers.some((each) => each.slotMs === slotMs && each.isDoubtful);
+    const durations = { forMs: forCount * this.#intervalMs, keepMs: keepCount * this.#intervalMs };
+    return instances.map((own, instance) => {
+      const labels = own.with('alertname', name).with('exported_tenant', own.get('tenant')).with('tenant', tenant);
+      const isTrue = (slotMs: number): boolean => incidents.isDown(instance, slotMs);
+      const lacking = answers.filter(({ overlooked }) => overlooked.includes(instance));
+      const truthAt = (slotMs: number): Truth => (isTrue(slotMs) ? 'true' : 'false');
+      const worstAt = (slotMs: number): Truth => {
+        const last = lacking.findLast((answer) => answer.slotMs === slotMs);
+        if (!last) return truthAt(slotMs);
+        return answers.some((each) => each.slotMs > slotMs && each.atMs <= last.atMs) ? 'still missing' : 'missing';
+      };
+      const leastMs = askedMs.filter((ms) => countedMs.includes(ms) || worstAt(ms) !== 'true');
+      const mostMs = askedMs.filter((ms) => countedMs.includes(ms) || isTrue(ms));
+      return {
+        forMs: durations.forMs,
+        summary: `${own.get('tenant')} has 1`,
+        least: idealEpisodes({ ...durations, slotsMs: leastMs, truthAt: worstAt, isKept: () => false }),
+        most: idealEpisodes({ ...durations, slotsMs: mostMs, truthAt, isKept }),
+        falseMs: [...countedMs, ...missedMs].filter((ms) => !isTrue(ms)),
+        lacking,
+        isKept,
+        storedAtMs: (slotMs) => marks.find((mark) => mark.name === name && mark.slotMs === slotMs)?.atMs ?? never,
+        notices: sent.filter((notice) => notice.labels.equals(labels)),
+        isTrue,
+        fail: (what) => void this.violations.push(`${labels.toString()} ${what}`),
+      };
+    });
   }
 
   /** Whether a time lies in an outage, or in the time after it that `factor` of its length and `moreMs` make. */
@@ -142,87 +168,66 @@ export class RuleChecker {
     });
   }
 
-  /** Whether alerts may be kept at this time, or shortly before. */
-  #isInCare(atMs: number, beforeMs: number): boolean {
-    return (
-      this.#isAfterOutage(atMs, 2, sharedCareMs + beforeMs) ||
-      this.#history.incidents.doubtsMs.some((ms) => ms <= atMs + this.#lateMs && ms >= atMs - beforeMs)
-    );
-  }
-
-  #evaluatedSlots(rule: ScriptedRule): number[] {
-    const { incidents, endMs } = this.#history;
-    const marks = named(markName).with('rule_id', this.#history.ruleIds.get(rule.name) ?? '');
-    const slotsMs = this.#history.site
-      .read({ labels: marks, fromMs: 0, toMs: endMs })
-      .map(({ timeMs }) => timeMs + offsetMs);
+  #countedSlots(name: string, answers: readonly Answer[]): number[] {
+    const { incidents, marks, hidden } = this.#history;
+    const countedMs = marks
+      .filter((mark) => mark.name === name && !hidden.some((each) => each.name === name && each.slotMs === mark.slotMs))
+      .filter((mark) => !answers.some(({ slotMs, atMs }) => slotMs > mark.slotMs && atMs <= mark.atMs))
+      .map(({ slotMs }) => slotMs);
     const skippedMsMax = incidents.terms.isSlow ? this.#lateMs : 0;
     for (const slotMs of this.slotsMs) {
-      const isCovered = slotsMs.some((ms) => ms >= slotMs && ms <= slotMs + skippedMsMax);
-      if (!isCovered && !incidents.fails(rule.name, slotMs) && !this.#isAfterOutage(slotMs, 0.5, this.#lateMs))
-        this.violations.push(`${rule.name} was not evaluated at ${slotMs}`);
+      const isCovered = countedMs.some((ms) => ms >= slotMs && ms <= slotMs + skippedMsMax);
+      if (!isCovered && !incidents.fails(name, slotMs) && !this.#isAfterOutage(slotMs, 0.5, this.#lateMs))
+        this.violations.push(`${name} was not evaluated at ${slotMs}`);
     }
-    return slotsMs;
+    return countedMs;
   }
 
-  #checkNotice(
-    { rule, instance, ideal, fail }: CheckedAlert,
-    { atMs, startsAtMs, endsAtMs, annotations }: SentNotice,
-  ): void {
-    const { incidents } = this.#history;
-    const keepMs = rule.keepCount * this.#intervalMs;
-    const summary = `${instances[instance]?.get('tenant')} has 1`;
+  /** `for` has passed, and has not begun again. */
+  #checkStart(alert: CheckedAlert, { startsAtMs }: SentNotice): void {
+    const { forMs, least, falseMs, isTrue, fail } = alert;
+    const sinceMs = startsAtMs - forMs;
+    if (!isTrue(sinceMs) || falseMs.some((ms) => ms >= sinceMs && ms <= startsAtMs))
+      fail(`is invented: it starts at ${startsAtMs}`);
+    const earlier = least.find(({ activeAtMs, resolvedMs }) => activeAtMs < sinceMs && sinceMs < resolvedMs);
+    if (earlier) fail(`begins \`for\` again: it is active since ${sinceMs}, not ${earlier.activeAtMs}`);
+  }
+
+  #checkNotice(alert: CheckedAlert, { atMs, endsAtMs, annotations }: SentNotice): void {
+    const { summary, least, most, lacking, fail } = alert;
     // If the samples of its last sighting are out of reach, an alert has no value.
-    const isBare =
-      this.#isInCare(atMs, 15 * minuteMs + keepMs + this.#lateMs) &&
-      annotations[0]?.[1] === summary.replace('1', 'NaN');
+    const isBare = annotations[0]?.[1] === summary.replace('1', 'NaN') && lacking.some((each) => each.atMs <= atMs);
     if (annotations[0]?.[1] !== summary && !isBare) fail(`has the annotations [${annotations.join()}] at ${atMs}`);
-    const wasOverlooked = (fromMs: number, toMs: number): boolean =>
-      [...(incidents.overlooked[instance] ?? [])].some((ms) => ms >= fromMs && ms <= toMs);
-    if (endsAtMs <= atMs) {
-      const isEarly = ideal.some(({ firedMs, resolvedMs }) => firedMs <= endsAtMs && endsAtMs < resolvedMs);
-      // `keep_firing_for` counts from the first missing result.
-      const isExcused =
-        !incidents.isDown(instance, endsAtMs) && wasOverlooked(endsAtMs - keepMs - this.#lateMs, endsAtMs);
-      if (isEarly && !isExcused) fail(`resolves early, at ${endsAtMs}`);
+    if (endsAtMs > atMs) {
+      if (!most.some(({ firedMs, resolvedMs }) => firedMs <= atMs && atMs < alert.storedAtMs(resolvedMs) + secondMs))
+        fail(`still fires at ${atMs}`);
       return;
     }
-    const forMs = rule.forCount * this.#intervalMs;
-    const first = ideal.find(
-      ({ activeAtMs, resolvedMs }) => activeAtMs <= startsAtMs - forMs && startsAtMs < resolvedMs,
-    );
-    if (!first || first.firedMs > atMs) return fail(`is invented: it starts at ${startsAtMs}`);
-    if (first.activeAtMs + forMs < startsAtMs && !wasOverlooked(first.activeAtMs, startsAtMs))
-      fail(`begins \`for\` again: it starts at ${startsAtMs}, not ${first.activeAtMs + forMs}`);
-    const isCurrent = ideal.some(({ firedMs, resolvedMs }) => firedMs <= atMs && atMs < resolvedMs + this.#lateMs);
-    if (!isCurrent && !this.#isInCare(atMs, this.#lateMs + keepMs)) fail(`still fires at ${atMs}`);
+    if (least.some(({ firedMs, resolvedMs }) => firedMs <= endsAtMs && endsAtMs < resolvedMs))
+      fail(`resolves early, at ${endsAtMs}`);
   }
 
   /** What an Alertmanager would hold. */
-  #checkHeld({ instance, ideal, notices, fail }: CheckedAlert): void {
-    const { incidents, endMs } = this.#history;
-    for (const [index, notice] of notices.entries()) {
-      const { atMs, endsAtMs, startsAtMs } = notice;
+  #checkHeld({ least, notices, isKept, fail }: CheckedAlert): void {
+    const { endMs } = this.#history;
+    for (const [index, { atMs, endsAtMs, startsAtMs }] of notices.entries()) {
       const next = notices[index + 1];
       if (endsAtMs <= atMs) {
         const isOld =
           next && next.endsAtMs > next.atMs && next.startsAtMs === startsAtMs && next.atMs > atMs + secondMs;
-        if (isOld && !this.#isInCare(next.atMs, this.#lateMs))
-          fail(`is fired again by a late message, at ${next.atMs}`);
+        if (isOld && !isKept(endsAtMs)) fail(`is fired again by a late message, at ${next.atMs}`);
       } else if (endsAtMs < (next?.atMs ?? endMs) && !this.#isAfterOutage(endsAtMs, 0, this.#lateMs)) {
-        if (ideal.some(({ firedMs, resolvedMs }) => firedMs <= atMs && endsAtMs < resolvedMs))
+        if (least.some(({ firedMs, resolvedMs }) => firedMs <= atMs && endsAtMs < resolvedMs))
           fail(`has expired at ${endsAtMs}`);
       }
     }
-    for (const { activeAtMs, firedMs, resolvedMs } of ideal) {
+    for (const { firedMs } of least.filter((each) => each.firedMs < never)) {
       const isSent = notices.some(
         ({ atMs, endsAtMs }) => atMs <= firedMs + this.#lateMs && endsAtMs > Math.max(atMs, firedMs),
       );
-      const wasOverlooked = [...(incidents.overlooked[instance] ?? [])].some((ms) => ms >= activeAtMs && ms <= firedMs);
-      const isInterrupted = this.#isAfterOutage(firedMs, 0, 0) || resolvedMs < firedMs + this.#lateMs;
-      if (!isSent && !wasOverlooked && !isInterrupted) fail(`is lost: it fires at ${firedMs}`);
+      if (!isSent && !this.#isAfterOutage(firedMs, 0, 0)) fail(`is lost: it fires at ${firedMs}`);
     }
     const isHeld = (notices.at(-1)?.endsAtMs ?? 0) > endMs;
-    if (isHeld !== (ideal.at(-1)?.resolvedMs === never)) fail(`ends as ${isHeld ? 'firing' : 'resolved'}`);
+    if (isHeld !== (least.at(-1)?.resolvedMs === never)) fail(`ends as ${isHeld ? 'firing' : 'resolved'}`);
   }
 }

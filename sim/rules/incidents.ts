@@ -55,13 +55,21 @@ interface SenderBacklog {
   readonly looksBack: boolean;
 }
 
+/** What an alerting rule was told of a slot. */
+export interface Answer {
+  readonly name: string;
+  readonly slotMs: number;
+  readonly atMs: number;
+  readonly isDoubtful: boolean;
+  /** The instances that it lacks, although they were down. */
+  readonly overlooked: readonly number[];
+}
+
 export class Incidents {
   readonly terms: IncidentTerms;
   backlog: SenderBacklog = { fromMs: 0, untilMs: 0, looksBack: false };
-  /** The slots for which an answer has lacked an instance that was down. */
-  readonly overlooked = instances.map(() => new Set<number>());
-  /** When an answer may have been incomplete. */
-  readonly doubtsMs: number[] = [];
+  /** In time order. */
+  readonly answers: Answer[] = [];
   readonly #random: SeededRandom;
   readonly #nowMs: () => number;
   /** By instance: the times at which it goes down, comes up, goes down, … */
@@ -100,7 +108,6 @@ export class Incidents {
 
   answer({ text, timeMs }: RuleQuery, sight: Sight): readonly RuleSample[] | Error {
     const slotMs = timeMs + offsetMs;
-    if (sight.isDoubtful) this.doubtsMs.push(this.#nowMs());
     if (text === 'first') return sight.read({ labels: named('first'), fromMs: timeMs, toMs: timeMs });
     if (this.fails(text, slotMs)) return new Error('many-to-many matching not allowed');
     const { fromMs, untilMs, looksBack } = this.backlog;
@@ -111,10 +118,12 @@ export class Incidents {
     const isSeen = (labels: Labels): boolean => sight.hears(labels) && (looksBack || !isBehind);
     if (text === 'number')
       return isSeen(named(text)) ? [{ labels: Labels.empty, timeMs, value: numberAt(readMs) }] : [];
+    const overlooked: number[] = [];
+    this.answers.push({ name: text, slotMs, atMs: this.#nowMs(), isDoubtful: sight.isDoubtful, overlooked });
     return instances.flatMap((labels, index) => {
       const isLeftOut = sight.isDoubtful && this.#random.below(3) === 0;
       if (this.isDown(index, readMs + offsetMs) && isSeen(labels) && !isLeftOut) return { labels, timeMs, value: 1 };
-      if (this.isDown(index, slotMs)) this.overlooked[index]?.add(slotMs);
+      if (this.isDown(index, slotMs)) overlooked.push(index);
       return [];
     });
   }

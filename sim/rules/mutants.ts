@@ -1,12 +1,18 @@
 // Planted bugs in the evaluation of rules. The simulator must catch each. That of old rule files is among sim/cluster/mutants.ts.
-import { minuteMs } from '../../src/base/index.ts';
-import { markName, type RuleSample, sinceName, slotName } from '../../src/rules/index.ts';
+import { hourMs, minuteMs } from '../../src/base/index.ts';
+import { markName, type RuleSample, type SampleSearch, sinceName, slotName } from '../../src/rules/index.ts';
+import { named, offsetMs } from './incidents.ts';
 import { runRuleScenario } from './scenario.ts';
 import type { RulePlant } from './site.ts';
 
 const isMark = ({ labels }: Pick<RuleSample, 'labels'>): boolean => labels.metricName === markName;
 
-export const ruleMutants: Readonly<Record<string, RulePlant>> = {
+export interface RuleMutant extends RulePlant {
+  /** The violation that must show it. By default any. */
+  readonly sign?: RegExp;
+}
+
+export const ruleMutants: Readonly<Record<string, RuleMutant>> = {
   'a mark before its results': {
     storage: (storage) => {
       const withheld: RuleSample[] = [];
@@ -45,13 +51,69 @@ export const ruleMutants: Readonly<Record<string, RulePlant>> = {
       };
     },
   },
-  'a minority that evaluates rules': { isMajority: () => true },
+  'a minority that evaluates rules': { sign: /alertname|has \[/, isMajority: () => true },
+  'a pending alert that outlasts its condition': {
+    sign: /"Down".* is invented/,
+    storage: (storage) => {
+      let newestMs = 0;
+      return {
+        ...storage,
+        // The slots without a result can't be checked, so they count towards `for`.
+        query: async (queries) =>
+          (await storage.query(queries)).map((result, index) => {
+            const { text, timeMs = 0 } = queries[index] ?? {};
+            if (text !== 'Down') return result;
+            newestMs = Math.max(newestMs, timeMs);
+            return timeMs < newestMs ? new Error('not asked') : result;
+          }),
+      };
+    },
+  },
+  'owners of a slow group that silence each other': {
+    sign: /has expired/,
+    storage: (storage) => {
+      let isWorking = false;
+      const isTold = ({ labels, value }: RuleSample): boolean => {
+        if (labels.metricName !== slotName) return true;
+        const wasWorking = isWorking;
+        isWorking = value < 0 && Number.isInteger(value);
+        return !(wasWorking && isWorking);
+      };
+      // Any later entry of the board passes for a later mark.
+      const ofBoard = (search: SampleSearch): SampleSearch =>
+        isMark(search) && search.toMs - search.fromMs < hourMs / 2
+          ? { labels: named(slotName), fromMs: search.fromMs + offsetMs, toMs: search.toMs + offsetMs }
+          : search;
+      return {
+        ...storage,
+        // Only the slot that is being evaluated is claimed.
+        append: (samples) => storage.append(samples.filter(isTold)),
+        read: (searches) => storage.read(searches.map(ofBoard)),
+      };
+    },
+  },
+  'a slow evaluation taken for an outage': {
+    sign: /still fires/,
+    ports: (ports) => {
+      const { storage, clock } = ports;
+      let busy: Promise<unknown> = Promise.resolve();
+      // No timer runs during a query, so the node can't tell its own work from a pause.
+      const setTimer: typeof clock.setTimer = (ms, act) =>
+        clock.setTimer(ms, () => void busy.then(() => clock.setTimer(0, act)));
+      const query: typeof storage.query = (queries) => {
+        const results = storage.query(queries);
+        busy = results.catch(() => undefined);
+        return results;
+      };
+      return { ...ports, clock: { ...clock, setTimer }, storage: { ...storage, query } };
+    },
+  },
 };
 
 /** Returns the first violation as text, or undefined if no seed has one. */
-export async function catchRuleMutant(plant: RulePlant, seedsMax: number): Promise<string | undefined> {
+export async function catchRuleMutant(mutant: RuleMutant, seedsMax: number): Promise<string | undefined> {
   for (let seed = 1; seed <= seedsMax; seed++) {
-    const [first] = (await runRuleScenario(seed, plant)).violations;
+    const first = (await runRuleScenario(seed, mutant)).violations.find((what) => mutant.sign?.test(what) ?? true);
     if (first) return `seed ${seed}: ${first}`;
   }
   return undefined;

@@ -5,7 +5,7 @@ import { changedUnderFaults, restartedWithOldFiles } from '../cluster/document-c
 import { catchRuleMutant, ruleMutants } from './mutants.ts';
 import { runRuleScenario } from './scenario.ts';
 
-test('under faults, each slot has its results, no alert resolves early, and `for` never begins again', async () => {
+test('under faults, each slot has its results, and alerts are those of an ideal Prometheus', async () => {
   for (let seed = 1; seed <= 21; seed++) assert.deepEqual((await runRuleScenario(seed)).violations, [], `seed ${seed}`);
 });
 

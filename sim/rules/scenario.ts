@@ -1,8 +1,9 @@
 // Decides from one seed what happens to machines that evaluate rules. Each fault strikes at a random step of an evaluation: a query, a
 // write, a notification, or between them. Then all is mended, and the stored series and the notifications are checked.
 import { minuteMs, secondMs } from '../../src/base/index.ts';
-import { type Outage, RuleChecker, type SentNotice } from './checker.ts';
-import { groupText, Incidents, tenant } from './incidents.ts';
+import { markName, type RuleSample } from '../../src/rules/index.ts';
+import { type Outage, RuleChecker, type SentNotice, type StoredMark } from './checker.ts';
+import { groupText, Incidents, offsetMs, tenant } from './incidents.ts';
 import { type Machine, type RulePlant, type Script, Site } from './site.ts';
 
 /** Enough to make up for the longest outage, and for what a slow group has skipped. */
@@ -41,10 +42,22 @@ export async function runRuleScenario(seed: number, plant: RulePlant = {}): Prom
   const documents = [{ name: `rules/${tenant}/n${seed}/g`, text: groupText(intervalMs) }];
   const sent: SentNotice[] = [];
   const outages: Outage[] = [];
+  const marks: StoredMark[] = [];
+  const hidden: StoredMark[] = [];
+  const marksOf = (samples: readonly RuleSample[]): StoredMark[] =>
+    samples
+      .filter(({ labels }) => labels.metricName === markName)
+      .map(({ labels, timeMs }) => ({
+        name: rules.find(({ id }) => id === labels.get('rule_id'))?.name,
+        slotMs: timeMs + offsetMs,
+        atMs: nowMs(),
+      }));
   const script: Script = {
     answer: (query, sight) => incidents.answer(query, sight),
     durationMsOf: (query) => incidents.durationMsOf(query),
     notified: (notices) => sent.push(...notices.map((notice) => ({ ...notice, atMs: nowMs() }))),
+    stored: (sample) => marks.push(...marksOf([sample])),
+    hidden: (samples) => hidden.push(...marksOf(samples)),
     onStep: (machine) => {
       if (stepsLeft-- === 0 && nowMs() < quietFromMs) strike(machine);
     },
@@ -87,8 +100,7 @@ export async function runRuleScenario(seed: number, plant: RulePlant = {}): Prom
   const rules = [...(machines[0]?.manager?.runners.values() ?? [])].flatMap(({ group }) => group.rules);
   world.schedule(20 * secondMs, arm);
   await world.runSettledUntil(() => false, quietFromMs + restMs + 10 * intervalMs - nowMs());
-  const ruleIds = new Map(rules.map(({ name, id }) => [name, id]));
-  const checker = new RuleChecker({ incidents, site, outages, sent, ruleIds, endMs: nowMs() });
+  const checker = new RuleChecker({ incidents, site, outages, sent, marks, hidden, endMs: nowMs() });
   checker.check();
   return {
     violations: checker.violations,

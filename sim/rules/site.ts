@@ -18,9 +18,10 @@ import {
 } from '../../src/rules/index.ts';
 import { SimWorld } from '../world.ts';
 
-/** A bug, planted between the rules and their storage. */
+/** A bug, planted between the rules and their node. */
 export interface RulePlant {
   readonly storage?: (storage: RuleStorage) => RuleStorage;
+  readonly ports?: (ports: RulePorts) => RulePorts;
   readonly isMajority?: Decisions['isMajority'];
 }
 
@@ -46,6 +47,10 @@ export interface Script {
   /** How long a query takes, beyond the usual. */
   durationMsOf(query: RuleQuery): number;
   notified(notices: readonly AlertNotice[]): void;
+  /** Called when enough stores have a sample. */
+  stored(sample: RuleSample): void;
+  /** Called with the stored samples that a read does not find, because too many members are away. */
+  hidden(samples: readonly RuleSample[]): void;
   /** Called before and after each step of a machine that uses a port. */
   onStep(machine: Machine): void;
 }
@@ -128,7 +133,8 @@ export class Site {
 
   start(machine: Machine): void {
     if (machine.manager) return;
-    const ports = this.#portsOf(machine, () => machine.manager === manager);
+    const sound = this.#portsOf(machine, () => machine.manager === manager);
+    const ports = this.#plant.ports?.(sound) ?? sound;
     const manager: RuleManager = new RuleManager(() => ports);
     machine.manager = manager;
     manager.follow(this.#documents, '');
@@ -180,7 +186,14 @@ export class Site {
     if (isDoubtful && !isUsable) throw unavailable();
     return {
       isDoubtful,
-      read: (search) => this.read(search, heard),
+      read: (search) => {
+        const found = this.read(search, heard);
+        if (isDoubtful)
+          this.#script.hidden(
+            this.read(search).filter((sample) => !found.some(({ timeMs }) => timeMs === sample.timeMs)),
+          );
+        return found;
+      },
       hears: (labels) => isHeard(this.#ownersOf(labels)),
     };
   }
@@ -199,6 +212,7 @@ export class Site {
     const byTime = this.#copies.get(sample.labels.metricName) ?? new Map<number, Copy[]>();
     this.#copies.set(sample.labels.metricName, byTime.set(sample.timeMs, [...(byTime.get(sample.timeMs) ?? []), copy]));
     this.#unrepaired.add(copy);
+    if (targets.length >= quorum) this.#script.stored(sample);
     return targets.length >= quorum;
   }
 

@@ -6,11 +6,12 @@ import { type RuleGroup, slotName } from './definitions.ts';
 import { labelsOfGroup } from './stored-state.ts';
 
 /**
- * Added to the rank minus 1,000. `begun` also stands at the slots that pass while an owner works on an earlier one. In the last two stages
- * the slot needs nothing more for now. `early`: samples may still have been on their way, so the slot will be evaluated again. `unsent`:
- * no Alertmanager has taken the alerts.
+ * Added to the rank minus 1,000. `begun` also stands at the slots that pass while an owner works on an earlier one. `left`: such a claim
+ * was given up; unlike `failed`, it shows that the node could work until then. In the last two stages the slot needs nothing more for
+ * now. `early`: samples may still have been on their way, so the slot will be evaluated again. `unsent`: no Alertmanager has taken the
+ * alerts.
  */
-const stages = { begun: 0, failed: 0.5, early: 0.625, unsent: 0.75 } as const;
+const stages = { begun: 0, left: 0.25, failed: 0.5, early: 0.625, unsent: 0.75 } as const;
 const base = -1000;
 
 export type BoardEntry =
@@ -19,7 +20,7 @@ export type BoardEntry =
 
 /** Whether an owner has come to the end of the slot. */
 export const isStored = (entry: BoardEntry | undefined): boolean =>
-  entry !== undefined && entry.stage !== 'begun' && entry.stage !== 'failed';
+  entry !== undefined && (entry.stage === 'done' || stages[entry.stage] >= stages.early);
 
 export async function writeBoard(
   storage: RuleStorage,
@@ -36,7 +37,7 @@ export async function writeBoard(
 
 /** What an owner tells the others during one evaluation. If such a write fails, the next owner evaluates too, which does no harm. */
 export class Claims {
-  readonly #tell: (slotMs: number, stage: 'begun' | 'failed') => Promise<void>;
+  readonly #tell: (slotMs: number, stage: keyof typeof stages) => Promise<void>;
   readonly #slotMs: number;
   #newestMs: number;
   #isBegun = false;
@@ -64,8 +65,9 @@ export class Claims {
   }
 
   giveUp(): void {
-    if (this.#isBegun) this.#tell(this.#slotMs, 'failed').catch(() => undefined);
-    if (this.#newestMs > this.#slotMs) this.#tell(this.#newestMs, 'failed').catch(() => undefined);
+    const isExtended = this.#newestMs > this.#slotMs;
+    if (this.#isBegun || isExtended)
+      this.#tell(this.#newestMs, isExtended && this.#mayExtend ? 'left' : 'failed').catch(() => undefined);
   }
 }
 

@@ -1,39 +1,48 @@
-// Checks the pending alerts that come back after slots without a result. They were kept because samples may have been missing. If the
+// Checks the pending alerts that come back after slots without a result: samples may have been missing, or no node could work. If the
 // samples have come meanwhile, and the expression now gives the alert for those slots, `for` goes on. Otherwise it begins again.
+import { secondMs } from '../base/index.ts';
 import type { Alerts, Sighting } from './alerts.ts';
 import type { EvaluationPorts } from './contracts.ts';
 import type { AlertingRule, RuleGroup } from './definitions.ts';
 import { sightedAt } from './stored-state.ts';
 
-/** Each slot costs a query. Earlier ones count as without a result. */
+/** Each slot costs a query. Beyond these bounds, a slot that had no result ends an alert, and one that nobody has evaluated does not. */
 const slotsMax = 120;
+const checkMsMax = 30 * secondMs;
 
-/** `before`, in which each such alert is active since the slot after its last one without a result. */
+/**
+ * `before`, in which each such alert is active since its first result after the last slot without one. `isCareful`: the slots that were
+ * skipped are checked too. Those of a slow group are not, as in Prometheus.
+ */
 export async function confirmed(
   group: RuleGroup,
   rule: AlertingRule,
   before: Alerts,
   seen: readonly Sighting[],
-  slotMs: number,
+  { slotMs, isCareful }: { readonly slotMs: number; readonly isCareful: boolean },
   ports: EvaluationPorts,
 ): Promise<Alerts> {
   let unsure = seen.flatMap(({ labels }) => {
     const alert = before.get(labels.key());
-    return alert?.state === 'pending' && alert.absentSinceMs !== undefined ? alert : [];
+    return alert?.state === 'pending' && (isCareful || alert.absentSinceMs !== undefined) ? alert : [];
   });
   if (unsure.length === 0) return before;
   const alerts = new Map(before);
+  const untilMs = ports.clock.monotonicMs() + checkMsMax;
+  let activeAtMs = slotMs;
   for (let count = 1; ; count++) {
     const pastMs = slotMs - count * group.intervalMs;
-    unsure = unsure.filter(({ absentSinceMs = slotMs }) => absentSinceMs <= pastMs);
+    const isBeyond = count > slotsMax || ports.clock.monotonicMs() > untilMs;
+    unsure = unsure.filter(({ seenAtMs, absentSinceMs = slotMs }) =>
+      isBeyond ? absentSinceMs <= pastMs : seenAtMs < pastMs,
+    );
     if (unsure.length === 0) return alerts;
-    const past =
-      count > slotsMax ? new Map() : await sightedAt(group, { ...rule, annotationTemplates: [] }, pastMs, ports);
+    const past = isBeyond ? new Map() : await sightedAt(group, { ...rule, annotationTemplates: [] }, pastMs, ports);
     // As in Prometheus, an expression that fails changes no alert.
     if (!past) continue;
     for (const alert of unsure)
-      if (!past.has(alert.labels.key()))
-        alerts.set(alert.labels.key(), { ...alert, activeAtMs: pastMs + group.intervalMs });
+      if (!past.has(alert.labels.key())) alerts.set(alert.labels.key(), { ...alert, activeAtMs });
     unsure = unsure.filter(({ labels }) => past.has(labels.key()));
+    activeAtMs = pastMs;
   }
 }

@@ -162,7 +162,7 @@ export class GroupEvaluator {
     }
     const seen = await sighted(rule, group, result.samples, slotMs, this.#ports);
     if (seen instanceof Error) return seen;
-    const last = await confirmed(group, rule, before.alerts, seen, slotMs, this.#ports);
+    const last = await confirmed(group, rule, before.alerts, seen, terms, this.#ports);
     const alerts = nextAlerts(rule, last, seen, slotMs, isCareful || result.isDoubtful);
     const activeCount = [...alerts.values()].filter(isActive).length;
     // As in Prometheus, a rule above its limit forgets its alerts. The mark of 0 tells other nodes.
@@ -205,25 +205,33 @@ export class GroupEvaluator {
       state ? markOf(group, rule.id, state.timeMs, resultsCount) : [],
     );
     const rules = steps.flatMap(({ rule, state }) => (state && rule.kind === 'alerting' ? rule : []));
-    const [isSent] = await Promise.all([
-      this.#send(group, rules, terms),
+    const [areActiveSent] = await Promise.all([
+      this.#send(group, rules, terms, isActive),
       marks.length > 0 && this.#ports.storage.append(marks),
     ]);
-    return isSent;
+    // After the marks. Otherwise a node that goes on after a crash could fire an alert again that was sent as resolved.
+    return (await this.#send(group, rules, terms, (alert) => !isActive(alert))) && areActiveSent;
   }
 
-  async #send(group: RuleGroup, rules: readonly AlertingRule[], terms: Omit<SlotTerms, 'isCareful'>): Promise<boolean> {
+  async #send(
+    group: RuleGroup,
+    rules: readonly AlertingRule[],
+    terms: Omit<SlotTerms, 'isCareful'>,
+    isWanted: (alert: Alert) => boolean = () => true,
+  ): Promise<boolean> {
     // A message is valid from the newest slot on. Otherwise that of a slow group would have expired when it arrives.
     const slotMs = Math.max(terms.slotMs, slotsOf(group)(this.#ports.clock.nowMs()));
+    const states = new Map(rules.map(({ id }) => [id, this.#states.get(id)]));
     const dueOf = ({ id }: Rule): Alert[] =>
-      [...(this.#states.get(id) ?? noState).alerts.values()].filter((alert) => isDue(alert, slotMs));
+      [...(states.get(id) ?? noState).alerts.values()].filter((alert) => isWanted(alert) && isDue(alert, slotMs));
     const current = await this.#notOvertaken(
       group,
       rules.filter((rule) => dueOf(rule).length > 0),
     );
-    const due = current.flatMap((rule) =>
-      dueOf(rule).map((alert) => ({ alert, notice: noticeOf(group, rule, alert, slotMs) })),
-    );
+    // If a state was replaced meanwhile, the call that replaced it sends the new one.
+    const due = current
+      .filter(({ id }) => states.get(id) === this.#states.get(id))
+      .flatMap((rule) => dueOf(rule).map((alert) => ({ alert, notice: noticeOf(group, rule, alert, slotMs) })));
     const delivery = due.length > 0 ? await terms.notify(due.map(({ notice }) => notice)) : 'taken';
     if (delivery !== 'failed') for (const { alert } of due) alert.sentAtMs = slotMs;
     return delivery === 'taken';

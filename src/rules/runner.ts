@@ -17,7 +17,10 @@ import { lookBackMs } from './stored-state.ts';
 const pulseMs = 10 * secondMs;
 /** How long a claim of a living owner counts. The alerts that were last sent two minutes before must not expire. */
 const patienceOf = ({ intervalMs }: RuleGroup): number => Math.max(minuteMs, intervalMs + 2 * pulseMs);
-/** Longer work is taken to be stuck. Then the next owner steps in, and a watchdog alert of a single node expires. */
+/** Longer work is no longer claimed, so the next owner steps in. If the group has only become slow, that costs one evaluation. */
+const claimedMsMaxOf = ({ intervalMs }: RuleGroup, usualMs: number): number =>
+  Math.max(minuteMs, 2 * intervalMs, 3 * usualMs);
+/** Longer work is taken to be stuck. Then alerts are no longer sent again, so that a watchdog alert expires. */
 const busyMsMaxOf = ({ intervalMs }: RuleGroup): number => Math.max(10 * minuteMs, 6 * intervalMs);
 /** The wall clock and the owners may change meanwhile. */
 const sleepMsMax = 30 * secondMs;
@@ -52,6 +55,8 @@ export class GroupRunner {
   #heldMs: number | undefined;
   /** Since then this node has run without a failure or a pause. So a later gap in the board is no outage. */
   #wellSinceMs: number;
+  /** What the newest slot has taken, on any owner. */
+  #usualMs = 0;
   /** Set during a step. `claim` is set while it evaluates a slot. */
   #work: { readonly sinceMs: number; claim?: (() => Promise<void>) | undefined; isSending?: boolean } | undefined;
   #pulse: { readonly atMs: number; readonly timer: Timer } | undefined;
@@ -107,7 +112,15 @@ export class GroupRunner {
   /** Notes if the pulse is overdue: the process was paused, and took no writes. */
   #notePause(): void {
     const nowMs = this.#ports.clock.nowMs();
-    if (this.#pulse && nowMs - this.#pulse.atMs > 2 * pulseMs) this.#wellSinceMs = Math.max(this.#wellSinceMs, nowMs);
+    if (!this.#pulse || nowMs - this.#pulse.atMs <= 2 * pulseMs) return;
+    this.#wellSinceMs = Math.max(this.#wellSinceMs, nowMs);
+    // A claim would say that there was no outage.
+    if (this.#work) this.#work.claim = undefined;
+  }
+
+  #claim(): Promise<void> | undefined {
+    this.#notePause();
+    return this.#work?.claim?.();
   }
 
   #beat(): void {
@@ -116,7 +129,7 @@ export class GroupRunner {
     this.#notePause();
     this.#pulse = { atMs: nowMs, timer: clock.setTimer(pulseMs, () => this.#beat()) };
     if (!work || nowMs - work.sinceMs > busyMsMaxOf(group)) return;
-    void work.claim?.();
+    if (nowMs - work.sinceMs <= claimedMsMaxOf(group, this.#usualMs)) void work.claim?.();
     if (work.isSending || nowMs - work.sinceMs < pulseMs) return;
     work.isSending = true;
     // If the node can't read, the step itself fails, and says why.
@@ -212,7 +225,7 @@ export class GroupRunner {
     }
     const isBehind = nowMs - firstMs > outageMsMin || (this.#wasSlow && this.last?.slotMs === newestMs);
     const slotMs = isBehind ? dueMs : firstMs;
-    if (newestMs !== undefined && slotMs > firstMs) this.#catchUp.noteMissed(group, firstMs, slotMs);
+    if (slotMs > firstMs) this.#catchUp.noteMissed(group, firstMs, slotMs);
     this.#skippedCount = (slotMs - firstMs) / intervalMs;
     return slotMs;
   }
@@ -221,17 +234,22 @@ export class GroupRunner {
   #noteGaps(group: RuleGroup, board: ReadonlyMap<number, BoardEntry>, nowMs: number): number | undefined {
     this.#wellSinceMs = Math.min(this.#wellSinceMs, nowMs);
     let [storedMs, workedMs] = [this.#handledMs, this.#handledMs];
-    const noteWork = (atMs: number): void => {
-      if (workedMs !== undefined)
-        this.#catchUp.noteOutage(group, workedMs + group.intervalMs, Math.min(atMs, this.#wellSinceMs));
+    const [oldestMs = nowMs] = board.keys();
+    /** `lateMs`: the work may have begun so long after its slot. */
+    const noteWork = (atMs: number, lateMs = 0): void => {
+      const fromMs = (workedMs ?? atMs) + group.intervalMs;
+      if (fromMs < atMs) this.#catchUp.noteOutage(group, fromMs, Math.min(atMs + lateMs, this.#wellSinceMs));
       workedMs = atMs;
     };
     for (const [slotMs, entry] of board) {
-      if (entry.stage !== 'failed') noteWork(slotMs);
+      // Owners that start together see each other's first entries.
+      if (entry.stage === 'done') noteWork(slotMs);
+      else if (entry.stage !== 'failed') noteWork(slotMs, group.intervalMs + entry.rank * turnOf(group));
       if (entry.stage === 'early') this.#catchUp.shareCare(slotMs);
+      if (entry.stage === 'done') this.#usualMs = entry.durationMs;
       if (!isStored(entry)) continue;
-      if (storedMs !== undefined && slotMs > storedMs + group.intervalMs)
-        this.#catchUp.noteMissed(group, storedMs + group.intervalMs, slotMs);
+      const missedMs = storedMs === undefined ? oldestMs : storedMs + group.intervalMs;
+      if (slotMs > missedMs) this.#catchUp.noteMissed(group, missedMs, slotMs);
       storedMs = slotMs;
     }
     noteWork(nowMs);
@@ -252,10 +270,9 @@ export class GroupRunner {
     const { storage, clock } = this.#ports;
     const startedMs = clock.monotonicMs();
     const claims = new Claims(storage, group, rank, slotMs);
-    const claim = (): Promise<void> => claims.extendTo(slotsOf(group)(clock.nowMs() - rank * turnOf(group)));
     if (areDead.length > 1) claims.begin();
-    void claim();
-    if (this.#work) this.#work.claim = claim;
+    if (this.#work) this.#work.claim = () => claims.extendTo(slotsOf(group)(clock.nowMs() - rank * turnOf(group)));
+    void this.#claim();
     const isHeld = clock.nowMs() < this.#catchUp.holdUntilMs;
     try {
       const terms = { slotMs, isCareful: this.#catchUp.needsCare, notify: this.#notifierOf(group) };
@@ -263,11 +280,12 @@ export class GroupRunner {
       const isSent = await (isHeld ? this.evaluator.sendAgain(group, terms) : this.evaluator.evaluate(group, terms));
       const durationMs = clock.monotonicMs() - startedMs;
       // Before the slot is done, or the next owner would begin the next slot too.
-      await claim();
+      await this.#claim();
       const isLast = rank === areDead.length - 1;
       const stored = terms.isCareful ? 'early' : 'done';
       await writeBoard(storage, group, slotMs, { stage: isSent || isLast ? stored : 'unsent', rank, durationMs });
       this.last = { slotMs, durationMs };
+      if (!isHeld) this.#usualMs = durationMs;
     } catch (error) {
       claims.giveUp();
       this.counts.failed++;
