@@ -176,6 +176,34 @@ test('after a restart the rules are there, `for` goes on, and the missed slots a
   );
 });
 
+test('after a restart, the results for single servers of a pair go on, and end one by one', async (t) => {
+  const options = { 'replica-labels': 'prometheus_replica' };
+  const first = await start(t, options);
+  const report = (url: string, server: string, value: number): Promise<Response> =>
+    postWrite(url, writeBody([oneSample({ __name__: 'up', prometheus_replica: server }, Date.now(), value)]));
+  const expr = 'up{prometheus_replica=~".+"} == 0';
+  for (const server of ['a', 'b']) await report(first.url, server, 0);
+  await ruler(
+    first.url,
+    'POST',
+    '/n',
+    quickGroup([
+      { record: 'down', expr },
+      { alert: 'A', expr, for: '1h' },
+    ]),
+  );
+  const since = 'ALERTS_FOR_STATE{prometheus_replica="a"}';
+  await reaches(first.url, 'count(ALERTS{prometheus_replica=~".+"})', 2);
+  await reaches(first.url, 'min(timbala_rule_evaluated)', 2);
+  const before = await valuesAt(first.url, since);
+  await first.node.close();
+  const { url } = await start(t, options, first.disk);
+  await report(url, 'b', 1);
+  await reaches(url, 'count({__name__=~"down|ALERTS", prometheus_replica=~".+"})', 2);
+
+  assert.deepEqual(await valuesAt(url, since), before);
+});
+
 test('with a clock that is far ahead, the results of present and removed rules make no sample expire', async (t) => {
   const [nowMs, offsetMs] = [Date.now(), 400 * dayMs];
   const first = await start(t, { retention: '30d' });
