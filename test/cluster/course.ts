@@ -23,7 +23,7 @@ import {
   wiped,
 } from './faults.ts';
 import type { MachineRoom } from './machines.ts';
-import { rulesEvaluated, rulesRefused, rulesSet } from './rule-steps.ts';
+import { lastingAlerts, rulesEvaluated, rulesRefused, rulesSet } from './rule-steps.ts';
 import { type Cast, type Load, Stage } from './stage.ts';
 
 const smallDisk = 2;
@@ -52,14 +52,17 @@ function formatsOf(version: ReleaseVersion): Record<string, number> {
 function upgradeFrom(version: ReleaseVersion): Course {
   const formats = formatsOf(version);
   const hasRules = 'documents' in formats;
+  const alerts = lastingAlerts();
+  const alertsGoOn = hasRules ? [alerts.goOn(0)] : [];
   return {
     nodesCount: 3,
     load: lightLoad,
     beginsWith: version,
     faults: [
       nothing(5 * secondMs, `all of ${version}`),
-      ...(hasRules ? [rulesSet(0)] : []),
+      ...(hasRules ? [rulesSet(0), alerts.begin(0)] : []),
       upgraded(0),
+      ...alertsGoOn,
       reading(formats),
       ...(hasRules ? [] : [rulesRefused(0)]),
       killed(1, 0),
@@ -68,12 +71,14 @@ function upgradeFrom(version: ReleaseVersion): Course {
       reading(Object.fromEntries(ownFormats)),
       rulesSet(1),
       nothing(5 * secondMs, 'all of this version'),
+      ...alertsGoOn,
       setBack(2, version),
       reading(formats),
       killed(0, 0),
       setBack(1, version),
       rulesEvaluated(0),
       setBack(0, version),
+      ...alertsGoOn,
     ],
   };
 }
