@@ -2,7 +2,7 @@
 // that are down, a number that falls, and that number as it was recorded.
 import { minuteMs, secondMs, type SeededRandom } from '../../src/base/index.ts';
 import { Labels } from '../../src/model/index.ts';
-import type { RuleQuery, RuleSample } from '../../src/rules/index.ts';
+import { type RuleQuery, type RuleSample, sinceName } from '../../src/rules/index.ts';
 import type { Sight } from './site.ts';
 
 export const offsetMs = 30 * secondMs;
@@ -109,6 +109,8 @@ export class Incidents {
   answer({ text, timeMs }: RuleQuery, sight: Sight): readonly RuleSample[] | Error {
     const slotMs = timeMs + offsetMs;
     if (text === 'first') return sight.read({ labels: named('first'), fromMs: timeMs, toMs: timeMs });
+    // No rule has moved, so none finds alerts of another.
+    if (text.includes(sinceName)) return [];
     if (this.fails(text, slotMs)) return new Error('many-to-many matching not allowed');
     const { fromMs, untilMs, looksBack } = this.backlog;
     const arrivedMs = fromMs + 4 * Math.max(0, this.#nowMs() - untilMs);

@@ -7,7 +7,7 @@
 import { minuteMs, secondMs } from '../base/index.ts';
 import { readBoard, writeBoard } from './board.ts';
 import type { EvaluationPorts } from './contracts.ts';
-import { type RuleGroup, slotsOf } from './definitions.ts';
+import { type Rule, type RuleGroup, slotsOf } from './definitions.ts';
 import { GroupEvaluator } from './evaluator.ts';
 import { sourcesDelayMs, sourcesOf } from './sources.ts';
 import { lookBackMs } from './stored-state.ts';
@@ -41,6 +41,8 @@ export class CatchUp {
   #missedFromMs = Number.POSITIVE_INFINITY;
   #earlyFromMs = Number.POSITIVE_INFINITY;
   #backlog: Backlog | undefined;
+  /** By id: when a rule has come, or has got another expression. */
+  #changedMs = new Map<string, number>();
 
   constructor(ports: EvaluationPorts, allGroups: () => readonly RuleGroup[]) {
     this.#ports = ports;
@@ -63,6 +65,14 @@ export class CatchUp {
     // A sender that is three times as fast as its samples needs half of the outage.
     const holdMs = Math.min(lengthMs, careMsMax) / 2 + sourcesDelayMs(group, this.#allGroups());
     this.#holdUntilMs = Math.max(this.#holdUntilMs, untilMs + Math.min(holdMs, careMs));
+  }
+
+  /** A changed rule makes up for no earlier slot. Its results would stand among those of the rule that it has replaced. */
+  noteChange(before: RuleGroup, after: RuleGroup): void {
+    const expressions = new Map(before.rules.map(({ id, expression }) => [id, expression]));
+    const changedMsOf = ({ id, expression }: Rule): number =>
+      expressions.get(id) === expression ? (this.#changedMs.get(id) ?? 0) : this.#ports.clock.nowMs();
+    this.#changedMs = new Map(after.rules.map((rule) => [rule.id, changedMsOf(rule)]));
   }
 
   /** Notes a slot that some node has evaluated with care. So care goes on if that node dies. */
@@ -109,7 +119,8 @@ export class CatchUp {
     if (clock.nowMs() < backlog.patientUntilMs && !(await this.#haveDone(work.sources, slotMs - group.queryOffsetMs)))
       return false;
     const startedMs = clock.monotonicMs();
-    await work.evaluator.evaluate(work.group, { slotMs, isCareful: false, notify: async () => 'taken' });
+    const rules = work.group.rules.filter(({ id }) => (this.#changedMs.get(id) ?? 0) < slotMs);
+    await work.evaluator.evaluate({ ...work.group, rules }, { slotMs, isCareful: false, notify: async () => 'taken' });
     await writeBoard(storage, group, slotMs, { stage: 'done', durationMs: clock.monotonicMs() - startedMs });
     backlog.slotsMs.shift();
     return true;

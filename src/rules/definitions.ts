@@ -81,6 +81,13 @@ export function slotsOf(group: RuleGroup): (timeMs: number) => number {
 export const recordedNamesOf = ({ rules }: Pick<RuleGroup, 'rules'>): string[] =>
   rules.flatMap(({ kind, name }) => (kind === 'recording' ? name : []));
 
+/** Those of `rules` that `others` does not have. */
+export function rulesBeyond(rules: readonly Rule[], others: readonly Rule[]): Rule[] {
+  if (rules === others) return [];
+  const ids = new Set(others.map(({ id }) => id));
+  return rules.filter(({ id }) => !ids.has(id));
+}
+
 /** Limits the results that are in memory at once, and the time for which a group keeps a query worker. */
 const batchRulesMax = 32;
 

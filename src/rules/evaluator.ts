@@ -8,8 +8,10 @@ import { secondMs } from '../base/index.ts';
 import { type Alert, isActive, isDue, nextAlerts, noticeOf, samplesOf, stateSamplesOf } from './alerts.ts';
 import { confirmed } from './confirmed.ts';
 import type { AlertNotice, Delivery, EvaluationPorts, RuleResult, RuleSample } from './contracts.ts';
-import { type AlertingRule, batchesOf, type Rule, type RuleGroup, slotsOf } from './definitions.ts';
+import { type AlertingRule, batchesOf, type Rule, type RuleGroup, rulesBeyond, slotsOf } from './definitions.ts';
+import { withMovedAlerts } from './moved-alerts.ts';
 import { endsOf, overLimit, recorded, sighted } from './results.ts';
+import { othersOf } from './sources.ts';
 import { markOf, newestMarks, noState, type RuleState, statesBefore } from './stored-state.ts';
 
 export interface SlotTerms {
@@ -40,12 +42,15 @@ export class GroupEvaluator {
   /** Since the start of the node. */
   readonly counts = { evaluations: 0, failures: 0, samples: 0 };
   readonly #ports: EvaluationPorts;
+  readonly #allGroups: () => readonly RuleGroup[];
   readonly #states = new Map<string, RuleState>();
   readonly #outcomes = new Map<string, RuleOutcome>();
-  #batches: { readonly of: readonly Rule[]; readonly rules: readonly (readonly Rule[])[] } | undefined;
+  #batches: { readonly of: readonly Rule[]; readonly rules: readonly (readonly Rule[])[] } = { of: [], rules: [] };
 
-  constructor(ports: EvaluationPorts) {
+  /** `allGroups`: those that run on this node, between which rules may move. */
+  constructor(ports: EvaluationPorts, allGroups: () => readonly RuleGroup[] = () => []) {
     this.#ports = ports;
+    this.#allGroups = allGroups;
   }
 
   outcomeOf(rule: Rule): RuleOutcome | undefined {
@@ -58,17 +63,21 @@ export class GroupEvaluator {
 
   /** Returns false if there were alerts that no Alertmanager has taken. */
   async evaluate(group: RuleGroup, terms: SlotTerms): Promise<boolean> {
-    if (this.#batches?.of !== group.rules) {
-      await this.retire(group, terms.slotMs - group.queryOffsetMs, group.rules);
-      this.#batches = { of: group.rules, rules: batchesOf(group.rules) };
-    }
+    const before = this.#batches.of;
+    if (before !== group.rules) this.#batches = { of: group.rules, rules: batchesOf(group.rules) };
+    const batches = this.#batches.rules;
+    const ends = this.#retire(group, rulesBeyond(before, group.rules), terms.slotMs - group.queryOffsetMs);
+    // Right after the new rules, which may replace the removed ones. So no query finds neither series, and later rules do not find both.
+    const lastNew = rulesBeyond(group.rules, before).at(-1);
+    if (ends.length > 0 && !lastNew) await this.#ports.storage.append(ends);
     // The next batch needs only the results of this one, not its marks and notifications.
     const endings: Promise<boolean>[] = [];
     try {
-      for (const rules of this.#batches.rules) {
+      for (const rules of batches) {
         const ending = this.#markAndSend(group, await this.#storeResults(group, rules, terms), terms);
         ending.catch(() => undefined);
         endings.push(ending);
+        if (ends.length > 0 && lastNew && rules.includes(lastNew)) await this.#ports.storage.append(ends);
       }
     } finally {
       await Promise.allSettled(endings);
@@ -91,16 +100,22 @@ export class GroupEvaluator {
     return this.#send(group, rules, terms);
   }
 
-  /** Ends the series of the rules that this node has evaluated last, except those of `kept`. */
-  async retire(group: RuleGroup, timeMs: number, kept: readonly Rule[] = []): Promise<void> {
-    const ids = new Set(kept.map(({ id }) => id));
-    const removed = [...this.#states].filter(([id]) => !ids.has(id));
-    const samples = removed
-      .filter(([, state]) => state.timeMs < timeMs && state.timeMs >= timeMs - 2 * group.intervalMs)
-      .flatMap(([id, { outputs }]) => [...endsOf(outputs, [], timeMs), markOf(group, id, timeMs, 0)]);
-    if (samples.length > 0) await this.#ports.storage.append(samples);
-    for (const [id] of removed) this.#states.delete(id);
-    for (const id of this.#outcomes.keys()) if (!ids.has(id)) this.#outcomes.delete(id);
+  /**
+   * Forgets the rules that have left the group, and returns the samples that end their series at this time. If another group has such a
+   * rule, or this node has no recent state of it, removals.ts ends them.
+   */
+  #retire(group: RuleGroup, removed: readonly Rule[], timeMs: number): RuleSample[] {
+    const identityOf = ({ kind, name, labels }: Rule): string => JSON.stringify([kind, name, labels]);
+    const others = removed.length > 0 ? othersOf(group, this.#allGroups()) : [];
+    const moved = new Set(others.flatMap(({ rules }) => rules.map(identityOf)));
+    return removed.flatMap((rule) => {
+      const state = this.#states.get(rule.id) ?? noState;
+      this.#states.delete(rule.id);
+      this.#outcomes.delete(rule.id);
+      const isRecent = state.timeMs < timeMs && state.timeMs >= timeMs - 2 * group.intervalMs;
+      if (!isRecent || moved.has(identityOf(rule))) return [];
+      return [...endsOf(state.outputs, [], timeMs), markOf(group, rule.id, timeMs, 0)];
+    });
   }
 
   async #storeResults(group: RuleGroup, rules: readonly Rule[], terms: SlotTerms): Promise<Step[]> {
@@ -162,7 +177,10 @@ export class GroupEvaluator {
     }
     const seen = await sighted(rule, group, result.samples, slotMs, this.#ports);
     if (seen instanceof Error) return seen;
-    const last = await confirmed(group, rule, before.alerts, seen, terms, this.#ports);
+    const known = this.#states.has(rule.id)
+      ? before.alerts
+      : await withMovedAlerts({ group, rule, before: before.alerts, seen, groups: this.#allGroups() }, this.#ports);
+    const last = await confirmed(group, rule, known, seen, terms, this.#ports);
     const alerts = nextAlerts(rule, last, seen, slotMs, isCareful || result.isDoubtful);
     const activeCount = [...alerts.values()].filter(isActive).length;
     // As in Prometheus, a rule above its limit forgets its alerts. The mark of 0 tells other nodes.

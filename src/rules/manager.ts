@@ -3,7 +3,8 @@ import { errorMessage } from '../base/index.ts';
 import { type DocumentChange, globalName, groupOfName } from '../documents/index.ts';
 import { defaultTenant } from '../model/index.ts';
 import type { RulePorts } from './contracts.ts';
-import { type GroupDefinition, type RuleGroup, withGlobal } from './definitions.ts';
+import { type GroupDefinition, type Rule, type RuleGroup, rulesBeyond, withGlobal } from './definitions.ts';
+import { Removals } from './removals.ts';
 import { parseGroup } from './rule-file.ts';
 import { GroupRunner } from './runner.ts';
 import { parseGlobal, usualGlobal } from './settings/index.ts';
@@ -17,6 +18,9 @@ export class RuleManager {
   mistakes: readonly string[] = [];
   #hasBegun = false;
   readonly #portsOf: (tenant: string) => RulePorts;
+  /** By tenant. */
+  readonly #removals = new Map<string, Removals>();
+  #removed: Promise<unknown> = Promise.resolve();
   #definitions = new Map<string, { readonly text: string; readonly definition: GroupDefinition }>();
 
   /** The storage of each tenant has only its series. */
@@ -41,7 +45,7 @@ export class RuleManager {
     };
     const globalText = documents.find(({ name }) => name === globalName)?.text ?? '';
     const global = attempt(defaultTenant, () => parseGlobal(globalText, globalName)) ?? usualGlobal;
-    const allGroups = (): RuleGroup[] => [...this.runners.values()].map(({ group }) => group);
+    const groups = new Map<string, RuleGroup>();
     const before = this.#definitions;
     this.#definitions = new Map();
     for (const { name, text } of documents) {
@@ -53,21 +57,61 @@ export class RuleManager {
         : (attempt(tenant, () => ({ text, definition: parseGroup(text, name, namespace, tenant) })) ?? known);
       if (!entry) continue;
       this.#definitions.set(name, entry);
-      const group = withGlobal(entry.definition, global, externalUrl);
-      if (this.runners.has(name)) this.runners.get(name)?.update(group);
-      else
-        this.runners.set(name, new GroupRunner(group, this.#portsOf(tenant), { allGroups, isAdded: this.#hasBegun }));
+      groups.set(name, withGlobal(entry.definition, global, externalUrl));
     }
-    for (const [name, runner] of this.runners) {
-      if (this.#definitions.has(name)) continue;
-      this.runners.delete(name);
-      void runner.remove();
-    }
+    this.#run(groups);
     this.mistakes = mistakes;
     this.#hasBegun = true;
   }
 
+  /** Resolves when nothing more is to be done for the rules that were removed until now. */
+  async removalsEnded(): Promise<void> {
+    await this.#removed;
+  }
+
+  readonly #allGroups = (): RuleGroup[] => [...this.runners.values()].map(({ group }) => group);
+
+  /** `groups`: by the name of the document. */
+  #run(groups: ReadonlyMap<string, RuleGroup>): void {
+    const isAdding = groups.keys().some((name) => !this.runners.has(name));
+    const lately = isAdding ? this.#ruleNames() : undefined;
+    for (const [name, runner] of this.runners) {
+      const group = groups.get(name);
+      this.#remove(runner.group, rulesBeyond(runner.group.rules, group?.rules ?? []));
+      if (group) runner.update(group);
+      else {
+        runner.stop();
+        this.runners.delete(name);
+      }
+    }
+    for (const [name, group] of groups) {
+      if (this.runners.has(name)) continue;
+      const isSuccessor = group.rules.some((rule) => lately?.has(`${group.tenant} ${rule.name}`));
+      const terms = { allGroups: this.#allGroups, isAdded: this.#hasBegun, isSuccessor };
+      this.runners.set(name, new GroupRunner(group, this.#portsOf(group.tenant), terms));
+    }
+  }
+
+  /** Of the rules that run, or were removed a moment ago, each after its tenant. */
+  #ruleNames(): Set<string> {
+    return new Set([
+      ...this.#allGroups().flatMap(({ tenant, rules }) => rules.map(({ name }) => `${tenant} ${name}`)),
+      ...[...this.#removals].flatMap(([tenant, { names }]) => names.map((name) => `${tenant} ${name}`)),
+    ]);
+  }
+
+  #remove(group: RuleGroup, removed: readonly Rule[]): void {
+    const { tenant } = group;
+    if (removed.length === 0) return;
+    const groups = (): RuleGroup[] => this.#allGroups().filter((other) => other.tenant === tenant);
+    const removals = this.#removals.get(tenant) ?? new Removals(this.#portsOf(tenant), groups);
+    this.#removals.set(tenant, removals);
+    const ending = removals.add(group, removed);
+    this.#removed = this.#removed.then(() => ending);
+  }
+
   stop(): void {
     for (const runner of this.runners.values()) runner.stop();
+    for (const removals of this.#removals.values()) removals.stop();
   }
 }

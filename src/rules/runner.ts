@@ -31,8 +31,10 @@ const turnOf = ({ intervalMs }: RuleGroup): number => Math.min(intervalMs / 4, 1
 export interface RunnerTerms {
   /** Those of this node, of all tenants. */
   readonly allGroups: () => readonly RuleGroup[];
-  /** True if the group has come while the node was running. That it was not evaluated before is then no outage. */
+  /** True if the group has come while the node was running. Its earlier slots were then never due, even if it has run before. */
   readonly isAdded: boolean;
+  /** True if another group may have evaluated its rules until now. It then leaves the past to that one, and begins at its next slot. */
+  readonly isSuccessor: boolean;
 }
 
 export class GroupRunner {
@@ -64,11 +66,12 @@ export class GroupRunner {
   #running: Promise<void>;
   #isStopped = false;
 
-  constructor(group: RuleGroup, ports: RulePorts, { allGroups, isAdded }: RunnerTerms) {
+  constructor(group: RuleGroup, ports: RulePorts, { allGroups, isAdded, isSuccessor }: RunnerTerms) {
     this.#group = group;
     this.#slotAt = slotsOf(group);
     this.#ports = ports;
-    this.evaluator = new GroupEvaluator(ports);
+    this.evaluator = new GroupEvaluator(ports, allGroups);
+    if (isAdded) this.#handledMs = this.#slotAt(ports.clock.nowMs()) - (isSuccessor ? 0 : group.intervalMs);
     this.#catchUp = new CatchUp(ports, allGroups);
     this.#wellSinceMs = isAdded ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
     this.#beat();
@@ -82,6 +85,7 @@ export class GroupRunner {
   /** Applies from the next slot on. */
   update(group: RuleGroup): void {
     const hasOtherSlots = group.intervalMs !== this.#group.intervalMs;
+    if (group.rules !== this.#group.rules) this.#catchUp.noteChange(this.#group, group);
     this.#group = group;
     this.#slotAt = slotsOf(group);
     if (!hasOtherSlots) return;
@@ -94,14 +98,6 @@ export class GroupRunner {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#pulse?.timer.cancel();
-  }
-
-  /** Stops, and ends the series of the group if this node has evaluated it last. Never rejects. */
-  async remove(): Promise<void> {
-    this.stop();
-    await this.#running;
-    const group = this.#group;
-    await this.evaluator.retire(group, this.#ports.clock.nowMs() - group.queryOffsetMs).catch(() => undefined);
   }
 
   #sleep(delayMs: number): void {

@@ -14,7 +14,7 @@ function readBy(readers: readonly RuleGroup[], others: readonly RuleGroup[]): Ru
   return others.filter((other) => recordedNamesOf(other).some(isRead));
 }
 
-const othersOf = ({ tenant, namespace, group }: RuleGroup, all: readonly RuleGroup[]): RuleGroup[] =>
+export const othersOf = ({ tenant, namespace, group }: RuleGroup, all: readonly RuleGroup[]): RuleGroup[] =>
   all.filter((other) => other.tenant === tenant && (other.namespace !== namespace || other.group !== group));
 
 export const sourcesOf = (group: RuleGroup, all: readonly RuleGroup[]): RuleGroup[] =>

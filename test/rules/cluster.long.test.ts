@@ -9,6 +9,7 @@ import { LocalCluster, type LocalNode } from '../support/local-cluster.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { startTimbala } from '../support/servers.ts';
 import { startAlertmanager, type TestAlertmanager, withoutAlertmanager } from './alertmanager.ts';
+import { movingGroups, watchingGroup, watchMove } from './edits/watch.ts';
 import { groupsAt, quickGroup, Scratch, valuesAt } from './support.ts';
 
 const scratch = new Scratch();
@@ -160,5 +161,14 @@ suite('rules in five nodes', { skip: withoutAlertmanager }, () => {
       async () => (await groupsAt(single.url)).filter(({ rules }) => rules[0]?.health === 'ok').length === 2,
       'it evaluates',
     );
+  });
+
+  test('series and alerts go on when their groups get other names, and so other owners', async () => {
+    const sync = async (suffix: string): Promise<void> => {
+      const groups = [...movingGroups.map((group) => ({ ...group, name: group.name + suffix })), watchingGroup];
+      await timbala(['rules', 'sync', scratch.write('shop.yml', { groups }), `--http-addr=${anyUrl()}`]);
+    };
+    await sync('');
+    await watchMove(anyUrl(), () => sync('-renamed'));
   });
 });

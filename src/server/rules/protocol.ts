@@ -31,6 +31,8 @@ export type RulesHandlers = {
   /** What is wrong on this node, as sentences. */
   readonly troubles: (argument: { readonly isForOperator: boolean }) => string[];
   readonly backfill: (order: BackfillOrder) => Promise<BackfillPart | PreviewedPart>;
+  /** Resolves when the series of the rules that were removed until now need nothing more. */
+  readonly removalsEnded: () => Promise<void>;
   readonly stop: () => void;
 };
 

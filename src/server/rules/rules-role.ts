@@ -69,6 +69,7 @@ class RulesRole {
       ...this.#notifier.queues.flatMap((queue) => troubleOf(queue, isForOperator) ?? []),
     ],
     backfill: (order) => answerBackfill(order, this.#storageOf(order.tenant)),
+    removalsEnded: () => this.#manager.removalsEnded(),
     stop: () => {
       this.#manager.stop();
       this.#notifier.stop();

@@ -123,8 +123,10 @@ export class RuleService {
     this.#isAtWork = hasWork;
     const documents = this.#options.documents.present.map(({ name, text }) => ({ name, text }));
     this.#worker.peer().notify('follow', { documents, alerting: this.#alerting, externalUrl });
-    if (hasWork) this.#worker.hold(this);
-    else this.#worker.letGo(this);
+    if (hasWork) return void this.#worker.hold(this);
+    // The series of the last group are ended later. If the worker dies first, they end without a marker.
+    this.#worker.use((peer) => peer.call('removalsEnded', undefined)).catch(() => undefined);
+    this.#worker.letGo(this);
   }
 
   /** Asks the worker, if it has anything to tell. */

@@ -1,0 +1,19 @@
+// A few of the edits that `npm run edit-test` compares with a real Prometheus: each kind at least once.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { findPrometheus } from '../../support/servers.ts';
+import { compareEdits } from './comparison.ts';
+
+const skip = !findPrometheus(3, false) && 'SKIPPED, NOT PROVED: no Prometheus 3 on PATH';
+
+test('after edits of rule files, series and notifications agree with those of Prometheus', { skip }, async () => {
+  const { differences, counts, courses } = await compareEdits({
+    seed: 1,
+    teamsCount: 20,
+    roundsCount: 1,
+    shortSeconds: 1,
+  });
+  assert.deepEqual(differences, []);
+  assert.equal(counts.size, 15, [...counts.keys()].join());
+  assert.ok(courses.agreed > 0 && courses.interrupted > 0);
+});
