@@ -170,17 +170,18 @@ export class RuleChecker {
 
   #countedSlots(name: string, answers: readonly Answer[]): number[] {
     const { incidents, marks, hidden } = this.#history;
-    const countedMs = marks
-      .filter((mark) => mark.name === name && !hidden.some((each) => each.name === name && each.slotMs === mark.slotMs))
+    const timelyMs = marks
+      .filter((mark) => mark.name === name)
       .filter((mark) => !answers.some(({ slotMs, atMs }) => slotMs > mark.slotMs && atMs <= mark.atMs))
       .map(({ slotMs }) => slotMs);
     const skippedMsMax = incidents.terms.isSlow ? this.#lateMs : 0;
     for (const slotMs of this.slotsMs) {
-      const isCovered = countedMs.some((ms) => ms >= slotMs && ms <= slotMs + skippedMsMax);
+      const isCovered = timelyMs.some((ms) => ms >= slotMs && ms <= slotMs + skippedMsMax);
       if (!isCovered && !incidents.fails(name, slotMs) && !this.#isAfterOutage(slotMs, 0.5, this.#lateMs))
         this.violations.push(`${name} was not evaluated at ${slotMs}`);
     }
-    return countedMs;
+    // Such a slot was evaluated, but a later one may not build on it.
+    return timelyMs.filter((ms) => !hidden.some((each) => each.name === name && each.slotMs === ms));
   }
 
   /** `for` has passed, and has not begun again. */
