@@ -28,8 +28,11 @@ export class RuleManager {
     this.#portsOf = portsOf;
   }
 
-  /** `documents`: all that are not removed. If one can't be read, its group runs as before. */
-  follow(documents: readonly DocumentText[], externalUrl: string): void {
+  /**
+   * `documents`: all that are not removed. If one can't be read, its group runs as before. `addedNames`: of those that are new to the
+   * node. After the first call the manager sees that itself.
+   */
+  follow(documents: readonly DocumentText[], externalUrl: string, addedNames = new Set<string>()): void {
     const mistakes: string[] = [];
     const attempt = <Result>(tenant: string, read: () => Result): Result | undefined => {
       try {
@@ -59,7 +62,7 @@ export class RuleManager {
       this.#definitions.set(name, entry);
       groups.set(name, withGlobal(entry.definition, global, externalUrl));
     }
-    this.#run(groups);
+    this.#run(groups, addedNames);
     this.mistakes = mistakes;
     this.#hasBegun = true;
   }
@@ -72,7 +75,7 @@ export class RuleManager {
   readonly #allGroups = (): RuleGroup[] => [...this.runners.values()].map(({ group }) => group);
 
   /** `groups`: by the name of the document. */
-  #run(groups: ReadonlyMap<string, RuleGroup>): void {
+  #run(groups: ReadonlyMap<string, RuleGroup>, addedNames: ReadonlySet<string>): void {
     const isAdding = groups.keys().some((name) => !this.runners.has(name));
     const lately = isAdding ? this.#ruleNames() : undefined;
     for (const [name, runner] of this.runners) {
@@ -87,7 +90,7 @@ export class RuleManager {
     for (const [name, group] of groups) {
       if (this.runners.has(name)) continue;
       const isSuccessor = group.rules.some((rule) => lately?.has(`${group.tenant} ${rule.name}`));
-      const terms = { allGroups: this.#allGroups, isAdded: this.#hasBegun, isSuccessor };
+      const terms = { allGroups: this.#allGroups, isAdded: this.#hasBegun || addedNames.has(name), isSuccessor };
       this.runners.set(name, new GroupRunner(group, this.#portsOf(group.tenant), terms));
     }
   }

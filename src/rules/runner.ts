@@ -31,7 +31,7 @@ const turnOf = ({ intervalMs }: RuleGroup): number => Math.min(intervalMs / 4, 1
 export interface RunnerTerms {
   /** Those of this node, of all tenants. */
   readonly allGroups: () => readonly RuleGroup[];
-  /** True if the group has come while the node was running. Its earlier slots were then never due, even if it has run before. */
+  /** True if the group is new to the node. Its earlier slots were then never due, even if it has run before. */
   readonly isAdded: boolean;
   /** True if another group may have evaluated its rules until now. It then leaves the past to that one, and begins at its next slot. */
   readonly isSuccessor: boolean;

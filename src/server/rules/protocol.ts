@@ -13,6 +13,8 @@ export type RulesStart = Pick<StorageStart, 'logLevel'> & Pick<StorageStart['mem
 export interface RulesState {
   /** All that are not removed. */
   readonly documents: readonly DocumentText[];
+  /** Of those that the node has just got. A worker that starts can't tell them from the others. */
+  readonly addedNames: readonly string[];
   readonly alerting: AlertingSettings | undefined;
   readonly externalUrl: string;
 }

@@ -46,9 +46,9 @@ class RulesRole {
   /** By the name of the document, the tenants of the groups that have found no room. */
   #unfitting = new Map<string, string>();
   readonly #handlers: RulesHandlers = {
-    follow: ({ documents, alerting, externalUrl }) => {
+    follow: ({ documents, addedNames, alerting, externalUrl }) => {
       this.#notifier.configure(alerting ?? { relabeling: [], alertmanagers: [] });
-      this.#manager.follow(this.#fitting(documents), externalUrl);
+      this.#manager.follow(this.#fitting(documents), externalUrl, new Set(addedNames));
       this.#room.keepOnly(this.#groups);
     },
     readFiles: documentsOfFiles,

@@ -44,12 +44,15 @@ export class RuleService {
   #externalUrl: string | undefined;
   /** True while the worker has groups or Alertmanagers. */
   #isAtWork = false;
+  /** Of the documents that this node had last, maybe before a restart. Undefined: it has never had any, so it can't tell what is new. */
+  #knownNames: ReadonlySet<string> | undefined;
   #starting: Promise<void> | undefined;
   #isClosed = false;
 
   constructor(options: RuleServiceOptions) {
     const { clock, log, workers, start, documents, queries, queue, member } = options;
     this.#options = options;
+    this.#knownNames = documents.isEmpty ? undefined : new Set(documents.present.map(({ name }) => name));
     const listener: RulesListener = {
       query: ({ tenant, queries: all }) => queries.evaluate(all, tenant),
       append: async ({ tenant, body }) => {
@@ -119,10 +122,13 @@ export class RuleService {
   #follow(): void {
     const externalUrl = this.#externalUrl;
     const hasWork = this.#hasWork;
-    if (externalUrl === undefined || this.#isClosed || (!hasWork && !this.#isAtWork)) return;
-    this.#isAtWork = hasWork;
+    if (externalUrl === undefined || this.#isClosed) return;
     const documents = this.#options.documents.present.map(({ name, text }) => ({ name, text }));
-    this.#worker.peer().notify('follow', { documents, alerting: this.#alerting, externalUrl });
+    const addedNames = documents.flatMap(({ name }) => (this.#knownNames?.has(name) === false ? name : []));
+    this.#knownNames = new Set(documents.map(({ name }) => name));
+    if (!hasWork && !this.#isAtWork) return;
+    this.#isAtWork = hasWork;
+    this.#worker.peer().notify('follow', { documents, addedNames, alerting: this.#alerting, externalUrl });
     if (hasWork) return void this.#worker.hold(this);
     // The series of the last group are ended later. If the worker dies first, they end without a marker.
     this.#worker.use((peer) => peer.call('removalsEnded', undefined)).catch(() => undefined);

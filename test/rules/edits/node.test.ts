@@ -2,16 +2,17 @@
 import assert from 'node:assert/strict';
 import { suite, test, type TestContext } from 'node:test';
 import { SimDisk } from '../../../sim/disk.ts';
-import { startTestNode, type TestNode } from '../../../src/server/test-node.ts';
+import { minuteMs, secondMs } from '../../../src/base/index.ts';
+import { startTestNode, type TestNode, until } from '../../../src/server/test-node.ts';
 import { post, timbala } from '../../e2e/backup-support.ts';
-import { Scratch } from '../support.ts';
+import { Scratch, valuesAt } from '../support.ts';
 import { movingGroups, watchingGroup, watchMove } from './watch.ts';
 
 const scratch = new Scratch();
 const [sums, alerts] = movingGroups;
 
-async function start(t: TestContext, options = {}, disk = new SimDisk()): Promise<TestNode> {
-  const started = await startTestNode(disk, options);
+async function start(t: TestContext, options = {}, disk = new SimDisk(), aheadMs = 0): Promise<TestNode> {
+  const started = await startTestNode(disk, options, undefined, aheadMs);
   t.after(() => started.node.close());
   await started.node.ready;
   return started;
@@ -52,6 +53,20 @@ suite('series and alerts go on', { concurrency: true }, () => {
       await first.node.close();
       return (await start(t, configure('restart', { 'store.yml': movingGroups }), first.disk)).url;
     });
+  });
+
+  test('at once, if a restart takes a rename back: the time between was no outage', async (t) => {
+    const disk = new SimDisk();
+    for (const [minutes, file] of [
+      [0, 'shop.yml'],
+      [10, 'store.yml'],
+      [20, 'shop.yml'],
+    ] as const) {
+      const { node, url } = await start(t, configure('back', { [file]: [sums] }), disk, minutes * minuteMs);
+      const query = `count_over_time(moving:sum[5m] @ ${Date.now() / secondMs + 60 * (minutes + 2)}) > 1`;
+      await until(async () => (await valuesAt(url, query)).length > 0, `${file} is evaluated`);
+      await node.close();
+    }
   });
 
   test('if rules sync --prune gets the file from another folder', async (t) => {
