@@ -39,6 +39,8 @@ export interface RuleHistory {
   readonly incidents: Incidents;
   readonly site: Site;
   readonly outages: readonly Outage[];
+  /** The slots that an owner has begun while it could not write. */
+  readonly failedMs: readonly number[];
   readonly sent: readonly SentNotice[];
   readonly marks: readonly StoredMark[];
   /** Those that a node has looked for while their stores were out of its reach. */
@@ -78,6 +80,8 @@ export class RuleChecker {
   readonly slotsMs: number[] = [];
   readonly #history: RuleHistory;
   readonly #intervalMs: number;
+  /** With the failed slots. */
+  readonly #outages: readonly Outage[];
   /** From a slot to its last message. In a slow group: the evaluation before, one that was nearly done, and that of the next owner. */
   readonly #lateMs: number;
 
@@ -86,6 +90,7 @@ export class RuleChecker {
     this.#history = history;
     this.#intervalMs = intervalMs;
     this.#lateMs = minuteMs + (isSlow ? 3 * slowIntervalsMax * intervalMs : 0);
+    this.#outages = [...history.outages, ...history.failedMs.map((ms) => ({ fromMs: ms, untilMs: ms }))];
     const [first] = history.site.read({ labels: named(slotName), fromMs: 0, toMs: history.endMs });
     // Owners that start together may begin with the first slot and the second at once.
     for (let ms = (first?.timeMs ?? never) + intervalMs; ms < history.endMs - 2 * minuteMs; ms += intervalMs)
@@ -116,7 +121,7 @@ export class RuleChecker {
   }
 
   #alertsOf({ name, forCount, keepCount }: ScriptedRule): CheckedAlert[] {
-    const { incidents, sent, marks, outages } = this.#history;
+    const { incidents, sent, marks, hidden, outages } = this.#history;
     const answers = incidents.answers.filter((answer) => answer.name === name);
     const countedMs = this.#countedSlots(name, answers);
     const askedMs = ascending(answers.map(({ slotMs }) => slotMs));
@@ -129,7 +134,9 @@ export class RuleChecker {
         ),
     );
     const isKept = (slotMs: number): boolean =>
-      this.#isAfterOutage(slotMs, 2, sharedCareMs) || answers.some((each) => each.slotMs === slotMs && each.isDoubtful);
+      this.#isAfterOutage(slotMs, 2, sharedCareMs) ||
+      answers.some((each) => each.slotMs === slotMs && each.isDoubtful) ||
+      hidden.some((mark) => mark.name === name && mark.slotMs === slotMs);
     const durations = { forMs: forCount * this.#intervalMs, keepMs: keepCount * this.#intervalMs };
     return instances.map((own, instance) => {
       const labels = own.with('alertname', name).with('exported_tenant', own.get('tenant')).with('tenant', tenant);
@@ -161,7 +168,7 @@ export class RuleChecker {
 
   /** Whether a time lies in an outage, or in the time after it that `factor` of its length and `moreMs` make. */
   #isAfterOutage(atMs: number, factor: number, moreMs: number): boolean {
-    return this.#history.outages.some(({ fromMs, untilMs }) => {
+    return this.#outages.some(({ fromMs, untilMs }) => {
       // A node measures it from the last slot that it knows of, until it works again.
       const measuredMs = untilMs - fromMs + minuteMs;
       return atMs >= fromMs - this.#lateMs && atMs <= untilMs + minuteMs + factor * measuredMs + moreMs;

@@ -9,6 +9,11 @@ test('under faults, each slot has its results, and alerts are those of an ideal 
   for (let seed = 1; seed <= 21; seed++) assert.deepEqual((await runRuleScenario(seed)).violations, [], `seed ${seed}`);
 });
 
+test('seeds that have found false outages, hidden outages, and owners that disagreed about one slot', async () => {
+  for (const seed of [153, 182, 243, 254, 308, 344])
+    assert.deepEqual((await runRuleScenario(seed)).violations, [], `seed ${seed}`);
+});
+
 for (const [name, plant] of Object.entries(ruleMutants)) {
   test(`the simulator catches ${name}`, async () => assert.ok(await catchRuleMutant(plant, 200)));
 }

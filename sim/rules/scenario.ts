@@ -1,7 +1,7 @@
 // Decides from one seed what happens to machines that evaluate rules. Each fault strikes at a random step of an evaluation: a query, a
 // write, a notification, or between them. Then all is mended, and the stored series and the notifications are checked.
 import { minuteMs, secondMs } from '../../src/base/index.ts';
-import { markName, type RuleSample } from '../../src/rules/index.ts';
+import { markName, type RuleSample, slotName } from '../../src/rules/index.ts';
 import { type Outage, RuleChecker, type SentNotice, type StoredMark } from './checker.ts';
 import { groupText, Incidents, offsetMs, tenant } from './incidents.ts';
 import { type Machine, type RulePlant, type Script, Site } from './site.ts';
@@ -42,6 +42,7 @@ export async function runRuleScenario(seed: number, plant: RulePlant = {}): Prom
   const documents = [{ name: `rules/${tenant}/n${seed}/g`, text: groupText(intervalMs) }];
   const sent: SentNotice[] = [];
   const outages: Outage[] = [];
+  const failedMs: number[] = [];
   const marks: StoredMark[] = [];
   const hidden: StoredMark[] = [];
   const marksOf = (samples: readonly RuleSample[]): StoredMark[] =>
@@ -56,7 +57,10 @@ export async function runRuleScenario(seed: number, plant: RulePlant = {}): Prom
     answer: (query, sight) => incidents.answer(query, sight),
     durationMsOf: (query) => incidents.durationMsOf(query),
     notified: (notices) => sent.push(...notices.map((notice) => ({ ...notice, atMs: nowMs() }))),
-    stored: (sample) => marks.push(...marksOf([sample])),
+    stored(sample, isAcknowledged) {
+      if (isAcknowledged) marks.push(...marksOf([sample]));
+      if (sample.labels.metricName === slotName && sample.value % 1 === -0.5) failedMs.push(sample.timeMs);
+    },
     hidden: (samples) => hidden.push(...marksOf(samples)),
     onStep: (machine) => {
       if (stepsLeft-- === 0 && nowMs() < quietFromMs) strike(machine);
@@ -100,7 +104,7 @@ export async function runRuleScenario(seed: number, plant: RulePlant = {}): Prom
   const rules = [...(machines[0]?.manager?.runners.values() ?? [])].flatMap(({ group }) => group.rules);
   world.schedule(20 * secondMs, arm);
   await world.runSettledUntil(() => false, quietFromMs + restMs + 10 * intervalMs - nowMs());
-  const checker = new RuleChecker({ incidents, site, outages, sent, marks, hidden, endMs: nowMs() });
+  const checker = new RuleChecker({ incidents, site, outages, failedMs, sent, marks, hidden, endMs: nowMs() });
   checker.check();
   return {
     violations: checker.violations,

@@ -47,8 +47,8 @@ export interface Script {
   /** How long a query takes, beyond the usual. */
   durationMsOf(query: RuleQuery): number;
   notified(notices: readonly AlertNotice[]): void;
-  /** Called when enough stores have a sample. */
-  stored(sample: RuleSample): void;
+  /** Called when any store has a sample. */
+  stored(sample: RuleSample, isAcknowledged: boolean): void;
   /** Called with the stored samples that a read does not find, because too many members are away. */
   hidden(samples: readonly RuleSample[]): void;
   /** Called before and after each step of a machine that uses a port. */
@@ -212,7 +212,7 @@ export class Site {
     const byTime = this.#copies.get(sample.labels.metricName) ?? new Map<number, Copy[]>();
     this.#copies.set(sample.labels.metricName, byTime.set(sample.timeMs, [...(byTime.get(sample.timeMs) ?? []), copy]));
     this.#unrepaired.add(copy);
-    if (targets.length >= quorum) this.#script.stored(sample);
+    this.#script.stored(sample, targets.length >= quorum);
     return targets.length >= quorum;
   }
 

@@ -6,13 +6,15 @@ import { type RuleGroup, slotName } from './definitions.ts';
 import { labelsOfGroup } from './stored-state.ts';
 
 /**
- * Added to the rank minus 1,000. `begun` also stands at the slots that pass while an owner works on an earlier one. `left`: such a claim
- * was given up; unlike `failed`, it shows that the node could work until then. In the last two stages the slot needs nothing more for
+ * Added to the rank minus 1,000. `begun` also stands at the slots that pass while an owner works on an earlier one. `left`: a claim was
+ * given up; unlike `failed`, it had been acknowledged, so there was no outage. In the last two stages the slot needs nothing more for
  * now. `early`: samples may still have been on their way, so the slot will be evaluated again. `unsent`: no Alertmanager has taken the
  * alerts.
  */
 const stages = { begun: 0, left: 0.25, failed: 0.5, early: 0.625, unsent: 0.75 } as const;
 const base = -1000;
+/** Of a claim that makes nobody wait. It only shows that an owner could work, and any other entry replaces it. */
+export const noRank = -1;
 
 export type BoardEntry =
   | { readonly stage: keyof typeof stages; readonly rank: number }
@@ -37,20 +39,22 @@ export async function writeBoard(
 
 /** What an owner tells the others during one evaluation. If such a write fails, the next owner evaluates too, which does no harm. */
 export class Claims {
-  readonly #tell: (slotMs: number, stage: keyof typeof stages) => Promise<void>;
-  readonly #slotMs: number;
+  readonly #tell: (slotMs: number, stage: keyof typeof stages) => Promise<boolean>;
   #newestMs: number;
-  #isBegun = false;
+  #told: Promise<boolean> | undefined;
   #mayExtend = true;
 
   constructor(storage: RuleStorage, group: RuleGroup, rank: number, slotMs: number) {
-    this.#tell = (timeMs, stage) => writeBoard(storage, group, timeMs, { stage, rank });
-    this.#slotMs = this.#newestMs = slotMs;
+    this.#tell = (timeMs, stage) =>
+      writeBoard(storage, group, timeMs, { stage, rank }).then(
+        () => true,
+        () => false,
+      );
+    this.#newestMs = slotMs;
   }
 
   begin(): void {
-    this.#isBegun = true;
-    this.#tell(this.#slotMs, 'begun').catch(() => undefined);
+    this.#told = this.#tell(this.#newestMs, 'begun');
   }
 
   /** Claims a later slot. A claim also shows that there was no outage, so it needs the one before to be acknowledged. Never rejects. */
@@ -58,16 +62,11 @@ export class Claims {
     if (slotMs <= this.#newestMs || !this.#mayExtend) return;
     this.#newestMs = slotMs;
     this.#mayExtend = false;
-    this.#mayExtend = await this.#tell(slotMs, 'begun').then(
-      () => true,
-      () => false,
-    );
+    this.#mayExtend = await (this.#told = this.#tell(slotMs, 'begun'));
   }
 
   giveUp(): void {
-    const isExtended = this.#newestMs > this.#slotMs;
-    if (this.#isBegun || isExtended)
-      this.#tell(this.#newestMs, isExtended && this.#mayExtend ? 'left' : 'failed').catch(() => undefined);
+    void this.#told?.then((isAcknowledged) => this.#tell(this.#newestMs, isAcknowledged ? 'left' : 'failed'));
   }
 }
 

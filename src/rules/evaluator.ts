@@ -12,7 +12,7 @@ import { type AlertingRule, batchesOf, type Rule, type RuleGroup, rulesBeyond, s
 import { withMovedAlerts } from './moved-alerts.ts';
 import { endsOf, overLimit, recorded, sighted } from './results.ts';
 import { othersOf } from './sources.ts';
-import { markOf, newestMarks, noState, type RuleState, statesBefore } from './stored-state.ts';
+import { agreed, markOf, newestMarks, noState, type RuleState, statesBefore } from './stored-state.ts';
 
 export interface SlotTerms {
   readonly slotMs: number;
@@ -181,7 +181,9 @@ export class GroupEvaluator {
       ? before.alerts
       : await withMovedAlerts({ group, rule, before: before.alerts, seen, groups: this.#allGroups() }, this.#ports);
     const last = await confirmed(group, rule, known, seen, terms, this.#ports);
-    const alerts = nextAlerts(rule, last, seen, slotMs, isCareful || result.isDoubtful);
+    const next = nextAlerts(rule, last, seen, slotMs, isCareful || result.isDoubtful);
+    const isUsualTurn = before === this.#states.get(rule.id) && before.timeMs === timeMs - group.intervalMs;
+    const alerts = isUsualTurn ? next : await agreed(group, rule, next, slotMs, this.#ports);
     const activeCount = [...alerts.values()].filter(isActive).length;
     // As in Prometheus, a rule above its limit forgets its alerts. The mark of 0 tells other nodes.
     const excess = overLimit(group.limit, activeCount, 'alerts') ?? this.#ports.room?.demandAlerts(group, rule, alerts);

@@ -6,7 +6,7 @@
 // *claims* the slots that pass, so that the other owners wait, and it keeps sending the alerts that fire.
 import { dayMs, errorMessage, minuteMs, secondMs } from '../base/index.ts';
 import type { Timer } from '../ports/index.ts';
-import { type BoardEntry, Claims, isStored, readBoard, writeBoard } from './board.ts';
+import { type BoardEntry, Claims, isStored, noRank, readBoard, writeBoard } from './board.ts';
 import { CatchUp, outageMsMin } from './catch-up.ts';
 import type { AlertNotice, Delivery, Duty, RulePorts } from './contracts.ts';
 import { partitionOf, type RuleGroup, slotsOf } from './definitions.ts';
@@ -60,7 +60,9 @@ export class GroupRunner {
   /** What the newest slot has taken, on any owner. */
   #usualMs = 0;
   /** Set during a step. `claim` is set while it evaluates a slot. */
-  #work: { readonly sinceMs: number; claim?: (() => Promise<void>) | undefined; isSending?: boolean } | undefined;
+  #work:
+    | { readonly sinceMs: number; readonly presence: Claims; claim?: () => Promise<void>; isSending?: boolean }
+    | undefined;
   #pulse: { readonly atMs: number; readonly timer: Timer } | undefined;
   #timer: Timer | undefined;
   #running: Promise<void>;
@@ -108,15 +110,15 @@ export class GroupRunner {
   /** Notes if the pulse is overdue: the process was paused, and took no writes. */
   #notePause(): void {
     const nowMs = this.#ports.clock.nowMs();
-    if (!this.#pulse || nowMs - this.#pulse.atMs <= 2 * pulseMs) return;
-    this.#wellSinceMs = Math.max(this.#wellSinceMs, nowMs);
-    // A claim would say that there was no outage.
-    if (this.#work) this.#work.claim = undefined;
+    if (this.#pulse && nowMs - this.#pulse.atMs > 2 * pulseMs) this.#wellSinceMs = Math.max(this.#wellSinceMs, nowMs);
   }
 
-  #claim(): Promise<void> | undefined {
+  /** Work that is not for the newest slot, or takes too long, only shows that there is no outage. After a pause neither is true. */
+  async #claim(isOverdue = false): Promise<void> {
+    const work = this.#work;
     this.#notePause();
-    return this.#work?.claim?.();
+    if (!work || this.#wellSinceMs > work.sinceMs) return;
+    await (work.claim && !isOverdue ? work.claim() : work.presence.extendTo(this.#slotAt(this.#ports.clock.nowMs())));
   }
 
   #beat(): void {
@@ -125,7 +127,7 @@ export class GroupRunner {
     this.#notePause();
     this.#pulse = { atMs: nowMs, timer: clock.setTimer(pulseMs, () => this.#beat()) };
     if (!work || nowMs - work.sinceMs > busyMsMaxOf(group)) return;
-    if (nowMs - work.sinceMs <= claimedMsMaxOf(group, this.#usualMs)) void work.claim?.();
+    void this.#claim(nowMs - work.sinceMs > claimedMsMaxOf(group, this.#usualMs));
     if (work.isSending || nowMs - work.sinceMs < pulseMs) return;
     work.isSending = true;
     // If the node can't read, the step itself fails, and says why.
@@ -168,7 +170,7 @@ export class GroupRunner {
       this.#wellSinceMs = Number.POSITIVE_INFINITY;
       return slotAt(nowMs) + intervalMs;
     }
-    this.#work = { sinceMs: nowMs };
+    this.#work = { sinceMs: nowMs, presence: new Claims(this.#ports.storage, group, noRank, slotAt(nowMs)) };
     const delayMs = duty.rank * turnOf(group);
     const dueMs = slotAt(nowMs - delayMs);
     const nextMs = dueMs + intervalMs + delayMs;
@@ -208,7 +210,8 @@ export class GroupRunner {
     const newest = newestMs === undefined ? undefined : board.get(newestMs);
     const unsentRank = newest?.stage === 'unsent' && newest.rank < rank ? newest.rank : undefined;
     if (firstMs > dueMs) return unsentRank !== undefined && newestMs === dueMs ? dueMs : 'none';
-    const [claimMs = 0, claim] = [...board].at(-1) ?? [];
+    const [claimMs = 0, claim] =
+      [...board].findLast(([, entry]) => entry.stage === 'done' || entry.rank !== noRank) ?? [];
     // An owner that reaches no Alertmanager must not keep a slow group for itself.
     const isInOtherHands =
       claim?.stage === 'begun' &&
@@ -231,14 +234,15 @@ export class GroupRunner {
     this.#wellSinceMs = Math.min(this.#wellSinceMs, nowMs);
     let [storedMs, workedMs] = [this.#handledMs, this.#handledMs];
     const [oldestMs = nowMs] = board.keys();
-    /** `lateMs`: the work may have begun so long after its slot. */
+    const [firstEarlyMs] = [...board].find(([, { stage }]) => stage === 'early') ?? [];
+    // Owners that start together see each other's first entries, which are for a slot of the outage. So work may begin `lateMs` later.
     const noteWork = (atMs: number, lateMs = 0): void => {
-      const fromMs = (workedMs ?? atMs) + group.intervalMs;
-      if (fromMs < atMs) this.#catchUp.noteOutage(group, fromMs, Math.min(atMs + lateMs, this.#wellSinceMs));
+      const fromMs = (workedMs ?? Number.POSITIVE_INFINITY) + group.intervalMs;
+      if (fromMs < atMs || (fromMs === atMs && atMs === firstEarlyMs))
+        this.#catchUp.noteOutage(group, fromMs, Math.min(atMs + lateMs, this.#wellSinceMs));
       workedMs = atMs;
     };
     for (const [slotMs, entry] of board) {
-      // Owners that start together see each other's first entries.
       if (entry.stage === 'done') noteWork(slotMs);
       else if (entry.stage !== 'failed') noteWork(slotMs, group.intervalMs + entry.rank * turnOf(group));
       if (entry.stage === 'early') this.#catchUp.shareCare(slotMs);
@@ -266,10 +270,11 @@ export class GroupRunner {
     const { storage, clock } = this.#ports;
     const startedMs = clock.monotonicMs();
     const claims = new Claims(storage, group, rank, slotMs);
-    if (areDead.length > 1) claims.begin();
+    const isHeld = clock.nowMs() < this.#catchUp.holdUntilMs;
+    // A held slot may lie in the outage, which a claim would hide from the others.
+    if (areDead.length > 1 && !isHeld) claims.begin();
     if (this.#work) this.#work.claim = () => claims.extendTo(slotsOf(group)(clock.nowMs() - rank * turnOf(group)));
     void this.#claim();
-    const isHeld = clock.nowMs() < this.#catchUp.holdUntilMs;
     try {
       const terms = { slotMs, isCareful: this.#catchUp.needsCare, notify: this.#notifierOf(group) };
       if (terms.isCareful) this.#catchUp.noteEarly(slotMs);

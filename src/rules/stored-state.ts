@@ -5,7 +5,7 @@
 import { hourMs } from '../base/index.ts';
 import { Labels, metricNameLabel } from '../model/index.ts';
 import { type Alert, type Alerts, ruleIdLabel, samplesOf, type Sighting, storedAlerts, storedIdsOf } from './alerts.ts';
-import type { EvaluationPorts, RuleSample, SampleSearch } from './contracts.ts';
+import type { EvaluationPorts, RuleSample, RuleStorage } from './contracts.ts';
 import { type AlertingRule, markName, type Rule, type RuleGroup, sinceName } from './definitions.ts';
 import { sighted } from './results.ts';
 
@@ -35,12 +35,19 @@ export const lookBackMs = ({ intervalMs }: RuleGroup): number => Math.max(hourMs
 /** Of the slots at which the kept alerts of a rule were last seen, so many are evaluated again for their annotations. */
 const annotatedSlotsMax = 16;
 
-function outputsAt(rule: Rule, timeMs: number): SampleSearch[] {
+function outputsOf(
+  group: RuleGroup,
+  rule: Rule,
+  timeMs: number,
+  ports: EvaluationPorts,
+): ReturnType<RuleStorage['read']> {
+  // A state that is too large for this node is forgotten.
+  const admit = ports.room?.admission(group, rule, 'state');
   const all =
     rule.kind === 'recording'
       ? [Labels.of([...rule.labels, [metricNameLabel, rule.name]])]
       : storedIdsOf(rule).map((id) => Labels.of({ [metricNameLabel]: sinceName, [ruleIdLabel]: id }));
-  return all.map((labels) => ({ labels, fromMs: timeMs, toMs: timeMs }));
+  return ports.storage.read(all.map((labels) => ({ labels, fromMs: timeMs, toMs: timeMs, admit })));
 }
 
 /**
@@ -73,13 +80,45 @@ export async function statesBefore(
 }
 
 async function stateAt(group: RuleGroup, rule: Rule, timeMs: number, ports: EvaluationPorts): Promise<RuleState> {
-  // A state that is too large for this node is forgotten.
-  const admit = ports.room?.admission(group, rule, 'state');
-  const stored = await ports.storage.read(outputsAt(rule, timeMs).map((search) => ({ ...search, admit })));
+  const stored = await outputsOf(group, rule, timeMs, ports);
   if (rule.kind === 'recording') return { ...noState, timeMs, outputs: stored.flat().map(({ labels }) => labels) };
   const slotMs = timeMs + group.queryOffsetMs;
   const alerts = await annotated(group, rule, storedAlerts(rule, stored, slotMs), slotMs, ports);
   return { timeMs, alerts, outputs: samplesOf(rule, alerts, timeMs, slotMs).map(({ labels }) => labels) };
+}
+
+/**
+ * `alerts`, in agreement with a node that has finished this slot before. It may have gone on from another slot, or with another care. The
+ * first decides which alerts end, or one would be sent as resolved and then fire again.
+ */
+export async function agreed(
+  group: RuleGroup,
+  rule: AlertingRule,
+  alerts: Alerts,
+  slotMs: number,
+  ports: EvaluationPorts,
+): Promise<Alerts> {
+  const open = [...alerts].filter(([, { state, absentSinceMs, resolvedAtMs }]) =>
+    state === 'firing' ? absentSinceMs !== undefined : resolvedAtMs === slotMs,
+  );
+  if (open.length === 0) return alerts;
+  const timeMs = slotMs - group.queryOffsetMs;
+  const [mark] = await newestMarks(group, [{ id: rule.id, fromMs: timeMs }], timeMs, ports);
+  if (!mark) return alerts;
+  const stored = storedAlerts(rule, await outputsOf(group, rule, timeMs, ports), slotMs);
+  if (stored.length < mark.value) return alerts;
+  const active = new Map(stored.map((alert) => [alert.labels.key(), alert]));
+  const decided = open.map(([key, alert]): [string, Alert] => {
+    const other = active.get(key);
+    const { annotations, value } = alert;
+    return [
+      key,
+      other
+        ? { ...other, annotations, value }
+        : { ...alert, state: 'resolved', resolvedAtMs: slotMs, sentAtMs: undefined },
+    ];
+  });
+  return new Map([...alerts, ...decided]);
 }
 
 /** What the expression gives now for an earlier slot, by the key of the labels. Undefined if it fails. */
