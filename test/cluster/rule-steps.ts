@@ -10,10 +10,15 @@ const groupsCount = 6;
 
 const recordingRules = (index: number): string => `{record: clock${index}, expr: time()}`;
 
-async function setRules({ url }: FleetNode, namespace = 'n', rulesOf = recordingRules): Promise<string> {
+async function setRules(
+  { url }: FleetNode,
+  namespace = 'n',
+  rulesOf = recordingRules,
+  interval = '2s',
+): Promise<string> {
   const documents = Array.from({ length: groupsCount }, (_, index) => ({
     name: `rules/default/${namespace}/g${index}`,
-    text: `{name: g${index}, interval: 2s, rules: [${rulesOf(index)}]}`,
+    text: `{name: g${index}, interval: ${interval}, rules: [${rulesOf(index)}]}`,
   }));
   const response = await fetch(`${url}/api/v1/documents`, { method: 'POST', body: JSON.stringify({ documents }) });
   return `${response.status} ${await response.text()}`;
@@ -58,6 +63,7 @@ async function firingAt({ url }: FleetNode): Promise<Record<string, string>> {
 /** `begin` makes alerts fire: in each group one that lasts, and one that is only kept. `goOn` demands that they are unchanged. */
 export function lastingAlerts(): { begin(index: number): Fault; goOn(index: number): Fault } {
   let first: Record<string, string> = {};
+  let fromSeconds = 0;
   const allFiring = async (node: FleetNode): Promise<Record<string, string>> => {
     let found = {};
     await until(async () => Object.keys((found = await firingAt(node))).length === 2 * groupsCount, 'all alerts fire');
@@ -67,10 +73,13 @@ export function lastingAlerts(): { begin(index: number): Fault; goOn(index: numb
     begin: (index) =>
       step('alerts begin to fire', index, async (node) => {
         // Rules are evaluated for 30 s ago.
-        const brief = `vector(time()) < ${Math.round(Date.now() / 1000) - 20}`;
+        fromSeconds = Math.round(Date.now() / 1000) - 15;
+        const brief = `vector(time()) < ${fromSeconds}`;
         const rulesOf = (group: number): string =>
           `{alert: Lasting${group}, expr: vector(1), for: 2s}, {alert: Kept${group}, expr: ${brief}, keep_firing_for: 1h}`;
-        assert.match(await setRules(node, 'alerts', rulesOf), /^200 /);
+        assert.match(await setRules(node, 'alerts', rulesOf, '5s'), /^200 /);
+        // Until then, owners that have begun with different slots may still disagree.
+        await until(() => Date.now() / 1000 - 30 > fromSeconds, 'the brief condition has ended');
         first = await allFiring(node);
       }),
     goOn: (index) =>
@@ -84,7 +93,7 @@ export function lastingAlerts(): { begin(index: number): Fault; goOn(index: numb
         }, 'each alert has been evaluated again');
         for (const { metric, values } of await stored()) {
           const name = metric['alertname'] ?? '';
-          const sinceSeconds = new Set(values.map(([, value]) => Number(value)));
+          const sinceSeconds = new Set(values.filter(([time]) => time > fromSeconds).map(([, value]) => Number(value)));
           assert.deepEqual([...sinceSeconds], [Date.parse(first[name] ?? '') / 1000], name);
         }
         assert.deepEqual(await allFiring(node), first);
