@@ -113,7 +113,10 @@ export class GroupRunner {
     if (this.#pulse && nowMs - this.#pulse.atMs > 2 * pulseMs) this.#wellSinceMs = Math.max(this.#wellSinceMs, nowMs);
   }
 
-  /** Work that is not for the newest slot, or takes too long, only shows that there is no outage. After a pause neither is true. */
+  /**
+   * Work for an old slot, or that is overdue, makes nobody wait, but still shows that there is no outage. Work that a pause has
+   * interrupted shows nothing, because there may have been one.
+   */
   async #claim(isOverdue = false): Promise<void> {
     const work = this.#work;
     this.#notePause();
