@@ -177,9 +177,10 @@ export class GroupEvaluator {
     }
     const seen = await sighted(rule, group, result.samples, slotMs, this.#ports);
     if (seen instanceof Error) return seen;
-    const known = this.#states.has(rule.id)
+    const isRemembered = before !== noState && before === this.#states.get(rule.id);
+    const known = isRemembered
       ? before.alerts
-      : await withMovedAlerts({ group, rule, before: before.alerts, seen, groups: this.#allGroups() }, this.#ports);
+      : await withMovedAlerts({ group, rule, timeMs, before, seen, groups: this.#allGroups() }, this.#ports);
     const last = await confirmed(group, rule, known, seen, terms, this.#ports);
     const next = nextAlerts(rule, last, seen, slotMs, isCareful || result.isDoubtful);
     const isUsualTurn = before === this.#states.get(rule.id) && before.timeMs === timeMs - group.intervalMs;

@@ -6,21 +6,25 @@ import { Labels, metricNameLabel } from '../model/index.ts';
 import { type Alerts, isActive, ruleIdLabel, type Sighting, storedAlerts, storedIdsOf } from './alerts.ts';
 import type { EvaluationPorts } from './contracts.ts';
 import { type AlertingRule, markName, type RuleGroup, sinceName } from './definitions.ts';
-import { lookBackMs, newestMarks } from './stored-state.ts';
+import { lookBackMs, newestMarks, type RuleState } from './stored-state.ts';
 
+/** One that does not go on from the memory of this node. */
 export interface FirstEvaluation {
   readonly group: RuleGroup;
   readonly rule: AlertingRule;
+  /** Of the results. */
+  readonly timeMs: number;
   /** What the rule has stored itself. */
-  readonly before: Alerts;
+  readonly before: RuleState;
   readonly seen: readonly Sighting[];
   /** Those that run now. */
   readonly groups: readonly RuleGroup[];
 }
 
-/** `before`, with the alerts of `seen` that another rule has had at its last evaluation. */
+/** The alerts of `before`, with those of `seen` that another rule has had at its last evaluation. */
 export async function withMovedAlerts(first: FirstEvaluation, ports: EvaluationPorts): Promise<Alerts> {
-  const { group, rule, before, seen } = first;
+  const { group, rule, seen } = first;
+  const before = first.before.alerts;
   const { storage, clock, room } = ports;
   const wanted = new Set(seen.map(({ labels }) => labels.key()));
   for (const [key, alert] of before) if (isActive(alert)) wanted.delete(key);
@@ -30,12 +34,14 @@ export async function withMovedAlerts(first: FirstEvaluation, ports: EvaluationP
   const toMs = clock.nowMs();
   const oldestMs = toMs - group.queryOffsetMs - lookBackMs(group);
   // What the rule has found itself since then counts more.
-  const [own] = await newestMarks(group, [{ id: rule.id, fromMs: oldestMs }], toMs, ports);
-  const fromMs = (own?.timeMs ?? oldestMs) + 1;
+  const [own] = await newestMarks(group, [{ id: rule.id, fromMs: oldestMs }], first.timeMs - 1, ports);
+  const fromMs = Math.max(oldestMs, first.before.timeMs, own?.value === 0 ? own.timeMs : 0) + 1;
   if (fromMs >= toMs) return before;
-  for (const id of await formerIds(first, fromMs, toMs, ports)) {
+  const ids = await formerIds(first, fromMs, toMs, ports);
+  // Another owner may have taken the alerts meanwhile, and the old rule may then have been ended.
+  for (const id of ids.length > 0 ? [...ids, rule.id] : []) {
     const of = (name: string, each: string): Labels => Labels.of({ [metricNameLabel]: name, [ruleIdLabel]: each });
-    const [marks = []] = await storage.read([{ labels: of(markName, id), fromMs, toMs }]);
+    const [marks = []] = await storage.read([{ labels: of(markName, id), fromMs, toMs: clock.nowMs() }]);
     const { timeMs = 0, value = 0 } = marks.at(-1) ?? {};
     if (value === 0) continue;
     const stored = await storage.read(

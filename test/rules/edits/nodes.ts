@@ -70,6 +70,8 @@ function placeOf(path: string): { namespace: string; group: string } {
 export class Nodes {
   readonly storage = new Storage();
   readonly sent: (AlertNotice & { readonly sentMs: number })[] = [];
+  /** Called before each query. The query waits for the result. */
+  beforeQuery = (_node: number, _text: string): Promise<void> | undefined => undefined;
   readonly #world = new SimWorld(1);
   readonly #managers: (RuleManager | undefined)[];
   #documents: DocumentText[] = [];
@@ -111,7 +113,14 @@ export class Nodes {
     for (let node = 0; node < length; node++) {
       this.kill(node);
       this.#managers[node] = new RuleManager(() => ({
-        storage: this.storage,
+        storage: {
+          query: async (queries) => {
+            for (const { text } of queries) await this.beforeQuery(node, text);
+            return this.storage.query(queries);
+          },
+          read: (searches) => this.storage.read(searches),
+          append: (samples) => this.storage.append(samples),
+        },
         clock,
         log: new TestLog(),
         duty: async (partition) => {

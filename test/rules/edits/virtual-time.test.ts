@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { minuteMs, secondMs } from '../../../src/base/index.ts';
 import { Labels } from '../../../src/model/index.ts';
+import { sinceName } from '../../../src/rules/index.ts';
 import { type Groups, Nodes, offsetMs } from './nodes.ts';
 
 const sum = { record: 'sum', expr: 'vector(7)' };
@@ -91,6 +92,22 @@ for (const [name, [groups = {}]] of Object.entries(moves).filter(([, steps]) => 
     }
   });
 }
+
+test('alerts go on if the first owner of the new group stalls, and the next one evaluates the same slot', async () => {
+  // Before it looks for its state, and while it looks for that of the old rule, which is ended meanwhile.
+  for (const stalledAt of ['vector(1)', sinceName]) {
+    const nodes = await started(5);
+    const fromMs = nodes.nowMs - offsetMs;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    nodes.beforeQuery = (node, text) =>
+      node === nodes.firstOwnerOf('c/g') && text.includes(stalledAt) ? promise : undefined;
+    nodes.edit({ 'c/g': [sum, slow], ...watching });
+    await nodes.pass(4 * minuteMs);
+    resolve();
+    await nodes.pass(6 * minuteMs);
+    await assertUndisturbed(nodes, fromMs);
+  }
+});
 
 test('the series of a removed group end at the removal, also if the node that has evaluated it dies', async () => {
   const nodes = await started(5);
