@@ -17,7 +17,7 @@ export const outageMsMin = 30 * secondMs;
 const careMsMax = 10 * minuteMs;
 /** Of an outage whose length the board does not tell. */
 const sharedCareMs = 270 * secondMs;
-/** Each owner leaves the work to the one before it for this long. */
+/** Each owner leaves the work to each living one before it for this long. */
 const turnMs = minuteMs;
 
 interface Backlog {

@@ -178,7 +178,8 @@ export class GroupRunner {
     const dueMs = slotAt(nowMs - delayMs);
     const nextMs = dueMs + intervalMs + delayMs;
     if ((this.#handledMs ?? Number.NEGATIVE_INFINITY) >= dueMs) {
-      if (this.#heldMs !== dueMs) return (await this.#catchUp.step(group, duty.rank, dueMs)) ? nowMs : nextMs;
+      const livingRank = duty.areDead.slice(0, duty.rank).filter((isDead) => !isDead).length;
+      if (this.#heldMs !== dueMs) return (await this.#catchUp.step(group, livingRank, dueMs)) ? nowMs : nextMs;
       if (nowMs < this.#catchUp.holdUntilMs) return Math.min(nextMs, this.#catchUp.holdUntilMs);
       await this.#evaluate(group, duty, dueMs);
       return nowMs;

@@ -128,7 +128,14 @@ suite('rules in five nodes', { skip: withoutAlertmanager }, () => {
   });
 
   test('each slot has one result', async () => {
-    const [{ values } = assert.fail()] = await new PrometheusApi(anyUrl()).raw('clock[1h]', Date.now() - 2000);
+    const endMs = Date.now() - 2000;
+    const stored = async () => (await new PrometheusApi(anyUrl()).raw('clock[1h]', endMs))[0]?.values ?? assert.fail();
+    // On a busy machine an evaluation takes longer than the interval. The slots that it skips are recorded afterwards.
+    await until(
+      async () => (await stored()).every(([time], i, all) => time === (all[0]?.[0] ?? 0) + i),
+      'no slot is left out',
+    );
+    const values = await stored();
     const first = values[0]?.[0] ?? 0;
     assert.ok(values.length > 15);
     assert.deepEqual(
