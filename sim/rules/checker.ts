@@ -41,6 +41,8 @@ export interface RuleHistory {
   readonly outages: readonly Outage[];
   /** The slots that an owner has begun while it could not write. */
   readonly failedMs: readonly number[];
+  /** When a fault has struck. */
+  readonly faultsMs: readonly number[];
   readonly sent: readonly SentNotice[];
   readonly marks: readonly StoredMark[];
   /** Those that a node has looked for while their stores were out of its reach. */
@@ -216,8 +218,8 @@ export class RuleChecker {
   }
 
   /** What an Alertmanager would hold. */
-  #checkHeld({ least, notices, isKept, fail }: CheckedAlert): void {
-    const { endMs } = this.#history;
+  #checkHeld({ least, notices, isKept, storedAtMs, fail }: CheckedAlert): void {
+    const { endMs, faultsMs } = this.#history;
     for (const [index, { atMs, endsAtMs, startsAtMs }] of notices.entries()) {
       const next = notices[index + 1];
       if (endsAtMs <= atMs) {
@@ -229,11 +231,15 @@ export class RuleChecker {
           fail(`has expired at ${endsAtMs}`);
       }
     }
-    for (const { firedMs } of least.filter((each) => each.firedMs < never)) {
+    for (const { firedMs, resolvedMs } of least.filter((each) => each.firedMs < never)) {
       const isSent = notices.some(
         ({ atMs, endsAtMs }) => atMs <= firedMs + this.#lateMs && endsAtMs > Math.max(atMs, firedMs),
       );
-      if (!isSent && !this.#isAfterOutage(firedMs, 0, 0)) fail(`is lost: it fires at ${firedMs}`);
+      // Its owner was lost between storing and sending it, and the next one has found it ended.
+      const isOnlyResolved =
+        faultsMs.some((ms) => Math.abs(ms - storedAtMs(firedMs)) < secondMs) &&
+        notices.some(({ endsAtMs }) => endsAtMs === resolvedMs);
+      if (!isSent && !isOnlyResolved && !this.#isAfterOutage(firedMs, 0, 0)) fail(`is lost: it fires at ${firedMs}`);
     }
     const isHeld = (notices.at(-1)?.endsAtMs ?? 0) > endMs;
     if (isHeld !== (least.at(-1)?.resolvedMs === never)) fail(`ends as ${isHeld ? 'firing' : 'resolved'}`);

@@ -43,6 +43,7 @@ export async function runRuleScenario(seed: number, plant: RulePlant = {}): Prom
   const sent: SentNotice[] = [];
   const outages: Outage[] = [];
   const failedMs: number[] = [];
+  const faultsMs: number[] = [];
   const marks: StoredMark[] = [];
   const hidden: StoredMark[] = [];
   const marksOf = (samples: readonly RuleSample[]): StoredMark[] =>
@@ -78,6 +79,7 @@ export async function runRuleScenario(seed: number, plant: RulePlant = {}): Prom
     const kinds = Object.keys(faults).slice(0, seed % 3 === 0 ? undefined : -1);
     const kind = kinds[random.below(kinds.length)] ?? '';
     counts[kind] = (counts[kind] ?? 0) + 1;
+    faultsMs.push(nowMs());
     faults[kind]?.(struck);
     const lengthMs = random.below(random.below(2) === 0 ? 15 * secondMs : 90 * secondMs + 2 * intervalMs);
     let calmMs = 0;
@@ -104,7 +106,17 @@ export async function runRuleScenario(seed: number, plant: RulePlant = {}): Prom
   const rules = [...(machines[0]?.manager?.runners.values() ?? [])].flatMap(({ group }) => group.rules);
   world.schedule(20 * secondMs, arm);
   await world.runSettledUntil(() => false, quietFromMs + restMs + 10 * intervalMs - nowMs());
-  const checker = new RuleChecker({ incidents, site, outages, failedMs, sent, marks, hidden, endMs: nowMs() });
+  const checker = new RuleChecker({
+    incidents,
+    site,
+    outages,
+    failedMs,
+    faultsMs,
+    sent,
+    marks,
+    hidden,
+    endMs: nowMs(),
+  });
   checker.check();
   return {
     violations: checker.violations,
