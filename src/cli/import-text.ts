@@ -87,7 +87,7 @@ function report(
   const { format, example, findings } = imported;
   const storedCount = imported.samplesCount - unstored.samplesCount;
   const losses = unstored.loss ? [unstored.loss] : [];
-  tell(unstored.warnings);
+  for (const warning of unstored.warnings) tell(warning);
   for (const [finding, { count: times, firstLine }] of findings) {
     const { isLoss, text } = meanings[finding];
     const said = `${file.name}, line ${firstLine}: ${text(times)}`;

@@ -256,7 +256,7 @@ class SourceImport {
 
   #report(): void {
     const { samplesCount, blocksCount } = this.#totals;
-    this.#ports.tell(this.#unstored.warnings);
+    for (const warning of this.#unstored.warnings) this.#ports.tell(warning);
     const losses = this.#allLosses();
     const imported = losses.length > 0 ? 'Imported in part' : 'Imported';
     const headsCount = this.#plan.heads.length;

@@ -28,9 +28,9 @@ export class Unstored {
   }
 
   /** Whole lines. */
-  get warnings(): string {
+  get warnings(): string[] {
     const harmless = [...this.#byCause.values()].filter((rejection) => !isLoss(rejection));
-    return harmless.map((rejection) => `Warning: not stored: ${lineOf(rejection)}.\n`).join('');
+    return harmless.map((rejection) => `Warning: not stored: ${lineOf(rejection)}.\n`);
   }
 
   /** Undefined if no sample was skipped. */
