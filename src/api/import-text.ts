@@ -2,10 +2,11 @@
 // A worker translates the text to remote write, whose bodies are then stored like all writes. The body is never read as
 // a form, although curl says that it is one.
 import { codeOf, errorMessage, TimbalaError } from '../base/index.ts';
+import { concernsSamples } from '../model/index.ts';
 import type { HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { TextLabels, TextTerms } from '../wire/text/index.ts';
 import { type TranslatingDependencies, writeAll } from './translated-writes.ts';
-import { concernsSamples, skippedAnswer, statusByCode, textAnswer, type WriteBody } from './write.ts';
+import { skippedAnswer, statusByCode, textAnswer, type WriteBody } from './write.ts';
 
 export interface TextBody extends WriteBody {
   readonly encoding: 'text';

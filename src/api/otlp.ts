@@ -1,6 +1,7 @@
 // POST /api/v1/otlp/v1/metrics: OTLP over HTTP. A worker translates the request to remote write, whose bodies are then
 // stored like all writes. Rejected data points are reported as `partial_success`, and the others are stored.
 import { codeOf, errorMessage } from '../base/index.ts';
+import { concernsSamples, samplesIn } from '../model/index.ts';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { WriteRejection } from '../storage/index.ts';
 import {
@@ -12,7 +13,7 @@ import {
   type OtlpPartialSuccess,
 } from '../wire/index.ts';
 import { type TranslatingDependencies, writeAll } from './translated-writes.ts';
-import { concernsSamples, samplesIn, statusByCode, type WriteBody } from './write.ts';
+import { statusByCode, type WriteBody } from './write.ts';
 
 export interface OtlpBody extends WriteBody {
   readonly encoding: OtlpEncoding;

@@ -1,5 +1,6 @@
 // What the routes share whose requests a worker translates to remote write: OTLP, and the text format.
 import { TimbalaError } from '../base/index.ts';
+import { summedByCause } from '../model/index.ts';
 import type { HttpRequest } from '../ports/index.ts';
 import type { WriteRejection } from '../storage/index.ts';
 import {
@@ -50,7 +51,7 @@ export async function writeAll(
   bodies: readonly WriteBody[],
   request: Pick<HttpRequest, 'span' | 'tenant' | 'user' | 'clientAddress'>,
 ): Promise<WriteRejection[]> {
-  const byCause = new Map<string, WriteRejection>();
+  const rejections: WriteRejection[] = [];
   let pausesCount = 0;
   for (const [index, body] of bodies.entries()) {
     const write = (): Promise<WriteResult> =>
@@ -67,11 +68,7 @@ export async function writeAll(
         index === 0 ? reason : reason.replace('nothing was stored', 'only a part was stored'),
       );
     }
-    for (const rejection of result.outcome.rejections) {
-      const cause = rejection.cause ?? rejection.reason;
-      const earlier = byCause.get(cause) ?? { ...rejection, samplesCount: 0 };
-      byCause.set(cause, { ...earlier, samplesCount: earlier.samplesCount + rejection.samplesCount });
-    }
+    rejections.push(...result.outcome.rejections);
   }
-  return [...byCause.values()];
+  return summedByCause(rejections);
 }

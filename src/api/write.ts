@@ -2,6 +2,7 @@
 // The body is read into a shared buffer and passed on without decoding. 204 means that all valid samples are on disk.
 import { codeOf, type ErrorCode, errorMessage, type Span } from '../base/index.ts';
 import type { WriteSender } from '../model/index.ts';
+import { concernsSamples, samplesIn } from '../model/index.ts';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { WriteOutcome, WriteRejection, WrittenCounts } from '../storage/index.ts';
 import { readWriteHeaders, type WriteVersion } from '../wire/index.ts';
@@ -124,11 +125,6 @@ export function writeHandler(queue: WriteQueue, limits: WriteLimits, observer: W
   };
 }
 
-/** Neither a rejected exemplar nor a dropped series makes a request fail. */
-export function concernsSamples({ reason }: WriteRejection): boolean {
-  return !reason.startsWith('EXEMPLAR_') && reason !== 'DROPPED';
-}
-
 /**
  * Version 1.0 gets 204 even if samples were skipped. Senders such as Telegraf would repeat the request for ever after
  * anything but 2xx, and Prometheus would count all its samples as failed. Senders of 2.0 expect 400 in this case, and
@@ -146,9 +142,6 @@ function answerOutcome(outcome: WriteOutcome, version: WriteVersion, wantsReason
   if (version === 2) return { ...skipped, headers: { ...headers, ...skipped.headers } };
   return { status: 204, headers: { [skippedHeader]: String(samplesIn(rejections)) } };
 }
-
-export const samplesIn = (rejections: readonly WriteRejection[]): number =>
-  rejections.reduce((sum, { samplesCount }) => sum + samplesCount, 0);
 
 /** For senders that do not repeat a request after 400. */
 export function skippedAnswer(rejections: readonly WriteRejection[]): HttpAnswer {

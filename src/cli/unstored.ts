@@ -1,41 +1,32 @@
 // What a node has not stored of an import, in the node's own words: a tenant can't read its log.
+import { concernsExemplars, concernsSamples, samplesIn, summedByCause } from '../model/index.ts';
 import type { WriteRejection } from '../server/index.ts';
 import { count } from './progress.ts';
 
-/** Limits drop series on purpose, and exemplars are no samples. Neither makes an import fail. */
-const isLoss = ({ reason }: WriteRejection): boolean => reason !== 'DROPPED' && !isOfExemplars(reason);
-const isOfExemplars = (reason: string): boolean => reason.startsWith('EXEMPLAR_');
-const samplesIn = (rejections: readonly WriteRejection[]): number =>
-  rejections.reduce((sum, { reason, samplesCount }) => sum + (isOfExemplars(reason) ? 0 : samplesCount), 0);
-
-const lineOf = ({ reason, text, samplesCount }: WriteRejection): string =>
-  `${reason}, ${count(samplesCount, isOfExemplars(reason) ? 'exemplar' : 'sample')}: ${text}`;
+const lineOf = (rejection: WriteRejection): string =>
+  `${rejection.reason}, ${count(rejection.samplesCount, concernsExemplars(rejection) ? 'exemplar' : 'sample')}: ${rejection.text}`;
 
 export class Unstored {
   /** With the first example of each cause. */
-  readonly #byCause = new Map<string, WriteRejection>();
+  #all: readonly WriteRejection[] = [];
 
   add(rejections: readonly WriteRejection[]): void {
-    for (const rejection of rejections) {
-      const cause = rejection.cause ?? rejection.reason;
-      const earlier = this.#byCause.get(cause) ?? { ...rejection, samplesCount: 0 };
-      this.#byCause.set(cause, { ...earlier, samplesCount: earlier.samplesCount + rejection.samplesCount });
-    }
+    this.#all = summedByCause([...this.#all, ...rejections]);
   }
 
   get samplesCount(): number {
-    return samplesIn([...this.#byCause.values()]);
+    return samplesIn(this.#all.filter((rejection) => !concernsExemplars(rejection)));
   }
 
   /** Whole lines. */
   get warnings(): string[] {
-    const harmless = [...this.#byCause.values()].filter((rejection) => !isLoss(rejection));
+    const harmless = this.#all.filter((rejection) => !concernsSamples(rejection));
     return harmless.map((rejection) => `Warning: not stored: ${lineOf(rejection)}.\n`);
   }
 
   /** Undefined if no sample was skipped. */
   get loss(): string | undefined {
-    const losses = [...this.#byCause.values()].filter(isLoss);
+    const losses = this.#all.filter(concernsSamples);
     if (losses.length === 0) return undefined;
     const what = `SAMPLES_SKIPPED: the node skipped ${count(samplesIn(losses), 'sample')}`;
     return [`${what}. Remove each cause, shown with an example, and import again:`, ...losses.map(lineOf)].join(

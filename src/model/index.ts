@@ -103,3 +103,4 @@ export {
   type SelectorRetention,
   type WantedRetention,
 } from './selector-retention.ts';
+export { concernsExemplars, concernsSamples, samplesIn, summedByCause } from './rejections.ts';
