@@ -102,7 +102,7 @@ test('senders stop waiting for a receiver that has died', async () => {
   await stage.pass(10 * secondMs);
   assert.equal(waits(), true);
   const receiver = stage.node(replaced);
-  const { underWay } = await stage.finish(receiver.outlook(receiver.status()));
+  const { underWay } = await stage.finish(receiver.assessment(receiver.status()));
   assert.match(underWay[0] ?? '', /^n\d is being filled with older samples: 0 of 1 windows, 0 %$/);
   stage.cluster.crash(replaced);
   await stage.pass(4 * secondMs);

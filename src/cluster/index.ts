@@ -24,14 +24,14 @@ export type { ClusterNodeOptions, ClusterPorts } from './options.ts';
 export {
   type ClusterEvent,
   aloneText,
-  type MemberOutlook,
+  type MemberHealth,
   type MemberReport,
   onlyCopyText,
-  type Outlook,
+  type Assessment,
   type Presence,
   type Tolerance,
   type MemberVitals,
-} from './outlook/index.ts';
+} from './health/index.ts';
 export * from './peers/index.ts';
 export { type PlacedMember, Placement } from './placement/index.ts';
 export {

@@ -22,13 +22,13 @@ import {
   farewellEvent,
   fillLines,
   type Heard,
-  type MemberOutlook,
+  type MemberHealth,
   type MemberReport,
-  type Outlook,
-  outlookOf,
+  type Assessment,
+  assessmentOf,
   Reports,
   type Tolerance,
-} from './outlook/index.ts';
+} from './health/index.ts';
 import type { PlanInput, ReadPlan } from './read/index.ts';
 import { type ClusterRead, type ReadCounters, ClusterReader, type ReadOptions, type ReadStream } from './read/index.ts';
 import { Dropper } from './rebalance/index.ts';
@@ -304,19 +304,19 @@ export class ClusterNode {
   }
 
   /** What the members report, and what follows from it for an operator. `members` are those of `status`. */
-  async outlook({
+  async assessment({
     members,
     losses,
     state,
     partitions,
     underWay,
   }: ClusterStatus): Promise<
-    Outlook & Pick<ClusterStatus, 'underWay'> & { readonly members: readonly MemberOutlook[] }
+    Assessment & Pick<ClusterStatus, 'underWay'> & { readonly members: readonly MemberHealth[] }
   > {
-    const outlooks = this.#outlooksOf(members, await this.#reports.gather());
+    const reported = this.#withReports(members, await this.#reports.gather());
     const notes = notesOf(this.state, this.#toldFormats);
-    const outlook = outlookOf(outlooks, losses, farewellEvent(state, partitions.held), notes);
-    return { ...outlook, members: outlooks, underWay: [...fillLines(outlooks), ...underWay] };
+    const assessment = assessmentOf(reported, losses, farewellEvent(state, partitions.held), notes);
+    return { ...assessment, members: reported, underWay: [...fillLines(reported), ...underWay] };
   }
 
   /**
@@ -325,12 +325,12 @@ export class ClusterNode {
    */
   knownTolerance({ members, losses }: ClusterStatus): Tolerance {
     const heard = new Map([[this.state.name, this.#reports.ofSelf()]]);
-    return outlookOf(this.#outlooksOf(members, heard), losses).tolerance;
+    return assessmentOf(this.#withReports(members, heard), losses).tolerance;
   }
 
-  #outlooksOf(members: ClusterStatus['members'], heard: ReadonlyMap<NodeName, Heard>): MemberOutlook[] {
+  #withReports(members: ClusterStatus['members'], heard: ReadonlyMap<NodeName, Heard>): MemberHealth[] {
     const current = new Set(this.state.clusterState.members.map(({ name }) => name));
-    return members.map((member): MemberOutlook => {
+    return members.map((member): MemberHealth => {
       if (!current.has(member.name)) return member;
       // A member that has not answered yet may be slow or down.
       const presence = member.isAlive === false ? 'away' : 'here';
@@ -338,7 +338,7 @@ export class ClusterNode {
     });
   }
 
-  /** Afterwards `status` and `outlook` contain nothing that was heard before this call. */
+  /** Afterwards `status` and `assessment` contain nothing that was heard before this call. */
   hearMembers(): Promise<void> {
     return this.#reports.refresh();
   }

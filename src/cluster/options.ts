@@ -8,7 +8,7 @@ import type { ClusterState } from './cluster-state/index.ts';
 import type { WantedNow } from './horizons.ts';
 import type { LocalActiveSeries } from './active-series.ts';
 import type { LocalMetadata } from './metric-metadata.ts';
-import type { MemberVitals } from './outlook/index.ts';
+import type { MemberVitals } from './health/index.ts';
 import type { Liveness } from './status.ts';
 import type { RetentionWish } from './retention.ts';
 import { type ClusterTiming, defaultClusterTiming } from './timing.ts';

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { MemberOutlook } from '../../cluster/index.ts';
+import type { MemberHealth } from '../../cluster/index.ts';
 import { mayStop } from './may-stop.ts';
 import type { ClusterStatusPage } from './status.ts';
 
 const other = { state: 'active', presence: 'away', isSelf: false };
 
-function mayStopAs(self: Partial<MemberOutlook>, others = [other, other]): boolean {
+function mayStopAs(self: Partial<MemberHealth>, others = [other, other]): boolean {
   const members = [{ state: 'active', isSelf: true, ...self }, ...others];
   return mayStop({ members, tolerance: { level: 'none', text: '' } } as unknown as ClusterStatusPage);
 }

@@ -410,12 +410,12 @@ export class ClusterMember {
 
   async status(): Promise<ClusterStatusPage> {
     const status = this.#node?.status();
-    const outlook = status && (await this.#node?.outlook(status));
+    const assessment = status && (await this.#node?.assessment(status));
     return clusterStatusPage({
       name: this.#name,
       store: this.#opened.store.id,
       vitals: this.#options.vitals(),
-      status: status && outlook && { ...status, ...outlook },
+      status: status && assessment && { ...status, ...assessment },
       searching: this.#searching,
       gossip: this.#gossip.members(),
       connections: this.#links.states(),

@@ -5,9 +5,9 @@ import {
   aloneText,
   type ClusterStatus,
   type LinkState,
-  type MemberOutlook,
+  type MemberHealth,
   onlyCopyText,
-  type Outlook,
+  type Assessment,
   type MemberVitals,
 } from '../../cluster/index.ts';
 import type { GossipMember } from './gossip-client.ts';
@@ -18,14 +18,14 @@ export interface ClusterStatusPage extends Partial<Omit<ClusterStatus, 'state' |
   readonly state: ClusterStatus['state'] | 'standalone' | 'searching' | 'replaced';
   readonly isReady: boolean;
   /** What is the matter now. Older versions do not send it. */
-  readonly health?: Outlook['health'];
+  readonly health?: Assessment['health'];
   /** The failure that the cluster can survive now. Older versions do not send this field and the next two. */
-  readonly tolerance?: Outlook['tolerance'];
+  readonly tolerance?: Assessment['tolerance'];
   /** Problems and work in progress, as sentences for people. */
   readonly events?: readonly ShownEvent[];
   /** Figures of this node. */
   readonly vitals?: ShownVitals;
-  readonly members: readonly (MemberOutlook & ShownMember)[];
+  readonly members: readonly (MemberHealth & ShownMember)[];
   readonly losses: ClusterStatus['losses'];
   readonly underWay: readonly string[];
   readonly gossip: readonly Omit<GossipMember, 'metadata'>[];
@@ -36,7 +36,7 @@ export interface StatusSources {
   readonly name: string;
   readonly store: string;
   readonly vitals: MemberVitals;
-  readonly status: (ClusterStatus & Outlook) | undefined;
+  readonly status: (ClusterStatus & Assessment) | undefined;
   /** Why the cluster has not been found yet. */
   readonly searching: string;
   readonly gossip: readonly GossipMember[];

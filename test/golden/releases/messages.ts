@@ -3,7 +3,7 @@ import { decode, encode, type Codec } from '../../../src/cluster/codec.ts';
 import { introductionDetails } from '../../../src/cluster/introduction.ts';
 import { decodeMetadata, encodeMetadata } from '../../../src/cluster/membership/metadata.ts';
 import * as messages from '../../../src/cluster/messages.ts';
-import { reportCodec } from '../../../src/cluster/outlook/reports.ts';
+import { reportCodec } from '../../../src/cluster/health/reports.ts';
 import { type FrameEntry, readSampleFrame, SampleFrameWriter } from '../../../src/distributed/read/sample-frame.ts';
 import { readTextFrame, writeTextFrames } from '../../../src/distributed/read/text-frame.ts';
 import { decodeWanted, encodeWanted, type Wanted } from '../../../src/distributed/read/wanted.ts';

@@ -4,10 +4,10 @@ export {
   type ClusterEvent,
   farewellEvent,
   fillLines,
-  type MemberOutlook,
+  type MemberHealth,
   onlyCopyText,
-  type Outlook,
-  outlookOf,
+  type Assessment,
+  assessmentOf,
   type Tolerance,
-} from './outlook.ts';
+} from './assessment.ts';
 export { type Heard, type MemberReport, type Presence, Reports, type MemberVitals } from './reports.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LostStoreStatus } from '../status.ts';
-import { farewellEvent, type MemberOutlook, type Outlook, outlookOf } from './outlook.ts';
+import { farewellEvent, type MemberHealth, type Assessment, assessmentOf } from './assessment.ts';
 import type { MemberReport } from './reports.ts';
 
 const vitals = {
@@ -27,10 +27,10 @@ const fullDisk: MemberReport = { ...atRest, vitals: { ...vitals, isDiskFull: tru
 /** Members a, b, c, …; `changes` by name. */
 function look(
   count: number,
-  changes: Readonly<Record<string, Partial<MemberOutlook>>>,
+  changes: Readonly<Record<string, Partial<MemberHealth>>>,
   ...lostStores: LostStoreStatus[]
-): Outlook {
-  const members = Array.from({ length: count }, (_, index): MemberOutlook => {
+): Assessment {
+  const members = Array.from({ length: count }, (_, index): MemberHealth => {
     const name = String.fromCodePoint('a'.charCodeAt(0) + index);
     return {
       name,
@@ -47,7 +47,7 @@ function look(
       ...changes[name],
     };
   });
-  return outlookOf(members, lostStores);
+  return assessmentOf(members, lostStores);
 }
 
 const lostStoreOfC: LostStoreStatus = {
@@ -60,7 +60,7 @@ const lostStoreOfC: LostStoreStatus = {
 const away = { presence: 'away', silentMs: 12_000, report: undefined } as const;
 
 test('the tolerance names what stands against a further failure', () => {
-  const cases: [Outlook, level: string, text: RegExp][] = [
+  const cases: [Assessment, level: string, text: RegExp][] = [
     [look(1, {}), 'none', /only one copy/],
     [look(2, {}), 'limited', /without loss, but writes would have to wait: two nodes are too few/],
     [look(3, {}), 'full', /^Any one node may fail\.$/],
@@ -83,7 +83,7 @@ test('the tolerance names what stands against a further failure', () => {
 
 test('each state has its own headline, which says first whether writes are refused', () => {
   const full = { report: fullDisk };
-  const cases: [Outlook, level: string, text: string][] = [
+  const cases: [Assessment, level: string, text: string][] = [
     [look(1, {}), 'ok', 'This node works alone.'],
     [look(3, {}), 'ok', 'The cluster is healthy: all 3 nodes are up.'],
     [look(3, { c: away }), 'warning', 'Writes and queries continue, but 1 of 3 nodes is missing.'],
@@ -102,8 +102,8 @@ test('each state has its own headline, which says first whether writes are refus
   ];
   for (const [{ health }, level, text] of cases) assert.deepEqual(health, { level, text });
   assert.equal(look(3, {}, lostStoreOfC).health.level, 'warning');
-  assert.equal(outlookOf([], [], farewellEvent('removed', 0)).health.level, 'error');
-  assert.equal(outlookOf([], [], undefined, ['the clock of b is wrong']).health.level, 'warning');
+  assert.equal(assessmentOf([], [], farewellEvent('removed', 0)).health.level, 'error');
+  assert.equal(assessmentOf([], [], undefined, ['the clock of b is wrong']).health.level, 'warning');
 });
 
 test('an event says what happened, what is at risk, and what is being done', () => {

@@ -10,7 +10,7 @@ import type { FillStatus } from '../fill/index.ts';
 import type { LostStoreStatus, MemberStatus } from '../status.ts';
 import type { MemberReport, Presence } from './reports.ts';
 
-export interface MemberOutlook extends MemberStatus {
+export interface MemberHealth extends MemberStatus {
   /** Whether it responds now; missing if it is no longer a member. */
   readonly presence?: Presence | undefined;
   /** Time since it was last heard; missing if it was never heard since this node's start. */
@@ -50,7 +50,7 @@ export interface ClusterEvent {
   readonly leftMs?: number | undefined;
 }
 
-export interface Outlook {
+export interface Assessment {
   readonly health: Health;
   readonly tolerance: Tolerance;
   /** The worst first. */
@@ -63,12 +63,12 @@ export const aloneText = 'This node works alone.';
 const zonesMin = 3;
 
 /** `farewell`: from `farewellEvent`. `notes`: further warnings. */
-export function outlookOf(
-  entries: readonly MemberOutlook[],
+export function assessmentOf(
+  entries: readonly MemberHealth[],
   lostStores: readonly LostStoreStatus[],
   farewell?: ClusterEvent,
   notes: readonly string[] = [],
-): Outlook {
+): Assessment {
   const situation = new Situation(entries, lostStores);
   const severity = { error: 0, warning: 1, info: 2 };
   const events = situation.events().sort((a, b) => severity[a.level] - severity[b.level]);
@@ -83,16 +83,16 @@ export function outlookOf(
 }
 
 class Situation {
-  readonly #members: readonly MemberOutlook[];
-  readonly #actives: readonly MemberOutlook[];
+  readonly #members: readonly MemberHealth[];
+  readonly #actives: readonly MemberHealth[];
   /** Members that reads leave out now. */
-  readonly #missing: readonly MemberOutlook[];
+  readonly #missing: readonly MemberHealth[];
   readonly #lostStores: readonly LostStoreStatus[];
   readonly #full: readonly NodeName[];
   /** Members with samples that no other member has yet. */
   readonly #sole: readonly NodeName[];
 
-  constructor(entries: readonly MemberOutlook[], lostStores: readonly LostStoreStatus[]) {
+  constructor(entries: readonly MemberHealth[], lostStores: readonly LostStoreStatus[]) {
     this.#members = entries.filter(({ state }) => state === 'joining' || state === 'active' || state === 'leaving');
     this.#actives = entries.filter(({ state }) => state === 'active');
     this.#missing = this.#members.filter(({ presence }) => presence !== 'here');
@@ -247,7 +247,7 @@ class Situation {
     };
   }
 
-  #moveEvent({ name, state, presence, report }: MemberOutlook): ClusterEvent[] {
+  #moveEvent({ name, state, presence, report }: MemberHealth): ClusterEvent[] {
     if (presence !== 'here' || state === 'active') return [];
     if (state === 'joining') {
       return [{ level: 'info', node: name, what: `${name} joins: it waits until two other nodes have stored that.` }];
@@ -312,7 +312,7 @@ export function farewellEvent(state: MemberState | undefined, heldCount: number)
 
 /** `isOnly`: nothing else is missing, so nothing is lost if it is removed. */
 function missingEvent(
-  member: MemberOutlook,
+  member: MemberHealth,
   level: ClusterEvent['level'],
   risk: string | undefined,
   isOnly: boolean,
@@ -350,10 +350,10 @@ function missingEvent(
   };
 }
 
-const fillOf = ({ presence, report }: MemberOutlook): FillStatus | undefined =>
+const fillOf = ({ presence, report }: MemberHealth): FillStatus | undefined =>
   presence === 'here' ? report?.fill : undefined;
 
-function fillEvent(member: MemberOutlook): ClusterEvent[] {
+function fillEvent(member: MemberHealth): ClusterEvent[] {
   const [node, fill] = [member.name, fillOf(member)];
   if (!fill) return [];
   const { windowsDoneCount, windowsCount, trouble } = fill;
@@ -376,7 +376,7 @@ function fillEvent(member: MemberOutlook): ClusterEvent[] {
 }
 
 /** For `underWay` of the status: a line for each member that is being filled. */
-export function fillLines(members: readonly MemberOutlook[]): string[] {
+export function fillLines(members: readonly MemberHealth[]): string[] {
   return members.flatMap((member) => {
     const fill = fillOf(member);
     if (!fill) return [];
