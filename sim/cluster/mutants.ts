@@ -129,7 +129,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'a founder that nobody asks': { case: foundedByUnlisted, firstSeed: 6, decisions: { askedClaimants: () => [] } },
   'a read without two members': { firstSeed: 3, decisions: { mayLeaveOut: (storesCount) => storesCount <= 2 } },
   'a copy that calls its former cluster': { decisions: { asksFormerMembers: () => true } },
-  'a clone that passes for a moved member': { case: clonedWhileRunning, decisions: { isTwin: () => false } },
+  'a clone that passes for a moved member': { case: clonedWhileRunning, decisions: { isNameInUse: () => false } },
   'a refused delete that returns': { case: refusedAndRepeated, decisions: { fencedStores: () => [] } },
   'a refused delete that returns with a new disk': {
     case: wipedAndJoinedUninformed,

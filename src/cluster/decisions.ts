@@ -159,7 +159,7 @@ export const decisions = {
   },
 
   /** Whether a node stays out of the cluster, because another process responds under its name. */
-  isTwin(doesOtherRespond: boolean): boolean {
+  isNameInUse(doesOtherRespond: boolean): boolean {
     return doesOtherRespond;
   },
 

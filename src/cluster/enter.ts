@@ -14,7 +14,7 @@
 //   members have such directories, the first one continues the cluster, by the rules of founding.
 // - A copy at any other address asks only `--peers`, and never reveals the addresses of the original. If the peers are in no
 //   cluster, it founds one with a new id, which the other copies join.
-// - No node starts under a name that another process is using (twins.ts).
+// - No node starts under a name that another process is using (name-conflicts.ts).
 import { TimbalaError } from '../base/index.ts';
 import { Candidacy } from './candidacy.ts';
 import { acksAlone, acksForNow, ClusterState, type Member, soleActive } from './cluster-state/index.ts';
@@ -24,7 +24,7 @@ import { answerWithoutCluster, askAround, type Neighbourhood, introduce } from '
 import { type ClusterNodeOptions, type ClusterPorts, decisionsOf, timingOf } from './options.ts';
 import { type Belongings, continued, founded, joiningEntry, namesOnlyItself } from './own-entry.ts';
 import { withIgnoredRetention } from './retention.ts';
-import { confirmMove, refuseKnownClone, refuseTwin } from './twins.ts';
+import { confirmMove, refuseKnownClone, refuseNameInUse } from './name-conflicts.ts';
 
 /**
  * The name of a directory's store in its cluster state: an address may change, the name stays. If the store is not in it, the
@@ -62,7 +62,7 @@ export async function clusterStateAtStart(options: ClusterNodeOptions, ports: Cl
     return { clusterState: await save(store, await search.run()) };
   }
   const self = own.members.find((member) => member.store === store.id);
-  if (self?.address === options.address) await refuseTwin(self, options, ports);
+  if (self?.address === options.address) await refuseNameInUse(self, options, ports);
   else if (self) await confirmMove(own, self, options, ports);
   const other = await otherCluster(own, options, ports);
   if (!other) return { clusterState: await readdressed(own, options, store) };
@@ -138,7 +138,7 @@ async function joined(
   ports: ClusterPorts,
 ): Promise<ClusterState> {
   const holder = clusterState.members.find(({ name }) => name === options.name);
-  if (holder) await refuseTwin(holder, options, ports);
+  if (holder) await refuseNameInUse(holder, options, ports);
   const entry = joiningEntry(clusterState, options, ports.store.id, belongings);
   const isFounder = candidacyOf(options, ports).hasBeenAsked;
   return clusterState.with(isFounder ? entry : withIgnoredRetention(entry, clusterState, options.retention));

@@ -1,4 +1,4 @@
-// Makes the moved twin of a local part, and the local twin of a moved one. A twin is a new part with the same samples, in a directory that
+// Makes a moved part from a local one, and a local part from a moved one. The output is a new part with the same samples, in a directory that
 // the compactor commits like the result of a merge. It is complete and checked when a call resolves, and the original is never changed.
 import { mib, type Steps } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
@@ -22,7 +22,7 @@ export interface PartTransfer {
   readonly kernel: PagesKernel;
   readonly bucket: BucketPort;
   readonly partId: number;
-  /** The directory of the part, and the one to make for its twin. */
+  /** The directory of the part, and the one to make for the output. */
   readonly from: string;
   readonly to: string;
   /** Runs long work with pauses. It throws if the transfer should end, as `goOn` does. */

@@ -1,8 +1,8 @@
 // The compactor's work on the bucket: it moves parts there and back, one at a time, keeps the store's hold on its objects, and trims the
 // cache. This runs beside flushes and merges, which never wait for it.
 //
-// A move changes no part. It makes a twin (bucket/part-transfer.ts), which replaces the part in one edit of MANIFEST, as the result of a
-// merge does. If a merge or retention has taken the part meanwhile, the twin is thrown away.
+// A move changes no part. Its output (bucket/part-transfer.ts) replaces the part in one edit of MANIFEST, as the output of a
+// merge does. If a merge or retention has taken the part meanwhile, the output is thrown away.
 import {
   errorMessage,
   hasCode,
@@ -267,11 +267,11 @@ export class MoveWork {
         check();
         // MANIFEST may have noted later deletes for the part than its meta.json has.
         const { tombstoneSeq } = state.parts.get(part.id) as PartEntry;
-        const [twin] = files.commit([transfer.to], (add) =>
+        const [output] = files.commit([transfer.to], (add) =>
           commit({ add: add.map((each) => ({ ...each, tombstoneSeq })), remove: [part.id] }),
         );
         const durationMs = Math.round(clock.monotonicMs() - startMs);
-        const fields = { input: part.id, output: twin?.id, sizeBytes: part.sizeBytes, durationMs };
+        const fields = { input: part.id, output: output?.id, sizeBytes: part.sizeBytes, durationMs };
         log.info(objects === undefined ? 'part-brought-back' : 'part-moved', fields);
       });
       this.#totals.movesTotal++;

@@ -30,7 +30,7 @@ interface Lane {
   /** For each pair of a metric name with histograms, how many of its series have been examined: those with the lowest references. */
   readonly examinedCounts: Map<number, number>;
   /** Of each series with floats and histograms, one of the two is among those of some lane. */
-  readonly twins: number[];
+  readonly doubles: number[];
 }
 
 export class SeriesCensus {
@@ -41,7 +41,7 @@ export class SeriesCensus {
   readonly #single = new Set<number>();
 
   constructor(lanes: readonly HeadReader[]) {
-    this.#lanes = lanes.map((reader) => ({ reader, examinedCounts: new Map(), twins: [] }));
+    this.#lanes = lanes.map((reader) => ({ reader, examinedCounts: new Map(), doubles: [] }));
   }
 
   /** Throws HEAD_MEMORY_FULL. */
@@ -50,20 +50,20 @@ export class SeriesCensus {
     for (const { reader } of this.#lanes) {
       for (const pair of pairsOf(reader, 'start', 'exemplar')) hiddenCount += reader.pairSeriesCount(pair);
     }
-    this.#findTwins();
-    return this.#lanes.reduce((count, { twins }) => count - twins.length, this.#registeredCount - hiddenCount);
+    this.#findDoubles();
+    return this.#lanes.reduce((count, { doubles }) => count - doubles.length, this.#registeredCount - hiddenCount);
   }
 
   /** For each lane, the references that do not count. Throws HEAD_MEMORY_FULL. */
   hiddenRefs(): number[][] {
-    this.#findTwins();
-    return this.#lanes.map(({ reader, twins }) => [
+    this.#findDoubles();
+    return this.#lanes.map(({ reader, doubles }) => [
       ...withSeriesOf(reader, pairsOf(reader, 'start', 'exemplar'), (set) => set.refs()),
-      ...twins,
+      ...doubles,
     ]);
   }
 
-  #findTwins(): void {
+  #findDoubles(): void {
     const seriesCount = this.#lanes.reduce((sum, { reader }) => sum + reader.stats().seriesCount, 0);
     if (seriesCount === this.#registeredCount) return;
     const metrics = new Map<string, Uint8Array>();
@@ -81,7 +81,7 @@ export class SeriesCensus {
     this.#registeredCount = seriesCount;
   }
 
-  #examine({ reader, examinedCounts, twins }: Lane, name: Uint8Array): void {
+  #examine({ reader, examinedCounts, doubles }: Lane, name: Uint8Array): void {
     const metric = reader.findPair(metricName, name);
     if (metric === undefined) return;
     const examinedCount = examinedCounts.get(metric) ?? 0;
@@ -100,7 +100,7 @@ export class SeriesCensus {
       const pairs = reader.pairsOfSeries(ref);
       if (beside.some((pair) => pairs.includes(pair))) continue;
       const key = keyOf(pairs.filter((pair) => pair !== histogram).map(hashOf));
-      if (this.#single.delete(key)) twins.push(ref);
+      if (this.#single.delete(key)) doubles.push(ref);
       else this.#single.add(key);
     }
     examinedCounts.set(metric, refs.length);

@@ -425,7 +425,7 @@ export class Part implements Holder {
     }
   }
 
-  /** Writes the file `kept` for the moved twin of this part. */
+  /** Writes the file `kept` for the moved part that will replace this one. */
   writeKept(disk: Disk, directory: string): Steps<Omit<Moved, 'objects'>> {
     const kept = this.#blocks().filter(({ file, kind }) => file === this.#pages && !isMovedKind(kind));
     return writeKept(disk, directory, this.#pages, kept.map(({ pointer }) => pointer).toArray());

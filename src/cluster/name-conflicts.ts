@@ -11,8 +11,8 @@ import { type ClusterNodeOptions, type ClusterPorts, decisionsOf, timingOf } fro
 const asCopy = 'stop it, remove the file cluster/store from its data directory, and see docs/operating/copies.md';
 
 /** Throws CLUSTER_NAME_IN_USE if another process responds under this node's name at the address of its entry. */
-export async function refuseTwin(entry: Member, options: ClusterNodeOptions, ports: ClusterPorts): Promise<void> {
-  if (!(await isTwinAt(entry.address, options, ports))) return;
+export async function refuseNameInUse(entry: Member, options: ClusterNodeOptions, ports: ClusterPorts): Promise<void> {
+  if (!(await isNameInUseAt(entry.address, options, ports))) return;
   throw new TimbalaError(
     'CLUSTER_NAME_IN_USE',
     `${entry.name} is running on another machine, so this node stays out of the cluster and has changed nothing. ` +
@@ -31,8 +31,8 @@ export async function confirmMove(
   ports: ClusterPorts,
 ): Promise<void> {
   const refuseCloneOf = async (address: string): Promise<void> => {
-    if (!(await isTwinAt(address, options, ports))) return;
-    await ports.store.saveState('clone', cloneMark(ports.store));
+    if (!(await isNameInUseAt(address, options, ports))) return;
+    await ports.store.saveState('clone', cloneNote(ports.store));
     throw cloneError(`${self.name} is still running at its old address`);
   };
   await refuseCloneOf(self.address);
@@ -57,13 +57,13 @@ export async function confirmMove(
  * again, until the original restarts and the clone takes its place.
  */
 export async function refuseKnownClone(store: Pick<LocalStore, 'id' | 'loadState'>): Promise<void> {
-  const mark = await store.loadState('clone');
-  if (mark && compareBytes(mark, cloneMark(store)) === 0)
+  const note = await store.loadState('clone');
+  if (note && compareBytes(note, cloneNote(store)) === 0)
     throw cloneError('its original was running at an earlier start');
 }
 
-/** The mark names the store, so that it does not count for a copy of the directory. */
-function cloneMark({ id }: Pick<LocalStore, 'id'>): Uint8Array {
+/** The note names the store, so that it does not count for a copy of the directory. */
+function cloneNote({ id }: Pick<LocalStore, 'id'>): Uint8Array {
   return new TextEncoder().encode(id);
 }
 
@@ -79,7 +79,7 @@ function cloneError(evidence: string): TimbalaError {
 const refusals = ['PEER_STARTING', 'PEER_BUSY', 'CLUSTER_FOUNDING', 'RECORD_VERSION'] as const;
 
 /** Whether a process other than this one responds under this node's name at an address. */
-async function isTwinAt(address: string, options: ClusterNodeOptions, ports: ClusterPorts): Promise<boolean> {
+async function isNameInUseAt(address: string, options: ClusterNodeOptions, ports: ClusterPorts): Promise<boolean> {
   const { links, random } = ports;
   // The address may lead to this very process, which recognises the question by a random text.
   const token = String(random.float());
@@ -101,5 +101,5 @@ async function isTwinAt(address: string, options: ClusterNodeOptions, ports: Clu
   );
   links.onRequest = answer;
   links.setAddresses(new Map());
-  return decisionsOf(options).isTwin(responds && !isItself);
+  return decisionsOf(options).isNameInUse(responds && !isItself);
 }
