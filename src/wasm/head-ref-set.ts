@@ -94,13 +94,13 @@ export class RefSet {
     const symbol = name === undefined ? 0 : this.#findSymbol(name);
     if (name !== undefined && symbol === 0) return new Uint32Array(0);
     const { pairsCount } = kernel;
-    const marks = kernel.takeScratch(bitmapBytes(pairsCount));
+    const pairs = kernel.takeScratch(bitmapBytes(pairsCount));
     try {
-      kernel.exports.bitmapFill(marks.address, pairsCount, 0);
-      kernel.exports.bitmapMarkPairs(this.#address(), this.#refsCount, symbol, marks.address, pairsCount);
-      return this.#list(marks.address, pairsCount);
+      kernel.exports.bitmapFill(pairs.address, pairsCount, 0);
+      kernel.exports.bitmapMarkPairs(this.#address(), this.#refsCount, symbol, pairs.address, pairsCount);
+      return this.#list(pairs.address, pairsCount);
     } finally {
-      kernel.releaseScratch(marks);
+      kernel.releaseScratch(pairs);
     }
   }
 

@@ -435,7 +435,7 @@ export class Head {
     this.#kernel.exports.markRows(descriptor, this.#passing?.address ?? 0, this.#passingBits);
   }
 
-  /** Removes the marks of `markPassing`. */
+  /** Undoes all calls of `markPassing`. */
   clearPassing(): void {
     const address = this.#passing?.address ?? 0;
     this.#kernel.bytes.fill(0, address, address + this.#passingBits / 8);

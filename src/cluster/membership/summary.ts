@@ -5,7 +5,7 @@ import { mix } from './name-hash.ts';
 import { isGone, type TrackedMember, type MembershipState } from './state.ts';
 
 /** First byte of a summary. Other programs may put something else into acks. */
-const summaryMark = 0x54;
+const summaryTag = 0x54;
 const summaryLength = 5;
 
 /** Equal on all nodes that know the same members with the same incarnations. Members that are dead or have left do not count. */
@@ -28,13 +28,13 @@ export function summaryBytes(state: MembershipState): Uint8Array | undefined {
   if (state.broadcasts.length > 0) return undefined;
   const bytes = new Uint8Array(summaryLength);
   const view = new DataView(bytes.buffer);
-  view.setUint8(0, summaryMark);
+  view.setUint8(0, summaryTag);
   view.setUint32(1, memberSummary(state));
   return bytes;
 }
 
 /** Undefined if the bytes are not a summary. */
 export function readSummary(bytes: Uint8Array | undefined): number | undefined {
-  if (bytes?.length !== summaryLength || bytes[0] !== summaryMark) return undefined;
+  if (bytes?.length !== summaryLength || bytes[0] !== summaryTag) return undefined;
   return new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
 }

@@ -116,7 +116,7 @@ export class S3Objects implements ObjectStore {
 
 /** As the signature encodes it: some servers check the signature against the text that they have received. */
 function encode(text: string): string {
-  return encodeURIComponent(text).replaceAll(/[!'()*]/g, (mark) => `%${mark.charCodeAt(0).toString(16).toUpperCase()}`);
+  return encodeURIComponent(text).replaceAll(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
 }
 
 /** In steps, because the main thread of a node also answers requests. */

@@ -64,7 +64,7 @@ export class PushDown {
   /** Asks for `steps`, which are all steps of the plan or a stretch of them. Throws only the errors of `control`. */
   async ask(steps: Grid, evaluation: Evaluation): Promise<PushedAggregations> {
     const pushed = new Map<AggregationNode, PushedAggregation>();
-    // Fragments have no marks for delayed name removal. Start timestamps may be on other nodes than their samples.
+    // Fragments cannot delay the removal of names. Start timestamps may be on other nodes than their samples.
     const { delayedNameRemoval, usesStartTimestamps, lookbackDeltaMs } = evaluation;
     if (!this.#source.fragments || delayedNameRemoval || usesStartTimestamps) return pushed;
     const { root, grid } = this.#plan;

@@ -109,8 +109,8 @@ class FilledSide implements VectorOperator {
     if (!gap || row.isFull) return;
     const { value, onlyBeside } = this.#options;
     this.#isGap.fill(onlyBeside ? 0 : 1);
-    if (onlyBeside) this.#mark(onlyBeside, gap.partners, 1);
-    if (!isStored) this.#mark(this.#side, gap.members, 0);
+    if (onlyBeside) this.#setGaps(onlyBeside, gap.partners, 1);
+    if (!isStored) this.#setGaps(this.#side, gap.members, 0);
     for (let step = 0; step < row.stepsCount; step++) {
       if (row.has(step) || this.#isGap[step] === 0) continue;
       row.values[step] = value;
@@ -119,12 +119,12 @@ class FilledSide implements VectorOperator {
     }
   }
 
-  /** Marks the steps at which any of these series has a value. */
-  #mark(operator: VectorOperator, indexes: readonly number[], mark: 0 | 1): void {
+  /** Sets `isGap` at the steps at which any of these series has a value. */
+  #setGaps(operator: VectorOperator, indexes: readonly number[], isGap: 0 | 1): void {
     for (const index of indexes) {
       operator.read(index, this.#row);
       for (let step = 0; step < this.#row.stepsCount; step++) {
-        if (this.#row.has(step)) this.#isGap[step] = mark;
+        if (this.#row.has(step)) this.#isGap[step] = isGap;
       }
     }
   }

@@ -20,20 +20,20 @@ type Types = readonly ValueType[];
 
 const table = new Map<string, FunctionSignature>();
 
-interface Marks {
+interface Traits {
   readonly variadic?: number;
   readonly returnType?: ValueType;
   readonly experimental?: boolean;
 }
 
-function define(names: string, argumentTypes: Types, marks: Marks = {}): void {
+function define(names: string, argumentTypes: Types, traits: Traits = {}): void {
   for (const name of names.split(' ')) {
     table.set(name, {
       name,
       argumentTypes,
-      variadic: marks.variadic ?? 0,
-      returnType: marks.returnType ?? 'vector',
-      experimental: marks.experimental ?? false,
+      variadic: traits.variadic ?? 0,
+      returnType: traits.returnType ?? 'vector',
+      experimental: traits.experimental ?? false,
     });
   }
 }

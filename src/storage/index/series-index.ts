@@ -406,11 +406,11 @@ export class SeriesIndex implements Holder {
   labelNames(matchers: readonly Matcher[], keeps?: KeepsTimeline): string[] {
     const leaves = [...this.#trees.names.leaves(0, this.#counts.names)];
     if (!keeps && this.#selectsAll(matchers)) return leaves.flatMap((leaf) => leaf.names.all());
-    const marks = this.#markPairs(this.#selectKept(matchers, keeps), 0, this.#counts.pairs);
+    const used = this.#usedPairs(this.#selectKept(matchers, keeps), 0, this.#counts.pairs);
     return leaves.flatMap((leaf) =>
       leaf.names.all().filter((_, index) => {
         const end = this.#firstPairOf(leaf.firstOrdinal + index + 1);
-        return marks.subarray(leaf.firstPairs[index], end).includes(1);
+        return used.subarray(leaf.firstPairs[index], end).includes(1);
       }),
     );
   }
@@ -425,25 +425,25 @@ export class SeriesIndex implements Holder {
       this.#forEachValue(wanted, '', (leaf, index) => values.push(leaf.values.get(index)));
       return values;
     }
-    const marks = this.#markPairs(this.#selectKept(matchers, keeps), range.first, range.end);
-    for (let mark = marks.indexOf(1); mark >= 0 && values.length < limit; mark = marks.indexOf(1, mark + 1)) {
-      const leaf = this.#trees.pairs.leafAt(range.first + mark);
-      values.push(leaf.values.get(range.first + mark - leaf.firstOrdinal));
+    const used = this.#usedPairs(this.#selectKept(matchers, keeps), range.first, range.end);
+    for (let at = used.indexOf(1); at >= 0 && values.length < limit; at = used.indexOf(1, at + 1)) {
+      const leaf = this.#trees.pairs.leafAt(range.first + at);
+      values.push(leaf.values.get(range.first + at - leaf.firstOrdinal));
     }
     return values;
   }
 
   /** Returns one byte for each pair from `first` to `end − 1`: 1 if one of the series has it. */
-  #markPairs(selected: Runs, first: number, end: number): Uint8Array {
-    const marks = new Uint8Array(end - first);
+  #usedPairs(selected: Runs, first: number, end: number): Uint8Array {
+    const used = new Uint8Array(end - first);
     this.#visit(selected, (leaf, row) => {
       const rowEnd = leaf.ends[row] as number;
       for (let i = row === 0 ? 0 : (leaf.ends[row - 1] as number); i < rowEnd; i++) {
         const pair = leaf.pairs[i] as number;
-        if (pair >= first && pair < end) marks[pair - first] = 1;
+        if (pair >= first && pair < end) used[pair - first] = 1;
       }
     });
-    return marks;
+    return used;
   }
 
   /** For each value of a label, the number of series that have it. */

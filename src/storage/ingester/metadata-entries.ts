@@ -7,14 +7,14 @@ import type { MetricMetadata } from '../../wasm/index.ts';
 const version = 1;
 
 /** In an entry, the name of a metric begins with its tenant between two of these, unless that is `default`. */
-export const tenantMark = '\0';
+export const tenantDelimiter = '\0';
 
 export const keyOf = (tenant: string, metric: string): string =>
-  tenant === defaultTenant ? metric : `${tenantMark}${tenant}${tenantMark}${metric}`;
+  tenant === defaultTenant ? metric : `${tenantDelimiter}${tenant}${tenantDelimiter}${metric}`;
 export const tenantOfKey = (key: string): string =>
-  key.startsWith(tenantMark) ? key.slice(1, key.indexOf(tenantMark, 1)) : defaultTenant;
+  key.startsWith(tenantDelimiter) ? key.slice(1, key.indexOf(tenantDelimiter, 1)) : defaultTenant;
 export const metricOfKey = (key: string): string =>
-  key.startsWith(tenantMark) ? key.slice(key.indexOf(tenantMark, 1) + 1) : key;
+  key.startsWith(tenantDelimiter) ? key.slice(key.indexOf(tenantDelimiter, 1) + 1) : key;
 
 export interface MetadataEntry extends MetricMetadata {
   /** When a client last sent these texts, to within an hour. Of two entries for one metric, the later one stays. */

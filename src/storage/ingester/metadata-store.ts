@@ -15,7 +15,7 @@ import {
   keyOf,
   type MetadataEntry,
   metricOfKey,
-  tenantMark,
+  tenantDelimiter,
   tenantOfKey,
   writeEntry,
 } from './metadata-entries.ts';
@@ -76,7 +76,7 @@ export class MetadataStore {
   add(sent: readonly MetricMetadata[], nowMs: number, tenant = defaultTenant): void {
     for (const { metric: name, type, help, unit } of sent) {
       // No series has such a long name. The other could pass for that of another tenant.
-      if (name.length > textLengthMax || name.startsWith(tenantMark)) continue;
+      if (name.length > textLengthMax || name.startsWith(tenantDelimiter)) continue;
       const metric = keyOf(tenant, name);
       this.#addOne({ metric, type, help: shortened(help), unit: shortened(unit), sentMs: Math.floor(nowMs) });
     }

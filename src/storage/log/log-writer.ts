@@ -64,7 +64,7 @@ interface Group {
 }
 
 /** Longest time until the header shows which frames are durable. */
-const markDelayMs = secondMs;
+const noteDelayMs = secondMs;
 const groupBytesInitial = 64 * 1024;
 /**
  * Groups up to this size are written synchronously. That only copies them to the system's memory, which is faster than passing them to
@@ -89,7 +89,7 @@ export class LogWriter {
   /** Set while the next group waits for more writers. */
   #endLinger: (() => void) | undefined;
   #fatal: TimbalaError | undefined;
-  #isMarkDue = false;
+  #isNoteDue = false;
   /** Size of all segments of the present generation. */
   generationBytes = 0;
   /** The part of them that defines series. */
@@ -162,7 +162,7 @@ export class LogWriter {
   }
 
   #closeSegment(segment: Segment): void {
-    this.#markDurable(segment);
+    this.#noteDurable(segment);
     segment.file.close();
   }
 
@@ -170,7 +170,7 @@ export class LogWriter {
    * Stores in the header, and in a file beside the segments, which frames are on disk. This is not synced: after a crash, an older number
    * is still true. It is only needed to recognize files that were cut or replaced.
    */
-  #markDurable({ file, header }: Segment): void {
+  #noteDurable({ file, header }: Segment): void {
     const { disk, ingester } = this.#options;
     noteProgress(disk, ingester, { durable: this.#durable });
     try {
@@ -180,12 +180,12 @@ export class LogWriter {
     }
   }
 
-  #scheduleMark(): void {
-    if (this.#isMarkDue) return;
-    this.#isMarkDue = true;
-    this.#options.clock.setTimer(markDelayMs, () => {
-      this.#isMarkDue = false;
-      if (this.#segment && !this.#fatal) this.#markDurable(this.#segment);
+  #scheduleNote(): void {
+    if (this.#isNoteDue) return;
+    this.#isNoteDue = true;
+    this.#options.clock.setTimer(noteDelayMs, () => {
+      this.#isNoteDue = false;
+      if (this.#segment && !this.#fatal) this.#noteDurable(this.#segment);
     });
   }
 
@@ -313,7 +313,7 @@ export class LogWriter {
     this.#lastWaitersCount = group.waiters.length;
     this.commitsTotal++;
     this.#release(group);
-    this.#scheduleMark();
+    this.#scheduleNote();
     for (const { resolve } of group.waiters) resolve();
   }
 
