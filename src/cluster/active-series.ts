@@ -5,12 +5,11 @@ import { errorMessage } from '../base/index.ts';
 import type { Tenants } from '../model/index.ts';
 import type { Timer } from '../ports/index.ts';
 import { bytes, type Encoded, list, optional, struct, text, uvarint } from './codec.ts';
-import type { NodeName } from './contracts.ts';
+import type { Liveness, NodeName } from './contracts.ts';
 import type { Question } from './exchange.ts';
 import { formatsOf } from './formats.ts';
 import type { SpreadContext } from './metric-metadata.ts';
 import { PartitionSet } from './partition-set.ts';
-import type { Liveness } from './status.ts';
 import type { PartitionOrder } from './topology.ts';
 
 const keysRequest = struct({ keys: list(uvarint) });

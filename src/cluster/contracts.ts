@@ -306,3 +306,6 @@ export interface PeerLinks {
   /** Sets the addresses of all nodes, from the cluster state. Nodes that are missing are disconnected. */
   setAddresses(addresses: ReadonlyMap<NodeName, string>): void;
 }
+
+/** Whether gossip holds a member to be alive; undefined if it has no opinion. */
+export type Liveness = (name: NodeName) => boolean | undefined;

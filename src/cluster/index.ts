@@ -48,7 +48,8 @@ export {
   type WantedOfShared,
 } from './read/index.ts';
 export { ClusterState, type Member, type MemberState } from './cluster-state/index.ts';
-export { type ClusterStatus, type Liveness, type LostStoreStatus, type MemberStatus, whyAlone } from './status.ts';
+export { type ClusterStatus, type LostStoreStatus, type MemberStatus, whyAlone } from './status.ts';
+export type { Liveness } from './contracts.ts';
 export { type ClusterTiming, defaultClusterTiming } from './timing.ts';
 export type { PartitionOrder, Place } from './topology.ts';
 export type { MemberForBackups } from './backups.ts';

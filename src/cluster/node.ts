@@ -4,7 +4,7 @@ import { errorMessage, secondMs, type Span, TimbalaError } from '../base/index.t
 import type { Random, Timer } from '../ports/index.ts';
 import { MemberForLimits } from './active-series.ts';
 import { MemberForBackups } from './backups.ts';
-import type { DecodedWrite, DeleteRequest, NodeName, ReadSelection } from './contracts.ts';
+import type { DecodedWrite, DeleteRequest, Liveness, NodeName, ReadSelection } from './contracts.ts';
 import type { OwnerToken } from './decisions.ts';
 import { Deleter, refuseProposals } from './deletes.ts';
 import { Departures, forgetWishToLeave } from './departures.ts';
@@ -29,8 +29,15 @@ import {
   Reports,
   type Tolerance,
 } from './health/index.ts';
-import type { PlanInput, ReadPlan } from './read/index.ts';
-import { type ClusterRead, type ReadCounters, ClusterReader, type ReadOptions, type ReadStream } from './read/index.ts';
+import {
+  type ClusterRead,
+  ClusterReader,
+  type PlanInput,
+  type ReadCounters,
+  type ReadOptions,
+  type ReadPlan,
+  type ReadStream,
+} from './read/index.ts';
 import { Dropper } from './rebalance/index.ts';
 import type { ClusterState } from './cluster-state/index.ts';
 import {
@@ -47,7 +54,7 @@ import { type WriteCounters, Writer } from './replicate/index.ts';
 import { applyRetention } from './retention.ts';
 import { MemberForRules } from './rules.ts';
 import { NodeState } from './node-state.ts';
-import { clusterStatus, type ClusterStatus, type Liveness, notesOf } from './status.ts';
+import { clusterStatus, type ClusterStatus, notesOf } from './status.ts';
 import type { ClusterTiming } from './timing.ts';
 
 /** How often the node determines again which formats all members read. */

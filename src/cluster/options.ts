@@ -1,7 +1,7 @@
 // Settings of a cluster node, and its ports to everything outside.
 import { type DocumentSet } from '../documents/index.ts';
 import type { Clock, Log, Random } from '../ports/index.ts';
-import type { LocalStore, NodeName, PeerLinks } from './contracts.ts';
+import type { Liveness, LocalStore, NodeName, PeerLinks } from './contracts.ts';
 import { type Decisions, decisions } from './decisions.ts';
 import type { ToldFormats } from './formats.ts';
 import type { ClusterState } from './cluster-state/index.ts';
@@ -9,7 +9,6 @@ import type { WantedNow } from './horizons.ts';
 import type { LocalActiveSeries } from './active-series.ts';
 import type { LocalMetadata } from './metric-metadata.ts';
 import type { MemberVitals } from './health/index.ts';
-import type { Liveness } from './status.ts';
 import type { RetentionWish } from './retention.ts';
 import { type ClusterTiming, defaultClusterTiming } from './timing.ts';
 import type { Place } from './topology.ts';

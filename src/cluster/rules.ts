@@ -1,12 +1,11 @@
 // What the evaluation of rules needs from a member: its place among the owners of a partition, and the reports of the other members. A
 // report is opaque here.
 import { bytes, type Encoded, struct } from './codec.ts';
-import type { NodeName } from './contracts.ts';
+import type { Liveness, NodeName } from './contracts.ts';
 import type { Question } from './exchange.ts';
 import { formatsOf } from './formats.ts';
 import { nothing } from './messages.ts';
 import type { SpreadContext } from './metric-metadata.ts';
-import type { Liveness } from './status.ts';
 
 const reportReply = struct({ report: bytes });
 const question: Question<Encoded<typeof nothing>, Encoded<typeof reportReply>> = {

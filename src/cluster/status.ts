@@ -3,7 +3,7 @@
 import { minuteMs } from '../base/index.ts';
 import { clockText } from './clocks.ts';
 import { commonFormats, formatNotes, type ToldFormats } from './formats.ts';
-import type { NodeName, StateHash, StoreId } from './contracts.ts';
+import type { Liveness, NodeName, StateHash, StoreId } from './contracts.ts';
 import { acksForNow, type ClusterState, type Member, type MemberState, soleActive } from './cluster-state/index.ts';
 import type { FillStatus } from './fill/index.ts';
 import type { NodeState } from './node-state.ts';
@@ -80,8 +80,6 @@ export function whyAlone({ onlyEntry }: ClusterState): string | undefined {
   }
   return undefined;
 }
-
-export type Liveness = (name: NodeName) => boolean | undefined;
 
 interface Work extends Pick<ClusterStatus, 'fill' | 'copyBytesPerSecondMax'> {
   readonly dueCount: number;

@@ -8,7 +8,7 @@ import { buildVector } from './operators/build.ts';
 import type { BuildContext } from './operators/build-context.ts';
 import { buildRange } from './operators/build-range.ts';
 import { evaluateScalar } from './operators/build-scalar.ts';
-import { newEvaluation } from './operators/operator.ts';
+import { newEvaluation } from './operators/evaluation.ts';
 import { removeMarkedNames } from './operators/series-naming.ts';
 import { formatPosition } from './parse/index.ts';
 import { Grid, subqueryGrid } from './plan/grid.ts';

@@ -5,38 +5,8 @@ import type { Labels } from '../model/index.ts';
 import { matchGroups } from './operators/matching-signature.ts';
 import type { Position, VectorMatching } from './parse/ast.ts';
 import type { Selection } from './queryable.ts';
-import type { QueryStats } from './result.ts';
+import type { ExplainedPart, ExplainedQuery, QueryStats, Unmatched } from './result.ts';
 import type { OutputSeries, Row, VectorOperator } from './operators/operator.ts';
-
-/** Series of one side of an operator that have no partner on the other. */
-export interface Unmatched {
-  readonly seriesCount: number;
-  /** The first ones. */
-  readonly examples: readonly Labels[];
-}
-
-export interface ExplainedPart {
-  /** As it was written. */
-  readonly text: string;
-  readonly seriesCount: number;
-  /** Values that it returned, at all steps of all series that were read. */
-  readonly pointsCount: number;
-  /** Samples read from the storage, for this part and those below. */
-  readonly samplesCount: number;
-  /** Further samples, which rollups stood for. */
-  readonly rolledUpCount: number;
-  readonly durationMs: number;
-  /** Of an operator that pairs the series of two vectors. */
-  readonly unmatched?: { readonly left: Unmatched; readonly right: Unmatched };
-  readonly parts: readonly ExplainedPart[];
-}
-
-/** Of one query. */
-export interface ExplainedQuery {
-  /** The time in which the storage found the series, on all nodes. */
-  readonly selectMs: number;
-  readonly parts: readonly ExplainedPart[];
-}
 
 /** Enough examples to see what the series have in common. */
 const unmatchedShownMax = 5;

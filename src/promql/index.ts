@@ -6,7 +6,7 @@ export {
   PromqlEngine,
   type RangeQuery,
 } from './engine.ts';
-export type { ExplainedPart, ExplainedQuery, Unmatched } from './explanation.ts';
+export type { ExplainedPart, ExplainedQuery, Unmatched } from './result.ts';
 export { evaluateFragment } from './fragments/evaluate-fragment.ts';
 export { fragmentRequestKind } from './fragments/fragment-request.ts';
 export type { StoredShare } from './fragments/share-series.ts';

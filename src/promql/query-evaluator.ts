@@ -7,7 +7,7 @@ import { stitch } from './fragments/stitch.ts';
 import { samplesPerHistogram } from './histograms/index.ts';
 import { buildVector } from './operators/build.ts';
 import type { BuildContext } from './operators/build-context.ts';
-import type { Evaluation } from './operators/operator.ts';
+import type { Evaluation } from './operators/evaluation.ts';
 import { removeMarkedNames } from './operators/series-naming.ts';
 import type { Grid } from './plan/grid.ts';
 import { type PlanNode, planType } from './plan/plan-node.ts';

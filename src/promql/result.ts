@@ -1,7 +1,6 @@
 // The result of a query, as columns. It is complete before the first byte is sent, because an error cannot follow a 200. The caller owns
 // the arrays. Several series may share one array of timestamps: do not write to it, and compare arrays by identity to format each once.
 import type { Labels } from '../model/index.ts';
-import type { ExplainedQuery } from './explanation.ts';
 import type { FloatHistogram, HistogramAt } from './histograms/index.ts';
 
 export interface ScalarResult {
@@ -57,6 +56,36 @@ export interface QueryStats {
   samplesReturnedCount: number;
   /** The highest number of samples that this node had in memory at one time, those of the result included. */
   samplesPeakCount: number;
+}
+
+/** Series of one side of an operator that have no partner on the other. */
+export interface Unmatched {
+  readonly seriesCount: number;
+  /** The first ones. */
+  readonly examples: readonly Labels[];
+}
+
+export interface ExplainedPart {
+  /** As it was written. */
+  readonly text: string;
+  readonly seriesCount: number;
+  /** Values that it returned, at all steps of all series that were read. */
+  readonly pointsCount: number;
+  /** Samples read from the storage, for this part and those below. */
+  readonly samplesCount: number;
+  /** Further samples, which rollups stood for. */
+  readonly rolledUpCount: number;
+  readonly durationMs: number;
+  /** Of an operator that pairs the series of two vectors. */
+  readonly unmatched?: { readonly left: Unmatched; readonly right: Unmatched };
+  readonly parts: readonly ExplainedPart[];
+}
+
+/** Of one query. */
+export interface ExplainedQuery {
+  /** The time in which the storage found the series, on all nodes. */
+  readonly selectMs: number;
+  readonly parts: readonly ExplainedPart[];
 }
 
 export interface QueryResult {

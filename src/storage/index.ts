@@ -44,7 +44,8 @@ export type { IngesterOptions, ReplicationOptions } from './ingester/ingester-op
 export { defaultIngesterLimits, type IngesterLimits } from './ingester/limits.ts';
 export { MetadataFile } from './ingester/metadata-file.ts';
 export type { MetadataDifference } from './ingester/metadata-store.ts';
-export { Reader, type ReaderOptions } from './reader/reader.ts';
+export { Reader } from './reader/reader.ts';
+export type { ReaderOptions } from './reader/open-store.ts';
 export { type ReadControl, type ReadRequest, ReadSession } from './reader/session.ts';
 export { CellReader } from './partitions/cell-reader.ts';
 export type { PieceCommits } from './compactor/piece-commits.ts';

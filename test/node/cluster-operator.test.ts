@@ -84,8 +84,8 @@ test('a node does not take the name of a member that is running', async (t) => {
   const cluster = await formed(t, 3);
   const before = await membersAt(cluster.at(1));
   for (const disk of [new SimDisk(), cluster.at(0).disk.afterCrash(undefined)]) {
-    const twin = startBeside(t, cluster, disk, { 'gossip-advertise-addr': cluster.names[0] ?? '' });
-    assert.match(await failureOf(twin), /CLUSTER_NAME_IN_USE/);
+    const namesake = startBeside(t, cluster, disk, { 'gossip-advertise-addr': cluster.names[0] ?? '' });
+    assert.match(await failureOf(namesake), /CLUSTER_NAME_IN_USE/);
   }
   assert.deepEqual(await membersAt(cluster.at(1)), before);
 });

@@ -6,10 +6,9 @@
 // a while, and other nodes end it if they no longer hear from this one.
 import { errorMessage } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
-import type { NodeName } from '../contracts.ts';
+import type { Liveness, NodeName } from '../contracts.ts';
 import { commonFormats, type ToldFormats } from '../formats.ts';
 import { PartitionSet } from '../partition-set.ts';
-import type { Liveness } from '../status.ts';
 import type { Topology } from '../topology.ts';
 import type { FilledPartitions } from './filled.ts';
 import { Mender } from './mender.ts';

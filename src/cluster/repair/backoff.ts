@@ -2,8 +2,7 @@
 // again and again. An owner that was heard again is asked at once.
 import { hasCode } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
-import type { NodeName } from '../contracts.ts';
-import type { Liveness } from '../status.ts';
+import type { Liveness, NodeName } from '../contracts.ts';
 
 /** Doubles with each failure in a row up to this many times. */
 const doublingsMax = 4;

@@ -18,7 +18,8 @@ import { messages } from '../histograms/index.ts';
 import { type Grouping, groupSeries } from './grouping.ts';
 import { HistogramGroups } from './histogram-groups.ts';
 import { toFloats } from './histogram-steps.ts';
-import { type Evaluation, type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 import { QuantileAccumulator } from './quantile.ts';
 
 /** The other operators select or count series (select-k.ts, limit-ratio.ts, count-values.ts). */

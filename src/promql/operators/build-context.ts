@@ -2,7 +2,8 @@
 import type { Grid } from '../plan/grid.ts';
 import type { AggregationNode, InstantSelectorNode, PlanNode, RangeSelectorNode } from '../plan/plan-node.ts';
 import type { Selection } from '../queryable.ts';
-import type { Evaluation, VectorOperator } from './operator.ts';
+import type { VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 
 export interface BuildContext {
   /** The text of the whole query. */

@@ -5,7 +5,8 @@ import { histogramLabel } from '../histograms/index.ts';
 import { formatFloat } from '../numbers/index.ts';
 import type { AggregationNode } from '../plan/plan-node.ts';
 import { groupLabels } from './grouping.ts';
-import { type Evaluation, type OutputSeries, Row, RowsOperator, type VectorOperator } from './operator.ts';
+import { type OutputSeries, Row, RowsOperator, type VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 
 export function countValues(
   node: AggregationNode,

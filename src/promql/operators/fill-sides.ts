@@ -6,7 +6,8 @@ import type { VectorMatching } from '../parse/ast.ts';
 import type { BinaryNode } from '../plan/plan-node.ts';
 import { isComparison } from '../functions/binary-kernels.ts';
 import { matchedLabels, matchGroups } from './matching-signature.ts';
-import { type Evaluation, type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 
 type SideName = 'left' | 'right';
 type Sides = Readonly<Record<SideName, VectorOperator>>;

@@ -1,7 +1,8 @@
 // Functions of single values: abs, clamp, round, sin, hour, … and negation.
 import type { FloatFunction } from '../functions/index.ts';
 import { multiply } from '../histograms/index.ts';
-import type { Evaluation, OutputSeries, Row, VectorOperator } from './operator.ts';
+import type { OutputSeries, Row, VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 import { keepWhere } from './binary-combine.ts';
 import { mapSteps, toFloats } from './histogram-steps.ts';
 import { dropNames } from './series-naming.ts';

@@ -2,7 +2,8 @@
 // values.
 import type { FloatHistogram } from '../histograms/index.ts';
 import { toFloats } from './histogram-steps.ts';
-import type { Evaluation, OutputSeries, Row, VectorOperator } from './operator.ts';
+import type { OutputSeries, Row, VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 import { dropNames } from './series-naming.ts';
 
 export class HistogramFunctionOperator implements VectorOperator {

@@ -3,7 +3,8 @@
 import { parseGoFloat } from '../numbers/index.ts';
 import type { AnnotationSite } from '../annotations.ts';
 import { type FloatHistogram, messages } from '../histograms/index.ts';
-import { type Evaluation, type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 import { dropNames } from './series-naming.ts';
 
 const bucketLabel = 'le';

@@ -10,7 +10,8 @@ import type { BuildContext } from './build-context.ts';
 import { evaluateScalar } from './build-scalar.ts';
 import { keepWhere } from './binary-combine.ts';
 import { HistogramOperator, type OfEitherKind } from './histogram-operator.ts';
-import { type Evaluation, type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 
 export function buildHistogramQuantiles(node: CallNode, grid: Grid, context: BuildContext): VectorOperator {
   const [vector, label, ...scalars] = node.arguments as [PlanNode, PlanNode, ...PlanNode[]];

@@ -5,7 +5,8 @@ import type { Labels } from '../../model/index.ts';
 import { identifyingLabels } from '../plan/info-selector.ts';
 import { executionError } from './errors.ts';
 import { LabelSubset } from './label-subset.ts';
-import { type Evaluation, type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 import { bracedLabels } from './vector-matching.ts';
 
 /** Two series of one metric whose newest samples have the same timestamp, which is an error. */

@@ -9,7 +9,8 @@ import { executionError } from './errors.ts';
 import { InfoTargets, type InfoTarget, type Tie } from './info-targets.ts';
 import { InstantSelectorOperator } from './instant-selector.ts';
 import { metadataLabels } from './label-subset.ts';
-import { type Evaluation, type OutputSeries, readForEffects, Row, type VectorOperator } from './operator.ts';
+import { type OutputSeries, readForEffects, Row, type VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 import { bracedLabels } from './vector-matching.ts';
 
 /** `node` must have the arguments that plan/info-selector.ts makes. */

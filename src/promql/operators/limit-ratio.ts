@@ -2,7 +2,8 @@
 // and `limit_ratio(r - 1, v)` together select every series once. The hash is that of Prometheus (XXH64 over its packed labels), so the
 // selection is the same, too.
 import type { Labels } from '../../model/index.ts';
-import type { Evaluation, OutputSeries, Row, VectorOperator } from './operator.ts';
+import type { OutputSeries, Row, VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 import { executionError } from './errors.ts';
 import { keepWhere } from './binary-combine.ts';
 

@@ -7,7 +7,8 @@ import type { InstantSelectorNode, RangeSelectorNode } from '../plan/plan-node.t
 import type { SelectedSeries, Selection, TimeRange } from '../queryable.ts';
 import { readEncoded } from './instant-selector.ts';
 import type { SeriesHistograms } from './loaded-series.ts';
-import { type Evaluation, type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 import { addStarts } from './start-timestamps.ts';
 
 export interface RangeSource {

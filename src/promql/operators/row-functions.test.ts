@@ -7,7 +7,8 @@ import { Labels, type SampleBuffer } from '../../model/index.ts';
 import { rangeFunctions } from '../functions/index.ts';
 import { LimitedQueryControl } from '../query-control.ts';
 import { Grid } from '../plan/grid.ts';
-import { newEvaluation, Row } from './operator.ts';
+import { Row } from './operator.ts';
+import { newEvaluation } from './evaluation.ts';
 import { RangeFunctionOperator } from './range-function.ts';
 import { rowFunction } from './row-functions.ts';
 

@@ -7,14 +7,8 @@ import { executionError } from './errors.ts';
 import { formatGeneral } from '../numbers/index.ts';
 import { groupSeries } from './grouping.ts';
 import { orNone, stepsBytes, toFloats } from './histogram-steps.ts';
-import {
-  type Evaluation,
-  type HistogramSteps,
-  type OutputSeries,
-  Row,
-  RowsOperator,
-  type VectorOperator,
-} from './operator.ts';
+import { type HistogramSteps, type OutputSeries, Row, RowsOperator, type VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 import { highestFirst, lowestFirst, ValueHeaps } from './value-heap.ts';
 
 type SelectingNode = AggregationNode & { operator: 'topk' | 'bottomk' | 'limitk' };

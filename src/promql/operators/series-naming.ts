@@ -4,7 +4,8 @@
 import { Labels, metricNameLabel } from '../../model/index.ts';
 import { duplicateLabelsError } from './errors.ts';
 import { metadataLabels } from './label-subset.ts';
-import { type Evaluation, type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 
 /** Any UTF-8 text that is not empty. The parser writes U+FFFD for bytes that are not UTF-8. */
 export function isLabelName(name: string): boolean {

@@ -5,7 +5,8 @@ import type { BinaryNode } from '../plan/plan-node.ts';
 import { keepWhere } from './binary-combine.ts';
 import { addPresence } from './histogram-steps.ts';
 import { matchGroups } from './matching-signature.ts';
-import { type Evaluation, keepRow, type OutputSeries, readForEffects, Row, type VectorOperator } from './operator.ts';
+import { type OutputSeries, readForEffects, Row, type VectorOperator } from './operator.ts';
+import { type Evaluation, keepRow } from './evaluation.ts';
 
 /** A series of the result. `mask`: 1 at steps where it is kept. Undefined: kept at all steps. */
 interface Kept {

@@ -2,14 +2,8 @@
 // add a warning.
 import { Labels } from '../../model/index.ts';
 import { naturalCompare } from '../functions/index.ts';
-import {
-  type Evaluation,
-  type OutputSeries,
-  readAll,
-  type Row,
-  RowsOperator,
-  type VectorOperator,
-} from './operator.ts';
+import { type OutputSeries, type Row, RowsOperator, type VectorOperator } from './operator.ts';
+import { type Evaluation, readAll } from './evaluation.ts';
 
 /** Sorts by value. NaN is last in both directions, and equal values keep their order. For a grid of one step. */
 export function sortByValue(input: VectorOperator, descending: boolean, evaluation: Evaluation): VectorOperator {

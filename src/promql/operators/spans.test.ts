@@ -5,7 +5,8 @@ import fc from 'fast-check';
 import { SampleBuffer } from '../../model/index.ts';
 import { LimitedQueryControl } from '../query-control.ts';
 import { Grid } from '../plan/grid.ts';
-import { newEvaluation, Row } from './operator.ts';
+import { Row } from './operator.ts';
+import { newEvaluation } from './evaluation.ts';
 import { reachOfSteps } from './sample-lookup.ts';
 import { SampleSpan } from './spans.ts';
 

@@ -2,7 +2,7 @@
 import type { SampleBuffer } from '../../model/index.ts';
 import type { SelectedSeries, TimeRange } from '../queryable.ts';
 import type { SeriesHistograms } from './loaded-series.ts';
-import type { Evaluation } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 
 /** Adds the start timestamps to samples and histograms that have just been read. Returns the histograms. */
 export function addStarts(

@@ -9,7 +9,8 @@ import { isComparison, isTrim } from '../functions/binary-kernels.ts';
 import { executionError } from './errors.ts';
 import { addPresence } from './histogram-steps.ts';
 import { type MatchGroup, matchedLabels, matchGroups } from './matching-signature.ts';
-import { type Evaluation, keepRow, type OutputSeries, readForEffects, Row, type VectorOperator } from './operator.ts';
+import { type OutputSeries, readForEffects, Row, type VectorOperator } from './operator.ts';
+import { type Evaluation, keepRow } from './evaluation.ts';
 import { metadataLabels } from './label-subset.ts';
 
 /** The two series of a result, or its finished row if its group was evaluated in the constructor. */

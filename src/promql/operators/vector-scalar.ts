@@ -2,7 +2,8 @@
 import type { BinaryNode } from '../plan/plan-node.ts';
 import { type Combine, combiner } from './binary-combine.ts';
 import { isComparison, isTrim } from '../functions/binary-kernels.ts';
-import { type Evaluation, type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import type { Evaluation } from './evaluation.ts';
 import { dropNames } from './series-naming.ts';
 
 export class VectorScalarOperator implements VectorOperator {

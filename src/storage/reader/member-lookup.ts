@@ -1,10 +1,18 @@
 // Answers questions about the series of one source without reading their samples: their labels, and whether all samples in a range are
 // deleted. A *member* is a series' number in the source: its position in a part, or its reference in a head.
 import type { Labels } from '../../model/index.ts';
+import type { HeadReader } from '../../wasm/index.ts';
+import type { HeadIndex } from '../head/head-postings.ts';
 import type { Part, TimeInterval } from '../part/index.ts';
 import { rangesOutside } from '../tombstones.ts';
 import type { DeletedIntervals } from './deletions.ts';
-import type { HeadView } from './reader.ts';
+import type { PartitionIndex } from './partition-index.ts';
+
+export interface HeadView {
+  readonly reader: HeadReader;
+  readonly index: HeadIndex;
+  readonly partitions: PartitionIndex;
+}
 
 export interface MemberLookup {
   labels(member: number): Labels;

@@ -5,7 +5,6 @@
 // twice, and merging removes duplicates. In the other order, the session could miss a generation.
 import { assert, holdsPartition } from '../../base/index.ts';
 import { type Labels, type Matcher, TimestampKeys } from '../../model/index.ts';
-import type { Clock } from '../../ports/index.ts';
 import type { HeadFrame } from '../../wasm/index.ts';
 import type { HeadExtent } from '../head/head-postings.ts';
 import { labelsBytesUsual, longTextBytes } from '../label-memory.ts';
@@ -16,12 +15,12 @@ import type { HorizonKind } from '../retention/horizons.ts';
 import { horizonOf } from '../retention/retention.ts';
 import type { DamagedParts } from './damaged-parts.ts';
 import type { DeletedIntervals, Deletions } from './deletions.ts';
-import { lookUpInHead, lookUpInPart, type MemberLookup } from './member-lookup.ts';
+import { type HeadView, lookUpInHead, lookUpInPart, type MemberLookup } from './member-lookup.ts';
 import { type MergedSeries, type ReplicaSeries, SelectionReader } from './merged-series.ts';
 import { Found, labelSets, texts } from './found-labels.ts';
 import { membersWithin, roundedRange } from './part-members.ts';
 import { membersOfBoth, partitionsOfBitmap, refsInPartitions } from './partition-index.ts';
-import type { HeadView, Reader } from './reader.ts';
+import type { OpenStore } from './open-store.ts';
 import { type SeriesList, uniteFingerprints, uniteSeries } from './series-list.ts';
 import { ShownLabels } from './shown-labels.ts';
 import { ActiveSource, FrozenSource, PartSource, seriesPerFrame, type Source } from './sources.ts';
@@ -73,8 +72,7 @@ interface LabelTexts {
 }
 
 export class ReadSession {
-  readonly #reader: Reader;
-  readonly #clock: Clock;
+  readonly #store: OpenStore;
   readonly #horizon: HorizonKind;
   #view: Promise<View> | undefined;
   #closed = false;
@@ -84,11 +82,10 @@ export class ReadSession {
   readonly #damaged: DamagedParts | undefined;
 
   /** `damaged` collects damage, which is then left out of the answers. Without it, damage is an error. */
-  constructor(reader: Reader, clock: Clock, horizon: HorizonKind, damaged?: DamagedParts) {
+  constructor(store: OpenStore, horizon: HorizonKind, damaged?: DamagedParts) {
     this.#horizon = horizon;
-    this.#reader = reader;
+    this.#store = store;
     this.#damaged = damaged;
-    this.#clock = clock;
   }
 
   /** What the answers so far may lack, and why. */
@@ -120,9 +117,9 @@ export class ReadSession {
   }
 
   async #takeView(): Promise<View> {
-    const snapshot = await this.#reader.snapshot();
-    const catalog = await this.#reader.enterCatalog(snapshot.catalogVersionMin);
-    return { snapshot, catalog, horizonMs: horizonOf(catalog, this.#clock.nowMs()) };
+    const snapshot = await this.#store.snapshot();
+    const catalog = await this.#store.enterCatalog(snapshot.catalogVersionMin);
+    return { snapshot, catalog, horizonMs: horizonOf(catalog, this.#store.clock.nowMs()) };
   }
 
   /** Releases the snapshot. Series that were selected must not be read any more. */
@@ -135,8 +132,8 @@ export class ReadSession {
   async #release(taken: Promise<View> | undefined): Promise<void> {
     const view = await taken?.catch(() => undefined); // a view that failed pins nothing
     if (!view) return;
-    this.#reader.ingester.notify('release', { snapshotId: view.snapshot.snapshotId });
-    this.#reader.leaveCatalog(view.catalog);
+    this.#store.ingester.notify('release', { snapshotId: view.snapshot.snapshotId });
+    this.#store.leaveCatalog(view.catalog);
   }
 
   async select(requests: readonly ReadRequest[], control: ReadControl): Promise<{ series: MergedSeries[] }[]> {
@@ -160,16 +157,16 @@ export class ReadSession {
     const key = selectionKey(matchers, overlap, rounded);
     const inHeads = overlap.generations.map(({ headId, slot }) => {
       control.check();
-      return this.#reader.head(headId).index.selectUnended(matchers, slot, rounded.startMs);
+      return this.#store.head(headId).index.selectUnended(matchers, slot, rounded.startMs);
     });
-    const cached = this.#reader.lists.get(key, inHeads);
+    const cached = this.#store.lists.get(key, inHeads);
     const members = cached?.members ?? this.#orderedMembers({ ...rounded, matchers }, overlap, inHeads, control);
     // The horizon of a series is looked up once, and not for each part as its deletes are.
-    const horizons = this.#reader.horizons(view.catalog, this.#horizon);
-    const sources = await this.#sources(view, this.#reader.deletions(view.catalog, 'none'), overlap, members, control);
+    const horizons = this.#store.horizons(view.catalog, this.#horizon);
+    const sources = await this.#sources(view, this.#store.deletions(view.catalog, 'none'), overlap, members, control);
     control.check();
     const list = cached?.list ?? this.#listSeries(key, sources, members, control);
-    const fingerprintOf = (series: number): Uint8Array => this.#reader.fingerprint(list.labels[series] as Labels);
+    const fingerprintOf = (series: number): Uint8Array => this.#store.fingerprint(list.labels[series] as Labels);
     const parts = { sources, places: list, range: { startMs, endMs }, fingerprintOf, keys: new TimestampKeys() };
     const horizonMsOf = (series: number): number => horizons.of(list.labels[series] as Labels);
     return {
@@ -186,11 +183,11 @@ export class ReadSession {
   ): Uint32Array[] {
     const inParts = parts.map((entry) => {
       control.check();
-      return membersWithin(this.#reader.part(entry), matchers, range);
+      return membersWithin(this.#store.part(entry), matchers, range);
     });
     // The result has at least this many series. A query that is too large can therefore fail before anything is sorted or read.
     control.addBytes(labelsBytesUsual * longest([...inParts, ...inHeads]));
-    const readers = generations.map(({ headId }) => this.#reader.head(headId).reader);
+    const readers = generations.map(({ headId }) => this.#store.head(headId).reader);
     return [...inParts, ...readers.map((reader, i) => reader.inLabelOrder(inHeads[i] as Uint32Array))];
   }
 
@@ -210,7 +207,7 @@ export class ReadSession {
       control.addBytes(bytes);
       labelsBytes += bytes;
     });
-    this.#reader.lists.set(key, { list, members, labelsBytes });
+    this.#store.lists.set(key, { list, members, labelsBytes });
     return list;
   }
 
@@ -230,12 +227,12 @@ export class ReadSession {
     const overlap = { parts: of === 'head' ? [] : whole.parts, generations: of === 'parts' ? [] : whole.generations };
     if (overlap.generations.length > 0) this.hasReadHead = true;
     const members: Uint32Array<ArrayBufferLike>[] = [];
-    for (const entry of overlap.parts) members.push(await this.#reader.positionsOf(entry, partitions));
+    for (const entry of overlap.parts) members.push(await this.#store.positionsOf(entry, partitions));
     for (const { headId } of overlap.generations) {
-      members.push(this.#reader.partitionsOfHead(headId).members(partitions));
+      members.push(this.#store.partitionsOfHead(headId).members(partitions));
     }
     control.check();
-    const sources = await this.#sources(view, this.#reader.deletions(view.catalog), overlap, members, control);
+    const sources = await this.#sources(view, this.#store.deletions(view.catalog), overlap, members, control);
     const list = uniteFingerprints(sources);
     const fingerprintOf = (series: number): Uint8Array => list.fingerprints[series] as Uint8Array;
     return new SelectionReader({ sources, places: list, range: { ...range, startMs }, fingerprintOf }).replicaSeries(
@@ -279,9 +276,9 @@ export class ReadSession {
       bitmap[partition >> 3] = (bitmap[partition >> 3] as number) | (1 << (partition & 7));
     };
     for (const entry of catalog.parts) {
-      const drops = this.#reader.deletions(catalog).drops(entry.tombstoneSeq);
+      const drops = this.#store.deletions(catalog).drops(entry.tombstoneSeq);
       try {
-        for (const { partition, count } of this.#reader.part(entry).digests()) {
+        for (const { partition, count } of this.#store.part(entry).digests()) {
           if (count !== 0 && !drops.has(partition)) hold(partition);
         }
       } catch (error) {
@@ -290,7 +287,7 @@ export class ReadSession {
       }
     }
     for (const { headId, slot } of snapshot.generations) {
-      const { index, reader } = this.#reader.head(headId);
+      const { index, reader } = this.#store.head(headId);
       for (const partition of reader.partitions(index.select([], { slots: [slot] }))) hold(partition);
     }
     return bitmap;
@@ -320,11 +317,11 @@ export class ReadSession {
     const members: Uint32Array<ArrayBufferLike>[] = [];
     for (const entry of overlap.parts) {
       control.check();
-      members.push(this.#reader.part(entry).select(matchers, range));
+      members.push(this.#store.part(entry).select(matchers, range));
     }
     for (const generation of overlap.generations) {
       control.check();
-      members.push(this.#reader.head(generation.headId).index.select(matchers, headExtent([generation], range)));
+      members.push(this.#store.head(generation.headId).index.select(matchers, headExtent([generation], range)));
     }
     return members;
   }
@@ -341,7 +338,7 @@ export class ReadSession {
       const deleted = deletions.ofPart(entry);
       const damaged = this.#damaged;
       const onDamage = damaged && ((error: unknown) => damaged.add(entry, error));
-      return new PartSource(this.#reader.part(entry), members[i] as Uint32Array, deleted, onDamage);
+      return new PartSource(this.#store.part(entry), members[i] as Uint32Array, deleted, onDamage);
     });
     const deleted = deletions.ofHead;
     const ofHeads = generations.map((generation, i) => {
@@ -358,13 +355,13 @@ export class ReadSession {
     deleted: DeletedIntervals,
     control: ReadControl,
   ): Promise<Source> {
-    const { reader, index } = this.#reader.head(headId);
+    const { reader, index } = this.#store.head(headId);
     const range = { minMs, maxMs };
     if (!active) return new FrozenSource({ reader, index, refs, range, deleted }, slot);
     const outlines: Promise<Uint8Array<ArrayBuffer>>[] = [];
     for (let first = 0; first < refs.length; first += seriesPerFrame) {
       const some = refs.slice(first, first + seriesPerFrame);
-      outlines.push(this.#reader.ingester.call('outline', { snapshotId, generation, headId, refs: some }));
+      outlines.push(this.#store.ingester.call('outline', { snapshotId, generation, headId, refs: some }));
     }
     const frames: HeadFrame[] = [];
     for (const bytes of await Promise.all(outlines)) {
@@ -391,7 +388,7 @@ export class ReadSession {
         for (const [place, member] of members.entries()) {
           if (wanted <= 0) break;
           if (place % seriesPerBreath === 0) {
-            await this.#reader.breathe();
+            await this.#store.breathe();
             control.check();
           }
           if (lookedUp.isDeleted(member, request)) continue;
@@ -413,21 +410,21 @@ export class ReadSession {
     if (!bitmap || bitmap.every((bits) => bits === 0xff)) return members;
     const entry = parts[i];
     if (entry && members.length * lookedUpFactor < entry.seriesCount) {
-      const part = this.#reader.part(entry);
+      const part = this.#store.part(entry);
       return members.filter((position) => holdsPartition(bitmap, partitionOf(part.fingerprint(position))));
     }
-    if (entry) return membersOfBoth(members, await this.#reader.positionsOf(entry, partitionsOfBitmap(bitmap)));
+    if (entry) return membersOfBoth(members, await this.#store.positionsOf(entry, partitionsOfBitmap(bitmap)));
     const { headId } = generations[i - parts.length] as GenerationView;
-    return refsInPartitions(this.#reader.head(headId).reader, members, bitmap);
+    return refsInPartitions(this.#store.head(headId).reader, members, bitmap);
   }
 
   /** A lookup for the members of the i-th list of `#findMembers`. */
   #lookUp({ catalog }: View, { parts, generations }: Overlap, i: number): MemberLookup {
-    const deletions = this.#reader.deletions(catalog, this.#horizon);
+    const deletions = this.#store.deletions(catalog, this.#horizon);
     const entry = parts[i];
-    if (entry) return lookUpInPart(this.#reader.part(entry), deletions.ofPart(entry));
+    if (entry) return lookUpInPart(this.#store.part(entry), deletions.ofPart(entry));
     const { headId, slot } = generations[i - parts.length] as GenerationView;
-    return lookUpInHead(this.#reader.head(headId), slot, deletions.ofHead);
+    return lookUpInHead(this.#store.head(headId), slot, deletions.ofHead);
   }
 
   labelNames(request: ReadLabelRequest, control: ReadControl): Promise<string[]> {
@@ -460,23 +457,23 @@ export class ReadSession {
     from: LabelTexts,
   ): string[] {
     const found = new Found(texts, request.limit, control);
-    const deletions = this.#reader.deletions(catalog, this.#horizon);
+    const deletions = this.#store.deletions(catalog, this.#horizon);
     for (const entry of parts) {
       control.check();
-      const shown = new ShownLabels(this.#reader.part(entry), entry, deletions, request);
+      const shown = new ShownLabels(this.#store.part(entry), entry, deletions, request);
       for (const matchers of request.selectors.length > 0 ? request.selectors : [undefined]) {
         for (const text of from.ofPart(shown, matchers)) found.add(text);
       }
     }
-    const { latestMs } = this.#reader.horizons(catalog, this.#horizon);
+    const { latestMs } = this.#store.horizons(catalog, this.#horizon);
     const byHiding = Map.groupBy(generations, ({ minMs }) => Math.max(minMs, request.startMs) < latestMs);
     for (const [headId, ofHead] of Map.groupBy(byHiding.get(false) ?? [], (generation) => generation.headId)) {
       control.check();
-      for (const text of from.ofHead(this.#reader.head(headId), headExtent(ofHead, request))) found.add(text);
+      for (const text of from.ofHead(this.#store.head(headId), headExtent(ofHead, request))) found.add(text);
     }
     // Only after a backfill does a head have samples that retention by selector hides. Each series is then looked at.
     for (const generation of byHiding.get(true) ?? []) {
-      const head = this.#reader.head(generation.headId);
+      const head = this.#store.head(generation.headId);
       const lookUp = lookUpInHead(head, generation.slot, deletions.ofHead);
       for (const matchers of request.selectors.length > 0 ? request.selectors : [[]]) {
         for (const ref of head.index.select(matchers, headExtent([generation], request))) {

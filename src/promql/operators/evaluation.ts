@@ -1,0 +1,59 @@
+// The state that all operators of one query share, and rows that count towards its memory.
+import { Annotations } from '../annotations.ts';
+import { Explanation } from '../explanation.ts';
+import type { GrowthKernel } from '../histograms/index.ts';
+import type { QueryControl } from '../queryable.ts';
+import type { QueryStats } from '../result.ts';
+import { stepsBytes } from './histogram-steps.ts';
+import { LoadedSeries } from './loaded-series.ts';
+import { Row, type VectorOperator } from './operator.ts';
+
+export interface Evaluation {
+  readonly lookbackDeltaMs: number;
+  readonly delayedNameRemoval: boolean;
+  /** True: start timestamps of samples show when a counter was reset. */
+  readonly usesStartTimestamps: boolean;
+  /** Makes `rate` of histograms faster, with the same results. */
+  readonly growthKernel?: GrowthKernel | undefined;
+  readonly control: QueryControl;
+  readonly annotations: Annotations;
+  readonly stats: QueryStats;
+  readonly loaded: LoadedSeries;
+  /** True if series may have histograms. An operator that adds annotations about histograms then has effects. */
+  readonly mayHaveHistograms: boolean;
+  /** Undefined: the query needs none. */
+  readonly explanation: Explanation | undefined;
+}
+
+/** `explain`: the text of the query and a monotonic clock, if the result must have an explanation. */
+export function newEvaluation(
+  of: Pick<Evaluation, 'lookbackDeltaMs' | 'delayedNameRemoval' | 'control' | 'growthKernel'> &
+    Partial<Pick<Evaluation, 'usesStartTimestamps'>>,
+  explain?: { readonly text: string; readonly nowMs: () => number },
+): Evaluation {
+  const stats = {
+    samplesLoadedCount: 0,
+    samplesRolledUpCount: 0,
+    seriesLoadedCount: 0,
+    samplesReturnedCount: 0,
+    samplesPeakCount: 0,
+  };
+  const explanation = explain && new Explanation(explain.text, stats, explain.nowMs);
+  const loaded = new LoadedSeries(of.control, stats);
+  const known = { usesStartTimestamps: false, mayHaveHistograms: false, ...of };
+  return { ...known, annotations: new Annotations(), stats, loaded, explanation };
+}
+
+/** Reads a series into a new row, and counts its memory. */
+export function keepRow(operator: VectorOperator, index: number, stepsCount: number, { control }: Evaluation): Row {
+  control.addBytes(Row.bytes(stepsCount));
+  const row = new Row(stepsCount);
+  operator.read(index, row);
+  if (row.histograms) control.addBytes(stepsBytes(row.histograms));
+  return row;
+}
+
+/** Reads all series of an operator into new rows. */
+export function readAll(operator: VectorOperator, stepsCount: number, evaluation: Evaluation): Row[] {
+  return operator.series.map((_, index) => keepRow(operator, index, stepsCount, evaluation));
+}
