@@ -1,4 +1,4 @@
-// Makes a moved part from a local one, and a local part from a moved one. The output is a new part with the same samples, in a directory that
+// Makes a moved part from a local one, or the other way round. The output is a new part with the same samples, in a directory that
 // the compactor commits like the result of a merge. It is complete and checked when a call resolves, and the original is never changed.
 import { mib, type Steps } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
