@@ -45,9 +45,11 @@ const checkedModules = [
   'node',
   'ports',
   'promql',
+  'relabel',
   'rules',
   'server',
   'storage',
+  'targets',
   'wasm',
   'wire',
 ];

@@ -12,13 +12,13 @@ import {
   groupDocumentName,
   unreadableCharacters,
 } from '../documents/index.ts';
-import { ConfigFile, flag, integer, list, section } from '../documents/yaml/index.ts';
+import { ConfigFile, duration, flag, integer, list, section } from '../documents/yaml/index.ts';
 import { compareUtf8, defaultTenant, metricNameLabel } from '../model/index.ts';
 import { formatDuration } from '../promql/numbers/index.ts';
 import { expressionToString, parseExpression, selectorsOf } from '../promql/parse/index.ts';
 import type { TextPairs } from './contracts.ts';
 import { type GroupDefinition, markName, recordedNamesOf, type Rule, sinceName, slotName } from './definitions.ts';
-import { duration, interval, namedTexts } from './settings/index.ts';
+import { interval, namedTexts } from './settings/index.ts';
 import { AlertTemplate } from './template/index.ts';
 
 const text = z.string('expected a text; put it in quotes if it begins with { or [').default('');

@@ -1,2 +1,15 @@
 export { ConfigFile, portableText, printYaml } from './config-file.ts';
-export { flag, integer, list, mapOf, numberOf, section, textMap, wholeNumber } from './shapes.ts';
+export {
+  anyText,
+  duration,
+  flag,
+  integer,
+  list,
+  mapOf,
+  numberOf,
+  oneOf,
+  optionalText,
+  section,
+  textMap,
+  wholeNumber,
+} from './shapes.ts';

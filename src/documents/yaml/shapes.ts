@@ -1,5 +1,7 @@
 // Schemas for the content of a ConfigFile, in which every scalar is a text, and a value that was left out is an empty text.
 import * as z from 'zod';
+import { errorMessage } from '../../base/index.ts';
+import { parseDuration } from '../../promql/numbers/index.ts';
 
 /** Refuses keys that it does not know, and names those that it does. */
 export const section = <Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> =>
@@ -10,6 +12,13 @@ export const section = <Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<
 
 export const list = <Item>(item: z.ZodType<Item>): z.ZodType<Item[]> =>
   z.preprocess((given) => given || [], z.array(item, 'expected a list, each item after a dash')).default([]);
+
+export const anyText = z.string('expected a text');
+/** Empty if it is not set. */
+export const optionalText = anyText.default('');
+
+export const oneOf = <const Words extends readonly [string, ...string[]]>(...words: Words): z.ZodType<Words[number]> =>
+  z.enum(words, `expected ${words.join(', ')}`);
 
 const namesExpected = 'expected lines such as name: value';
 
@@ -42,3 +51,13 @@ export const integer = z.string(wholeExpected).transform(numberOf).pipe(z.int(wh
 export const wholeNumber = integer.refine((number) => number >= 0, wholeExpected);
 
 export const flag = z.stringbool({ error: 'expected true or false' });
+
+/** In milliseconds. */
+export const duration = z.string('expected a time such as 30s or 5m').transform((text, context) => {
+  try {
+    return parseDuration(text || '0');
+  } catch (error) {
+    context.addIssue(`${errorMessage(error)}; expected a time such as 30s or 5m`);
+    return z.NEVER;
+  }
+});

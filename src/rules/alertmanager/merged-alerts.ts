@@ -3,8 +3,8 @@
 // So the alerts that fire are noted, within a bound of which a tenant can take half of what the others leave. One that finds no place is
 // sent all the same; only, as in Prometheus, the end of another can resolve it until it is sent again.
 import { mib, minuteMs } from '../../base/index.ts';
+import type { Relabeling } from '../../relabel/index.ts';
 import type { AlertNotice } from '../contracts.ts';
-import type { Relabeling } from './relabel.ts';
 
 const bytesMax = 8 * mib;
 

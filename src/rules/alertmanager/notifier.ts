@@ -1,14 +1,12 @@
 // Sends every alert to every Alertmanager of this node's configuration file. Alertmanagers remove duplicates themselves.
-import { errorMessage, secondMs } from '../../base/index.ts';
 import { defaultTenant, Labels } from '../../model/index.ts';
-import type { DnsAddress, Hashes, Timer } from '../../ports/index.ts';
+import type { Hashes, Timer } from '../../ports/index.ts';
+import { relabelingOf } from '../../relabel/index.ts';
+import { TargetDiscovery } from '../../targets/index.ts';
 import type { AlertNotice, Delivery } from '../contracts.ts';
 import type { AlertingSettings, AlertmanagerSettings } from '../settings/index.ts';
 import { MergedAlerts } from './merged-alerts.ts';
 import { AlertQueue, type QueuePorts } from './queue.ts';
-import { relabelingOf } from './relabel.ts';
-
-const refreshMsUsual = 30 * secondMs;
 
 export interface NotifierPorts extends QueuePorts {
   readonly hashes: Hashes;
@@ -24,8 +22,7 @@ class AlertmanagerSet {
   readonly ready: Promise<void>;
   readonly #settings: AlertmanagerSettings;
   readonly #ports: NotifierPorts;
-  /** By type and name. A failed look-up keeps the last addresses. */
-  readonly #found = new Map<string, readonly DnsAddress[]>();
+  readonly #discovery: TargetDiscovery;
   #timer: Timer | undefined;
   #isStopped = false;
 
@@ -33,19 +30,18 @@ class AlertmanagerSet {
     this.#settings = settings;
     this.#ports = ports;
     this.alerts = new MergedAlerts(relabelingOf([...common, ...settings.alert_relabel_configs], ports.hashes));
+    this.#discovery = new TargetDiscovery(settings, {
+      client: ports.client,
+      onFailure: (fields) => ports.log.warn('alertmanagers-not-found', fields),
+    });
     this.ready = this.#discover();
   }
 
   async #discover(): Promise<void> {
-    const { static_configs: fixed, dns_sd_configs: named, relabel_configs: steps, scheme, path } = this.#settings;
-    const targets = [
-      ...fixed.flatMap(({ targets: all, labels }) =>
-        all.map((address) => Labels.of([...labels, ['__address__', address]])),
-      ),
-      ...(
-        await Promise.all(named.flatMap(({ names, type, port }) => names.map((name) => this.#lookUp(name, type, port))))
-      ).flat(),
-    ].map((labels) => Labels.of([['__scheme__', scheme], ['__alerts_path__', path], ...labels.entries()]));
+    const { relabel_configs: steps, scheme, path } = this.#settings;
+    const targets = (await this.#discovery.find()).map((labels) =>
+      Labels.of([['__scheme__', scheme], ['__alerts_path__', path], ...labels.entries()]),
+    );
     const urlOf = (labels: Labels): string =>
       `${labels.get('__scheme__')}://${labels.get('__address__')}${labels.get('__alerts_path__')}`;
     const relabeled = targets.map(relabelingOf(steps, this.#ports.hashes));
@@ -54,21 +50,9 @@ class AlertmanagerSet {
     this.queues = [...urls].map(
       (url) => this.queues.find((queue) => queue.url === url) ?? new AlertQueue(url, this.#settings, this.#ports),
     );
-    if (named.length === 0 || this.#isStopped) return;
-    const delayMs = Math.min(...named.map(({ refresh_interval: refreshMs }) => refreshMs || refreshMsUsual));
-    this.#timer = this.#ports.clock.setTimer(delayMs, () => void this.#discover());
-  }
-
-  async #lookUp(name: string, type: 'SRV' | 'A' | 'AAAA', usualPort: number): Promise<Labels[]> {
-    const key = `${type} ${name}`;
-    try {
-      this.#found.set(key, await this.#ports.client.lookUp(name, type));
-    } catch (error) {
-      this.#ports.log.warn('alertmanagers-not-found', { name, type, reason: errorMessage(error) });
-    }
-    return (this.#found.get(key) ?? []).map(({ host, port = usualPort }) =>
-      Labels.of({ __address__: `${type === 'AAAA' ? `[${host}]` : host}:${port}`, __meta_dns_name: name }),
-    );
+    const { refreshMs } = this.#discovery;
+    if (refreshMs === undefined || this.#isStopped) return;
+    this.#timer = this.#ports.clock.setTimer(refreshMs, () => void this.#discover());
   }
 
   stop(): void {

@@ -1,20 +1,12 @@
 // The settings that all groups share: the section `global` of a configuration file, and the document of that name.
 import { stringify } from 'yaml';
 import * as z from 'zod';
-import { errorMessage, minuteMs, secondMs } from '../../base/index.ts';
-import { ConfigFile, section, textMap } from '../../documents/yaml/index.ts';
+import { minuteMs, secondMs } from '../../base/index.ts';
+import { ConfigFile, duration, section, textMap } from '../../documents/yaml/index.ts';
 import { Labels } from '../../model/index.ts';
-import { formatDuration, parseDuration } from '../../promql/numbers/index.ts';
+import { formatDuration } from '../../promql/numbers/index.ts';
 import type { GlobalSettings } from '../definitions.ts';
 
-export const duration = z.string('expected a time such as 30s or 5m').transform((text, context) => {
-  try {
-    return parseDuration(text || '0');
-  } catch (error) {
-    context.addIssue(`${errorMessage(error)}; expected a time such as 30s or 5m`);
-    return z.NEVER;
-  }
-});
 /** 0: not set. */
 export const interval = duration.refine((ms) => ms === 0 || ms >= secondMs, 'expected at least 1s').default(0);
 export const namedTexts = textMap.refine((pairs) => pairs.every(([name]) => name !== ''), 'a name is empty');

@@ -1,2 +1,2 @@
-export { type AlertingSettings, alertingAt, type AlertmanagerSettings, type RelabelStep } from './alerting.ts';
-export { duration, globalAt, interval, namedTexts, parseGlobal, usualGlobal } from './global.ts';
+export { type AlertingSettings, alertingAt, type AlertmanagerSettings } from './alerting.ts';
+export { globalAt, interval, namedTexts, parseGlobal, usualGlobal } from './global.ts';

@@ -2,11 +2,10 @@
 import { LRUCache } from 'lru-cache';
 import { RE2JS } from 're2js';
 import { errorMessage } from '../../base/index.ts';
-import { compareUtf8 } from '../../model/index.ts';
+import { compareUtf8, replacementOf } from '../../model/index.ts';
 import { histogramLabel } from '../../promql/histograms/index.ts';
 import { durationSeconds, parseDuration, parseGoFloat } from '../../promql/numbers/index.ts';
 import type { RuleSample } from '../contracts.ts';
-import { replacementOf } from '../replacement.ts';
 import { escapeQuery } from './builtins.ts';
 import { print, printf } from './format.ts';
 import { goDuration, goTime } from './times.ts';

@@ -1,8 +1,7 @@
-// Prometheus's relabeling, for alerts and for the addresses of Alertmanagers.
-import { compileRegex, Labels } from '../../model/index.ts';
-import type { Hashes } from '../../ports/index.ts';
-import { replacementOf } from '../replacement.ts';
-import type { RelabelStep } from '../settings/index.ts';
+// Prometheus's relabeling: steps that change a set of labels, or drop it.
+import { compileRegex, Labels, replacementOf } from '../model/index.ts';
+import type { Hashes } from '../ports/index.ts';
+import type { RelabelStep } from './steps.ts';
 
 /** Undefined: a step has dropped the labels. */
 export type Relabeling = (labels: Labels) => Labels | undefined;

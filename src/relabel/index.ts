@@ -1,0 +1,2 @@
+export { type Relabeling, relabelingOf } from './relabeling.ts';
+export { type RelabelStep, relabelStep } from './steps.ts';
