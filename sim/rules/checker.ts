@@ -1,7 +1,7 @@
 // Compares what a simulation of rules has stored and sent with one ideal Prometheus.
 //
-// Like Prometheus, a slow group skips slots. A slot *counts* for a rule if its mark was stored before anybody began a later one; a check
-// of its own says that enough slots count. A slot that an owner has evaluated beside another one, or did not finish, may count or not.
+// Like Prometheus, a slow group skips slots. A slot *counts* for a rule if its completion was stored before anybody began a later one; a
+// check of its own says that enough slots count. A slot that an owner has evaluated beside another one, or did not finish, may count.
 // So each alert lies between two readings: the *least* has such slots only where the condition is false, the *most* where it is true.
 // Without such slots the two are equal. Every tolerance is stated under "When something fails" in docs/operating/rules.md.
 import { minuteMs, secondMs } from '../../src/base/index.ts';
@@ -28,7 +28,7 @@ export interface Outage {
 
 export type SentNotice = AlertNotice & { readonly atMs: number };
 
-export interface StoredMark {
+export interface StoredCompletion {
   /** Of the rule. */
   readonly name: string | undefined;
   readonly slotMs: number;
@@ -44,9 +44,9 @@ export interface RuleHistory {
   /** When a fault has struck. */
   readonly faultsMs: readonly number[];
   readonly sent: readonly SentNotice[];
-  readonly marks: readonly StoredMark[];
+  readonly completions: readonly StoredCompletion[];
   /** Those that a node has looked for while their stores were out of its reach. */
-  readonly hidden: readonly StoredMark[];
+  readonly hidden: readonly StoredCompletion[];
   readonly endMs: number;
 }
 
@@ -62,7 +62,7 @@ interface CheckedAlert {
   readonly lacking: readonly Answer[];
   readonly notices: readonly SentNotice[];
   isTrue(slotMs: number): boolean;
-  /** When the first mark of a slot was stored. */
+  /** When the first completion of a slot was stored. */
   storedAtMs(slotMs: number): number;
   /** Whether samples may be missing at this slot. */
   isKept(slotMs: number): boolean;
@@ -71,8 +71,8 @@ interface CheckedAlert {
 
 /** A shorter one is not taken for an outage. */
 const outageMsMin = 30 * secondMs;
-/** An owner that takes over in the care after an outage goes on with it for this long. */
-const sharedCareMs = 270 * secondMs;
+/** An owner that takes over in the recovery after an outage goes on with it for this long. */
+const sharedRecoveryMs = 270 * secondMs;
 
 const ascending = (timesMs: Iterable<number>): number[] => [...new Set(timesMs)].sort((a, b) => a - b);
 
@@ -123,7 +123,7 @@ export class RuleChecker {
   }
 
   #alertsOf({ name, forCount, keepCount }: ScriptedRule): CheckedAlert[] {
-    const { incidents, sent, marks, hidden, outages } = this.#history;
+    const { incidents, sent, completions, hidden, outages } = this.#history;
     const answers = incidents.answers.filter((answer) => answer.name === name);
     const countedMs = this.#countedSlots(name, answers);
     const askedMs = ascending(answers.map(({ slotMs }) => slotMs));
@@ -136,9 +136,9 @@ export class RuleChecker {
         ),
     );
     const isKept = (slotMs: number): boolean =>
-      this.#isAfterOutage(slotMs, 2, sharedCareMs) ||
-      answers.some((each) => each.slotMs === slotMs && each.isDoubtful) ||
-      hidden.some((mark) => mark.name === name && mark.slotMs === slotMs);
+      this.#isAfterOutage(slotMs, 2, sharedRecoveryMs) ||
+      answers.some((each) => each.slotMs === slotMs && each.mayLackSamples) ||
+      hidden.some((completion) => completion.name === name && completion.slotMs === slotMs);
     const durations = { forMs: forCount * this.#intervalMs, keepMs: keepCount * this.#intervalMs };
     return instances.map((own, instance) => {
       const labels = own.with('alertname', name).with('exported_tenant', own.get('tenant')).with('tenant', tenant);
@@ -160,7 +160,8 @@ export class RuleChecker {
         falseMs: [...countedMs, ...missedMs].filter((ms) => !isTrue(ms)),
         lacking,
         isKept,
-        storedAtMs: (slotMs) => marks.find((mark) => mark.name === name && mark.slotMs === slotMs)?.atMs ?? never,
+        storedAtMs: (slotMs) =>
+          completions.find((completion) => completion.name === name && completion.slotMs === slotMs)?.atMs ?? never,
         notices: sent.filter((notice) => notice.labels.equals(labels)),
         isTrue,
         fail: (what) => void this.violations.push(`${labels.toString()} ${what}`),
@@ -178,10 +179,12 @@ export class RuleChecker {
   }
 
   #countedSlots(name: string, answers: readonly Answer[]): number[] {
-    const { incidents, marks, hidden } = this.#history;
-    const timelyMs = marks
-      .filter((mark) => mark.name === name)
-      .filter((mark) => !answers.some(({ slotMs, atMs }) => slotMs > mark.slotMs && atMs <= mark.atMs))
+    const { incidents, completions, hidden } = this.#history;
+    const timelyMs = completions
+      .filter((completion) => completion.name === name)
+      .filter(
+        (completion) => !answers.some(({ slotMs, atMs }) => slotMs > completion.slotMs && atMs <= completion.atMs),
+      )
       .map(({ slotMs }) => slotMs);
     const skippedMsMax = incidents.terms.isSlow ? this.#lateMs : 0;
     for (const slotMs of this.slotsMs) {

@@ -60,7 +60,7 @@ export interface Answer {
   readonly name: string;
   readonly slotMs: number;
   readonly atMs: number;
-  readonly isDoubtful: boolean;
+  readonly mayLackSamples: boolean;
   /** The instances that it lacks, although they were down. */
   readonly overlooked: readonly number[];
 }
@@ -121,9 +121,9 @@ export class Incidents {
     if (text === 'number')
       return isSeen(named(text)) ? [{ labels: Labels.empty, timeMs, value: numberAt(readMs) }] : [];
     const overlooked: number[] = [];
-    this.answers.push({ name: text, slotMs, atMs: this.#nowMs(), isDoubtful: sight.isDoubtful, overlooked });
+    this.answers.push({ name: text, slotMs, atMs: this.#nowMs(), mayLackSamples: sight.mayLackSamples, overlooked });
     return instances.flatMap((labels, index) => {
-      const isLeftOut = sight.isDoubtful && this.#random.below(3) === 0;
+      const isLeftOut = sight.mayLackSamples && this.#random.below(3) === 0;
       if (this.isDown(index, readMs + offsetMs) && isSeen(labels) && !isLeftOut) return { labels, timeMs, value: 1 };
       if (this.isDown(index, slotMs)) overlooked.push(index);
       return [];

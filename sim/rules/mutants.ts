@@ -1,11 +1,11 @@
 // Planted bugs in the evaluation of rules. The simulator must catch each. That of old rule files is among sim/cluster/mutants.ts.
 import { hourMs, minuteMs } from '../../src/base/index.ts';
-import { markName, type RuleSample, type SampleSearch, sinceName, slotName } from '../../src/rules/index.ts';
+import { completionName, type RuleSample, type SampleSearch, sinceName, slotName } from '../../src/rules/index.ts';
 import { named, offsetMs } from './incidents.ts';
 import { runRuleScenario } from './scenario.ts';
 import type { RulePlant } from './site.ts';
 
-const isMark = ({ labels }: Pick<RuleSample, 'labels'>): boolean => labels.metricName === markName;
+const isCompletion = ({ labels }: Pick<RuleSample, 'labels'>): boolean => labels.metricName === completionName;
 
 export interface RuleMutant extends RulePlant {
   /** The violation that must show it. By default any. */
@@ -13,7 +13,7 @@ export interface RuleMutant extends RulePlant {
 }
 
 export const ruleMutants: Readonly<Record<string, RuleMutant>> = {
-  'a mark before its results': {
+  'a completion before its results': {
     storage: (storage) => {
       const withheld: RuleSample[] = [];
       return {
@@ -33,21 +33,23 @@ export const ruleMutants: Readonly<Record<string, RuleMutant>> = {
     storage: (storage) => ({
       ...storage,
       read: (searches) =>
-        storage.read(searches.map((each) => (isMark(each) ? { ...each, fromMs: each.toMs + 1 - minuteMs / 6 } : each))),
+        storage.read(
+          searches.map((each) => (isCompletion(each) ? { ...each, fromMs: each.toMs + 1 - minuteMs / 6 } : each)),
+        ),
     }),
   },
   'the memory of a rule used after a failure': {
     storage: (storage) => {
-      const marked = new Set<string>();
+      const completed = new Set<string>();
       return {
         ...storage,
         append: (samples) => {
-          for (const { labels } of samples.filter(isMark)) marked.add(labels.key());
+          for (const { labels } of samples.filter(isCompletion)) completed.add(labels.key());
           return storage.append(samples);
         },
-        // Without a newer mark, a node goes on from what it remembers.
+        // Without a newer completion, a node goes on from what it remembers.
         read: async (searches) =>
-          (await storage.read(searches)).map((found) => found.filter(({ labels }) => !marked.has(labels.key()))),
+          (await storage.read(searches)).map((found) => found.filter(({ labels }) => !completed.has(labels.key()))),
       };
     },
   },
@@ -79,16 +81,16 @@ export const ruleMutants: Readonly<Record<string, RuleMutant>> = {
         isWorking = value < 0 && Number.isInteger(value);
         return !(wasWorking && isWorking);
       };
-      // Any later entry of the board passes for a later mark.
-      const ofBoard = (search: SampleSearch): SampleSearch =>
-        isMark(search) && search.toMs - search.fromMs < hourMs / 2
+      // Any later entry of the progress passes for a later completion.
+      const ofProgress = (search: SampleSearch): SampleSearch =>
+        isCompletion(search) && search.toMs - search.fromMs < hourMs / 2
           ? { labels: named(slotName), fromMs: search.fromMs + offsetMs, toMs: search.toMs + offsetMs }
           : search;
       return {
         ...storage,
         // Only the slot that is being evaluated is claimed.
         append: (samples) => storage.append(samples.filter(isTold)),
-        read: (searches) => storage.read(searches.map(ofBoard)),
+        read: (searches) => storage.read(searches.map(ofProgress)),
       };
     },
   },

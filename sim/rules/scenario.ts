@@ -1,8 +1,8 @@
 // Decides from one seed what happens to machines that evaluate rules. Each fault strikes at a random step of an evaluation: a query, a
 // write, a notification, or between them. Then all is mended, and the stored series and the notifications are checked.
 import { minuteMs, secondMs } from '../../src/base/index.ts';
-import { markName, type RuleSample, slotName } from '../../src/rules/index.ts';
-import { type Outage, RuleChecker, type SentNotice, type StoredMark } from './checker.ts';
+import { completionName, type RuleSample, slotName } from '../../src/rules/index.ts';
+import { type Outage, RuleChecker, type SentNotice, type StoredCompletion } from './checker.ts';
 import { groupText, Incidents, offsetMs, tenant } from './incidents.ts';
 import { type Machine, type RulePlant, type Script, Site } from './site.ts';
 
@@ -44,11 +44,11 @@ export async function runRuleScenario(seed: number, plant: RulePlant = {}): Prom
   const outages: Outage[] = [];
   const failedMs: number[] = [];
   const faultsMs: number[] = [];
-  const marks: StoredMark[] = [];
-  const hidden: StoredMark[] = [];
-  const marksOf = (samples: readonly RuleSample[]): StoredMark[] =>
+  const completions: StoredCompletion[] = [];
+  const hidden: StoredCompletion[] = [];
+  const completionsOf = (samples: readonly RuleSample[]): StoredCompletion[] =>
     samples
-      .filter(({ labels }) => labels.metricName === markName)
+      .filter(({ labels }) => labels.metricName === completionName)
       .map(({ labels, timeMs }) => ({
         name: rules.find(({ id }) => id === labels.get('rule_id'))?.name,
         slotMs: timeMs + offsetMs,
@@ -59,10 +59,10 @@ export async function runRuleScenario(seed: number, plant: RulePlant = {}): Prom
     durationMsOf: (query) => incidents.durationMsOf(query),
     notified: (notices) => sent.push(...notices.map((notice) => ({ ...notice, atMs: nowMs() }))),
     stored(sample, isAcknowledged) {
-      if (isAcknowledged) marks.push(...marksOf([sample]));
+      if (isAcknowledged) completions.push(...completionsOf([sample]));
       if (sample.labels.metricName === slotName && sample.value % 1 === -0.5) failedMs.push(sample.timeMs);
     },
-    hidden: (samples) => hidden.push(...marksOf(samples)),
+    hidden: (samples) => hidden.push(...completionsOf(samples)),
     onStep: (machine) => {
       if (stepsLeft-- === 0 && nowMs() < quietFromMs) strike(machine);
     },
@@ -113,7 +113,7 @@ export async function runRuleScenario(seed: number, plant: RulePlant = {}): Prom
     failedMs,
     faultsMs,
     sent,
-    marks,
+    completions,
     hidden,
     endMs: nowMs(),
   });

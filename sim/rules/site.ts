@@ -36,7 +36,7 @@ export interface Machine {
 
 /** What a query can see. */
 export interface Sight {
-  readonly isDoubtful: boolean;
+  readonly mayLackSamples: boolean;
   read(search: SampleSearch): RuleSample[];
   /** Whether an owner of this series is heard. */
   hears(labels: Labels): boolean;
@@ -178,17 +178,17 @@ export class Site {
     const { machines } = this;
     const heard = this.#heardBy(machine);
     const isHeard = (owners: readonly Machine[]): boolean => owners.some((owner) => heard.includes(owner));
-    const isDoubtful = !decisions.mayLeaveOut(machines.length - heard.length);
+    const mayLackSamples = !decisions.mayLeaveOut(machines.length - heard.length);
     const isUsable = this.#plant.isMajority
       ? this.#plant.isMajority(heard.length, machines.length)
       : decisions.isMajority(heard.length, machines.length) &&
         machines.every(({ index }) => isHeard(this.#ownersAt(index)));
-    if (isDoubtful && !isUsable) throw unavailable();
+    if (mayLackSamples && !isUsable) throw unavailable();
     return {
-      isDoubtful,
+      mayLackSamples,
       read: (search) => {
         const found = this.read(search, heard);
-        if (isDoubtful)
+        if (mayLackSamples)
           this.#script.hidden(
             this.read(search).filter((sample) => !found.some(({ timeMs }) => timeMs === sample.timeMs)),
           );

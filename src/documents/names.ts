@@ -37,6 +37,6 @@ export const ruleSeriesNames = {
   alertsName: 'ALERTS',
   forStateName: 'ALERTS_FOR_STATE',
   slotName: 'timbala_rule_group_slot',
-  markName: 'timbala_rule_evaluated',
+  completionName: 'timbala_rule_evaluated',
   sinceName: 'timbala_alert_since',
 } as const;

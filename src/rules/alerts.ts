@@ -9,7 +9,7 @@ const resendMs = minuteMs;
 /** A resolved alert is sent again for this long. */
 const resolvedKeptMs = 15 * minuteMs;
 /** While samples may be missing, an alert stays for this long without a result. */
-const doubtMsMax = 15 * minuteMs;
+const absentMsMax = 15 * minuteMs;
 
 /** A result of the rule's expression, after its templates. */
 export interface Sighting {
@@ -39,15 +39,15 @@ const stateAt = (rule: AlertingRule, activeAtMs: number, slotMs: number): Alert[
   slotMs - activeAtMs >= rule.forMs ? 'firing' : 'pending';
 
 /**
- * `isCareful`: a missing result may be due to missing samples. A pending alert then stays too. If it comes back, the caller must first
- * have checked its `activeAtMs` (see confirmed.ts).
+ * `mayLackSamples`: a missing result may be due to missing samples. A pending alert then stays too. If it comes back, the caller must
+ * first have checked its `activeAtMs` (see confirmed.ts).
  */
 export function nextAlerts(
   rule: AlertingRule,
   before: Alerts,
   seen: readonly Sighting[],
   slotMs: number,
-  isCareful: boolean,
+  mayLackSamples: boolean,
 ): Alerts {
   const alerts = new Map<string, Alert>();
   for (const sighting of seen) {
@@ -65,7 +65,7 @@ export function nextAlerts(
   for (const [key, last] of before) {
     if (alerts.has(key)) continue;
     const { state, absentSinceMs = slotMs, resolvedAtMs = slotMs } = last;
-    const keptMs = Math.max(state === 'firing' ? rule.keepFiringForMs : 0, isCareful ? doubtMsMax : 0);
+    const keptMs = Math.max(state === 'firing' ? rule.keepFiringForMs : 0, mayLackSamples ? absentMsMax : 0);
     if (state === 'resolved') {
       if (slotMs - resolvedAtMs <= resolvedKeptMs) alerts.set(key, last);
     } else if (slotMs - absentSinceMs < keptMs) alerts.set(key, { ...last, absentSinceMs });

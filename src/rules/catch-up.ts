@@ -3,9 +3,9 @@
 //
 // After an *outage*, senders probably could not write either, and they now send their backlog. First comes a *hold*, in which no rule is
 // evaluated: a result that is too large could never be corrected, and an alert would fire for old samples. The hold is a part of the
-// longer *care*, in which no alert resolves. Missed slots wait for the end of the care, and those of the care are evaluated once more.
+// longer *recovery*, in which no alert resolves. Missed slots wait for its end, and its own slots are then evaluated once more.
 import { minuteMs, secondMs } from '../base/index.ts';
-import { readBoard, writeBoard } from './board.ts';
+import { readProgress, writeProgress } from './progress.ts';
 import type { EvaluationPorts } from './contracts.ts';
 import { type Rule, type RuleGroup, slotsOf } from './definitions.ts';
 import { GroupEvaluator } from './evaluator.ts';
@@ -14,9 +14,9 @@ import { lookBackMs } from './stored-state.ts';
 
 /** A shorter delay is a takeover, or is within the usual query offset. */
 export const outageMsMin = 30 * secondMs;
-const careMsMax = 10 * minuteMs;
-/** Of an outage whose length the board does not tell. */
-const sharedCareMs = 270 * secondMs;
+const recoveryMsMax = 10 * minuteMs;
+/** Of an outage whose length the progress does not tell. */
+const sharedRecoveryMs = 270 * secondMs;
 /** Each owner leaves the work to each living one before it for this long. */
 const turnMs = minuteMs;
 
@@ -37,7 +37,7 @@ export class CatchUp {
   readonly #ports: EvaluationPorts;
   readonly #allGroups: () => readonly RuleGroup[];
   #holdUntilMs = Number.NEGATIVE_INFINITY;
-  #careUntilMs = Number.NEGATIVE_INFINITY;
+  #recoveryUntilMs = Number.NEGATIVE_INFINITY;
   #missedFromMs = Number.POSITIVE_INFINITY;
   #earlyFromMs = Number.POSITIVE_INFINITY;
   #backlog: Backlog | undefined;
@@ -51,20 +51,20 @@ export class CatchUp {
 
   /** Notes that no slot was evaluated from `fromMs` until `untilMs`. */
   noteMissed(group: RuleGroup, fromMs: number, untilMs: number): void {
-    this.#careUntilMs = Math.max(this.#careUntilMs, untilMs);
+    this.#recoveryUntilMs = Math.max(this.#recoveryUntilMs, untilMs);
     this.#missedFromMs = Math.min(this.#missedFromMs, Math.max(fromMs, untilMs - lookBackMs(group)));
   }
 
   /** Notes that no owner could work from `fromMs` until `untilMs`. */
   noteOutage(group: RuleGroup, fromMs: number, untilMs: number): void {
     const lengthMs = untilMs - fromMs;
-    const careMs = Math.min(careMsMax, 2 * lengthMs);
+    const recoveryMs = Math.min(recoveryMsMax, 2 * lengthMs);
     if (lengthMs <= outageMsMin) return;
-    this.#careUntilMs = Math.max(this.#careUntilMs, untilMs + careMs);
-    if (untilMs + careMs <= this.#ports.clock.nowMs()) return;
+    this.#recoveryUntilMs = Math.max(this.#recoveryUntilMs, untilMs + recoveryMs);
+    if (untilMs + recoveryMs <= this.#ports.clock.nowMs()) return;
     // A sender that is three times as fast as its samples needs half of the outage.
-    const holdMs = Math.min(lengthMs, careMsMax) / 2 + sourcesDelayMs(group, this.#allGroups());
-    this.#holdUntilMs = Math.max(this.#holdUntilMs, untilMs + Math.min(holdMs, careMs));
+    const holdMs = Math.min(lengthMs, recoveryMsMax) / 2 + sourcesDelayMs(group, this.#allGroups());
+    this.#holdUntilMs = Math.max(this.#holdUntilMs, untilMs + Math.min(holdMs, recoveryMs));
   }
 
   /** A changed rule makes up for no earlier slot. Its results would stand among those of the rule that it has replaced. */
@@ -75,27 +75,27 @@ export class CatchUp {
     this.#changedMs = new Map(after.rules.map((rule) => [rule.id, changedMsOf(rule)]));
   }
 
-  /** Notes a slot that some node has evaluated with care. So care goes on if that node dies. */
+  /** Notes a slot that some node has evaluated in a recovery. So the recovery goes on if that node dies. */
   noteEarly(slotMs: number): void {
     this.#earlyFromMs = Math.min(this.#earlyFromMs, slotMs);
   }
 
-  /** Like `noteEarly`, for another node's slot. If the outage was shorter than the interval, the board has no gap. */
-  shareCare(slotMs: number): void {
+  /** Like `noteEarly`, for another node's slot. If the outage was shorter than the interval, the progress has no gap. */
+  shareRecovery(slotMs: number): void {
     this.noteEarly(slotMs);
-    this.#careUntilMs = Math.max(this.#careUntilMs, this.#earlyFromMs + sharedCareMs);
+    this.#recoveryUntilMs = Math.max(this.#recoveryUntilMs, this.#earlyFromMs + sharedRecoveryMs);
   }
 
   /** A clock that was set back must not wait for the time that it showed. */
   checkClock(): void {
-    if (this.#careUntilMs <= this.#ports.clock.nowMs() + careMsMax) return;
-    this.#holdUntilMs = this.#careUntilMs = Number.NEGATIVE_INFINITY;
+    if (this.#recoveryUntilMs <= this.#ports.clock.nowMs() + recoveryMsMax) return;
+    this.#holdUntilMs = this.#recoveryUntilMs = Number.NEGATIVE_INFINITY;
     this.#missedFromMs = this.#earlyFromMs = Number.POSITIVE_INFINITY;
     this.#backlog = undefined;
   }
 
-  get needsCare(): boolean {
-    return this.#ports.clock.nowMs() < this.#careUntilMs;
+  get isRecovering(): boolean {
+    return this.#ports.clock.nowMs() < this.#recoveryUntilMs;
   }
 
   get holdUntilMs(): number {
@@ -105,7 +105,7 @@ export class CatchUp {
   /** Makes up for one slot, if one is due. Returns false if there was nothing to do. `newestMs`: no later slot is touched. */
   async step(group: RuleGroup, rank: number, newestMs: number): Promise<boolean> {
     const { storage, clock } = this.#ports;
-    if (clock.nowMs() < this.#careUntilMs + rank * turnMs) return false;
+    if (clock.nowMs() < this.#recoveryUntilMs + rank * turnMs) return false;
     if (!this.#backlog?.slotsMs.length) this.#backlog = await this.#plan(group, newestMs);
     const backlog = this.#backlog;
     const slotMs = backlog?.slotsMs[0];
@@ -120,8 +120,11 @@ export class CatchUp {
       return false;
     const startedMs = clock.monotonicMs();
     const rules = work.group.rules.filter(({ id }) => (this.#changedMs.get(id) ?? 0) < slotMs);
-    await work.evaluator.evaluate({ ...work.group, rules }, { slotMs, isCareful: false, notify: async () => 'taken' });
-    await writeBoard(storage, group, slotMs, { stage: 'done', durationMs: clock.monotonicMs() - startedMs });
+    await work.evaluator.evaluate(
+      { ...work.group, rules },
+      { slotMs, isRecovering: false, notify: async () => 'taken' },
+    );
+    await writeProgress(storage, group, slotMs, { stage: 'done', durationMs: clock.monotonicMs() - startedMs });
     backlog.slotsMs.shift();
     return true;
   }
@@ -130,7 +133,7 @@ export class CatchUp {
   async #haveDone(sources: readonly RuleGroup[], timeMs: number): Promise<boolean> {
     for (const source of sources) {
       const slotMs = slotsOf(source)(timeMs + source.queryOffsetMs);
-      if ((await readBoard(this.#ports.storage, source, slotMs, slotMs)).get(slotMs)?.stage !== 'done') return false;
+      if ((await readProgress(this.#ports.storage, source, slotMs, slotMs)).get(slotMs)?.stage !== 'done') return false;
     }
     return true;
   }
@@ -140,12 +143,12 @@ export class CatchUp {
     if (fromMs > newestMs) return undefined;
     const slotsMs: number[] = [];
     if (group.rules.some(({ kind }) => kind === 'recording')) {
-      const board = await readBoard(this.#ports.storage, group, fromMs, newestMs);
+      const progress = await readProgress(this.#ports.storage, group, fromMs, newestMs);
       // `unsent` may hide `early`.
       for (let slotMs = slotsOf(group)(fromMs - 1) + group.intervalMs; slotMs <= newestMs; slotMs += group.intervalMs)
-        if (board.get(slotMs)?.stage !== 'done') slotsMs.push(slotMs);
+        if (progress.get(slotMs)?.stage !== 'done') slotsMs.push(slotMs);
     }
     this.#missedFromMs = this.#earlyFromMs = Number.POSITIVE_INFINITY;
-    return { slotsMs, patientUntilMs: this.#ports.clock.nowMs() + careMsMax };
+    return { slotsMs, patientUntilMs: this.#ports.clock.nowMs() + recoveryMsMax };
   }
 }

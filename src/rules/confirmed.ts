@@ -11,20 +11,20 @@ const slotsMax = 120;
 const checkMsMax = 30 * secondMs;
 
 /**
- * `before`, in which each such alert is active since its first result after the last slot without one. `isCareful`: the slots that were
- * skipped are checked too. Those of a slow group are not, as in Prometheus.
+ * `before`, in which each such alert is active since its first result after the last slot without one. `isRecovering`: the slots that
+ * were skipped are checked too. Those of a slow group are not, as in Prometheus.
  */
 export async function confirmed(
   group: RuleGroup,
   rule: AlertingRule,
   before: Alerts,
   seen: readonly Sighting[],
-  { slotMs, isCareful }: { readonly slotMs: number; readonly isCareful: boolean },
+  { slotMs, isRecovering }: { readonly slotMs: number; readonly isRecovering: boolean },
   ports: EvaluationPorts,
 ): Promise<Alerts> {
   let unsure = seen.flatMap(({ labels }) => {
     const alert = before.get(labels.key());
-    return alert?.state === 'pending' && (isCareful || alert.absentSinceMs !== undefined) ? alert : [];
+    return alert?.state === 'pending' && (isRecovering || alert.absentSinceMs !== undefined) ? alert : [];
   });
   if (unsure.length === 0) return before;
   const alerts = new Map(before);

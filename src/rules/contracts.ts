@@ -36,8 +36,8 @@ export interface RuleResult {
   /** Those of one series are together, and in time order. */
   readonly samples: readonly RuleSample[];
   /** True if samples may be missing, although most members were heard. */
-  readonly isDoubtful: boolean;
-  /** Set if samples are known to be missing, because a part can't be read: which ones. The result is then doubtful too. */
+  readonly mayLackSamples: boolean;
+  /** Set if samples are known to be missing, because a part can't be read: which ones. `mayLackSamples` is then true too. */
   readonly lack?: string | undefined;
 }
 

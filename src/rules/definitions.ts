@@ -5,7 +5,7 @@ import { type Labels, type Matcher, metricNameLabel } from '../model/index.ts';
 import type { TextPairs } from './contracts.ts';
 import type { AlertTemplate } from './template/index.ts';
 
-export const { alertsName, forStateName, slotName, markName, sinceName } = ruleSeriesNames;
+export const { alertsName, forStateName, slotName, completionName, sinceName } = ruleSeriesNames;
 
 interface RuleBase {
   /** Stays the same if the expression, a duration or an annotation changes. So the alerts of a rule survive such a change. */

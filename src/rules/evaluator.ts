@@ -12,12 +12,12 @@ import { type AlertingRule, batchesOf, type Rule, type RuleGroup, rulesBeyond, s
 import { withMovedAlerts } from './moved-alerts.ts';
 import { endsOf, overLimit, recorded, sighted } from './results.ts';
 import { othersOf } from './sources.ts';
-import { agreed, markOf, newestMarks, noState, type RuleState, statesBefore } from './stored-state.ts';
+import { agreed, completionOf, newestCompletions, noState, type RuleState, statesBefore } from './stored-state.ts';
 
 export interface SlotTerms {
   readonly slotMs: number;
   /** True while senders may still be catching up. */
-  readonly isCareful: boolean;
+  readonly isRecovering: boolean;
   notify(notices: readonly AlertNotice[]): Promise<Delivery>;
 }
 
@@ -70,11 +70,11 @@ export class GroupEvaluator {
     // Right after the new rules, which may replace the removed ones. So no query finds neither series, and later rules do not find both.
     const lastNew = rulesBeyond(group.rules, before).at(-1);
     if (ends.length > 0 && !lastNew) await this.#ports.storage.append(ends);
-    // The next batch needs only the results of this one, not its marks and notifications.
+    // The next batch needs only the results of this one, not its completions and notifications.
     const endings: Promise<boolean>[] = [];
     try {
       for (const rules of batches) {
-        const ending = this.#markAndSend(group, await this.#storeResults(group, rules, terms), terms);
+        const ending = this.#completeAndSend(group, await this.#storeResults(group, rules, terms), terms);
         ending.catch(() => undefined);
         endings.push(ending);
         if (ends.length > 0 && lastNew && rules.includes(lastNew)) await this.#ports.storage.append(ends);
@@ -89,7 +89,7 @@ export class GroupEvaluator {
    * Evaluates nothing, but sends the alerts of the newest stored state that are due, so that they do not expire. It may run beside
    * `evaluate`. Returns as that does.
    */
-  async sendAgain(group: RuleGroup, terms: Omit<SlotTerms, 'isCareful'>): Promise<boolean> {
+  async sendAgain(group: RuleGroup, terms: Omit<SlotTerms, 'isRecovering'>): Promise<boolean> {
     const known = new Map(this.#states);
     const hasFailed = ({ id }: Rule): boolean =>
       (this.#outcomes.get(id)?.slotMs ?? Number.NEGATIVE_INFINITY) - group.queryOffsetMs >
@@ -114,7 +114,7 @@ export class GroupEvaluator {
       this.#outcomes.delete(rule.id);
       const isRecent = state.timeMs < timeMs && state.timeMs >= timeMs - 2 * group.intervalMs;
       if (!isRecent || moved.has(identityOf(rule))) return [];
-      return [...endsOf(state.outputs, [], timeMs), markOf(group, rule.id, timeMs, 0)];
+      return [...endsOf(state.outputs, [], timeMs), completionOf(group, rule.id, timeMs, 0)];
     });
   }
 
@@ -147,7 +147,7 @@ export class GroupEvaluator {
     before: RuleState,
     terms: SlotTerms,
   ): Promise<Step | Error> {
-    const { slotMs, isCareful } = terms;
+    const { slotMs, isRecovering } = terms;
     const timeMs = slotMs - group.queryOffsetMs;
     if (result.lack !== undefined) {
       const error = `RULE_FAILED: ${result.lack}`;
@@ -182,11 +182,11 @@ export class GroupEvaluator {
       ? before.alerts
       : await withMovedAlerts({ group, rule, timeMs, before, seen, groups: this.#allGroups() }, this.#ports);
     const last = await confirmed(group, rule, known, seen, terms, this.#ports);
-    const next = nextAlerts(rule, last, seen, slotMs, isCareful || result.isDoubtful);
+    const next = nextAlerts(rule, last, seen, slotMs, isRecovering || result.mayLackSamples);
     const isUsualTurn = before === this.#states.get(rule.id) && before.timeMs === timeMs - group.intervalMs;
     const alerts = isUsualTurn ? next : await agreed(group, rule, next, slotMs, this.#ports);
     const activeCount = [...alerts.values()].filter(isActive).length;
-    // As in Prometheus, a rule above its limit forgets its alerts. The mark of 0 tells other nodes.
+    // As in Prometheus, a rule above its limit forgets its alerts. The completion of 0 tells other nodes.
     const excess = overLimit(group.limit, activeCount, 'alerts') ?? this.#ports.room?.demandAlerts(group, rule, alerts);
     return excess
       ? stepOf([], 0, noState.alerts, excess.message)
@@ -221,23 +221,23 @@ export class GroupEvaluator {
     this.counts.samples += resultsCount;
   }
 
-  async #markAndSend(group: RuleGroup, steps: readonly Step[], terms: SlotTerms): Promise<boolean> {
-    const marks = steps.flatMap(({ rule, state, resultsCount }) =>
-      state ? markOf(group, rule.id, state.timeMs, resultsCount) : [],
+  async #completeAndSend(group: RuleGroup, steps: readonly Step[], terms: SlotTerms): Promise<boolean> {
+    const completions = steps.flatMap(({ rule, state, resultsCount }) =>
+      state ? completionOf(group, rule.id, state.timeMs, resultsCount) : [],
     );
     const rules = steps.flatMap(({ rule, state }) => (state && rule.kind === 'alerting' ? rule : []));
     const [areActiveSent] = await Promise.all([
       this.#send(group, rules, terms, isActive),
-      marks.length > 0 && this.#ports.storage.append(marks),
+      completions.length > 0 && this.#ports.storage.append(completions),
     ]);
-    // After the marks. Otherwise a node that goes on after a crash could fire an alert again that was sent as resolved.
+    // After the completions. Otherwise a node that goes on after a crash could fire an alert again that was sent as resolved.
     return (await this.#send(group, rules, terms, (alert) => !isActive(alert))) && areActiveSent;
   }
 
   async #send(
     group: RuleGroup,
     rules: readonly AlertingRule[],
-    terms: Omit<SlotTerms, 'isCareful'>,
+    terms: Omit<SlotTerms, 'isRecovering'>,
     isWanted: (alert: Alert) => boolean = () => true,
   ): Promise<boolean> {
     // A message is valid from the newest slot on. Otherwise that of a slow group would have expired when it arrives.
@@ -268,10 +268,12 @@ export class GroupEvaluator {
       const late = rules.flatMap(({ id }) =>
         toMs >= timeOf(id) + group.intervalMs ? { id, fromMs: timeOf(id) + 1 } : [],
       );
-      const marks = await newestMarks(group, late, toMs, this.#ports);
+      const completions = await newestCompletions(group, late, toMs, this.#ports);
       // The node may have been paused during this read. If the next one takes long too, reads are slow.
       if (isFirst && clock.nowMs() - askedMs > secondMs) continue;
-      const overtaken = late.filter(({ id }, index) => (marks[index]?.timeMs ?? Number.NEGATIVE_INFINITY) > timeOf(id));
+      const overtaken = late.filter(
+        ({ id }, index) => (completions[index]?.timeMs ?? Number.NEGATIVE_INFINITY) > timeOf(id),
+      );
       return rules.filter((rule) => !overtaken.some(({ id }) => id === rule.id));
     }
   }

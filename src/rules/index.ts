@@ -2,7 +2,14 @@ export { Notifier } from './alertmanager/notifier.ts';
 export type { AlertQueue } from './alertmanager/queue.ts';
 export { admit, backfill, previewReplacement, rulesReadBy } from './backfill/index.ts';
 export type * from './contracts.ts';
-export { type GroupDefinition, markName, type RuleGroup, sinceName, slotName, withGlobal } from './definitions.ts';
+export {
+  type GroupDefinition,
+  completionName,
+  type RuleGroup,
+  sinceName,
+  slotName,
+  withGlobal,
+} from './definitions.ts';
 export { type DocumentText, RuleManager } from './manager.ts';
 export { groupReport, listedAlerts } from './report.ts';
 export { notAVector } from './results.ts';

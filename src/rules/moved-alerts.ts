@@ -5,8 +5,8 @@
 import { Labels, metricNameLabel } from '../model/index.ts';
 import { type Alerts, isActive, ruleIdLabel, type Sighting, storedAlerts, storedIdsOf } from './alerts.ts';
 import type { EvaluationPorts } from './contracts.ts';
-import { type AlertingRule, markName, type RuleGroup, sinceName } from './definitions.ts';
-import { lookBackMs, newestMarks, type RuleState } from './stored-state.ts';
+import { type AlertingRule, completionName, type RuleGroup, sinceName } from './definitions.ts';
+import { lookBackMs, newestCompletions, type RuleState } from './stored-state.ts';
 
 /** One that does not go on from the memory of this node. */
 export interface FirstEvaluation {
@@ -34,15 +34,15 @@ export async function withMovedAlerts(first: FirstEvaluation, ports: EvaluationP
   const toMs = clock.nowMs();
   const oldestMs = toMs - group.queryOffsetMs - lookBackMs(group);
   // What the rule has found itself since then counts more.
-  const [own] = await newestMarks(group, [{ id: rule.id, fromMs: oldestMs }], first.timeMs - 1, ports);
+  const [own] = await newestCompletions(group, [{ id: rule.id, fromMs: oldestMs }], first.timeMs - 1, ports);
   const fromMs = Math.max(oldestMs, first.before.timeMs, own?.value === 0 ? own.timeMs : 0) + 1;
   if (fromMs >= toMs) return before;
   const ids = await formerIds(first, fromMs, toMs, ports);
   // Another owner may have taken the alerts meanwhile, and the old rule may then have been ended.
   for (const id of ids.length > 0 ? [...ids, rule.id] : []) {
     const of = (name: string, each: string): Labels => Labels.of({ [metricNameLabel]: name, [ruleIdLabel]: each });
-    const [marks = []] = await storage.read([{ labels: of(markName, id), fromMs, toMs: clock.nowMs() }]);
-    const { timeMs = 0, value = 0 } = marks.at(-1) ?? {};
+    const [completions = []] = await storage.read([{ labels: of(completionName, id), fromMs, toMs: clock.nowMs() }]);
+    const { timeMs = 0, value = 0 } = completions.at(-1) ?? {};
     if (value === 0) continue;
     const stored = await storage.read(
       storedIdsOf({ ...rule, id }).map((each) => ({

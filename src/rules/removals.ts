@@ -2,12 +2,12 @@
 // maybe in several requests. A stale marker would cut a hole into such a series, and resolve the alerts that read it.
 //
 // So a removal waits for two intervals, as in Prometheus, and until each group with a rule of that name has done a slot. Then the series
-// that nobody has continued get a marker, dated at the removal. All of this is read from storage, so any owner can do it, and the mark of
-// 0 tells the others. If none does, the series end with the look-back of queries.
+// that nobody has continued get a marker, dated at the removal. All of this is read from storage, so any owner can do it, and a
+// completion of 0 tells the others. If none does, the series end with the look-back of queries.
 import { minuteMs, secondMs } from '../base/index.ts';
 import { Labels, metricNameLabel } from '../model/index.ts';
 import { ruleIdLabel, storedIdsOf } from './alerts.ts';
-import { readBoard } from './board.ts';
+import { readProgress } from './progress.ts';
 import type { RulePorts, RuleSample } from './contracts.ts';
 import {
   alertsName,
@@ -19,7 +19,7 @@ import {
   sinceName,
 } from './definitions.ts';
 import { endsOf } from './results.ts';
-import { lookBackMs, markOf, newestMarks } from './stored-state.ts';
+import { lookBackMs, completionOf, newestCompletions } from './stored-state.ts';
 
 /** The look-back of queries. After it, a series has ended without a marker. */
 const waitMsMax = 5 * minuteMs;
@@ -133,30 +133,35 @@ export class Removals {
   /** Whether the group has stored its results for a later time. */
   async #hasPassed(group: RuleGroup, timeMs: number): Promise<boolean> {
     const { storage, clock } = this.#ports;
-    const board = await readBoard(storage, group, timeMs + group.queryOffsetMs + 1, clock.nowMs());
-    return board.values().some(({ stage }) => stage === 'done');
+    const progress = await readProgress(storage, group, timeMs + group.queryOffsetMs + 1, clock.nowMs());
+    return progress.values().some(({ stage }) => stage === 'done');
   }
 
   async #end(group: RuleGroup, rule: RemovedRule, removedMs: number): Promise<void> {
     const { storage, clock, room } = this.#ports;
     const { id } = rule;
     const toMs = clock.nowMs();
-    const [mark] = await newestMarks(group, [{ id, fromMs: removedMs - lookBackMs(group) }], toMs, this.#ports);
+    const [completion] = await newestCompletions(
+      group,
+      [{ id, fromMs: removedMs - lookBackMs(group) }],
+      toMs,
+      this.#ports,
+    );
     const own = this.#groups().find((other) => other.namespace === group.namespace && other.group === group.group);
     // A rule that was put back ends its series itself.
-    if (!mark?.value || own?.rules.some((other) => other.id === id)) return;
+    if (!completion?.value || own?.rules.some((other) => other.id === id)) return;
     // Another owner may have heard of the change later.
-    const endMs = Math.max(removedMs, mark.timeMs + 1);
+    const endMs = Math.max(removedMs, completion.timeMs + 1);
     const admit = room?.admission(group, rule, 'state');
     try {
       for (const labels of rule.outputs) {
-        const [samples = []] = await storage.read([{ labels, fromMs: mark.timeMs, toMs, admit }]);
-        await storage.append(markersOf(samples, mark.timeMs, endMs));
+        const [samples = []] = await storage.read([{ labels, fromMs: completion.timeMs, toMs, admit }]);
+        await storage.append(markersOf(samples, completion.timeMs, endMs));
       }
     } finally {
       room?.settle(group, rule, undefined);
     }
-    await storage.append([markOf(group, id, endMs, 0)]);
+    await storage.append([completionOf(group, id, endMs, 0)]);
   }
 }
 

@@ -46,7 +46,7 @@ async function errorsOf(rule: object, slotsCount: number, clock = new SimClock(0
           value: timeMs,
         }));
         const seriesBytes = text.startsWith('large') ? 100 * kib : 2 * kib;
-        return admit?.({ seriesCount: 20, seriesBytes, samplesBytes: 0 }) ?? { samples, isDoubtful: false };
+        return admit?.({ seriesCount: 20, seriesBytes, samplesBytes: 0 }) ?? { samples, mayLackSamples: false };
       }),
     read: async (searches) => searches.map(() => []),
     append: async () => undefined,
@@ -55,7 +55,7 @@ async function errorsOf(rule: object, slotsCount: number, clock = new SimClock(0
   const errors: string[] = [];
   for (let slot = 1; slot <= slotsCount; slot++) {
     await clock.runUntil(
-      evaluator.evaluate(group, { slotMs: slot * group.intervalMs, isCareful: false, notify: async () => 'taken' }),
+      evaluator.evaluate(group, { slotMs: slot * group.intervalMs, isRecovering: false, notify: async () => 'taken' }),
     );
     errors.push(evaluator.outcomeOf(group.rules[0] as Rule)?.error ?? 'none');
   }

@@ -17,7 +17,14 @@ import { compareUtf8, defaultTenant, metricNameLabel } from '../model/index.ts';
 import { formatDuration } from '../promql/numbers/index.ts';
 import { expressionToString, parseExpression, selectorsOf } from '../promql/parse/index.ts';
 import type { TextPairs } from './contracts.ts';
-import { type GroupDefinition, markName, recordedNamesOf, type Rule, sinceName, slotName } from './definitions.ts';
+import {
+  type GroupDefinition,
+  completionName,
+  recordedNamesOf,
+  type Rule,
+  sinceName,
+  slotName,
+} from './definitions.ts';
 import { interval, namedTexts } from './settings/index.ts';
 import { AlertTemplate } from './template/index.ts';
 
@@ -222,7 +229,8 @@ function ruleOf(given: z.output<typeof ruleShape>, id: string, all: TextPairs, r
     const unfit = { for: given.for, keep_firing_for: given.keep_firing_for, annotations: annotations.length };
     for (const [field, value] of Object.entries(unfit)) if (value > 0) refuse('only an alert can have this', field);
     if (/[{}]/.test(record)) refuse('a name has no braces; labels belong into expr or labels', 'record');
-    if ([slotName, markName, sinceName].some((name) => name === record)) refuse('this name is reserved', 'record');
+    if ([slotName, completionName, sinceName].some((name) => name === record))
+      refuse('this name is reserved', 'record');
     return { ...base, kind: 'recording' };
   }
   const templatesOf = (pairs: TextPairs, field: string): [string, AlertTemplate][] =>

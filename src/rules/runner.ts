@@ -1,12 +1,12 @@
-// Keeps one group going on one node. The owner of rank 0 evaluates each slot. Each further owner looks at the board a little later, and
-// evaluates a slot that is not done. There is no election: if two nodes evaluate one slot, they write the same timestamps.
+// Keeps one group going on one node. The owner of rank 0 evaluates each slot. Each further owner looks at the progress a little later,
+// and evaluates a slot that is not done. There is no election: if two nodes evaluate one slot, they write the same timestamps.
 //
 // Slots are taken in time order, so that each builds on the state of the one before. A node that is too far behind, or whose evaluation
 // has taken longer than the interval, goes on with the newest slot, and leaves the others to CatchUp. While an evaluation lasts, the node
 // *claims* the slots that pass, so that the other owners wait, and it keeps sending the alerts that fire.
 import { dayMs, errorMessage, minuteMs, secondMs } from '../base/index.ts';
 import type { Timer } from '../ports/index.ts';
-import { type BoardEntry, Claims, isStored, noRank, readBoard, writeBoard } from './board.ts';
+import { type SlotProgress, Claims, isStored, noRank, readProgress, writeProgress } from './progress.ts';
 import { CatchUp, outageMsMin } from './catch-up.ts';
 import type { AlertNotice, Delivery, Duty, RulePorts } from './contracts.ts';
 import { partitionOf, type RuleGroup, slotsOf } from './definitions.ts';
@@ -49,13 +49,13 @@ export class GroupRunner {
   readonly #catchUp: CatchUp;
   #group: RuleGroup;
   #slotAt: (timeMs: number) => number;
-  /** The newest slot that needs nothing more from this node. Undefined: it has not followed the board. */
+  /** The newest slot that needs nothing more from this node. Undefined: it has not followed the progress. */
   #handledMs: number | undefined;
   /** Slots before the chosen one that nobody has evaluated. */
   #skippedCount = 0;
   /** A slot that was passed in a hold. If the hold ends before the next slot, it is evaluated after all. */
   #heldMs: number | undefined;
-  /** Since then this node has run without a failure or a pause. So a later gap in the board is no outage. */
+  /** Since then this node has run without a failure or a pause. So a later gap in the progress is no outage. */
   #wellSinceMs: number;
   /** What the newest slot has taken, on any owner. */
   #usualMs = 0;
@@ -184,7 +184,7 @@ export class GroupRunner {
       await this.#evaluate(group, duty, dueMs);
       return nowMs;
     }
-    // No other owner has had its turn yet, so the board can say nothing new.
+    // No other owner has had its turn yet, so the progress can say nothing new.
     const isFirst = duty.rank === 0 && this.#handledMs === dueMs - intervalMs && nowMs < dueMs + turnOf(group);
     const slotMs = isFirst ? dueMs : await this.#choose(group, duty, dueMs, nowMs);
     if (slotMs === 'wait') return nowMs + Math.min(turnOf(group), 2 * secondMs);
@@ -206,16 +206,16 @@ export class GroupRunner {
   ): Promise<number | 'wait' | 'none'> {
     const { intervalMs } = group;
     this.#notePause();
-    const board = await this.#readBoard(group, nowMs);
-    const newestMs = this.#noteGaps(group, board, nowMs);
-    const [oldestMs = dueMs] = board.keys();
+    const progress = await this.#readProgress(group, nowMs);
+    const newestMs = this.#noteGaps(group, progress, nowMs);
+    const [oldestMs = dueMs] = progress.keys();
     const firstMs =
       newestMs === undefined ? this.#slotAt(Math.min(oldestMs, dueMs)) : this.#slotAt(newestMs) + intervalMs;
-    const newest = newestMs === undefined ? undefined : board.get(newestMs);
+    const newest = newestMs === undefined ? undefined : progress.get(newestMs);
     const unsentRank = newest?.stage === 'unsent' && newest.rank < rank ? newest.rank : undefined;
     if (firstMs > dueMs) return unsentRank !== undefined && newestMs === dueMs ? dueMs : 'none';
     const [claimMs = 0, claim] =
-      [...board].findLast(([, entry]) => entry.stage === 'done' || entry.rank !== noRank) ?? [];
+      [...progress].findLast(([, entry]) => entry.stage === 'done' || entry.rank !== noRank) ?? [];
     // An owner that reaches no Alertmanager must not keep a slow group for itself.
     const isInOtherHands =
       claim?.stage === 'begun' &&
@@ -234,11 +234,11 @@ export class GroupRunner {
   }
 
   /** Tells CatchUp of missed slots and of outages. Returns the newest slot that is stored. */
-  #noteGaps(group: RuleGroup, board: ReadonlyMap<number, BoardEntry>, nowMs: number): number | undefined {
+  #noteGaps(group: RuleGroup, progress: ReadonlyMap<number, SlotProgress>, nowMs: number): number | undefined {
     this.#wellSinceMs = Math.min(this.#wellSinceMs, nowMs);
     let [storedMs, workedMs] = [this.#handledMs, this.#handledMs];
-    const [oldestMs = nowMs] = board.keys();
-    const [firstEarlyMs] = [...board].find(([, { stage }]) => stage === 'early') ?? [];
+    const [oldestMs = nowMs] = progress.keys();
+    const [firstEarlyMs] = [...progress].find(([, { stage }]) => stage === 'early') ?? [];
     // Owners that start together see each other's first entries, which are for a slot of the outage. So work may begin `lateMs` later.
     const noteWork = (atMs: number, lateMs = 0): void => {
       const fromMs = (workedMs ?? Number.POSITIVE_INFINITY) + group.intervalMs;
@@ -246,10 +246,10 @@ export class GroupRunner {
         this.#catchUp.noteOutage(group, fromMs, Math.min(atMs + lateMs, this.#wellSinceMs));
       workedMs = atMs;
     };
-    for (const [slotMs, entry] of board) {
+    for (const [slotMs, entry] of progress) {
       if (entry.stage === 'done') noteWork(slotMs);
       else if (entry.stage !== 'failed') noteWork(slotMs, group.intervalMs + entry.rank * turnOf(group));
-      if (entry.stage === 'early') this.#catchUp.shareCare(slotMs);
+      if (entry.stage === 'early') this.#catchUp.shareRecovery(slotMs);
       if (entry.stage === 'done') this.#usualMs = entry.durationMs;
       if (!isStored(entry)) continue;
       const missedMs = storedMs === undefined ? oldestMs : storedMs + group.intervalMs;
@@ -261,13 +261,13 @@ export class GroupRunner {
   }
 
   /** If there is nothing recent, an older entry tells a long outage from a new group. */
-  async #readBoard(group: RuleGroup, nowMs: number): Promise<Map<number, BoardEntry>> {
+  async #readProgress(group: RuleGroup, nowMs: number): Promise<Map<number, SlotProgress>> {
     const { storage } = this.#ports;
-    if (this.#handledMs !== undefined) return readBoard(storage, group, this.#handledMs + 1, nowMs);
-    const board = await readBoard(storage, group, nowMs - lookBackMs(group), nowMs);
-    return [...board.values()].some(isStored)
-      ? board
-      : readBoard(storage, group, nowMs - lookBackMs(group) - 2 * dayMs, nowMs);
+    if (this.#handledMs !== undefined) return readProgress(storage, group, this.#handledMs + 1, nowMs);
+    const progress = await readProgress(storage, group, nowMs - lookBackMs(group), nowMs);
+    return [...progress.values()].some(isStored)
+      ? progress
+      : readProgress(storage, group, nowMs - lookBackMs(group) - 2 * dayMs, nowMs);
   }
 
   async #evaluate(group: RuleGroup, { rank, areDead }: Duty, slotMs: number): Promise<void> {
@@ -280,15 +280,15 @@ export class GroupRunner {
     if (this.#work) this.#work.claim = () => claims.extendTo(slotsOf(group)(clock.nowMs() - rank * turnOf(group)));
     void this.#claim();
     try {
-      const terms = { slotMs, isCareful: this.#catchUp.needsCare, notify: this.#notifierOf(group) };
-      if (terms.isCareful) this.#catchUp.noteEarly(slotMs);
+      const terms = { slotMs, isRecovering: this.#catchUp.isRecovering, notify: this.#notifierOf(group) };
+      if (terms.isRecovering) this.#catchUp.noteEarly(slotMs);
       const isSent = await (isHeld ? this.evaluator.sendAgain(group, terms) : this.evaluator.evaluate(group, terms));
       const durationMs = clock.monotonicMs() - startedMs;
       // Before the slot is done, or the next owner would begin the next slot too.
       await this.#claim();
       const isLast = rank === areDead.length - 1;
-      const stored = terms.isCareful ? 'early' : 'done';
-      await writeBoard(storage, group, slotMs, { stage: isSent || isLast ? stored : 'unsent', rank, durationMs });
+      const stored = terms.isRecovering ? 'early' : 'done';
+      await writeProgress(storage, group, slotMs, { stage: isSent || isLast ? stored : 'unsent', rank, durationMs });
       this.last = { slotMs, durationMs };
       if (!isHeld) this.#usualMs = durationMs;
     } catch (error) {

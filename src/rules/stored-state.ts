@@ -1,12 +1,12 @@
 // Finds the state from which a rule goes on. Nothing is handed over between nodes: the state is in stored series.
 //
-// Each success of a rule leaves a *mark*, after its results are durable. So the samples at the time of a mark are complete. A failure
-// leaves nothing, and the state stays that of the mark before.
+// Each success of a rule leaves a *completion*: a sample that is written after its results are durable. So all results at the time of a
+// completion are stored. A failure leaves nothing, and the state stays that of the completion before.
 import { hourMs } from '../base/index.ts';
 import { Labels, metricNameLabel } from '../model/index.ts';
 import { type Alert, type Alerts, ruleIdLabel, samplesOf, type Sighting, storedAlerts, storedIdsOf } from './alerts.ts';
 import type { EvaluationPorts, RuleSample, RuleStorage } from './contracts.ts';
-import { type AlertingRule, markName, type Rule, type RuleGroup, sinceName } from './definitions.ts';
+import { type AlertingRule, completionName, type Rule, type RuleGroup, sinceName } from './definitions.ts';
 import { sighted } from './results.ts';
 
 /** What a rule has done at its last success. */
@@ -23,8 +23,8 @@ export const noState: RuleState = { timeMs: Number.NEGATIVE_INFINITY, outputs: [
 export const labelsOfGroup = (name: string, { namespace, group }: RuleGroup): Labels =>
   Labels.of({ [metricNameLabel]: name, namespace, group });
 
-export const markOf = (group: RuleGroup, id: string, timeMs: number, resultsCount: number): RuleSample => ({
-  labels: labelsOfGroup(markName, group).with(ruleIdLabel, id),
+export const completionOf = (group: RuleGroup, id: string, timeMs: number, resultsCount: number): RuleSample => ({
+  labels: labelsOfGroup(completionName, group).with(ruleIdLabel, id),
   timeMs,
   value: resultsCount,
 });
@@ -65,16 +65,16 @@ export async function statesBefore(
   const usable = (state = noState): RuleState => (state.timeMs >= fromMs && state.timeMs < timeMs ? state : noState);
   const states = new Map(rules.map(({ id }) => [id, usable(remembered.get(id))]));
   const unsure = rules.filter(({ id }) => states.get(id)?.timeMs !== timeMs - group.intervalMs);
-  const marks = await newestMarks(
+  const completions = await newestCompletions(
     group,
     unsure.map(({ id }) => ({ id, fromMs })),
     timeMs - 1,
     ports,
   );
   for (const [index, rule] of unsure.entries()) {
-    const mark = marks[index];
-    if (!mark || mark.timeMs <= (states.get(rule.id) ?? noState).timeMs) continue;
-    states.set(rule.id, mark.value === 0 ? noState : await stateAt(group, rule, mark.timeMs, ports));
+    const completion = completions[index];
+    if (!completion || completion.timeMs <= (states.get(rule.id) ?? noState).timeMs) continue;
+    states.set(rule.id, completion.value === 0 ? noState : await stateAt(group, rule, completion.timeMs, ports));
   }
   return states;
 }
@@ -88,7 +88,7 @@ async function stateAt(group: RuleGroup, rule: Rule, timeMs: number, ports: Eval
 }
 
 /**
- * `alerts`, in agreement with a node that has finished this slot before. It may have gone on from another slot, or with another care. The
+ * `alerts`, in agreement with a node that has finished this slot before. It may have gone on from another slot, or in a recovery. The
  * first decides which alerts end, or one would be sent as resolved and then fire again.
  */
 export async function agreed(
@@ -103,10 +103,10 @@ export async function agreed(
   );
   if (open.length === 0) return alerts;
   const timeMs = slotMs - group.queryOffsetMs;
-  const [mark] = await newestMarks(group, [{ id: rule.id, fromMs: timeMs }], timeMs, ports);
-  if (!mark) return alerts;
+  const [completion] = await newestCompletions(group, [{ id: rule.id, fromMs: timeMs }], timeMs, ports);
+  if (!completion) return alerts;
   const stored = storedAlerts(rule, await outputsOf(group, rule, timeMs, ports), slotMs);
-  if (stored.length < mark.value) return alerts;
+  if (stored.length < completion.value) return alerts;
   const active = new Map(stored.map((alert) => [alert.labels.key(), alert]));
   const decided = open.map(([key, alert]): [string, Alert] => {
     const other = active.get(key);
@@ -162,8 +162,8 @@ async function annotated(
   return alerts;
 }
 
-/** For each rule its newest mark from `fromMs` to `toMs`. */
-export async function newestMarks(
+/** For each rule its newest completion from `fromMs` to `toMs`. */
+export async function newestCompletions(
   group: RuleGroup,
   searches: readonly { readonly id: string; readonly fromMs: number }[],
   toMs: number,
@@ -171,7 +171,7 @@ export async function newestMarks(
 ): Promise<(RuleSample | undefined)[]> {
   if (searches.length === 0) return [];
   const all = await storage.read(
-    searches.map(({ id, fromMs }) => ({ labels: markOf(group, id, 0, 0).labels, fromMs, toMs })),
+    searches.map(({ id, fromMs }) => ({ labels: completionOf(group, id, 0, 0).labels, fromMs, toMs })),
   );
-  return all.map((marks) => marks.at(-1));
+  return all.map((completions) => completions.at(-1));
 }

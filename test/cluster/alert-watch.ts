@@ -65,7 +65,7 @@ class AlertWatch {
     this.#storage.showUntil(timeMs);
     const firing: string[] = [];
     for (const { group, evaluator } of this.#groups) {
-      await evaluator.evaluate(group, { slotMs: timeMs, isCareful: false, notify: async () => 'taken' });
+      await evaluator.evaluate(group, { slotMs: timeMs, isRecovering: false, notify: async () => 'taken' });
       for (const rule of group.rules) {
         const { error } = evaluator.outcomeOf(rule) ?? {};
         if (error) throw new Error(`${rule.name} fails: ${error}`);

@@ -38,7 +38,10 @@ const reasonsOf = ({ rejections }: WriteOutcome): string[] =>
   rejections.map(({ reason, samplesCount }) => `${reason} ${samplesCount}`);
 
 const setLimits = ({ storage }: World, yaml: string): void =>
-  storage.ingester.activeSeries.setLimits(parseLimits(yaml, 'limits'), { ofAlerts: ['ALERTS'], ofMarks: ['mark'] });
+  storage.ingester.activeSeries.setLimits(parseLimits(yaml, 'limits'), {
+    ofAlerts: ['ALERTS'],
+    ofEvaluations: ['mark'],
+  });
 const useOf = ({ storage }: World, name: string, tenant = 'default'): MetricUse | undefined =>
   storage.ingester.activeSeries.report([tenant]).metrics.find(({ metric }) => metric === name);
 const pass = ({ clock }: World, durationMs: number): Promise<void> => clock.advance(durationMs);
@@ -222,7 +225,7 @@ test('a member that was down for an hour keeps the places of its usual series', 
   member.setOwn(new Uint8Array(partitionsBytes).fill(0xff));
   const world = await openLimited('series: 1000');
   world.storage.ingester.activeSeries.admission = (...all) => member.admission(...all);
-  member.setLimits(parseLimits('series: 1000', 'limits'), { ofAlerts: [], ofMarks: [] });
+  member.setLimits(parseLimits('series: 1000', 'limits'), { ofAlerts: [], ofEvaluations: [] });
   assert.equal(member.totals().activeCount, 0);
   assert.equal(await write(world, many('flood', 1200, 1200)), 200);
   assert.equal(await write(world, usual()), 800);

@@ -113,7 +113,7 @@ export class EvaluatedPart {
   async #ask(queries: readonly RuleQuery[]): Promise<(RuleResult | Error)[]> {
     const results = await this.task.storage.query(queries);
     // A result that is too low could not be corrected by writing it again.
-    if (results.some((result) => !(result instanceof Error) && result.isDoubtful))
+    if (results.some((result) => !(result instanceof Error) && result.mayLackSamples))
       throw new TimbalaError('READ_INCOMPLETE', 'samples may be missing; wait until all members are back');
     return results;
   }

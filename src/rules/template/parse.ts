@@ -83,7 +83,7 @@ class TemplateParser {
     throw syntaxError(this.#source, this.#peek().at, what);
   }
 
-  /** Whether these marks and words come next. */
+  /** Whether these tokens come next. */
   #sees(...texts: string[]): boolean {
     return texts.every((text, ahead) => this.#peek(ahead).text === text && this.#peek(ahead).kind !== 'text');
   }
@@ -216,7 +216,7 @@ class TemplateParser {
     const { kind, at, text } = this.#peek();
     if (this.#takes('(')) return this.#nested(() => this.#pipeline(')'), this.#variables);
     if (this.#takes('.')) return { kind: 'dot', at, text };
-    if (kind === 'mark' || kind === 'end') this.#fail(`expected a value, found ${text}`);
+    if (kind === 'punctuation' || kind === 'end') this.#fail(`expected a value, found ${text}`);
     if (kind === 'variable' && !this.#variables.includes(text)) this.#fail(`the variable ${text} is not defined`);
     const isKeyword = kind === 'word' && ['true', 'false', 'nil'].includes(text);
     if (kind === 'word' && !isKeyword && !this.#isFunction(text))

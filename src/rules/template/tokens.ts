@@ -2,8 +2,8 @@
 import { TimbalaError } from '../../base/index.ts';
 
 export interface TemplateToken {
-  /** `mark`: one of `{{ }} ( ) | , := = .` */
-  readonly kind: 'text' | 'mark' | 'string' | 'character' | 'number' | 'word' | 'field' | 'variable' | 'end';
+  /** `punctuation`: one of `{{ }} ( ) | , := = .` */
+  readonly kind: 'text' | 'punctuation' | 'string' | 'character' | 'number' | 'word' | 'field' | 'variable' | 'end';
   readonly text: string;
   /** Index in the template. */
   readonly at: number;
@@ -19,7 +19,7 @@ const patterns: readonly (readonly [TemplateToken['kind'], RegExp])[] = [
   ['field', new RegExp(`\\.${name}+${nameEnd}`, 'uy')],
   ['variable', new RegExp(`\\$${name}*${nameEnd}`, 'uy')],
   ['word', new RegExp(`${name}+${nameEnd}`, 'uy')],
-  ['mark', /:=|[()|,=.]/y],
+  ['punctuation', /:=|[()|,=.]/y],
 ];
 const opening = /\{\{(-[ \t\r\n])?/g;
 const closing = /(?:[ \t\r\n]+-\}\}[ \t\r\n]*|[ \t\r\n]*\}\})/y;
@@ -62,9 +62,9 @@ export function tokensOf(source: string): TemplateToken[] {
     if (!found) break;
     at = opening.lastIndex;
     if (take(comment) === undefined) {
-      add('mark', '{{');
+      add('punctuation', '{{');
       while (take(closing) === undefined) addNext();
-      add('mark', '}}');
+      add('punctuation', '}}');
     } else if (take(closing) === undefined) throw syntaxError(source, at, 'a comment must fill its whole action');
   }
   add('end', 'the end of the template', source.length);

@@ -12,7 +12,7 @@ import {
 } from '../../promql/index.ts';
 import { encodeHistograms } from '../../promql/notation/index.ts';
 import type { RuleQuery, RuleResult, RuleSample, RuleStorage } from '../contracts.ts';
-import { markName, sinceName } from '../definitions.ts';
+import { completionName, sinceName } from '../definitions.ts';
 import { notAVector } from '../results.ts';
 
 class VisibleSamples extends MemoryQueryable {
@@ -62,7 +62,7 @@ export class MemoryStorage implements RuleStorage {
     for (const query of queries) {
       try {
         const { value } = await this.#engine.instantQuery(query, this.#samples, new LimitedQueryControl());
-        results.push({ samples: samplesOf(value), isDoubtful: false });
+        results.push({ samples: samplesOf(value), mayLackSamples: false });
       } catch (error) {
         results.push(new Error(errorMessage(error).replace(/^PROMQL_\w+: /, '')));
       }
@@ -78,7 +78,7 @@ export class MemoryStorage implements RuleStorage {
   async append(samples: readonly RuleSample[]): Promise<undefined> {
     for (const { labels, timeMs, value, histogram, isStale } of samples) {
       // A test that was written for promtool does not expect these series.
-      if (labels.metricName === markName || labels.metricName === sinceName) continue;
+      if (labels.metricName === completionName || labels.metricName === sinceName) continue;
       const timesMs = this.#timesMs.get(labels.key()) ?? new Set();
       if (timesMs.has(timeMs)) continue;
       this.#timesMs.set(labels.key(), timesMs.add(timeMs));

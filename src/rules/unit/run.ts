@@ -145,7 +145,7 @@ class UnitRun {
     for (const { group, evaluator } of this.#groups) {
       await evaluator.evaluate(group, {
         slotMs: this.#test.start_timestamp + passedMs,
-        isCareful: false,
+        isRecovering: false,
         notify: async () => 'taken',
       });
       for (const rule of group.rules) {

@@ -32,9 +32,9 @@ export class SeriesService {
     this.#ingester = ingester;
     this.#limits = limits;
     this.#member = member;
-    // Without its marks, a rule would be evaluated again and again. And a flood must not keep alerts from firing.
-    const { slotName, markName, ...ofAlerts } = ruleSeriesNames;
-    const ruleNames = { ofAlerts: Object.values(ofAlerts), ofMarks: [slotName, markName] };
+    // Without its progress and completions, a rule would be evaluated again and again. And a flood must not keep alerts from firing.
+    const { slotName, completionName, ...ofAlerts } = ruleSeriesNames;
+    const ruleNames = { ofAlerts: Object.values(ofAlerts), ofEvaluations: [slotName, completionName] };
     const send = (current: Limits | undefined): void => ingester.notify('setLimits', { limits: current, ruleNames });
     this.opened = limits.settled.then(() => {
       limits.onChange(send);

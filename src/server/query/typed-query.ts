@@ -18,7 +18,7 @@ export interface PackedSamples {
   /** By the index of the sample. */
   readonly histograms: ReadonlyMap<number, FloatHistogram>;
   /** True if samples may be missing. */
-  readonly isDoubtful: boolean;
+  readonly mayLackSamples: boolean;
   /** As in RuleResult. */
   readonly lack?: string | undefined;
 }
@@ -34,7 +34,7 @@ const histogramBytes = 600;
 const bucketBytes = 16;
 
 /** `bytesMax`: the memory for all rules. A result that could never fit is not packed. */
-export function packSamples(value: QueryValue, isDoubtful: boolean, bytesMax: number): TypedResult {
+export function packSamples(value: QueryValue, mayLackSamples: boolean, bytesMax: number): TypedResult {
   const rows: number[] = [];
   const histograms = new Map<number, FloatHistogram>();
   const add = (series: number, timeMs: number, number: number | undefined, histogram?: FloatHistogram): void => {
@@ -64,7 +64,7 @@ export function packSamples(value: QueryValue, isDoubtful: boolean, bytesMax: nu
   if (seriesBytes > seriesShareMax * bytesMax || seriesBytes + samplesBytes > bytesMax)
     return { error: tooLarge(`${rows.length / 3} samples of ${labels.length} series`, bytesMax).message, size };
   const labelPairsJson = JSON.stringify(labels.map(({ pairs }) => pairs));
-  return { kind: value.kind, size, labelPairsJson, rows: Float64Array.from(rows), histograms, isDoubtful };
+  return { kind: value.kind, size, labelPairsJson, rows: Float64Array.from(rows), histograms, mayLackSamples };
 }
 
 export function unpackSamples({ labelPairsJson, rows, histograms }: PackedSamples): RuleSample[] {

@@ -47,8 +47,8 @@ export class WorkerStorage implements RuleStorage {
     return (await this.#results(queries)).map((result, index) => {
       if ('error' in result) return new Error(result.error);
       const isSuited = result.kind === 'vector' || result.kind === 'scalar' || queries[index]?.until;
-      const { isDoubtful, lack } = result;
-      return isSuited ? { samples: unpackSamples(result), isDoubtful, lack } : notAVector();
+      const { mayLackSamples, lack } = result;
+      return isSuited ? { samples: unpackSamples(result), mayLackSamples, lack } : notAVector();
     });
   }
 

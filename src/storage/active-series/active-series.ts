@@ -73,7 +73,7 @@ export class ActiveSeries {
       rules: new SeriesRules(),
       examples: new Examples(),
       name: new SeriesName(),
-      ruleNames: { ofAlerts: [], ofMarks: [] },
+      ruleNames: { ofAlerts: [], ofEvaluations: [] },
       onRefused: (seriesCount) => {
         this.#refusedTotal += seriesCount;
         this.#hasRefused = true;
@@ -84,7 +84,7 @@ export class ActiveSeries {
   setLimits(limits: Limits | undefined, ruleNames: RuleMetricNames): void {
     const rules = new SeriesRules(limits);
     this.#context = { ...this.#context, rules, ruleNames };
-    this.#context.counts.setRuleNames([...ruleNames.ofAlerts, ...ruleNames.ofMarks]);
+    this.#context.counts.setRuleNames([...ruleNames.ofAlerts, ...ruleNames.ofEvaluations]);
     // Series that the table had no room for are in the caches too.
     if (rules.hasDrops || rules.limitsSeries) this.#clearCaches();
   }

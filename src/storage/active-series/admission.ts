@@ -34,7 +34,7 @@ export interface RuleMetricNames {
   /** They have a limit of their own. */
   readonly ofAlerts: readonly string[];
   /** They have no limit: there is one series for each group or rule. */
-  readonly ofMarks: readonly string[];
+  readonly ofEvaluations: readonly string[];
 }
 
 export interface AdmissionContext {
@@ -97,7 +97,7 @@ export class SeriesAdmission {
     const row = this.#batch.newSeriesRow(index);
     const isOfAlert = sender === undefined && ruleNames.ofAlerts.includes(name.metric);
     const isSpared =
-      isOfAlert || (sender === undefined && (!name.isCounted || ruleNames.ofMarks.includes(name.metric)));
+      isOfAlert || (sender === undefined && (!name.isCounted || ruleNames.ofEvaluations.includes(name.metric)));
     if (rules.hasDrops && !isSpared && rules.isDropped(name, labels)) {
       this.droppedRows.add(row);
       return false;

@@ -34,7 +34,7 @@ class Storage implements RuleStorage {
       const { value } = await this.#engine.instantQuery(query, this.#queryable, new LimitedQueryControl());
       assert.equal(value.kind, 'vector');
       const samples = value.labels.map((labels, i) => ({ labels, timeMs: query.timeMs, value: value.values[i] ?? 0 }));
-      return { samples, isDoubtful: false };
+      return { samples, mayLackSamples: false };
     };
     return Promise.all(queries.map(resultOf));
   }

@@ -1,5 +1,5 @@
-// The *board* of a group says who has done which slot. It is the series `timbala_rule_group_slot`, with one sample at each slot. Of two
-// values for one timestamp the larger stays, so the values are chosen such that later stages replace earlier ones.
+// The *progress* of a group says which owner has done which slot. It is the series `timbala_rule_group_slot`, with one sample at each
+// slot. Of two values for one timestamp the larger stays, so later stages have larger values.
 import { secondMs } from '../base/index.ts';
 import type { RuleStorage } from './contracts.ts';
 import { type RuleGroup, slotName } from './definitions.ts';
@@ -16,19 +16,19 @@ const base = -1000;
 /** Of a claim that makes nobody wait. It only shows that an owner could work, and any other entry replaces it. */
 export const noRank = -1;
 
-export type BoardEntry =
+export type SlotProgress =
   | { readonly stage: keyof typeof stages; readonly rank: number }
   | { readonly stage: 'done'; readonly durationMs: number };
 
 /** Whether an owner has come to the end of the slot. */
-export const isStored = (entry: BoardEntry | undefined): boolean =>
+export const isStored = (entry: SlotProgress | undefined): boolean =>
   entry !== undefined && (entry.stage === 'done' || stages[entry.stage] >= stages.early);
 
-export async function writeBoard(
+export async function writeProgress(
   storage: RuleStorage,
   group: RuleGroup,
   timeMs: number,
-  entry: BoardEntry,
+  entry: SlotProgress,
 ): Promise<void> {
   const value =
     entry.stage === 'done'
@@ -46,7 +46,7 @@ export class Claims {
 
   constructor(storage: RuleStorage, group: RuleGroup, rank: number, slotMs: number) {
     this.#tell = (timeMs, stage) =>
-      writeBoard(storage, group, timeMs, { stage, rank }).then(
+      writeProgress(storage, group, timeMs, { stage, rank }).then(
         () => true,
         () => false,
       );
@@ -71,17 +71,17 @@ export class Claims {
 }
 
 /** By slot, in time order. */
-export async function readBoard(
+export async function readProgress(
   storage: RuleStorage,
   group: RuleGroup,
   fromMs: number,
   toMs: number,
-): Promise<Map<number, BoardEntry>> {
+): Promise<Map<number, SlotProgress>> {
   const [samples = []] = await storage.read([{ labels: labelsOfGroup(slotName, group), fromMs, toMs }]);
   return new Map(samples.map(({ timeMs, value }) => [timeMs, entryOf(value)]));
 }
 
-function entryOf(value: number): BoardEntry {
+function entryOf(value: number): SlotProgress {
   if (value > 0) return { stage: 'done', durationMs: value * secondMs };
   const rank = Math.floor(value - base);
   const names = Object.keys(stages) as (keyof typeof stages)[];
