@@ -26,4 +26,4 @@ export type { StorageStart, ThreadPorts } from './role.ts';
 export { loadNodeFile } from './config-files/configuration.ts';
 export type { ListedStore } from './bucket/routes.ts';
 export type { RemovedStore, WriteRejection } from '../storage/index.ts';
-export { profileSecondsMax } from './limits.ts';
+export { profileSecondsMax } from './bounds.ts';

@@ -21,7 +21,7 @@ import { type ConfigurationPorts, NodeConfiguration } from './config-files/confi
 import { HttpFront, type HttpFrontPorts } from './http/front.ts';
 import { IngesterClient } from './write/ingester-client.ts';
 import { StorageThreads } from './storage/storage-threads.ts';
-import { closeGraceMs } from './limits.ts';
+import { closeGraceMs } from './bounds.ts';
 import { FollowedLimits } from './limits/followed-limits.ts';
 import { questionsTo, SeriesService } from './limits/series-service.ts';
 import { planMemory } from './memory-plan.ts';
@@ -31,7 +31,7 @@ import type { NodeModules, StorageStart } from './role.ts';
 import { OtlpWorker } from './write/otlp-worker.ts';
 import { randomHex } from './random-hex.ts';
 import { logRetentionChange } from './storage/retention-log.ts';
-import { RetentionService } from './retention/service.ts';
+import { RetentionService } from './limits/retention-service.ts';
 import { nodeRoutes } from './routes.ts';
 import { openDocuments } from './documents/document-file.ts';
 import { DocumentService } from './documents/document-service.ts';

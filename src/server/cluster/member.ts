@@ -26,7 +26,7 @@ import type { WriteOutcome } from '../../storage/index.ts';
 import type { WriteVersion } from '../../wire/index.ts';
 import { type ClusterConfig, formatHostPort } from '../config.ts';
 import { GossipClient } from './gossip-client.ts';
-import { clusterQuietMs, clusterRetryLogMs, clusterRetryMs, gossipLeaveMs } from '../limits.ts';
+import { clusterQuietMs, clusterRetryLogMs, clusterRetryMs, gossipLeaveMs } from '../bounds.ts';
 import type { ClusterCollected } from '../metrics/cluster-metrics.ts';
 import type { RetentionOption } from '../options.ts';
 import type { StorageStart } from '../role.ts';

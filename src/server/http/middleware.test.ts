@@ -8,7 +8,7 @@ import type { BodyReservation, HttpHandler, HttpRequest } from '../../ports/inde
 import { AuditLog } from './audit-log.ts';
 import { BodyRoom } from '../body-room.ts';
 import { IngesterClient } from '../write/ingester-client.ts';
-import { formsBytesMax, writeQueueBytesMax } from '../limits.ts';
+import { formsBytesMax, writeQueueBytesMax } from '../bounds.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Access } from '../route.ts';
 import { guarded, newFormRoom } from './middleware.ts';

@@ -7,7 +7,7 @@ import type { Clock, HttpAnswer, HttpHandler, HttpRequest, HttpRoute, Log } from
 import type { Gate } from '../access/index.ts';
 import type { AuditLog } from './audit-log.ts';
 import { BodyRoom, type HeldBody } from '../body-room.ts';
-import { formsBytesMax } from '../limits.ts';
+import { formsBytesMax } from '../bounds.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Origins } from '../origins.ts';
 import type { Access, NodeRoute } from '../route.ts';

@@ -2,7 +2,7 @@
 import { invalidParameter, readChangeParameters } from '../../api/index.ts';
 import { secondMs } from '../../base/index.ts';
 import type { HttpHandler, ProfileKind, Threads } from '../../ports/index.ts';
-import { profileSecondsDefault, profileSecondsMax } from '../limits.ts';
+import { profileSecondsDefault, profileSecondsMax } from '../bounds.ts';
 import { type NodeRoute, route } from '../route.ts';
 
 export interface ProfileRouteDependencies {

@@ -4,7 +4,7 @@
 import { ApiError } from '../../api/index.ts';
 import { defaultTenant } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
-import { queriesWaitingMax, queryTimeoutMs } from '../limits.ts';
+import { queriesWaitingMax, queryTimeoutMs } from '../bounds.ts';
 import { Places, type Waiting } from './places.ts';
 
 interface WaitingClient extends Waiting {

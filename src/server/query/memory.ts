@@ -1,7 +1,7 @@
 // Limits the memory that all queries of one worker use together, in addition to the limit of each query. It counts
 // array buffers, which the limit of the JavaScript heap does not include.
 import { mib, TimbalaError } from '../../base/index.ts';
-import { queryTimeoutMs } from '../limits.ts';
+import { queryTimeoutMs } from '../bounds.ts';
 import { LimitedQueryControl, type QueryControl, type QueryLimits } from '../../promql/index.ts';
 
 export class QueryMemory {

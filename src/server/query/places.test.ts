@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimWorld } from '../../../sim/world.ts';
-import { queriesWaitingMax } from '../limits.ts';
+import { queriesWaitingMax } from '../bounds.ts';
 import { QueryGate } from './gate.ts';
 import { Places } from './places.ts';
 

@@ -14,7 +14,7 @@ import {
 import { loadTestModules } from '../../wasm/test-modules.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
 import { planMemory } from '../memory-plan.ts';
-import { queriesActiveMax, queryStuckMs, queryTimeoutMs } from '../limits.ts';
+import { queriesActiveMax, queryStuckMs, queryTimeoutMs } from '../bounds.ts';
 import { QueryPool } from './pool.ts';
 import { QueryProgress } from './progress.ts';
 import type { AnswerHead, QueryCall, TypedCall } from './protocol.ts';

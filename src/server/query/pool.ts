@@ -8,7 +8,7 @@ import { defaultTenant, tenantsText } from '../../model/index.ts';
 import type { Clock, HttpAnswer, HttpRequest, Log, Timer, WorkerHandle, Workers } from '../../ports/index.ts';
 import { chooseEncoding } from './answer-encoder.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
-import { queryStuckMs, queryTimeoutMs, threadIdleMsMax } from '../limits.ts';
+import { queryStuckMs, queryTimeoutMs, threadIdleMsMax } from '../bounds.ts';
 import { QueryGate, type RulePace } from './gate.ts';
 import { QueryProgress } from './progress.ts';
 import type { AnswerChunk, QueryCall, QueryHandlers, QueryListener, StepsCall, StepsMessage } from './protocol.ts';

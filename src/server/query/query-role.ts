@@ -20,7 +20,7 @@ import * as parse from '../../promql/parse/index.ts';
 import type { Reader } from '../../storage/index.ts';
 import { HistogramsKernel, TextKernel } from '../../wasm/index.ts';
 import { AnswerEncoder } from './answer-encoder.ts';
-import { queryBytesMax, queryTimeoutMs } from '../limits.ts';
+import { queryBytesMax, queryTimeoutMs } from '../bounds.ts';
 import { QueryMemory, SharedQueryControl } from './memory.ts';
 import { QueryProgress } from './progress.ts';
 import {

@@ -10,7 +10,7 @@ import {
   queryTimeoutMs,
   writeBodyBytesMax,
   writeQueueBytesMax,
-} from '../limits.ts';
+} from '../bounds.ts';
 import type { MemoryPlan } from '../memory-plan.ts';
 import { environmentName, type OptionName, optionNames, options } from '../options.ts';
 

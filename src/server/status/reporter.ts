@@ -19,7 +19,7 @@ import { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import { threadFamilies } from '../metrics/thread-metrics.ts';
 import type { QueryPool } from '../query/pool.ts';
-import type { RetentionService } from '../retention/service.ts';
+import type { RetentionService } from '../limits/retention-service.ts';
 import type { RuleService } from '../rules/service.ts';
 import type { CompactorReports } from '../storage/compactor-reports.ts';
 import type { IngesterHandlers } from '../storage/ingester-protocol.ts';

@@ -3,7 +3,7 @@
 import { errorMessage, hasCode, RpcPeer, TimbalaError } from '../../base/index.ts';
 import type { Channel, Clock, Log, WorkerHandle, Workers } from '../../ports/index.ts';
 import { WriterPool } from '../../storage/index.ts';
-import { compactorCloseMs } from '../limits.ts';
+import { compactorCloseMs } from '../bounds.ts';
 import type { StorageStart } from '../role.ts';
 import { CompactorReports } from './compactor-reports.ts';
 import type { CompactorEvents, CompactorHandlers, IngesterHandlers, IngesterQuestions } from './ingester-protocol.ts';

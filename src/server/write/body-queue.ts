@@ -5,7 +5,7 @@ import { type Span, TimbalaError } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import { BodyBuffers } from './body-buffers.ts';
 import { BodyRoom } from '../body-room.ts';
-import { writeQueueBytesMax } from '../limits.ts';
+import { writeQueueBytesMax } from '../bounds.ts';
 
 const pauseMs = 250;
 

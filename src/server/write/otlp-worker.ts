@@ -3,7 +3,7 @@
 // a time, and pauses while earlier translations use too much memory.
 import type { TranslatedWrites, WriteTranslator } from '../../api/index.ts';
 import type { Clock, Workers } from '../../ports/index.ts';
-import { threadIdleMsMax } from '../limits.ts';
+import { threadIdleMsMax } from '../bounds.ts';
 import { OnDemandWorker } from '../on-demand-worker.ts';
 import type { OtlpHandlers, OtlpStart, UntranslatedBody } from './otlp-role.ts';
 

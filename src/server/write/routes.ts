@@ -7,7 +7,7 @@ import {
   type WriteQueue,
   type WriteTranslator,
 } from '../../api/index.ts';
-import { writeBodyBytesMax, writeRetryAfterSeconds } from '../limits.ts';
+import { writeBodyBytesMax, writeRetryAfterSeconds } from '../bounds.ts';
 import { noAnswer, type NodeRoute, plainAnswer, protobufType, route, withTenancy } from '../route.ts';
 import type { UntranslatedBody } from './otlp-role.ts';
 

@@ -5,7 +5,7 @@ import { Labels, metricNameLabel, ownJob } from '../../model/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../wire/index.ts';
 import type { BodyQueue } from './body-queue.ts';
-import { selfScrapeIntervalMs } from '../limits.ts';
+import { selfScrapeIntervalMs } from '../bounds.ts';
 import { familySeries } from '../metrics/exposition.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 

@@ -8,9 +8,9 @@ import type { TenantLimits } from '../../limits/index.ts';
 import { hiddenBeforeMsOf, type KeepEntry, type WantedRetention } from '../../model/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
-import type { FollowedLimits } from '../limits/followed-limits.ts';
+import type { FollowedLimits } from './followed-limits.ts';
 import type { CompactorHandlers } from '../storage/ingester-protocol.ts';
-import { keepEntriesOf, shownKeep } from './entries.ts';
+import { keepEntriesOf, shownKeep } from './retention-entries.ts';
 
 export interface RetentionServiceOptions {
   readonly clock: Clock;

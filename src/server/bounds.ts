@@ -1,4 +1,4 @@
-// Fixed limits of a node. They suit every installation, so they are not options.
+// The fixed bounds of a node. They suit every installation, so they are not options. For what operators set, see limits/.
 import { gib, hourMs, kib, mib, minuteMs, secondMs } from '../base/index.ts';
 
 /** Longest duration of a query, with the time in the queue. Same as Prometheus's default of query.timeout. */
