@@ -20,7 +20,7 @@ import {
   type ArgumentsOf,
   type ClusterFacts,
   decodeShareMessage,
-  type DoorCalls,
+  type CoordinatorCalls,
   encodeShareMessage,
   isChange,
   type MemberCalls,
@@ -37,7 +37,7 @@ const touchIntervalMs = minuteMs;
 
 export interface RunningStoreOptions {
   readonly place: string;
-  /** Sends a message to the door. Throws its errors with their codes, and SPAN_LOST if the door has gone away. */
+  /** Sends a message to the coordinator. Throws its errors with their codes, and SPAN_LOST if the coordinator has gone away. */
   readonly send: (message: Uint8Array, isChange: boolean) => Promise<Uint8Array>;
   readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>;
   readonly random: Pick<Random, 'fill'>;
@@ -275,7 +275,7 @@ export class RunningStore implements Destination {
     await this.#patiently(() => unlessUnknown(this.#ask('store-memory', { places: [], deletes })));
   }
 
-  /** For the schedule of the door itself. */
+  /** For the schedule of the coordinator itself. */
   standing(): Promise<Pick<ClusterFacts, 'id' | 'rank'>> {
     return this.#patiently(() => this.#cluster());
   }
@@ -351,14 +351,14 @@ export class RunningStore implements Destination {
     return (await this.#ask('plan', { span: { startMs, endMs }, avoided })).result;
   }
 
-  async #ask<Kind extends keyof DoorCalls>(
+  async #ask<Kind extends keyof CoordinatorCalls>(
     kind: Kind,
-    given: ArgumentsOf<DoorCalls, Kind> & object,
+    given: ArgumentsOf<CoordinatorCalls, Kind> & object,
     bytes?: Uint8Array,
-  ): Promise<{ readonly result: ResultOf<DoorCalls, Kind>; readonly bytes: Uint8Array }> {
+  ): Promise<{ readonly result: ResultOf<CoordinatorCalls, Kind>; readonly bytes: Uint8Array }> {
     const message = encodeShareMessage({ value: { kind, ...given }, bytes });
     const answer = decodeShareMessage(await this.#options.send(message, isChange(kind)));
-    return { result: answer.value as ResultOf<DoorCalls, Kind>, bytes: answer.bytes };
+    return { result: answer.value as ResultOf<CoordinatorCalls, Kind>, bytes: answer.bytes };
   }
 
   /** Repeats what a failure of a member or a change of the cluster has spoiled. Throws BACKUP_INTERRUPTED if that goes on. */

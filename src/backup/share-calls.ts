@@ -1,5 +1,5 @@
-// The calls with which a runner reads and fills a running node or cluster (docs/formats/backup.md, "Calls"). One node is the *door*: it
-// plans, and passes calls on to the members, each of which works on its *share* of the partitions. The door keeps no state.
+// The calls with which a runner reads and fills a running node or cluster (docs/formats/backup.md, "Calls"). One node is the
+// *coordinator*: it plans, and passes calls on to the members, each of which works on its *share* of the partitions. It keeps no state.
 //
 // Long work belongs to a *job*, whose id the runner draws. The first call begins it, and the same call is repeated until it has ended. So
 // no answer takes long, and every call may be sent twice.
@@ -38,7 +38,7 @@ export interface ClusterFacts {
   readonly owners: readonly string[];
   readonly away: readonly string[];
   readonly copiesCount: number;
-  /** How many of the owners that have answered come before the door, in an order that all members know. */
+  /** How many of the owners that have answered come before the coordinator, in an order that all members know. */
   readonly rank: number;
   readonly warnings: readonly string[];
 }
@@ -60,8 +60,8 @@ export interface SpanPlan extends SharedSpan {
   readonly warnings: readonly string[];
 }
 
-/** Each call with its arguments and its result. The door answers these itself. */
-export interface DoorCalls {
+/** Each call with its arguments and its result. The coordinator answers these itself. */
+export interface CoordinatorCalls {
   facts(call: object): ClusterFacts;
   /** `avoided`: members that get a share only if the others do not suffice. */
   plan(call: { readonly span: PieceWindow; readonly avoided?: readonly string[] | undefined }): SpanPlan;
@@ -71,7 +71,7 @@ export interface DoorCalls {
   /** Likewise. The result is the number of stored documents. */
   documents(call: object): null;
   'store-documents'(call: object): number;
-  /** After both, the door unites its memory with that of the other members, by sending them the second. */
+  /** After both, the coordinator unites its memory with that of the other members, by sending them the second. */
   remember(call: RunNews): Recalled;
   'store-memory'(call: BackupMemory): BackupMemory;
 }
@@ -116,11 +116,13 @@ export type MemberCall = {
   [Kind in keyof MemberCalls]: { readonly kind: Kind } & ArgumentsOf<MemberCalls, Kind>;
 }[keyof MemberCalls];
 
-export type DoorCall =
-  | { [Kind in keyof DoorCalls]: { readonly kind: Kind } & ArgumentsOf<DoorCalls, Kind> }[keyof DoorCalls]
+export type CoordinatorCall =
+  | {
+      [Kind in keyof CoordinatorCalls]: { readonly kind: Kind } & ArgumentsOf<CoordinatorCalls, Kind>;
+    }[keyof CoordinatorCalls]
   | (MemberCall & { readonly members: readonly string[] });
 
-const changingKinds: ReadonlySet<DoorCall['kind']> = new Set([
+const changingKinds: ReadonlySet<CoordinatorCall['kind']> = new Set([
   'receive',
   'write',
   'sift',
@@ -134,7 +136,7 @@ const changingKinds: ReadonlySet<DoorCall['kind']> = new Set([
 ]);
 
 /** These calls change what is on the disks of a cluster. */
-export const isChange = (kind: DoorCall['kind']): boolean => changingKinds.has(kind);
+export const isChange = (kind: CoordinatorCall['kind']): boolean => changingKinds.has(kind);
 
 /** Undefined if the call is newer than release 0.3.0, and a node of that release has refused it. */
 export function unlessUnknown<Result>(answer: Promise<Result>): Promise<Result | undefined> {

@@ -7,7 +7,7 @@ import { type ErrorCode, errorMessage, hasCode, present, TimbalaError, yearMs } 
 import type { Matcher } from '../model/index.ts';
 import type { Disk, DiskLock, HttpServer, Network, OpenObjectStore, ProcessUsage, Threads } from '../ports/index.ts';
 import { encodeSelectors, hasRoom, mayHoldTenants, type ReplayReport } from '../storage/index.ts';
-import { BackupDoor } from './backups/door.ts';
+import { BackupService } from './backups/service.ts';
 import type { OwnBackups } from './backups/own-backups.ts';
 import { BucketService } from './bucket/service.ts';
 import type { BodyQueue } from './write/body-queue.ts';
@@ -127,7 +127,7 @@ class Node implements StartedNode {
   readonly #queries: QueryPool;
   readonly #reporter: NodeReporter;
   readonly #selfScrape: SelfScrape;
-  readonly #backups: BackupDoor;
+  readonly #backups: BackupService;
   readonly #bucket: BucketService;
   readonly #documents: DocumentService;
   readonly #configuration: NodeConfiguration;
@@ -282,7 +282,7 @@ class Node implements StartedNode {
       instance: formatHostPort(config.httpAdvertise),
       collect: () => this.#reporter.collect(),
     });
-    this.#backups = new BackupDoor({
+    this.#backups = new BackupService({
       ...ports,
       storage: { ingester, compactor, start, workers },
       documents: this.#documents,

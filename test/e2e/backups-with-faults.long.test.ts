@@ -40,7 +40,9 @@ async function start(...nodes: LocalNode[]): Promise<void> {
 }
 
 test('two backups at once are both complete', async () => {
-  const runs = [0, 1].map((door) => timbala(['backup', `--to=${place}`, `--http-addr=${urlOf(cluster, door)}`]));
+  const runs = [0, 1].map((coordinator) =>
+    timbala(['backup', `--to=${place}`, `--http-addr=${urlOf(cluster, coordinator)}`]),
+  );
   for (const printed of await Promise.all(runs)) {
     const [name] = /(?<=Backup )\S+(?= .* is complete)/.exec(printed) ?? assert.fail(printed);
     await timbala(['compare', `${place}#${name}`, urlOf(cluster, 2)]);

@@ -63,9 +63,9 @@ after(async () => {
 const savedFiles = (): string[] => daysMs.flatMap((day) => globSync(`pieces/${dayName(day)}/*/*`, { cwd: place }));
 
 /** Returns the days that the run has written. */
-async function save(door = 0): Promise<string[]> {
+async function save(coordinator = 0): Promise<string[]> {
   const known = new Set(savedFiles());
-  assert.match(await timbala(['backup', `--to=${place}`, `--http-addr=${urlOf(cluster, door)}`]), /is complete/);
+  assert.match(await timbala(['backup', `--to=${place}`, `--http-addr=${urlOf(cluster, coordinator)}`]), /is complete/);
   return [...new Set(savedFiles().flatMap((file) => (known.has(file) ? [] : file.split('/').slice(1, 2))))];
 }
 

@@ -1,7 +1,7 @@
-// The backups that this node makes by itself, as the configuration file says. Its runner uses the node's own door.
+// The backups that this node makes by itself, as the configuration file says. The node is both their runner and their coordinator.
 import { BackupSchedule, type BackupSettings, RunningStore, type ScheduleStatus } from '../../backup/index.ts';
 import type { Clock, Log, OpenObjectStore, Random } from '../../ports/index.ts';
-import type { BackupDoor } from './door.ts';
+import type { BackupService } from './service.ts';
 
 export interface OwnBackupsPorts {
   readonly clock: Clock;
@@ -14,13 +14,13 @@ export class OwnBackups {
   readonly #scheduleOf: (settings: BackupSettings) => BackupSchedule;
   #running: { readonly schedule: BackupSchedule; readonly settingsText: string } | undefined;
 
-  constructor(ports: OwnBackupsPorts, door: BackupDoor, isReady: () => boolean) {
+  constructor(ports: OwnBackupsPorts, service: BackupService, isReady: () => boolean) {
     const { clock, random } = ports;
     const origin = new RunningStore({
       place: 'this cluster',
       clock,
       random,
-      send: (message) => door.answer(message, false),
+      send: (message) => service.answer(message, false),
     });
     const standing = async () => (isReady() ? origin.standing() : undefined);
     this.#scheduleOf = (settings) => new BackupSchedule(settings, { ...ports, origin, standing });

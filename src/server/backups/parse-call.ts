@@ -1,6 +1,6 @@
 // Checks the calls of backups (backup/share-calls.ts), which any client with the role may send.
 import * as z from 'zod';
-import { chunkBytesMax, decodeShareMessage, type DoorCall } from '../../backup/index.ts';
+import { chunkBytesMax, decodeShareMessage, type CoordinatorCall } from '../../backup/index.ts';
 import { errorMessage, partitionsBytes, TimbalaError } from '../../base/index.ts';
 import { Matcher } from '../../model/index.ts';
 import { levelOfWindow } from '../../storage/index.ts';
@@ -47,7 +47,7 @@ const call = z.discriminatedUnion('kind', [
 ]);
 
 /** Throws BACKUP_CALL_INVALID. */
-export function parseCall(message: Uint8Array): { readonly call: DoorCall; readonly bytes: Uint8Array } {
+export function parseCall(message: Uint8Array): { readonly call: CoordinatorCall; readonly bytes: Uint8Array } {
   try {
     const { value, bytes } = decodeShareMessage(message);
     const parsed = call.parse(value);

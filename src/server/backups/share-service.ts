@@ -23,7 +23,7 @@ import {
   type UnreadablePart,
 } from '../../storage/index.ts';
 import { PieceWorker } from '../cluster/piece-worker.ts';
-import type { BackupDoorOptions } from './door.ts';
+import type { BackupServiceOptions } from './options.ts';
 import { type ShareJob, ShareJobs } from './jobs.ts';
 import type { ShareMethods } from './share-protocol.ts';
 
@@ -45,14 +45,14 @@ interface Sifted {
 }
 
 export class ShareService {
-  readonly #options: BackupDoorOptions;
+  readonly #options: BackupServiceOptions;
   readonly #singleName: string;
   readonly #worker: PieceWorker<ShareMethods>;
   readonly #jobs: ShareJobs;
   /** Ids below zero keep the worker running for calls without a job. */
   #lastHoldId = 0;
 
-  constructor(options: BackupDoorOptions, singleName: string) {
+  constructor(options: BackupServiceOptions, singleName: string) {
     const { storage, clock, log } = options;
     this.#options = options;
     this.#singleName = singleName;

@@ -1,31 +1,16 @@
 // Where the calls of backups and restores enter a node. Their code is loaded with the first one, because a node starts faster without it.
 import type { RememberedDelete } from '../../backup/index.ts';
 import { errorMessage } from '../../base/index.ts';
-import type { MemberForBackups } from '../../cluster/index.ts';
-import type { Clock, Disk, Log, Random } from '../../ports/index.ts';
-import type { ReadStorage } from '../cluster/reading-worker.ts';
-import type { DoorService } from './door-service.ts';
+import type { BackupCoordinator } from './coordinator.ts';
+import type { BackupServiceOptions } from './options.ts';
 import { SingleIdentity } from './single-identity.ts';
 
-export interface BackupDoorOptions {
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly random: Random;
-  readonly disk: Disk;
-  readonly storage: ReadStorage;
-  readonly documents: { saved(): Promise<Uint8Array>; restore(saved: Uint8Array): Promise<number> };
-  readonly tenantSwitch: { turnOn(): Promise<void> };
-  readonly isReady: () => boolean;
-  /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
-  readonly member: (() => MemberForBackups) | undefined;
-}
-
-export class BackupDoor {
-  readonly #options: BackupDoorOptions;
+export class BackupService {
+  readonly #options: BackupServiceOptions;
   readonly #identity: SingleIdentity;
-  #service: Promise<DoorService> | undefined;
+  #coordinator: Promise<BackupCoordinator> | undefined;
 
-  constructor(options: BackupDoorOptions) {
+  constructor(options: BackupServiceOptions) {
     this.#options = options;
     this.#identity = new SingleIdentity(options.disk, options.random);
     try {
@@ -40,9 +25,9 @@ export class BackupDoor {
     this.#options.log.warn('backup-memory-failed', { reason: errorMessage(error) });
   }
 
-  #open(): Promise<DoorService> {
-    return (this.#service ??= import('./door-service.ts').then(
-      (loaded) => new loaded.DoorService(this.#options, this.#identity),
+  #open(): Promise<BackupCoordinator> {
+    return (this.#coordinator ??= import('./coordinator.ts').then(
+      (loaded) => new loaded.BackupCoordinator(this.#options, this.#identity),
     ));
   }
 
@@ -59,11 +44,11 @@ export class BackupDoor {
   /** For a single node, whose storage forgets a delete with its samples. Never rejects, because the delete has happened. */
   async noteDelete(made: RememberedDelete): Promise<void> {
     await this.#open()
-      .then((service) => service.noteDelete(made))
+      .then((coordinator) => coordinator.noteDelete(made))
       .catch((error: unknown) => this.#warn(error));
   }
 
   async close(): Promise<void> {
-    await (await this.#service)?.close();
+    await (await this.#coordinator)?.close();
   }
 }

@@ -3,7 +3,7 @@ import {
   type BackupMemory,
   type ClusterFacts,
   decodeShareMessage,
-  type DoorCall,
+  type CoordinatorCall,
   encodeShareMessage,
   isChange,
   type MemberCall,
@@ -16,7 +16,7 @@ import {
 } from '../../backup/index.ts';
 import { codeOf, errorMessage, partitionsBytes, TimbalaError } from '../../base/index.ts';
 import type { PieceWindow } from '../../model/index.ts';
-import type { BackupDoorOptions } from './door.ts';
+import type { BackupServiceOptions } from './options.ts';
 import { MemoryFile } from './memory-file.ts';
 import { parseCall } from './parse-call.ts';
 import { ShareService } from './share-service.ts';
@@ -30,13 +30,13 @@ const passingCodes =
 /** After these, another member may have the samples. */
 const damageCodes = /^(?:PART_CORRUPT|DISK_)/;
 
-export class DoorService {
-  readonly #options: BackupDoorOptions;
+export class BackupCoordinator {
+  readonly #options: BackupServiceOptions;
   readonly #own: ShareService;
   readonly #identity: SingleIdentity;
   readonly #memory: MemoryFile;
 
-  constructor(options: BackupDoorOptions, identity: SingleIdentity) {
+  constructor(options: BackupServiceOptions, identity: SingleIdentity) {
     this.#options = options;
     this.#identity = identity;
     this.#memory = new MemoryFile(options.disk, options.log);
@@ -74,7 +74,7 @@ export class DoorService {
     return this.#own.close();
   }
 
-  async #answer(call: DoorCall, bytes: Uint8Array, message: Uint8Array): Promise<ShareMessage> {
+  async #answer(call: CoordinatorCall, bytes: Uint8Array, message: Uint8Array): Promise<ShareMessage> {
     const { ingester } = this.#options.storage;
     if (call.kind === 'facts') return { value: await this.#facts() };
     if (call.kind === 'plan') return { value: await this.#plan(call.span, call.avoided) };

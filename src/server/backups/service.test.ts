@@ -9,7 +9,7 @@ import { encodeShareMessage } from '../../backup/index.ts';
 import { dayMs } from '../../base/index.ts';
 import { startTestNode, type TestNode } from '../test-node.ts';
 
-const directory = temporaryDirectory('backup-door');
+const directory = temporaryDirectory('backup-service');
 const job = { job: '0'.repeat(32), members: ['the node'] };
 let started: TestNode;
 

@@ -1,0 +1,17 @@
+// What backups and restores need of the node.
+import type { MemberForBackups } from '../../cluster/index.ts';
+import type { Clock, Disk, Log, Random } from '../../ports/index.ts';
+import type { ReadStorage } from '../cluster/reading-worker.ts';
+
+export interface BackupServiceOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly random: Random;
+  readonly disk: Disk;
+  readonly storage: ReadStorage;
+  readonly documents: { saved(): Promise<Uint8Array>; restore(saved: Uint8Array): Promise<number> };
+  readonly tenantSwitch: { turnOn(): Promise<void> };
+  readonly isReady: () => boolean;
+  /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
+  readonly member: (() => MemberForBackups) | undefined;
+}
