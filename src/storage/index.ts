@@ -81,4 +81,4 @@ export { mayHoldTenants } from './manifest/manifest-reader.ts';
 export { metadataOfTenant } from './ingester/metadata-entries.ts';
 export { matchersOfEntry } from './retention/horizons.ts';
 export { type BucketPort, type KeyedRange, rangesBytesMax } from './bucket/layout.ts';
-export type { RemovedStore, StoreInBucket } from './bucket/tenure.ts';
+export type { RemovedStore, StoreInBucket } from './bucket/own-objects.ts';

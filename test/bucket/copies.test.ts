@@ -66,16 +66,19 @@ test('a directory that has moved uploads nothing again, and frees its old object
 test('the objects of a lost store are removed on request, but not those of a member or of this node', async () => {
   const [lost, store] = [await movedStore(), await movedStore()];
   for (const [key, object] of lost.bucket.stored) store.bucket.stored.set(key, object);
-  const markKey = `stores/${lost.moves.store}`;
-  const mark = Buffer.from(store.bucket.stored.get(markKey)?.bytes ?? []).toString();
-  store.bucket.stored.set(markKey, { bytes: Buffer.from(mark.replace('"member":""', '"member":"b"')), writtenMs: 0 });
+  const registrationKey = `stores/${lost.moves.store}`;
+  const registration = Buffer.from(store.bucket.stored.get(registrationKey)?.bytes ?? []).toString();
+  store.bucket.stored.set(registrationKey, {
+    bytes: Buffer.from(registration.replace('"member":""', '"member":"b"')),
+    writtenMs: 0,
+  });
   const giveUp = (id: string, members: string[]) => store.run(store.compactor.moves.giveUp(id, members));
   await assert.rejects(giveUp(lost.moves.store, ['b']), { code: 'BUCKET_STORE_IN_USE' });
   await assert.rejects(giveUp(store.moves.store, []), { code: 'BUCKET_STORE_IN_USE' });
   await assert.rejects(giveUp('../x', []), { code: 'BUCKET_STORE_UNKNOWN' });
   assert.equal(store.inBucket().length, 4);
   assert.ok((await giveUp(lost.moves.store, ['a'])).removedBytes > 0);
-  assert.deepEqual([store.inBucket(), store.bucket.stored.has(markKey)], [store.named(), false]);
+  assert.deepEqual([store.inBucket(), store.bucket.stored.has(registrationKey)], [store.named(), false]);
 });
 
 test('nothing is removed while a part that MANIFEST names is missing', async () => {
@@ -87,7 +90,7 @@ test('nothing is removed while a part that MANIFEST names is missing', async () 
   assert.deepEqual(store.inBucket(), moved.named());
 });
 
-test('a process that is frozen for a day while it reads its mark removes nothing that it needs', async () => {
+test('a process that is frozen for a day while it reads its registration removes nothing that it needs', async () => {
   const store = await movedStore();
   const { objects } = store.bucket;
   const { get } = objects;
@@ -100,7 +103,7 @@ test('a process that is frozen for a day while it reads its mark removes nothing
   await store.assertWhole();
 });
 
-test('no part moves to a directory that has had the mark and is empty, also after a restart, until it has any file', async () => {
+test('no part moves to a directory that has had the registration and is empty, also after a restart, until it has any file', async () => {
   const useDirectory = async (store: BucketStore, afterMs: number, directory = '/mnt/share'): Promise<BucketStore> => {
     store.compactor.moves.configure({ afterMs, node: 'node', directory });
     await store.pass(hourMs);

@@ -8,8 +8,8 @@ export const objectBytes = 16 * mib;
 export const rangeBytesMax = mib;
 export const rangesBytesMax = 8 * mib;
 
-export const marksPrefix = 'stores/';
-export const markKey = (store: string): string => `${marksPrefix}${store}`;
+export const registrationsPrefix = 'stores/';
+export const registrationKey = (store: string): string => `${registrationsPrefix}${store}`;
 export const storePrefix = (store: string): string => `parts/${store}/`;
 
 /** `objects` is STORE/NAME, as meta.json of a moved part has it. */

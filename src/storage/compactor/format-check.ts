@@ -1,7 +1,7 @@
 // Before a start changes anything, finds out whether a later release wrote the WAL or the state files. MANIFEST and parts are checked when
 // they are read, which is also before the first change.
 import type { Disk } from '../../ports/index.ts';
-import { bucketStateName } from '../bucket/marks.ts';
+import { bucketStateName } from '../bucket/registration.ts';
 import { parseSegmentName } from '../log/frame.ts';
 import { readSegmentHeader } from '../log/log-reader.ts';
 import { isNewerFormat } from '../newer-format.ts';

@@ -16,10 +16,10 @@ import {
 import type { Timer } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { type BucketPort, storeOf, unavailable } from '../bucket/layout.ts';
-import { bucketStateName } from '../bucket/marks.ts';
+import { bucketStateName } from '../bucket/registration.ts';
 import { type CacheUsage, trimCache } from '../bucket/page-cache.ts';
 import { bringBack, moveOut, type PartTransfer } from '../bucket/part-transfer.ts';
-import { type RemovedStore, type StoreInBucket, Tenure } from '../bucket/tenure.ts';
+import { type RemovedStore, type StoreInBucket, OwnObjects } from '../bucket/own-objects.ts';
 import { sizeOf } from '../compact/plan.ts';
 import type { BucketSettings, MovesStatus, StoragePorts } from '../contracts.ts';
 import {
@@ -66,7 +66,7 @@ const firstJobId = 800_000_000_000;
 export class MoveWork {
   readonly #options: MoveWorkOptions;
   #settings: BucketSettings | undefined;
-  #tenure: Tenure | undefined;
+  #ownObjects: OwnObjects | undefined;
   #timer: Timer | undefined;
   #trimTimer: Timer | undefined;
   #isRunning = false;
@@ -149,17 +149,17 @@ export class MoveWork {
   async #turn(settings: BucketSettings): Promise<number> {
     try {
       if (this.#isUnused) return turnMs;
-      const tenure = this.#held();
-      if (this.#isLookWanted || tenure.isLookDue) {
+      const ownObjects = this.#held();
+      if (this.#isLookWanted || ownObjects.isLookDue) {
         const isLossAccepted = this.#isLossAccepted;
-        await tenure.look(settings, isLossAccepted);
+        await ownObjects.look(settings, isLossAccepted);
         if (isLossAccepted) this.#isLossAccepted = false;
-        await tenure.sweep();
-        if (settings.afterMs === Infinity && tenure.isEmpty) await this.#leave(tenure);
+        await ownObjects.sweep();
+        if (settings.afterMs === Infinity && ownObjects.isEmpty) await this.#leave(ownObjects);
         if (this.#settings === settings) this.#isLookWanted = this.#isLossAccepted;
       }
       const part = this.#next();
-      if (part) await this.#move(part, settings, tenure);
+      if (part) await this.#move(part, settings, ownObjects);
       [this.#failure, this.#retryMs] = ['', retryMsMin];
       return part || this.#settings !== settings ? 0 : turnMs;
     } catch (error) {
@@ -173,10 +173,10 @@ export class MoveWork {
     }
   }
 
-  async #leave(tenure: Tenure): Promise<void> {
-    await tenure.leave();
-    this.#tenure = undefined;
-    this.#options.log.info('bucket-left', { store: tenure.store });
+  async #leave(ownObjects: OwnObjects): Promise<void> {
+    await ownObjects.leave();
+    this.#ownObjects = undefined;
+    this.#options.log.info('bucket-left', { store: ownObjects.store });
   }
 
   get #isUnused(): boolean {
@@ -188,9 +188,9 @@ export class MoveWork {
     return present(this.#options.bucket, 'the port of the bucket');
   }
 
-  #held(): Tenure {
+  #held(): OwnObjects {
     const partIds = (): Iterable<number> => this.#options.state.parts.keys();
-    return (this.#tenure ??= new Tenure({ ...this.#options, bucket: this.#bucket, partIds }));
+    return (this.#ownObjects ??= new OwnObjects({ ...this.#options, bucket: this.#bucket, partIds }));
   }
 
   /** The parts that are not where their age puts them, the oldest first. Only the largest window is never merged again. */
@@ -234,7 +234,7 @@ export class MoveWork {
     throw new TimbalaError('DISK_FULL', what);
   }
 
-  async #move(part: PartEntry, settings: BucketSettings, tenure: Tenure): Promise<void> {
+  async #move(part: PartEntry, settings: BucketSettings, ownObjects: OwnObjects): Promise<void> {
     const { disk, clock, log, kernel, state, files, checks, commit, exclusive, isInterrupted } = this.#options;
     const jobId = this.#nextJobId++;
     const startMs = clock.monotonicMs();
@@ -254,15 +254,16 @@ export class MoveWork {
       run: (steps) => runWithPauses(clock, checked(steps, check)),
       goOn: async () => {
         check();
-        if (tenure.isLookDue) await tenure.look(settings);
+        if (ownObjects.isLookDue) await ownObjects.look(settings);
       },
     };
     try {
-      const objects = isMoved(part) ? undefined : tenure.newObjects();
+      const objects = isMoved(part) ? undefined : ownObjects.newObjects();
       await (objects === undefined ? bringBack(transfer) : moveOut(transfer, objects));
-      if (objects !== undefined) await tenure.look(settings);
+      if (objects !== undefined) await ownObjects.look(settings);
       // The other holder of the id may have removed these objects.
-      if (objects !== undefined && storeOf(objects) !== tenure.store) throw unavailable('the store has got a new id');
+      if (objects !== undefined && storeOf(objects) !== ownObjects.store)
+        throw unavailable('the store has got a new id');
       await exclusive(() => {
         check();
         // MANIFEST may have noted later deletes for the part than its meta.json has.
@@ -322,7 +323,7 @@ export class MoveWork {
     const moved = [...this.#options.state.parts.values()].filter(isMoved);
     const misplaced = this.#misplaced();
     return {
-      store: this.#tenure?.store ?? '',
+      store: this.#ownObjects?.store ?? '',
       isUnused: this.#isUnused,
       partsCount: moved.length,
       partsBytes: sizeOf(moved),

@@ -4,7 +4,7 @@ import { globSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { remotePages } from '../../../src/storage/bucket/page-cache.ts';
-import { Tenure } from '../../../src/storage/bucket/tenure.ts';
+import { OwnObjects } from '../../../src/storage/bucket/own-objects.ts';
 import { openPart, PartCaches } from '../../../src/storage/part/index.ts';
 import { PagesKernel } from '../../../src/wasm/index.ts';
 import { SimBucket } from '../../../sim/bucket.ts';
@@ -38,7 +38,7 @@ test('a moved part opens with its objects, which also make a local part, and its
     part.verify();
     assert.equal(part.recomputeDigests().samplesCount, 63);
   }
-  const tenure = new Tenure({
+  const ownObjects = new OwnObjects({
     disk,
     clock,
     bucket,
@@ -47,9 +47,9 @@ test('a moved part opens with its objects, which also make a local part, and its
     onFatal: assert.ifError,
     partIds: () => [1],
   });
-  await tenure.look({ afterMs: Infinity, node: 'again' });
+  await ownObjects.look({ afterMs: Infinity, node: 'again' });
   assert.deepEqual(
-    (await tenure.stores()).map(({ node, isOwn }) => [node, isOwn]),
+    (await ownObjects.stores()).map(({ node, isOwn }) => [node, isOwn]),
     [['again', true]],
   );
 });

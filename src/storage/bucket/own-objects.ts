@@ -1,30 +1,30 @@
-// A store's hold on its objects: it keeps its mark, and removes the objects that nothing can need any more.
+// The objects of one store in the bucket: keeps the store's registration, and removes the objects that nothing can need any more.
 //
-// An object is needed while a part in this directory or in one of its snapshots names it, for a rest after that, and while the mark of
-// another store does. The bucket is listed only after a start and after such a change, so an idle store just reads its mark.
+// An object is needed while a part in this directory or in one of its snapshots names it, for a rest after that, and while another
+// store's registration does. The bucket is listed only after a start and after such a change: an idle store just reads its registration.
 import { TimbalaError } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { BucketSettings } from '../contracts.ts';
 import { isPartDamage, readMeta } from '../part/index.ts';
-import { markKey, objectsOfKey, storeOf, storePrefix } from './layout.ts';
+import { registrationKey, objectsOfKey, storeOf, storePrefix } from './layout.ts';
 import {
   lookIntervalMs,
-  type StoreMark,
+  type StoreRegistration,
   newName,
-  OwnMark,
-  type OwnMarkOptions,
-  readMarks,
+  OwnRegistration,
+  type OwnRegistrationOptions,
+  readRegistrations,
   restMs,
-  writeMark,
-} from './marks.ts';
+  writeRegistration,
+} from './registration.ts';
 
-export interface TenureOptions extends OwnMarkOptions {
+export interface OwnObjectsOptions extends OwnRegistrationOptions {
   /** The numbers of the parts that MANIFEST names. */
   readonly partIds: () => Iterable<number>;
 }
 
 /** A store in the bucket, as an operator sees it. */
-export interface StoreInBucket extends Pick<StoreMark, 'node' | 'member' | 'startedMs'> {
+export interface StoreInBucket extends Pick<StoreRegistration, 'node' | 'member' | 'startedMs'> {
   readonly store: string;
   readonly isOwn: boolean;
   readonly isGivenUp: boolean;
@@ -39,9 +39,9 @@ export interface RemovedStore {
   readonly keptBytes: number;
 }
 
-export class Tenure {
-  readonly #options: TenureOptions;
-  readonly #mark: OwnMark;
+export class OwnObjects {
+  readonly #options: OwnObjectsOptions;
+  readonly #registration: OwnRegistration;
   /** Monotonic time at which objects were last seen named, or being written. */
   readonly #neededMs = new Map<string, number>();
   #lookedMs = -Infinity;
@@ -50,13 +50,13 @@ export class Tenure {
   /** Of the last look; false if something may be named that could not be read. */
   #isCertain = false;
 
-  constructor(options: TenureOptions) {
+  constructor(options: OwnObjectsOptions) {
     this.#options = options;
-    this.#mark = new OwnMark(options);
+    this.#registration = new OwnRegistration(options);
   }
 
   get store(): string {
-    return this.#mark.store;
+    return this.#registration.store;
   }
 
   get isLookDue(): boolean {
@@ -69,8 +69,8 @@ export class Tenure {
   }
 
   /**
-   * Finds what is named, and checks the mark. `isLossAccepted`: the store goes on in this bucket even if that has nothing of it. Throws
-   * BUCKET_UNAVAILABLE and the bucket's errors.
+   * Finds what is named, and checks the registration. `isLossAccepted`: the store goes on in this bucket even if that has nothing of it.
+   * Throws BUCKET_UNAVAILABLE and the bucket's errors.
    */
   async look({ node, directory }: BucketSettings, isLossAccepted = false): Promise<void> {
     const { clock, disk, partIds } = this.#options;
@@ -79,9 +79,9 @@ export class Tenure {
     // One time for both: however long the request takes, what is named now has not rested.
     const nowMs = clock.monotonicMs();
     for (const objects of named) this.#neededMs.set(objects, nowMs);
-    if (!isLossAccepted) await this.#mark.demandMounted(directory);
-    await this.#mark.hold(node, named, isLossAccepted ? [] : ofManifest);
-    this.#mark.noteHeldIn(directory);
+    if (!isLossAccepted) await this.#registration.demandMounted(directory);
+    await this.#registration.hold(node, named, isLossAccepted ? [] : ofManifest);
+    this.#registration.noteHeldIn(directory);
     this.#lookedMs = nowMs;
   }
 
@@ -95,26 +95,26 @@ export class Tenure {
   /** To be called right after `look`, and not while objects are written. */
   async sweep(): Promise<void> {
     const { bucket, log } = this.#options;
-    if (!this.#mark.mayRemove || !this.#isCertain) return;
+    if (!this.#registration.mayRemove || !this.#isCertain) return;
     for (const [objects, neededMs] of this.#neededMs) {
       if (this.#lookedMs - neededMs < restMs) continue;
       this.#neededMs.delete(objects);
       this.#isSweepDue = true;
     }
     if (!this.#isSweepDue) return;
-    const marks = await readMarks(bucket);
-    const own = await this.#sweepStore(this.store, marks);
+    const registrations = await readRegistrations(bucket);
+    const own = await this.#sweepStore(this.store, registrations);
     let { removedBytes } = own;
-    for (const [store, { isGivenUp }] of marks)
-      if (isGivenUp) removedBytes += (await this.#sweepStore(store, marks)).removedBytes;
+    for (const [store, { isGivenUp }] of registrations)
+      if (isGivenUp) removedBytes += (await this.#sweepStore(store, registrations)).removedBytes;
     // Nobody tells this store when another one no longer needs its objects.
     this.#isSweepDue = own.keptBytes > 0;
     if (removedBytes > 0) log.info('objects-removed', { sizeBytes: removedBytes });
   }
 
-  async #sweepStore(store: string, marks: ReadonlyMap<string, StoreMark>): Promise<RemovedStore> {
+  async #sweepStore(store: string, registrations: ReadonlyMap<string, StoreRegistration>): Promise<RemovedStore> {
     const { objects } = this.#options.bucket;
-    const ofOthers = needsOf(marks);
+    const ofOthers = needsOf(registrations);
     let [removedBytes, keptBytes] = [0, 0];
     for await (const { key, sizeBytes } of objects.list(storePrefix(store))) {
       const isNeededHere = this.#neededMs.has(objectsOfKey(key));
@@ -125,21 +125,21 @@ export class Tenure {
         removedBytes += sizeBytes;
       }
     }
-    if (store !== this.store && keptBytes === 0) await objects.remove(markKey(store));
+    if (store !== this.store && keptBytes === 0) await objects.remove(registrationKey(store));
     return { removedBytes, keptBytes };
   }
 
-  /** Removes the mark of a store that `isEmpty`. */
+  /** Removes the registration of a store that `isEmpty`. */
   leave(): Promise<void> {
-    return this.#mark.remove();
+    return this.#registration.remove();
   }
 
   async stores(): Promise<StoreInBucket[]> {
     const { bucket } = this.#options;
-    const marks = await readMarks(bucket);
-    const needs = needsOf(marks);
+    const registrations = await readRegistrations(bucket);
+    const needs = needsOf(registrations);
     const stores: StoreInBucket[] = [];
-    for (const [store, { node, member, startedMs, isGivenUp = false }] of marks) {
+    for (const [store, { node, member, startedMs, isGivenUp = false }] of registrations) {
       let [sizeBytes, neededBytes] = [0, 0];
       for await (const object of bucket.objects.list(storePrefix(store))) {
         sizeBytes += object.sizeBytes;
@@ -153,16 +153,18 @@ export class Tenure {
   /** Removes the objects of a lost store. `members`: the stores of the cluster. Throws BUCKET_STORE_UNKNOWN, BUCKET_STORE_IN_USE. */
   async giveUp(store: string, members: readonly string[]): Promise<RemovedStore> {
     const { bucket, log, disk, partIds } = this.#options;
-    const marks = await readMarks(bucket);
-    const mark = marks.get(store);
-    if (!mark) throw new TimbalaError('BUCKET_STORE_UNKNOWN', 'the bucket has no such store; see timbala bucket list');
+    const registrations = await readRegistrations(bucket);
+    const registration = registrations.get(store);
+    if (!registration)
+      throw new TimbalaError('BUCKET_STORE_UNKNOWN', 'the bucket has no such store; see timbala bucket list');
     // A member that has taken a new id knows that the old one is no longer its own.
-    const isOfOther = members.includes(mark.member) && mark.member !== marks.get(this.store)?.member;
+    const isOfOther =
+      members.includes(registration.member) && registration.member !== registrations.get(this.store)?.member;
     if (store === this.store || isOfOther) {
       const remedy = 'If that node is lost, first replace it, or remove it from the cluster';
       throw new TimbalaError(
         'BUCKET_STORE_IN_USE',
-        `${store} is the store of ${mark.node}; nothing was removed. ${remedy}`,
+        `${store} is the store of ${registration.node}; nothing was removed. ${remedy}`,
       );
     }
     const { named, isCertain } = namedObjects(disk, partIds());
@@ -171,16 +173,16 @@ export class Tenure {
     for (const objects of named)
       if (storeOf(objects) === store) this.#neededMs.set(objects, this.#options.clock.monotonicMs());
     // With another token, a store that runs after all takes a new id.
-    const givenUp: StoreMark = { ...mark, token: '', needs: [], isGivenUp: true };
-    await writeMark(bucket, store, givenUp);
-    const removed = await this.#sweepStore(store, marks.set(store, givenUp));
+    const givenUp: StoreRegistration = { ...registration, token: '', needs: [], isGivenUp: true };
+    await writeRegistration(bucket, store, givenUp);
+    const removed = await this.#sweepStore(store, registrations.set(store, givenUp));
     log.info('bucket-store-removed', { store, ...removed });
     return removed;
   }
 }
 
-function needsOf(marks: ReadonlyMap<string, StoreMark>): Set<string> {
-  return new Set(marks.values().flatMap(({ needs }) => needs));
+function needsOf(registrations: ReadonlyMap<string, StoreRegistration>): Set<string> {
+  return new Set(registrations.values().flatMap(({ needs }) => needs));
 }
 
 /** All directories of parts count, also those that wait for a reader, or were set aside as damaged. */

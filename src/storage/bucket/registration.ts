@@ -1,25 +1,25 @@
-// The marks of stores in a bucket (docs/formats/bucket.md). A mark says whose the objects below a store's id are, and which objects of
-// other stores it needs.
+// The registrations of stores in a bucket (docs/formats/bucket.md). A registration says which node owns the objects below a store's id,
+// and which objects of other stores it needs.
 //
 // Only one directory may act under an id. A copy of the files sees that it is another directory, and takes a new id. A clone of the whole
-// disk can't see that. But each run writes a new token into the mark, and removes nothing for `restMs`. A run that finds a foreign token
-// there takes a new id, and lists all its parts as needed.
+// disk can't see that. But each run writes a new token into the registration, and removes nothing for `restMs`. A run that finds a foreign
+// token there takes a new id, and lists all its parts as needed.
 import { hasCode, hourMs, utf8Text } from '../../base/index.ts';
 import type { Clock, Disk, Log, Random } from '../../ports/index.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { storedIdentity } from '../state/store-identity.ts';
-import { type BucketPort, markKey, marksPrefix, storeOf, storePrefix, unavailable } from './layout.ts';
+import { type BucketPort, registrationKey, registrationsPrefix, storeOf, storePrefix, unavailable } from './layout.ts';
 
-/** A store reads its mark this often... */
+/** A store reads its registration this often... */
 export const lookIntervalMs = 3 * hourMs;
 /** ...and objects rest much longer than that before they are removed. */
 export const restMs = 12 * hourMs;
 export const bucketStateName = 'bucket';
 
-export interface StoreMark {
+export interface StoreRegistration {
   readonly version: 1;
   readonly token: string;
-  /** For people: the node that has written the mark, and when its run began. */
+  /** For people: the node that has written the registration, and when its run began. */
   readonly node: string;
   readonly startedMs: number;
   /** The id by which a cluster knows the store; empty for a single node. */
@@ -29,36 +29,46 @@ export interface StoreMark {
   readonly isGivenUp?: true;
 }
 
-/** Undefined if there is none. Throws BUCKET_UNAVAILABLE for a mark of a later release, and the bucket's errors. */
-async function readMark({ objects }: BucketPort, store: string): Promise<StoreMark | 'torn' | undefined> {
-  const bytes = await objects.get(markKey(store)).catch((error: unknown) => {
+/** Undefined if there is none. Throws BUCKET_UNAVAILABLE for a registration of a later release, and the bucket's errors. */
+async function readRegistration(
+  { objects }: BucketPort,
+  store: string,
+): Promise<StoreRegistration | 'torn' | undefined> {
+  const bytes = await objects.get(registrationKey(store)).catch((error: unknown) => {
     if (!hasCode(error, 'OBJECT_NOT_FOUND')) throw error;
   });
-  let mark: StoreMark | undefined;
+  let registration: StoreRegistration | undefined;
   try {
-    if (bytes) mark = JSON.parse(utf8Text(bytes)) as StoreMark;
+    if (bytes) registration = JSON.parse(utf8Text(bytes)) as StoreRegistration;
   } catch {
     return 'torn';
   }
-  if (mark && mark.version !== 1) throw unavailable(`${markKey(store)} is no mark that this release reads`);
-  return mark;
+  if (registration && registration.version !== 1)
+    throw unavailable(`${registrationKey(store)} is no registration that this release reads`);
+  return registration;
 }
 
-export async function readMarks(bucket: BucketPort): Promise<Map<string, StoreMark>> {
-  const marks = new Map<string, StoreMark>();
-  for await (const { key } of bucket.objects.list(marksPrefix)) {
-    const store = key.slice(marksPrefix.length);
-    const mark = /^[\da-f]{32}$/.test(store) ? await readMark(bucket, store) : undefined;
-    if (mark === 'torn') throw unavailable(`${key} is incomplete; if its node does not write it again, remove it`);
-    if (mark) marks.set(store, mark);
+export async function readRegistrations(bucket: BucketPort): Promise<Map<string, StoreRegistration>> {
+  const registrations = new Map<string, StoreRegistration>();
+  for await (const { key } of bucket.objects.list(registrationsPrefix)) {
+    const store = key.slice(registrationsPrefix.length);
+    const registration = /^[\da-f]{32}$/.test(store) ? await readRegistration(bucket, store) : undefined;
+    if (registration === 'torn')
+      throw unavailable(`${key} is incomplete; if its node does not write it again, remove it`);
+    if (registration) registrations.set(store, registration);
   }
-  return marks;
+  return registrations;
 }
 
-export async function writeMark(bucket: BucketPort, store: string, mark: StoreMark): Promise<void> {
-  const text = JSON.stringify(mark);
-  await bucket.objects.put(markKey(store), new TextEncoder().encode(`${text}\n`));
-  if (JSON.stringify(await readMark(bucket, store)) !== text) throw unavailable(`${markKey(store)} was not kept`);
+export async function writeRegistration(
+  bucket: BucketPort,
+  store: string,
+  registration: StoreRegistration,
+): Promise<void> {
+  const text = JSON.stringify(registration);
+  await bucket.objects.put(registrationKey(store), new TextEncoder().encode(`${text}\n`));
+  if (JSON.stringify(await readRegistration(bucket, store)) !== text)
+    throw unavailable(`${registrationKey(store)} was not kept`);
 }
 
 export function newName(random: Random): string {
@@ -67,7 +77,7 @@ export function newName(random: Random): string {
   return Buffer.from(bytes).toString('hex');
 }
 
-export interface OwnMarkOptions {
+export interface OwnRegistrationOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly random: Random;
@@ -76,25 +86,25 @@ export interface OwnMarkOptions {
   readonly onFatal: (error: unknown) => void;
 }
 
-/** The state file. `place` is Disk.identity(). `tokens`: those that this directory may have left in the mark. */
+/** The state file. `place` is Disk.identity(). `tokens`: those that this directory may have left in the registration. */
 interface Saved {
   readonly store: string;
   readonly place: string;
   readonly tokens: readonly string[];
-  /** The bucket that has had the mark, if that is a directory. */
+  /** The bucket that has had the registration, if that is a directory. */
   readonly heldIn?: string | undefined;
 }
 
-export class OwnMark {
-  readonly #options: OwnMarkOptions;
+export class OwnRegistration {
+  readonly #options: OwnRegistrationOptions;
   readonly #files: StateFiles;
   readonly #token: string;
   readonly #startedMs: number;
   #saved: Saved;
-  /** Monotonic time since which the mark has this run's token. */
+  /** Monotonic time since which the registration has this run's token. */
   #heldSinceMs = Infinity;
 
-  constructor(options: OwnMarkOptions) {
+  constructor(options: OwnRegistrationOptions) {
     const { disk, clock, random, onFatal } = options;
     this.#options = options;
     this.#files = new StateFiles(disk, onFatal, '.');
@@ -130,20 +140,20 @@ export class OwnMark {
   }
 
   /**
-   * Makes sure that the mark is this run's, and that it names what is `named` of other stores. `store` may change. `expected`: objects
-   * without which this would be a wrong bucket.
+   * Makes sure that the registration is this run's, and that it names what is `named` of other stores. `store` may change.
+   * `expected`: objects without which this would be a wrong bucket.
    */
   async hold(node: string, named: ReadonlySet<string>, expected: readonly string[]): Promise<void> {
     const { bucket, disk, clock, log } = this.#options;
-    let found = await readMark(bucket, this.store);
+    let found = await readRegistration(bucket, this.store);
     if (!found && expected.some((objects) => storeOf(objects) === this.store)) {
       const listed = await Array.fromAsync(bucket.objects.list(storePrefix(this.store)));
-      const what = `neither ${markKey(this.store)} nor an object of its parts is there`;
+      const what = `neither ${registrationKey(this.store)} nor an object of its parts is there`;
       if (listed.length === 0)
         throw unavailable(`${what}: the bucket was emptied, or is not the bucket to which they have moved`);
     }
     const tokens = Number.isFinite(this.#heldSinceMs) ? [this.#token] : this.#saved.tokens;
-    // A torn mark is written again, and is then held no longer than a new one.
+    // A torn registration is written again, and is then held no longer than a new one.
     if (found === 'torn') found = undefined;
     if (found && !tokens.includes(found.token)) {
       const before = this.store;
@@ -152,20 +162,27 @@ export class OwnMark {
     }
     const needs = [...named].filter((objects) => storeOf(objects) !== this.store).sort();
     const member = storedIdentity(new StateFiles(disk, () => undefined)) ?? '';
-    const mark: StoreMark = { version: 1, token: this.#token, node, startedMs: this.#startedMs, member, needs };
-    if (JSON.stringify(found) !== JSON.stringify(mark)) {
+    const registration: StoreRegistration = {
+      version: 1,
+      token: this.#token,
+      node,
+      startedMs: this.#startedMs,
+      member,
+      needs,
+    };
+    if (JSON.stringify(found) !== JSON.stringify(registration)) {
       this.#save({ tokens: [this.#token, ...(found ? [found.token] : [])] });
       if (!found) this.#heldSinceMs = Infinity;
-      await writeMark(bucket, this.store, mark);
+      await writeRegistration(bucket, this.store, registration);
     }
     this.#heldSinceMs = Math.min(this.#heldSinceMs, clock.monotonicMs());
   }
 
-  /** A mount point would take the mark and then the parts, and the next mount would hide them. Throws BUCKET_UNAVAILABLE. */
+  /** A mount point would take the registration and then the parts, and the next mount would hide them. Throws BUCKET_UNAVAILABLE. */
   async demandMounted(directory: string | undefined): Promise<void> {
     if (directory === undefined || directory !== this.#saved.heldIn) return;
     const { bucket } = this.#options;
-    if (await readMark(bucket, this.store)) return;
+    if (await readRegistration(bucket, this.store)) return;
     if ((await Array.fromAsync(bucket.objects.list(''))).length > 0) return;
     const remedy = 'check that its file system is mounted. If it was emptied for good, put any file into it';
     throw unavailable(`${directory} has had objects of this node, and is empty; ${remedy}`);
@@ -184,7 +201,7 @@ export class OwnMark {
 
   /** For a store that has no objects any more. */
   async remove(): Promise<void> {
-    await this.#options.bucket.objects.remove(markKey(this.store));
+    await this.#options.bucket.objects.remove(registrationKey(this.store));
     if (this.#options.disk.exists(bucketStateName)) this.#options.disk.removeFile(bucketStateName);
     this.#saved = { ...this.#saved, heldIn: undefined };
   }
