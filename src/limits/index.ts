@@ -1,7 +1,7 @@
 // Reads the document `limits` (docs/operating/limits.md). Its rules are applied where the data is:
 //
 // - storage/active-series/: which limit holds for a series (series-rules.ts), and which new series are dropped or refused (admission.ts).
-// - model/horizons.ts and storage/retention/: which samples an entry of `retention` hides, and when they are removed.
+// - model/selector-retention.ts and storage/retention/: which samples an entry of `retention` hides, and when they are removed.
 // - server/limits/: gives each new text of the document to those two, and shows operators what follows from it.
 export type { Limits, PlainSelector, RetentionEntry, TenantLimits } from './limits.ts';
 export { limitsAt, parseLimits } from './parse.ts';
