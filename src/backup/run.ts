@@ -5,7 +5,7 @@
 // earlier one spares the pieces that the newest complete list names or that are not outlived by it. The run keeps no others.
 import { dayMs, errorMessage, hasCode, minuteMs, TimbalaError } from '../base/index.ts';
 import { liesIn, type PieceWindow, type StoredWindow } from '../model/index.ts';
-import type { Clock, ObjectStore, Random } from '../ports/index.ts';
+import { type Clock, type ObjectStore, type Random, randomHex } from '../ports/index.ts';
 import { carriedDay } from './carried-day.ts';
 import type { OpenSpan, OriginFacts, ReadablePiece, RunningOrigin } from './contracts.ts';
 import { readHeld, stillHeld, vanishedDays } from './held-backups.ts';
@@ -285,7 +285,7 @@ class BackupRun {
   }
 
   #savePiece(folder: string, piece: ReadablePiece): Promise<SavedPiece> {
-    return savePiece(this.#options.objects, `pieces/${folder}/${this.#randomId(16)}`, piece, (count) =>
+    return savePiece(this.#options.objects, `pieces/${folder}/${randomHex(this.#options.random, 16)}`, piece, (count) =>
       this.#report({ writtenBytes: this.#progress.writtenBytes + count }),
     );
   }
@@ -314,7 +314,7 @@ class BackupRun {
     } catch (error) {
       if (!hasCode(error, 'OBJECTS_DENIED')) throw error;
     }
-    const name = backupName(this.#facts.nowMs, this.#randomId(4));
+    const name = backupName(this.#facts.nowMs, randomHex(this.#options.random, 4));
     this.#names.push(name);
     this.#options.onNamed?.(name);
     return writeAs(name);
@@ -325,12 +325,6 @@ class BackupRun {
     const facts = { origin, beganMs, ...this.#order, retainedFromMs, deletes, heardDeletes, areDeletesSettled };
     const sorted = spans.toSorted((a, b) => b.startMs - a.startMs);
     return { state, ...facts, warnings: [...this.#warnings], metadata: undefined, spans: sorted };
-  }
-
-  #randomId(bytesCount: number): string {
-    const bytes = Buffer.alloc(bytesCount);
-    this.#options.random.fill(bytes);
-    return bytes.toString('hex');
   }
 }
 

@@ -1,7 +1,7 @@
 // A running node or cluster as an origin and a destination, by the calls of share-calls.ts.
 import { dayMs, type ErrorCode, errorText, hasCode, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
 import { type Digest, liesIn, type PieceChunk, type PieceWindow } from '../model/index.ts';
-import type { Clock, Random } from '../ports/index.ts';
+import { type Clock, type Random, randomHex } from '../ports/index.ts';
 import type { UnreadablePart } from '../storage/index.ts';
 import {
   chunkBytesMax,
@@ -57,11 +57,9 @@ class Job {
   #touchedMs: number;
 
   constructor(options: RunningStoreOptions, members: readonly string[]) {
-    const id = Buffer.alloc(16);
-    options.random.fill(id);
     this.#options = options;
     this.#members = members;
-    this.#id = id.toString('hex');
+    this.#id = randomHex(options.random, 16);
     this.#touchedMs = options.clock.monotonicMs();
   }
 

@@ -34,7 +34,7 @@ export type {
 } from './object-store.ts';
 export { checkObjectKey, checkObjectPrefix, isBucketUrl, isObjectKey } from './object-store.ts';
 export type { ProcessUsage } from './process.ts';
-export type { Random } from './random.ts';
+export { type Random, randomHex } from './random.ts';
 export type { ProfileCall, ProfileKind, ThreadName, ThreadProfile, Threads, ThreadUsage } from './threads.ts';
 export type { Channel, WorkerHandle, Workers } from './workers.ts';
 export { createInlineChannel } from './inline-channel.ts';

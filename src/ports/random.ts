@@ -5,3 +5,10 @@ export interface Random {
   /** A uniformly distributed number in [0, 1). */
   float(): number;
 }
+
+/** Two hexadecimal digits for each of `bytesCount` random bytes. */
+export function randomHex(random: Pick<Random, 'fill'>, bytesCount: number): string {
+  const bytes = Buffer.alloc(bytesCount);
+  random.fill(bytes);
+  return bytes.toString('hex');
+}

@@ -5,7 +5,16 @@
 import { type DocumentSet } from '../documents/index.ts';
 import { type ErrorCode, errorMessage, hasCode, present, TimbalaError, yearMs } from '../base/index.ts';
 import type { Matcher } from '../model/index.ts';
-import type { Disk, DiskLock, HttpServer, Network, OpenObjectStore, ProcessUsage, Threads } from '../ports/index.ts';
+import {
+  type Disk,
+  type DiskLock,
+  type HttpServer,
+  type Network,
+  type OpenObjectStore,
+  type ProcessUsage,
+  type Threads,
+  randomHex,
+} from '../ports/index.ts';
 import { encodeSelectors, hasRoom, mayHoldTenants, type ReplayReport } from '../storage/index.ts';
 import { BackupService } from './backups/service.ts';
 import type { OwnBackups } from './backups/own-backups.ts';
@@ -29,7 +38,6 @@ import { optionFlags } from './options.ts';
 import { QueryPool } from './query/pool.ts';
 import type { NodeModules, StorageStart } from './role.ts';
 import { OtlpWorker } from './write/otlp-worker.ts';
-import { randomHex } from './random-hex.ts';
 import { logRetentionChange } from './storage/retention-log.ts';
 import { RetentionService } from './limits/retention-service.ts';
 import { nodeRoutes } from './routes.ts';

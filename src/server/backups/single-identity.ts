@@ -4,9 +4,8 @@
 // clone of the whole disk can't see that. But every list has the number of runs that its node has begun, so a clone finds a list with a
 // higher number than its own as soon as the other has made a backup.
 import { hasCode, utf8Text } from '../../base/index.ts';
-import type { Disk, Random } from '../../ports/index.ts';
+import { type Disk, type Random, randomHex } from '../../ports/index.ts';
 import { StateFiles } from '../../storage/index.ts';
-import { randomHex } from '../random-hex.ts';
 
 /** Release 0.3.0 takes all of this file for the id, so the rest has its own. */
 const idName = 'backup-id';

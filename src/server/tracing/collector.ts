@@ -3,8 +3,14 @@
 // that traces never delay requests.
 import * as z from 'zod';
 import { errorMessage, minuteMs, secondMs, withoutPassword } from '../../base/index.ts';
-import type { Clock, HttpClient, HttpClientAnswer, Log, Random } from '../../ports/index.ts';
-import { randomHex } from '../random-hex.ts';
+import {
+  type Clock,
+  type HttpClient,
+  type HttpClientAnswer,
+  type Log,
+  type Random,
+  randomHex,
+} from '../../ports/index.ts';
 import { exportRequest, type TraceSource } from './otlp.ts';
 import type { FinishedTrace } from './traces.ts';
 

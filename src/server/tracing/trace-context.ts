@@ -1,6 +1,5 @@
 // Parses the header `traceparent` (W3C Trace Context): the trace of a request, and whether it is collected.
-import type { HttpRequest, Random } from '../../ports/index.ts';
-import { randomHex } from '../random-hex.ts';
+import { type HttpRequest, type Random, randomHex } from '../../ports/index.ts';
 
 export interface TraceContext {
   /** 32 hexadecimal digits. */

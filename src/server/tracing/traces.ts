@@ -3,8 +3,7 @@
 import { LRUCache } from 'lru-cache';
 import { type Span, Trace } from '../../base/index.ts';
 import { defaultTenants, hasAllTenants, type Tenants } from '../../model/index.ts';
-import type { Clock, HttpRequest, Random } from '../../ports/index.ts';
-import { randomHex } from '../random-hex.ts';
+import { type Clock, type HttpRequest, type Random, randomHex } from '../../ports/index.ts';
 import { newTraceContext, type TraceContext, traceContextOf } from './trace-context.ts';
 
 export interface FinishedTrace {

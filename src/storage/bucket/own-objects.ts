@@ -3,14 +3,13 @@
 // An object is needed while a part in this directory or in one of its snapshots names it, for a rest after that, and while another
 // store's registration does. The bucket is listed only after a start and after such a change: an idle store just reads its registration.
 import { TimbalaError } from '../../base/index.ts';
-import type { Disk } from '../../ports/index.ts';
+import { type Disk, randomHex } from '../../ports/index.ts';
 import type { BucketSettings } from '../contracts.ts';
 import { isPartDamage, readMeta } from '../part/index.ts';
 import { registrationKey, objectsOfKey, storeOf, storePrefix } from './layout.ts';
 import {
   lookIntervalMs,
   type StoreRegistration,
-  newName,
   OwnRegistration,
   type OwnRegistrationOptions,
   readRegistrations,
@@ -87,7 +86,7 @@ export class OwnObjects {
 
   /** A name for the objects of a part. If no part comes to name them, they are removed. */
   newObjects(): string {
-    const objects = `${this.store}/${newName(this.#options.random)}`;
+    const objects = `${this.store}/${randomHex(this.#options.random, 16)}`;
     this.#neededMs.set(objects, this.#options.clock.monotonicMs());
     return objects;
   }

@@ -5,7 +5,7 @@
 // disk can't see that. But each run writes a new token into the registration, and removes nothing for `restMs`. A run that finds a foreign
 // token there takes a new id, and lists all its parts as needed.
 import { hasCode, hourMs, utf8Text } from '../../base/index.ts';
-import type { Clock, Disk, Log, Random } from '../../ports/index.ts';
+import { type Clock, type Disk, type Log, type Random, randomHex } from '../../ports/index.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { storedIdentity } from '../state/store-identity.ts';
 import { type BucketPort, registrationKey, registrationsPrefix, storeOf, storePrefix, unavailable } from './layout.ts';
@@ -71,12 +71,6 @@ export async function writeRegistration(
     throw unavailable(`${registrationKey(store)} was not kept`);
 }
 
-export function newName(random: Random): string {
-  const bytes = new Uint8Array(16);
-  random.fill(bytes);
-  return Buffer.from(bytes).toString('hex');
-}
-
 export interface OwnRegistrationOptions {
   readonly disk: Disk;
   readonly clock: Clock;
@@ -108,7 +102,7 @@ export class OwnRegistration {
     const { disk, clock, random, onFatal } = options;
     this.#options = options;
     this.#files = new StateFiles(disk, onFatal, '.');
-    this.#token = newName(random);
+    this.#token = randomHex(random, 16);
     this.#startedMs = clock.nowMs();
     const saved = this.#load();
     this.#saved = saved?.place === disk.identity() ? saved : this.#newStore();
@@ -127,7 +121,7 @@ export class OwnRegistration {
 
   #newStore(): Saved {
     this.#heldSinceMs = Infinity;
-    return { store: newName(this.#options.random), place: this.#options.disk.identity(), tokens: [] };
+    return { store: randomHex(this.#options.random, 16), place: this.#options.disk.identity(), tokens: [] };
   }
 
   get store(): string {

@@ -3,7 +3,7 @@
 // flush the head first if they need its samples.
 //
 // The node never reads, merges or removes snapshots. Only unfinished ones are removed, after a crash.
-import type { Clock, Disk, Log, Random } from '../../ports/index.ts';
+import { type Clock, type Disk, type Log, type Random, randomHex } from '../../ports/index.ts';
 import { metadataStateName } from '../ingester/metadata-file.ts';
 import { manifestPath } from '../manifest/manifest-reader.ts';
 import type { Manifest } from '../manifest/manifest-file.ts';
@@ -62,10 +62,8 @@ function removeWhere(disk: Disk, log: Log, isChosen: (name: string) => boolean):
 
 /** A name like Prometheus's snapshots have: the time and a random number. */
 function newName(nowMs: number, random: Random): string {
-  const bytes = new Uint8Array(8);
-  random.fill(bytes);
   const time = new Date(nowMs).toISOString().replaceAll(/[-:]|\.\d+/g, '');
-  return `${time}-${Buffer.from(bytes).toString('hex')}`;
+  return `${time}-${randomHex(random, 8)}`;
 }
 
 function fill(disk: Disk, manifest: Manifest, target: string): void {

@@ -6,7 +6,7 @@
 // A directory that was rolled back in place (a snapshot of the file system) cannot notice it. Its peers do, because the position of its WAL
 // is lower than what it told them before.
 import { ByteReader, ByteWriter, TimbalaError } from '../../base/index.ts';
-import type { Random } from '../../ports/index.ts';
+import { type Random, randomHex } from '../../ports/index.ts';
 import type { DamageReport } from '../contracts.ts';
 import type { StateFiles } from './state-files.ts';
 
@@ -62,9 +62,7 @@ export function storedIdentity(files: StateFiles): string | undefined {
 }
 
 function saveFresh(files: StateFiles, random: Random, place: string, losses: readonly string[]): string {
-  const bytes = new Uint8Array(16);
-  random.fill(bytes);
-  const id = Buffer.from(bytes).toString('hex');
+  const id = randomHex(random, 16);
   files.save(storeStateName, encode({ id, place, losses }));
   return id;
 }
