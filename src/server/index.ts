@@ -11,7 +11,8 @@ export { mayStop } from './cluster/may-stop.ts';
 export type { ClusterStatusPage } from './cluster/status.ts';
 export { formatHostPort, type NodeConfig, type NodeFacts, parseConfig } from './config.ts';
 export { planMemory } from './memory-plan.ts';
-export { type NodePorts, type StartedNode, startNode } from './node.ts';
+export { type StartedNode, startNode } from './node.ts';
+export type { NodePorts } from './services.ts';
 export {
   environmentName,
   type OptionGroup,

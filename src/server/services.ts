@@ -1,0 +1,296 @@
+// Makes the services of a node's main thread, and connects them with each other. node.ts starts and stops them. The code of the cluster and
+// of backups is loaded only when it is used, so that a single node starts faster.
+import type { DocumentSet } from '../documents/index.ts';
+import { type ErrorCode, present, TimbalaError, yearMs } from '../base/index.ts';
+import type { Disk, Network, OpenObjectStore, ProcessUsage, Threads } from '../ports/index.ts';
+import type { ReplayReport } from '../storage/index.ts';
+import { BackupService } from './backups/service.ts';
+import type { OwnBackups } from './backups/own-backups.ts';
+import { BucketService } from './bucket/service.ts';
+import type { BodyQueue } from './write/body-queue.ts';
+import type { ClusterMember } from './cluster/member.ts';
+import { ClusterWriteQueue } from './cluster/write-queue.ts';
+import { formatHostPort, type NodeConfig, type NodeFacts } from './config.ts';
+import type { CheckedFile } from './config-files/checked-file.ts';
+import { type ConfigurationPorts, NodeConfiguration } from './config-files/configuration.ts';
+import type { HttpFront, HttpFrontPorts } from './http/front.ts';
+import { IngesterClient } from './write/ingester-client.ts';
+import { StorageThreads } from './storage/storage-threads.ts';
+import { FollowedLimits } from './limits/followed-limits.ts';
+import { questionsTo, SeriesService } from './limits/series-service.ts';
+import { planMemory } from './memory-plan.ts';
+import { QueryPool } from './query/pool.ts';
+import type { NodeModules, StorageStart } from './role.ts';
+import { OtlpWorker } from './write/otlp-worker.ts';
+import { RetentionService } from './limits/retention-service.ts';
+import { DocumentService } from './documents/document-service.ts';
+import { RuleService } from './rules/service.ts';
+import { SelfScrape } from './write/self-scrape.ts';
+import { NodeReporter } from './status/reporter.ts';
+import { TenantSwitch } from './tenants/switch.ts';
+
+export interface NodePorts extends HttpFrontPorts, Omit<ConfigurationPorts, 'readText'> {
+  readonly network: Network;
+  /** For the main thread, which touches no samples on it. Each worker opens its own. */
+  readonly disk: Disk;
+  readonly usage: () => ProcessUsage;
+  readonly threads: Threads;
+  /** Its errors have this code; by default WEB_CONFIG. */
+  readonly readText: (path: string, code?: ErrorCode) => string;
+  readonly openObjects: OpenObjectStore;
+}
+
+/** How far the node has come. The services only read it. */
+export interface NodeProgress {
+  readonly startMs: number;
+  readonly front: HttpFront | undefined;
+  /** Undefined until the WAL of earlier runs is in the head. */
+  readonly replay: ReplayReport | undefined;
+  readonly isClosing: boolean;
+}
+
+/** Longer than any retention, and exact when subtracted from a timestamp. */
+const foreverMs = 1_000 * yearMs;
+
+export class NodeServices {
+  readonly storage: StorageThreads;
+  readonly queue: BodyQueue;
+  readonly otlp: OtlpWorker;
+  readonly queries: QueryPool;
+  readonly reporter: NodeReporter;
+  readonly selfScrape: SelfScrape;
+  readonly backups: BackupService;
+  readonly bucket: BucketService;
+  readonly documents: DocumentService;
+  readonly configuration: NodeConfiguration;
+  readonly rules: RuleService;
+  readonly retention: RetentionService;
+  readonly series: SeriesService;
+  readonly tenantSwitch: TenantSwitch;
+  readonly #config: NodeConfig;
+  readonly #ports: NodePorts;
+  readonly #progress: NodeProgress;
+  readonly #storageStart: StorageStart;
+  #ownBackups: OwnBackups | undefined;
+  #member: ClusterMember | undefined;
+
+  constructor(
+    config: NodeConfig,
+    modules: NodeModules,
+    ownPorts: NodePorts,
+    facts: NodeFacts,
+    documents: DocumentSet,
+    progress: NodeProgress,
+  ) {
+    this.#config = config;
+    this.bucket = new BucketService(ownPorts);
+    const ports = { ...ownPorts, workers: this.bucket.serving(ownPorts.workers) };
+    this.#ports = ports;
+    this.#progress = progress;
+    const { clock, log, workers } = ports;
+    const { dataDirectory, logLevel, evaluationIntervalMs, replicaLabels } = config;
+    // In a cluster, retention is part of the cluster state, which storage gets through the protocols. The limit by size
+    // results from the limits of all members; this node only contributes its own.
+    const { sizeBytes } = config.retention;
+    const retention = config.cluster ? { timeMs: foreverMs, sizeBytes } : config.retention;
+    const memory = planMemory(
+      facts.memoryBytes,
+      facts.processorsCount,
+      config.cluster !== undefined,
+      config.lanesCount,
+    );
+    const start: StorageStart = {
+      dataDirectory,
+      retention,
+      modules,
+      logLevel,
+      memory,
+      evaluationIntervalMs,
+      replicaLabels,
+    };
+    this.#storageStart = start;
+    const questions = questionsTo(() => this.#member?.forLimits);
+    this.storage = new StorageThreads(ports, start, config.cluster !== undefined, questions);
+    const { ingester, compactor } = this.storage;
+    this.queue = config.cluster
+      ? new ClusterWriteQueue(clock, () => this.joinedMember())
+      : new IngesterClient(ingester, clock);
+    this.otlp = new OtlpWorker(workers, clock, {
+      logLevel,
+      requestBytesMax: memory.requestBytesMax,
+      settings: config.otlp,
+    });
+    this.queries = new QueryPool({
+      workers,
+      clock,
+      log,
+      start,
+      ingester,
+      compactor,
+      ruleReports: () => this.rules.gatherReports(),
+      clusterReads: config.cluster && {
+        open: (selection, options) => this.joinedMember().openRead(selection, options),
+        owners: (partition) => this.joinedMember().owners(partition),
+        suspectOwn: () => this.joinedMember().suspectOwn(),
+      },
+    });
+    const limits = new FollowedLimits(documents, log);
+    this.series = new SeriesService(ingester, limits, () => this.#member?.forLimits);
+    this.retention = new RetentionService({
+      clock,
+      log,
+      documents,
+      limits,
+      compactor,
+      isConfirmed: () => this.configuration.confirmsLimits,
+      timeMs: config.retention.timeMs,
+      member: config.cluster && (() => this.#member),
+    });
+    const tenantSwitch = new TenantSwitch({
+      log,
+      inCluster: config.cluster && (async () => this.joinedMember().turnOnTenants()),
+      inDirectory: () => compactor.call('allowTenants', undefined),
+    });
+    this.tenantSwitch = tenantSwitch;
+    this.rules = new RuleService({
+      ...ports,
+      tenantSwitch,
+      documents,
+      start: { logLevel, rulesBytesMax: start.memory.rulesBytesMax },
+      queries: this.queries,
+      queue: this.queue,
+      keptOf: (tenant) => this.retention.keptOf(tenant),
+      member: config.cluster && (() => this.joinedMember()),
+    });
+    this.documents = new DocumentService({
+      clock,
+      log,
+      documents,
+      others: config.cluster && (() => present(this.joinedMember().forRules.documents, 'the exchange of documents')),
+      checkRules: (all) => this.rules.check(all),
+      reviewLimits: (text) => this.retention.review(text),
+    });
+    this.configuration = new NodeConfiguration(ports, {
+      path: config.configFile,
+      documents: this.documents,
+      readRuleFiles: (files) => this.rules.readFiles(files),
+      apply: (file) => this.#applyFile(file),
+      followLimits: () => this.retention.follow(),
+    });
+    this.reporter = new NodeReporter({
+      configuration: this.configuration,
+      rules: this.rules,
+      series: this.series,
+      retention: this.retention,
+      config,
+      facts,
+      clock,
+      plan: memory,
+      startMs: progress.startMs,
+      ingester,
+      compactorReports: this.storage.reports,
+      queries: this.queries,
+      writeRoom: this.queue.room,
+      usage: ports.usage,
+      threads: ports.threads,
+      condition: () => ({
+        isReady: this.isReady,
+        member: this.#member,
+        replay: progress.replay,
+        backups: this.#ownBackups?.status(),
+        bucket: this.bucket.status(),
+        openPort: progress.front?.openPort,
+      }),
+    });
+    this.selfScrape = new SelfScrape({
+      queue: this.queue,
+      clock,
+      log,
+      instance: formatHostPort(config.httpAdvertise),
+      collect: () => this.reporter.collect(),
+    });
+    this.backups = new BackupService({
+      ...ports,
+      storage: { ingester, compactor, start, workers },
+      documents: this.documents,
+      tenantSwitch,
+      isReady: () => this.isReady,
+      member: config.cluster && (() => this.joinedMember().backups),
+    });
+  }
+
+  get isReady(): boolean {
+    const { replay, isClosing } = this.#progress;
+    return replay !== undefined && !isClosing && (!this.#config.cluster || (this.#member?.isReady ?? false));
+  }
+
+  /** Undefined on a single node, and until `openMember` has resolved. */
+  get member(): ClusterMember | undefined {
+    return this.#member;
+  }
+
+  joinedMember(): ClusterMember {
+    if (this.#member) return this.#member;
+    throw this.#config.cluster
+      ? new TimbalaError('CLUSTER_NOT_JOINED', 'this node is starting')
+      : new TimbalaError('CLUSTER_STANDALONE', 'this node is not in a cluster; see --peers and --gossip-bind-addr');
+  }
+
+  /** Opens the ports for other nodes and begins to look for the cluster. */
+  async openMember(): Promise<void> {
+    const { cluster, retention, given } = this.#config;
+    const { ingester, compactor, replicaIngester, replicaCompactor } = this.storage;
+    if (!cluster || !replicaIngester || !replicaCompactor) return;
+    const hasClientsWaiting = (): boolean => this.queue.room.isOverHalf;
+    const actors = { ingester, compactor, replicaIngester, replicaCompactor, hasClientsWaiting };
+    const isRetentionGiven = given.retention !== undefined && retention.namesTime;
+    const start = this.#storageStart;
+    const { ClusterMember: Member } = await import('./cluster/member.ts');
+    const answerShareCall = (message: Uint8Array): Promise<Uint8Array> => this.backups.answerMember(message);
+    this.#member = await Member.open(
+      {
+        config: cluster,
+        retention,
+        isRetentionGiven,
+        start,
+        actors,
+        vitals: () => this.reporter.vitals.current,
+        answerShareCall,
+        documents: this.documents.own,
+        wantedRetention: () => this.retention.wanted,
+        onTenants: () => this.tenantSwitch.noteHeard(),
+        reportRules: () => this.rules.reportForPeer(),
+      },
+      this.#ports,
+    );
+  }
+
+  /** The sections that stay on this node. The bucket comes first, because only it can still fail, as for keys of the environment. */
+  async #applyFile({ bucket, alerting, backup }: CheckedFile): Promise<void> {
+    if (backup && !this.#ownBackups) {
+      const { OwnBackups: Backups } = await import('./backups/own-backups.ts');
+      this.#ownBackups = new Backups(this.#ports, this.backups, () => this.isReady);
+    }
+    await this.bucket.apply(bucket);
+    this.rules.setAlerting(alerting);
+    if (!this.#progress.isClosing) this.#ownBackups?.apply(backup);
+  }
+
+  /** Ends the work that the node does without a request. */
+  async stopOwnWork(): Promise<void> {
+    this.selfScrape.stop();
+    this.configuration.close();
+    this.documents.close();
+    this.#ownBackups?.apply(undefined);
+    await this.rules.close();
+  }
+
+  /** To be called when no further request can arrive. */
+  async close(): Promise<void> {
+    await this.queue.room.idle();
+    await Promise.all([this.otlp.close(), this.queries.close(), this.backups.close()]);
+    await this.#member?.close();
+    this.bucket.close();
+    await this.storage.close();
+  }
+}
