@@ -20,8 +20,8 @@ import { tenantNode, tenantsAt } from './tenant-node.ts';
 type Ports = ProgressPorts & ConfirmPorts;
 
 const read = (path: string): string => readText(path, 'FILE_UNREADABLE');
-const readRules = (path: string): ReturnType<typeof parseRuleFile> =>
-  parseRuleFile(read(path), path, (given) => given || path.replace(/^\.\//, ''));
+const rulesOf = (path: string, text: string): ReturnType<typeof parseRuleFile> =>
+  parseRuleFile(text, path, (given) => given || path.replace(/^\.\//, ''));
 
 const summaryOf = (path: string, groups: ReturnType<typeof groupsOfFile>): string =>
   `${path}: ${count(groups.flatMap(({ rules }) => rules).length, 'rule')} in ${count(groups.length, 'group')}\n`;
@@ -30,7 +30,7 @@ async function check({ words }: RuleCommand, { print, tell }: Ports): Promise<vo
   let wrongCount = 0;
   for (const path of words) {
     try {
-      print(summaryOf(path, readRules(path).groups));
+      print(summaryOf(path, rulesOf(path, read(path)).groups));
     } catch (error) {
       tell(`${errorMessage(error)}\n`);
       wrongCount++;
@@ -85,11 +85,13 @@ async function test({ words, options }: RuleCommand, { print, clock }: Ports): P
 
 async function sync(command: RuleCommand, ports: Ports): Promise<void> {
   const { words, options } = command;
-  // The usual cause is a command that should have written it, and has failed.
-  const blank = words.find((path) => read(path).trim() === '');
-  if (blank)
-    throw new TimbalaError('RULES_INVALID', `${blank} is empty; to remove its rules, write groups: [] into it`);
-  const files = [...new Set(words)].map(readRules);
+  const files = [...new Set(words)].map((path) => {
+    // Read only once, because it may be a pipe.
+    const text = read(path);
+    if (text.trim() !== '') return rulesOf(path, text);
+    // The usual cause is a command that should have written it, and has failed.
+    throw new TimbalaError('RULES_INVALID', `${path} is empty; to remove its rules, write groups: [] into it`);
+  });
   const [tenant = defaultTenant, second] = await tenantsAt(await tenantNode(command));
   if (second !== undefined || tenant === '*')
     throw options.refuse('this user has several tenants, so --tenant is missing');

@@ -1,0 +1,18 @@
+// What a node stores when rules reach it in unusual ways.
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { run, start } from '../config/support.ts';
+
+const program = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
+
+test('rules sync takes the rules of a pipe, which can be read only once', async (t) => {
+  const node = await start(t);
+  const rules = '{namespace: shop, groups: [{name: sales, rules: [{record: one, expr: "1"}]}]}';
+  const line = 'echo "$1" | "$2" "$3" rules sync --prune /dev/stdin --http-addr="$4"';
+  const { stdout } = await promisify(execFile)('sh', ['-c', line, 'sh', rules, process.execPath, program, node.url]);
+  assert.equal(stdout, 'added  rules/default/shop/sales\n');
+  assert.equal(await run('config list', node), 'rules/default/shop/sales  version 1\n');
+});
