@@ -1,10 +1,10 @@
 // /api/v1/documents: lists, shows and changes cluster documents.
 import * as z from 'zod';
-import { mib, TimbalaError, utf8Text } from '../base/index.ts';
+import { mib, TimbalaError } from '../base/index.ts';
 import type { ClusterDocument } from '../documents/index.ts';
 import type { HttpHandler, HttpRequest } from '../ports/index.ts';
 import { ApiError, successAnswer } from './errors.ts';
-import { Parameters } from './parameters.ts';
+import { Parameters, wellFormedText } from './parameters.ts';
 import type { ShownHiding } from './status-pages.ts';
 
 /** All of it takes effect, or nothing. */
@@ -62,11 +62,9 @@ export const notUnderstood = (what: string): ApiError =>
 /** The body of a request that changes something. */
 export async function readChangeText(request: HttpRequest, bytesMax: number): Promise<string> {
   const body = await request.readBody(bytesMax, (length) => new Uint8Array(length));
-  try {
-    return utf8Text(body).replace(/^\ufeff/, '');
-  } catch {
-    throw notUnderstood('the body is not valid UTF-8');
-  }
+  const text = wellFormedText(body);
+  if (text === undefined) throw notUnderstood('the body is not valid UTF-8');
+  return text;
 }
 
 export function changeDocumentsHandler(control: DocumentControl): HttpHandler {

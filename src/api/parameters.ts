@@ -161,7 +161,8 @@ export async function readChangeParameters(request: HttpRequest, known: ChangePa
   return parameters;
 }
 
-function wellFormedText(bytes: Uint8Array): string | undefined {
+/** Without a byte-order mark. Undefined if the bytes are not UTF-8. */
+export function wellFormedText(bytes: Uint8Array): string | undefined {
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
   } catch {
