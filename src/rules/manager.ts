@@ -17,6 +17,7 @@ export class RuleManager {
   /** Why documents can't be read. A later version may have written them. */
   mistakes: readonly string[] = [];
   #hasBegun = false;
+  #global = usualGlobal;
   readonly #portsOf: (tenant: string) => RulePorts;
   /** By tenant. */
   readonly #removals = new Map<string, Removals>();
@@ -29,8 +30,8 @@ export class RuleManager {
   }
 
   /**
-   * `documents`: all that are not removed. If one can't be read, its group runs as before. `addedNames`: of those that are new to the
-   * node. After the first call the manager sees that itself.
+   * `documents`: all that are not removed. If one can't be read, its last readable text stays in force. `addedNames`: of those
+   * that are new to the node. After the first call the manager sees that itself.
    */
   follow(documents: readonly DocumentText[], externalUrl: string, addedNames = new Set<string>()): void {
     const mistakes: string[] = [];
@@ -47,7 +48,7 @@ export class RuleManager {
       }
     };
     const globalText = documents.find(({ name }) => name === globalName)?.text ?? '';
-    const global = attempt(defaultTenant, () => parseGlobal(globalText, globalName)) ?? usualGlobal;
+    this.#global = attempt(defaultTenant, () => parseGlobal(globalText, globalName)) ?? this.#global;
     const groups = new Map<string, RuleGroup>();
     const before = this.#definitions;
     this.#definitions = new Map();
@@ -60,7 +61,7 @@ export class RuleManager {
         : (attempt(tenant, () => ({ text, definition: parseGroup(text, name, namespace, tenant) })) ?? known);
       if (!entry) continue;
       this.#definitions.set(name, entry);
-      groups.set(name, withGlobal(entry.definition, global, externalUrl));
+      groups.set(name, withGlobal(entry.definition, this.#global, externalUrl));
     }
     this.#run(groups, addedNames);
     this.mistakes = mistakes;
