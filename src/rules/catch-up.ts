@@ -5,8 +5,8 @@
 // evaluated: a result that is too large could never be corrected, and an alert would fire for old samples. The hold is a part of the
 // longer *recovery*, in which no alert resolves. Missed slots wait for its end, and its own slots are then evaluated once more.
 import { minuteMs, secondMs } from '../base/index.ts';
+import type { EvaluationPorts } from './ports.ts';
 import { readProgress, writeProgress } from './progress.ts';
-import type { EvaluationPorts } from './contracts.ts';
 import { type Rule, type RuleGroup, slotsOf } from './definitions.ts';
 import { GroupEvaluator } from './evaluator.ts';
 import { sourcesDelayMs, sourcesOf } from './sources.ts';

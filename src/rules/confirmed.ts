@@ -2,8 +2,8 @@
 // samples have come meanwhile, and the expression now gives the alert for those slots, `for` goes on. Otherwise it begins again.
 import { secondMs } from '../base/index.ts';
 import type { Alerts, Sighting } from './alerts.ts';
-import type { EvaluationPorts } from './contracts.ts';
 import type { AlertingRule, RuleGroup } from './definitions.ts';
+import type { EvaluationPorts } from './ports.ts';
 import { sightedAt } from './stored-state.ts';
 
 /** Each slot costs a query. Beyond these bounds, a slot that had no result ends an alert, and one that nobody has evaluated does not. */

@@ -1,8 +1,6 @@
-// What rules need from a node. They know no thread, no disk and no route, so the simulator and `timbala rules test` run the same code.
+// What rules read, write and send: samples, queries and alerts.
 import type { Labels } from '../model/index.ts';
-import type { Clock, Log } from '../ports/index.ts';
 import type { FloatHistogram } from '../promql/index.ts';
-import type { RuleRoom } from './room.ts';
 
 export interface RuleSample {
   readonly labels: Labels;
@@ -74,26 +72,3 @@ export type TextPairs = readonly (readonly [name: string, value: string])[];
 
 /** `nowhere`: this node has no Alertmanagers. */
 export type Delivery = 'taken' | 'failed' | 'nowhere';
-
-/** This node's place among the nodes that may evaluate a group. */
-export interface Duty {
-  /** 0 evaluates; the others step in. */
-  readonly rank: number;
-  /** By rank. */
-  readonly areDead: readonly boolean[];
-}
-
-export interface EvaluationPorts {
-  readonly storage: RuleStorage;
-  readonly clock: Clock;
-  readonly log: Log;
-  /** Undefined: rules may take any memory. */
-  readonly room?: RuleRoom;
-}
-
-export interface RulePorts extends EvaluationPorts {
-  /** Undefined: this node must not evaluate the groups of this partition now. */
-  duty(partition: number): Promise<Duty | undefined>;
-  /** Resolves as soon as one Alertmanager has all of them, and after `patienceMs` at the latest. */
-  notify(notices: readonly AlertNotice[], patienceMs: number): Promise<Delivery>;
-}

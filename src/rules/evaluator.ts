@@ -7,9 +7,10 @@
 import { secondMs } from '../base/index.ts';
 import { type Alert, isActive, isDue, nextAlerts, noticeOf, samplesOf, stateSamplesOf } from './alerts.ts';
 import { confirmed } from './confirmed.ts';
-import type { AlertNotice, Delivery, EvaluationPorts, RuleResult, RuleSample } from './contracts.ts';
+import type { AlertNotice, Delivery, RuleResult, RuleSample } from './contracts.ts';
 import { type AlertingRule, batchesOf, type Rule, type RuleGroup, rulesBeyond, slotsOf } from './definitions.ts';
 import { withMovedAlerts } from './moved-alerts.ts';
+import type { EvaluationPorts } from './ports.ts';
 import { endsOf, overLimit, recorded, sighted } from './results.ts';
 import { othersOf } from './sources.ts';
 import { agreed, completionOf, newestCompletions, noState, type RuleState, statesBefore } from './stored-state.ts';

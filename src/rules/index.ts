@@ -11,6 +11,7 @@ export {
   withGlobal,
 } from './definitions.ts';
 export { type DocumentText, RuleManager } from './manager.ts';
+export type * from './ports.ts';
 export { groupReport, listedAlerts } from './report.ts';
 export { notAVector } from './results.ts';
 export { RuleRoom } from './room.ts';

@@ -2,8 +2,8 @@
 import { errorMessage } from '../base/index.ts';
 import { type DocumentChange, globalName, groupOfName } from '../documents/index.ts';
 import { defaultTenant } from '../model/index.ts';
-import type { RulePorts } from './contracts.ts';
 import { type GroupDefinition, type Rule, type RuleGroup, rulesBeyond, withGlobal } from './definitions.ts';
+import type { RulePorts } from './ports.ts';
 import { Removals } from './removals.ts';
 import { parseGroup } from './rule-file.ts';
 import { GroupRunner } from './runner.ts';

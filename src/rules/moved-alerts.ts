@@ -4,8 +4,8 @@
 // Only alerts that have a result are taken over. The old rule may have been divided, and its other alerts must not be resolved here.
 import { Labels, metricNameLabel } from '../model/index.ts';
 import { type Alerts, isActive, ruleIdLabel, type Sighting, storedAlerts, storedIdsOf } from './alerts.ts';
-import type { EvaluationPorts } from './contracts.ts';
 import { type AlertingRule, completionName, type RuleGroup, sinceName } from './definitions.ts';
+import type { EvaluationPorts } from './ports.ts';
 import { lookBackMs, newestCompletions, type RuleState } from './stored-state.ts';
 
 /** One that does not go on from the memory of this node. */

@@ -7,8 +7,9 @@
 import { minuteMs, secondMs } from '../base/index.ts';
 import { Labels, metricNameLabel } from '../model/index.ts';
 import { ruleIdLabel, storedIdsOf } from './alerts.ts';
+import type { RulePorts } from './ports.ts';
 import { readProgress } from './progress.ts';
-import type { RulePorts, RuleSample } from './contracts.ts';
+import type { RuleSample } from './contracts.ts';
 import {
   alertsName,
   forStateName,

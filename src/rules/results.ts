@@ -2,9 +2,10 @@
 import { minuteMs, TimbalaError } from '../base/index.ts';
 import { Labels, metricNameLabel } from '../model/index.ts';
 import type { Sighting } from './alerts.ts';
-import type { ResultAdmission, EvaluationPorts, RuleSample } from './contracts.ts';
+import type { ResultAdmission, RuleSample } from './contracts.ts';
 import type { AlertingRule, RecordingRule, RuleGroup } from './definitions.ts';
 import { LabelsSet } from './labels-set.ts';
+import type { EvaluationPorts } from './ports.ts';
 import { alertBytes } from './room.ts';
 import { Expansion } from './template/index.ts';
 

@@ -6,9 +6,10 @@
 // *claims* the slots that pass, so that the other owners wait, and it keeps sending the alerts that fire.
 import { dayMs, errorMessage, minuteMs, secondMs } from '../base/index.ts';
 import type { Timer } from '../ports/index.ts';
+import type { Duty, RulePorts } from './ports.ts';
 import { type SlotProgress, Claims, isStored, noRank, readProgress, writeProgress } from './progress.ts';
 import { CatchUp, outageMsMin } from './catch-up.ts';
-import type { AlertNotice, Delivery, Duty, RulePorts } from './contracts.ts';
+import type { AlertNotice, Delivery } from './contracts.ts';
 import { partitionOf, type RuleGroup, slotsOf } from './definitions.ts';
 import { GroupEvaluator } from './evaluator.ts';
 import { lookBackMs } from './stored-state.ts';

@@ -5,8 +5,9 @@
 import { hourMs } from '../base/index.ts';
 import { Labels, metricNameLabel } from '../model/index.ts';
 import { type Alert, type Alerts, ruleIdLabel, samplesOf, type Sighting, storedAlerts, storedIdsOf } from './alerts.ts';
-import type { EvaluationPorts, RuleSample, RuleStorage } from './contracts.ts';
+import type { RuleSample, RuleStorage } from './contracts.ts';
 import { type AlertingRule, completionName, type Rule, type RuleGroup, sinceName } from './definitions.ts';
+import type { EvaluationPorts } from './ports.ts';
 import { sighted } from './results.ts';
 
 /** What a rule has done at its last success. */
