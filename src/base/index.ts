@@ -1,13 +1,14 @@
 export { assert, present, unreachable } from './assert.ts';
 export { discard, discardIfLarge, isLarge } from './buffers.ts';
 export { ByteReader, ByteWriter, compareBytes, signed, utf8Text } from './bytes.ts';
+export { editDistance } from './edit-distance.ts';
 export type { ErrorCode, SystemCode } from './error-codes.ts';
 export { codeOf, errorMessage, errorText, hasCode, receivedCode, TimbalaError } from './errors.ts';
 export { hashBytes, hashText } from './hash.ts';
 export { holdsPartition, partitionsBytes, partitionsCount, windowMs } from './partitions.ts';
-export { type Handlers, type MessageChannelLike, RpcPeer, type Served, Transferred } from './rpc.ts';
+export { type Handlers, RpcPeer, type Served, Transferred } from './rpc.ts';
 export { SeededRandom } from './random.ts';
 export { runWithoutPause, type Steps } from './steps.ts';
-export { type Attributes, Span, type ToldSpan, Trace } from './trace.ts';
+export { type Attributes, Span, Trace } from './trace.ts';
 export { withoutPassword } from './urls.ts';
 export { dayMs, gib, hourMs, kib, mib, minuteMs, retentionText, secondMs, weekMs, yearMs } from './units.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { optionNames } from '../server/index.ts';
-import { editDistance, parseArguments } from './arguments.ts';
+import { parseArguments } from './arguments.ts';
 
 test('options come from the command line, with = or a space, before the environment', () => {
   const command = parseArguments(['--retention', '5y', '--zone=a=b'], {
@@ -117,11 +117,6 @@ test('the help of a node begins with the few options that most people need, and 
 test('the help lists every option', () => {
   const text = helpOf('--help');
   for (const name of optionNames) assert.match(text, new RegExp(`--${name}=`));
-});
-
-test('edit distance', () => {
-  assert.equal(editDistance('kitten', 'sitting'), 3);
-  assert.equal(editDistance('', 'abc'), 3);
 });
 
 test('an import has a directory or a file, and external labels', () => {

@@ -1,13 +1,14 @@
 // Reads options from the command line and the environment. The command line has precedence. An unknown option is
 // refused, with a suggestion. Unknown environment variables are only reported if they resemble an option, because
 // Kubernetes and others set variables with the same prefix.
-import { TimbalaError } from '../base/index.ts';
+import { editDistance, TimbalaError } from '../base/index.ts';
 import { type BackupCommand, backupCommandNames, parseBackupCommand } from './backup-arguments.ts';
 import { type LostCommand, parseLostCommand } from './lost-arguments.ts';
 import { type BucketCommand, parseBucketCommand } from './bucket-arguments.ts';
 import {
   CommandOptions,
   type Environment,
+  type HelpCommand,
   httpAddressOf,
   httpAddressOption,
   type OptionTable,
@@ -36,11 +37,6 @@ export type Command =
       /** Variables that look like misspelt options. */
       readonly doubtfulVariables: readonly string[];
     };
-
-export interface HelpCommand {
-  readonly kind: 'help';
-  readonly text: string;
-}
 
 /** A request of an operator to a running node. */
 export interface ClusterCommand {
@@ -174,18 +170,4 @@ function nearestOf(text: string, names: readonly string[]): { name: string; dist
     if (distance < nearest.distance) nearest = { name, distance };
   }
   return nearest;
-}
-
-/** The Levenshtein distance: the number of insertions, deletions and replacements of characters. */
-export function editDistance(from: string, to: string): number {
-  let previous = Array.from({ length: to.length + 1 }, (_, index) => index);
-  for (let i = 1; i <= from.length; i++) {
-    const current = [i];
-    for (let j = 1; j <= to.length; j++) {
-      const replaced = (previous[j - 1] ?? 0) + (from[i - 1] === to[j - 1] ? 0 : 1);
-      current.push(Math.min((previous[j] ?? 0) + 1, (current[j - 1] ?? 0) + 1, replaced));
-    }
-    previous = current;
-  }
-  return previous[to.length] ?? 0;
 }

@@ -1,7 +1,7 @@
 // Requests of commands to the JSON API of a running node.
-import { receivedCode, TimbalaError } from '../base/index.ts';
+import { TimbalaError } from '../base/index.ts';
 import { requestHttp } from '../node/index.ts';
-import { answerFailure, type AskedNode, connectionFailure, errorText, failureText } from './asked-node.ts';
+import { answerFailure, type AskedNode, codedErrorIn, connectionFailure, failureText } from './asked-node.ts';
 
 /**
  * Returns `data` of the answer. With a `body` it is a POST, which needs `role`. Throws CLUSTER_NOT_REACHED, and the errors of the node with
@@ -27,8 +27,8 @@ export async function askApi<Data>(
     });
   if (status === 204) return undefined as Data;
   if (status === 200 && text.startsWith('{"status":"success"')) return (JSON.parse(text) as { data: Data }).data;
-  const [, code, rest = ''] = /^([A-Z]+(?:_[A-Z]+)+): (.*)$/s.exec(errorText(text)) ?? [];
-  if (code !== undefined && status !== 401 && code !== 'ROLE_MISSING') throw new TimbalaError(receivedCode(code), rest);
+  const coded = codedErrorIn(status, text);
+  if (coded) throw coded;
   if (status === 404) throw notReached('404; name a node of release 0.3.0 or later');
   throw notReached(
     failureText(node, answerFailure(node, status, status === 200 ? 'is not the answer of a node' : text, role)),

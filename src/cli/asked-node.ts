@@ -1,5 +1,5 @@
 // The node to which a `timbala` command connects: its URL and log-in, and why a request to it has failed.
-import { errorMessage, TimbalaError } from '../base/index.ts';
+import { errorMessage, receivedCode, TimbalaError } from '../base/index.ts';
 import { httpAddressVariable } from './command-options.ts';
 
 export interface AskedNode {
@@ -22,7 +22,7 @@ export function nodeAt(address: string): AskedNode {
       'the address of the node is neither HOST:PORT nor a URL; in a URL, write @, /, : and % of a password as %40, %2F, %3A and %25';
     throw new TimbalaError('CLUSTER_NOT_REACHED', what);
   }
-  const encoded = btoa(String.fromCharCode(...new TextEncoder().encode(credentials)));
+  const encoded = Buffer.from(credentials).toString('base64');
   const headers = credentials === ':' ? {} : { authorization: `Basic ${encoded}` };
   return { url: `${url.origin}${url.pathname.replace(/\/$/, '')}`, host: url.host, headers };
 }
@@ -66,7 +66,7 @@ export function connectionFailure(error: unknown): RequestFailure {
 
 /** Explains an answer with an error. `role`: the one that the request needs. */
 export function answerFailure(node: AskedNode, status: number, body: string, role: string): RequestFailure {
-  const reason = `${status} ${errorText(body)}`.trim();
+  const reason = `${status} ${errorIn(body)}`.trim();
   const logIn = `${httpAddressVariable}=${node.url.replace('://', '://NAME:PASSWORD@')}`;
   if (status === 401) {
     const what = 'authorization' in node.headers ? 'correct the name and the password in' : 'to log in, set';
@@ -92,7 +92,7 @@ export function failureText(node: AskedNode, { reason, remedy }: RequestFailure)
 const errorLengthMax = 1000;
 
 /** The error in the body of an answer, which is JSON or text. */
-export function errorText(body: string): string {
+export function errorIn(body: string): string {
   try {
     const { error } = JSON.parse(body) as { readonly error?: unknown };
     if (typeof error === 'string') return error;
@@ -100,4 +100,11 @@ export function errorText(body: string): string {
     // Not JSON.
   }
   return body.trim().slice(0, errorLengthMax);
+}
+
+/** The node's own error, with `prefix` after its code. Undefined if it has no code, or is about the log-in: see `answerFailure`. */
+export function codedErrorIn(status: number, body: string, prefix = ''): TimbalaError | undefined {
+  const [, code, rest] = /^([A-Z]+(?:_[A-Z]+)+): (.*)$/s.exec(errorIn(body)) ?? [];
+  if (code === undefined || status === 401 || code === 'ROLE_MISSING') return undefined;
+  return new TimbalaError(receivedCode(code), `${prefix}${rest}`);
 }

@@ -6,6 +6,7 @@ import {
   commandHelp,
   CommandOptions,
   type Environment,
+  type HelpCommand,
   httpAddressOf,
   httpAddressOption,
   type OptionTable,
@@ -238,10 +239,7 @@ export function placesOf(action: BackupAction): ObjectPlace[] {
 export const backupCommandNames = Object.keys(syntaxes).filter((name) => !name.includes(' '));
 
 /** `argv` begins with one of `backupCommandNames`. Throws COMMAND_INVALID. */
-export function parseBackupCommand(
-  argv: readonly string[],
-  environment: Environment,
-): BackupCommand | { readonly kind: 'help'; readonly text: string } {
+export function parseBackupCommand(argv: readonly string[], environment: Environment): BackupCommand | HelpCommand {
   const wordsCount = Object.hasOwn(syntaxes, argv.slice(0, 2).join(' ')) ? 2 : 1;
   const name = argv.slice(0, wordsCount).join(' ');
   const { usage, about, options: own, parse } = syntaxes[name] as Syntax;

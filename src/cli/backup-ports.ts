@@ -28,9 +28,3 @@ export async function openOrigin(named: NamedOrigin, ports: BackupPorts): Promis
     ports.tell(`Backup ${name} lacks samples that vanished without a reason. Backup ${each.name} had them.\n`);
   return origin;
 }
-
-export function sizeText(sizeBytes: number): string {
-  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, sizeBytes)) / 10));
-  const number = sizeBytes / 1024 ** power;
-  return `${power > 0 && number < 100 ? number.toFixed(1) : Math.round(number)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`;
-}

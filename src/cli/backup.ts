@@ -15,9 +15,9 @@ import {
   verifyBackup,
 } from '../backup/index.ts';
 import { errorMessage, TimbalaError } from '../base/index.ts';
-import { count, Progress } from './progress.ts';
+import { count, Progress, sizeText } from './progress.ts';
 import type { BackupAction, SaveAction } from './backup-arguments.ts';
-import { type BackupPorts, sizeText } from './backup-ports.ts';
+import type { BackupPorts } from './backup-ports.ts';
 
 type Action<Name> = Extract<BackupAction, { action: Name }>;
 

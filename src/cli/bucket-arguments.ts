@@ -3,6 +3,7 @@ import {
   commandHelp,
   CommandOptions,
   type Environment,
+  type HelpCommand,
   httpAddressOf,
   httpAddressOption,
   type OptionTable,
@@ -23,10 +24,7 @@ const about =
 const table: OptionTable = { yes: ['', 'removes without asking'], 'http-addr': httpAddressOption };
 
 /** Throws COMMAND_INVALID. */
-export function parseBucketCommand(
-  argv: readonly string[],
-  environment: Environment,
-): BucketCommand | { readonly kind: 'help'; readonly text: string } {
+export function parseBucketCommand(argv: readonly string[], environment: Environment): BucketCommand | HelpCommand {
   const given = new CommandOptions(argv, table, usage);
   const [action, store] = given.words;
   if (given.isHelpWanted || action === 'help') return { kind: 'help', text: commandHelp(usage, about, table) };

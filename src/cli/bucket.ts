@@ -2,9 +2,9 @@
 import type { ListedStore, RemovedStore } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
 import { nodeAt } from './asked-node.ts';
-import { sizeText } from './backup-ports.ts';
 import type { BucketCommand } from './bucket-arguments.ts';
 import { type ConfirmPorts, demandYes } from './confirm.ts';
+import { sizeText } from './progress.ts';
 import { tableRows } from './table.ts';
 
 /** Throws COMMAND_INVALID, CLUSTER_NOT_REACHED, and the errors of the node. */

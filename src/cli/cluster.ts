@@ -63,7 +63,7 @@ async function statusOf(node: AskedNode, timeoutMs: number): Promise<ClusterStat
 async function ask(node: AskedNode, path: string, method: string, timeoutMs: number): Promise<string> {
   const { url, response, body } = await request(node, `api/v1/${path}`, method, timeoutMs);
   if (response.ok) return body;
-  throw new TimbalaError('CLUSTER_REFUSED', errorText(body) ?? `${url} answered ${response.status}`);
+  throw new TimbalaError('CLUSTER_REFUSED', jsonErrorIn(body) ?? `${url} answered ${response.status}`);
 }
 
 async function request(
@@ -94,7 +94,7 @@ function pageOf(answer: string, httpAddress: string): ClusterStatusPage {
   );
 }
 
-function errorText(body: string): string | undefined {
+function jsonErrorIn(body: string): string | undefined {
   try {
     return (JSON.parse(body) as { error?: string }).error;
   } catch {

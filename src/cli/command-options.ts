@@ -21,6 +21,11 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 export const httpAddressOf = (options: CommandOptions, environment: Environment): string =>
   options.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
 
+export interface HelpCommand {
+  readonly kind: 'help';
+  readonly text: string;
+}
+
 export class CommandOptions {
   /** Arguments that are not options. */
   readonly words: readonly string[];

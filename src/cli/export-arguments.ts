@@ -9,6 +9,7 @@ import {
   commandHelp,
   CommandOptions,
   type Environment,
+  type HelpCommand,
   httpAddressOf,
   httpAddressOption,
   type OptionTable,
@@ -31,7 +32,7 @@ export interface ExportCommand {
   readonly isPartial: boolean;
 }
 
-export const exportUsage =
+const exportUsage =
   'timbala export [SELECTOR]… [--format=FORMAT] [--output=PATH] [--start=TIME] [--end=TIME] [--http-addr=HOST:PORT]';
 
 const table: OptionTable = {
@@ -51,10 +52,7 @@ const table: OptionTable = {
 };
 
 /** Throws COMMAND_INVALID. */
-export function parseExportCommand(
-  argv: readonly string[],
-  environment: Environment,
-): ExportCommand | { readonly kind: 'help'; readonly text: string } {
+export function parseExportCommand(argv: readonly string[], environment: Environment): ExportCommand | HelpCommand {
   const options = new CommandOptions(argv, table, exportUsage);
   if (options.isHelpWanted) {
     const about =

@@ -7,7 +7,7 @@ import {
   answerFailure,
   type AskedNode,
   connectionFailure,
-  errorText,
+  errorIn,
   failureText,
   type RequestFailure,
 } from './asked-node.ts';
@@ -39,9 +39,9 @@ export function exportNodeAt(node: AskedNode, { clock, isPartial, warn }: Export
         const response = await requestHttp(`${node.url}/api/v1/${path}`, init);
         if (response.ok) return await take(response);
         const body = await response.text();
-        if (response.status === 422) throw new TimbalaError('EXPORT_TOO_LARGE', errorText(body));
+        if (response.status === 422) throw new TimbalaError('EXPORT_TOO_LARGE', errorIn(body));
         if (response.status < 500) throw refused(answerFailure(node, response.status, body, 'read'));
-        const reason = errorText(body);
+        const reason = errorIn(body);
         const isIncomplete = reason.startsWith('READ_INCOMPLETE');
         failure = { reason, remedy: isIncomplete ? 'to export the samples that there are, add --partial' : undefined };
       } catch (cause) {

@@ -12,6 +12,7 @@ import {
   commandHelp,
   CommandOptions,
   type Environment,
+  type HelpCommand,
   httpAddressOf,
   httpAddressOption,
   type OptionTable,
@@ -38,7 +39,7 @@ export interface ImportCommand {
   readonly reading: TextReading & { readonly time?: number | 'now' | undefined };
 }
 
-export const importUsage =
+const importUsage =
   'timbala import DIRECTORY|s3://BUCKET/PREFIX|FILE|- [--label=NAME=VALUE]… [--http-addr=HOST:PORT] [--dry-run] [OPTION]…';
 
 const table: OptionTable = {
@@ -75,10 +76,7 @@ const importHelp = (): string =>
   );
 
 /** Throws COMMAND_INVALID. */
-export function parseImportCommand(
-  argv: readonly string[],
-  environment: Environment,
-): ImportCommand | { readonly kind: 'help'; readonly text: string } {
+export function parseImportCommand(argv: readonly string[], environment: Environment): ImportCommand | HelpCommand {
   const options = new CommandOptions(argv, table, importUsage);
   if (options.isHelpWanted) return { kind: 'help', text: importHelp() };
   const labels = options.all('label').map((given): [string, string] => {

@@ -3,6 +3,7 @@ import {
   commandHelp,
   CommandOptions,
   type Environment,
+  type HelpCommand,
   httpAddressOf,
   httpAddressOption,
   type OptionTable,
@@ -22,10 +23,7 @@ const about =
 const table: OptionTable = { yes: ['', 'gives up without asking'], 'http-addr': httpAddressOption };
 
 /** Throws COMMAND_INVALID. */
-export function parseLostCommand(
-  argv: readonly string[],
-  environment: Environment,
-): LostCommand | { readonly kind: 'help'; readonly text: string } {
+export function parseLostCommand(argv: readonly string[], environment: Environment): LostCommand | HelpCommand {
   const given = new CommandOptions(argv, table, usage);
   const [action] = given.words;
   if (given.isHelpWanted || action === 'help') return { kind: 'help', text: commandHelp(usage, about, table) };

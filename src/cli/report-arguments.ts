@@ -5,6 +5,7 @@ import {
   commandHelp,
   CommandOptions,
   type Environment,
+  type HelpCommand,
   httpAddressOf,
   httpAddressOption,
   type OptionTable,
@@ -30,10 +31,7 @@ const table: OptionTable = {
 };
 
 /** Throws COMMAND_INVALID. */
-export function parseReportCommand(
-  argv: readonly string[],
-  environment: Environment,
-): ReportCommand | { readonly kind: 'help'; readonly text: string } {
+export function parseReportCommand(argv: readonly string[], environment: Environment): ReportCommand | HelpCommand {
   const given = new CommandOptions(argv, table, usage);
   if (given.isHelpWanted || given.words[0] === 'help') return { kind: 'help', text: commandHelp(usage, about, table) };
   if (given.words.length > 0) throw given.refuse(`report ${given.words.join(' ')}`);

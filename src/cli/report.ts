@@ -5,7 +5,7 @@
 // a new field stays out until it is added here.
 import { errorMessage, secondMs, TimbalaError } from '../base/index.ts';
 import { requestHttp, writeTextFile } from '../node/index.ts';
-import { answerFailure, type AskedNode, connectionFailure, errorText, failureText, nodeAt } from './asked-node.ts';
+import { answerFailure, type AskedNode, connectionFailure, errorIn, failureText, nodeAt } from './asked-node.ts';
 import type { ProgressPorts } from './progress.ts';
 import type { ReportCommand } from './report-arguments.ts';
 import { tarChunks } from './tar.ts';
@@ -94,7 +94,7 @@ async function fetchItem(node: AskedNode, { path, contentOf, seconds }: Item): P
   if (status === 200) return contentOf(body);
   const text = body.toString();
   if (status === 404) throw new Error('404; name a node of release 0.3.0 or later');
-  if (/^(?:ADMIN_DISABLED|PROFILE_RUNNING): /.test(errorText(text))) throw new Error(errorText(text));
+  if (/^(?:ADMIN_DISABLED|PROFILE_RUNNING): /.test(errorIn(text))) throw new Error(errorIn(text));
   throw new Error(failureText(node, answerFailure(node, status, text, seconds === undefined ? 'read' : 'admin')));
 }
 

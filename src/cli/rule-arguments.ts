@@ -4,6 +4,7 @@ import {
   commandHelp,
   CommandOptions,
   type Environment,
+  type HelpCommand,
   httpAddressOf,
   httpAddressOption,
   type OptionTable,
@@ -97,7 +98,7 @@ export function parseRuleCommand(
   command: 'rules' | 'config',
   [first = '', ...rest]: readonly string[],
   environment: Environment,
-): RuleCommand | { readonly kind: 'help'; readonly text: string } {
+): RuleCommand | HelpCommand {
   const own = (Object.keys(actions) as RuleAction[]).filter((name) => name.startsWith(command));
   const action = own.find((name) => name === `${command} ${first}`);
   if (!action) {

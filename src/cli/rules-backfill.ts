@@ -17,6 +17,15 @@ type PartOf<Mode extends BackfillMode> = Mode extends 'preview' ? PreviewedPart 
 /** Newer samples may not have arrived yet. */
 const recentMs = 5 * minuteMs;
 const pausesMs = [1, 2, 5, 10, 30].map((seconds) => seconds * secondMs);
+/** Errors after which a request is repeated. */
+const temporaryCodes = [
+  'WRITE_UNAVAILABLE',
+  'WRITE_QUEUE_FULL',
+  'LANE_BUSY',
+  'READ_UNSETTLED',
+  'RULES_UNAVAILABLE',
+  'RPC_CLOSED',
+] as const;
 /** As many as a tenant has in an hour. */
 const deletesMax = 10;
 const failuresShownMax = 50;
@@ -194,14 +203,6 @@ class RuleHistory {
       end,
       ...(mode !== 'fill' && { mode }),
     });
-    const passing = [
-      'WRITE_UNAVAILABLE',
-      'WRITE_QUEUE_FULL',
-      'LANE_BUSY',
-      'READ_UNSETTLED',
-      'RULES_UNAVAILABLE',
-      'RPC_CLOSED',
-    ] as const;
     for (let attempt = 0; ; attempt++) {
       try {
         return await askApi<PartOf<Mode>>(this.#node, 'rules/backfill', form, 'rules');
@@ -212,7 +213,7 @@ class RuleHistory {
             'CLUSTER_REFUSED',
             '--replace needs a node of release 0.4.0 or later; nothing was changed',
           );
-        if (pauseMs === undefined || !hasCode(error, ...passing)) throw error;
+        if (pauseMs === undefined || !hasCode(error, ...temporaryCodes)) throw error;
         await new Promise<void>((resolve) => this.#ports.clock.setTimer(pauseMs, resolve));
       }
     }

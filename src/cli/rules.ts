@@ -15,6 +15,7 @@ import { confirmRetention } from './confirm-retention.ts';
 import { count, type ProgressPorts } from './progress.ts';
 import type { RuleAction, RuleCommand } from './rule-arguments.ts';
 import { backfill } from './rules-backfill.ts';
+import { tableRows } from './table.ts';
 import { tenantNode, tenantsAt } from './tenant-node.ts';
 
 type Ports = ProgressPorts & ConfirmPorts;
@@ -43,7 +44,7 @@ async function check({ words }: RuleCommand, { print, tell }: Ports): Promise<vo
 async function checkConfig({ words: [path = ''] }: RuleCommand, ports: Ports): Promise<void> {
   const { parseNodeFile, checkNodeFile } = await loadNodeFile();
   const file = parseNodeFile(path, { readText: read, findFiles, variable: (name) => process.env[name] });
-  const { mistake, doubts } = await checkNodeFile(file, {
+  const { mistake, warnings } = await checkNodeFile(file, {
     settingChecks,
     readRuleFiles: async (files) => documentsOfFiles(files),
   });
@@ -59,7 +60,7 @@ async function checkConfig({ words: [path = ''] }: RuleCommand, ports: Ports): P
         `${each.path} is empty. A node that has rules from it refuses that; to remove them, write groups: [] into it.\n`,
       );
   }
-  for (const doubt of doubts) ports.tell(`A setting has no effect: ${doubt}.\n`);
+  for (const warning of warnings) ports.tell(`A setting has no effect: ${warning}.\n`);
 }
 
 async function test({ words, options }: RuleCommand, { print, clock }: Ports): Promise<void> {
@@ -92,7 +93,8 @@ async function sync(command: RuleCommand, ports: Ports): Promise<void> {
     // The usual cause is a command that should have written it, and has failed.
     throw new TimbalaError('RULES_INVALID', `${path} is empty; to remove its rules, write groups: [] into it`);
   });
-  const [tenant = defaultTenant, second] = await tenantsAt(await tenantNode(command));
+  const node = await tenantNode(command);
+  const [tenant = defaultTenant, second] = await tenantsAt(node);
   if (second !== undefined || tenant === '*')
     throw options.refuse('this user has several tenants, so --tenant is missing');
   const documents = files
@@ -105,11 +107,7 @@ async function sync(command: RuleCommand, ports: Ports): Promise<void> {
       `two files have the group ${JSON.stringify(groupOfName(twice.name)?.group)} in one namespace`,
     );
   const replaces = options.has('prune') ? 'all' : files.flatMap(({ namespaces }) => namespaces);
-  await changeDocuments(
-    await tenantNode(command),
-    { documents, replaces, isTrial: options.has('dry-run') },
-    ports.print,
-  );
+  await changeDocuments(node, { documents, replaces, isTrial: options.has('dry-run') }, ports.print);
 }
 
 const documentOf = async (command: RuleCommand): Promise<DocumentChange> =>
@@ -126,12 +124,13 @@ const actions: Readonly<Record<RuleAction, (command: RuleCommand, ports: Ports) 
       await tenantNode(command),
       'documents',
     );
-    const width = Math.max(0, ...all.map(({ name }) => name.length));
-    const rows = all.map(
-      ({ name, version, isFromFile }) =>
-        `${name.padEnd(width)}  version ${version}${isFromFile ? ', from --config-file' : ''}\n`,
+    const rows = tableRows(
+      all.map(({ name, version, isFromFile }) => [
+        name,
+        `version ${version}${isFromFile ? ', from --config-file' : ''}`,
+      ]),
     );
-    print(rows.join('') || 'There are no documents.\n');
+    print(`${rows.join('\n') || 'There are no documents.'}\n`);
   },
   'config get': async (command, { print }) => print((await documentOf(command)).text),
   async 'config set'(command, ports) {

@@ -1,9 +1,16 @@
 // Sends the calls of backups to a running node over HTTP.
 import { RunningStore } from '../backup/index.ts';
-import { receivedCode, TimbalaError } from '../base/index.ts';
+import { TimbalaError } from '../base/index.ts';
 import { requestHttp } from '../node/index.ts';
 import type { Clock, Random } from '../ports/index.ts';
-import { answerFailure, connectionFailure, errorText, failureText, nodeAt, type RequestFailure } from './asked-node.ts';
+import {
+  answerFailure,
+  codedErrorIn,
+  connectionFailure,
+  failureText,
+  nodeAt,
+  type RequestFailure,
+} from './asked-node.ts';
 
 /** Throws CLUSTER_NOT_REACHED if the address is invalid. */
 export function connectRunning(httpAddress: string, clock: Clock, random: Random): RunningStore {
@@ -31,9 +38,8 @@ export function connectRunning(httpAddress: string, clock: Clock, random: Random
       return body;
     }
     const text = status === 200 ? 'is not the answer of a node' : Buffer.from(body).toString();
-    const [, code, rest] = /^([A-Z]+(?:_[A-Z]+)+): (.*)$/s.exec(errorText(text)) ?? [];
-    if (code !== undefined && status !== 401 && code !== 'ROLE_MISSING')
-      throw new TimbalaError(receivedCode(code), `${node.url}: ${rest}`);
+    const coded = codedErrorIn(status, text, `${node.url}: `);
+    if (coded) throw coded;
     if (status === 404) throw failed({ reason: '404', remedy: 'name a node of release 0.3.0 or later' }, false);
     throw failed(answerFailure(node, status, text, isChange ? 'admin' : 'backup'), status >= 500 || status === 429);
   };

@@ -18,7 +18,7 @@ export interface CheckedFile extends Pick<NodeFile, 'alerting' | 'backup' | 'buc
   /** It refuses the file, except at a start: a node that takes no writes loses more than one that lacks a setting. */
   readonly mistake: TimbalaError | undefined;
   /** What has no effect, and does no harm. */
-  readonly doubts: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 function documentsOf(name: string, text: string | undefined): DocumentChange[] | undefined {
@@ -37,7 +37,7 @@ export async function checkNodeFile(
     limits: documentsOf(limitsName, file.limits),
     rules: ruleFiles?.length ? await readRuleFiles(ruleFiles) : ruleFiles && [],
   };
-  const doubts = [...file.doubts];
+  const warnings = [...file.warnings];
   let { mistake } = file;
   const attempt = async (at: readonly string[], check: () => unknown): Promise<void> => {
     try {
@@ -54,11 +54,11 @@ export async function checkNodeFile(
     const what = `${idle.folder} is a folder on this machine, so the endpoint, region and keys beside it have no effect`;
     const error = source.mistake(['timbala', name, 'url'], `${what}. ${idle.remedy}`);
     if (!idle.isInUse) throw error;
-    doubts.push(errorText(error));
+    warnings.push(errorText(error));
   }
   for (const [index, { tls }] of alerting?.alertmanagers.entries() ?? []) {
     if (tls) await attempt(['alerting', 'alertmanagers', `${index}`, 'tls_config'], () => settingChecks.checkTls(tls));
   }
   await attempt(['rule_files'], () => demandRoomFor(Object.values(documents).flatMap((each) => each ?? [])));
-  return { documents, alerting, backup, bucket, declined, mistake, doubts };
+  return { documents, alerting, backup, bucket, declined, mistake, warnings };
 }

@@ -40,7 +40,7 @@ const noFile: CheckedFile = {
   bucket: undefined,
   declined: [],
   mistake: undefined,
-  doubts: [],
+  warnings: [],
 };
 const validHelp = '0 while the configuration file or a rule file has a mistake, so that older settings are in force.';
 const endedHelp = 'How many of the sections backup, bucket and alerting have left the configuration file.';
@@ -144,8 +144,8 @@ export class NodeConfiguration {
     const { global, limits, rules } = file.documents;
     if (this.#isClosed) return;
     await apply(file);
-    for (const reason of file.doubts)
-      if (!this.#inForce?.doubts.includes(reason)) this.#ports.log.warn('config-doubtful', { reason });
+    for (const reason of file.warnings)
+      if (!this.#inForce?.warnings.includes(reason)) this.#ports.log.warn('config-doubtful', { reason });
     [this.#inForce, this.#refusal] = [file, ''];
     await this.#sections.follow(file);
     await documents.setFiles({
@@ -177,7 +177,7 @@ export class NodeConfiguration {
 
   problems(): Problem[] {
     const { documents } = this.#options;
-    const { documents: given, doubts } = this.#inForce ?? noFile;
+    const { documents: given, warnings } = this.#inForce ?? noFile;
     const problems: Problem[] = [];
     if (this.#mistake !== '') {
       const meanwhile = this.#refusal
@@ -186,8 +186,8 @@ export class NodeConfiguration {
       const remedy = `Correct the file. Until then ${meanwhile}.`;
       problems.push({ level: 'error', what: `The configuration has a mistake: ${this.#mistake}.`, remedy });
     }
-    for (const doubt of doubts)
-      problems.push({ level: 'warning', what: `A setting has no effect: ${doubt}.`, remedy: 'Correct the file.' });
+    for (const warning of warnings)
+      problems.push({ level: 'warning', what: `A setting has no effect: ${warning}.`, remedy: 'Correct the file.' });
     if (!given.rules && documents.hasRulesFromOwnFiles(given.global === undefined)) {
       problems.push({
         level: 'warning',

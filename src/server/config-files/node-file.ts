@@ -9,7 +9,7 @@ import { type AlertingSettings, alertingAt, globalAt } from '../../rules/setting
 import type { BucketSection } from '../bucket/service.ts';
 import { parseDurationMs } from '../options.ts';
 import { ConfigFile, list, section } from '../../documents/yaml/index.ts';
-import { ownSections, readSections, slipIn } from './section-names.ts';
+import { misnamedSectionIn, ownSections, readSections } from './section-names.ts';
 import { beside } from '../watched-file.ts';
 
 export interface NodeFile {
@@ -31,7 +31,7 @@ export interface NodeFile {
   /** One that leaves the rest of the file readable. */
   readonly mistake: TimbalaError | undefined;
   /** What has no effect, each with its line. */
-  readonly doubts: readonly string[];
+  readonly warnings: readonly string[];
   /** For the lines of further mistakes. */
   readonly source: ConfigFile;
 }
@@ -134,9 +134,9 @@ export function parseNodeFile(path: string, { readText, findFiles, variable }: F
     declined: ['timbala.backup', 'timbala.bucket', 'alerting'].filter((name) => file.saysNull(name.split('.'))),
     rulePatterns: named,
     mistake: file.content
-      ? slipIn(file)
+      ? misnamedSectionIn(file)
       : file.mistake([], 'the file is empty; if it should have no settings, write {} into it'),
-    doubts: later.flatMap((other) =>
+    warnings: later.flatMap((other) =>
       readSections
         .filter((name) => other.valueAt([name]) !== undefined)
         .map((name) => errorText(other.mistake([name], unread))),

@@ -18,10 +18,10 @@ export function vanishedRules(
   inForce: readonly ClusterDocument[],
 ): VanishedRules {
   const before = new Set(inForce.flatMap(({ name, isFromFile }) => (isFromFile && groupOfName(name)?.namespace) || []));
-  const hollow = ruleFiles.filter(
+  const withoutContent = ruleFiles.filter(
     ({ namespace, text }) => before.has(namespace) && !/^(?!---)[ \t]*[^\s#]|^---[ \t]+[^\s#]/m.test(text),
   );
-  const blank = hollow.find(({ text }) => text.trim() === '');
+  const blank = withoutContent.find(({ text }) => text.trim() === '');
   const found = new Set(ruleFiles.map(({ namespace }) => namespace));
   const isAway = (namespace: string): boolean =>
     !found.has(namespace) &&
@@ -31,6 +31,6 @@ export function vanishedRules(
   const remedy = 'to remove its rules, write groups: [] into it';
   return {
     mistake: blank && new TimbalaError('RULES_INVALID', `${blank.path} is empty; ${remedy}`),
-    isAnyAway: hollow.length > 0 || [...before].some(isAway),
+    isAnyAway: withoutContent.length > 0 || [...before].some(isAway),
   };
 }

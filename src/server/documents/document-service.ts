@@ -25,7 +25,7 @@ import { defaultTenant } from '../../model/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
 
 const retryMs = secondMs;
-/** A rollout takes this long. */
+/** Files may differ from the documents for this long without a warning, as during a rollout. */
 const differenceMsMax = 10 * minuteMs;
 
 export interface DocumentServiceOptions {
