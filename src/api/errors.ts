@@ -132,6 +132,15 @@ export function toApiError(error: unknown): ApiError {
 
 export const jsonHeaders: Readonly<Record<string, string>> = { 'content-type': 'application/json' };
 
+export const plainText = { 'content-type': 'text/plain; charset=utf-8' };
+
+/** Adds the end of the line. */
+export const textAnswer = (status: number, body: string, more: Readonly<Record<string, string>> = {}): HttpAnswer => ({
+  status,
+  headers: { ...plainText, ...more },
+  body: `${body}\n`,
+});
+
 export function errorBody(error: ApiError): string {
   return JSON.stringify({ status: 'error', errorType: error.type, error: error.message });
 }

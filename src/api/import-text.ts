@@ -5,8 +5,9 @@ import { codeOf, errorMessage, TimbalaError } from '../base/index.ts';
 import { concernsSamples } from '../model/index.ts';
 import type { HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { TextLabels, TextTerms } from '../wire/text/index.ts';
+import { textAnswer } from './errors.ts';
 import { type TranslatingDependencies, writeAll } from './translated-writes.ts';
-import { skippedAnswer, statusByCode, textAnswer, type WriteBody } from './write.ts';
+import { retryHeaders, skippedAnswer, statusByCode, type WriteBody } from './write.ts';
 
 export interface TextBody extends WriteBody {
   readonly encoding: 'text';
@@ -41,8 +42,7 @@ export function importTextHandler(dependencies: TranslatingDependencies<TextBody
       const code = codeOf(error);
       const status = statusByCode[code] ?? 500;
       observer.refused(request, code, status, errorMessage(error));
-      const retryAfter = status === 503 ? { 'retry-after': String(limits.retryAfterSeconds) } : {};
-      return textAnswer(status, errorMessage(error), retryAfter);
+      return textAnswer(status, errorMessage(error), retryHeaders(status, limits));
     } finally {
       if (buffer) queue.giveBuffer(buffer);
     }

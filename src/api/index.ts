@@ -1,6 +1,6 @@
 export { absentRoutes } from './absent.ts';
 export { answerCall, type ApiAnswer } from './answer.ts';
-export type { AnswerChunks, ApiCall, GatheredReports, QueryContext, QueryEndpoint } from './call.ts';
+export type { ApiCall, GatheredReports, QueryContext, QueryEndpoint } from './call.ts';
 export { type ClusterControl, decommissionHandler, recommissionHandler, removeHandler } from './cluster.ts';
 export { type DeleteSeriesDependencies, deleteSeriesHandler } from './delete-series.ts';
 export {
@@ -18,15 +18,7 @@ export {
   summarizeQuery,
   summarizeSender,
 } from './query-summary.ts';
-export {
-  answeringErrors,
-  ApiError,
-  errorAnswer,
-  type ErrorType,
-  invalidParameter,
-  successAnswer,
-  toApiError,
-} from './errors.ts';
+export { answeringErrors, ApiError, errorAnswer, invalidParameter, successAnswer, toApiError } from './errors.ts';
 export { type LogInControl, logInHandler, logOutHandler, noLogIn, userHandler } from './log-in.ts';
 export { importTextHandler, type TextBody } from './import-text.ts';
 export { type OtlpBody, otlpHandler } from './otlp.ts';
@@ -49,17 +41,9 @@ export {
   statusHandler,
   versionHandler,
 } from './status.ts';
-export { cleanTombstonesHandler, snapshotHandler, type TsdbMaintenance } from './tsdb-maintenance.ts';
+export { cleanTombstonesHandler, snapshotHandler } from './tsdb-maintenance.ts';
 export { type KeptTrace, traceHandler } from './trace.ts';
-export {
-  skippedHeader,
-  type WriteBody,
-  writeHandler,
-  type WriteLimits,
-  type WriteObserver,
-  type WriteQueue,
-  type WriteResult,
-} from './write.ts';
+export { type WriteBody, writeHandler, type WriteObserver, type WriteQueue, type WriteResult } from './write.ts';
 export {
   interfaceAssetHandler,
   type InterfaceFiles,

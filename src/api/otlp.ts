@@ -13,7 +13,7 @@ import {
   type OtlpPartialSuccess,
 } from '../wire/index.ts';
 import { type TranslatingDependencies, writeAll } from './translated-writes.ts';
-import { statusByCode, type WriteBody } from './write.ts';
+import { retryHeaders, statusByCode, type WriteBody } from './write.ts';
 
 export interface OtlpBody extends WriteBody {
   readonly encoding: OtlpEncoding;
@@ -29,8 +29,7 @@ export function otlpHandler({ queue, translator, limits, observer }: Translating
     message: string,
   ): HttpAnswer => {
     observer.refused(request, code, status, message);
-    const retryAfter = status === 503 ? { 'retry-after': String(limits.retryAfterSeconds) } : {};
-    const headers = { 'content-type': otlpContentType(encoding), ...retryAfter };
+    const headers = { 'content-type': otlpContentType(encoding), ...retryHeaders(status, limits) };
     return { status, headers, body: encodeOtlpError(encoding, message) };
   };
 

@@ -20,12 +20,12 @@ function groupsOf(tenants: Tenants, all: readonly ShownGroup[]): ShownGroup[] {
     if (!hasTenant(tenants, tenant)) return [];
     if (onlyTenant(tenants)) return group;
     if (tenant === defaultTenant) return { ...group, tenant };
-    const marked = (alert: ShownAlert): ShownAlert => ({
+    const withTenant = (alert: ShownAlert): ShownAlert => ({
       ...alert,
       labels: { ...alert.labels, [tenantLabel]: tenant },
     });
     const rules = group.rules.map((rule) =>
-      rule.type === 'alerting' ? { ...rule, alerts: rule.alerts?.map(marked) ?? null } : rule,
+      rule.type === 'alerting' ? { ...rule, alerts: rule.alerts?.map(withTenant) ?? null } : rule,
     );
     return { ...group, tenant, rules };
   });

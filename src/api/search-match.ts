@@ -67,7 +67,7 @@ function similarityMatch(term: string, scoreMin: number): TextMatch {
 const inexactShare = 0.999;
 
 /** The best score over all places where the term may begin. */
-export function subsequenceScore(term: readonly string[], text: readonly string[]): number {
+function subsequenceScore(term: readonly string[], text: readonly string[]): number {
   let best = -1;
   for (let start = 0; start <= text.length - term.length; start++) {
     if (text[start] !== term[0]) continue;
@@ -103,7 +103,7 @@ function scoreFrom(start: number, term: readonly string[], text: readonly string
 }
 
 /** The Jaro-Winkler similarity: counts common characters at similar places, with a bonus for a common beginning. */
-export function jaroWinkler(a: readonly string[], b: readonly string[]): number {
+function jaroWinkler(a: readonly string[], b: readonly string[]): number {
   if (a.length > b.length) return jaroWinkler(b, a);
   if (a.length === 0) return b.length === 0 ? 1 : 0;
   const reach = Math.max(Math.floor(b.length / 2) - 1, 0);

@@ -294,7 +294,7 @@ export interface ShownMember {
   readonly isSelf: boolean;
   readonly presence?: 'here' | 'starting' | 'behind' | 'away' | undefined;
   readonly isEarlier?: boolean | undefined;
-  readonly report?: { readonly heldCount: number; readonly vitals?: ShownVitals | undefined } | undefined | undefined;
+  readonly report?: { readonly heldCount: number; readonly vitals?: ShownVitals | undefined } | undefined;
 }
 
 export interface ShownEvent {

@@ -4,7 +4,7 @@ import { type HttpAnswer, type HttpHandler, type HttpRequest } from '../ports/in
 import type { Tenants } from '../model/index.ts';
 import type { MetadataPage } from '../storage/index.ts';
 import type * as PromqlParse from '../promql/parse/index.ts';
-import { jsonHeaders, successAnswer } from './errors.ts';
+import { jsonHeaders, successAnswer, textAnswer } from './errors.ts';
 import { Parameters } from './parameters.ts';
 import { tenantsOf } from './tenants.ts';
 
@@ -14,9 +14,7 @@ import { tenantsOf } from './tenants.ts';
  */
 export const prometheusVersion = '3.16.0';
 
-const plainText = { 'content-type': 'text/plain; charset=utf-8' };
-
-export const healthyHandler: HttpHandler = () => ({ status: 200, headers: plainText, body: 'Timbala is healthy.\n' });
+export const healthyHandler: HttpHandler = () => textAnswer(200, 'Timbala is healthy.');
 
 const startingText = 'the node is replaying the WAL of earlier runs, or is not an active member of its cluster yet';
 
@@ -28,20 +26,13 @@ export function readyHandler(
 ): HttpHandler {
   return () =>
     isReady()
-      ? { status: 200, headers: plainText, body: `${['Timbala is ready.', limitation()].filter(Boolean).join(' ')}\n` }
-      : {
-          status: 503,
-          headers: plainText,
-          body: `Not ready: ${hindrance() ?? startingText}.\n`,
-        };
+      ? textAnswer(200, ['Timbala is ready.', limitation()].filter(Boolean).join(' '))
+      : textAnswer(503, `Not ready: ${hindrance() ?? startingText}.`);
 }
 
 /** Gives no reason, because it needs no log-in. */
 export function mayStopHandler(mayStop: () => Promise<boolean>): HttpHandler {
-  return async () =>
-    (await mayStop())
-      ? { status: 200, headers: plainText, body: 'yes\n' }
-      : { status: 503, headers: plainText, body: 'no\n' };
+  return async () => ((await mayStop()) ? textAnswer(200, 'yes') : textAnswer(503, 'no'));
 }
 
 /** Grafana offers to edit rules only if it finds this. */

@@ -1,6 +1,7 @@
 // Serves the files of the web interface from `scripts/build-interface.mjs`: one page and its assets. The names of
 // assets contain a hash of their content, so browsers can cache them for ever. The files are compressed at build time.
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
+import { plainText } from './errors.ts';
 
 /** Files by their path below the folder of the interface, with `/`. Each has a compressed copy `NAME.gz`. */
 export type InterfaceFiles = ReadonlyMap<string, Uint8Array>;
@@ -27,7 +28,6 @@ const contentSecurityPolicy = [
   "frame-ancestors 'none'",
 ].join('; ');
 
-const plainText = { 'content-type': 'text/plain; charset=utf-8' };
 const notFound: HttpAnswer = { status: 404, headers: plainText, body: '404 page not found\n' };
 const notBuilt: HttpAnswer = {
   status: 404,

@@ -1,12 +1,11 @@
 // POST /api/v1/write: remote write 1.0 and 2.0. Requests with invalid headers are refused before their body is read.
 // The body is read into a shared buffer and passed on without decoding. 204 means that all valid samples are on disk.
 import { codeOf, type ErrorCode, errorMessage, type Span } from '../base/index.ts';
-import type { WriteSender } from '../model/index.ts';
-import { concernsSamples, samplesIn } from '../model/index.ts';
+import { concernsSamples, samplesIn, type WriteSender } from '../model/index.ts';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { WriteOutcome, WriteRejection, WrittenCounts } from '../storage/index.ts';
 import { readWriteHeaders, type WriteVersion } from '../wire/index.ts';
-import { jsonHeaders } from './errors.ts';
+import { jsonHeaders, textAnswer } from './errors.ts';
 
 export interface WriteBody {
   readonly buffer: SharedArrayBuffer;
@@ -53,16 +52,9 @@ export interface WriteObserver {
 }
 
 /** Number of skipped samples of a request. */
-export const skippedHeader = 'x-timbala-skipped-samples';
+const skippedHeader = 'x-timbala-skipped-samples';
 /** With this header, a sender gets the reasons too. Usual senders would ignore a body, or take it for a failure. */
 const reasonsHeader = 'x-timbala-skipped-reasons';
-
-const plainText = { 'content-type': 'text/plain; charset=utf-8' };
-export const textAnswer = (status: number, body: string, more: Readonly<Record<string, string>> = {}): HttpAnswer => ({
-  status,
-  headers: { ...plainText, ...more },
-  body: `${body}\n`,
-});
 
 // Never 429: by default, Prometheus drops a batch after 429, and repeats it after 503.
 export const statusByCode: Readonly<Partial<Record<ErrorCode, number>>> = {
@@ -88,12 +80,14 @@ export const statusByCode: Readonly<Partial<Record<ErrorCode, number>>> = {
   HTTP_BODY_STALLED: 503,
 };
 
+export const retryHeaders = (status: number, limits: WriteLimits): Record<string, string> =>
+  status === 503 ? { 'retry-after': String(limits.retryAfterSeconds) } : {};
+
 export function writeHandler(queue: WriteQueue, limits: WriteLimits, observer: WriteObserver): HttpHandler {
   const refuse = (request: HttpRequest, code: ErrorCode, message: string, version: WriteVersion): HttpAnswer => {
     const status = statusByCode[code] ?? 500;
     observer.refused(request, code, status, message);
-    const retryAfter = status === 503 ? { 'retry-after': String(limits.retryAfterSeconds) } : {};
-    return textAnswer(status, message, { ...retryAfter, ...writtenHeaders(version) });
+    return textAnswer(status, message, { ...retryHeaders(status, limits), ...writtenHeaders(version) });
   };
 
   return async (request) => {

@@ -52,7 +52,6 @@ export {
 } from './pieces.ts';
 export {
   keepUsable,
-  type RolledUp,
   rollupAt,
   type RollupField,
   rollupFields,

@@ -14,7 +14,7 @@ export type RollupField = 'first' | 'counter' | 'min' | 'max' | 'sum';
 export const rollupFields: readonly RollupField[] = ['first', 'counter', 'min', 'max', 'sum'];
 
 /** Inclusive on both sides. */
-interface Interval {
+export interface ClosedInterval {
   readonly startMs: number;
   readonly endMs: number;
 }
@@ -64,7 +64,7 @@ export class Rollups {
   }
 
   /** The time from the first rollup to the last. There must be one. */
-  get extent(): Interval {
+  get extent(): ClosedInterval {
     return { startMs: this.get(0, rollupAt.fromMs), endMs: this.get(this.count - 1, rollupAt.lastMs) };
   }
 
@@ -97,11 +97,11 @@ export class Rollups {
   }
 
   /** Keeps the rollups that lie wholly in one of these intervals, which are ascending. */
-  keepWithin(intervals: readonly Interval[]): void {
+  keepWithin(intervals: readonly ClosedInterval[]): void {
     let next = 0;
     this.keep((index) => {
       const lastMs = this.get(index, rollupAt.lastMs);
-      while (next < intervals.length && (intervals[next] as Interval).endMs < lastMs) next++;
+      while (next < intervals.length && (intervals[next] as ClosedInterval).endMs < lastMs) next++;
       return (intervals[next]?.startMs ?? Infinity) <= this.get(index, rollupAt.fromMs);
     });
   }
@@ -127,7 +127,11 @@ export class Rollups {
   }
 
   /** Goes through a range in time order. `onRollups` gets the indexes [first, end) of rollups between two holes. */
-  visit(range: Interval, onHole: (hole: Interval) => void, onRollups?: (first: number, end: number) => void): void {
+  visit(
+    range: ClosedInterval,
+    onHole: (hole: ClosedInterval) => void,
+    onRollups?: (first: number, end: number) => void,
+  ): void {
     let nextMs = range.startMs;
     let index = 0;
     while (index < this.count && this.get(index, rollupAt.lastMs) < range.startMs) index++;
@@ -147,7 +151,7 @@ export class Rollups {
 /** A series, or some of its samples, that can be read in both ways. */
 export interface RolledUp {
   /** Replaces the contents of `into` by the samples in a range. */
-  read(into: SampleBuffer, range: Interval): void;
+  read(into: SampleBuffer, range: ClosedInterval): void;
   /** Replaces the contents of `into` by the rollups in the range that was selected. Left out: there are none. */
   readRollups?(into: Rollups, field: RollupField): void;
 }

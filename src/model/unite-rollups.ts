@@ -1,12 +1,7 @@
 // The rollups of a series whose samples come from several sources: parts, nodes, or its floats and histograms. A rollup
 // of one source holds for the whole series if no other source has a sample in its time.
-import { type RolledUp, rollupAt, type RollupField, Rollups } from './rollups.ts';
+import { type ClosedInterval, type RolledUp, rollupAt, type RollupField, Rollups } from './rollups.ts';
 import { SampleBuffer } from './samples.ts';
-
-interface Interval {
-  readonly startMs: number;
-  readonly endMs: number;
-}
 
 /** Where a source has samples, stale markers included: a run for each rollup, and one for each sample in a hole. */
 export class SampleRuns {
@@ -17,7 +12,7 @@ export class SampleRuns {
   #next = 0;
 
   /** Reads the holes of `rollups`, which are those of `source`, into `scratch`. */
-  constructor(source: RolledUp, rollups: Rollups, range: Interval, scratch: SampleBuffer) {
+  constructor(source: RolledUp, rollups: Rollups, range: ClosedInterval, scratch: SampleBuffer) {
     rollups.visit(
       range,
       (hole) => {
@@ -70,7 +65,7 @@ export class SampleRuns {
 
 export interface RollupSource extends RolledUp {
   /** All its samples lie in this time. Undefined: not known. */
-  readonly extent?: Interval;
+  readonly extent?: ClosedInterval;
 }
 
 /** Owns the buffers for all series of a selection, and serves one series at a time. */
@@ -88,7 +83,7 @@ export class RollupUniter {
     });
   }
 
-  runsOf(source: RolledUp, rollups: Rollups, range: Interval): SampleRuns {
+  runsOf(source: RolledUp, rollups: Rollups, range: ClosedInterval): SampleRuns {
     return new SampleRuns(source, rollups, range, (this.#scratch ??= new SampleBuffer()));
   }
 
@@ -113,6 +108,6 @@ export class RollupUniter {
   }
 }
 
-function isApart({ extent }: RollupSource, { startMs, endMs }: Interval): boolean {
+function isApart({ extent }: RollupSource, { startMs, endMs }: ClosedInterval): boolean {
   return extent !== undefined && (extent.endMs < startMs || extent.startMs > endMs);
 }
