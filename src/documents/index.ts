@@ -3,11 +3,10 @@ export {
   decodeDocuments,
   type DocumentChange,
   documentBytesMax,
-  type DocumentStamp,
   encodeDocuments,
   isNewer,
 } from './document.ts';
-export { demandRoomFor, DocumentSet, type DocumentsPlan, writtenNamesIn } from './document-set.ts';
+export { demandRoomFor, DocumentSet, writtenNamesIn } from './document-set.ts';
 export { FilePublisher, type FileDocuments, type DocumentSpread } from './file-publisher.ts';
 export { delayComment, escapeUnreadable, groupAsSent, unreadableCharacters, withLabelsInRules } from './group-text.ts';
 export {

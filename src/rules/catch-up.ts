@@ -23,7 +23,7 @@ const turnMs = minuteMs;
 interface Backlog {
   readonly slotsMs: number[];
   /** From then on it no longer waits for its sources. They may never come to a slot, or wait for this group. */
-  readonly patientUntilMs: number;
+  readonly waitUntilMs: number;
   /** Made again when the group changes. */
   work?: {
     readonly of: RuleGroup;
@@ -116,7 +116,7 @@ export class CatchUp {
       backlog.work = { of: group, group: recording, sources, evaluator: new GroupEvaluator(this.#ports) };
     }
     const { work } = backlog;
-    if (clock.nowMs() < backlog.patientUntilMs && !(await this.#haveDone(work.sources, slotMs - group.queryOffsetMs)))
+    if (clock.nowMs() < backlog.waitUntilMs && !(await this.#haveDone(work.sources, slotMs - group.queryOffsetMs)))
       return false;
     const startedMs = clock.monotonicMs();
     const rules = work.group.rules.filter(({ id }) => (this.#changedMs.get(id) ?? 0) < slotMs);
@@ -149,6 +149,6 @@ export class CatchUp {
         if (progress.get(slotMs)?.stage !== 'done') slotsMs.push(slotMs);
     }
     this.#missedFromMs = this.#earlyFromMs = Number.POSITIVE_INFINITY;
-    return { slotsMs, patientUntilMs: this.#ports.clock.nowMs() + recoveryMsMax };
+    return { slotsMs, waitUntilMs: this.#ports.clock.nowMs() + recoveryMsMax };
   }
 }

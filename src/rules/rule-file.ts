@@ -12,7 +12,7 @@ import {
   groupDocumentName,
   unreadableCharacters,
 } from '../documents/index.ts';
-import { ConfigFile, duration, flag, integer, list, section } from '../documents/yaml/index.ts';
+import { ConfigFile, duration, flag, integer, list, quotableText, section } from '../documents/yaml/index.ts';
 import { compareUtf8, defaultTenant, metricNameLabel } from '../model/index.ts';
 import { formatDuration } from '../promql/numbers/index.ts';
 import { expressionToString, parseExpression, selectorsOf } from '../promql/parse/index.ts';
@@ -28,7 +28,7 @@ import {
 import { interval, namedTexts } from './settings/index.ts';
 import { AlertTemplate } from './template/index.ts';
 
-const text = z.string('expected a text; put it in quotes if it begins with { or [').default('');
+const text = quotableText.default('');
 const labels = namedTexts.refine(
   (pairs) => pairs.every(([name]) => name !== metricNameLabel),
   `${metricNameLabel} can't be set here`,

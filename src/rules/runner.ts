@@ -15,9 +15,9 @@ import { GroupEvaluator } from './evaluator.ts';
 import { lookBackMs } from './stored-state.ts';
 
 /** How often a runner looks whether its work takes long, and whether the process was paused. */
-const pulseMs = 10 * secondMs;
+const heartbeatMs = 10 * secondMs;
 /** How long a claim of a living owner counts. The alerts that were last sent two minutes before must not expire. */
-const patienceOf = ({ intervalMs }: RuleGroup): number => Math.max(minuteMs, intervalMs + 2 * pulseMs);
+const claimValidMsOf = ({ intervalMs }: RuleGroup): number => Math.max(minuteMs, intervalMs + 2 * heartbeatMs);
 /** Longer work is no longer claimed, so the next owner steps in. If the group has only become slow, that costs one evaluation. */
 const claimedMsMaxOf = ({ intervalMs }: RuleGroup, usualMs: number): number =>
   Math.max(minuteMs, 2 * intervalMs, 3 * usualMs);
@@ -27,7 +27,7 @@ const busyMsMaxOf = ({ intervalMs }: RuleGroup): number => Math.max(10 * minuteM
 const sleepMsMax = 30 * secondMs;
 
 /** Time between the turns of two owners. */
-const turnOf = ({ intervalMs }: RuleGroup): number => Math.min(intervalMs / 4, 10 * secondMs);
+const turnMsOf = ({ intervalMs }: RuleGroup): number => Math.min(intervalMs / 4, 10 * secondMs);
 
 export interface RunnerTerms {
   /** Those of this node, of all tenants. */
@@ -57,14 +57,14 @@ export class GroupRunner {
   /** A slot that was passed in a hold. If the hold ends before the next slot, it is evaluated after all. */
   #heldMs: number | undefined;
   /** Since then this node has run without a failure or a pause. So a later gap in the progress is no outage. */
-  #wellSinceMs: number;
+  #healthySinceMs: number;
   /** What the newest slot has taken, on any owner. */
   #usualMs = 0;
   /** Set during a step. `claim` is set while it evaluates a slot. */
   #work:
     | { readonly sinceMs: number; readonly presence: Claims; claim?: () => Promise<void>; isSending?: boolean }
     | undefined;
-  #pulse: { readonly atMs: number; readonly timer: Timer } | undefined;
+  #heartbeat: { readonly atMs: number; readonly timer: Timer } | undefined;
   #timer: Timer | undefined;
   #running: Promise<void>;
   #isStopped = false;
@@ -76,7 +76,7 @@ export class GroupRunner {
     this.evaluator = new GroupEvaluator(ports, allGroups);
     if (isAdded) this.#handledMs = this.#slotAt(ports.clock.nowMs()) - (isSuccessor ? 0 : group.intervalMs);
     this.#catchUp = new CatchUp(ports, allGroups);
-    this.#wellSinceMs = isAdded ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
+    this.#healthySinceMs = isAdded ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
     this.#beat();
     this.#running = this.#run();
   }
@@ -100,7 +100,7 @@ export class GroupRunner {
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
-    this.#pulse?.timer.cancel();
+    this.#heartbeat?.timer.cancel();
   }
 
   #sleep(delayMs: number): void {
@@ -108,10 +108,11 @@ export class GroupRunner {
     if (!this.#isStopped) this.#timer = this.#ports.clock.setTimer(delayMs, () => void (this.#running = this.#run()));
   }
 
-  /** Notes if the pulse is overdue: the process was paused, and took no writes. */
+  /** Notes if the heartbeat is overdue: the process was paused, and took no writes. */
   #notePause(): void {
     const nowMs = this.#ports.clock.nowMs();
-    if (this.#pulse && nowMs - this.#pulse.atMs > 2 * pulseMs) this.#wellSinceMs = Math.max(this.#wellSinceMs, nowMs);
+    if (this.#heartbeat && nowMs - this.#heartbeat.atMs > 2 * heartbeatMs)
+      this.#healthySinceMs = Math.max(this.#healthySinceMs, nowMs);
   }
 
   /**
@@ -121,7 +122,7 @@ export class GroupRunner {
   async #claim(isOverdue = false): Promise<void> {
     const work = this.#work;
     this.#notePause();
-    if (!work || this.#wellSinceMs > work.sinceMs) return;
+    if (!work || this.#healthySinceMs > work.sinceMs) return;
     await (work.claim && !isOverdue ? work.claim() : work.presence.extendTo(this.#slotAt(this.#ports.clock.nowMs())));
   }
 
@@ -129,10 +130,10 @@ export class GroupRunner {
     const { clock } = this.#ports;
     const [group, work, nowMs] = [this.#group, this.#work, clock.nowMs()];
     this.#notePause();
-    this.#pulse = { atMs: nowMs, timer: clock.setTimer(pulseMs, () => this.#beat()) };
+    this.#heartbeat = { atMs: nowMs, timer: clock.setTimer(heartbeatMs, () => this.#beat()) };
     if (!work || nowMs - work.sinceMs > busyMsMaxOf(group)) return;
     void this.#claim(nowMs - work.sinceMs > claimedMsMaxOf(group, this.#usualMs));
-    if (work.isSending || nowMs - work.sinceMs < pulseMs) return;
+    if (work.isSending || nowMs - work.sinceMs < heartbeatMs) return;
     work.isSending = true;
     // If the node can't read, the step itself fails, and says why.
     const end = (): void => void (work.isSending = false);
@@ -140,7 +141,7 @@ export class GroupRunner {
   }
 
   #notifierOf(group: RuleGroup): (notices: readonly AlertNotice[]) => Promise<Delivery> {
-    return (notices) => this.#ports.notify(notices, turnOf(group));
+    return (notices) => this.#ports.notify(notices, turnMsOf(group));
   }
 
   async #run(): Promise<void> {
@@ -155,8 +156,8 @@ export class GroupRunner {
       if (this.trouble === '' && !this.#isStopped)
         log.warn('rule-slot-failed', { tenant: group.tenant, namespace: group.namespace, group: group.group, reason });
       this.trouble = reason;
-      this.#wellSinceMs = Number.POSITIVE_INFINITY;
-      wakeMs = clock.nowMs() + turnOf(group);
+      this.#healthySinceMs = Number.POSITIVE_INFINITY;
+      wakeMs = clock.nowMs() + turnMsOf(group);
     }
     this.#work = undefined;
     this.#sleep(Math.min(sleepMsMax, Math.ceil(wakeMs - clock.nowMs())));
@@ -171,11 +172,11 @@ export class GroupRunner {
     if (!duty || (this.#handledMs ?? 0) > nowMs + intervalMs) this.#handledMs = undefined;
     this.#catchUp.checkClock();
     if (!duty) {
-      this.#wellSinceMs = Number.POSITIVE_INFINITY;
+      this.#healthySinceMs = Number.POSITIVE_INFINITY;
       return slotAt(nowMs) + intervalMs;
     }
     this.#work = { sinceMs: nowMs, presence: new Claims(this.#ports.storage, group, noRank, slotAt(nowMs)) };
-    const delayMs = duty.rank * turnOf(group);
+    const delayMs = duty.rank * turnMsOf(group);
     const dueMs = slotAt(nowMs - delayMs);
     const nextMs = dueMs + intervalMs + delayMs;
     if ((this.#handledMs ?? Number.NEGATIVE_INFINITY) >= dueMs) {
@@ -186,9 +187,9 @@ export class GroupRunner {
       return nowMs;
     }
     // No other owner has had its turn yet, so the progress can say nothing new.
-    const isFirst = duty.rank === 0 && this.#handledMs === dueMs - intervalMs && nowMs < dueMs + turnOf(group);
+    const isFirst = duty.rank === 0 && this.#handledMs === dueMs - intervalMs && nowMs < dueMs + turnMsOf(group);
     const slotMs = isFirst ? dueMs : await this.#choose(group, duty, dueMs, nowMs);
-    if (slotMs === 'wait') return nowMs + Math.min(turnOf(group), 2 * secondMs);
+    if (slotMs === 'wait') return nowMs + Math.min(turnMsOf(group), 2 * secondMs);
     if (slotMs !== 'none') await this.#evaluate(group, duty, slotMs);
     this.#handledMs = Math.max(this.#handledMs ?? 0, slotMs === 'none' ? dueMs : slotMs);
     return nowMs;
@@ -218,12 +219,12 @@ export class GroupRunner {
     const [claimMs = 0, claim] =
       [...progress].findLast(([, entry]) => entry.stage === 'done' || entry.rank !== noRank) ?? [];
     // An owner that reaches no Alertmanager must not keep a slow group for itself.
-    const isInOtherHands =
+    const isClaimedByOther =
       claim?.stage === 'begun' &&
       ![rank, unsentRank].includes(claim.rank) &&
       areDead[claim.rank] === false &&
-      nowMs < claimMs + patienceOf(group) + (rank + claim.rank) * turnOf(group);
-    if (isInOtherHands) {
+      nowMs < claimMs + claimValidMsOf(group) + (rank + claim.rank) * turnMsOf(group);
+    if (isClaimedByOther) {
       this.#handledMs = newestMs;
       return 'wait';
     }
@@ -236,7 +237,7 @@ export class GroupRunner {
 
   /** Tells CatchUp of missed slots and of outages. Returns the newest slot that is stored. */
   #noteGaps(group: RuleGroup, progress: ReadonlyMap<number, SlotProgress>, nowMs: number): number | undefined {
-    this.#wellSinceMs = Math.min(this.#wellSinceMs, nowMs);
+    this.#healthySinceMs = Math.min(this.#healthySinceMs, nowMs);
     let [storedMs, workedMs] = [this.#handledMs, this.#handledMs];
     const [oldestMs = nowMs] = progress.keys();
     const [firstEarlyMs] = [...progress].find(([, { stage }]) => stage === 'early') ?? [];
@@ -244,12 +245,12 @@ export class GroupRunner {
     const noteWork = (atMs: number, lateMs = 0): void => {
       const fromMs = (workedMs ?? Number.POSITIVE_INFINITY) + group.intervalMs;
       if (fromMs < atMs || (fromMs === atMs && atMs === firstEarlyMs))
-        this.#catchUp.noteOutage(group, fromMs, Math.min(atMs + lateMs, this.#wellSinceMs));
+        this.#catchUp.noteOutage(group, fromMs, Math.min(atMs + lateMs, this.#healthySinceMs));
       workedMs = atMs;
     };
     for (const [slotMs, entry] of progress) {
       if (entry.stage === 'done') noteWork(slotMs);
-      else if (entry.stage !== 'failed') noteWork(slotMs, group.intervalMs + entry.rank * turnOf(group));
+      else if (entry.stage !== 'failed') noteWork(slotMs, group.intervalMs + entry.rank * turnMsOf(group));
       if (entry.stage === 'early') this.#catchUp.shareRecovery(slotMs);
       if (entry.stage === 'done') this.#usualMs = entry.durationMs;
       if (!isStored(entry)) continue;
@@ -278,7 +279,7 @@ export class GroupRunner {
     const isHeld = clock.nowMs() < this.#catchUp.holdUntilMs;
     // A held slot may lie in the outage, which a claim would hide from the others.
     if (areDead.length > 1 && !isHeld) claims.begin();
-    if (this.#work) this.#work.claim = () => claims.extendTo(slotsOf(group)(clock.nowMs() - rank * turnOf(group)));
+    if (this.#work) this.#work.claim = () => claims.extendTo(slotsOf(group)(clock.nowMs() - rank * turnMsOf(group)));
     void this.#claim();
     try {
       const terms = { slotMs, isRecovering: this.#catchUp.isRecovering, notify: this.#notifierOf(group) };

@@ -84,12 +84,12 @@ function* tokensOf(yaml: string, lines: LineCounter): Generator<CST.Token> {
   yield* parser.end();
 }
 
-const isLawful = ({ message }: YAMLError): boolean => message.startsWith('Comments must be separated');
+const isAllowedByGoYaml = ({ message }: YAMLError): boolean => message.startsWith('Comments must be separated');
 
 /** At least one document. `lines` gets the beginnings of the lines. */
 export function parseDialect(yaml: string, lines: LineCounter): Document.Parsed[] {
   const text = yaml.replace(/^\ufeff/, '').replaceAll(/\r\n?/g, '\n');
   const documents = [...new Composer(readingOptions).compose(tokensOf(text, lines), true, text.length)];
-  for (const document of documents) document.errors = document.errors.filter((error) => !isLawful(error));
+  for (const document of documents) document.errors = document.errors.filter((error) => !isAllowedByGoYaml(error));
   return documents;
 }

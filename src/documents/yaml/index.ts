@@ -9,6 +9,7 @@ export {
   numberOf,
   oneOf,
   optionalText,
+  quotableText,
   section,
   textMap,
   wholeNumber,

@@ -14,6 +14,8 @@ export const list = <Item>(item: z.ZodType<Item>): z.ZodType<Item[]> =>
   z.preprocess((given) => given || [], z.array(item, 'expected a list, each item after a dash')).default([]);
 
 export const anyText = z.string('expected a text');
+/** For texts that often begin with a brace, such as templates and selectors. YAML takes those for maps. */
+export const quotableText = z.string('expected a text; put it in quotes if it begins with { or [');
 /** Empty if it is not set. */
 export const optionalText = anyText.default('');
 
@@ -34,10 +36,7 @@ export const mapOf = <Value>(name: z.ZodType<string>, value: z.ZodType<Value>): 
     )
     .default(() => new Map());
 
-export const textMap: z.ZodType<[string, string][]> = mapOf(
-  z.string(),
-  z.string('expected a text; put it in quotes if it begins with { or ['),
-).transform((map) => [...map]);
+export const textMap: z.ZodType<[string, string][]> = mapOf(z.string(), quotableText).transform((map) => [...map]);
 
 /** A number in the forms that go-yaml knows, such as 1_000, 0x10 or 1e3; otherwise NaN. A leading zero does not make it octal. */
 export function numberOf(text: string): number {

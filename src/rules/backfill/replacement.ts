@@ -7,7 +7,7 @@ import type { RuleSample } from '../contracts.ts';
 import { agreementWith } from './agreement.ts';
 import type { BackfillProgress } from './fill.ts';
 import { type BackfillTask, EvaluatedPart, type GroupedRule } from './part.ts';
-import { circleOf, mayOverlap, presenceOf, type RuleSource, selectorOf, sourcesOf } from './sources.ts';
+import { circleOf, mayOverlap, presenceOf, type RuleSource, selectorOf, sourcesOfExpression } from './sources.ts';
 
 /** A tenant's recording rules, and what the node does not keep of its samples. */
 export interface TenantFacts {
@@ -18,7 +18,7 @@ export interface TenantFacts {
 }
 
 const isSelected = (matchers: readonly Matcher[], labels: Labels): boolean =>
-  matchers.every((matcher) => matcher.matches(labels.get(matcher.name)));
+  matchers.every((matcher) => matcher.matchesLabels(labels));
 
 /** The first time at which retention has left all that the sources read, and the selector that decides this. */
 function wholeFrom(sources: readonly RuleSource[], { horizons }: TenantFacts): PreviewedPart['sourcesWhole'] {
@@ -51,7 +51,7 @@ interface TrustedPart {
 
 async function trustedPart(task: BackfillTask, facts: TenantFacts): Promise<TrustedPart> {
   const { name, expression } = task.rule;
-  const sources = sourcesOf(expression);
+  const sources = sourcesOfExpression(expression);
   if (circleOf(task.rule, facts.all).length > 0) {
     const remedy = 'Delete the range yourself, and run the command without --replace';
     throw new TimbalaError('RULE_FAILED', `${name} may read its own results, which a delete would change. ${remedy}`);

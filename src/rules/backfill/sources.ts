@@ -21,7 +21,7 @@ function sourcesIn(expression: Expression, rangeMs: number, offsetMs: number): R
   return childrenOf(expression).flatMap((child) => sourcesIn(child, rangeMs, offsetMs));
 }
 
-export const sourcesOf = (text: string): RuleSource[] =>
+export const sourcesOfExpression = (text: string): RuleSource[] =>
   sourcesIn(resolveDurations(parseExpression(text), { stepMs: 0, rangeMs: 0 }), 0, 0);
 
 /** The values of its label that a matcher allows, if they are few. */
@@ -52,7 +52,7 @@ export const selectorOf = ({ name }: RecordingRule): string => Labels.of([[metri
 
 /** The rules whose results this one may read. */
 export function rulesReadBy({ expression }: RecordingRule, all: readonly GroupedRule[]): GroupedRule[] {
-  const sources = sourcesOf(expression);
+  const sources = sourcesOfExpression(expression);
   return all.filter(({ rule }) => {
     const fixed = [[metricNameLabel, rule.name], ...rule.labels].map(
       ([name = '', value = '']) => new Matcher(name, '=', value),

@@ -1,12 +1,12 @@
 // The files of `promtool test rules`.
 import * as z from 'zod';
 import { errorText } from '../../base/index.ts';
-import { duration, flag, list, numberOf, section, textMap } from '../../documents/yaml/index.ts';
+import { duration, flag, list, numberOf, quotableText, section, textMap } from '../../documents/yaml/index.ts';
 import { parseValues } from '../../promql/notation/index.ts';
 import { parseGoFloat, parseTimestampMs } from '../../promql/numbers/index.ts';
 import { parseMetric } from '../../promql/parse/index.ts';
 
-const text = z.string('expected a text; put it in quotes if it begins with { or [').default('');
+const text = quotableText.default('');
 const parsed = <Value>(parse: (given: string) => Value): z.ZodType<Value> =>
   text.transform((given, context) => {
     try {

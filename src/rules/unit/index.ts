@@ -1,1 +1,1 @@
-export { runUnitTests, type UnitTestFiles } from './run.ts';
+export { runUnitTests } from './run.ts';

@@ -14,7 +14,7 @@ import type { QueryPool } from '../query/pool.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 import type { BodyQueue } from '../write/body-queue.ts';
 import type { BackfillOrder } from './backfill-calls.ts';
-import { ErrandWorker } from './errand-worker.ts';
+import { RequestWorker } from './request-worker.ts';
 import type { RulesHandlers, RulesListener, RulesStart } from './protocol.ts';
 
 export interface RuleServiceOptions {
@@ -37,8 +37,8 @@ const noReport = '{"groups":[],"active":[],"dropped":[]}';
 export class RuleService {
   readonly #options: RuleServiceOptions;
   readonly #worker: OnDemandWorker<RulesHandlers>;
-  readonly #checker: ErrandWorker;
-  readonly #backfiller: ErrandWorker;
+  readonly #checker: RequestWorker;
+  readonly #backfiller: RequestWorker;
   #alerting: AlertingSettings | undefined;
   /** Undefined until the node is ready. */
   #externalUrl: string | undefined;
@@ -73,8 +73,8 @@ export class RuleService {
         clock.setTimer(respawnDelayMs, () => this.#follow());
       },
     });
-    this.#checker = new ErrandWorker({ name: 'worker that checks rules', clock, start: spawn });
-    this.#backfiller = new ErrandWorker({ name: 'worker of backfills', clock, start: spawn });
+    this.#checker = new RequestWorker({ name: 'worker that checks rules', clock, start: spawn });
+    this.#backfiller = new RequestWorker({ name: 'worker of backfills', clock, start: spawn });
     documents.onChange(() => this.#follow());
   }
 

@@ -7,7 +7,7 @@ import type { RulesHandlers } from './protocol.ts';
 /** Tools send one request after the other. */
 const idleMsMax = 10 * secondMs;
 
-export class ErrandWorker {
+export class RequestWorker {
   readonly #worker: OnDemandWorker<RulesHandlers>;
   #turns: Promise<unknown> = Promise.resolve();
 
