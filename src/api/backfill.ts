@@ -79,14 +79,15 @@ export function backfillHandler(
     const parameters = await readChangeParameters(request, { once: ['rule', 'position', 'start', 'end', 'mode'] });
     const numbers = await loadNumbers();
     const time = (name: string): number => optionalTimeParameter({ numbers }, { parameters }, name, Number.NaN);
-    const [startMs, endMs] = [time('start'), Math.min(time('end'), nowMs())];
+    const [startMs, wantedEndMs] = [time('start'), time('end')];
+    const endMs = Math.min(wantedEndMs, nowMs());
     const [rule, position] = [parameters.get('rule'), parameters.integer('position', 0, 'position must be a number')];
     if (rule === '' || Number.isNaN(startMs + endMs))
       throw new ApiError('bad_data', 'the parameters rule, start and end are needed');
     const mode = modes.find((each) => each === (parameters.get('mode') || 'fill'));
     if (!mode) throw new ApiError('bad_data', `mode must be one of ${modes.join(', ')}`);
-    return successAnswer(
-      await backfill({ mode, tenant: request.tenant ?? defaultTenant, rule, position, startMs, endMs }),
-    );
+    const part = await backfill({ mode, tenant: request.tenant ?? defaultTenant, rule, position, startMs, endMs });
+    // The future has no results. A caller that went on there would repeat its request until that time has come.
+    return successAnswer(part.nextMs > endMs ? { ...part, nextMs: Math.max(part.nextMs, wantedEndMs + 1) } : part);
   };
 }
