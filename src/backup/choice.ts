@@ -2,7 +2,7 @@
 import { TimbalaError } from '../base/index.ts';
 import type { ObjectStore } from '../ports/index.ts';
 import type { RememberedDelete } from './contracts.ts';
-import { doubtsOf, type History, newestComplete, readHistory } from './history.ts';
+import { unreadableNewer, type History, newestComplete, readHistory } from './history.ts';
 import { type BackupList, readList } from './list.ts';
 import { distinct } from './open-deletes.ts';
 import { SavedOrigin } from './saved-origin.ts';
@@ -12,7 +12,7 @@ export async function chooseBackup(objects: ObjectStore, name: string | undefine
   return chosenOf(objects, await readHistory(objects), name);
 }
 
-/** Likewise, as an origin that knows what newer lists have deleted. */
+/** Like `chooseBackup`, but returns an origin, which also has the deletes of newer lists. */
 export async function openBackup(objects: ObjectStore, name: string | undefined): Promise<SavedOrigin> {
   const history = await readHistory(objects);
   const list = await chosenOf(objects, history, name);
@@ -35,8 +35,8 @@ export async function openBackup(objects: ObjectStore, name: string | undefined)
 
 async function chosenOf(objects: ObjectStore, history: History, name: string | undefined): Promise<BackupList> {
   const { lists, unreadable } = history;
-  const [doubt] = name === undefined ? doubtsOf(history) : unreadable.filter((each) => each.name === name);
-  if (doubt) throw doubt.error;
+  const [hindrance] = name === undefined ? unreadableNewer(history) : unreadable.filter((each) => each.name === name);
+  if (hindrance) throw hindrance.error;
   const chosen = name === undefined ? newestComplete(history) : lists.find((each) => each.name === name);
   const list = chosen && chosen.state !== 'unfinished' ? await readList(objects, chosen.name) : undefined;
   if (list) return list;

@@ -97,7 +97,8 @@ export class Comparison {
     using second = await this.#copy(this.#ends[1], day);
     const [some, others] = [first.series(), second.series()];
     for (let a = some.next().value, b = others.next().value; a ?? b;) {
-      const order = a && b ? Labels.compare(a.labels, b.labels) : a ? -1 : 1;
+      // A side that has ended comes last.
+      const order = a && b ? Labels.compare(a.labels, b.labels) : Number(!a) - Number(!b);
       const { labels } = (order <= 0 ? a : b) as { readonly labels: Labels };
       const [one, other] = [(order <= 0 && a?.digest) || noSamples, (order >= 0 && b?.digest) || noSamples];
       if (!areEqualDigests(one, other) && !localShareOf(labels)) {

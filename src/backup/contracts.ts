@@ -78,6 +78,14 @@ export interface ReadablePiece {
 
 export const chunkBytesMax = 4 * 2 ** 20;
 
+/** The chunks in which a file of a piece is read. */
+export function* chunksOfFile({ fileSizes }: ReadablePiece, file: number): Generator<PieceChunk> {
+  const fileBytes = fileSizes[file] ?? 0;
+  for (let offset = 0; offset < fileBytes; offset += chunkBytesMax) {
+    yield { file, offset, sizeBytes: Math.min(chunkBytesMax, fileBytes - offset) };
+  }
+}
+
 export interface SpanTotals {
   readonly all: Digest;
   /** The share of the own metrics in `all`. */

@@ -4,7 +4,7 @@ import { decodeLabels, type Digest, type Labels, localShareOf, type PieceWindow 
 import type { Disk } from '../ports/index.ts';
 import { filesOfPart, mergeParts, openPart, type Part, PartCaches } from '../storage/index.ts';
 import type { PagesKernel } from '../wasm/index.ts';
-import { chunkBytesMax, type ReadablePiece, type SpanTotals } from './contracts.ts';
+import { chunksOfFile, type ReadablePiece, type SpanTotals } from './contracts.ts';
 import { addDigests, noSamples } from './spans.ts';
 
 export interface ScratchPorts {
@@ -61,15 +61,9 @@ export class CopiedSpan implements Disposable {
   }
 
   async #copy(piece: ReadablePiece, file: number, path: string): Promise<void> {
-    const fileBytes = piece.fileSizes[file] ?? 0;
     const target = this.#scratch.disk.open(path, 'create');
     try {
-      for (let offset = 0; offset < fileBytes; offset += chunkBytesMax) {
-        target.write(
-          await piece.read({ file, offset, sizeBytes: Math.min(chunkBytesMax, fileBytes - offset) }),
-          offset,
-        );
-      }
+      for (const chunk of chunksOfFile(piece, file)) target.write(await piece.read(chunk), chunk.offset);
     } finally {
       target.close();
     }

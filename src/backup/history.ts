@@ -5,6 +5,7 @@
 import { hasCode, minuteMs, type TimbalaError } from '../base/index.ts';
 import type { ObjectStore } from '../ports/index.ts';
 import { type BackupList, findLists, type FoundList, piecesOf, readList, timeOfName } from './list.ts';
+import { bytesOfPieces } from './saved-piece.ts';
 
 /** Two clocks that differ by more are not both right. */
 export const skewMsMax = 5 * minuteMs;
@@ -36,7 +37,9 @@ export async function readHistory(objects: ObjectStore, before?: History): Promi
   const known = new Map(before?.lists.map((list) => [list.name, list]));
   const gone = new Set<string>();
   for (;;) {
-    const [lists, unreadable, goneCount]: [KnownList[], UnreadableList[], number] = [[], [], gone.size];
+    const lists: KnownList[] = [];
+    const unreadable: UnreadableList[] = [];
+    const goneCount = gone.size;
     for (const found of await findLists(objects)) {
       const same = known.get(found.name);
       try {
@@ -62,7 +65,7 @@ const madeMsOf = (beganMs: number, { writtenMs }: FoundList): number =>
 function summaryOf(found: FoundList, list: BackupList | undefined): KnownList | undefined {
   if (!list) return undefined;
   const { state, origin, beganMs, number, follows, runsCount, held, warnings } = list;
-  const savedBytes = piecesOf(list).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  const savedBytes = bytesOfPieces(piecesOf(list));
   const madeMs = madeMsOf(beganMs, found);
   return { ...found, state, origin, beganMs, number, follows, runsCount, held, warnings, madeMs, savedBytes };
 }
@@ -81,7 +84,7 @@ function ordered(lists: readonly KnownList[]): KnownList[] {
     .map(({ list }) => list);
 }
 
-/** What puts a list that begins now after all these. */
+/** The fields that put a list which begins now after all these. */
 export function orderAfter({ lists }: History, nowMs: number): Pick<BackupList, 'number' | 'follows'> {
   const number = lists.reduce((highest, list) => Math.max(highest, list.number ?? 0), 0) + 1;
   const follows = lists.filter((list) => list.number === undefined && list.beganMs >= nowMs - skewMsMax);
@@ -92,7 +95,7 @@ export const newestComplete = ({ lists }: History): KnownList | undefined =>
   lists.find(({ state }) => state === 'complete');
 
 /** The unreadable lists that may be newer than the newest complete one. Only their names can tell. */
-export function doubtsOf(history: History): UnreadableList[] {
+export function unreadableNewer(history: History): UnreadableList[] {
   const fromMs = Math.floor((newestComplete(history)?.madeMs ?? -Infinity) / 1000) * 1000;
   return history.unreadable.filter((found) => madeMsOf(timeOfName(found.name), found) >= fromMs);
 }

@@ -1,8 +1,8 @@
 // The *list* of a backup names its pieces (docs/formats/backup.md). Writing it as complete is the commit. No list depends on another.
 // Release 0.3.0 neither writes nor reads the optional fields, except `documents`.
-import { dayMs, hasCode, TimbalaError, utf8Text } from '../base/index.ts';
+import { dayMs, TimbalaError, utf8Text } from '../base/index.ts';
 import type { Digest, PieceWindow } from '../model/index.ts';
-import type { ObjectStore, StoredObject } from '../ports/index.ts';
+import { getIfThere, type ObjectStore, type StoredObject } from '../ports/index.ts';
 import type { HeardDelete, RememberedDelete, SpanTotals } from './contracts.ts';
 import { fromJson, toJson } from './json.ts';
 import { type SavedPiece, sha256Of } from './saved-piece.ts';
@@ -107,9 +107,7 @@ export async function writeList(objects: ObjectStore, list: BackupList): Promise
 /** Undefined if there is no such list. Throws BACKUP_DAMAGED, BACKUP_VERSION, and the errors of the store. */
 export async function readList(objects: ObjectStore, name: string): Promise<BackupList | undefined> {
   const key = listKey(name);
-  const bytes = await objects.get(key).catch((error: unknown) => {
-    if (!hasCode(error, 'OBJECT_NOT_FOUND')) throw error;
-  });
+  const bytes = await getIfThere(objects, key);
   if (!bytes) return undefined;
   const head = Buffer.from(bytes.subarray(0, headOf('0'.repeat(64)).length)).toString('latin1');
   const found = Number(/^\{"version":(\d+),/.exec(head)?.[1]);

@@ -1,7 +1,7 @@
 // Whether a cluster may make backups in a place. It may not if the place is another cluster's, if another copy of this node uses it, or if
 // it has lost the backups that the cluster remembers there. `--take-over` overrules all three.
 import { hasCode, TimbalaError } from '../base/index.ts';
-import type { ObjectStore } from '../ports/index.ts';
+import { getIfThere, type ObjectStore } from '../ports/index.ts';
 import type { Recalled, RunningOrigin } from './contracts.ts';
 import type { History } from './history.ts';
 import { findLists } from './list.ts';
@@ -93,7 +93,7 @@ export class Ownership {
     );
   }
 
-  /** Nodes need not learn addresses. */
+  /** Nodes remember a place by this hash, so that they do not store its address. */
   async #hash(): Promise<string> {
     const { server = '', place } = this.#objects;
     return (await sha256Of(Buffer.from(`${server} ${place}`))).slice(0, 32);
@@ -113,9 +113,7 @@ export class Ownership {
   }
 
   async #idAt(key: string): Promise<string | undefined> {
-    const bytes = await this.#objects.get(key).catch((error: unknown) => {
-      if (!hasCode(error, 'OBJECT_NOT_FOUND')) throw error;
-    });
+    const bytes = await getIfThere(this.#objects, key);
     return bytes ? Buffer.from(bytes.subarray(0, 64)).toString('latin1').trim() : undefined;
   }
 

@@ -19,7 +19,7 @@ export const usualKeepRule: KeepRule = { allMs: 2 * dayMs, dailyMs: 30 * dayMs, 
 
 /** Younger pieces and unfinished lists may belong to a run that is still going on. */
 const graceMs = 2 * dayMs;
-/** So much of any gap between two backups counts. */
+/** A gap between two backups up to this long always counts in full; see `agesOf`. */
 const believedGapMsMin = 6 * hourMs;
 
 /** Whether an object that no backup needs may go, by the newest complete list. */
@@ -43,7 +43,7 @@ export async function pruneBackups(objects: ObjectStore, rule: KeepRule, isTrial
   let denial: Error | undefined;
   const newest = newestComplete(history);
   if (!newest) return { backups: [], objectsCount: 0, sizeBytes: 0, held, denial };
-  // A bucket with a lock refuses until its time is over. Every run leaves unfinished lists there, which are not worth a word.
+  // A bucket with a lock refuses until its time is over. Every run leaves unfinished lists there, so those are not reported.
   const remove = async (key: string, matters = true): Promise<boolean> => {
     try {
       if (!isTrial) await objects.remove(key);

@@ -1,15 +1,16 @@
 // One run of a backup: saves the spans whose totals differ from those that the store has, and keeps the others.
 //
 // A run never replaces or removes what another has written, so several may run at once, also beside a prune. It first writes an unfinished
-// list with all pieces that it may keep, and makes sure that no backup was completed meanwhile. Every later prune sees that list, and an
-// earlier one spares the pieces that the newest complete list names or that are not outlived by it. The run keeps no others.
+// list with all pieces that it may keep, and makes sure that no backup was completed meanwhile. Every later prune sees that list. An
+// earlier prune spares two kinds of pieces: those that the newest complete list names, and those that are too young (`isOutlived`). So the
+// run keeps only pieces of these kinds.
 import { dayMs, errorMessage, hasCode, minuteMs, TimbalaError } from '../base/index.ts';
 import { liesIn, type PieceWindow, type StoredWindow } from '../model/index.ts';
 import { type Clock, type ObjectStore, type Random, randomHex } from '../ports/index.ts';
 import { carriedDay } from './carried-day.ts';
 import type { OpenSpan, OriginFacts, ReadablePiece, RunningOrigin } from './contracts.ts';
 import { readHeld, stillHeld, vanishedDays } from './held-backups.ts';
-import { doubtsOf, type History, type KnownList, newestComplete, orderAfter, readHistory } from './history.ts';
+import { unreadableNewer, type History, type KnownList, newestComplete, orderAfter, readHistory } from './history.ts';
 import { type BackupList, backupName, type HeldBackup, piecesOf, readList, type SavedSpan, writeList } from './list.ts';
 import { Ownership } from './ownership.ts';
 import { isOutlived } from './prune.ts';
@@ -76,7 +77,7 @@ interface Bases {
   readonly history: History;
   /** The newest complete list. */
   readonly complete: (KnownList & BackupList) | undefined;
-  /** Of the two newest lists after it: one of them may be that of a run which has only just begun. */
+  /** The spans of the two newest lists after it. Two, because one may be of a run that has only just begun. */
   readonly later: readonly SavedSpan[];
 }
 
@@ -136,7 +137,7 @@ class BackupRun {
   async #begin(): Promise<Bases> {
     const { objects, origin, takesOver = false, warn } = this.#options;
     let bases = await this.#readBases();
-    for (const { error } of doubtsOf(bases.history)) warn(errorMessage(error));
+    for (const { error } of unreadableNewer(bases.history)) warn(errorMessage(error));
     const ownership = new Ownership(objects, origin, this.#facts.id);
     const runsCount = await ownership.claim(bases.history, takesOver);
     this.#order = { ...orderAfter(bases.history, this.#facts.nowMs), ...(runsCount !== undefined && { runsCount }) };
@@ -168,7 +169,7 @@ class BackupRun {
   async #readBases(known?: History): Promise<Bases> {
     const { objects } = this.#options;
     const history = await readHistory(objects, known);
-    const newer = doubtsOf(history).find(({ error }) => hasCode(error, 'BACKUP_VERSION'));
+    const newer = unreadableNewer(history).find(({ error }) => hasCode(error, 'BACKUP_VERSION'));
     if (newer) throw newer.error;
     const newest = newestComplete(history);
     const others = history.lists.filter(({ name }) => !this.#names.includes(name));
@@ -185,7 +186,7 @@ class BackupRun {
     return { history, complete: complete && { ...(newest as KnownList), ...complete }, later };
   }
 
-  /** The last backup of another cluster stays anyway. */
+  /** The backups that the new list holds. The last one of another cluster needs no hold, because no prune removes it. */
   async #held({ history, complete }: Bases): Promise<HeldBackup[]> {
     const { objects, origin } = this.#options;
     const held = stillHeld(await readHeld(objects, history), this.#spans, this.#facts);

@@ -4,7 +4,7 @@ import { type Digest, liesIn, type PieceChunk, type PieceWindow } from '../model
 import { type Clock, type Random, randomHex } from '../ports/index.ts';
 import type { UnreadablePart } from '../storage/index.ts';
 import {
-  chunkBytesMax,
+  chunksOfFile,
   type Destination,
   type HeardDelete,
   type OpenSpan,
@@ -85,7 +85,7 @@ class Job {
     }
   }
 
-  /** The other members must keep their pieces meanwhile. */
+  /** Also touches the job on the other members now and then, so that they keep their pieces. */
   async read(member: string, chunk: PieceChunk): Promise<Uint8Array> {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs - this.#touchedMs > touchIntervalMs) {
@@ -95,7 +95,7 @@ class Job {
     return (await this.call('read', { chunk }, undefined, [member])).bytes;
   }
 
-  /** Members that do not hear it give the job up later. */
+  /** Members that miss this call give the job up after `jobIdleMsMax`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.call('release', {}).catch(() => undefined);
   }
@@ -113,7 +113,7 @@ export class RunningStore implements Destination {
   }
 
   facts(): Promise<OriginFacts> {
-    return this.#patiently(async () => {
+    return this.#retrying(async () => {
       const { id, nowMs, heard, copiesCount, warnings } = await this.#cluster();
       const surveys = await this.#survey(heard);
       const all = surveys.flatMap(({ windows }) => windows);
@@ -147,10 +147,11 @@ export class RunningStore implements Destination {
     return surveys;
   }
 
-  /** Those for which the other owners do not suffice. */
+  /** The spans of lost parts for which the other owners do not suffice. */
   async #unreadableSpans(): Promise<PieceWindow[]> {
     const spans: PieceWindow[] = [];
-    for (const span of outermost(this.#lost)) if (this.#lacksOf(await this.#plan(span)).length > 0) spans.push(span);
+    for (const span of outermost(this.#lost))
+      if (this.#lossWarningsOf(await this.#plan(span)).length > 0) spans.push(span);
     return spans;
   }
 
@@ -159,7 +160,7 @@ export class RunningStore implements Destination {
   }
 
   /** A warning for each member that has a share, and can't read all of it. */
-  #lacksOf(plan: SpanPlan): string[] {
+  #lossWarningsOf(plan: SpanPlan): string[] {
     return membersOf(plan).flatMap((name) => {
       const part = this.#lostIn(plan).find(({ member }) => member === name);
       if (!part) return [];
@@ -170,7 +171,7 @@ export class RunningStore implements Destination {
 
   /** The parts that the members can't read, after a listing of their buckets. `away`: the members that have not answered. */
   lostParts(): Promise<{ readonly parts: readonly LostPart[]; readonly away: readonly string[] }> {
-    return this.#patiently(async () => {
+    return this.#retrying(async () => {
       const { heard, away } = await this.#cluster();
       await this.#survey(heard);
       return { parts: this.#lost, away };
@@ -183,13 +184,13 @@ export class RunningStore implements Destination {
    */
   async giveUp(parts: readonly LostPart[]): Promise<number> {
     await this.#demandAllMembers();
-    await this.#patiently(async () => {
+    await this.#retrying(async () => {
       await using job = new Job(this.#options, (await this.#wholeCluster()).heard);
       await job.finish('mark', {});
     });
     let count = 0;
     for (const [member, own] of Map.groupBy(parts, (part) => part.member)) {
-      count += await this.#patiently(async () => {
+      count += await this.#retrying(async () => {
         await using job = new Job(this.#options, [member]);
         return (await job.finish('give-up', { ids: own.map(({ id }) => id) }))[0] ?? 0;
       });
@@ -202,16 +203,16 @@ export class RunningStore implements Destination {
       await using job = new Job(this.#options, [member]);
       return (await unlessUnknown(job.finish('settle', { restoredFromMs })))?.[0] ?? [];
     };
-    return this.#patiently(async () => {
+    return this.#retrying(async () => {
       const { owners } = await this.#wholeCluster();
       return outermost((await Promise.all(owners.map(settleOne))).flat());
     });
   }
 
   totalOf(span: PieceWindow, of: keyof SpanTotals): Promise<Digest | undefined> {
-    return this.#patiently(async () => {
+    return this.#retrying(async () => {
       const plan = await this.#plan(span);
-      if (!plan.isAlone || plan.warnings.length > 0 || this.#lacksOf(plan).length > 0) return undefined;
+      if (!plan.isAlone || plan.warnings.length > 0 || this.#lossWarningsOf(plan).length > 0) return undefined;
       await using job = new Job(this.#options, membersOf(plan));
       const totals = job.finish('total', { span: plan, of });
       return (await (of === 'rules' ? unlessUnknown(totals) : totals))?.reduce(addDigests, noSamples);
@@ -219,12 +220,12 @@ export class RunningStore implements Destination {
   }
 
   open(span: PieceWindow): Promise<OpenSpan> {
-    return this.#patiently(async () => {
+    return this.#retrying(async () => {
       const plan = await this.#plan(span);
       const members = membersOf(plan);
       const job = new Job(this.#options, members);
       const release = (): Promise<void> => job[Symbol.asyncDispose]();
-      const lacks = this.#lacksOf(plan);
+      const lacks = this.#lossWarningsOf(plan);
       const made = await job.finish('make', { span: plan, mayLack: lacks.length > 0 }).catch(async (error: unknown) => {
         await release();
         throw error;
@@ -246,23 +247,23 @@ export class RunningStore implements Destination {
   }
 
   async metadata(): Promise<Uint8Array> {
-    return (await this.#patiently(() => this.#ask('metadata', {}))).bytes;
+    return (await this.#retrying(() => this.#ask('metadata', {}))).bytes;
   }
 
   async documents(): Promise<Uint8Array> {
-    return (await this.#patiently(() => this.#ask('documents', {}))).bytes;
+    return (await this.#retrying(() => this.#ask('documents', {}))).bytes;
   }
 
   async storeDocuments(documents: Uint8Array): Promise<number> {
-    return (await this.#patiently(() => this.#ask('store-documents', {}, documents))).result;
+    return (await this.#retrying(() => this.#ask('store-documents', {}, documents))).result;
   }
 
   async storeMetadata(metadata: Uint8Array): Promise<void> {
-    await this.#patiently(() => this.#ask('store-metadata', {}, metadata));
+    await this.#retrying(() => this.#ask('store-metadata', {}, metadata));
   }
 
   remember(news: RunNews): Promise<Recalled> {
-    return this.#patiently(() => this.#remember(news));
+    return this.#retrying(() => this.#remember(news));
   }
 
   async #remember(news: RunNews): Promise<Recalled> {
@@ -270,12 +271,12 @@ export class RunningStore implements Destination {
   }
 
   async storeDeletes(deletes: readonly HeardDelete[]): Promise<void> {
-    await this.#patiently(() => unlessUnknown(this.#ask('store-memory', { places: [], deletes })));
+    await this.#retrying(() => unlessUnknown(this.#ask('store-memory', { places: [], deletes })));
   }
 
   /** For the schedule of the coordinator itself. */
   standing(): Promise<Pick<ClusterFacts, 'id' | 'rank'>> {
-    return this.#patiently(() => this.#cluster());
+    return this.#retrying(() => this.#cluster());
   }
 
   async settledFacts(): Promise<OriginFacts> {
@@ -290,7 +291,7 @@ export class RunningStore implements Destination {
   }
 
   async #demandAllMembers(): Promise<void> {
-    const { away } = await this.#patiently(() => this.#cluster());
+    const { away } = await this.#retrying(() => this.#cluster());
     if (away.length > 0) throw this.#away('RESTORE_MEMBER_AWAY', away);
   }
 
@@ -301,7 +302,7 @@ export class RunningStore implements Destination {
   }
 
   isOnAllOwners(span: PieceWindow, total: Digest): Promise<boolean> {
-    return this.#patiently(async () => {
+    return this.#retrying(async () => {
       if (this.#lostIn(span).length > 0) return false;
       const { owners, copiesCount, topology } = await this.#wholeCluster();
       const { fromMs } = await this.#plan(span);
@@ -331,7 +332,7 @@ export class RunningStore implements Destination {
       return Math.round(counts.reduce((sum, count) => sum + count, 0) / copiesCount);
     };
     // Only the caller can open the pieces again.
-    return this.#patiently(storeOnce, (error) => error !== lost);
+    return this.#retrying(storeOnce, (error) => error !== lost);
   }
 
   async #wholeCluster(): Promise<ClusterFacts> {
@@ -360,7 +361,7 @@ export class RunningStore implements Destination {
   }
 
   /** Repeats what a failure of a member or a change of the cluster has spoiled. Throws BACKUP_INTERRUPTED if that goes on. */
-  async #patiently<Result>(
+  async #retrying<Result>(
     attempt: () => Promise<Result>,
     mayRepeat = (_error: unknown): boolean => true,
   ): Promise<Result> {
@@ -392,11 +393,8 @@ function* chunksOf(
 ): Generator<{ piece: ReadablePiece; chunk: PieceChunk; file: number }> {
   let filesBefore = 0;
   for (const piece of pieces) {
-    for (const [file, fileBytes] of piece.fileSizes.entries()) {
-      for (let offset = 0; offset < fileBytes; offset += chunkBytesMax) {
-        const chunk = { file, offset, sizeBytes: Math.min(chunkBytesMax, fileBytes - offset) };
-        yield { piece, chunk, file: filesBefore + file };
-      }
+    for (const file of piece.fileSizes.keys()) {
+      for (const chunk of chunksOfFile(piece, file)) yield { piece, chunk, file: filesBefore + file };
     }
     filesBefore += piece.fileSizes.length;
   }

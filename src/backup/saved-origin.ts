@@ -5,7 +5,7 @@ import type { ObjectStore } from '../ports/index.ts';
 import { missedDeletesOf } from './carried-day.ts';
 import type { OpenSpan, SpanOrigin, OriginFacts, ReadablePiece, RememberedDelete, SpanTotals } from './contracts.ts';
 import { type BackupList, daysOf, type SavedSpan } from './list.ts';
-import { PieceOpener, type SavedPiece } from './saved-piece.ts';
+import { bytesOfPieces, PieceOpener, type SavedPiece } from './saved-piece.ts';
 import { addTotals, noTotals } from './spans.ts';
 
 export class SavedOrigin implements SpanOrigin {
@@ -28,7 +28,7 @@ export class SavedOrigin implements SpanOrigin {
     const windows = this.#days.map(({ startMs, endMs, pieces }) => ({
       startMs,
       endMs,
-      sizeBytes: pieces.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+      sizeBytes: bytesOfPieces(pieces),
     }));
     const others = { heardDeletes, laterDeletes: this.#laterDeletes, missedDeletes: missedDeletesOf(this.list) };
     return { id, nowMs, retainedFromMs, windows, unreadable: [], deletes, ...others, areDeletesSettled };

@@ -1,8 +1,8 @@
 // A piece in an object store (docs/formats/backup.md): its files one after the other, cut into objects, and `piece.json` with the hash of
 // each object. A list has the hash of `piece.json`, so every byte is checked before it is used. Objects are never replaced.
-import { hasCode, mib, TimbalaError, utf8Text } from '../base/index.ts';
+import { mib, TimbalaError, utf8Text } from '../base/index.ts';
 import type { PieceChunk } from '../model/index.ts';
-import type { ObjectStore, StoredObject } from '../ports/index.ts';
+import { getIfThere, type ObjectStore, type StoredObject } from '../ports/index.ts';
 import { chunkBytesMax, type ReadablePiece } from './contracts.ts';
 
 /** Part of the format. A runner has two objects in memory. */
@@ -18,12 +18,15 @@ export interface SavedPiece {
   readonly indexSha256: string;
 }
 
+export const bytesOfPieces = (pieces: readonly SavedPiece[]): number =>
+  pieces.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+
 interface PieceIndex {
   readonly fileSizes: readonly number[];
   readonly sha256: readonly string[];
 }
 
-/** Runs outside the thread, which may be the main thread of a node. */
+/** Does not block the calling thread, which may be the main thread of a node. */
 export async function sha256Of(bytes: Uint8Array): Promise<string> {
   return Buffer.from(await crypto.subtle.digest('SHA-256', bytes as Uint8Array<ArrayBuffer>)).toString('hex');
 }
@@ -140,15 +143,14 @@ export class PieceOpener {
   }
 
   async #get(key: string, sha256: string): Promise<Uint8Array> {
-    const bytes = await this.#objects.get(key).catch((error: unknown) => {
-      throw hasCode(error, 'OBJECT_NOT_FOUND') ? missingObject(this.#objects, key) : error;
-    });
+    const bytes = await getIfThere(this.#objects, key);
+    if (!bytes) throw missingObject(this.#objects, key);
     if ((await sha256Of(bytes)) === sha256) return bytes;
     throw damagedObject(this.#objects, key, 'does not match its hash');
   }
 }
 
-export function missingObject(objects: ObjectStore, key: string): TimbalaError {
+function missingObject(objects: ObjectStore, key: string): TimbalaError {
   const remedy = 'Use another backup. The next run saves its day again';
   return new TimbalaError('BACKUP_DAMAGED', `${objects.place}/${key} is missing. ${remedy}`);
 }

@@ -9,7 +9,7 @@ import { distinct, mayConcern, openDeletes, undecided } from './open-deletes.ts'
 import { areEqualDigests, noSamples, overlapMs, subtractDigests } from './spans.ts';
 import { withSpan } from './with-span.ts';
 
-/** As a skipped delete, which members of release 0.3.0 leave out too. */
+/** Leaves the state of rules out. It has the form of a skipped delete, because members of release 0.3.0 understand that. */
 const allRuleState: RememberedDelete = { id: 'rules', selectors: [ruleState], startMs: -Infinity, endMs: Infinity };
 
 export interface TransferOptions {
@@ -45,7 +45,7 @@ export class SampleTransfer {
   readonly selectorHorizonMs: number | undefined;
   readonly #options: TransferOptions;
   readonly #windows: OriginFacts['windows'];
-  readonly #own: OriginFacts;
+  readonly #destinationFacts: OriginFacts;
   readonly #choice: SampleChoice;
   readonly #handedOn: readonly HeardDelete[];
 
@@ -63,7 +63,7 @@ export class SampleTransfer {
     const startMs = Math.max(askedFromMs, to.retainedFromMs);
     this.#options = options;
     this.#windows = from.windows.filter((window) => window.endMs > askedFromMs && window.startMs <= endMs);
-    this.#own = to;
+    this.#destinationFacts = to;
     const isHidden = this.#windows.some((window) => Math.max(window.startMs, askedFromMs + dayMs) < to.retainedFromMs);
     this.hiddenBeforeMs = isHidden ? to.retainedFromMs : undefined;
     const { selectorHorizonMs = -Infinity } = to;
@@ -96,16 +96,17 @@ export class SampleTransfer {
     const metadata = await origin.metadata();
     await destination.storeMetadata(tenant ? metadataOfTenant(metadata, tenant) : metadata);
     await visitDifferingDays({
-      windows: [this.#windows, this.#own.windows],
+      windows: [this.#windows, this.#destinationFacts.windows],
       visited: 'of-first',
       range: this.#choice,
       mayDiffer: (span) => this.#mayLack(span),
       onProgress: (progress) => onProgress?.({ ...progress, samplesCount }),
       onDay: async (day) => {
         const storedCount = await this.#store(day, warnings);
+        if (storedCount === 0) return;
         samplesCount += storedCount;
-        if (storedCount > 0) daysCount++;
-        if (storedCount > 0) restoredFromMs = Math.max(day.startMs, this.#choice.startMs);
+        daysCount++;
+        restoredFromMs = Math.max(day.startMs, this.#choice.startMs);
       },
     });
     return { daysCount, samplesCount, warnings: [...warnings], unreadable: await destination.settle(restoredFromMs) };
@@ -116,7 +117,7 @@ export class SampleTransfer {
     const { origin, destination } = this.#options;
     const { withOwnMetrics, selectors } = this.#choice;
     // Sending an empty day costs no more than finding out that it is empty.
-    if (!this.#own.windows.some((window) => overlapMs(window, span) > 0)) return true;
+    if (!this.#destinationFacts.windows.some((window) => overlapMs(window, span) > 0)) return true;
     const [sent, held] = await Promise.all([origin.totalOf(span, 'all'), destination.totalOf(span, 'all')]);
     if (sent?.samplesCount === 0) return false;
     if (!sent || !held) return true;

@@ -3,7 +3,7 @@ import { errorMessage, hasCode } from '../base/index.ts';
 import type { ObjectStore } from '../ports/index.ts';
 import type { ReadablePiece } from './contracts.ts';
 import { type BackupList, piecesOf, type SavedSpan } from './list.ts';
-import { damagedObject, Inventory, PieceOpener } from './saved-piece.ts';
+import { bytesOfPieces, damagedObject, Inventory, PieceOpener } from './saved-piece.ts';
 import { CopiedSpan, type ScratchPorts } from './copied-span.ts';
 import { areEqualDigests, spanName } from './spans.ts';
 
@@ -20,8 +20,6 @@ export interface Verified {
   /** Of the samples that were read; each counts once. */
   readonly samplesCount: number;
 }
-
-const bytesOf = ({ pieces }: SavedSpan): number => pieces.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 
 /**
  * Checks that every object is there with its size. With `scratch`, it also checks every hash, and computes the totals from the samples.
@@ -58,12 +56,12 @@ export async function verifyBackup(
     if (areEqualDigests(all, span.totals.all) && areSharesRight) return;
     throw damaged(`whose ${all.samplesCount} samples are not the ${span.totals.all.samplesCount} of the list`);
   };
-  const totalBytes = list.spans.reduce((sum, span) => sum + bytesOf(span), 0);
+  const totalBytes = bytesOfPieces(list.spans.flatMap(({ pieces }) => pieces));
   let doneBytes = 0;
   for (const span of list.spans) {
     onProgress?.({ share: doneBytes / totalBytes, samplesCount, span: spanName(span) });
     if (span.pieces.every((piece) => inventory.faultsOf(piece).length === 0)) await noting(checkSpan(span));
-    doneBytes += bytesOf(span);
+    doneBytes += bytesOfPieces(span.pieces);
   }
   for (const saved of [list.metadata, list.documents]) {
     if (!saved || inventory.faultsOf(saved).length > 0) continue;

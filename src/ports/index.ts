@@ -32,7 +32,7 @@ export type {
   OpenObjectStore,
   StoredObject,
 } from './object-store.ts';
-export { checkObjectKey, checkObjectPrefix, isBucketUrl, isObjectKey } from './object-store.ts';
+export { checkObjectKey, checkObjectPrefix, getIfThere, isBucketUrl, isObjectKey } from './object-store.ts';
 export type { ProcessUsage } from './process.ts';
 export { type Random, randomHex } from './random.ts';
 export type { ProfileCall, ProfileKind, ThreadName, ThreadProfile, Threads, ThreadUsage } from './threads.ts';

@@ -7,7 +7,7 @@
 // a secret: OBJECT_NOT_FOUND; OBJECTS_DENIED (wrong keys, no permission, a lock); OBJECTS_MISSING (no such bucket);
 // OBJECTS_FULL; OBJECTS_FAILED (anything else). After an error, a `put` or `remove` may still have happened.
 // OBJECTS_INVALID is a mistake in the settings, or a text that is no key.
-import { assert, TimbalaError } from '../base/index.ts';
+import { assert, hasCode, TimbalaError } from '../base/index.ts';
 
 export interface StoredObject {
   readonly key: string;
@@ -34,6 +34,20 @@ export interface ObjectStore {
   list(prefix: string): AsyncIterable<StoredObject>;
   /** A missing object is no error. */
   remove(key: string): Promise<void>;
+}
+
+/** Undefined if there is no such object. */
+export async function getIfThere(
+  objects: Pick<ObjectStore, 'get'>,
+  key: string,
+  range?: ObjectRange,
+): Promise<Uint8Array | undefined> {
+  try {
+    return await objects.get(key, range);
+  } catch (error) {
+    if (hasCode(error, 'OBJECT_NOT_FOUND')) return undefined;
+    throw error;
+  }
 }
 
 /** A place for objects, as an operator names it. Missing settings come from the variables of AWS, or have a default. */

@@ -28,7 +28,7 @@ export class MemoryFile {
     let sizeBytes = 0;
     const memory = {
       places: [...new Set([...before.places, ...places])].slice(-placesMax),
-      // The deletes of the oldest samples go first.
+      // If they are too many, those of the oldest samples are forgotten.
       deletes: [...before.deletes, ...added]
         .sort((a, b) => b.endMs - a.endMs)
         .filter((each) => (sizeBytes += toJson(each).length) <= deletesBytesMax),

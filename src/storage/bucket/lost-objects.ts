@@ -1,6 +1,7 @@
 // Finds the moved parts whose objects the bucket does not have, by a listing. It reads no values, so it misses objects that have the
 // right size and wrong bytes.
 import { errorMessage, hasCode } from '../../base/index.ts';
+import { getIfThere } from '../../ports/index.ts';
 import { type BucketPort, cutsOf, objectKey, partPrefix, storeOf, storePrefix, unavailable } from './layout.ts';
 
 export interface MovedObjects {
@@ -42,12 +43,7 @@ async function firstLoss(
     if (listedBytes === sizeBytes) continue;
     if (listedBytes !== undefined) return `${key} has ${listedBytes} bytes instead of ${sizeBytes}`;
     // Some servers list a new object only after a while.
-    try {
-      await bucket.objects.get(key, { offset: 0, sizeBytes: 1 });
-    } catch (error) {
-      if (hasCode(error, 'OBJECT_NOT_FOUND')) return `the bucket does not have ${key}`;
-      throw error;
-    }
+    if (!(await getIfThere(bucket.objects, key, { offset: 0, sizeBytes: 1 }))) return `the bucket does not have ${key}`;
   }
   return undefined;
 }

@@ -5,7 +5,7 @@
 // disk can't see that. But each run writes a new token into the registration, and removes nothing for `restMs`. A run that finds a foreign
 // token there takes a new id, and lists all its parts as needed.
 import { hasCode, hourMs, utf8Text } from '../../base/index.ts';
-import { type Clock, type Disk, type Log, type Random, randomHex } from '../../ports/index.ts';
+import { type Clock, type Disk, getIfThere, type Log, type Random, randomHex } from '../../ports/index.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { storedIdentity } from '../state/store-identity.ts';
 import { type BucketPort, registrationKey, registrationsPrefix, storeOf, storePrefix, unavailable } from './layout.ts';
@@ -34,9 +34,7 @@ async function readRegistration(
   { objects }: BucketPort,
   store: string,
 ): Promise<StoreRegistration | 'torn' | undefined> {
-  const bytes = await objects.get(registrationKey(store)).catch((error: unknown) => {
-    if (!hasCode(error, 'OBJECT_NOT_FOUND')) throw error;
-  });
+  const bytes = await getIfThere(objects, registrationKey(store));
   let registration: StoreRegistration | undefined;
   try {
     if (bytes) registration = JSON.parse(utf8Text(bytes)) as StoreRegistration;
