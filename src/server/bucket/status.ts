@@ -9,11 +9,14 @@ export function shownBucket(connection: BucketConnection, moves: MovesStatus): S
   const { isUnused, failure, ...figures } = moves;
   if (place === undefined && moves.partsCount === 0) return null;
   const away = place === undefined ? 'the configuration file names no bucket' : awayReason;
+  let state: ShownBucket['state'] = isUnused ? 'unused' : 'ok';
+  if (away) state = 'away';
+  else if (failure) state = 'failing';
   return {
     ...figures,
     place: place ?? null,
     afterMs: afterMs === undefined || afterMs === Infinity ? null : afterMs,
-    state: away ? 'away' : failure ? 'failing' : isUnused ? 'unused' : 'ok',
+    state,
     reason: away || failure || null,
     requests,
   };

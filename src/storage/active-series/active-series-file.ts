@@ -8,7 +8,7 @@ import { hasRoom } from '../space/reserve.ts';
 import { StateFiles } from '../state/state-files.ts';
 import type { ActiveSeries } from './active-series.ts';
 
-export const activeSeriesStateName = 'active-series';
+const activeSeriesStateName = 'active-series';
 
 const lookMs = 5 * secondMs;
 /** The file is saved every second round, and when this share of the series is not in it. */

@@ -13,7 +13,7 @@ import {
   SeriesAdmission,
   type AdmissionContext,
   type AdmissionTerms,
-  Doubt,
+  OwnersNeeded,
   type HistogramFingerprint,
   type RuleMetricNames,
 } from './admission.ts';
@@ -130,15 +130,15 @@ export class ActiveSeries {
     return new SeriesAdmission(this.#context, batch, terms, ofHistograms);
   }
 
-  /** Runs `decode`, whose admission gets the answers. If it has doubts, this asks the owners and runs it again. */
+  /** Runs `decode`, whose admission gets the answers. If it needs more of them, this asks the owners and runs it again. */
   withAnswers<Result>(
     decode: (answers: AdmissionTerms['answers']) => Result | Promise<Result>,
   ): Result | Promise<Result> {
     const { owners } = this.#options;
-    return owners && this.limitsSeries ? this.#askWhileInDoubt(owners, decode) : decode(undefined);
+    return owners && this.limitsSeries ? this.#decodeAsking(owners, decode) : decode(undefined);
   }
 
-  async #askWhileInDoubt<Result>(
+  async #decodeAsking<Result>(
     owners: OtherOwners,
     decode: (answers: Map<number, boolean>) => Result | Promise<Result>,
   ): Promise<Result> {
@@ -149,7 +149,7 @@ export class ActiveSeries {
       try {
         return await decode(answers);
       } catch (error) {
-        if (!(error instanceof Doubt)) throw error;
+        if (!(error instanceof OwnersNeeded)) throw error;
         const told = await owners.ask(Float64Array.from(error.keys));
         // To refuse an active series would be worse than to exceed a limit. So a series is accepted if no owner knows better.
         for (const [index, key] of error.keys.entries()) {
@@ -166,25 +166,25 @@ export class ActiveSeries {
 
   /** Notes that an admission has just counted these series, which saves a second look at them. */
   noteAccepted(live: LiveHead, refs: Uint32Array): void {
-    const mark = this.#markOf(0);
+    const roundByte = this.#roundByteOf(0);
     let seen = this.#seenOf(live, 0);
     for (let i = 0; i < refs.length; i++) {
       const ref = refs[i] as number;
       if (ref >= rejectedRef) continue;
       if (ref >= seen.length) seen = this.#seenOf(live, ref);
-      seen[ref] = mark;
+      seen[ref] = roundByte;
     }
   }
 
   /** Notes the series of the staged batch, which clients have just written. */
   noteWritten(live: LiveHead): void {
     const { refs } = live.head.staged;
-    const mark = this.#markOf(0);
+    const roundByte = this.#roundByteOf(0);
     const seen = this.#seenOf(live, 0);
     const rows: number[] = [];
     for (let row = 0; row < refs.length; row++) {
       const ref = refs[row] as number;
-      if (ref < rejectedRef && (ref >= seen.length || seen[ref] !== mark)) rows.push(row);
+      if (ref < rejectedRef && (ref >= seen.length || seen[ref] !== roundByte)) rows.push(row);
     }
     if (rows.length > 0) this.#noteRows(live, rows);
   }
@@ -204,7 +204,7 @@ export class ActiveSeries {
       if (ref >= rejectedRef || end === 0) continue;
       const lastMs = (words[2 * end - 1] as number) * 2 ** 32 + ((words[2 * end - 2] as number) >>> 0);
       const age = Math.max(0, Math.floor((nowMs - lastMs) / roundMs));
-      if (age >= ageMax || (ref < seen.length && seen[ref] === this.#markOf(age))) continue;
+      if (age >= ageMax || (ref < seen.length && seen[ref] === this.#roundByteOf(age))) continue;
       rows.push(row);
       ages.push(age);
     }
@@ -236,12 +236,12 @@ export class ActiveSeries {
         counts.add(key, counts.metricOf(name.tenant, name.metric), age, !ages);
       }
       if (ref >= seen.length) seen = this.#seenOf(live, ref);
-      seen[ref] = this.#markOf(age);
+      seen[ref] = this.#roundByteOf(age);
     }
   }
 
   /** Never 0, which stands for a series that was not seen yet. */
-  #markOf(age: number): number {
+  #roundByteOf(age: number): number {
     return 1 + ((this.#context.counts.round + ageMax - age) % 255);
   }
 

@@ -2,7 +2,7 @@
 // counts at once, so that a limit also holds within one request. The others take no memory in the head.
 //
 // A series that is active is always accepted. In a cluster it may be active without this node knowing, because its sender came from
-// another node. So a series is refused only after its owners were asked: the first pass over the request ends with `Doubt`.
+// another node. So a series is refused only after its owners were asked: the first pass ends with `OwnersNeeded`.
 import { decodeLabels, tenantLabel, type WriteSender } from '../../model/index.ts';
 import type { WireBatch } from '../../wasm/index.ts';
 import type { WriteRejection, WrittenCounts } from '../contracts.ts';
@@ -13,7 +13,7 @@ import type { ReachedLimit, SeriesRules } from './series-rules.ts';
 import { seriesKeyOf } from './active-table.ts';
 
 /** The owners of these series must be asked whether they are active. Then the request is decoded again. */
-export class Doubt extends Error {
+export class OwnersNeeded extends Error {
   readonly keys: readonly number[];
 
   constructor(keys: readonly number[]) {
@@ -70,7 +70,7 @@ export class SeriesAdmission {
   readonly #keys: Float64Array;
   readonly #hasExemplars: boolean;
   readonly #refused: Refused[] = [];
-  readonly #doubted: number[] = [];
+  readonly #unanswered: number[] = [];
 
   constructor(context: AdmissionContext, batch: WireBatch, terms: AdmissionTerms, ofHistograms: HistogramFingerprint) {
     this.#context = context;
@@ -107,11 +107,9 @@ export class SeriesAdmission {
     const key = hasHistograms ? seriesKeyOf(this.#histogramFingerprint(labels)) : (this.#keys[index] as number);
     if (counts.table.touch(key, 0)) return true;
     const metric = counts.metricOf(name.tenant, name.metric);
-    const reached = isOfAlert
-      ? rules.reachedByAlerts(metric, counts)
-      : isSpared
-        ? undefined
-        : rules.reachedBy(metric, counts);
+    let reached: ReachedLimit | undefined;
+    if (isOfAlert) reached = rules.reachedByAlerts(metric, counts);
+    else if (!isSpared) reached = rules.reachedBy(metric, counts);
     const hasOnlyExemplars = !hasHistograms && this.#hasExemplars && this.#floatsCount(row) === 0;
     if (reached) {
       // Exemplars may belong to histograms, and histograms may continue floats.
@@ -130,7 +128,7 @@ export class SeriesAdmission {
   #isActive(keys: readonly number[]): boolean {
     const { answers } = this.#terms;
     if (keys.some((key) => answers?.get(key) === true || this.#context.counts.table.touch(key, 0))) return true;
-    if (answers) this.#doubted.push(...keys.filter((key) => !answers.has(key)));
+    if (answers) this.#unanswered.push(...keys.filter((key) => !answers.has(key)));
     return false;
   }
 
@@ -150,9 +148,9 @@ export class SeriesAdmission {
     return { samples, histograms };
   }
 
-  /** Reports the series that were not accepted, and returns what was dropped. Throws Doubt. */
+  /** Reports the series that were not accepted, and returns what was dropped. Throws OwnersNeeded. */
   finish(rejections: WriteRejection[]): Pick<WrittenCounts, 'samples' | 'histograms'> {
-    if (this.#doubted.length > 0) throw new Doubt(this.#doubted);
+    if (this.#unanswered.length > 0) throw new OwnersNeeded(this.#unanswered);
     this.#reportRefused(rejections);
     const dropped = this.#countsOf(this.droppedRows);
     const samplesCount = dropped.samples + dropped.histograms;

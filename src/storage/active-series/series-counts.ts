@@ -20,7 +20,7 @@ const refusedKeysMax = { ofMetric: 4096, ofAll: 65_536 };
 /** Memory of a tenant or a metric without its name. */
 const recordBytes = 200;
 
-export class TenantCount {
+class TenantCount {
   readonly name: string;
   readonly metrics = new Map<string, MetricCount>();
   /** Without the series of rules, which `ownOfRulesCount` has. */
@@ -29,7 +29,7 @@ export class TenantCount {
   /** The sum of `ownUsualCount`, and how many of those series are not active. */
   ownUsualCount = 0;
   ownMissingCount = 0;
-  /** The highest `pressure` among its other metrics. */
+  /** The highest `pressure` among its metrics, without those of rules. */
   pressureMax = 0;
   namesBytes = 0;
 

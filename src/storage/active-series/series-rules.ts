@@ -77,10 +77,10 @@ export class SeriesRules {
     const { tenant } = metric;
     const limit = this.limitOfTenant(tenant.name);
     const scaled = (ownCount: number): number => counts.activeCountOf({ ownCount });
-    // A usual count above that is of a time with a higher limit, or with none.
+    // A higher usual count stems from a time with a higher limit, or with none.
     const isUsualKept = scaled(tenant.ownUsualCount) <= allClosedFactor * limit;
     if (isUsualKept && metric.ownCount < metric.ownUsualCount) return undefined;
-    // The places of missing series are not for a known flood. After a start, no flood is known yet.
+    // A metric that was refused lately must not take the places of missing series. After a start, that holds for all metrics.
     const keptCount = isUsualKept && (metric.refusedCount > 0 || counts.round <= ageMax) ? tenant.ownMissingCount : 0;
     const ownCount = tenant.ownCount + (metric.isOfRules ? tenant.ownOfRulesCount : 0);
     if (scaled(ownCount + keptCount) < limit) return undefined;

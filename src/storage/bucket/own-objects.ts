@@ -13,7 +13,7 @@ import {
   OwnRegistration,
   type OwnRegistrationOptions,
   readRegistrations,
-  restMs,
+  objectRestMs,
   writeRegistration,
 } from './registration.ts';
 
@@ -96,7 +96,7 @@ export class OwnObjects {
     const { bucket, log } = this.#options;
     if (!this.#registration.mayRemove || !this.#isCertain) return;
     for (const [objects, neededMs] of this.#neededMs) {
-      if (this.#lookedMs - neededMs < restMs) continue;
+      if (this.#lookedMs - neededMs < objectRestMs) continue;
       this.#neededMs.delete(objects);
       this.#isSweepDue = true;
     }
@@ -106,7 +106,7 @@ export class OwnObjects {
     let { removedBytes } = own;
     for (const [store, { isGivenUp }] of registrations)
       if (isGivenUp) removedBytes += (await this.#sweepStore(store, registrations)).removedBytes;
-    // Nobody tells this store when another one no longer needs its objects.
+    // Other stores do not report when they stop needing these objects, so the next look checks again.
     this.#isSweepDue = own.keptBytes > 0;
     if (removedBytes > 0) log.info('objects-removed', { sizeBytes: removedBytes });
   }

@@ -2,8 +2,8 @@
 // and which objects of other stores it needs.
 //
 // Only one directory may act under an id. A copy of the files sees that it is another directory, and takes a new id. A clone of the whole
-// disk can't see that. But each run writes a new token into the registration, and removes nothing for `restMs`. A run that finds a foreign
-// token there takes a new id, and lists all its parts as needed.
+// disk can't see that. But each run writes a new token into the registration, and removes nothing for `objectRestMs`. A run that finds a
+// foreign token there takes a new id, and lists all its parts as needed.
 import { hasCode, hourMs, utf8Text } from '../../base/index.ts';
 import { type Clock, type Disk, getIfThere, type Log, type Random, randomHex } from '../../ports/index.ts';
 import { StateFiles } from '../state/state-files.ts';
@@ -13,7 +13,7 @@ import { type BucketPort, registrationKey, registrationsPrefix, storeOf, storePr
 /** A store reads its registration this often... */
 export const lookIntervalMs = 3 * hourMs;
 /** ...and objects rest much longer than that before they are removed. */
-export const restMs = 12 * hourMs;
+export const objectRestMs = 12 * hourMs;
 export const bucketStateName = 'bucket';
 
 export interface StoreRegistration {
@@ -128,7 +128,7 @@ export class OwnRegistration {
 
   /** Whether a clone that runs would have taken another id by now. */
   get mayRemove(): boolean {
-    return this.#options.clock.monotonicMs() - this.#heldSinceMs >= restMs;
+    return this.#options.clock.monotonicMs() - this.#heldSinceMs >= objectRestMs;
   }
 
   /**

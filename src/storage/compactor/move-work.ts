@@ -1,4 +1,4 @@
-// The compactor's work on the bucket: it moves parts there and back, one at a time, keeps the store's hold on its objects, and trims the
+// The compactor's work on the bucket: it moves parts there and back, one at a time, removes objects that nothing needs, and trims the
 // cache. This runs beside flushes and merges, which never wait for it.
 //
 // A move changes no part. Its output (bucket/part-transfer.ts) replaces the part in one edit of MANIFEST, as the output of a
@@ -149,7 +149,7 @@ export class MoveWork {
   async #turn(settings: BucketSettings): Promise<number> {
     try {
       if (this.#isUnused) return turnMs;
-      const ownObjects = this.#held();
+      const ownObjects = this.#openOwnObjects();
       if (this.#isLookWanted || ownObjects.isLookDue) {
         const isLossAccepted = this.#isLossAccepted;
         await ownObjects.look(settings, isLossAccepted);
@@ -188,7 +188,7 @@ export class MoveWork {
     return present(this.#options.bucket, 'the port of the bucket');
   }
 
-  #held(): OwnObjects {
+  #openOwnObjects(): OwnObjects {
     const partIds = (): Iterable<number> => this.#options.state.parts.keys();
     return (this.#ownObjects ??= new OwnObjects({ ...this.#options, bucket: this.#bucket, partIds }));
   }
@@ -312,11 +312,11 @@ export class MoveWork {
 
   /** This and the next throw BUCKET_UNAVAILABLE and the bucket's errors. */
   stores(): Promise<StoreInBucket[]> {
-    return this.#held().stores();
+    return this.#openOwnObjects().stores();
   }
 
   giveUp(store: string, members: readonly string[]): Promise<RemovedStore> {
-    return this.#held().giveUp(store, members);
+    return this.#openOwnObjects().giveUp(store, members);
   }
 
   status(): MovesStatus {

@@ -114,7 +114,7 @@ export class Ingest {
     return { samplesCount, duplicatesCount, rejections, written: written(samplesCount) };
   }
 
-  /** Registers the new series of the batch and leaves out deleted samples. Throws HEAD_MEMORY_FULL, and Doubt. */
+  /** Registers the new series of the batch and leaves out deleted samples. Throws HEAD_MEMORY_FULL, and OwnersNeeded. */
   take(batch: WireBatch, live: LiveHead, tombstones: TombstoneIndex, terms: TakeTerms): TakenRequest {
     const { takesCompanions = true } = terms;
     // A series that has only exemplars loses no samples if it is refused.
