@@ -6,7 +6,7 @@ import {
   ownReplicaLabel,
   type PlannedBlock,
   type PlannedHead,
-  tenantLabel,
+  mimirTenantLabel,
 } from '../import/index.ts';
 import { count } from './progress.ts';
 
@@ -74,8 +74,8 @@ function* notes({ blocks, heads, replicaLabels }: ImportPlan): Generator<string>
       : `The label ${name} seems to name a replica. It is stored as it is; with --replica-labels=${name}, nodes hide it.`;
   }
   const all = [...blocks, ...heads];
-  if (all.some(({ labels }) => labels.external.some(([name]) => name === tenantLabel))) {
-    yield `The label ${tenantLabel} keeps the folders apart. For other labels, import each folder alone with --label.`;
+  if (all.some(({ labels }) => labels.external.some(([name]) => name === mimirTenantLabel))) {
+    yield `The label ${mimirTenantLabel} keeps the folders apart. For other labels, import each folder alone with --label.`;
   }
   const lacksLabels = heads.length > 0 || blocks.some(({ meta }) => meta.externalLabels === undefined);
   if (lacksLabels && all.every(({ labels }) => labels.added.length === 0)) {

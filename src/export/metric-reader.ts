@@ -150,7 +150,7 @@ export class MetricReader {
         if (done) return true;
         series = value;
       } catch (error) {
-        if (!hasCode(error, 'EXPORT_INTERRUPTED') && !hasCode(error, 'EXPORT_TOO_LARGE')) throw error;
+        if (!hasCode(error, 'EXPORT_INTERRUPTED', 'EXPORT_TOO_LARGE')) throw error;
         received.error = error;
         return false;
       }

@@ -1,4 +1,4 @@
-// What the directory of a block says about it: `meta.json` with the additions of Thanos and Mimir, and marks.
+// What the directory of a block says about it: `meta.json` with the additions of Thanos and Mimir, and deletion marks.
 import { hasCode } from '../base/index.ts';
 import { inputProblem } from './damage.ts';
 import { join, readWhole, type SourceTree } from './file-window.ts';

@@ -9,7 +9,7 @@ export {
   planImport,
   type PlannedBlock,
   type PlannedHead,
-  tenantLabel,
+  mimirTenantLabel,
 } from './plan.ts';
 export type { SendWrite } from './requests.ts';
 export type { Sending } from './series-sender.ts';

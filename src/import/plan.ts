@@ -8,7 +8,7 @@ import type { LabelPairs, SourceLabels } from './source-labels.ts';
 import { subtractRanges, type SourceRange } from './time-ranges.ts';
 
 /** The label by which Mimir shows the tenant in a query over several of them. */
-export const tenantLabel = '__tenant_id__';
+export const mimirTenantLabel = '__tenant_id__';
 /** The replica label that every node knows. */
 export const ownReplicaLabel = '__replica__';
 /** A bucket does not say which labels its Thanos takes for replicas. These are the names in use. */
@@ -64,7 +64,7 @@ export function planImport(tree: SourceTree, options: ImportChoices): ImportPlan
   for (const { directory: folder, blocks: found, hasHead } of folders) {
     const tenant = tenants.get(folder);
     const labelsOf = (external: LabelPairs): SourceLabels => ({
-      external: tenant === undefined ? external : [[tenantLabel, tenant], ...external],
+      external: tenant === undefined ? external : [[mimirTenantLabel, tenant], ...external],
       added: options.labels,
     });
     const whole = found.flatMap((each) => (each.state === 'whole' ? each.meta : []));
@@ -123,7 +123,7 @@ function endOfBlocks(blocks: readonly BlockMeta[]): number {
   return cut.reduce((endMs, { maxTimeMs }) => Math.max(endMs, maxTimeMs), -Infinity);
 }
 
-/** The value of `tenantLabel` by folder. Empty unless series of different folders could otherwise become one. */
+/** The value of `mimirTenantLabel` by folder. Empty unless series of different folders could otherwise become one. */
 function tenantsOf(all: readonly SourceFolder[]): ReadonlyMap<string, string> {
   const folders = all.filter(({ directory }) => !snapshotName.test(directory));
   const labelSets = folders.flatMap(({ blocks, hasHead }) => {

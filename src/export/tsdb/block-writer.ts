@@ -3,7 +3,7 @@
 // when it starts.
 //
 // A block must not harm the Prometheus that takes it. Prometheus drops from its head and WAL all that is older than the
-// end of its newest block, and refuses samples before that time. Two marks in `meta.json` prevent this:
+// end of its newest block, and refuses samples before that time. Two fields in `meta.json` prevent this:
 // - It leaves out blocks with the hint `from-out-of-order` when it looks for the newest one. All blocks have the hint.
 // - The hint is lost if Prometheus merges the block with older ones of its own. So a recent block is also marked as
 //   `failed`, which keeps it out of such merges. It is still read, and merged with Prometheus's block of the same window.

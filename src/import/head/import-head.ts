@@ -128,7 +128,7 @@ class HeadImport {
         } else if (type === recordType.exemplars) await this.#sendExemplars(reader);
         else if (!knownTypes.has(type)) report(`a record has the type ${type}, which may be of a newer Prometheus`);
       } catch (error) {
-        if (!hasCode(error, 'DECODE_SHORT') && !hasCode(error, 'DECODE_OVERLONG')) throw error;
+        if (!hasCode(error, 'DECODE_SHORT', 'DECODE_OVERLONG')) throw error;
         report(inputProblem(error));
       }
     }

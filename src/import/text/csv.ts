@@ -57,7 +57,7 @@ export async function readCsv(source: TextSource, samples: SampleSender, reading
       const cells = rows.split(line);
       if (!cells) continue;
       const time = cells[header.timeAt] ?? '';
-      if (!(time.charCodeAt(0) <= nine) && isTimeName(time, reading) && isHeader(cells, reading)) {
+      if (!(time.charCodeAt(0) <= codeOfNine) && isTimeName(time, reading) && isHeader(cells, reading)) {
         header = describeHeader(cells, separator, header.clockAt === undefined ? [] : examples, reading);
         table = tableOf(header, cellReading);
         source.noteMissingLineEnd();
@@ -75,7 +75,7 @@ export async function readCsv(source: TextSource, samples: SampleSender, reading
 }
 
 /** Times begin with a digit, and names of columns hardly ever do. */
-const nine = 57;
+const codeOfNine = 57;
 
 function refuseUnnamed(cells: readonly string[], { names }: CsvHeader): void {
   const at = cells.findIndex((cell, index) => cell !== '' && !names[index]);

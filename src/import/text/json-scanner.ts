@@ -6,7 +6,7 @@ import { inQuotes, shortened, TextProblem, type TextSource } from '../../wire/te
 const partCharactersMax = mib;
 
 const comma = 44;
-const bracket = 93;
+const closingBracket = 93;
 
 export class JsonScanner {
   /** False for JSON lines, in which a line end inside an object shows that the line is damaged. */
@@ -106,12 +106,12 @@ export class JsonScanner {
       for (let end = source.at; end < text.length; end++) {
         const code = text.charCodeAt(end);
         if (code <= 32) hasSpaces = true;
-        if (code !== comma && code !== bracket) continue;
+        if (code !== comma && code !== closingBracket) continue;
         const element = text.slice(source.at, end);
         source.at = end + 1;
         if (hasSpaces) this.#endLinesOf(element);
         add(hasSpaces ? element.trim() : element);
-        if (code === bracket) return;
+        if (code === closingBracket) return;
         hasSpaces = false;
       }
       await this.#more();
