@@ -9,10 +9,9 @@ export type {
 } from '../api/index.ts';
 export { mayStop } from './cluster/may-stop.ts';
 export type { ClusterStatusPage } from './cluster/status.ts';
-export { formatHostPort, type NodeConfig, type NodeFacts, parseConfig } from './config.ts';
+export { type NodeConfig, parseConfig } from './config.ts';
 export { planMemory } from './memory-plan.ts';
 export { type StartedNode, startNode } from './node.ts';
-export type { NodePorts } from './services.ts';
 export {
   environmentName,
   type OptionGroup,

@@ -40,22 +40,20 @@ export async function startNode(
   facts: NodeFacts,
 ): Promise<StartedNode> {
   const lock = ports.disk.lock(lockPath);
-  if (!config.cluster && ports.disk.exists(clusterRecordPath)) {
-    lock.release();
-    throw new TimbalaError(
-      'CLUSTER_EXPECTED',
-      `${config.dataDirectory} belongs to a member of a cluster; start it with --peers or --gossip-bind-addr. ` +
-        'To open a copy by itself, give it an address that no member has: --gossip-bind-addr=127.0.0.1:17946',
-    );
-  }
-  let documents: DocumentSet;
+  let node: Node;
   try {
-    documents = openDocuments(ports, config.cluster !== undefined);
+    if (!config.cluster && ports.disk.exists(clusterRecordPath)) {
+      throw new TimbalaError(
+        'CLUSTER_EXPECTED',
+        `${config.dataDirectory} belongs to a member of a cluster; start it with --peers or --gossip-bind-addr. ` +
+          'To open a copy by itself, give it an address that no member has: --gossip-bind-addr=127.0.0.1:17946',
+      );
+    }
+    node = new Node(config, modules, ports, facts, lock, openDocuments(ports, config.cluster !== undefined));
   } catch (error) {
     lock.release();
     throw error;
   }
-  const node = new Node(config, modules, ports, facts, lock, documents);
   try {
     await Promise.race([node.listen(), node.failed]);
   } catch (error) {

@@ -15,7 +15,7 @@ import {
   withoutPassword,
   yearMs,
 } from '../base/index.ts';
-import { compileRegex, valueKindLabel } from '../model/index.ts';
+import { compileRegex, tenantLabel, valueKindLabel } from '../model/index.ts';
 import { translationStrategies, usualOtlpSettings } from '../wire/index.ts';
 import { memoryBytesMin } from './memory-plan.ts';
 
@@ -208,7 +208,7 @@ function parseHostNames(text: string, context: z.RefinementCtx): string[] {
 
 /** Series that differ in one of these are different series, even if one server has scraped them. */
 const identifyingLabels = ['__name__', '__type__', '__unit__', 'job', 'instance', 'le', 'quantile'];
-const reservedLabels = ['__tenant__', valueKindLabel];
+const reservedLabels = [tenantLabel, valueKindLabel];
 
 function parseReplicaLabels(text: string, context: z.RefinementCtx): string[] {
   const names = text.split(',').flatMap((each) => each.trim() || []);

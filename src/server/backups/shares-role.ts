@@ -1,16 +1,13 @@
 // The share worker: does this node's work for backups and restores. It has the low priority of the compactor.
 import { RpcPeer, type Served, Transferred } from '../../base/index.ts';
-import { PieceFiles, surveyStore, totalOfExtent } from '../../storage/index.ts';
+import { surveyStore, totalOfExtent } from '../../storage/index.ts';
 import type { ShareMethods } from './share-protocol.ts';
-import { openRoleReader } from '../storage/role-reader.ts';
-import { type RoleContext, storagePorts, type StorageStart } from '../role.ts';
+import { openRolePieces } from '../storage/role-reader.ts';
+import type { RoleContext } from '../role.ts';
 
 export async function startSharesRole(role: RoleContext): Promise<void> {
   role.ports.lowerThreadPriority(10);
-  const start = role.start as StorageStart;
-  const { pieceIndexBytesMax: indexMemoryBytesMax, pieceCacheBytesMax: cacheBytesMax } = start.memory;
-  const reader = await openRoleReader(role, cacheBytesMax);
-  const files = new PieceFiles({ ...storagePorts(role.ports, start), reader, indexMemoryBytesMax, cacheBytesMax });
+  const { reader, files } = await openRolePieces(role);
   const handlers: Served<ShareMethods> = {
     survey: () => surveyStore(reader, role.ports.clock.nowMs()),
     total: ({ extent, of }) => totalOfExtent(reader, extent, of),

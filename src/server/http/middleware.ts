@@ -74,14 +74,14 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
       : undefined;
     const room = access === 'write' ? guards.writeRoom : guards.formRoom;
     const sharer = guards.tenantSwitch.isOn ? onlyTenant(caller.tenants) : undefined;
-    const roomed = new RoomedRequest(request, caller, (bytes) => room.enter(bytes, sharer), followed?.span);
+    const counted = new CountedRequest(request, caller, (bytes) => room.enter(bytes, sharer), followed?.span);
     let status = 500;
     try {
-      const given = await handler(roomed);
+      const given = await handler(counted);
       ({ status } = given);
       return given;
     } finally {
-      roomed.release();
+      counted.release();
       followed?.end(status);
     }
   };
@@ -135,21 +135,21 @@ async function audited(
 ): Promise<HttpAnswer> {
   const hasBinaryBody = bodyType !== undefined;
   const { user } = caller;
-  const roomed = new RoomedRequest(
+  const counted = new CountedRequest(
     request,
     caller,
     (bytes) => formRoom.enter(bytes),
     undefined,
     (body) => entry?.start(hasBinaryBody ? undefined : body),
   );
-  const entry = refused ? undefined : audit.open(roomed, user);
+  const entry = refused ? undefined : audit.open(counted, user);
   let given = refused;
   try {
-    if (given) await audit.refused(roomed, user, given, hasBinaryBody);
-    else given = await handler(roomed);
+    if (given) await audit.refused(counted, user, given, hasBinaryBody);
+    else given = await handler(counted);
     return given;
   } finally {
-    roomed.release();
+    counted.release();
     entry?.end(given);
   }
 }
@@ -167,7 +167,7 @@ function logInPath({ path, queryText }: HttpRequest, up: string): string {
 }
 
 /** A request whose body counts in a BodyRoom from its first byte until its answer begins. */
-class RoomedRequest implements HttpRequest {
+class CountedRequest implements HttpRequest {
   readonly method: string;
   readonly path: string;
   readonly parameters: HttpRequest['parameters'];

@@ -48,7 +48,7 @@ export const parameterDescriptions: Readonly<Record<string, ParameterDescription
   metric_name_pattern: parameter('string', 'timbala_.*', 'a regular expression that whole names have to match'),
   name: parameter('string', 'global', 'name of the document'),
   node: parameter('string', '10.0.0.3:7946', 'name of the node'),
-  store: parameter('string', '0f3c5e7a9b1d4f6082a4c6e8f0b2d4e6', 'The id of a store in the bucket'),
+  store: parameter('string', '0f3c5e7a9b1d4f6082a4c6e8f0b2d4e6', 'id of a store in the bucket'),
   partial_response: parameter('boolean', 'true', 'false: an error instead of an answer that may lack samples'),
   position: parameter('integer', '0', 'which of the rules with this name, from 0'),
   mode: parameter('string', 'fill', 'fill stores what is missing; preview, admit and refill replace a history'),

@@ -5,7 +5,7 @@ import { type ApiCall, ApiError, errorAnswer, readParameterTexts, tenantsOf, toA
 import { errorMessage, mib, RpcPeer, secondMs, type Span, type Transferred } from '../../base/index.ts';
 import { type ClusterReads, ReadService } from '../../distributed/index.ts';
 import { defaultTenant, tenantsText } from '../../model/index.ts';
-import type { Clock, HttpAnswer, HttpRequest, Log, Timer, WorkerHandle, Workers } from '../../ports/index.ts';
+import type { Clock, HttpAnswer, HttpRequest, Log, WorkerHandle, Workers } from '../../ports/index.ts';
 import { chooseEncoding } from './answer-encoder.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
 import { queryStuckMs, queryTimeoutMs, threadIdleMsMax } from '../bounds.ts';
@@ -135,7 +135,7 @@ export class QueryPool {
       worker.isOpen = true;
     };
     peer.call('opened', undefined).then(open, () => undefined); // if the worker dies first, its end is handled below
-    void handle.ended.then((reason) => this.#bury(worker, reason));
+    void handle.ended.then((reason) => this.#noteEnd(worker, reason));
     if (this.#workers.size > 1) this.#endWhenIdle(worker);
     return worker;
   }
@@ -154,7 +154,7 @@ export class QueryPool {
     void worker.handle.terminate();
   }
 
-  #bury(worker: QueryWorker, reason: unknown): void {
+  #noteEnd(worker: QueryWorker, reason: unknown): void {
     const { log, clock, ingester, compactor } = this.#options;
     worker.death ??= reason;
     const wasIdle = !this.#workers.delete(worker);
@@ -232,13 +232,11 @@ export class QueryPool {
 
   async #run(call: QueryCall, span: Span | undefined): Promise<HttpAnswer> {
     const worker = this.#leastBusy();
-    worker.activeCount++;
     const traceId = span?.traceId ?? '';
     const evaluation = span?.begin('evaluate', { worker: worker.id });
     this.#reads?.trace(call.id, evaluation);
-    const stuck = this.#watchStuck(worker, call, traceId);
     try {
-      const head = await worker.peer.call('answer', call);
+      const head = await this.#occupy(worker, call, traceId, worker.peer.call('answer', call));
       if (head.errorText !== undefined) {
         const { id, endpoint } = call;
         const { status, errorText } = head;
@@ -247,12 +245,7 @@ export class QueryPool {
       const headers = { 'content-type': 'application/json', vary: 'accept-encoding', ...head.headers };
       const body = head.isLast ? head.chunk : this.#stream(worker, call.id, head.chunk);
       return { status: head.status, headers, body };
-    } catch (error) {
-      throw worker.death === undefined ? error : deathError(worker.death);
     } finally {
-      worker.activeCount--;
-      worker.usedMs = this.#options.clock.monotonicMs();
-      stuck.cancel();
       this.#reads?.trace(call.id, undefined);
       evaluation?.end();
     }
@@ -288,22 +281,12 @@ export class QueryPool {
       progress: new QueryProgress().memory,
     };
     const worker = this.#bestForRules(pace);
-    worker.activeCount++;
+    const logged = { id: call.id, endpoint: 'rules', parameterTexts: queries.map(({ text }) => text) } as const;
     worker.rulesCounts[pace]++;
-    const stuck = this.#watchStuck(
-      worker,
-      { ...call, endpoint: 'rules', parameterTexts: queries.map(({ text }) => text) },
-      '',
-    );
     try {
-      return await worker.peer.call('evaluate', call);
-    } catch (error) {
-      throw worker.death === undefined ? error : deathError(worker.death);
+      return await this.#occupy(worker, logged, '', worker.peer.call('evaluate', call));
     } finally {
-      worker.activeCount--;
       worker.rulesCounts[pace]--;
-      worker.usedMs = this.#options.clock.monotonicMs();
-      stuck.cancel();
     }
   }
 
@@ -329,29 +312,38 @@ export class QueryPool {
   async #evaluateSteps(worker: QueryWorker, call: StepsCall): Promise<Transferred<StepsMessage> | undefined> {
     const [helper] = this.#idleBeside(worker);
     if (!helper) return undefined;
-    helper.activeCount++;
-    const stuck = this.#watchStuck(helper, call, '');
     try {
-      const message = await helper.peer.call('evaluateSteps', call);
+      const message = await this.#occupy(helper, call, '', helper.peer.call('evaluateSteps', call));
       this.partsSharedCount++;
       return transferSteps(message);
     } catch {
       // The worker that asked evaluates these steps itself, and reports the error if it happens again.
       return undefined;
-    } finally {
-      helper.activeCount--;
-      helper.usedMs = this.#options.clock.monotonicMs();
-      stuck.cancel();
     }
   }
 
   /**
-   * Replaces the worker if it does not answer in time. A query checks its deadline after every batch, so one that
-   * misses it is stuck.
+   * Counts the worker as busy until `answer` settles, and replaces it if that takes too long. A query checks its deadline
+   * after every batch, so one that misses it is stuck.
    */
-  #watchStuck(worker: QueryWorker, call: LoggedCall, traceId: string): Timer {
+  async #occupy<Answer>(
+    worker: QueryWorker,
+    call: LoggedCall,
+    traceId: string,
+    answer: Promise<Answer>,
+  ): Promise<Answer> {
     const { clock } = this.#options;
-    return clock.setTimer(queryTimeoutMs + queryStuckMs, () => this.#endStuck(worker, call, traceId));
+    worker.activeCount++;
+    const stuck = clock.setTimer(queryTimeoutMs + queryStuckMs, () => this.#endStuck(worker, call, traceId));
+    try {
+      return await answer;
+    } catch (error) {
+      throw worker.death === undefined ? error : deathError(worker.death);
+    } finally {
+      worker.activeCount--;
+      worker.usedMs = clock.monotonicMs();
+      stuck.cancel();
+    }
   }
 
   #endStuck(worker: QueryWorker, { id, endpoint, parameterTexts }: LoggedCall, traceId: string): void {

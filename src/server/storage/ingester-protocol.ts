@@ -1,8 +1,7 @@
 // The calls of the main thread to the ingester and to the compactor. Bodies of writes lie in shared buffers that the
 // main thread owns. The ingester no longer reads a buffer after its answer.
 import type { Limits } from '../../limits/index.ts';
-import type { Tenants } from '../../model/index.ts';
-import type { WantedRetention } from '../../model/index.ts';
+import type { Tenants, WantedRetention } from '../../model/index.ts';
 import type { Channel } from '../../ports/index.ts';
 import type {
   BucketSettings,
