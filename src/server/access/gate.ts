@@ -159,6 +159,8 @@ export class Gate {
     const [anyHash] = users.values();
     if (anyHash === undefined) return false;
     const isRight = await this.#passwords.isRight(password, hash ?? anyHash);
+    // The file may have changed meanwhile. Callers take roles and hash from the new one, where a removed user would count as admin.
+    if (this.#config.users.get(user) !== hash) return this.#isRight(user, password);
     return isRight && hash !== undefined;
   }
 
