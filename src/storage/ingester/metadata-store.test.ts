@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { hourMs, mib, minuteMs, yearMs } from '../../base/index.ts';
 import type { MetricMetadata } from '../../wasm/index.ts';
 import { defaultIngesterLimits } from './limits.ts';
+import { keyOf } from './metadata-entries.ts';
 import { MetadataStore } from './metadata-store.ts';
 
 const entry = (metric: string, help: string): MetricMetadata => ({ metric, type: 'counter', help, unit: '' });
@@ -133,4 +134,12 @@ test('stores become equal after any writes and exchanges, also at their limits',
     }),
     { seed: 47, numRuns: 200 },
   );
+});
+
+test('the tenant default does not get the entry of another tenant by asking for its key', () => {
+  const store = newStore();
+  store.add([entry('a', 'of team-a')], 0, 'team-a');
+  assert.deepEqual(store.page('a', ['team-a']).entries, [entry('a', 'of team-a')]);
+  assert.deepEqual(store.page(keyOf('team-a', 'a')).entries, []);
+  assert.deepEqual(store.of([keyOf('team-a', 'a')], ['default', 'team-b']), []);
 });

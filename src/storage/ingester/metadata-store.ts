@@ -179,14 +179,14 @@ export class MetadataStore {
 
   /** The known entries of these metrics. If several tenants have one, that of any of them. */
   of(metrics: readonly string[], tenants: Tenants = defaultTenants): MetricMetadata[] {
-    const wanted = new Set(metrics);
-    const found =
-      tenants === 'all'
-        ? this.page(undefined, tenants).entries.filter(({ metric }) => wanted.has(metric))
-        : tenants
-            .flatMap((tenant) => metrics.flatMap((metric) => this.#byMetric.get(keyOf(tenant, metric)) ?? []))
-            .map(shown);
-    return oneForEachMetric(found);
+    if (tenants === 'all') {
+      const wanted = new Set(metrics);
+      return this.page(undefined, tenants).entries.filter(({ metric }) => wanted.has(metric));
+    }
+    // With `default`, such a name would be the key of another tenant's entry.
+    const names = metrics.filter((name) => !name.startsWith(tenantDelimiter));
+    const found = tenants.flatMap((tenant) => names.flatMap((name) => this.#byMetric.get(keyOf(tenant, name)) ?? []));
+    return oneForEachMetric(found.map(shown));
   }
 
   /** The entry of one metric, or all entries by name. */
