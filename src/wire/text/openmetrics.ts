@@ -72,8 +72,7 @@ class LineReader {
       if (!this.#hasEnded) this.#source.noteMissingLineEnd();
       return this.#families.readComment(line);
     }
-    const known = this.#seriesText;
-    if (!this.#series || line.slice(0, known.length) !== known || !isSpace(line.charCodeAt(known.length))) {
+    if (!this.#series || !beginsWithSeries(line, this.#seriesText)) {
       const end = seriesEnd(line);
       if (end < 0) throw new TextProblem('the labels do not end: a quote or } is missing');
       this.#seriesText = line.slice(0, end);
@@ -153,6 +152,12 @@ class LineReader {
 /** `promtool tsdb dump` writes the name among the labels, which the formats of Prometheus do not. */
 const isDumped = (series: string): boolean =>
   series.startsWith(`{${metricNameLabel}="`) || (series.startsWith('{') && series.includes(`", ${metricNameLabel}="`));
+
+function beginsWithSeries(line: string, series: string): boolean {
+  if (line.slice(0, series.length) !== series || !isSpace(line.charCodeAt(series.length))) return false;
+  // After a name alone, labels may still follow the spaces.
+  return line.charCodeAt(afterSpaces(line, series.length)) !== brace || series.endsWith('}');
+}
 
 const isSpace = (code: number): boolean => code === space || code === tab;
 

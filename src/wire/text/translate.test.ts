@@ -1,0 +1,18 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { mib } from '../../base/index.ts';
+import { translateText } from './translate.ts';
+
+const translated = (text: string): ReturnType<typeof translateText> =>
+  translateText(Buffer.from(text), { labels: [], timeMs: 1_700_000_000_000 }, mib);
+
+test('labels may follow a name after spaces, also if the line before has that name alone', async () => {
+  assert.deepEqual(await translated('up 1\nup {job="a"} 2\nup\t 3\n'), await translated('up 1\nup{job="a"} 2\nup 3\n'));
+});
+
+test('a native histogram is recognised after a float of its series', async () => {
+  await assert.rejects(
+    translated('a{b="c"} 1\na{b="c"} {count:1}\n'),
+    /line 2: the text format has no native histograms/,
+  );
+});
