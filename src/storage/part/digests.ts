@@ -2,7 +2,7 @@
 import { assert, ByteReader, ByteWriter, kib, partitionsCount, present } from '../../base/index.ts';
 import { type BlockFileWriter, blockKind } from '../index/block-file.ts';
 import { type BlockTree, BlockTreeWriter, type Leaf } from '../index/block-tree.ts';
-import { boundedCount } from '../index/series-index.ts';
+import { boundedCount } from '../index/series-leaves.ts';
 import type { TreeRoot } from './meta.ts';
 import type { PartitionDigest } from './types.ts';
 

@@ -7,7 +7,7 @@ import { SimDisk } from '../../../sim/disk.ts';
 import { hourMs, TimbalaError } from '../../base/index.ts';
 import { Labels, SampleBuffer } from '../../model/index.ts';
 import { BlockFile, blockAlignment, blockHeaderBytes, blockKind, type BlockPointer } from '../index/block-file.ts';
-import { decodeNamesLeaf, decodePairsLeaf, decodePostingsLeaf, decodeSeriesLeaf } from '../index/series-index.ts';
+import { decodeNamesLeaf, decodePairsLeaf, decodePostingsLeaf, decodeSeriesLeaf } from '../index/series-leaves.ts';
 import { decodeDigestsLeaf } from './digests.ts';
 import { Part, PartCaches } from './index.ts';
 import { partFile, readFooter, readMeta } from './meta.ts';

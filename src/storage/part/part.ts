@@ -16,14 +16,8 @@ import type { Holder, PartCaches } from '../index/block-cache.ts';
 import { BlockFile, blockKind, type BlockPointer } from '../index/block-file.ts';
 import { BlockTree, type Leaf, type LeafDecoder } from '../index/block-tree.ts';
 import { compareLabelBytes } from '../index/label-rows.ts';
-import {
-  decodeNamesLeaf,
-  decodePairsLeaf,
-  decodePostingsLeaf,
-  decodeSeriesLeaf,
-  type KeepsTimeline,
-  SeriesIndex,
-} from '../index/series-index.ts';
+import { type KeepsTimeline, SeriesIndex } from '../index/series-index.ts';
+import { decodeNamesLeaf, decodePairsLeaf, decodePostingsLeaf, decodeSeriesLeaf } from '../index/series-leaves.ts';
 import { decodeDigestsLeaf, type DigestsLeaf, DigestTable, findDigests, partitionOf, readDigests } from './digests.ts';
 import { decodePartitionsLeaf, findPositions, type PartitionsLeaf } from './partitions.ts';
 import { decodeHistogramsLeaf, findHistograms, type HistogramsLeaf } from './histograms.ts';

@@ -3,7 +3,7 @@
 import { ByteReader, ByteWriter, kib, partitionsCount, TimbalaError } from '../../base/index.ts';
 import { type BlockFileWriter, blockKind } from '../index/block-file.ts';
 import { type BlockTree, BlockTreeWriter, type Leaf } from '../index/block-tree.ts';
-import { boundedCount } from '../index/series-index.ts';
+import { boundedCount } from '../index/series-leaves.ts';
 import type { TreeRoot } from './meta.ts';
 
 const leafBytesMax = 16 * kib;

@@ -4,7 +4,7 @@ import { rollupAt, type RollupField, type Rollups, rollupWidth } from '../../mod
 import { type PagesKernel, pageSamplesMax } from '../../wasm/index.ts';
 import { CachedNumbers } from '../index/block-cache.ts';
 import type { BlockTree, Leaf } from '../index/block-tree.ts';
-import { boundedCount } from '../index/series-index.ts';
+import { boundedCount } from '../index/series-leaves.ts';
 import { findHistograms, type HistogramsLeaf } from './histograms.ts';
 import { entryKind, hourFlag } from './rollup-writer.ts';
 import type { TimeInterval } from './types.ts';

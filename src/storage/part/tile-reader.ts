@@ -5,7 +5,7 @@ import { pageBaseSlots, pageFlagStale, pageKind, pageKindMask, type PagesKernel 
 import type { Cached } from '../index/block-cache.ts';
 import { type BlockFile, blockKind, type BlockPointer } from '../index/block-file.ts';
 import type { BlockTree, Leaf } from '../index/block-tree.ts';
-import { boundedCount } from '../index/series-index.ts';
+import { boundedCount } from '../index/series-leaves.ts';
 import type { TimelinePages } from './timeline-reader.ts';
 
 /** The frames of one tile, ordered by stripe, series and page. */

@@ -4,7 +4,7 @@ import { ByteReader, errorMessage, hasCode, present, TimbalaError } from '../../
 import type { PagesKernel } from '../../wasm/index.ts';
 import { type Cached, CachedNumbers, type PartCaches } from '../index/block-cache.ts';
 import type { BlockTree, Leaf } from '../index/block-tree.ts';
-import { boundedCount } from '../index/series-index.ts';
+import { boundedCount } from '../index/series-leaves.ts';
 import { lowerBound, slotWidthsMs, stripeOf } from './slots.ts';
 
 /**

@@ -1,0 +1,155 @@
+// Decodes the leaves of a part's index: names, pairs, postings and series (docs/formats/index.md). Damage ends in a DECODE_… error, before
+// it can cause a large allocation.
+import { ByteReader, TimbalaError } from '../../base/index.ts';
+import type { Labels } from '../../model/index.ts';
+import { longTextBytes } from '../label-memory.ts';
+import type { Leaf } from './block-tree.ts';
+import { type StringTable, StringTableBuilder } from './string-table.ts';
+
+/** Limit for long strings in the label sets that a leaf keeps, per series of the leaf. */
+const keptTextBytesPerRow = 128;
+/** Limit for the labels of all series in a leaf. Without it, a small damaged leaf of shared labels could expand to any size. */
+const leafPairsMax = 4 * 1024 * 1024;
+
+export interface NamesLeaf extends Leaf {
+  readonly names: StringTable;
+  /** The first pair of each name. */
+  readonly firstPairs: Uint32Array;
+}
+
+export interface PairsLeaf extends Leaf {
+  readonly nameIds: Uint32Array;
+  readonly values: StringTable;
+  readonly seriesCounts: Uint32Array;
+  /** The offset of the posting list in the stream. If the pair has a single series, the position of that series. */
+  readonly listStarts: Float64Array;
+  readonly listBytes: Uint32Array;
+}
+
+export interface PostingsLeaf extends Leaf {
+  readonly bytes: Uint8Array;
+}
+
+export interface SeriesLeaf extends Leaf {
+  /** The pairs of row i are pairs[ends[i − 1]..ends[i]). */
+  readonly ends: Uint32Array;
+  readonly pairs: Uint32Array;
+  readonly timelines: Uint32Array;
+  readonly labels: KeptLabels;
+}
+
+/** Keeps label sets of a leaf that were read before, by row. Label sets with too many long strings are not kept. */
+class KeptLabels {
+  readonly #rows: (Labels | undefined)[];
+  #textBytesLeft: number;
+
+  constructor(count: number) {
+    this.#rows = Array<Labels | undefined>(count);
+    this.#textBytesLeft = keptTextBytesPerRow * count;
+  }
+
+  get(row: number): Labels | undefined {
+    return this.#rows[row];
+  }
+
+  add(row: number, labels: Labels): void {
+    const textBytes = longTextBytes(labels, this.#rows[row - 1]);
+    if (textBytes > this.#textBytesLeft) return;
+    this.#textBytesLeft -= textBytes;
+    this.#rows[row] = labels;
+  }
+}
+
+export function decodeNamesLeaf(payload: Uint8Array, firstOrdinal: number): NamesLeaf {
+  const reader = new ByteReader(payload);
+  const count = boundedCount(reader);
+  const names = new StringTableBuilder(count);
+  const firstPairs = new Uint32Array(count);
+  for (let i = 0; i < count; i++) {
+    names.readFrontCoded(reader);
+    firstPairs[i] = reader.uvarint();
+  }
+  const table = names.finish();
+  return { firstOrdinal, count, names: table, firstPairs, sizeBytes: 2 * table.bytesCount + 96 * count };
+}
+
+export function decodePairsLeaf(payload: Uint8Array, firstOrdinal: number): PairsLeaf {
+  const reader = new ByteReader(payload);
+  const count = boundedCount(reader);
+  let nameId = reader.uvarint();
+  let stream = reader.uvarint();
+  const values = new StringTableBuilder(count);
+  const nameIds = new Uint32Array(count);
+  const seriesCounts = new Uint32Array(count);
+  const listStarts = new Float64Array(count);
+  const listBytes = new Uint32Array(count);
+  for (let i = 0; i < count; i++) {
+    nameId += reader.uvarint();
+    nameIds[i] = nameId;
+    values.readFrontCoded(reader);
+    seriesCounts[i] = reader.uvarint();
+    const last = reader.uvarint();
+    if (seriesCounts[i] === 1) {
+      listStarts[i] = last;
+    } else {
+      listStarts[i] = stream;
+      listBytes[i] = last;
+      stream += last;
+    }
+  }
+  const table = values.finish();
+  const sizeBytes = 2 * table.bytesCount + 96 * count;
+  return { firstOrdinal, count, nameIds, values: table, seriesCounts, listStarts, listBytes, sizeBytes };
+}
+
+export function decodePostingsLeaf(payload: Uint8Array, firstOrdinal: number): PostingsLeaf {
+  return { firstOrdinal, count: 1, bytes: payload, sizeBytes: payload.length + 64 };
+}
+
+export function decodeSeriesLeaf(payload: Uint8Array, firstOrdinal: number): SeriesLeaf {
+  const reader = new ByteReader(payload);
+  const count = boundedCount(reader);
+  const ends = new Uint32Array(count);
+  const timelines = new Uint32Array(count);
+  const pairs = readRows(reader, ends, timelines);
+  const labels = new KeptLabels(count);
+  const sizeBytes = 12 * count + 12 * pairs.length + 160 * count;
+  return { firstOrdinal, count, ends, pairs: new Uint32Array(pairs), timelines, labels, sizeBytes };
+}
+
+/** Returns the pairs of all rows. V8 compiles this loop while it first runs, and would discard it again at any code that followed. */
+function readRows(reader: ByteReader, ends: Uint32Array, timelines: Uint32Array): number[] {
+  const pairs: number[] = [];
+  let previousStart = 0;
+  let previousCount = 0;
+  let timeline = 0;
+  for (let row = 0; row < ends.length; row++) {
+    const start = pairs.length;
+    const rowCount = reader.uvarint();
+    const prefix = reader.uvarint();
+    const suffix = reader.uvarint();
+    if (prefix + suffix > rowCount || prefix + suffix > previousCount || start + rowCount > leafPairsMax) {
+      throw new TimbalaError('DECODE_SERIES', `row ${row} has or shares more labels than there can be`);
+    }
+    for (let i = 0; i < rowCount; i++) {
+      const before = i < previousCount ? (pairs[previousStart + i] as number) : 0;
+      pairs.push(i < prefix || i >= rowCount - suffix ? before : before + reader.varint());
+    }
+    timeline += reader.varint();
+    timelines[row] = timeline;
+    ends[row] = pairs.length;
+    previousStart = start;
+    previousCount = rowCount;
+  }
+  return pairs;
+}
+
+/**
+ * Reads the number of entries at the start of a leaf. Each entry takes at least a byte, so this keeps a damaged count from causing a large
+ * allocation.
+ */
+export function boundedCount(reader: ByteReader): number {
+  const count = reader.uvarint();
+  if (count === 0 || count > reader.remaining) throw new TimbalaError('DECODE_COUNT', `${count} entries in a leaf`);
+  return count;
+}
