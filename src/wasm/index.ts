@@ -21,15 +21,8 @@ export { HistogramsKernel } from './histograms.ts';
 export type { GroupedBatch, SampleBatch } from './sample-batch.ts';
 export { TextKernel } from './text.ts';
 export { type RefSet } from './head-ref-set.ts';
-export {
-  defaultWireLimits,
-  type SentExemplar,
-  type SentStarts,
-  type WireBatch,
-  WireKernel,
-  type WireLimits,
-  type WriteVersion,
-} from './wire.ts';
+export { defaultWireLimits, WireKernel, type WireLimits } from './wire.ts';
+export type { SentExemplar, SentStarts, WireBatch, WriteVersion } from './wire-batch.ts';
 export { familyName, metadataTypes, type MetricMetadata } from './wire-metadata.ts';
 export { ProtobufReader } from './wire-protobuf.ts';
 export { labelLimits, type RejectionReason, rejectionReasons, type WireRejection } from './wire-rejections.ts';

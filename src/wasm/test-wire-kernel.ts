@@ -7,7 +7,8 @@ import { loadTestModule } from './test-modules.ts';
 import { type ReferenceBatch, referenceSipHash } from './test-wire-reference.ts';
 import { maxMs, minMs, nowMs } from './test-wire-requests.ts';
 import { rejectedRef, unknownRef } from './head-contract.ts';
-import { type WireBatch, WireKernel, type WireLimits, type WriteVersion } from './wire.ts';
+import { WireKernel, type WireLimits } from './wire.ts';
+import type { WireBatch, WriteVersion } from './wire-batch.ts';
 
 export function createKernel(limits: Partial<WireLimits> = {}, seed = 1): WireKernel {
   const random = new SeededRandom(seed);

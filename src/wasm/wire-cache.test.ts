@@ -15,7 +15,7 @@ import {
   sampleField,
 } from './test-wire-requests.ts';
 import { unknownRef } from './head-contract.ts';
-import type { WireBatch } from './wire.ts';
+import type { WireBatch } from './wire-batch.ts';
 import {
   createKernel,
   decodeBody,

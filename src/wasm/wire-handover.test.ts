@@ -6,7 +6,8 @@ import { wrapSnappy } from '../wire/index.ts';
 import { createKernel, decodeBody, decodeSeries, FakeHead, oneSample, readBatch } from './test-wire-kernel.ts';
 import { maxMs, minMs, writeRequest } from './test-wire-requests.ts';
 import { symbolizedRequest } from './test-wire-symbols.ts';
-import type { WireBatch, WireKernel } from './wire.ts';
+import type { WireKernel } from './wire.ts';
+import type { WireBatch } from './wire-batch.ts';
 
 function allOf(batch: WireBatch, head: FakeHead): object {
   const { newSeriesCount, rejections, metadata } = batch;

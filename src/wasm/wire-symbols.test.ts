@@ -20,7 +20,8 @@ import {
   varintField,
 } from './test-wire-requests.ts';
 import { encodeSymbolizedRequest, type SymbolizedSeries, symbolizedRequest } from './test-wire-symbols.ts';
-import type { WireBatch, WireKernel } from './wire.ts';
+import type { WireKernel } from './wire.ts';
+import type { WireBatch } from './wire-batch.ts';
 
 const decode = (kernel: WireKernel, body: Uint8Array): WireBatch => decodeBody(kernel, body, minMs, maxMs, 2);
 const decodeAll = (kernel: WireKernel, series: readonly SymbolizedSeries[], symbols?: readonly string[]): WireBatch =>

@@ -8,7 +8,8 @@ import { SeededRandom } from '../base/index.ts';
 import { encodeWriteRequest, type WriteSeries } from '../wire/index.ts';
 import { loadTestModule } from './test-modules.ts';
 import { encodeSymbolizedRequest } from './test-wire-symbols.ts';
-import { WireKernel, type WriteVersion } from './wire.ts';
+import { WireKernel } from './wire.ts';
+import type { WriteVersion } from './wire-batch.ts';
 
 const seriesCount = Number(process.argv[2] ?? 100_000);
 const roundsCount = Number(process.argv[3] ?? 20);

@@ -19,7 +19,8 @@ import {
   sampleField,
 } from './test-wire-requests.ts';
 import { rejectedRef } from './head-contract.ts';
-import { type WireBatch, WireKernel } from './wire.ts';
+import { WireKernel } from './wire.ts';
+import type { WireBatch } from './wire-batch.ts';
 import {
   createKernel,
   decodeBody,
