@@ -3,7 +3,7 @@
 // Members of earlier versions are not asked.
 import { errorMessage } from '../base/index.ts';
 import type { Tenants } from '../model/index.ts';
-import type { Timer } from '../ports/index.ts';
+import { type Timer, waitAtMost } from '../ports/index.ts';
 import { bytes, type Encoded, list, optional, struct, text, uvarint } from './codec.ts';
 import type { Liveness, NodeName } from './contracts.ts';
 import type { Question } from './exchange.ts';
@@ -112,10 +112,7 @@ export class MemberForLimits {
   /** Resolves when this node knows the series that became active while it was away, or when it has waited long enough. */
   catchUp(): Promise<void> {
     const { state, timing } = this.#context;
-    return new Promise((resolve) => {
-      const timer = state.clock.setTimer(timing.askDeadlineMs, resolve);
-      void this.#fetchAll().then(() => resolve(timer.cancel()));
-    });
+    return waitAtMost(state.clock, timing.askDeadlineMs, this.#fetchAll());
   }
 
   async #fetchAll(): Promise<void> {

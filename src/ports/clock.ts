@@ -14,3 +14,18 @@ export interface Clock {
 export interface Timer {
   cancel(): void;
 }
+
+export function sleep(clock: Pick<Clock, 'setTimer'>, delayMs: number): Promise<void> {
+  return new Promise((resolve) => clock.setTimer(delayMs, resolve));
+}
+
+/** Settles like `work`, or resolves with undefined if that takes longer than `patienceMs`. The work goes on. */
+export function waitAtMost<Result>(
+  clock: Pick<Clock, 'setTimer'>,
+  patienceMs: number,
+  work: Promise<Result>,
+): Promise<Result | undefined> {
+  const late = Promise.withResolvers<undefined>();
+  const timer = clock.setTimer(patienceMs, () => late.resolve(undefined));
+  return Promise.race([work, late.promise]).finally(() => timer.cancel());
+}

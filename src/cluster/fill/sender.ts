@@ -1,7 +1,7 @@
 // The sender's side of filling: offers what this node has, makes the pieces that others ask for, and gives out their chunks at
 // the limited rate of copies. A piece is given up when its receiver has not asked about it for a while.
 import { errorMessage, mib, TimbalaError } from '../../base/index.ts';
-import type { Timer } from '../../ports/index.ts';
+import { type Timer, waitAtMost } from '../../ports/index.ts';
 import type { NodeName, OutgoingPiece } from '../contracts.ts';
 import type { FilledPartitions } from './filled.ts';
 import {
@@ -67,9 +67,7 @@ export class PieceSender {
       const piece = this.#open(request);
       this.#jobs.set(key, { piece, fileSizes: piece.then((opened) => opened?.fileSizes ?? []) });
     }
-    const waited = Promise.withResolvers<undefined>();
-    const timer = state.clock.setTimer(waitShare * timing.copyDeadlineMs, () => waited.resolve(undefined));
-    return Promise.race([this.#job(key).fileSizes, waited.promise]).finally(() => timer.cancel());
+    return waitAtMost(state.clock, waitShare * timing.copyDeadlineMs, this.#job(key).fileSizes);
   }
 
   /** The exchange has given this node all deletes that the receiver had when it asked. */

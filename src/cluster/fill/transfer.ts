@@ -1,6 +1,7 @@
 // Fetches one piece from one sender, chunk by chunk, and has the store check it.
 import { hasCode, TimbalaError } from '../../base/index.ts';
 import type { CheckedPiece, PieceChunk, PieceExtent } from '../../model/index.ts';
+import { sleep } from '../../ports/index.ts';
 import type { IncomingPiece, NodeName } from '../contracts.ts';
 import type { Question } from '../exchange.ts';
 import { PartitionSet } from '../partition-set.ts';
@@ -81,7 +82,7 @@ export class Transfer {
       } catch (error) {
         if (attempt === attemptsMax || !hasCode(error, ...passingCodes)) throw error;
       }
-      await new Promise<void>((resolve) => state.clock.setTimer(timing.askDeadlineMs / 2, resolve));
+      await sleep(state.clock, timing.askDeadlineMs / 2);
     }
   }
 }

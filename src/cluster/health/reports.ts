@@ -1,5 +1,6 @@
 // What members report for operators: version, disk, load, and how much copying is left. No decision depends on it.
 import { hasCode, secondMs } from '../../base/index.ts';
+import { waitAtMost } from '../../ports/index.ts';
 import { type Codec, type Encoded, boolean, lengthened, optional, struct, text, uvarint } from '../codec.ts';
 import type { NodeName } from '../contracts.ts';
 import { diskFailureCode } from '../disk-failure.ts';
@@ -104,12 +105,9 @@ export class Reports {
     const { clock, name } = this.#state;
     const others = this.#others();
     if (!this.#isAsking && clock.monotonicMs() - this.#askedMs >= freshMs) this.#asked = this.#askAll();
-    const patience = Promise.withResolvers<void>();
     // Nothing is known about a member that was never asked, until it has answered or failed to.
     const isAnyNew = others.some((member) => !this.#heard.has(member));
-    const timer = clock.setTimer(isAnyNew ? 2 * this.#deadlineMs : patienceMs, patience.resolve);
-    await Promise.race([this.#asked, patience.promise]);
-    timer.cancel();
+    await waitAtMost(clock, isAnyNew ? 2 * this.#deadlineMs : patienceMs, this.#asked);
     return new Map(this.#heard).set(name, this.ofSelf());
   }
 

@@ -1,7 +1,7 @@
 // Limits the bytes per second of copies between nodes, because clients go first. The limit is halved whenever this node's
 // storage or a peer is busy, and recovers slowly.
 import { mib, secondMs } from '../../base/index.ts';
-import type { Clock } from '../../ports/index.ts';
+import { type Clock, sleep } from '../../ports/index.ts';
 
 const fastestBytesPerSecond = 64 * mib;
 const slowestBytesPerSecond = mib;
@@ -42,6 +42,6 @@ export class Pacer {
     }
     const waitMs = this.#paidMs - nowMs;
     this.#paidMs = Math.max(this.#paidMs, nowMs) + (bytesCount / this.#bytesPerSecond) * secondMs;
-    if (waitMs > 0) await new Promise<void>((resolve) => this.#clock.setTimer(waitMs, resolve));
+    if (waitMs > 0) await sleep(this.#clock, waitMs);
   }
 }

@@ -16,7 +16,7 @@ import {
 } from '../../model/index.ts';
 import { type ErrorCode, hasCode, TimbalaError } from '../../base/index.ts';
 import type { DeleteRequest, LocalStore, PieceStore, ReadSelection } from '../../cluster/index.ts';
-import type { Clock, Timer } from '../../ports/index.ts';
+import { type Clock, sleep, type Timer } from '../../ports/index.ts';
 import type {
   AppendedCells,
   AppliedDeletes,
@@ -257,7 +257,7 @@ export class ReplicaStore implements LocalStore {
 
   async #dropSoon(partitions: ReadonlySet<number>): Promise<void> {
     const { clock, ingester } = this.#options;
-    await new Promise<void>((resolve) => clock.setTimer(dropLingerMs, resolve));
+    await sleep(clock, dropLingerMs);
     this.#dropping = undefined;
     await refusing(() => ingester.dropPartitions(Uint16Array.from(partitions).sort()));
   }

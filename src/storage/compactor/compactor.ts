@@ -10,7 +10,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type PastRetention, type SelectorRetention, type WantedRetention } from '../../model/index.ts';
 import { dayMs, hasCode, RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
-import type { Channel, Timer } from '../../ports/index.ts';
+import { type Channel, sleep, type Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
 import { sizeOf } from '../compact/plan.ts';
 import type {
@@ -41,7 +41,7 @@ import { Expiry } from './expiry.ts';
 import { refuseNewerFormats } from './format-check.ts';
 import { HorizonWork } from './horizon-work.ts';
 import { type CompactorMemory, compactorMemoryUsual, MergeChoice } from './merge-choice.ts';
-import { answerCalls, runWithPauses } from './merge-pauses.ts';
+import { runWithPauses } from './merge-pauses.ts';
 import { MergeWork } from './merge-work.ts';
 import { MoveWork } from './move-work.ts';
 import { PartChecks } from './part-checks.ts';
@@ -343,7 +343,7 @@ export class Compactor {
   async #repeat(job: () => Promise<boolean>): Promise<void> {
     while (await this.#exclusive(job)) {
       // Between two jobs, an ingester may have a generation flushed, and readers may release the inputs.
-      await answerCalls(this.#options.clock);
+      await sleep(this.#options.clock, 0);
     }
   }
 

@@ -1,6 +1,6 @@
 // Lets flushes and other work run during a merge. A merge can take hours, and the node refuses writes if its head fills meanwhile.
 import type { Steps } from '../../base/index.ts';
-import type { Clock } from '../../ports/index.ts';
+import { type Clock, sleep } from '../../ports/index.ts';
 
 const mergeTurnMs = 250;
 
@@ -15,12 +15,8 @@ export async function runWithPauses<Result>(clock: Clock, steps: Steps<Result>):
     if (step.done) return step.value;
     const pausedMs = clock.monotonicMs();
     if (pausedMs < turnEndMs) continue;
-    await answerCalls(clock);
+    await sleep(clock, 0);
     const resumedMs = clock.monotonicMs();
     turnEndMs = resumedMs + Math.max(mergeTurnMs, resumedMs - pausedMs);
   }
-}
-
-export function answerCalls(clock: Clock): Promise<void> {
-  return new Promise((resolve) => clock.setTimer(0, resolve));
 }

@@ -5,7 +5,7 @@
 // The monthly check of a moved part lists its objects, and downloads only a few blocks. Only what is on the disk can be damaged. If its
 // objects are at fault, the part is unavailable, and is tried again: several nodes may lose theirs together, and get them back.
 import { dayMs, errorMessage, errorText, hasCode, hourMs, kib, mib, minuteMs, secondMs } from '../../base/index.ts';
-import type { Clock, Disk, Log, Random, Timer } from '../../ports/index.ts';
+import { type Clock, type Disk, type Log, type Random, sleep, type Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
 import { type BucketPort, unavailable } from '../bucket/layout.ts';
 import { findLostObjects } from '../bucket/lost-objects.ts';
@@ -275,7 +275,7 @@ export class PartChecks {
       const nowMs = clock.monotonicMs();
       const aheadMs = isUrgent ? 0 : (read / bytesPerSecond) * secondMs - (nowMs - startMs);
       if (aheadMs < turnMs && nowMs - sliceStartMs < sliceMs) continue;
-      await new Promise<void>((resolve) => clock.setTimer(Math.max(0, aheadMs), resolve));
+      await sleep(clock, Math.max(0, aheadMs));
       if (this.#isClosed || !parts().has(id)) return;
       sliceStartMs = clock.monotonicMs();
     }

@@ -1,7 +1,7 @@
 // Keeps a restore from bringing samples faster than the bucket takes them, and from reporting samples that the limit by size would
 // delete. The size rests for a day after each restored day (retention/size-rest.ts), so nothing is lost if a restore fails here.
 import { secondMs, TimbalaError } from '../../base/index.ts';
-import type { Clock } from '../../ports/index.ts';
+import { type Clock, sleep } from '../../ports/index.ts';
 import type { Expiry } from './expiry.ts';
 import type { MoveWork } from './move-work.ts';
 import type { PieceCommits } from './piece-commits.ts';
@@ -50,6 +50,6 @@ async function awaitMoves({ clock, expiry, moves, merge }: RestoreRoomOptions): 
     }
     await merge();
     moves.hurry();
-    await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
+    await sleep(clock, pauseMs);
   }
 }

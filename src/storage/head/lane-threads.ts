@@ -4,7 +4,7 @@
 // The threads start with the first work that is worth them, and end when there has been none for a while. The ingester makes every call
 // that no thread takes. It therefore never depends on one, unless that dies in the middle of a call.
 import { minuteMs, present, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
-import type { Channel, Clock, Log, WorkerHandle } from '../../ports/index.ts';
+import { type Channel, type Clock, type Log, sleep, type WorkerHandle } from '../../ports/index.ts';
 import { HeadKernel, type LaneRunner, type LaneWork } from '../../wasm/index.ts';
 import { LaneBoard } from './lane-board.ts';
 
@@ -127,7 +127,7 @@ export function serveLanes(ingester: Channel, module: WebAssembly.Module, clock:
         ({ round } = board);
         takeCalls(board, share);
       } while (clock.monotonicMs() < untilMs && board.waitForOffer(round, blockedMsMax));
-      await new Promise<void>((resolve) => clock.setTimer(0, resolve));
+      await sleep(clock, 0);
     }
   };
   const handlers: LaneHandlers = {

@@ -3,7 +3,7 @@
 // A drop of partitions waits for the flush of all earlier generations, and later generations wait for the drop. If one were flushed before,
 // the drop would hide its samples too.
 import { hasCode, type RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
-import type { Clock, Disk, Log } from '../../ports/index.ts';
+import { type Clock, type Disk, type Log, sleep } from '../../ports/index.ts';
 import { type Generation, type Generations, handlesOf } from '../head/generations.ts';
 import { listSegments } from '../log/log-reader.ts';
 import { noteProgress, removeSegment } from '../log/segment-notes.ts';
@@ -115,7 +115,7 @@ export class Flusher {
   }
 
   #rest(): Promise<void> {
-    return new Promise((resolve) => this.#options.clock.setTimer(retryMs, resolve));
+    return sleep(this.#options.clock, retryMs);
   }
 
   /**

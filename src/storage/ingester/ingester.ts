@@ -5,7 +5,7 @@
 // - If a write to the WAL fails, its samples stay in the head. Queries may show them although they were never acknowledged.
 import { defaultTenant, type WriteSender, type WriteTerms } from '../../model/index.ts';
 import { type ErrorCode, hasCode, RpcPeer, secondMs, type Served, TimbalaError } from '../../base/index.ts';
-import type { Channel, Timer } from '../../ports/index.ts';
+import { type Channel, sleep, type Timer } from '../../ports/index.ts';
 import type { WireBatch, WriteVersion } from '../../wasm/index.ts';
 import { ActiveSeries } from '../active-series/active-series.ts';
 import type { AppendedCells, RequestedDelete, IngesterStatus, ReplayReport, WriteOutcome } from '../contracts.ts';
@@ -320,7 +320,7 @@ export class Ingester {
       },
       log: this.#options.log,
       settleDeletes: (throughSeq) => this.#settleDeletes(throughSeq),
-      delay: (delayMs) => this.#delay(delayMs),
+      delay: (delayMs) => sleep(this.#options.clock, delayMs),
     });
   }
 
@@ -361,15 +361,11 @@ export class Ingester {
     const { replication } = this.#options;
     if (!replication) return;
     await this.replication.settled();
-    await this.#delay(0);
+    await sleep(this.#options.clock, 0);
     const marks = await replication.onLogCut();
     // Ends the flush, and the WAL stays. Besides, no new file may appear in a directory that is removed while its node stops.
     if (this.#closing) throw new TimbalaError('STORAGE_CLOSED', 'the node is stopping');
     this.state.save('marks', marks);
-  }
-
-  #delay(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.#options.clock.setTimer(delayMs, resolve));
   }
 
   async #replay(segments: readonly LogSegment[], missing: readonly MissingSegment[]): Promise<ReplayReport> {

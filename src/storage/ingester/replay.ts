@@ -7,7 +7,7 @@
 //
 // Replaying a record twice is harmless, because samples are a set.
 import { hasCode, TimbalaError } from '../../base/index.ts';
-import type { Clock, Disk } from '../../ports/index.ts';
+import { type Clock, type Disk, sleep } from '../../ports/index.ts';
 import type { DamageReport, ReplayReport } from '../contracts.ts';
 import type { Generation, LiveHead } from '../head/generations.ts';
 import { frameTypes, newestLogVersion } from '../log/frame.ts';
@@ -104,7 +104,7 @@ export class Replay {
         await this.#replayFrame(frame);
         this.#lastSequence = frame.sequence;
         if (clock.monotonicMs() - sliceStartMs < sliceMs) continue;
-        await new Promise<void>((resolve) => clock.setTimer(0, resolve));
+        await sleep(clock, 0);
         if (this.#options.isClosing())
           throw new TimbalaError('STORAGE_CLOSED', 'the node stopped while it was reading its WAL');
         sliceStartMs = clock.monotonicMs();

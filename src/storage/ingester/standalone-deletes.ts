@@ -3,7 +3,7 @@
 // Until then the ingester refuses writes into its range, and their senders repeat them. So the head and the WAL only hold samples of this
 // range that are older than the delete, whenever the process ends.
 import { errorMessage, hasCode, secondMs } from '../../base/index.ts';
-import type { Clock, Log } from '../../ports/index.ts';
+import { type Clock, type Log, sleep, waitAtMost } from '../../ports/index.ts';
 import type { Tombstone } from '../manifest/manifest-edit.ts';
 import { isSettled } from '../tombstones.ts';
 
@@ -36,11 +36,8 @@ export class StandaloneDeletes {
   }
 
   /** Resolves when all deletes so far are settled, or after some seconds. */
-  async waitBriefly(): Promise<void> {
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = this.#host.clock.setTimer(settleWaitMs, resolve);
-    await Promise.race([this.#newestSettled, promise]);
-    timer.cancel();
+  waitBriefly(): Promise<void> {
+    return waitAtMost(this.#host.clock, settleWaitMs, this.#newestSettled);
   }
 
   async #settle(throughSeq: number): Promise<void> {
@@ -53,7 +50,7 @@ export class StandaloneDeletes {
         // The node is stopping; its next start settles the deletes.
         if (hasCode(error, 'RPC_CLOSED', 'STORAGE_CLOSED')) return;
         log.warn('delete-not-settled', { reason: errorMessage(error), retryMs });
-        await new Promise<void>((resolve) => clock.setTimer(retryMs, resolve));
+        await sleep(clock, retryMs);
       }
     }
   }

@@ -3,7 +3,7 @@
 import { LRUCache } from 'lru-cache';
 import { hasCode, mib, present, RpcPeer } from '../../base/index.ts';
 import { encodeLabels, type Labels, type SampleBuffer } from '../../model/index.ts';
-import type { Channel, Clock, Disk } from '../../ports/index.ts';
+import { type Channel, type Clock, type Disk, sleep } from '../../ports/index.ts';
 import { HeadReader, PagesKernel } from '../../wasm/index.ts';
 import { remotePages } from '../bucket/page-cache.ts';
 import type { StoragePorts } from '../contracts.ts';
@@ -209,7 +209,7 @@ export class OpenStore {
   async breathe(): Promise<void> {
     const { clock } = this;
     if (clock.monotonicMs() - this.#breathedMs < sliceMs) return;
-    await new Promise<void>((resolve) => clock.setTimer(0, resolve));
+    await sleep(clock, 0);
     this.#breathedMs = clock.monotonicMs();
   }
 
