@@ -11,3 +11,7 @@ export const windowMs = 2 * hourMs;
 export function holdsPartition(bitmap: Uint8Array, partition: number): boolean {
   return (((bitmap[partition >> 3] as number) >> (partition & 7)) & 1) === 1;
 }
+
+export function addPartition(bitmap: Uint8Array, partition: number): void {
+  bitmap[partition >> 3] = (bitmap[partition >> 3] as number) | (1 << (partition & 7));
+}

@@ -1,5 +1,5 @@
 // A set of partitions with one byte for each: every request adds its partitions, so that must cost next to nothing.
-import { holdsPartition, partitionsCount } from '../base/index.ts';
+import { addPartition, holdsPartition, partitionsCount } from '../base/index.ts';
 import type { CellKey } from './contracts.ts';
 
 export class PartitionSet {
@@ -21,7 +21,7 @@ export class PartitionSet {
   /** One bit for each partition, little-endian. Those beyond its end are not in the set. */
   toBitmap(): Uint8Array {
     const bitmap = new Uint8Array(this.#has.length / 8);
-    for (const partition of this) bitmap[partition >> 3] = (bitmap[partition >> 3] as number) | (1 << (partition & 7));
+    for (const partition of this) addPartition(bitmap, partition);
     return bitmap;
   }
 

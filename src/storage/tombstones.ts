@@ -10,7 +10,7 @@
 // Retention by selector uses tombstones that exist only in memory (retention/horizons.ts).
 //
 // Drops of partitions are a separate mechanism: they hide what a part held of a partition before the drop.
-import { holdsPartition, partitionsBytes } from '../base/index.ts';
+import { addPartition, holdsPartition, partitionsBytes } from '../base/index.ts';
 import type { Labels, Matcher, SampleBuffer } from '../model/index.ts';
 import type { PartEntry, PartitionDrop, Tombstone } from './manifest/manifest-edit.ts';
 import type { TimeInterval } from './part/index.ts';
@@ -99,7 +99,7 @@ export class DropIndex {
       if (seq <= afterSeq) continue;
       bitmap ??= new Uint8Array(partitionsBytes);
       for (const partition of partitions) {
-        bitmap[partition >> 3] = (bitmap[partition >> 3] as number) | (1 << (partition & 7));
+        addPartition(bitmap, partition);
       }
     }
     this.#bitmap = bitmap;

@@ -1,7 +1,7 @@
 // The only writer of a head: registry, generations, appending, and the sample records of the WAL. head-contract.ts
 // explains the terms. A Head belongs to one thread. Staged columns and the result of `encodeSamples` are views of
 // kernel memory.
-import { assert, partitionsBytes, partitionsCount, present, TimbalaError } from '../base/index.ts';
+import { addPartition, assert, partitionsBytes, partitionsCount, present, TimbalaError } from '../base/index.ts';
 import {
   type AppendOutcome,
   type GenerationStats,
@@ -488,7 +488,7 @@ export class Head {
     const kernel = this.#kernel;
     const wanted = present(this.#grouping, 'table of groups').address + groupTableBytes + partitionsBytes;
     const bitmap = kernel.bytes.subarray(wanted, wanted + partitionsBytes);
-    for (const group of kept) bitmap[group >> 3] = (bitmap[group >> 3] as number) | (1 << (group & 7));
+    for (const group of kept) addPartition(bitmap, group);
     kernel.exports.keepGroups(this.#staged().descriptor, wanted);
     for (const group of kept) bitmap[group >> 3] = 0;
     return { refs: this.#listedRefs(), samplesCount: this.#result('takenCount') };

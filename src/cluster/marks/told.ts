@@ -1,6 +1,6 @@
 // A layer of marks as bytes, for other nodes before a read, and for saving. Marks that list no owner, which are most marks of
 // an open window, are a bitmap. Marks with lists are grouped by list, with partitions as differences.
-import { partitionsCount } from '../../base/index.ts';
+import { addPartition, partitionsCount } from '../../base/index.ts';
 import { type Encoded, bytes, integer, list, optional, struct, text, uvarint } from '../codec.ts';
 import type { OwnerToken } from '../decisions.ts';
 import { nobodyListed, notMarked, type ToldLayer } from './layer.ts';
@@ -25,7 +25,7 @@ export function packLayer({ windowStartMs, shape, lists, owners }: ToldLayer): P
     const number = lists[partition] as number;
     if (number === notMarked) continue;
     if (number === nobodyListed) {
-      unconfirmed[partition >> 3] = (unconfirmed[partition >> 3] ?? 0) | (1 << (partition & 7));
+      addPartition(unconfirmed, partition);
       continue;
     }
     const group = groups.get(number) ?? { steps: [], last: 0 };

@@ -1,11 +1,10 @@
 // The plan of aggregations at the owners, which must count no sample twice. It finds a stretch of time in which a single owner
 // can serve each partition, and assigns each partition to one node. The dirty marks limit the stretch. The rest of the range is
 // read as samples.
-import { TimbalaError } from '../../base/index.ts';
+import { addPartition, TimbalaError } from '../../base/index.ts';
 import type { StepReach } from '../../promql/index.ts';
 import { type NodeName, type ReadSelection, windowStartOf } from '../contracts.ts';
 import {
-  addTo,
   forEachPartition,
   ownersAlone,
   plansRemembered,
@@ -141,7 +140,7 @@ function sharesOf({ owners, partitionsCount, suspects }: PlanInput, alone: Uint8
       partitions = new Uint8Array((partitionsCount + 7) >> 3);
       bitmaps.set(name, partitions);
     }
-    addTo(partitions, partition);
+    addPartition(partitions, partition);
   }
   return bitmaps;
 }

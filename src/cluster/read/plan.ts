@@ -5,7 +5,7 @@
 // Why this is complete: when a sample is acknowledged, at least two stores have it and have marked it. A mark is cleared only
 // when all owners have confirmed it. At most one store is left out. So either a node that answered has a mark for the cell: it
 // is read, or it lists the owner, which then has the sample. Or no node has a mark, and every owner has the sample.
-import { windowMs } from '../../base/index.ts';
+import { addPartition, windowMs } from '../../base/index.ts';
 import type { ReadSegment } from '../../model/index.ts';
 import type { NodeName, ReadSelection } from '../contracts.ts';
 import type { OwnerToken } from '../decisions.ts';
@@ -190,10 +190,6 @@ function renumber(numbers: Float64Array): number {
   return known.size;
 }
 
-export function addTo(bitmap: Uint8Array, partition: number): void {
-  bitmap[partition >> 3] = (bitmap[partition >> 3] ?? 0) | (1 << (partition & 7));
-}
-
 function planSegment(input: PlanInput, tellers: readonly Teller[]): SegmentPlan {
   const bitmaps = new Map<NodeName, Uint8Array>();
   const bitmapOf = (name: NodeName): Uint8Array => {
@@ -210,7 +206,7 @@ function planSegment(input: PlanInput, tellers: readonly Teller[]): SegmentPlan 
       isOwnerless: !input.owners(partition).some((name) => input.heard.has(name)),
     }),
     (partition, { bitmaps: read, isOwnerless }) => {
-      for (const bitmap of read) addTo(bitmap, partition);
+      for (const bitmap of read) addPartition(bitmap, partition);
       if (isOwnerless) ownerlessCount++;
     },
   );

@@ -1,6 +1,6 @@
 // Shows queries one series for the floats, the histograms and the start timestamps of a metric. The storage keeps histograms and start
 // timestamps under companions of the series (model/companions.ts). Queries never see the companions.
-import { partitionsBytes, partitionsCount } from '../../base/index.ts';
+import { addPartition, partitionsBytes, partitionsCount } from '../../base/index.ts';
 import {
   isCompanion,
   kindOf,
@@ -92,7 +92,7 @@ export class KindsQueryable implements Queryable {
   async sample({ share, ...request }: SampleRequest, control: QueryControl): Promise<Labels[]> {
     const partitions = new Uint8Array(partitionsBytes);
     for (let partition = 0; partition < partitionsCount; partition += 1 / share) {
-      partitions[partition >> 3] = (partitions[partition >> 3] ?? 0) | (1 << (partition & 7));
+      addPartition(partitions, partition);
     }
     const found = await this.#stored.series({ ...withSamples(request), partitions }, control);
     return shownOf(share === 1 ? found : ofUsualKind(found));

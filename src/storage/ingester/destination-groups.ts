@@ -1,7 +1,7 @@
 // Decides which node gets which samples of a client's request. All partitions with the same owners form a group, which is named after one
 // of them. A request may have thousands of partitions but only a handful of groups, so replication counts and sends by group.
+import { addPartition, assert, holdsPartition, partitionsBytes, partitionsCount } from '../../base/index.ts';
 import type { WriteGroups } from '../../model/index.ts';
-import { assert, holdsPartition, partitionsBytes, partitionsCount } from '../../base/index.ts';
 
 export class DestinationGroups {
   /** The group of each partition. */
@@ -27,7 +27,7 @@ export class DestinationGroups {
     const bitmap = new Uint8Array(partitionsBytes);
     for (let partition = 0; partition < partitionsCount; partition++) {
       if (!holdsPartition(this.#own, this.groupOf[partition] as number)) continue;
-      bitmap[partition >> 3] = (bitmap[partition >> 3] as number) | (1 << (partition & 7));
+      addPartition(bitmap, partition);
     }
     return bitmap;
   }

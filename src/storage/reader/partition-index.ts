@@ -1,6 +1,6 @@
 // Finds the members of a source (positions in a part, or references in a head) that lie in given partitions. Members are only ever added;
 // those of a part come all at once. Takes about six bytes for each member.
-import { holdsPartition, partitionsBytes } from '../../base/index.ts';
+import { addPartition, holdsPartition, partitionsBytes } from '../../base/index.ts';
 import type { HeadReader } from '../../wasm/index.ts';
 
 /** Limit for one call, because the head's memory holds the result. */
@@ -63,7 +63,7 @@ export class PartitionIndex {
     const found: number[] = [];
     const wanted = new Uint8Array(partitionsBytes);
     for (const partition of partitions) {
-      wanted[partition >> 3] = (wanted[partition >> 3] as number) | (1 << (partition & 7));
+      addPartition(wanted, partition);
       for (let i = this.#lowerBound(partition); i < order.length; i++) {
         const member = order[i] as number;
         if (this.#partitions[member] !== partition) break;
@@ -92,7 +92,7 @@ export class PartitionIndex {
   addTo(bitmap: Uint8Array): void {
     for (let member = 0; member < this.#count; member++) {
       const partition = this.#partitions[member] as number;
-      bitmap[partition >> 3] = (bitmap[partition >> 3] as number) | (1 << (partition & 7));
+      addPartition(bitmap, partition);
     }
   }
 }

@@ -3,7 +3,7 @@
 //
 // A session pins the generations of the head *before* it takes the catalog. A flush between the two can then only make samples appear
 // twice, and merging removes duplicates. In the other order, the session could miss a generation.
-import { assert, holdsPartition } from '../../base/index.ts';
+import { addPartition, assert, holdsPartition, partitionsBytes } from '../../base/index.ts';
 import { type Labels, type Matcher, TimestampKeys } from '../../model/index.ts';
 import type { HeadFrame } from '../../wasm/index.ts';
 import type { HeadExtent } from '../head/head-postings.ts';
@@ -271,15 +271,12 @@ export class ReadSession {
    */
   async heldPartitions(): Promise<Uint8Array> {
     const { catalog, snapshot } = await this.#open();
-    const bitmap = new Uint8Array(8192);
-    const hold = (partition: number): void => {
-      bitmap[partition >> 3] = (bitmap[partition >> 3] as number) | (1 << (partition & 7));
-    };
+    const bitmap = new Uint8Array(partitionsBytes);
     for (const entry of catalog.parts) {
       const drops = this.#store.deletions(catalog).drops(entry.tombstoneSeq);
       try {
         for (const { partition, count } of this.#store.part(entry).digests()) {
-          if (count !== 0 && !drops.has(partition)) hold(partition);
+          if (count !== 0 && !drops.has(partition)) addPartition(bitmap, partition);
         }
       } catch (error) {
         if (!isPartDamage(error)) throw error;
@@ -288,7 +285,7 @@ export class ReadSession {
     }
     for (const { headId, slot } of snapshot.generations) {
       const { index, reader } = this.#store.head(headId);
-      for (const partition of reader.partitions(index.select([], { slots: [slot] }))) hold(partition);
+      for (const partition of reader.partitions(index.select([], { slots: [slot] }))) addPartition(bitmap, partition);
     }
     return bitmap;
   }
