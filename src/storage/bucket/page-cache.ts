@@ -41,15 +41,15 @@ class PageCache implements RemotePages {
     this.#bucket = bucket;
   }
 
-  read(file: RemoteFile, block: BlockPointer, ahead: 'anew' | (() => Iterable<BlockPointer>)): Uint8Array {
+  read(file: RemoteFile, block: BlockPointer, ahead: 'uncached' | (() => Iterable<BlockPointer>)): Uint8Array {
     const bytes = new Uint8Array(block.bytesCount);
     for (const chunk of chunksOf(file, block)) {
       const from = Math.max(block.offset, chunk * chunkBytes);
       const target = bytes.subarray(from - block.offset, (chunk + 1) * chunkBytes - block.offset);
       const offset = from % chunkBytes;
-      if (ahead !== 'anew' && this.#readCached(nameOf(file, chunk), target, offset)) continue;
+      if (ahead !== 'uncached' && this.#readCached(nameOf(file, chunk), target, offset)) continue;
       const hasRoom = this.#disk.freeBytes() >= freeBytesMin;
-      const others = hasRoom && ahead !== 'anew' ? this.#lacking(file, chunk, [[block], ahead()]) : [];
+      const others = hasRoom && ahead !== 'uncached' ? this.#lacking(file, chunk, [[block], ahead()]) : [];
       target.set(this.#download(file, chunk, others, hasRoom).subarray(offset, offset + target.length));
     }
     return bytes;

@@ -46,17 +46,12 @@ export function* probeParts(parts: readonly Part[], limits: RangeLimits): Steps<
     // Inputs with the same series are probed at different ones.
     for (let at = (index + 0.5) / sorted.length; at < count; at++) {
       const labelBytes = part.labelBytes(Math.floor((at * seriesCount) / count));
-      const isNew = !sorted.slice(0, index).some((earlier) => has(earlier, labelBytes));
+      const isNew = sorted.slice(0, index).every((earlier) => earlier.positionOf(labelBytes) === undefined);
       probes.push({ labelBytes, series: isNew ? load.series / count : 0, bytes: load.bytes / count });
       yield;
     }
   }
   return probes.sort((a, b) => compareLabelBytes(a.labelBytes, b.labelBytes));
-}
-
-function has(part: Part, labelBytes: Uint8Array): boolean {
-  const count = part.seriesThrough(labelBytes);
-  return count > 0 && Buffer.compare(part.labelBytes(count - 1), labelBytes) === 0;
 }
 
 /** The bounds at which to cut, ascending. `offered` must be ascending too. */

@@ -8,7 +8,7 @@
 // All other work goes on during a merge. It can take hours, while writes wait for flushes, and the cluster state waits for deletes and
 // retention.
 import { isDeepStrictEqual } from 'node:util';
-import { type PastRetention, type SelectorRetention, type WantedRetention } from '../../model/index.ts';
+import type { PastRetention, SelectorRetention, WantedRetention } from '../../model/index.ts';
 import { dayMs, hasCode, RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
 import { type Channel, sleep, type Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
@@ -449,7 +449,7 @@ export class Compactor {
     return this.#retainedUnreadable();
   }
 
-  /** Nothing reads the others, and they go with their rest. */
+  /** Without the parts that are past retention: nothing reads those, and retention removes them. */
   #retainedUnreadable(): UnreadablePart[] {
     const { horizonMs } = this.#expiry;
     return this.#checks.unreadable.list().filter(({ maxTimeMs }) => maxTimeMs >= horizonMs);
@@ -460,7 +460,7 @@ export class Compactor {
     if (this.#checks.unreadable.list().length > 0) await this.#exclusive(() => this.#replacements.replace(terms));
   }
 
-  /** See ReplacementWork. */
+  /** Removes those of these parts that still cannot be read, and resolves with their number. */
   giveUpUnreadable(ids: readonly number[]): Promise<number> {
     return this.#exclusive(() => this.#replacements.giveUp(ids));
   }
@@ -480,7 +480,7 @@ export class Compactor {
     return this.replaceUnreadable(terms);
   }
 
-  /** See restore-room.ts. */
+  /** Lets the bucket catch up with a restore. Throws RESTORE_NO_ROOM if the size in `--retention` would delete what it has brought. */
   awaitRoom(restoredFromMs: number): Promise<void> {
     const merge = (): Promise<void> => this.#repeat(() => this.#maintain(false));
     const { clock } = this.#options;

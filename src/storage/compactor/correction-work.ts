@@ -8,11 +8,10 @@ import type { BucketPort } from '../bucket/layout.ts';
 import { remotePages } from '../bucket/page-cache.ts';
 import type { ManifestState, PartEntry } from '../manifest/manifest-edit.ts';
 import { damagedPartId, openPart, type Part, PartCaches, unreadablePartId } from '../part/index.ts';
-import { computeCorrection } from '../partitions/correction.ts';
 import { basisOf, CorrectionFiles, nameOf } from '../partitions/correction-files.ts';
+import { computeCorrection } from '../partitions/correction.ts';
 import { groupsOf, needsCorrection, type PartGroup } from '../partitions/part-groups.ts';
-import { Deletions } from '../reader/deletions.ts';
-import { tombstonesOfHorizons } from '../retention/horizons.ts';
+import type { Deletions } from '../reader/deletions.ts';
 import { hasRoom } from '../space/reserve.ts';
 import { partPath } from './catalog.ts';
 import type { HorizonWork } from './horizon-work.ts';
@@ -55,11 +54,7 @@ export class CorrectionWork {
   /** Writes missing corrections, newest first, and removes outdated ones. `eager`: all of them, now. No merge may run meanwhile. */
   *update(eager: boolean): Steps<void> {
     const { disk, clock, log, state, files, checks, horizons } = this.#options;
-    const removed = tombstonesOfHorizons(horizons.current.entries, 'removedBeforeMs');
-    const deletions = new Deletions({
-      tombstones: [...state.tombstones.values(), ...removed],
-      drops: [...state.drops.values()],
-    });
+    const deletions = horizons.deletionsWith(state);
     const groups = groupsOf(state.parts.values()).filter((group) => needsCorrection(group, deletions));
     const names = new Set(groups.map(nameOf));
     for (const name of this.#done.keys()) if (!names.has(name)) this.#done.delete(name);
@@ -97,26 +92,23 @@ export class CorrectionWork {
   *#correct(group: PartGroup, deletions: Deletions): Steps<void> {
     const { disk, kernel, isInterrupted } = this.#options;
     const caches = new PartCaches({ bytesMax: cacheBytes, remote: remotePages(this.#options) });
+    using stack = new DisposableStack();
     const opened = new Map<PartEntry, Part>();
     const open = (entry: PartEntry): Part => {
-      const part = opened.get(entry) ?? openPart(disk, partPath(entry.id), kernel, caches);
+      const part = opened.get(entry) ?? stack.use(openPart(disk, partPath(entry.id), kernel, caches));
       opened.set(entry, part);
       return part;
     };
     const sumOf = (fingerprint: Uint8Array, { timestampsMs, values, count }: SampleBuffer): bigint =>
       kernel.digestOf(fingerprint, timestampsMs, values, count);
-    try {
-      if (this.#stored.find({ group, deletions, open })) return;
-      const inputs = group.parts.map((entry) => ({ entry, part: open(entry), positions: open(entry).select([]) }));
-      const steps = computeCorrection({ group, inputs, deletions, sumOf });
-      for (;;) {
-        if (isInterrupted?.()) return;
-        const step = steps.next();
-        if (step.done) return this.#stored.save({ group, deletions, open }, step.value);
-        yield;
-      }
-    } finally {
-      for (const part of opened.values()) part.close();
+    if (this.#stored.find({ group, deletions, open })) return;
+    const inputs = group.parts.map((entry) => ({ entry, part: open(entry), positions: open(entry).select([]) }));
+    const steps = computeCorrection({ group, inputs, deletions, sumOf });
+    for (;;) {
+      if (isInterrupted?.()) return;
+      const step = steps.next();
+      if (step.done) return this.#stored.save({ group, deletions, open }, step.value);
+      yield;
     }
   }
 }

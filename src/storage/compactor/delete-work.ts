@@ -107,9 +107,8 @@ export class DeleteWork {
       return undefined;
     }
     if (known && known.seq >= seq) return known;
-    let part: Part | undefined;
     try {
-      part = openPart(disk, partPath(entry.id), kernel, new PartCaches({ bytesMax: cacheBytes }));
+      using part = openPart(disk, partPath(entry.id), kernel, new PartCaches({ bytesMax: cacheBytes }));
       const hidden = yield* measure(part, entry, deletions, known);
       this.#hidden.set(entry.id, hidden);
       return hidden;
@@ -117,8 +116,6 @@ export class DeleteWork {
       if (!isPartDamage(error)) throw error;
       checks.suspect(entry.id);
       return undefined;
-    } finally {
-      part?.close();
     }
   }
 }

@@ -17,9 +17,10 @@ import {
 } from '../../model/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
-import type { PartEntry } from '../manifest/manifest-edit.ts';
-import { isPartDamage, openPart, type Part, PartCaches } from '../part/index.ts';
-import { matchersOfEntry } from '../retention/horizons.ts';
+import type { ManifestState, PartEntry } from '../manifest/manifest-edit.ts';
+import { isPartDamage, openPart, PartCaches } from '../part/index.ts';
+import { Deletions } from '../reader/deletions.ts';
+import { matchersOfEntry, tombstonesOfHorizons } from '../retention/horizons.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { partPath } from './catalog.ts';
 import type { PartChecks } from './part-checks.ts';
@@ -62,6 +63,12 @@ export class HorizonWork {
 
   get current(): SelectorRetention {
     return this.#current;
+  }
+
+  /** What a merge would leave out now: the store's deletes and drops, and what the horizons have given up. */
+  deletionsWith({ tombstones, drops }: ManifestState): Deletions {
+    const removed = tombstonesOfHorizons(this.#current.entries, 'removedBeforeMs');
+    return new Deletions({ tombstones: [...tombstones.values(), ...removed], drops: [...drops.values()] });
   }
 
   /** The earliest time at which the samples that rest now are given up. */
@@ -115,17 +122,14 @@ export class HorizonWork {
       const unasked = this.#passed(entry).filter(({ selector }) => !holds.has(selector));
       // Retention may have removed the part during a pause.
       if (unasked.length === 0 || !checks.sound().includes(entry)) continue;
-      let part: Part | undefined;
       try {
         const { disk, kernel } = this.#options;
-        part = openPart(disk, partPath(entry.id), kernel, new PartCaches({ bytesMax: cacheBytes }));
+        using part = openPart(disk, partPath(entry.id), kernel, new PartCaches({ bytesMax: cacheBytes }));
         for (const each of unasked) holds.set(each.selector, part.select(matchersOfEntry(each)).length > 0);
         this.#holds.set(entry, holds);
       } catch (error) {
         if (!isPartDamage(error)) throw error;
         checks.suspect(entry.id);
-      } finally {
-        part?.close();
       }
       yield;
     }

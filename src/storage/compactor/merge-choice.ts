@@ -80,7 +80,7 @@ export class MergeChoice {
     this.#bucketFailedMs = this.#options.clock.monotonicMs();
   }
 
-  /** Whether the part's window of 32 days has a merge before it. */
+  /** Whether a merge is still to come in the part's window of 32 days. */
   willMerge(part: PartEntry): boolean {
     const { checks, isHeld } = this.#options;
     const window = alignedWindow(part.startMs, windowWidthsMs.length - 1);
@@ -106,9 +106,9 @@ export class MergeChoice {
     }).slice(0, writersCount);
     while (plans.length > 1 && sizeOf(plans.flatMap(({ inputs }) => inputs)) > bytesMax) plans.pop();
     // Rollups only make queries faster. So they wait for all other merges, and leave half of the free space.
-    const getsThem = (part: PartEntry): boolean =>
+    const isDueForRollups = (part: PartEntry): boolean =>
       this.#describe(part).lacksRollups && part.sizeBytes <= disk.freeBytes() / 2;
-    return plans.length > 0 ? plans : planRewrite(parts, clock.nowMs(), getsThem);
+    return plans.length > 0 ? plans : planRewrite(parts, clock.nowMs(), isDueForRollups);
   }
 
   #describe(part: PartEntry): Described {

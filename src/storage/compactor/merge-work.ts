@@ -18,7 +18,6 @@ import {
   type LabelRange,
   labelRangeOf,
   openPart,
-  type Part,
   PartCaches,
 } from '../part/index.ts';
 import { tombstonesOfHorizons } from '../retention/horizons.ts';
@@ -102,24 +101,18 @@ export class MergeWork {
   *#jobsOf({ inputs, window, bounds, keepsBounds }: MergePlan, { entries }: SelectorRetention): Steps<MergeJob[]> {
     const { disk, kernel, memory, state } = this.#options;
     const caches = new PartCaches({ bytesMax: memory.mergeCacheBytesMax });
-    const opened: Part[] = [];
-    try {
-      for (const { id } of inputs) opened.push(openPart(disk, partPath(id), kernel, caches));
-      const hull = opened.map(({ meta }): LabelRange => labelRangeOf(meta)).reduce(hullOfRanges);
-      const offered = bounds.filter((bound) => cutsRange(bound, hull));
-      // An index that runs out of memory ends its part too, but at another series in each window.
-      const rangeSeriesMax = Math.min(memory.rangeSeriesMax, Math.ceil(memory.partIndexBytesMax / indexBytesPerSeries));
-      const cuts = keepsBounds
-        ? offered
-        : chooseCuts(yield* probeParts(opened, { ...memory, rangeSeriesMax }), offered);
-      const { tombstoneSeq } = state;
-      const tombstones = [...state.tombstones.values(), ...tombstonesOfHorizons(entries, 'removedBeforeMs')];
-      const deleted = { tombstones, drops: [...state.drops.values()], tombstoneSeq };
-      const shared = { kind: 'merge' as const, window, inputIds: inputs.map(({ id }) => id), hull, ...deleted };
-      return [...cuts, undefined].map((through, index) => ({ ...shared, range: { after: cuts[index - 1], through } }));
-    } finally {
-      for (const part of opened) part.close();
-    }
+    using stack = new DisposableStack();
+    const opened = inputs.map(({ id }) => stack.use(openPart(disk, partPath(id), kernel, caches)));
+    const hull = opened.map(({ meta }): LabelRange => labelRangeOf(meta)).reduce(hullOfRanges);
+    const offered = bounds.filter((bound) => cutsRange(bound, hull));
+    // An index that runs out of memory ends its part too, but at another series in each window.
+    const rangeSeriesMax = Math.min(memory.rangeSeriesMax, Math.ceil(memory.partIndexBytesMax / indexBytesPerSeries));
+    const cuts = keepsBounds ? offered : chooseCuts(yield* probeParts(opened, { ...memory, rangeSeriesMax }), offered);
+    const { tombstoneSeq } = state;
+    const tombstones = [...state.tombstones.values(), ...tombstonesOfHorizons(entries, 'removedBeforeMs')];
+    const deleted = { tombstones, drops: [...state.drops.values()], tombstoneSeq };
+    const shared = { kind: 'merge' as const, window, inputIds: inputs.map(({ id }) => id), hull, ...deleted };
+    return [...cuts, undefined].map((through, index) => ({ ...shared, range: { after: cuts[index - 1], through } }));
   }
 }
 

@@ -56,7 +56,7 @@ export interface MoveWorkOptions extends StoragePorts {
 }
 
 const turnMs = 15 * secondMs;
-/** The pause after a failure doubles up to the second: each attempt may upload a whole part. */
+/** The pause after a failure doubles each time, because each attempt may upload a whole part. */
 const [retryMsMin, retryMsMax] = [minuteMs / 4, hourMs];
 /** An import or a repair may add more to the window of a new part, and a merge would then have to download it. */
 const newPartRestMs = hourMs;

@@ -239,27 +239,23 @@ export class PartChecks {
   async #check(entry: PartEntry, isUrgent: boolean): Promise<PartFinding | undefined> {
     const { disk, bucket } = this.#options;
     const caches = new PartCaches({ bytesMax: cacheBytes, remote: remotePages(this.#options) });
-    const part = openPart(disk, partPath(entry.id), this.#kernel, caches);
+    using part = openPart(disk, partPath(entry.id), this.#kernel, caches);
     const { moved, pagesBytes } = part.meta;
-    try {
-      await this.#read(entry, moved ? part.sampling(() => false) : part.verifying(), isUrgent);
-      if (moved) {
-        if (!bucket) throw unavailable('the node has no bucket');
-        const [reason] = (await findLostObjects(bucket, [{ objects: moved.objects, pagesBytes }])).values();
-        if (reason !== undefined) return { cause: 'missing', reason };
-        try {
-          await this.#read(entry, isUrgent ? part.verifying() : this.#sampling(part), true);
-        } catch (error) {
-          // All that is on the disk has just been found whole.
-          if (!isLostObject(error) && !hasCode(error, 'PART_CORRUPT')) throw error;
-          return { cause: 'wrong', reason: errorText(error) };
-        }
+    await this.#read(entry, moved ? part.sampling(() => false) : part.verifying(), isUrgent);
+    if (moved) {
+      if (!bucket) throw unavailable('the node has no bucket');
+      const [reason] = (await findLostObjects(bucket, [{ objects: moved.objects, pagesBytes }])).values();
+      if (reason !== undefined) return { cause: 'missing', reason };
+      try {
+        await this.#read(entry, isUrgent ? part.verifying() : this.#sampling(part), true);
+      } catch (error) {
+        // All that is on the disk has just been found whole.
+        if (!isLostObject(error) && !hasCode(error, 'PART_CORRUPT')) throw error;
+        return { cause: 'wrong', reason: errorText(error) };
       }
-      this.#partsTotal++;
-      return undefined;
-    } finally {
-      part.close();
     }
+    this.#partsTotal++;
+    return undefined;
   }
 
   /** Takes the steps, unless the part goes meanwhile. Each says how many bytes it has read. */

@@ -8,7 +8,6 @@ import {
   labelRangeOf,
   mergeParts,
   openPart,
-  type Part,
   PartCaches,
   partitionOf,
   type PartOptions,
@@ -99,21 +98,17 @@ export class PartJobs {
       remote: remotePages(this.#options),
     });
     const deletions = new Deletions({ tombstones, drops });
-    const opened: Part[] = [];
-    try {
-      for (const id of inputIds) opened.push(openPart(this.#options.disk, partPath(id), this.#kernel, caches));
-      const source = mergeParts(opened, {
-        labelRange: range,
-        ...(tombstones.length > 0 && {
-          deletedIntervals: (own, labels, meta) => deletions.tombstonesOf(meta).intervals(own, labels),
-        }),
-        ...(drops.length > 0 && { isDropped: (own, seq) => deletions.drops(seq).has(partitionOf(own)) }),
-      });
-      const labelRange = { after: range.after ?? hull.after, through: range.through ?? hull.through };
-      yield* this.#write(window, source, { tombstoneSeq, replaces: inputIds, labelRange }, run);
-    } finally {
-      for (const part of opened) part.close();
-    }
+    using stack = new DisposableStack();
+    const opened = inputIds.map((id) => stack.use(openPart(this.#options.disk, partPath(id), this.#kernel, caches)));
+    const source = mergeParts(opened, {
+      labelRange: range,
+      ...(tombstones.length > 0 && {
+        deletedIntervals: (own, labels, meta) => deletions.tombstonesOf(meta).intervals(own, labels),
+      }),
+      ...(drops.length > 0 && { isDropped: (own, seq) => deletions.drops(seq).has(partitionOf(own)) }),
+    });
+    const labelRange = { after: range.after ?? hull.after, through: range.through ?? hull.through };
+    yield* this.#write(window, source, { tombstoneSeq, replaces: inputIds, labelRange }, run);
   }
 
   /** If the index would take too much memory, it writes several parts, one after another in label order. */

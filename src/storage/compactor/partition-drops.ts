@@ -33,14 +33,10 @@ export class PartitionDrops {
     let known = this.#hiddenCounts.get(entry.id);
     if (known?.seq !== seq && (eager || this.#readsCount < readsMax)) {
       this.#readsCount++;
-      const part = openPart(this.#disk, partPath(entry.id), this.#kernel, new PartCaches({ bytesMax: mib }));
-      try {
-        const dropped = part.digests().filter(({ partition }) => pending.has(partition));
-        known = { seq, samplesCount: dropped.reduce((sum, { count }) => sum + count, 0) };
-        this.#hiddenCounts.set(entry.id, known);
-      } finally {
-        part.close();
-      }
+      using part = openPart(this.#disk, partPath(entry.id), this.#kernel, new PartCaches({ bytesMax: mib }));
+      const dropped = part.digests().filter(({ partition }) => pending.has(partition));
+      known = { seq, samplesCount: dropped.reduce((sum, { count }) => sum + count, 0) };
+      this.#hiddenCounts.set(entry.id, known);
     }
     return (known?.samplesCount ?? 0) / entry.samplesCount;
   }

@@ -39,7 +39,7 @@ export class PieceCommits {
     this.#options = options;
   }
 
-  /** See `storedWindows`. */
+  /** The windows in which the store has parts. */
   async windows(): Promise<StoredWindow[]> {
     const { manifest, clock } = this.#options;
     return storedWindows(manifest.state.parts.values(), clock.nowMs());
@@ -99,11 +99,7 @@ export class PieceCommits {
 
   #hasCompanions(directory: string): boolean {
     const { disk, kernel } = this.#options;
-    const part = openPart(disk, directory, kernel, new PartCaches({ bytesMax: mib }));
-    try {
-      return part.labelValues(valueKindLabel, [], undefined, 1).length > 0;
-    } finally {
-      part.close();
-    }
+    using part = openPart(disk, directory, kernel, new PartCaches({ bytesMax: mib }));
+    return part.labelValues(valueKindLabel, [], undefined, 1).length > 0;
   }
 }

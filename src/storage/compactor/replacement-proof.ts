@@ -119,8 +119,8 @@ class HeldSamples {
     const { others, deletions } = this.#request;
     this.#united.clear();
     for (const { entry, part } of others) {
-      const position = part.seriesThrough(labelBytes) - 1;
-      if (position < 0 || Buffer.compare(part.labelBytes(position), labelBytes) !== 0) continue;
+      const position = part.positionOf(labelBytes);
+      if (position === undefined) continue;
       this.#samples.clear();
       part.read(position, times.minTimeMs, times.maxTimeMs, this.#samples);
       const deleted = deletions.ofPart(entry)?.(fingerprint, () => part.labels(position)) ?? [];

@@ -10,8 +10,6 @@ import { remotePages } from '../bucket/page-cache.ts';
 import type { ReplacementTerms, StoragePorts } from '../contracts.ts';
 import type { ManifestEdit, ManifestState, PartEntry } from '../manifest/manifest-edit.ts';
 import { isPartDamage, openPart, PartCaches, unreadablePartId } from '../part/index.ts';
-import { Deletions } from '../reader/deletions.ts';
-import { tombstonesOfHorizons } from '../retention/horizons.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { renewStore } from '../state/store-identity.ts';
 import { partPath } from './catalog.ts';
@@ -74,12 +72,9 @@ export class ReplacementWork {
     using opened = new DisposableStack();
     const open = (each: PartEntry): OpenEntry => ({
       entry: each,
-      part: opened.adopt(openPart(disk, partPath(each.id), kernel, caches), (part) => part.close()),
+      part: opened.use(openPart(disk, partPath(each.id), kernel, caches)),
     });
-    const deletions = new Deletions({
-      tombstones: [...state.tombstones.values(), ...tombstonesOfHorizons(horizons.current.entries, 'removedBeforeMs')],
-      drops: [...state.drops.values()],
-    });
+    const deletions = horizons.deletionsWith(state);
     const areValuesConfirmed = terms?.confirmedIds?.includes(entry.id) ?? false;
     try {
       const request = { kernel, unreadable: open(entry), others: others.map(open), deletions, fromMs };

@@ -20,10 +20,10 @@ interface FileRange {
 
 export interface RemotePages {
   /**
-   * If the bucket must be asked, it is asked for the first ranges of `ahead` too. With `anew`, it is always asked. Throws
+   * If the bucket must be asked, it is asked for the first ranges of `ahead` too. With `uncached`, it is always asked. Throws
    * BUCKET_UNAVAILABLE and OBJECT_NOT_FOUND.
    */
-  read(file: RemoteFile, range: FileRange, ahead: 'anew' | (() => Iterable<FileRange>)): Uint8Array;
+  read(file: RemoteFile, range: FileRange, ahead: 'uncached' | (() => Iterable<FileRange>)): Uint8Array;
 }
 
 export interface PartCachesOptions {

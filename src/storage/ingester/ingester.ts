@@ -34,7 +34,7 @@ import { defaultIngesterLimits, type IngesterLimits, isHeadFull } from './limits
 import { MetadataStore } from './metadata-store.ts';
 import { Replay } from './replay.ts';
 import { IngesterReplication } from './replication.ts';
-import { type HeadUse, refusalForGood, useOf } from './request-fit.ts';
+import { type HeadUse, permanentRefusal, useOf } from './request-fit.ts';
 import { ReaderService } from './snapshots.ts';
 import { StandaloneDeletes } from './standalone-deletes.ts';
 
@@ -237,7 +237,7 @@ export class Ingester {
     try {
       return work();
     } catch (error) {
-      const refusal = refusalForGood(error, live, before);
+      const refusal = permanentRefusal(error, live, before);
       if (refusal) this.#active.makeRoom();
       throw refusal ?? error;
     }

@@ -22,7 +22,7 @@ export const differenceOf = (a: HeadUse, b: HeadUse): HeadUse => ({
 });
 
 /** WIRE_TOO_LARGE, if `error` says that the head is full and that is due to the request. `before`: the use without the request. */
-export function refusalForGood(error: unknown, { head }: LiveHead, before: HeadUse): TimbalaError | undefined {
+export function permanentRefusal(error: unknown, { head }: LiveHead, before: HeadUse): TimbalaError | undefined {
   if (!hasCode(error, 'HEAD_MEMORY_FULL') || error instanceof ScratchFull) return undefined;
   const { bytes, bytesMax } = head.stats();
   if (bytes - before.bytes < requestShareMax * bytesMax && before.fullestShare > nearlyEmptyShare) return undefined;

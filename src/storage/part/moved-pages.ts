@@ -76,17 +76,17 @@ export class MovedPages extends BlockFile {
     // The cache is never synced, and an answer may be wrong once. Only a second wrong copy counts.
     return this.isWhole(block, pointer.offset)
       ? this.parseBlock(kind, block, pointer.offset)
-      : this.readAnew(kind, pointer);
+      : this.readUncached(kind, pointer);
   }
 
   /** Like `readBlock`, but asks the bucket even if the cache has the block. */
-  readAnew(kind: number, pointer: BlockPointer): Uint8Array {
-    const block = this.#download(pointer, 'anew');
+  readUncached(kind: number, pointer: BlockPointer): Uint8Array {
+    const block = this.#download(pointer, 'uncached');
     if (!this.isWhole(block, pointer.offset)) throw this.#lost(`the checksum at offset ${pointer.offset} is wrong`);
     return this.parseBlock(kind, block, pointer.offset);
   }
 
-  #download(pointer: BlockPointer, ahead: 'anew' | (() => Iterable<BlockPointer>)): Uint8Array {
+  #download(pointer: BlockPointer, ahead: 'uncached' | (() => Iterable<BlockPointer>)): Uint8Array {
     const { remote } = this.caches;
     if (!remote) throw new TimbalaError('BUCKET_UNAVAILABLE', `${this.path} can't be read without its bucket`);
     try {

@@ -59,7 +59,7 @@ const seriesPerStep = 16;
 const aheadSeriesMax = 16_384;
 
 /** An open part, which never changes. A series' *position* is its rank in label order: 0 to seriesCount − 1. */
-export class Part implements Holder {
+export class Part implements Holder, Disposable {
   readonly directory: string;
   readonly meta: PartMeta;
   /** Size of all files together. */
@@ -216,6 +216,12 @@ export class Part implements Holder {
       else high = middle;
     }
     return low;
+  }
+
+  /** Undefined if the part does not have this series. */
+  positionOf(labelBytes: Uint8Array): number | undefined {
+    const position = this.seriesThrough(labelBytes) - 1;
+    return position >= 0 && Buffer.compare(this.#series.labelBytes(position), labelBytes) === 0 ? position : undefined;
   }
 
   /** A copy of the series' fingerprint (16 bytes). */
@@ -410,9 +416,9 @@ export class Part implements Holder {
       else {
         // The cache may have a good copy of what the bucket has lost. A wrong answer is asked for again before it counts.
         try {
-          this.#moved?.readAnew(kind, pointer);
+          this.#moved?.readUncached(kind, pointer);
         } catch {
-          this.#moved?.readAnew(kind, pointer);
+          this.#moved?.readUncached(kind, pointer);
         }
       }
       yield pointer.bytesCount;
@@ -472,6 +478,10 @@ export class Part implements Holder {
         throw this.#pages.corrupt(0, `series ${position} lacks its histogram at ${timestampsMs[i]}`);
       }
     }
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   /** Removes the part's blocks from the cache and closes its files. */

@@ -17,7 +17,7 @@ import { SeriesRecordWriter } from '../log/series-record.ts';
 import { partitionOf } from '../part/index.ts';
 import type { ReplicaSeries } from '../reader/merged-series.ts';
 import type { Reader } from '../reader/reader.ts';
-import type { ReadControl } from '../reader/session.ts';
+import { unlimited } from '../reader/session.ts';
 import type { ScannedBody, ScannedSeries } from '../protocol.ts';
 import { digestTotals } from './digest-totals.ts';
 import { partitionsOfBitmap } from '../reader/partition-index.ts';
@@ -31,7 +31,6 @@ const payloadSamplesMax = 8192;
  */
 const bodiesBytesMax = 64 * kib;
 const sumMask = (1n << 128n) - 1n;
-const unlimited: ReadControl = { check: () => undefined, addBytes: () => undefined };
 
 export class CellReader {
   readonly #reader: Reader;

@@ -7,7 +7,7 @@ import { partitionOf, type TimeInterval } from '../part/index.ts';
 import { lowerBound } from '../part/slots.ts';
 import type { Deletions } from '../reader/deletions.ts';
 import type { Reader } from '../reader/reader.ts';
-import type { ReadControl, ReadSession } from '../reader/session.ts';
+import { type ReadSession, unlimited } from '../reader/session.ts';
 import { computeCorrection, type CorrectionInput, DigestSums } from './correction.ts';
 import { CorrectionFiles } from './correction-files.ts';
 import { groupsOf, needsCorrection, newestSeqOf, type PartGroup } from './part-groups.ts';
@@ -19,8 +19,6 @@ interface Late {
   startMs: number;
   endMs: number;
 }
-
-const unlimited: ReadControl = { check: () => undefined, addBytes: () => undefined };
 
 /**
  * One digest for each partition over [startMs, endMs). Partitions must be ascending. Throws STORAGE_REPLAYING, PART_CORRUPT, LOG_FAILED.

@@ -35,17 +35,13 @@ export function* checkPiece(
   for (const directory of directories) {
     refuseOtherMagic(disk, partFile.index(directory), indexMagic);
     refuseOtherMagic(disk, partFile.pages(directory), pagesMagic);
-    const part = openPart(disk, directory, kernel, caches);
-    try {
-      refuseOtherTime(part.meta, extent);
-      for (const { partition } of part.digests()) {
-        if (!asked.has(partition)) throw invalid(`partition ${partition}`);
-        partitions.add(partition);
-      }
-      for (const _ of part.verifying()) yield;
-    } finally {
-      part.close();
+    using part = openPart(disk, directory, kernel, caches);
+    refuseOtherTime(part.meta, extent);
+    for (const { partition } of part.digests()) {
+      if (!asked.has(partition)) throw invalid(`partition ${partition}`);
+      partitions.add(partition);
     }
+    for (const _ of part.verifying()) yield;
     samplesCount += part.meta.samplesCount;
     // Generations and the numbers of parts are the sender's. A start would take them for this store's.
     const { generation: _generation, ...meta } = part.meta;

@@ -46,30 +46,25 @@ export function* siftPiece(
 ): Steps<SiftedPiece> {
   const { extent } = arrived;
   const caches = new PartCaches({ bytesMax: options.cacheBytesMax });
-  const parts: Part[] = [];
-  const open = (directory: string): Part =>
-    parts[parts.push(openPart(options.disk, directory, options.kernel, caches)) - 1] as Part;
-  try {
-    const inputs = arrived.directories.map(open);
-    for (const { meta } of inputs) refuseOtherTime(meta, extent);
-    const isAll = extent.partitions.length === partitionsCount && inputs.every((part) => passesWhole(part, sieve));
-    if (isAll) return { ...(yield* checkPiece(options, arrived)), ...reservedIn(inputs) };
-    host.reserve(inputs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
-    const directories = [...arrived.directories];
-    const target = { ...host, directories, window: extent, tombstoneSeq: arrived.tombstoneSeq };
-    const samplesCount = yield* writePieceParts(options, target, chosenOf(inputs, new Set(extent.partitions), sieve));
-    const written = directories.slice(inputs.length);
-    const outputs = written.map(open);
-    const partitions = new Set(outputs.flatMap((part) => part.digests().map(({ partition }) => partition)));
-    return {
-      directories: written,
-      partitions: Uint32Array.from(partitions),
-      samplesCount,
-      ...reservedIn(outputs),
-    };
-  } finally {
-    for (const part of parts) part.close();
-  }
+  using opened = new DisposableStack();
+  const open = (directory: string): Part => opened.use(openPart(options.disk, directory, options.kernel, caches));
+  const inputs = arrived.directories.map(open);
+  for (const { meta } of inputs) refuseOtherTime(meta, extent);
+  const isAll = extent.partitions.length === partitionsCount && inputs.every((part) => passesWhole(part, sieve));
+  if (isAll) return { ...(yield* checkPiece(options, arrived)), ...reservedIn(inputs) };
+  host.reserve(inputs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
+  const directories = [...arrived.directories];
+  const target = { ...host, directories, window: extent, tombstoneSeq: arrived.tombstoneSeq };
+  const samplesCount = yield* writePieceParts(options, target, chosenOf(inputs, new Set(extent.partitions), sieve));
+  const written = directories.slice(inputs.length);
+  const outputs = written.map(open);
+  const partitions = new Set(outputs.flatMap((part) => part.digests().map(({ partition }) => partition)));
+  return {
+    directories: written,
+    partitions: Uint32Array.from(partitions),
+    samplesCount,
+    ...reservedIn(outputs),
+  };
 }
 
 function reservedIn(parts: readonly Part[]): Omit<SiftedPiece, keyof CheckedPiece> {

@@ -22,24 +22,20 @@ export function* totalsOfPiece(
   const [all, local] = [new DigestSums(), { own: new DigestSums(), rules: new DigestSums() }];
   const samples = new SampleBuffer();
   for (const directory of directories) {
-    const part = openPart(disk, directory, kernel, caches);
-    try {
-      for (const { count, sum } of part.digests()) all.add(0, { samplesCount: count, sum });
-      for (const position of new Set(Object.values(localShares).flatMap((matchers) => [...part.select(matchers)]))) {
-        samples.clear();
-        part.read(position, -Infinity, Infinity, samples);
-        const { timestampsMs, values, count } = samples;
-        local[localShareOf(part.labels(position)) as LocalShare].add(0, {
-          samplesCount: count,
-          sum: kernel.digestOf(part.fingerprint(position), timestampsMs, values, count),
-        });
-        yield;
-      }
-      // A part that goes as it is has not been read, and a backup must not keep its damage.
-      if (!directory.endsWith('.tmp')) for (const _ of part.verifying()) yield;
-    } finally {
-      part.close();
+    using part = openPart(disk, directory, kernel, caches);
+    for (const { count, sum } of part.digests()) all.add(0, { samplesCount: count, sum });
+    for (const position of new Set(Object.values(localShares).flatMap((matchers) => [...part.select(matchers)]))) {
+      samples.clear();
+      part.read(position, -Infinity, Infinity, samples);
+      const { timestampsMs, values, count } = samples;
+      local[localShareOf(part.labels(position)) as LocalShare].add(0, {
+        samplesCount: count,
+        sum: kernel.digestOf(part.fingerprint(position), timestampsMs, values, count),
+      });
+      yield;
     }
+    // A part that goes as it is has not been read, and a backup must not keep its damage.
+    if (!directory.endsWith('.tmp')) for (const _ of part.verifying()) yield;
   }
   return { all: all.of(0), own: local.own.of(0), rules: local.rules.of(0) };
 }

@@ -13,14 +13,12 @@ import type { TimeInterval } from '../part/index.ts';
 import { DigestSums } from '../partitions/correction.ts';
 import { digestTotals } from '../partitions/digest-totals.ts';
 import type { Reader } from '../reader/reader.ts';
-import type { ReadControl } from '../reader/session.ts';
+import { unlimited } from '../reader/session.ts';
 import { tombstonesOfHorizons } from '../retention/horizons.ts';
 import { encodeSelectors } from '../selectors.ts';
 import { isSettled, deleteIdOf } from '../tombstones.ts';
 import { catalogWindows, storedWindows } from '../windows.ts';
 import type { PieceSieve } from './piece-sieve.ts';
-
-const unlimited: ReadControl = { check: () => undefined, addBytes: () => undefined };
 
 export interface StoreSurvey {
   /** Of parts and heads. Heads add nothing to the sizes. */

@@ -35,6 +35,9 @@ export interface ReadControl {
   addBytes(count: number): void;
 }
 
+/** For work that no client waits for, and that limits its own memory. */
+export const unlimited: ReadControl = { check: () => undefined, addBytes: () => undefined };
+
 export interface ReadRequest {
   readonly matchers: readonly Matcher[];
   readonly startMs: number;

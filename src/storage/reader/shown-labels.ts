@@ -36,8 +36,8 @@ export class ShownLabels {
   names(matchers: Matchers = []): string[] {
     const names = this.#part.labelNames(matchers, this.#range);
     if (this.#gone.size === 0) return names;
-    const doubtful = new Set(this.#deleted.flatMap((selector) => this.#part.labelNames(selector)));
-    return names.filter((name) => !doubtful.has(name) || this.#shows([...matchers, new Matcher(name, '!=', '')]));
+    const ofDeleted = new Set(this.#deleted.flatMap((selector) => this.#part.labelNames(selector)));
+    return names.filter((name) => !ofDeleted.has(name) || this.#shows([...matchers, new Matcher(name, '!=', '')]));
   }
 
   /** In the same order. With `limit`, at least that many of the first ones. */
@@ -45,8 +45,8 @@ export class ShownLabels {
     // Each deleted series has one value at most.
     const values = this.#part.labelValues(name, matchers, this.#range, limit && limit + this.#gone.size);
     if (this.#gone.size === 0) return values;
-    const doubtful = new Set(this.#deleted.flatMap((selector) => this.#part.labelValues(name, selector)));
-    return values.filter((value) => !doubtful.has(value) || this.#shows([...matchers, new Matcher(name, '=', value)]));
+    const ofDeleted = new Set(this.#deleted.flatMap((selector) => this.#part.labelValues(name, selector)));
+    return values.filter((value) => !ofDeleted.has(value) || this.#shows([...matchers, new Matcher(name, '=', value)]));
   }
 
   #shows(matchers: Matchers): boolean {
