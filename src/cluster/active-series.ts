@@ -6,7 +6,7 @@ import type { Tenants } from '../model/index.ts';
 import { type Timer, waitAtMost } from '../ports/index.ts';
 import { bytes, type Encoded, list, optional, struct, text, uvarint } from './codec.ts';
 import type { Liveness, NodeName } from './contracts.ts';
-import type { Question } from './exchange.ts';
+import { defineQuestion } from './exchange.ts';
 import { formatsOf } from './formats.ts';
 import type { SpreadContext } from './metric-metadata.ts';
 import { PartitionSet } from './partition-set.ts';
@@ -19,26 +19,10 @@ const bytesReply = struct({ content: bytes });
 const textReply = struct({ content: text });
 
 type ShareRequest = Encoded<typeof shareRequest>;
-type BytesReply = Encoded<typeof bytesReply>;
 
-const keysQuestion: Question<Encoded<typeof keysRequest>, BytesReply> = {
-  kind: 'write',
-  topic: 'series-active',
-  request: keysRequest,
-  reply: bytesReply,
-};
-const shareQuestion: Question<ShareRequest, BytesReply> = {
-  kind: 'compare',
-  topic: 'series-share',
-  request: shareRequest,
-  reply: bytesReply,
-};
-const reportQuestion: Question<Encoded<typeof reportRequest>, Encoded<typeof textReply>> = {
-  kind: 'read',
-  topic: 'series-report',
-  request: reportRequest,
-  reply: textReply,
-};
+const keysQuestion = defineQuestion('write', 'series-active', keysRequest, bytesReply);
+const shareQuestion = defineQuestion('compare', 'series-share', shareRequest, bytesReply);
+const reportQuestion = defineQuestion('read', 'series-report', reportRequest, textReply);
 
 /** A share of ten million series then has 5 MB. */
 const sharesCount = 16;

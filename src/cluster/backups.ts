@@ -7,15 +7,14 @@ import { pendingProposals } from './cluster-state/index.ts';
 import { bytes, struct } from './codec.ts';
 import type { DeleteRequest, NodeName, StateHash } from './contracts.ts';
 import { replicasCount } from './decisions.ts';
-import type { Exchange, Question } from './exchange.ts';
+import { defineQuestion, type Exchange } from './exchange.ts';
 import { commonFormats, editionOf, type ToldFormats } from './formats.ts';
 import type { NodeState } from './node-state.ts';
 import type { ClusterReader } from './read/index.ts';
 import type { ClusterTiming } from './timing.ts';
 
 const opaque = struct({ message: bytes });
-type Opaque = { readonly message: Uint8Array };
-const shareQuestion: Question<Opaque, Opaque> = { kind: 'copy', topic: 'share', request: opaque, reply: opaque };
+const shareQuestion = defineQuestion('copy', 'share', opaque, opaque);
 
 export interface SharesPlan {
   readonly topology: StateHash;
@@ -148,7 +147,7 @@ export class MemberForBackups {
   }
 
   noteStored(partitions: Uint32Array): void {
-    // A partition is the cell of the first window.
+    // This takes cells. The number of a partition is that of its cell in the first window.
     this.#state.noteCopied(partitions);
   }
 }

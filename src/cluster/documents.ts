@@ -10,10 +10,10 @@ import {
   isNewer,
 } from '../documents/index.ts';
 import type { Timer } from '../ports/index.ts';
-import { bytes, type Encoded, list, optional, struct, text, uvarint } from './codec.ts';
+import { bytes, list, optional, struct, text, uvarint } from './codec.ts';
 import type { NodeName } from './contracts.ts';
 import { type OwnerToken, ownerToken } from './decisions.ts';
-import type { Question } from './exchange.ts';
+import { defineQuestion } from './exchange.ts';
 import { formatsOf } from './formats.ts';
 import type { SpreadContext } from './metric-metadata.ts';
 
@@ -23,18 +23,8 @@ const compareReply = struct({ stamps: optional(list(struct({ name: text, version
 const swapRequest = struct({ documents: bytes, wanted: list(text) });
 const swapReply = struct({ documents: bytes });
 
-const compare: Question<Encoded<typeof compareRequest>, Encoded<typeof compareReply>> = {
-  kind: 'marks',
-  topic: 'documents',
-  request: compareRequest,
-  reply: compareReply,
-};
-const swap: Question<Encoded<typeof swapRequest>, Encoded<typeof swapReply>> = {
-  kind: 'copy',
-  topic: 'document-texts',
-  request: swapRequest,
-  reply: swapReply,
-};
+const compare = defineQuestion('marks', 'documents', compareRequest, compareReply);
+const swap = defineQuestion('copy', 'document-texts', swapRequest, swapReply);
 
 /** One message has documents of this size, and one more. */
 const messageBytes = 2 * mib;
@@ -74,8 +64,7 @@ export class DocumentExchange implements DocumentSpread {
   /** The other members, by whether they read documents. */
   #others(doRead: boolean): NodeName[] {
     const { state, toldFormats } = this.#context;
-    const others = state.clusterState.members.filter(({ name }) => name !== state.name);
-    return others
+    return state.otherMembers
       .filter((member) => formatsOf(member, state.name, toldFormats).has('documents') === doRead)
       .map(({ name }) => name);
   }

@@ -33,7 +33,7 @@ import type { NodeState } from './node-state.ts';
 /** A delete changes the cluster state up to three times, and several may be under way. */
 const attemptsMax = 8;
 /** End of a topic, if the asking node wants to know after the answer what was done for it. */
-const tracedMark = '+spans';
+const tracedSuffix = '+spans';
 
 export interface Question<Request, Reply> {
   readonly kind: MessageKind;
@@ -46,6 +46,15 @@ export interface Question<Request, Reply> {
    * was sent, so that it also succeeds while they keep changing.
    */
   readonly replyOnceMerged?: Reply;
+}
+
+export function defineQuestion<Request, Reply>(
+  kind: MessageKind,
+  topic: string,
+  request: Codec<Request>,
+  reply: Codec<Reply>,
+): Question<Request, Reply> {
+  return { kind, topic, request, reply };
 }
 
 /** Samples that are sent with a question. */
@@ -235,7 +244,7 @@ export class Exchange {
   ): PeerFrame {
     const { clusterState, store, clock } = this.#state;
     const writer = new ByteWriter();
-    writer.string(isTraced ? question.topic + tracedMark : question.topic);
+    writer.string(isTraced ? question.topic + tracedSuffix : question.topic);
     requestHeader.write(writer, {
       clusterId: clusterState.clusterId,
       store: store.id,
@@ -292,7 +301,7 @@ export class Exchange {
       }
       const handler = this.#handlers.get(topic);
       if (!handler) throw new TimbalaError('PEER_UNKNOWN', `this version cannot answer ${topic}; a later one may`);
-      const trace = mark === tracedMark ? new Trace(() => state.clock.monotonicMs(), topic) : undefined;
+      const trace = mark === tracedSuffix ? new Trace(() => state.clock.monotonicMs(), topic) : undefined;
       return await handler(frame, reader, { from, store: header.store, work }, trace);
     } catch (error) {
       // Closes the connection: only the links can do that.

@@ -71,7 +71,7 @@ export class Greeter {
   /** Greets all other members but `skipped`. No member delays it for longer than one question. */
   async greetAll(skipped: readonly NodeName[] = []): Promise<Greeting> {
     const state = this.#state;
-    const asked = state.clusterState.members.filter(({ name }) => name !== state.name && !skipped.includes(name));
+    const asked = state.otherMembers.filter(({ name }) => !skipped.includes(name));
     const tokens = await Promise.all(asked.map(({ name }) => this.greet(name).catch(() => [])));
     const storedBy = new Set([state.selfToken, ...tokens.flat()]);
     const missed = state.clusterState.members.filter(({ name, store }) => !storedBy.has(ownerToken(name, store)));

@@ -16,7 +16,7 @@ import type { SpreadContext } from './metric-metadata.ts';
 /** What this node's document asks for at this moment. Undefined while that is not known. */
 export type WantedNow = () => WantedRetention | undefined;
 
-export class HorizonKeeper {
+export class HorizonMover {
   /** Why a step that is due was not taken; undefined if none is overdue. */
   hindrance: string | undefined;
   readonly #context: SpreadContext;

@@ -39,13 +39,13 @@ export interface Standing {
   readonly formerCluster: string | undefined;
 }
 
-const nobody: Claimant = { store: '', address: '' };
+const noClaimant: Claimant = { store: '', address: '' };
 
 /** The claimant in the body of any request. Its store is empty if it asks for no permission. */
 export function claimantOf(body: Uint8Array): Claimant {
   const reader = new ByteReader(body);
   // Members use a name that may belong to another node by now. They need nothing from this one.
-  if (reader.string() !== topic) return nobody;
+  if (reader.string() !== topic) return noClaimant;
   return { store: requestHeader.read(reader).store, address: reader.string() };
 }
 
@@ -82,7 +82,7 @@ export async function introduce(
   links: PeerLinks,
   to: NodeName,
   deadlineMs: number,
-  claimant = nobody,
+  claimant = noClaimant,
 ): Promise<Introduction> {
   const writer = new ByteWriter();
   writer.string(topic);
@@ -106,10 +106,10 @@ export async function introduce(
   return { store, clusterState: undefined, ...introductionDetails.read(reader) };
 }
 
-/** Of all the nodes that are asked before one founds a cluster. */
+/** A node asks at most so many addresses before it founds a cluster. */
 const addressesMax = 1_000;
 
-interface Nobody extends Pick<Introduction, 'store' | 'formerCluster'> {
+interface NodeWithoutCluster extends Pick<Introduction, 'store' | 'formerCluster'> {
   readonly peer: string;
 }
 
@@ -117,7 +117,7 @@ export interface Neighbourhood {
   /** Their addresses. */
   readonly asked: ReadonlySet<string>;
   readonly members: readonly { readonly peer: string; readonly clusterState: ClusterState }[];
-  readonly withoutCluster: readonly Nobody[];
+  readonly withoutCluster: readonly NodeWithoutCluster[];
   readonly failures: readonly string[];
 }
 
@@ -131,7 +131,7 @@ export async function askAround(
   const timing = timingOf(options);
   const asked = new Set<string>();
   const members: { peer: string; clusterState: ClusterState }[] = [];
-  const withoutCluster: Nobody[] = [];
+  const withoutCluster: NodeWithoutCluster[] = [];
   const failures: string[] = [];
   for (let next = first; ;) {
     const peers = [...new Set(next)].filter((peer) => peer !== address && !asked.has(peer));

@@ -4,7 +4,7 @@ import { errorMessage } from '../base/index.ts';
 import type { Timer } from '../ports/index.ts';
 import type { Encoded } from './codec.ts';
 import type { NodeName } from './contracts.ts';
-import type { Exchange, Question } from './exchange.ts';
+import { defineQuestion, type Exchange } from './exchange.ts';
 import type { ToldFormats } from './formats.ts';
 import { metadataReply, metadataRequest } from './messages.ts';
 import type { NodeState } from './node-state.ts';
@@ -21,12 +21,7 @@ export interface LocalMetadata {
 }
 
 /** Sent only to members that read the format `metadata`. */
-const question: Question<Request, Reply> = {
-  kind: 'compare',
-  topic: 'metadata',
-  request: metadataRequest,
-  reply: metadataReply,
-};
+const question = defineQuestion('compare', 'metadata', metadataRequest, metadataReply);
 
 /** For protocols that spread something among all members. */
 export interface SpreadContext {
@@ -60,8 +55,8 @@ export class MetadataPuller {
   #tick(): void {
     const { state, timing, toldFormats, random } = this.#context;
     this.#timer = state.clock.setTimer(timing.exchangeIntervalMs, () => this.#tick());
-    const others = state.clusterState.members.filter(
-      ({ name }) => name !== state.name && toldFormats(name)?.has('metadata') && !this.#beingAsked.has(name),
+    const others = state.otherMembers.filter(
+      ({ name }) => toldFormats(name)?.has('metadata') && !this.#beingAsked.has(name),
     );
     const peer = others[Math.floor(random() * others.length)];
     if (peer) void this.#pull(peer.name);

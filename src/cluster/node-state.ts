@@ -188,6 +188,11 @@ export class NodeState {
     return state === 'active' || state === 'joining' || state === 'leaving';
   }
 
+  /** The members without this node. */
+  get otherMembers(): Member[] {
+    return this.#clusterState.members.filter(({ name }) => name !== this.name);
+  }
+
   /** Whether the node takes part fully, so that a load balancer may send it requests. */
   get isServing(): boolean {
     return this.isReady && this.self?.state === 'active' && !this.#isWaitingForOthers && !this.diskTrouble;
@@ -514,8 +519,7 @@ export class NodeState {
 
   /** Whether this node's clock agrees with those of other nodes. */
   get isClockTrusted(): boolean {
-    const othersCount = this.#clusterState.members.filter(({ name }) => name !== this.name).length;
-    return this.decisions.isClockTrusted(this.clocks.aheadMs, othersCount);
+    return this.decisions.isClockTrusted(this.clocks.aheadMs, this.otherMembers.length);
   }
 
   /** Samples before this time are not compared. Expired ones are until their rest is over, so that they move with the others. */

@@ -14,7 +14,7 @@ import { Exchange } from './exchange.ts';
 import { createFillCounters, type FillCounters, FilledPartitions, Filler } from './fill/index.ts';
 import { commonFormats, editionOf, formatsOf, type ToldFormats } from './formats.ts';
 import { Greeter } from './hello.ts';
-import { HorizonKeeper } from './horizons.ts';
+import { HorizonMover } from './horizons.ts';
 import { MetadataPuller } from './metric-metadata.ts';
 import { type ClusterNodeOptions, type ClusterPorts, decisionsOf, timingOf } from './options.ts';
 import {
@@ -68,7 +68,7 @@ export class ClusterNode {
   readonly filler: Filler;
   readonly backups: MemberForBackups;
   readonly documents: DocumentExchange | undefined;
-  readonly horizons: HorizonKeeper | undefined;
+  readonly horizons: HorizonMover | undefined;
   readonly rules: MemberForRules;
   readonly limits: MemberForLimits | undefined;
   readonly repairer: Repairer;
@@ -92,7 +92,7 @@ export class ClusterNode {
   /** Members that have this node's entry on disk, while it joins. */
   readonly #storedBy = new Set<OwnerToken>();
   #livesDueMs = 0;
-  #histograms = { isTaken: false, untilMs: Number.NEGATIVE_INFINITY };
+  #companionsCheck = { isTaken: false, untilMs: Number.NEGATIVE_INFINITY };
   #timer: Timer | undefined;
   #isStopped = false;
 
@@ -140,18 +140,13 @@ export class ClusterNode {
     void new RepairAnswerer(context, leases);
     this.repairer = new Repairer(context, this.#backoff, leases, () => random.float());
     this.dropper = new Dropper(this.state, timing, () => this.tellAll());
-    this.#metadata =
-      ports.metricMetadata &&
-      new MetadataPuller(
-        { ...context, toldFormats: this.#toldFormats, random: () => random.float() },
-        ports.metricMetadata,
-      );
-    const told = { ...context, toldFormats: this.#toldFormats, isAlive: this.#isAlive, random: () => random.float() };
-    this.documents = ports.documents && new DocumentExchange(told, ports.documents);
+    const spread = { ...context, toldFormats: this.#toldFormats, isAlive: this.#isAlive, random: () => random.float() };
+    this.#metadata = ports.metricMetadata && new MetadataPuller(spread, ports.metricMetadata);
+    this.documents = ports.documents && new DocumentExchange(spread, ports.documents);
     const { wantedRetention } = ports;
-    this.horizons = this.documents && wantedRetention && new HorizonKeeper(told, this.documents, wantedRetention);
-    this.rules = new MemberForRules(told);
-    this.limits = ports.activeSeries && new MemberForLimits(told, ports.activeSeries);
+    this.horizons = this.documents && wantedRetention && new HorizonMover(spread, this.documents, wantedRetention);
+    this.rules = new MemberForRules(spread);
+    this.limits = ports.activeSeries && new MemberForLimits(spread, ports.activeSeries);
     this.#vitals = ports.vitals ?? (() => undefined);
     this.#reports = new Reports(this.state, this.#exchange, this.#toldFormats, timing.askDeadlineMs, () =>
       this.#report(),
@@ -404,11 +399,11 @@ export class ClusterNode {
     if (this.#storesCompanions) return true;
     const { clusterState, name, clock } = this.state;
     const nowMs = clock.monotonicMs();
-    if (nowMs >= this.#histograms.untilMs) {
+    if (nowMs >= this.#companionsCheck.untilMs) {
       const isTaken = commonFormats(clusterState, name, this.#toldFormats).has('histograms');
-      this.#histograms = { isTaken, untilMs: nowMs + formatsMs };
+      this.#companionsCheck = { isTaken, untilMs: nowMs + formatsMs };
     }
-    return this.#histograms.isTaken;
+    return this.#companionsCheck.isTaken;
   }
 
   /** Throws PEER_TOO_OLD until all members can keep tenants apart. */

@@ -1,5 +1,6 @@
 // The cluster states with which a node begins: it founds a cluster, restores one from a copy, continues one, or joins one.
 // enter.ts decides which. Nothing here is saved or sent.
+import { randomHex } from '../ports/index.ts';
 import { acksAlone, acksForNow, ClusterState, entryFields, type Member, soleActive } from './cluster-state/index.ts';
 import type { StoreId } from './contracts.ts';
 import { ownEdition } from './formats.ts';
@@ -16,9 +17,7 @@ export function founded(
   { random, store }: ClusterPorts,
   original?: ClusterState,
 ): ClusterState {
-  const id = new Uint8Array(16);
-  random.fill(id);
-  const clusterId = Array.from(id, (byte) => byte.toString(16).padStart(2, '0')).join('');
+  const clusterId = randomHex(random, 16);
   const storedUntilMs = original?.storedUntilMs ?? 0;
   return (original?.restoredAs(clusterId) ?? ClusterState.empty(clusterId)).with({
     ...ownEntry(options, store.id),

@@ -1,19 +1,14 @@
 // What the evaluation of rules needs from a member: its place among the owners of a partition, and the reports of the other members. A
 // report is opaque here.
-import { bytes, type Encoded, struct } from './codec.ts';
+import { bytes, struct } from './codec.ts';
 import type { Liveness, NodeName } from './contracts.ts';
-import type { Question } from './exchange.ts';
+import { defineQuestion } from './exchange.ts';
 import { formatsOf } from './formats.ts';
 import { nothing } from './messages.ts';
 import type { SpreadContext } from './metric-metadata.ts';
 
 const reportReply = struct({ report: bytes });
-const question: Question<Encoded<typeof nothing>, Encoded<typeof reportReply>> = {
-  kind: 'read',
-  topic: 'rules',
-  request: nothing,
-  reply: reportReply,
-};
+const question = defineQuestion('read', 'rules', nothing, reportReply);
 
 type Context = SpreadContext & { readonly isAlive: Liveness };
 

@@ -6,6 +6,7 @@
 // a while, and other nodes end it if they no longer hear from this one.
 import { errorMessage } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
+import type { Member } from '../cluster-state/index.ts';
 import type { Liveness, NodeName } from '../contracts.ts';
 import { commonFormats, type ToldFormats } from '../formats.ts';
 import { PartitionSet } from '../partition-set.ts';
@@ -166,13 +167,8 @@ export class Filler {
     this.#toldMs = isFilling ? nowMs : undefined;
     const partitions = new PartitionSet(isFilling ? this.#lacking : []);
     // A node that misses it asks, and is refused.
-    for (const peer of this.#peers())
-      exchange.ask(peer, fillingQuestion, { partitions }, timing.askDeadlineMs).catch(() => {});
-  }
-
-  #peers(): NodeName[] {
-    const { clusterState, name } = this.#context.state;
-    return clusterState.members.flatMap((member) => (member.name === name ? [] : member.name));
+    for (const { name } of state.otherMembers)
+      exchange.ask(name, fillingQuestion, { partitions }, timing.askDeadlineMs).catch(() => {});
   }
 
   /** Never rejects. */
@@ -204,9 +200,9 @@ export class Filler {
   }
 
   async #askForOffers(): Promise<{ senders: Sender[]; failure: string | undefined }> {
-    const { exchange, timing } = this.#context;
+    const { state, exchange, timing } = this.#context;
     let failure: string | undefined;
-    const ask = async (name: NodeName): Promise<Sender[]> => {
+    const ask = async ({ name }: Member): Promise<Sender[]> => {
       // A member that is stuck must not delay the others for long.
       const deadlineMs = this.#ports.isAlive(name) === false ? timing.askDeadlineMs : timing.copyDeadlineMs;
       try {
@@ -216,7 +212,7 @@ export class Filler {
         return [];
       }
     };
-    const senders = (await Promise.all(this.#peers().map(ask))).flat();
+    const senders = (await Promise.all(state.otherMembers.map(ask))).flat();
     return { senders, failure };
   }
 }

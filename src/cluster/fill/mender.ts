@@ -17,7 +17,7 @@ export interface MenderHost extends RoundHost {
   askForOffers(): Promise<{ senders: Sender[]; failure: string | undefined }>;
 }
 
-/** The pause after a failure doubles up to the second. */
+/** The pause after a failure doubles each time, within these limits. */
 const [pauseMsMin, pauseMsMax] = [2 * secondMs, 5 * minuteMs];
 /** A window has arrived whole, and did not replace the part. By then the members have flushed their heads, and repair has run. */
 const againMs = 6 * hourMs;

@@ -2,7 +2,7 @@
 // read the format `pieces`.
 import { partitionsBytes, TimbalaError } from '../../base/index.ts';
 import { boolean, bytes, type Codec, type Encoded, integer, list, optional, struct, uvarint } from '../codec.ts';
-import type { Exchange, Question } from '../exchange.ts';
+import { defineQuestion, type Exchange } from '../exchange.ts';
 import { nothing } from '../messages.ts';
 import type { NodeState } from '../node-state.ts';
 import { PartitionSet } from '../partition-set.ts';
@@ -18,17 +18,8 @@ export const partitionSet: Codec<PartitionSet> = {
   },
 };
 
-function question<Request, Reply>(
-  kind: Question<Request, Reply>['kind'],
-  topic: string,
-  request: Codec<Request>,
-  reply: Codec<Reply>,
-): Question<Request, Reply> {
-  return { kind, topic, request, reply };
-}
-
 /** Tells which partitions the asking node is filling. Repair leaves them alone, until this has not been repeated for a while. */
-export const fillingQuestion = question('hello', 'filling', struct({ partitions: partitionSet }), nothing);
+export const fillingQuestion = defineQuestion('hello', 'filling', struct({ partitions: partitionSet }), nothing);
 
 const offer = struct({
   /** Partitions of which the node has the whole past. */
@@ -38,7 +29,7 @@ const offer = struct({
 
 export type Offer = Encoded<typeof offer>;
 
-export const offerQuestion = question('compare', 'offer', nothing, offer);
+export const offerQuestion = defineQuestion('compare', 'offer', nothing, offer);
 
 const pieceRequest = struct({
   /** Chosen by the asking node. The first question with a number begins the work, and repeated ones wait for it. */
@@ -54,7 +45,12 @@ const pieceRequest = struct({
 export type PieceRequest = Encoded<typeof pieceRequest>;
 
 /** The reply has no sizes while the piece is being made. */
-export const pieceQuestion = question('compare', 'piece', pieceRequest, struct({ fileSizes: optional(list(uvarint)) }));
+export const pieceQuestion = defineQuestion(
+  'compare',
+  'piece',
+  pieceRequest,
+  struct({ fileSizes: optional(list(uvarint)) }),
+);
 
 const chunkRequest = struct({
   pieceId: uvarint,
@@ -65,9 +61,9 @@ const chunkRequest = struct({
 
 export type ChunkRequest = Encoded<typeof chunkRequest>;
 
-export const chunkQuestion = question('copy', 'piece-chunk', chunkRequest, struct({ bytes }));
+export const chunkQuestion = defineQuestion('copy', 'piece-chunk', chunkRequest, struct({ bytes }));
 
-export const pieceEndQuestion = question('compare', 'piece-end', struct({ pieceId: uvarint }), nothing);
+export const pieceEndQuestion = defineQuestion('compare', 'piece-end', struct({ pieceId: uvarint }), nothing);
 
 export const createFillCounters = () => ({
   pieceBytesSent: 0,

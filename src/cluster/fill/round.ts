@@ -143,7 +143,7 @@ export class Round {
     await state.store.pieces.commit(pieces);
     let samplesCount = 0;
     for (const piece of pieces) {
-      // A partition is the cell of the first window.
+      // This takes cells. The number of a partition is that of its cell in the first window.
       state.noteCopied(piece.partitions);
       samplesCount += piece.samplesCount;
     }

@@ -4,7 +4,7 @@ import { waitAtMost } from '../../ports/index.ts';
 import { type Codec, type Encoded, boolean, lengthened, optional, struct, text, uvarint } from '../codec.ts';
 import type { NodeName } from '../contracts.ts';
 import { diskFailureCode } from '../disk-failure.ts';
-import type { Exchange, Question } from '../exchange.ts';
+import { defineQuestion, type Exchange } from '../exchange.ts';
 import { type FillStatus, fillStatusCodec } from '../fill/index.ts';
 import type { ToldFormats } from '../formats.ts';
 import { helloQuestion, isAbsence } from '../hello.ts';
@@ -50,12 +50,7 @@ export const reportCodec = lengthened(
 export type MemberReport = Omit<Encoded<typeof reportCodec>, 'rest'>;
 
 /** Sent only to members that read the format `report`. */
-const reportQuestion: Question<object, Encoded<typeof reportCodec>> = {
-  kind: 'hello',
-  topic: 'report',
-  request: nothing,
-  reply: reportCodec,
-};
+const reportQuestion = defineQuestion('hello', 'report', nothing, reportCodec);
 
 /**
  * `starting`: it replays its WAL, and takes part again afterwards. `behind`: it responds, but its disk does not take the current
@@ -103,10 +98,9 @@ export class Reports {
   /** Asks all members, including this one. For a slow member it returns the last report. */
   async gather(): Promise<ReadonlyMap<NodeName, Heard>> {
     const { clock, name } = this.#state;
-    const others = this.#others();
     if (!this.#isAsking && clock.monotonicMs() - this.#askedMs >= freshMs) this.#asked = this.#askAll();
     // Nothing is known about a member that was never asked, until it has answered or failed to.
-    const isAnyNew = others.some((member) => !this.#heard.has(member));
+    const isAnyNew = this.#state.otherMembers.some((member) => !this.#heard.has(member.name));
     await waitAtMost(clock, isAnyNew ? 2 * this.#deadlineMs : patienceMs, this.#asked);
     return new Map(this.#heard).set(name, this.ofSelf());
   }
@@ -123,15 +117,10 @@ export class Reports {
     await this.#asked;
   }
 
-  #others(): NodeName[] {
-    const { clusterState, name } = this.#state;
-    return clusterState.members.flatMap((member) => (member.name === name ? [] : member.name));
-  }
-
   async #askAll(): Promise<void> {
     this.#isAsking = true;
     this.#askedMs = this.#state.clock.monotonicMs();
-    await Promise.all(this.#others().map(async (member) => this.#heard.set(member, await this.#ask(member))));
+    await Promise.all(this.#state.otherMembers.map(async ({ name }) => this.#heard.set(name, await this.#ask(name))));
     this.#isAsking = false;
   }
 

@@ -5,7 +5,7 @@ import type { ReadSegment } from '../../model/index.ts';
 import { discard, isLarge, type Span, TimbalaError } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { NodeName, PeerWork, ReadSelection } from '../contracts.ts';
-import type { Exchange, Question } from '../exchange.ts';
+import { defineQuestion, type Exchange, type Question } from '../exchange.ts';
 import {
   type AssumedMarks,
   earlyReadRequest,
@@ -38,12 +38,7 @@ export interface ReadPiece {
   readonly isLast: boolean;
 }
 
-export const readQuestion: Question<ReadBody, ReadPiece> = {
-  kind: 'read',
-  topic: 'read',
-  request: readRequest,
-  reply: readReply,
-};
+export const readQuestion = defineQuestion<ReadBody, ReadPiece>('read', 'read', readRequest, readReply);
 
 export const earlyReadQuestion: Question<{ readonly assumed: AssumedMarks; readonly read: ReadBody }, ReadPiece> = {
   ...readQuestion,
@@ -51,20 +46,10 @@ export const earlyReadQuestion: Question<{ readonly assumed: AssumedMarks; reado
   request: earlyReadRequest,
 };
 
-export const readMoreQuestion: Question<ReadMore, ReadPiece> = {
-  kind: 'read',
-  topic: 'read-more',
-  request: readMore,
-  reply: readReply,
-};
+export const readMoreQuestion = defineQuestion<ReadMore, ReadPiece>('read', 'read-more', readMore, readReply);
 
 /** Nobody will ask for more. */
-export const readEndQuestion: Question<OpenReadId, object> = {
-  kind: 'read',
-  topic: 'read-end',
-  request: openRead,
-  reply: nothing,
-};
+export const readEndQuestion = defineQuestion<OpenReadId, object>('read', 'read-end', openRead, nothing);
 
 const readsMax = 64;
 const waitingMax = 1000;

@@ -10,10 +10,10 @@
 import { errorMessage, type Span, TimbalaError, windowMs } from '../../base/index.ts';
 import type { Encoded } from '../codec.ts';
 import type { NodeName, StateHash, StoreId } from '../contracts.ts';
-import type { Exchange, Question } from '../exchange.ts';
+import { defineQuestion, type Exchange, type Question } from '../exchange.ts';
 import { formatsOf, type ToldFormats } from '../formats.ts';
 import { packLayer, type ToldLayer, unpackLayer } from '../marks/index.ts';
-import { type AssumedMarks, countedMarksReply, type MarksReply, marksReply, marksRequest } from '../messages.ts';
+import { type AssumedMarks, countedMarksReply, marksReply, marksRequest } from '../messages.ts';
 import type { Member } from '../cluster-state/index.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
@@ -22,19 +22,9 @@ import type { HeardMarks } from './plan.ts';
 type MarksRequest = Encoded<typeof marksRequest>;
 type CountedReply = Encoded<typeof countedMarksReply>;
 
-const marksQuestion: Question<MarksRequest, MarksReply> = {
-  kind: 'marks',
-  topic: 'marks',
-  request: marksRequest,
-  reply: marksReply,
-};
+const marksQuestion = defineQuestion('marks', 'marks', marksRequest, marksReply);
 
-const countedMarksQuestion: Question<MarksRequest, CountedReply> = {
-  kind: 'marks',
-  topic: 'marks-counted',
-  request: marksRequest,
-  reply: countedMarksReply,
-};
+const countedMarksQuestion = defineQuestion('marks', 'marks-counted', marksRequest, countedMarksReply);
 
 /** Windows that are kept for each member: more than it has marks of. */
 const layersKeptMax = 20;

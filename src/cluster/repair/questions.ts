@@ -1,6 +1,6 @@
 // The questions of repair to other nodes, and its counters.
 import type { Encoded } from '../codec.ts';
-import type { Question } from '../exchange.ts';
+import { defineQuestion } from '../exchange.ts';
 import {
   checkReply,
   checkRequest,
@@ -15,26 +15,11 @@ export type CheckBody = Encoded<typeof checkRequest>;
 
 export type CompareBody = Encoded<typeof compareRequest>;
 
-export const checkQuestion: Question<CheckBody, Encoded<typeof checkReply>> = {
-  kind: 'compare',
-  topic: 'check',
-  request: checkRequest,
-  reply: checkReply,
-};
-export const compareQuestion: Question<CompareBody, Encoded<typeof compareReply>> = {
-  kind: 'compare',
-  topic: 'compare',
-  request: compareRequest,
-  reply: compareReply,
-};
+export const checkQuestion = defineQuestion('compare', 'check', checkRequest, checkReply);
+export const compareQuestion = defineQuestion('compare', 'compare', compareRequest, compareReply);
 export type CopyBody = Encoded<typeof copyRequest>;
 
-export const copyQuestion: Question<CopyBody, object> = {
-  kind: 'copy',
-  topic: 'copy',
-  request: copyRequest,
-  reply: nothing,
-};
+export const copyQuestion = defineQuestion('copy', 'copy', copyRequest, nothing);
 
 type CopyCounters = Record<`${CopyReason}${'Samples' | 'Bytes'}${'Sent' | 'Received'}`, number>;
 

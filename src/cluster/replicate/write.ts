@@ -11,18 +11,13 @@
 import { discard, errorMessage, hasCode, type Span, TimbalaError } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import { type DecodedWrite, type NodeName, cellPartition, type StateHash, type StoreId } from '../contracts.ts';
-import type { Exchange, Question } from '../exchange.ts';
+import { defineQuestion, type Exchange } from '../exchange.ts';
 import { nothing, writeRequest } from '../messages.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
 import type { OwnerSet } from '../topology.ts';
 
-const writeQuestion: Question<{ isHint: boolean }, object> = {
-  kind: 'write',
-  topic: 'write',
-  request: writeRequest,
-  reply: nothing,
-};
+const writeQuestion = defineQuestion('write', 'write', writeRequest, nothing);
 
 /** After this many busy fallback replicas the write fails: to ask more would only add to the load. */
 const busyFallbacksMax = 3;
