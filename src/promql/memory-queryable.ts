@@ -10,6 +10,7 @@ import {
   staleMarkerHigh,
   staleMarkerLow,
 } from '../model/index.ts';
+import { indexFrom } from './functions/neighbours.ts';
 import type {
   LabelRequest,
   Queryable,
@@ -156,8 +157,8 @@ function selected(series: StoredSeries, key: object, startMs: number, endMs: num
       const { timestampsMs, values, histograms } = series;
       const fromMs = Math.max(range?.startMs ?? startMs, startMs);
       const toMs = Math.min(range?.endMs ?? endMs, endMs);
-      const first = firstAtLeast(timestampsMs, fromMs);
-      const end = firstAtLeast(timestampsMs, toMs + 1);
+      const first = indexFrom(timestampsMs, fromMs);
+      const end = indexFrom(timestampsMs, toMs + 1);
       into.clear();
       into.reserve(end - first);
       into.timestampsMs.set(timestampsMs.subarray(first, end));
@@ -178,17 +179,6 @@ function readStarts(starts: ReadonlyMap<number, number>, into: SampleBuffer, { s
   into.timestampsMs.set(found.map(([timeMs]) => timeMs));
   into.values.set(found.map(([, beganMs]) => beganMs));
   into.count = found.length;
-}
-
-function firstAtLeast(timestampsMs: Float64Array, timeMs: number): number {
-  let low = 0;
-  let high = timestampsMs.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((timestampsMs[middle] as number) < timeMs) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** Undefined if there are none, as a SampleBuffer wants it. */

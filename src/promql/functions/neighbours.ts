@@ -1,4 +1,5 @@
-// Finds the first sample after a time, and interpolates between two samples.
+// Finds samples by their time, and interpolates between two samples.
+
 /** The index of the first sample after a time; `end` if there is none. */
 export function firstAfter(timestampsMs: Float64Array, first: number, end: number, timeMs: number): number {
   let low = first;
@@ -7,6 +8,17 @@ export function firstAfter(timestampsMs: Float64Array, first: number, end: numbe
     const middle = (low + high) >>> 1;
     if ((timestampsMs[middle] as number) > timeMs) high = middle;
     else low = middle + 1;
+  }
+  return low;
+}
+
+/** The index of the first timestamp that is not before `timeMs`. */
+export function indexFrom(timesMs: Float64Array, timeMs: number): number {
+  let low = 0;
+  for (let high = timesMs.length; low < high;) {
+    const middle = (low + high) >>> 1;
+    if ((timesMs[middle] as number) < timeMs) low = middle + 1;
+    else high = middle;
   }
   return low;
 }

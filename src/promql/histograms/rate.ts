@@ -88,7 +88,7 @@ function changeOver(window: MixedWindow, isCounter: boolean): FloatHistogram | u
   const { histograms, metricName, tell } = window;
   if (isCounter && isSteady(histograms)) {
     const [first, last] = [histograms[0], histograms.at(-1)] as [HistogramAt, HistogramAt];
-    return changeBetween(first.histogram, last.histogram, window, { isCounter, isAnew: false });
+    return changeBetween(first.histogram, last.histogram, window, { isCounter, isFromZero: false });
   }
   const all = histograms.map(({ histogram }) => histogram);
   const [first, second, last] = [all[0], all[1], all.at(-1)] as [FloatHistogram, FloatHistogram, FloatHistogram];
@@ -119,8 +119,8 @@ function changeOver(window: MixedWindow, isCounter: boolean): FloatHistogram | u
     if (histograms.some(overlapsPrevious)) tell(messages.startOverlap(metricName));
     let previous = start;
     for (const [i, histogram] of all.slice(1).entries()) {
-      const isAnew = hasRestartedAt(i + 1) || isReset(histogram, previous);
-      const sum = isAnew ? addHistograms(change, previous) : undefined;
+      const isFromZero = hasRestartedAt(i + 1) || isReset(histogram, previous);
+      const sum = isFromZero ? addHistograms(change, previous) : undefined;
       if (sum?.hasOtherBounds) tell(messages.otherBounds('addition'));
       change = sum?.histogram ?? change;
       previous = histogram;
@@ -166,8 +166,8 @@ export function lastChange(isRate: boolean): MixedFunction {
       }
       return window.computeFloats();
     }
-    const isAnew = isRate && (isRestart(before, last) || isReset(last.value, before.value));
-    const change = changeBetween(before.value, last.value, window, { isCounter: isRate, isAnew });
+    const isFromZero = isRate && (isRestart(before, last) || isReset(last.value, before.value));
+    const change = changeBetween(before.value, last.value, window, { isCounter: isRate, isFromZero });
     return change && isRate ? divide(change, (last.timeMs - before.timeMs) / 1000) : change;
   };
 }
@@ -176,13 +176,13 @@ function changeBetween(
   before: FloatHistogram,
   last: FloatHistogram,
   { metricName, tell }: MixedWindow,
-  { isCounter, isAnew }: { readonly isCounter: boolean; readonly isAnew: boolean },
+  { isCounter, isFromZero }: { readonly isCounter: boolean; readonly isFromZero: boolean },
 ): FloatHistogram | undefined {
   const gaugesCount = Number(before.hint === 'gauge') + Number(last.hint === 'gauge');
   if (isCounter && gaugesCount > 0) tell(messages.notCounter(metricName));
   if (!isCounter && gaugesCount < 2) tell(messages.notGauge(metricName));
   let change = last;
-  if (!isAnew) {
+  if (!isFromZero) {
     const difference = subtractHistograms(last, before);
     if (!difference) {
       tell(messages.mixedBuckets(metricName));

@@ -9,21 +9,20 @@ const valuePattern = new RegExp(`^(${number})(?:([+-])(${number.replace('[+-]?',
 
 /** Throws if an item is not a value. */
 export function parseValues(text: string): ScriptValue[] {
-  let values: ScriptValue[] = [];
+  const values: ScriptValue[] = [];
   for (const item of splitItems(text)) {
     const times = /x([0-9]+)$/.exec(item)?.[1];
     if (values.length + Number(times ?? 0) > valuesMax) throw new Error(`a series may have ${valuesMax} values`);
-    if (/^_(?:x\d+)?$/.test(item)) {
-      values = values.concat(Array<ScriptValue>(times === undefined ? 1 : Number(times)).fill('omitted'));
-    } else if (/^stale(?:x\d+)?$/.test(item)) {
-      values = values.concat(Array<ScriptValue>(1 + Number(times ?? 0)).fill('stale'));
-    } else if (/^\{\{.*\}\}(?:x\d+)?$/.test(item)) {
-      values = values.concat(parseHistograms(item, parseNumber));
-    } else {
-      values = values.concat(parseSequence(item));
-    }
+    for (const value of parseItem(item, times)) values.push(value);
   }
   return values;
+}
+
+/** `times`: the digits after its `x`. */
+function parseItem(item: string, times: string | undefined): ScriptValue[] {
+  if (/^_(?:x\d+)?$/.test(item)) return Array<ScriptValue>(Number(times ?? 1)).fill('omitted');
+  if (/^stale(?:x\d+)?$/.test(item)) return Array<ScriptValue>(1 + Number(times ?? 0)).fill('stale');
+  return /^\{\{.*\}\}(?:x\d+)?$/.test(item) ? parseHistograms(item, parseNumber) : parseSequence(item);
 }
 
 /** Histograms hold blanks inside their braces. */

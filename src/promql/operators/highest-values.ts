@@ -44,13 +44,13 @@ export class HighestValues {
     for (let i = Math.max(first, this.#end); i < end && fits; i++) {
       if ((values[i] as number) >= threshold) fits = this.#insert(values[i] as number);
     }
-    if (!fits || this.#count < neededCount) return this.#findAnew(values, first, end, wantedCount);
+    if (!fits || this.#count < neededCount) return this.#findAgain(values, first, end, wantedCount);
     this.#first = first;
     this.#end = end;
     return true;
   }
 
-  #findAnew(values: Float64Array, first: number, end: number, wantedCount: number): boolean {
+  #findAgain(values: Float64Array, first: number, end: number, wantedCount: number): boolean {
     this.#forget();
     const { descending } = this;
     for (let i = first; i < end; i++) {

@@ -2,6 +2,7 @@
 // (SampleBuffer.timestampsKey), so the indexes are cached by that key, and only the first two of these series need a search. Only
 // the steps that the samples can reach are searched, because a pod often lives for a small part of a panel's range.
 import type { SampleBuffer } from '../../model/index.ts';
+import { indexFrom } from '../functions/neighbours.ts';
 import { type Grid, referenceMs, type Reference } from '../plan/grid.ts';
 import type { TimeRange } from '../queryable.ts';
 
@@ -117,22 +118,11 @@ function stepReferences(reference: Reference, grid: Grid): Float64Array {
   return grid.map((timeMs) => referenceMs(reference, timeMs));
 }
 
-/** The first step that reads at this time or later, or the number of steps. */
-function stepFrom(references: Float64Array, timeMs: number): number {
-  let low = 0;
-  for (let high = references.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if ((references[middle] as number) < timeMs) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
 /** Sets the steps from the first whose window can have the first sample, to the last whose window can have the last one. */
 function setReach(into: StepIndexes, samples: SampleBuffer, references: Float64Array, windowMs: number): void {
   const { timestampsMs, count } = samples;
-  into.first = count === 0 ? 0 : stepFrom(references, timestampsMs[0] as number);
-  into.end = count === 0 ? 0 : stepFrom(references, (timestampsMs[count - 1] as number) + windowMs);
+  into.first = count === 0 ? 0 : indexFrom(references, timestampsMs[0] as number);
+  into.end = count === 0 ? 0 : indexFrom(references, (timestampsMs[count - 1] as number) + windowMs);
 }
 
 function fillInstantIndexes(

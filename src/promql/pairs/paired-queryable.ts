@@ -6,6 +6,7 @@
 import { hourMs, kib } from '../../base/index.ts';
 import { type Labels, Matcher, RollupUniter } from '../../model/index.ts';
 import type { Hints } from '../known-selectors.ts';
+import { sampleBytes } from '../operators/loaded-series.ts';
 import type {
   LabelRequest,
   Queryable,
@@ -20,8 +21,6 @@ import type { ReplicaLabels } from './replica-labels.ts';
 import { intervalMaxMs, neighbourMs } from './shown-samples.ts';
 import { clipped, CopiesReader, widened } from './unite-copies.ts';
 
-/** The memory of a sample in a SampleBuffer. */
-const sampleBytes = 16;
 /** The further ranges that are tried. The first spares a day of samples if a frequent scrape has only paused. */
 const furtherReachesMs = [hourMs, intervalMaxMs];
 const patternLengthMax = 64 * kib;

@@ -6,6 +6,7 @@
 // scrape. And it looks at neighbours only, so the answer does not depend on where a query begins.
 import { dayMs, minuteMs, secondMs } from '../../base/index.ts';
 import type { SampleBuffer } from '../../model/index.ts';
+import { indexFrom } from '../functions/neighbours.ts';
 import type { TimeRange } from '../queryable.ts';
 
 /** Queries look back this far for a sample. The rule needs at least so much more on both sides of a range. */
@@ -44,17 +45,6 @@ export function joinTimes(some: Float64Array, others: ArrayLike<number>): Float6
   all.set(some);
   all.set(others, some.length);
   return some.length === 0 ? all : all.sort();
-}
-
-/** The index of the first timestamp that is not before `timeMs`. */
-export function indexFrom(timesMs: Float64Array, timeMs: number): number {
-  let low = 0;
-  for (let high = timesMs.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if ((timesMs[middle] as number) < timeMs) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 function within(timesMs: Float64Array, { startMs, endMs }: TimeRange): Float64Array {

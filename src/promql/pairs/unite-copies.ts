@@ -6,13 +6,13 @@ import type { SelectedSeries, TimeRange } from '../queryable.ts';
 import {
   type CopyTimeline,
   hidesRareSamples,
-  indexFrom,
   intervalMaxMs,
   lacksNeighbour,
   neighbourMs,
   shownTimes,
   timelineOf,
 } from './shown-samples.ts';
+import { indexFrom } from '../functions/neighbours.ts';
 
 /** The copies of one series, the first server's first, and the range for which they were selected. */
 export interface SelectedCopies {
