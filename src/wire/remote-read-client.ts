@@ -1,12 +1,11 @@
 // Encodes requests of remote read (prometheus/prompb/remote.proto). streamed-chunks.ts reads the answers.
 import { ByteWriter } from '../base/index.ts';
-import { answerTypes, type ReadAnswerType, type ReadQuery } from './remote-read.ts';
+import { answerTypes, operators, type ReadAnswerType, type ReadQuery } from './remote-read.ts';
 import { writeBytes, writeInteger } from './field-writer.ts';
 
 const requestField = { query: 1, answerType: 2 };
 const queryField = { start: 1, end: 2, matcher: 3 };
 const matcherField = { type: 1, name: 2, value: 3 };
-const operators = ['=', '!=', '=~', '!~'] as const;
 
 /** Returns a protobuf message, not compressed. */
 export function encodeReadRequest(

@@ -25,7 +25,8 @@ export interface RemoteReadRequest {
 
 export type ReadAnswerType = 'samples' | 'chunks';
 
-const operators = ['=', '!=', '=~', '!~'] as const;
+/** Indexes are the values of the enum. */
+export const operators = ['=', '!=', '=~', '!~'] as const;
 /** Indexes are the values of the enum: SAMPLES and STREAMED_XOR_CHUNKS. */
 export const answerTypes: readonly ReadAnswerType[] = ['samples', 'chunks'];
 const resultField = 1;

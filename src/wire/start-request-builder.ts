@@ -3,16 +3,7 @@
 import { ByteReader, ByteWriter } from '../base/index.ts';
 import type { SampleBuffer } from '../model/index.ts';
 import { writeBytes, writeHalves, writeInteger } from './field-writer.ts';
-
-// Numbers of the fields of io.prometheus.write.v2.Request.
-const symbolField = 4;
-const seriesField = 5;
-const referencesField = 1;
-const sampleField = 2;
-const histogramField = 3;
-const valueField = 1;
-const timestampField = 2;
-const startField = 3;
+import { requestFields, sampleFields, seriesFields } from './remote-write-fields.ts';
 
 /** `startsMs` may end early. A missing start timestamp or 0 means unknown. */
 export type FloatColumns = Pick<SampleBuffer, 'timestampsMs' | 'valueHalves' | 'startsMs'>;
@@ -34,20 +25,25 @@ export class StartRequestBuilder {
     const [message, sample] = [this.#begin(labelFields), this.#field];
     for (let i = first; i < end; i++) {
       sample.clear();
-      writeHalves(sample, valueField, floats.valueHalves[2 * i] as number, floats.valueHalves[2 * i + 1] as number);
-      writeInteger(sample, timestampField, floats.timestampsMs[i] as number);
-      writeInteger(sample, startField, floats.startsMs?.[i] ?? 0);
-      writeBytes(message, sampleField, sample.view());
+      writeHalves(
+        sample,
+        sampleFields.value,
+        floats.valueHalves[2 * i] as number,
+        floats.valueHalves[2 * i + 1] as number,
+      );
+      writeInteger(sample, sampleFields.timestamp, floats.timestampsMs[i] as number);
+      writeInteger(sample, sampleFields.start, floats.startsMs?.[i] ?? 0);
+      writeBytes(message, seriesFields.sample, sample.view());
     }
-    writeBytes(this.#series, seriesField, message.view());
+    writeBytes(this.#series, requestFields.series, message.view());
     this.samplesCount += end - first;
   }
 
   /** `histograms`: from `encodeHistogramMessage`. */
   addHistograms(labelFields: Uint8Array, histograms: readonly Uint8Array[]): void {
     const message = this.#begin(labelFields);
-    for (const histogram of histograms) writeBytes(message, histogramField, histogram);
-    writeBytes(this.#series, seriesField, message.view());
+    for (const histogram of histograms) writeBytes(message, seriesFields.histogram, histogram);
+    writeBytes(this.#series, requestFields.series, message.view());
     this.samplesCount += histograms.length;
   }
 
@@ -64,7 +60,7 @@ export class StartRequestBuilder {
   #begin(labelFields: Uint8Array): ByteWriter {
     if (this.#symbolsCount === 0) {
       this.#symbols.clear();
-      writeBytes(this.#symbols, symbolField, '');
+      writeBytes(this.#symbols, requestFields.symbol, '');
       this.#symbolsCount++;
     }
     const references = this.#field;
@@ -75,12 +71,12 @@ export class StartRequestBuilder {
       reader.uvarint();
       for (let i = 0; i < 2; i++) {
         reader.u8();
-        writeBytes(this.#symbols, symbolField, reader.bytes(reader.uvarint()));
+        writeBytes(this.#symbols, requestFields.symbol, reader.bytes(reader.uvarint()));
         references.uvarint(this.#symbolsCount++);
       }
     }
     this.#message.clear();
-    writeBytes(this.#message, referencesField, references.view());
+    writeBytes(this.#message, seriesFields.references, references.view());
     return this.#message;
   }
 }

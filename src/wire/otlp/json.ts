@@ -2,6 +2,7 @@
 // camel case or as in the schema, 64-bit integers as strings or numbers, null for missing fields. As OTLP defines,
 // trace ids are hexadecimal. Only fields that messages.ts reads are converted.
 import { ByteWriter, TimbalaError } from '../../base/index.ts';
+import { wireTypes } from '../field-writer.ts';
 
 type Scalar =
   | 'text'
@@ -119,7 +120,6 @@ const temporalityNames = [
   'AGGREGATION_TEMPORALITY_CUMULATIVE',
 ];
 
-const wireTypes = { varint: 0, eightBytes: 1, bytes: 2 } as const;
 /** Attributes may be nested. This is far deeper than real senders do. */
 const depthMax = 400;
 

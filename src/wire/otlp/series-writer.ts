@@ -4,6 +4,7 @@
 import { ByteWriter, mib, TimbalaError } from '../../base/index.ts';
 import { metricNameLabel, type NativeHistogram, staleMarkerHigh, staleMarkerLow } from '../../model/index.ts';
 import { metadataTypes, type MetricMetadata } from '../../wasm/index.ts';
+import { exemplarFields, metadataFields, requestFields, sampleFields, seriesFields } from '../remote-write-fields.ts';
 import { encodeHistogramMessage } from '../remote-write-histogram.ts';
 import { wrapSnappy } from '../snappy.ts';
 import type { OtlpExemplar } from './exemplars.ts';
@@ -17,22 +18,6 @@ const labelBytesMax = 2 * mib;
  * that must fit on the smallest node.
  */
 const seriesCountMax = 4096;
-
-const symbolField = 4;
-const seriesField = 5;
-const referencesField = 1;
-const sampleField = 2;
-const histogramField = 3;
-const exemplarField = 4;
-const metadataField = 5;
-const valueField = 1;
-const timestampField = 2;
-const startField = 3;
-const exemplarValueField = 2;
-const exemplarTimestampField = 3;
-const typeField = 1;
-const helpField = 3;
-const unitField = 4;
 
 /** A label that only some series of a data point have. */
 export type OwnLabel = readonly [name: string, value: string];
@@ -90,19 +75,19 @@ export class SeriesWriter {
   ): void {
     const sample = this.#sample;
     sample.clear();
-    if (value === undefined) writeHalves(sample, valueField, staleMarkerLow, staleMarkerHigh);
-    else writeDouble(sample, valueField, value);
-    writeInteger(sample, timestampField, timeMs);
+    if (value === undefined) writeHalves(sample, sampleFields.value, staleMarkerLow, staleMarkerHigh);
+    else writeDouble(sample, sampleFields.value, value);
+    writeInteger(sample, sampleFields.timestamp, timeMs);
     // A stale marker has no observations, and therefore neither a start nor exemplars.
     if (value !== undefined && this.#startMs > 0) {
-      writeInteger(sample, startField, this.#startMs);
+      writeInteger(sample, sampleFields.start, this.#startMs);
     }
-    this.#add(name, own, sampleField, sample.view(), value === undefined ? noExemplars : exemplars);
+    this.#add(name, own, seriesFields.sample, sample.view(), value === undefined ? noExemplars : exemplars);
   }
 
   addHistogram(name: string, timeMs: number, histogram: NativeHistogram, exemplars: readonly OtlpExemplar[]): void {
     const message = encodeHistogramMessage(histogram, timeMs, this.#startMs);
-    this.#add(name, undefined, histogramField, message, exemplars);
+    this.#add(name, undefined, seriesFields.histogram, message, exemplars);
   }
 
   /** Returns all added series as bodies of requests. */
@@ -127,11 +112,11 @@ export class SeriesWriter {
     for (const text of own ?? []) labels.uvarint(this.#numberOf(text));
     const message = this.#message;
     message.clear();
-    writeBytes(message, referencesField, labels.view());
+    writeBytes(message, seriesFields.references, labels.view());
     writeBytes(message, field, value);
-    for (const exemplar of exemplars) writeBytes(message, exemplarField, this.#encodeExemplar(exemplar));
-    writeBytes(message, metadataField, (this.#metadataMessage ??= this.#encodeMetadata()));
-    writeBytes(this.#series, seriesField, message.view());
+    for (const exemplar of exemplars) writeBytes(message, seriesFields.exemplar, this.#encodeExemplar(exemplar));
+    writeBytes(message, seriesFields.metadata, (this.#metadataMessage ??= this.#encodeMetadata()));
+    writeBytes(this.#series, requestFields.series, message.view());
     this.#labelBytes += common.sizeBytes + name.length;
     this.#seriesCount++;
     if (this.#labelBytes > labelBytesMax || this.#seriesCount === seriesCountMax) this.#cut();
@@ -144,9 +129,9 @@ export class SeriesWriter {
       references.uvarint(this.#numberOf(label.value));
     }
     const message = new ByteWriter();
-    writeBytes(message, referencesField, references.view());
-    writeDouble(message, exemplarValueField, value);
-    writeInteger(message, exemplarTimestampField, timeMs);
+    writeBytes(message, exemplarFields.references, references.view());
+    writeDouble(message, exemplarFields.value, value);
+    writeInteger(message, exemplarFields.timestamp, timeMs);
     return message.view();
   }
 
@@ -164,9 +149,9 @@ export class SeriesWriter {
   #encodeMetadata(): Uint8Array {
     const { type, help, unit } = this.#metadata;
     const message = new ByteWriter(16);
-    writeInteger(message, typeField, Math.max(0, metadataTypes.indexOf(type)));
-    writeInteger(message, helpField, this.#numberOf(help));
-    writeInteger(message, unitField, this.#numberOf(unit));
+    writeInteger(message, metadataFields.type, Math.max(0, metadataTypes.indexOf(type)));
+    writeInteger(message, metadataFields.help, this.#numberOf(help));
+    writeInteger(message, metadataFields.unit, this.#numberOf(unit));
     return message.view();
   }
 
@@ -176,7 +161,7 @@ export class SeriesWriter {
     if (known !== undefined) return known;
     const number = this.#symbolNumbers.size;
     this.#symbolNumbers.set(text, number);
-    writeBytes(this.#symbols, symbolField, text);
+    writeBytes(this.#symbols, requestFields.symbol, text);
     return number;
   }
 

@@ -179,7 +179,7 @@ class Zone {
       });
     } catch {
       throw new TextProblem(
-        `there is not a time zone ${JSON.stringify(name)}; expected UTC, +02:00 or a name such as Europe/Berlin`,
+        `there is no time zone ${JSON.stringify(name)}; expected UTC, +02:00 or a name such as Europe/Berlin`,
       );
     }
   }

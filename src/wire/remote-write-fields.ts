@@ -1,0 +1,6 @@
+// The numbers of the fields in a request of remote write 2.0 (io.prometheus.write.v2).
+export const requestFields = { symbol: 4, series: 5 } as const;
+export const seriesFields = { references: 1, sample: 2, histogram: 3, exemplar: 4, metadata: 5 } as const;
+export const sampleFields = { value: 1, timestamp: 2, start: 3 } as const;
+export const exemplarFields = { references: 1, value: 2, timestamp: 3 } as const;
+export const metadataFields = { type: 1, help: 3, unit: 4 } as const;
