@@ -81,13 +81,11 @@ export const marksReply = struct({
   layers: list(layerCodec),
 });
 
-export type MarksReply = Encoded<typeof marksReply>;
-
 /** The reply of members that read the format `early`. */
 export const countedMarksReply = struct({ emptiedCount: uvarint, marks: marksReply });
 
 /** All that a plan assumes of a member's marks in its range. */
-export const assumedMarks = struct({ emptiedCount: uvarint, marks: marksRequest });
+const assumedMarks = struct({ emptiedCount: uvarint, marks: marksRequest });
 
 export type AssumedMarks = Encoded<typeof assumedMarks>;
 

@@ -7,8 +7,8 @@ export { NodeHttpClient, requestHttp } from './http-client.ts';
 export type { OutgoingRequest } from './http-request.ts';
 export { type InputFile, openInputFile } from './input-file.ts';
 export { loadKernels } from './kernels.ts';
-export { type LogLevel, PinoLog } from './log.ts';
-export { NodeNetwork, type StreamSecurity } from './network.ts';
+export { PinoLog } from './log.ts';
+export { NodeNetwork } from './network.ts';
 export { writeTextFile } from './output-file.ts';
 export {
   collectBuffersWithHeap,
@@ -26,7 +26,7 @@ export {
 export { SystemRandom } from './random.ts';
 export { readGossipKeys, readStreamSecurity, readText } from './secrets.ts';
 export { ProcessThreads } from './threads.ts';
-export { createChannel, ThreadWorkers, type WorkerStart, waitWhileZero, workerStart } from './workers.ts';
+export { createChannel, ThreadWorkers, waitWhileZero, workerStart } from './workers.ts';
 export { memoryBytes } from './memory-limit.ts';
 export { openObjectStore } from './objects.ts';
 export { collectStartGarbage } from './start-garbage.ts';

@@ -11,7 +11,7 @@ export { evaluateFragment } from './fragments/evaluate-fragment.ts';
 export { fragmentRequestKind } from './fragments/fragment-request.ts';
 export type { StoredShare } from './fragments/share-series.ts';
 export type { FloatHistogram, GrowthKernel, HistogramAt } from './histograms/index.ts';
-export { type ExemplarRequest, findExemplars, type SeriesExemplars } from './kinds/find-exemplars.ts';
+export { findExemplars, type SeriesExemplars } from './kinds/find-exemplars.ts';
 export { KindsQueryable } from './kinds/united-kinds.ts';
 export { KnownSelectors } from './known-selectors.ts';
 export { MemoryQueryable, setStale } from './memory-queryable.ts';
@@ -30,14 +30,5 @@ export type {
   StepReach,
   TimeRange,
 } from './queryable.ts';
-export type {
-  MatrixResult,
-  MatrixSeries,
-  QueryResult,
-  QueryStats,
-  QueryValue,
-  ScalarResult,
-  StringResult,
-  VectorResult,
-} from './result.ts';
-export { type ViewScope, type SeriesView, seriesView } from './series-view.ts';
+export type { MatrixSeries, QueryResult, QueryValue } from './result.ts';
+export { type SeriesView, seriesView } from './series-view.ts';

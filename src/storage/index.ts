@@ -3,15 +3,12 @@ export type {
   AppliedDeletes,
   BucketSettings,
   CardinalityRow,
-  DamageReport,
   DecodedRequest,
-  DeleteInForce,
   RequestedDelete,
   GroupPayload,
   CompactorListener,
   CompactorReport,
   CompactorStatus,
-  CompactorWork,
   KernelModules,
   IngesterStatus,
   MetadataPage,
@@ -20,10 +17,8 @@ export type {
   ReplacementTerms,
   ReplayReport,
   Retention,
-  SizeExcess,
   StoragePorts,
   StoreReach,
-  StoreUsage,
   TsdbStatus,
   UnreadablePart,
   WindowUsage,
@@ -33,19 +28,18 @@ export type {
 } from './contracts.ts';
 export { writeRejectionReasons } from './contracts.ts';
 export { type InlineStorage, openStorage, type StorageOptions } from './engine.ts';
-export { Compactor, type CompactorMemory, type CompactorOptions } from './compactor/compactor.ts';
+export { Compactor, type CompactorMemory } from './compactor/compactor.ts';
 export { serveWriter } from './compactor/writer.ts';
 export { WriterPool } from './compactor/writer-pool.ts';
 export { labelsBytesUsual } from './label-memory.ts';
 export { serveFront } from './ingester/front.ts';
 export type { FrontOptions } from './ingester/front-pool.ts';
 export { Ingester } from './ingester/ingester.ts';
-export type { IngesterOptions, ReplicationOptions } from './ingester/ingester-options.ts';
+export type { ReplicationOptions } from './ingester/ingester-options.ts';
 export { defaultIngesterLimits, type IngesterLimits } from './ingester/limits.ts';
 export { MetadataFile } from './ingester/metadata-file.ts';
 export type { MetadataDifference } from './ingester/metadata-store.ts';
 export { Reader } from './reader/reader.ts';
-export type { ReaderOptions } from './reader/open-store.ts';
 export { type ReadControl, type ReadRequest, ReadSession } from './reader/session.ts';
 export { CellReader } from './partitions/cell-reader.ts';
 export type { PieceCommits } from './compactor/piece-commits.ts';

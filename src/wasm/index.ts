@@ -1,5 +1,4 @@
 export {
-  type PageBase,
   pageBaseSlots,
   pageBytesMax,
   pageExponentMask,
@@ -21,9 +20,9 @@ export { HistogramsKernel } from './histograms.ts';
 export type { GroupedBatch, SampleBatch } from './sample-batch.ts';
 export { TextKernel } from './text.ts';
 export { type RefSet } from './head-ref-set.ts';
-export { defaultWireLimits, WireKernel, type WireLimits } from './wire.ts';
+export { WireKernel, type WireLimits } from './wire.ts';
 export type { SentExemplar, SentStarts, WireBatch, WriteVersion } from './wire-batch.ts';
 export { familyName, metadataTypes, type MetricMetadata } from './wire-metadata.ts';
 export { ProtobufReader } from './wire-protobuf.ts';
-export { labelLimits, type RejectionReason, rejectionReasons, type WireRejection } from './wire-rejections.ts';
+export { rejectionReasons } from './wire-rejections.ts';
 export type { ConvertedHistogram, SentHistogram } from './wire-histograms.ts';

@@ -20,7 +20,7 @@ export interface WireLimits {
 }
 
 /** Enough for all common senders: Prometheus sends at most about 0.5 MiB, other agents up to 32 MiB. */
-export const defaultWireLimits: WireLimits = {
+const defaultWireLimits: WireLimits = {
   bodyBytesMax: 32 * mib,
   decompressedBytesMax: 32 * mib,
   cacheBytesMax: 256 * mib,

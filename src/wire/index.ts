@@ -52,7 +52,7 @@ export { firstSnappyByte, unwrapSnappy, wrapSnappy } from './snappy.ts';
 export { type FloatColumns, StartRequestBuilder } from './start-request-builder.ts';
 export { ChunkFrameWriter, readChunkFrames, type StreamedSeries } from './streamed-chunks.ts';
 export { encodeExemplarMessage, encodeLabelFields, WriteRequestBuilder } from './write-request-builder.ts';
-export { type HeaderRefusal, readWriteHeaders, type WriteHeaders } from './write-headers.ts';
+export { readWriteHeaders } from './write-headers.ts';
 export { familyName, metadataTypes, type MetricMetadata, type WriteVersion } from '../wasm/index.ts';
 export {
   csvColumns,
@@ -63,5 +63,5 @@ export {
   numberCell,
   unguardFormula,
 } from './csv-cells.ts';
-export { nanText, specialValueBits, type ValueBits } from './special-values.ts';
+export { nanText, type ValueBits } from './special-values.ts';
 export { writeBytes, writeInteger } from './field-writer.ts';

@@ -450,7 +450,7 @@ function isNewerRetention(a: AgreedRetention, b: AgreedRetention): boolean {
 }
 
 /** Exported for tests: two entries of one name. */
-export function mergeMembers(a: Member, b: Member): Member {
+function mergeMembers(a: Member, b: Member): Member {
   if (a.store === b.store) {
     const newer = isNewer(a, b) ? a : b;
     const isRemoved = a.state === 'removed' || b.state === 'removed';

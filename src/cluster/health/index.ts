@@ -10,4 +10,4 @@ export {
   assessmentOf,
   type Tolerance,
 } from './assessment.ts';
-export { type Heard, type MemberReport, type Presence, Reports, type MemberVitals } from './reports.ts';
+export { type Heard, type MemberReport, Reports, type MemberVitals } from './reports.ts';

@@ -44,16 +44,16 @@ import { failureOf, isSmall, type Traffic } from './traffic.ts';
 /** Close code of an orderly shutdown: a node stops, or does not need the connection. */
 export const closedCode = 'PEER_CLOSED';
 /** If no opening has arrived after this time, the connection is closed. */
-export const openingMsMax = 3 * secondMs;
+const openingMsMax = 3 * secondMs;
 /**
  * Interval of heartbeats. A node that has sent nothing since the last one sends an empty frame, so that no pause is longer than
  * two intervals.
  */
-export const heartbeatMs = 2.5 * secondMs;
+const heartbeatMs = 2.5 * secondMs;
 /** If nothing has arrived for this long, the connection is closed… */
 export const silenceMsMax = 15 * secondMs;
 /** …or for this long, if gossip also reports the node dead. This is a little more than two heartbeats. */
-export const deadSilenceMsMax = 6 * secondMs;
+const deadSilenceMsMax = 6 * secondMs;
 /** If a peer has sent something within this time, but does not answer, it is busy and not down. */
 const livelyMs = secondMs;
 

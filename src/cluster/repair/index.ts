@@ -5,4 +5,3 @@ export { Leases } from './leases.ts';
 export { Pacer } from './pacer.ts';
 export { createRepairCounters, type RepairCounters } from './questions.ts';
 export { Repairer } from './repairer.ts';
-export type { RepairContext } from './session.ts';

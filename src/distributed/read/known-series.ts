@@ -6,7 +6,7 @@ import type { Reader } from '../../storage/index.ts';
 import { keepRanges, SegmentRanges } from './segment-ranges.ts';
 
 const fingerprintBytes = 16;
-export const knownSeriesBytes = 32;
+const knownSeriesBytes = 32;
 const mask64 = (1n << 64n) - 1n;
 
 /** The known series of each request, with their samples in these segments. Calls `check` before each series. */

@@ -339,7 +339,7 @@ function rulesOf(deletes: readonly DeleteRequest[]): RequestedDelete[] {
 }
 
 /** A decoded request of a client. The ingester keeps it for the protocols. */
-export class ReplicaWrite {
+class ReplicaWrite {
   readonly samplesCount: number;
   /** One partition for each group (`setGroups`) in the request. It stands for the whole group. */
   readonly partitions: Uint32Array;

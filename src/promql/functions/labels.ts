@@ -24,7 +24,7 @@ export function labelReplace(
 }
 
 /** As Go's Regexp.Expand: `$name` takes as many letters, digits and underscores as it can; `$$` is a dollar. */
-export function expandTemplate(template: string, group: (name: string) => string): string {
+function expandTemplate(template: string, group: (name: string) => string): string {
   const reference = /\$(?:\$|\{([\p{L}\p{Nd}_]+)\}|([\p{L}\p{Nd}_]+))/gu;
   return template.replace(reference, (whole: string, braced?: string, bare?: string) => {
     const name = braced ?? bare;

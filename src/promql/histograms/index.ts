@@ -15,7 +15,7 @@ export { histogramJson, histogramLabel } from './histogram-text.ts';
 export { HistogramTotal } from './histogram-total.ts';
 export { messages, type SampleType } from './messages.ts';
 export type { MixedFunction } from './mixed-window.ts';
-export { histogramFraction, histogramQuantile, histogramVariance, type OfObservations } from './quantile.ts';
+export { histogramFraction, histogramQuantile, histogramVariance } from './quantile.ts';
 export { mixedFunctions } from './range-functions.ts';
 export { bytesOfEncoded, bytesOfHistograms, readHistograms } from './stored-histograms.ts';
 export { trimHistogram } from './trim.ts';

@@ -83,7 +83,7 @@ const timeOfHistogram: Readonly<Partial<Record<SampleField, (at: HistogramAt) =>
 };
 
 /** Reads the samples of a series, and counts them in the statistics of the query. Returns the histograms. */
-export function readStored(
+function readStored(
   series: SelectedSeries,
   into: SampleBuffer,
   { needsTotalsOnly }: Pick<InstantSelectorNode, 'needsTotalsOnly'>,

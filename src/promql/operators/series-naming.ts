@@ -12,7 +12,7 @@ export function isLabelName(name: string): boolean {
   return name !== '' && !name.includes('\uFFFD');
 }
 
-export function withoutName(labels: Labels): Labels {
+function withoutName(labels: Labels): Labels {
   const { pairs } = labels;
   // The usual case: all other names begin with a small letter, and so come after those with an underscore.
   if (pairs[0] === metricNameLabel && (pairs[2] ?? '') >= 'a') return new Labels(pairs.slice(2));

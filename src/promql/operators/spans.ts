@@ -8,7 +8,7 @@ import type { LoadedSeries, SeriesHistograms } from './loaded-series.ts';
 import { Row } from './operator.ts';
 
 /** 64 MiB: a year at 8 s. */
-export const spanSamplesMax = 2 ** 22;
+const spanSamplesMax = 2 ** 22;
 /** A span is halved only if a half needs at most this share of its samples. With windows as long as the range, it would need nearly all. */
 const worthwhileShare = 0.75;
 

@@ -39,7 +39,7 @@ export function timelineOf(samples: SampleBuffer): CopyTimeline {
 }
 
 /** The ascending timestamps of two ascending lists. */
-export function joinTimes(some: Float64Array, others: ArrayLike<number>): Float64Array {
+function joinTimes(some: Float64Array, others: ArrayLike<number>): Float64Array {
   if (others.length === 0) return some;
   const all = new Float64Array(some.length + others.length);
   all.set(some);

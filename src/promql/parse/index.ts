@@ -1,9 +1,9 @@
 export type * from './ast.ts';
-export { type QueryTiming, resolveDurations } from './durations.ts';
+export { resolveDurations } from './durations.ts';
 export { languageFeatures } from './features.ts';
 export { formatPosition, PromqlParseError } from './parse-error.ts';
 export { parseExpression, parseMetric, parseSelector } from './parser.ts';
-export { type JsonValue, toParseQueryJson } from './parse-query-json.ts';
+export { toParseQueryJson } from './parse-query-json.ts';
 export { childrenOf, expressionToString, formatExpression, selectorsOf } from './printer.ts';
 export { describeType, typeOf } from './type-check.ts';
 export { describeCharacter, quoteText as quoteGoText, unquoteText } from './quote.ts';

@@ -7,10 +7,10 @@ import { PromqlParseError } from './parse-error.ts';
 import { describeToken, type Token } from './tokens.ts';
 
 /** The greatest depth of a tree. It keeps recursive functions over the tree from running out of stack. */
-export const nestingMax = 1000;
+const nestingMax = 1000;
 
 /** The greatest length of a query, in UTF-16 units. */
-export const queryLengthMax = 1 << 20;
+const queryLengthMax = 1 << 20;
 
 export class TokenStream {
   readonly text: string;

@@ -19,7 +19,7 @@ export function storeUsage({ parts, tombstones }: ManifestState): StoreUsage {
 }
 
 /** In order of time. */
-export function usageByWindow(parts: readonly PartEntry[]): WindowUsage[] {
+function usageByWindow(parts: readonly PartEntry[]): WindowUsage[] {
   const windows = new Map<string, WindowUsage>();
   for (const part of parts) {
     const { startMs, endMs, minTimeMs, maxTimeMs, samplesCount } = part;

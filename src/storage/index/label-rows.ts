@@ -174,7 +174,7 @@ export class LabelRows {
 }
 
 /** Reads the rows in order. */
-export class RowCursor {
+class RowCursor {
   readonly #segments: Iterator<Uint8Array>;
   #bytes: Uint8Array = new Uint8Array(0);
   #at = 0;

@@ -16,7 +16,7 @@ const indexOf = new Uint8Array(256);
 for (const [index, value] of table.entries()) indexOf[value >>> 24] = index;
 
 /** The CRC-32 that becomes `after` when it is continued over `bytes`. */
-export function crcBefore(after: number, bytes: Uint8Array): number {
+function crcBefore(after: number, bytes: Uint8Array): number {
   let state = ~after;
   for (let i = bytes.length - 1; i >= 0; i--) {
     const index = indexOf[state >>> 24] as number;

@@ -1,7 +1,7 @@
 export { PartCaches, type PartCachesOptions } from '../index/block-cache.ts';
 export { mergeParts } from './merge.ts';
 export { damagedPartId, isLostObject, isPartDamage, unreadablePartId } from './damage.ts';
-export { DigestTable, partitionOf } from './digests.ts';
+export { partitionOf } from './digests.ts';
 export {
   boundsOfRanges,
   compareRanges,
@@ -24,15 +24,5 @@ export {
 export { openPart, Part } from './part.ts';
 export { PartWriter } from './part-writer.ts';
 export { getsRollups } from './rollup-writer.ts';
-export type {
-  MergeOptions,
-  Moved,
-  PartitionDigest,
-  PartMeta,
-  PartOptions,
-  PartSeries,
-  PartSummary,
-  SeriesSource,
-  TimeInterval,
-} from './types.ts';
+export type { Moved, PartMeta, PartOptions, PartSeries, PartSummary, SeriesSource, TimeInterval } from './types.ts';
 export { removeUnfinishedParts, unfinishedDirectory } from './unfinished.ts';

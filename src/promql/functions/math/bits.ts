@@ -23,7 +23,7 @@ export function fromBits(highHalf: number, lowHalf: number): number {
 }
 
 /** 2^exponent, for -1022 ≤ exponent ≤ 1023. */
-export function powerOfTwo(exponent: number): number {
+function powerOfTwo(exponent: number): number {
   return fromBits((exponent + 1023) << 20, 0);
 }
 
