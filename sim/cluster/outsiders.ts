@@ -1,12 +1,26 @@
 // Machines outside the simulated cluster, on which somebody starts copies of its directories: to test a backup, to look for
 // deleted samples, or by cloning a disk. They can reach the members. Nothing that they do may reach the cluster.
-import { hourMs, windowMs } from '../../src/base/index.ts';
+import { hourMs, type SeededRandom, windowMs } from '../../src/base/index.ts';
 import type { ClusterNode, NodeName } from '../../src/cluster/index.ts';
-import type { SimCluster } from './cluster.ts';
-import { encodeSamples, seriesCount } from './data.ts';
+import type { Checker } from './checker.ts';
+import { encodeSamples, type Sample, seriesCount } from './data.ts';
 import { ModelDisk } from './model-disk.ts';
 import { matchersOf } from './model-store.ts';
-import { type Launch, Process } from './process.ts';
+import { type Launch, Process, type Surroundings } from './process.ts';
+
+/** The cluster whose directories are copied. */
+interface Original extends Surroundings {
+  readonly machines: ReadonlyMap<
+    NodeName,
+    { readonly disk: ModelDisk; readonly peers: readonly NodeName[]; readonly process: Process | undefined }
+  >;
+  readonly clusterIds: ReadonlySet<string>;
+  readonly checker: Checker;
+  readonly random: SeededRandom;
+  readonly nowMs: number;
+  newStoreId(): string;
+  newSample(): Sample;
+}
 
 /** The beginning of their addresses. */
 const prefix = 'outside';
@@ -15,10 +29,10 @@ export const isOutside = (address: string): boolean => address.startsWith(prefix
 
 export class Outsiders {
   readonly processes = new Set<Process>();
-  readonly #cluster: SimCluster;
+  readonly #cluster: Original;
   #count = 0;
 
-  constructor(cluster: SimCluster) {
+  constructor(cluster: Original) {
     this.#cluster = cluster;
   }
 

@@ -11,7 +11,7 @@ import { SeriesName } from '../../parts/series-name.tsx';
 import { barOf, Way } from '../../parts/way.tsx';
 import type { Span } from '../../parts/way-rows.ts';
 import { type Pairing, type Part, partRows, type Unmatched } from './explained.ts';
-import type { ViewProps } from './views.ts';
+import type { ViewProps } from './view-props.ts';
 
 interface Explained {
   readonly expression: string;

@@ -1,7 +1,7 @@
 // The expressions over time.
 import { QueryGraph } from '../../parts/results/query-graph.tsx';
 import { NothingFound } from './nothing-found.tsx';
-import type { ViewProps } from './views.ts';
+import type { ViewProps } from './view-props.ts';
 
 export function GraphView({ state, isExample, ...others }: ViewProps) {
   const { expressions, rangeS, endMs, stepS } = state;

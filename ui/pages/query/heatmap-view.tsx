@@ -9,7 +9,7 @@ import { useRangeRun } from '../../parts/results/range-run.ts';
 import { countOf, Result } from '../../parts/results/result.tsx';
 import { samplesOf, seriesCount } from '../../parts/results/runs.ts';
 import { NothingFound } from './nothing-found.tsx';
-import type { ViewProps } from './views.ts';
+import type { ViewProps } from './view-props.ts';
 
 const seriesMax = 10_000;
 

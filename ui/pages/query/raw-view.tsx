@@ -12,7 +12,7 @@ import { type Column, Table } from '../../parts/table.tsx';
 import { countOf, Result } from '../../parts/results/result.tsx';
 import { runAll } from '../../parts/results/runs.ts';
 import { NothingFound } from './nothing-found.tsx';
-import type { ViewProps } from './views.ts';
+import type { ViewProps } from './view-props.ts';
 
 const rangeMaxS = 86_400;
 const seriesMax = 20;

@@ -9,7 +9,7 @@ import { type Column, Table } from '../../parts/table.tsx';
 import { countOf, Result } from '../../parts/results/result.tsx';
 import { type Outcome, runAll } from '../../parts/results/runs.ts';
 import { NothingFound } from './nothing-found.tsx';
-import type { ViewProps } from './views.ts';
+import type { ViewProps } from './view-props.ts';
 
 /** Of one expression. */
 const rowsMax = 10_000;

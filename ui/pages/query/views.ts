@@ -1,21 +1,10 @@
 // The ways to look at the results of the expressions. Another one is a component and a line here.
 import type { ComponentType } from 'preact';
 import { loadedComponent } from '../../parts/loaded-component.tsx';
-import type { QueryState } from './address.ts';
 import { GraphView } from './graph-view.tsx';
+import type { ViewProps } from './view-props.ts';
 
 const later = () => import('../../loaded-later.ts');
-
-export interface ViewProps {
-  readonly state: QueryState;
-  /** Nobody has asked for anything yet. */
-  readonly isExample: boolean;
-  /** Changes when somebody runs the same expressions again. */
-  readonly runsCount: number;
-  /** How often to ask again; undefined: never. */
-  readonly refreshMs: number | undefined;
-  onZoom(fromS: number, toS: number): void;
-}
 
 export interface View {
   /** In the address, as `g0.tab`. */

@@ -1,0 +1,13 @@
+// What each view of the results is given.
+import type { QueryState } from './address.ts';
+
+export interface ViewProps {
+  readonly state: QueryState;
+  /** Nobody has asked for anything yet. */
+  readonly isExample: boolean;
+  /** Changes when somebody runs the same expressions again. */
+  readonly runsCount: number;
+  /** How often to ask again; undefined: never. */
+  readonly refreshMs: number | undefined;
+  onZoom(fromS: number, toS: number): void;
+}
