@@ -139,16 +139,13 @@ function* fileProblems(file) {
   }
 }
 
-/** The imports of each file of the product and of the simulator within this repository. Tests are left out. */
+/** The imports of each file of the product and of the simulator within this repository, those of types too. Tests are left out. */
 function ownImports(files) {
   const own = files.filter((file) => /^(?:src|ui|sim|kernels)\//.test(file) && !isTestFile(file));
   const importsOf = (file) =>
     Array.from(
-      readFileSync(join(root, file), 'utf8').matchAll(/^(?:import|export)(\s+type)?\s[^;]*?from '(\.[^']+)'/gm),
-      ([, type, path]) => ({
-        target: normalize(join(dirname(file), file.startsWith('kernels/') ? `${path}.ts` : path)),
-        isType: type !== undefined,
-      }),
+      readFileSync(join(root, file), 'utf8').matchAll(/^(?:import|export)\s[^;]*?from '(\.[^']+)'/gm),
+      ([, path]) => normalize(join(dirname(file), file.startsWith('kernels/') ? `${path}.ts` : path)),
     );
   return new Map(own.map((file) => [file, importsOf(file)]));
 }
@@ -172,15 +169,6 @@ function circlesOf(graph) {
 }
 
 /**
- * Circles of files. If two files import each other, neither can be read or loaded first. Imports of types do not count, because they
- * are gone when a file is loaded.
- */
-const fileCircles = (imports) =>
-  circlesOf(
-    new Map([...imports].map(([file, all]) => [file, all.filter(({ isType }) => !isType).map(({ target }) => target)])),
-  );
-
-/**
  * Circles of folders, imports of types included. Imports between a folder and its own subfolders do not count: some files beside
  * subfolders are shared by them, others put them together.
  */
@@ -190,7 +178,7 @@ function folderCircles(imports) {
     const folder = dirname(file);
     const others = graph.get(folder) ?? new Set();
     graph.set(folder, others);
-    for (const { target } of all) {
+    for (const target of all) {
       const other = dirname(target);
       const isWithin = `${other}/`.startsWith(`${folder}/`) || `${folder}/`.startsWith(`${other}/`);
       if (!isWithin) others.add(other);
@@ -237,7 +225,7 @@ export function tidy() {
   const imports = ownImports(files);
   return [
     ...files.flatMap((file) => [...fileProblems(file)]),
-    ...fileCircles(imports).map((circle) => `TIDY_CIRCLE: files import each other: ${circle}`),
+    ...circlesOf(imports).map((circle) => `TIDY_CIRCLE: files import each other: ${circle}`),
     ...folderCircles(imports).map((circle) => `TIDY_CIRCLE: folders import each other: ${circle}`),
     ...tableProblems(),
     ...nameProblems(files.filter((file) => file.startsWith('src/'))),
