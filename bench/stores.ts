@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { secondMs } from '../src/base/index.ts';
 import { LocalCluster } from '../test/support/local-cluster.ts';
-import { freePort, removeDirectory, ServerProcess } from '../test/support/processes.ts';
+import { freeAddress } from '../test/support/ports.ts';
+import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import { findProgram } from '../test/support/servers.ts';
 import { threadsOf } from '../test/support/usage.ts';
 
@@ -115,7 +116,7 @@ const timbalaCluster = (name: string, checkout?: string): StoreKind =>
     };
   });
 
-const loopback = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
+const loopback = async (): Promise<string> => await freeAddress();
 
 /** Programs of VictoriaMetrics' cluster, each by path or name on PATH. */
 export interface VictoriaMetricsPrograms {

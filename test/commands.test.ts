@@ -9,7 +9,7 @@ import { gunzipSync } from 'node:zlib';
 import { hashSync } from 'bcryptjs';
 import { parseArguments } from '../src/cli/arguments.ts';
 import { command, documented, pages, type Replacements, Shell } from './support/documented-commands.ts';
-import { freeGossipPort } from './support/local-cluster.ts';
+import { freePort } from './support/ports.ts';
 import { ServerProcess } from './support/processes.ts';
 import { oneSample, postWrite, writeBody } from '../src/server/test-node.ts';
 import { PrometheusApi } from './support/prometheus-api.ts';
@@ -283,7 +283,7 @@ test('three nodes become a cluster with a log-in, and report its status', async 
   );
 
   const gossip = new Set<string>();
-  while (gossip.size < 3) gossip.add(`${ownAddress}:${await freeGossipPort()}`);
+  while (gossip.size < 3) gossip.add(`${ownAddress}:${await freePort()}`);
   const lines = [here.startMemberByNpm, here.startMember, here.startMember];
   const urls = await Promise.all(
     [...gossip].map((address, index) =>

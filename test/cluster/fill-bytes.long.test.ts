@@ -7,7 +7,7 @@ import type { ClusterNode } from '../../src/cluster/index.ts';
 import type { DiskFile } from '../../src/ports/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
-import { freeGossipPort } from '../support/local-cluster.ts';
+import { freePort } from '../support/ports.ts';
 import { startMachine, until } from './socket-machines.ts';
 
 const seriesCount = 120;
@@ -63,8 +63,8 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((total, each)
 test('a fourth node gets at most 1.3 times the bytes that it then has, and the senders read at most 5 times as much', async (t) => {
   const keepAlive = setInterval(() => undefined, 100); // the clock's timers do not keep a process alive
   after(() => clearInterval(keepAlive));
-  const port = await freeGossipPort();
-  const ports = [port, port + 1, await freeGossipPort()];
+  const port = await freePort();
+  const ports = [port, port + 1, await freePort()];
   const peers = ports.map((each) => `127.0.0.1:${each}`);
   const senders = await Promise.all(ports.map((each, index) => machineOf(`n${index}`, each, peers)));
   const isAtRest = ({ state }: ClusterNode, count: number): boolean =>
@@ -88,7 +88,7 @@ test('a fourth node gets at most 1.3 times the bytes that it then has, and the s
   );
 
   const readBefore = sum(senders.map(({ disk }) => disk.readBytes));
-  const fourth = await machineOf('n3', await freeGossipPort(), peers);
+  const fourth = await machineOf('n3', await freePort(), peers);
   const nodes = [...senders, fourth].map(({ node }) => node);
   await until(
     () => nodes.every((node) => isAtRest(node, 4)),

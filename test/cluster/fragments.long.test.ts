@@ -9,11 +9,12 @@ import { SimDisk } from '../../sim/disk.ts';
 import { dataBodies, dataEndMs, dataStartMs, makeData } from '../differential/data.ts';
 import { QueryGenerator } from '../differential/query-generator.ts';
 import { dataDifference } from '../support/compare-answers.ts';
+import { freeAddresses } from '../support/ports.ts';
 import { type ApiAnswer, PrometheusApi, type QueryData } from '../support/prometheus-api.ts';
 
 const seed = Number(process.env['TIMBALA_TEST_SEED'] ?? 1);
 const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 150);
-const names = [28_761, 28_763, 28_765, 28_767, 28_769].map((port) => `127.0.0.1:${port}`);
+const names = await freeAddresses(5);
 const nodes: TestNode[] = [];
 let alone: TestNode;
 // The clock's timers do not keep a process alive.

@@ -100,6 +100,8 @@ class LoopbackRoom implements MachineRoom {
   readonly canFill = false;
   readonly missing = 'namespaces are not permitted here: nobody is cut off, no disk is filled';
   readonly #root: string;
+  /** Machines have the same ports, so other runs need other addresses. */
+  readonly #network = `127.${128 + ((process.pid >> 8) % 128)}.${process.pid % 256}`;
 
   constructor(root: string) {
     this.#root = root;
@@ -111,7 +113,7 @@ class LoopbackRoom implements MachineRoom {
     };
     const directory = join(this.#root, `node-${index}`);
     mkdirSync(directory, { recursive: true });
-    const address = `127.77.0.${10 + index}`;
+    const address = `${this.#network}.${10 + index}`;
     return { address, directory, prefix: [], cut: refuse, mend: refuse, fillDisk: refuse, freeDisk: refuse };
   }
 

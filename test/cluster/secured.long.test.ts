@@ -9,7 +9,8 @@ import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
-import { freeGossipPort, LocalCluster, LocalNode } from '../support/local-cluster.ts';
+import { LocalCluster, LocalNode } from '../support/local-cluster.ts';
+import { freePort } from '../support/ports.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 
 const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
@@ -85,7 +86,7 @@ async function keepOut(cluster: LocalCluster, label: string, extraArguments: rea
   const node = await LocalNode.prepare({
     label,
     directory: join(directory, label),
-    gossipPort: await freeGossipPort(),
+    gossipPort: await freePort(),
     peers: cluster.nodes.map(({ gossipAddress }) => gossipAddress),
     extraArguments,
   });

@@ -12,6 +12,7 @@ import { NodeDisk } from '../../src/node/index.ts';
 import { AnswerUnion } from '../../src/distributed/read/answer-union.ts';
 import { encodeWanted } from '../../src/distributed/read/wanted.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
+import { freePorts } from '../support/ports.ts';
 import { startMachine, until } from './socket-machines.ts';
 
 const seriesCount = 60;
@@ -67,7 +68,7 @@ async function samplesSeen(node: ClusterNode, stepsCount: number): Promise<numbe
 }
 
 test('three nodes replicate, do without one, and fill it in when it comes back', async () => {
-  const ports = [28_731, 28_732, 28_733];
+  const ports = await freePorts(3);
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
   const startAll = names.map((name, i) => start(name, ports[i] ?? 0, addresses));
   const machines = new Map((await Promise.all(startAll)).map((machine) => [machine.name, machine]));
@@ -98,7 +99,7 @@ test('three nodes replicate, do without one, and fill it in when it comes back',
   for (let step = 12; step < 20; step++) await write(nodeOf(names[step % 2] ?? ''), step);
   for (const name of ['a', 'b']) assert.equal(await samplesSeen(nodeOf(name), 20), 20 * seriesCount);
 
-  machines.set('c', await start('c', 28_733, addresses));
+  machines.set('c', await start('c', ports[2] ?? 0, addresses));
   nodes.set('c', (await machines.get('c')?.found()) ?? assert.fail());
   const marks = (): number[] => [...nodes.values()].map(({ state }) => state.marks.count);
   await until(

@@ -11,7 +11,7 @@ import { startTestNode, type TestNode, until } from '../../src/server/test-node.
 import { timbala } from '../e2e/backup-support.ts';
 import { entriesAt } from '../node/old-samples.ts';
 import { groupsAt, Scratch } from '../rules/support.ts';
-import { freeGossipPort } from '../support/local-cluster.ts';
+import { freePorts } from '../support/ports.ts';
 import { countOf, run, start, writeAged } from './support.ts';
 
 const scratch = new Scratch();
@@ -49,7 +49,7 @@ test('a mistyped retention hides samples, and its revert has brought them back w
 test('in a cluster, a revert at one member ends the limits for all, and needs no restart of the others', async (t) => {
   const limits = { timbala: { limits: { retention: [{ keep: '7d' }] } } };
   const files = [limits, limits, {}].map((content, index) => scratch.write(`member-${index}.yml`, content));
-  const ports = [await freeGossipPort(), await freeGossipPort(), await freeGossipPort()];
+  const ports = await freePorts(3);
   const cluster = new TestCluster(ports, [], (index) => ({ 'config-file': files[index] ?? '' }));
   t.after(() => cluster.close());
   await cluster.start();

@@ -8,7 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { generateLoad, loadDefaults, type LoadBody } from '../../bench/load/generator.ts';
 import { send } from '../../bench/load/sender.ts';
 import { dayMs, hourMs, minuteMs } from '../../src/base/index.ts';
-import { freePort, removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
+import { freePort } from '../support/ports.ts';
+import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { metricKey, PrometheusApi, type QueryData } from '../support/prometheus-api.ts';
 import { startTimbala } from '../support/servers.ts';
 

@@ -9,7 +9,8 @@ import { promisify } from 'node:util';
 import { hourMs } from '../../src/base/index.ts';
 import { oneSample } from '../../src/server/test-node.ts';
 import { release } from '../support/last-release.ts';
-import { freeGossipPort, LocalNode } from '../support/local-cluster.ts';
+import { LocalNode } from '../support/local-cluster.ts';
+import { freePorts } from '../support/ports.ts';
 import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { timbalaLaunch } from '../support/servers.ts';
@@ -91,11 +92,10 @@ test('a cluster with a member of 0.3.0 is restored, synced, compared and saved t
   const { url: single } = node ?? assert.fail();
   await post(single, '/api/v1/admin/tsdb/delete_series?match[]=shop_heat');
   await timbala(['backup', to, `--http-addr=${single}`]);
-  const ports = new Set<number>();
-  while (ports.size < 2) ports.add(await freeGossipPort());
-  const peers = [...ports].map((port) => `127.0.0.1:${port}`);
+  const ports = await freePorts(2);
+  const peers = ports.map((port) => `127.0.0.1:${port}`);
   const members = await Promise.all(
-    [...ports].map((gossipPort, index) => {
+    ports.map((gossipPort, index) => {
       const [label, checkout] = [`mixed-${index}`, index === 1 ? release('0.3.0') : undefined];
       return LocalNode.prepare({ label, directory: join(root, label), gossipPort, peers, checkout });
     }),

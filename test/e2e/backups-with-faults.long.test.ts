@@ -6,7 +6,8 @@ import { after, before, test } from 'node:test';
 import { hourMs } from '../../src/base/index.ts';
 import { until } from '../../src/server/test-node.ts';
 import { release } from '../support/last-release.ts';
-import { freeGossipPort, LocalCluster, LocalNode } from '../support/local-cluster.ts';
+import { LocalCluster, LocalNode } from '../support/local-cluster.ts';
+import { freePorts } from '../support/ports.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { dayName, daysAgoMs, post, readHour, repaired, timbala, urlOf, writeHour } from './backup-support.ts';
 
@@ -90,11 +91,10 @@ test('a restore goes on when a member that was killed during it is back', async 
 });
 
 test('beside a member of release 0.2.0, backup and restore ask for an upgrade', async (t) => {
-  const ports = new Set<number>();
-  while (ports.size < 2) ports.add(await freeGossipPort());
-  const peers = [...ports].map((port) => `127.0.0.1:${port}`);
+  const ports = await freePorts(2);
+  const peers = ports.map((port) => `127.0.0.1:${port}`);
   const nodes = await Promise.all(
-    [...ports].map((gossipPort, index) => {
+    ports.map((gossipPort, index) => {
       const [label, checkout] = [`mixed-${index}`, index === 1 ? release('0.2.0') : undefined];
       return LocalNode.prepare({ label, directory: join(root, label), gossipPort, peers, checkout });
     }),

@@ -8,8 +8,9 @@ import { hourMs, minuteMs } from '../../src/base/index.ts';
 import type { ClusterStatusPage } from '../../src/server/index.ts';
 import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
 import { command, Shell } from '../support/documented-commands.ts';
-import { freeGossipPort, LocalCluster, LocalNode } from '../support/local-cluster.ts';
-import { freePort, removeDirectory, temporaryDirectory } from '../support/processes.ts';
+import { LocalCluster, LocalNode } from '../support/local-cluster.ts';
+import { freeAddress, freePort } from '../support/ports.ts';
+import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 
 const seriesCount = 400;
@@ -37,7 +38,7 @@ async function countOrders(url: string): Promise<number> {
 
 async function newAddresses(count: number): Promise<string[]> {
   const addresses = new Set<string>();
-  while (addresses.size < count) addresses.add(`127.0.0.1:${await freeGossipPort()}`);
+  while (addresses.size < count) addresses.add(await freeAddress());
   return [...addresses];
 }
 
@@ -106,7 +107,7 @@ test('a copy that waits for a peer says so, and names the way out', async (t) =>
   const directory = join(root, 'waiting');
   cpSync(backupOf(0), join(directory, 'data'), { recursive: true });
   const peers = await newAddresses(1);
-  const node = await LocalNode.prepare({ label: 'waiting', directory, gossipPort: await freeGossipPort(), peers });
+  const node = await LocalNode.prepare({ label: 'waiting', directory, gossipPort: await freePort(), peers });
   t.after(() => node.kill());
   await node.spawn();
   const reason = new RegExp(`is a copy from cluster ${originalId}.*take them out of --peers`);
@@ -121,7 +122,7 @@ test('a copy is opened alone, to get back a metric that was deleted by mistake',
   assert.equal(await countOrders(url), 0);
   const directory = { '/var/tmp/timbala-copy': join(shell.directory, 'copy') };
   const [gossip = ''] = await newAddresses(1);
-  const http = `127.0.0.1:${await freePort()}`;
+  const http = await freeAddress();
   await shell.run(command('cp -a /mnt/backup/node-1 '), { '/mnt/backup/node-1': backupOf(0), ...directory });
   const copyUrl = await shell.start(
     command('timbala --data-directory=/var/tmp/timbala-copy'),

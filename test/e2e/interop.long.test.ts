@@ -4,7 +4,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort, removeDirectory, temporaryDirectory } from '../support/processes.ts';
+import { freePort } from '../support/ports.ts';
+import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import {
   type ApiAnswer,
   type MatrixEntry,

@@ -6,7 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { request } from 'undici';
 import { encodeLabelFields, WriteRequestBuilder } from '../../bench/load/write-request.ts';
 import { SeededRandom } from '../../src/base/index.ts';
-import { freePort, removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
+import { freePort } from '../support/ports.ts';
+import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { startTimbala } from '../support/servers.ts';
 

@@ -10,7 +10,8 @@ import { oneSample, postWrite, until, writeBody } from '../../src/server/test-no
 import { encodeHistogramMessage, encodeLabelFields, WriteRequestBuilder, wrapSnappy } from '../../src/wire/index.ts';
 import { countOf, limitsOf, many, problemsOf, setLimits, write as writeAccepted } from '../node/limits-support.ts';
 import { release } from '../support/last-release.ts';
-import { freeGossipPort, LocalNode } from '../support/local-cluster.ts';
+import { LocalNode } from '../support/local-cluster.ts';
+import { freePorts } from '../support/ports.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 
@@ -19,11 +20,10 @@ const sampleMs = Date.now() - 5 * hourMs;
 /** Nodes of these checkouts, which are not started yet; undefined is this one. The first three are the peers of all. */
 async function prepare(t: TestContext, checkouts: readonly (string | undefined)[]): Promise<LocalNode[]> {
   const root = temporaryDirectory('older-members');
-  const ports = new Set<number>();
-  while (ports.size < checkouts.length) ports.add(await freeGossipPort());
-  const peers = [...ports].slice(0, 3).map((port) => `127.0.0.1:${port}`);
+  const ports = await freePorts(checkouts.length);
+  const peers = ports.slice(0, 3).map((port) => `127.0.0.1:${port}`);
   const nodes = await Promise.all(
-    [...ports].map((gossipPort, index) => {
+    ports.map((gossipPort, index) => {
       const label = `${index}`;
       return LocalNode.prepare({ label, directory: join(root, label), gossipPort, peers, checkout: checkouts[index] });
     }),

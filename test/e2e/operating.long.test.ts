@@ -10,7 +10,8 @@ import { Checks } from '../../demo/checks.ts';
 import { Load } from '../../demo/load.ts';
 import { secondMs } from '../../src/base/index.ts';
 import type { ClusterStatus } from '../../src/cluster/index.ts';
-import { freeGossipPort, LocalNode } from '../support/local-cluster.ts';
+import { LocalNode } from '../support/local-cluster.ts';
+import { freePort } from '../support/ports.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
 
@@ -49,7 +50,7 @@ class Operator {
     const node = await LocalNode.prepare({
       label,
       directory: this.directory(label),
-      gossipPort: await freeGossipPort(),
+      gossipPort: await freePort(),
       peers,
     });
     this.nodes.set(label, node);

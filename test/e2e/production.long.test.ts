@@ -7,8 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { hashSync } from 'bcryptjs';
 import { minuteMs } from '../../src/base/index.ts';
 import { command, pages, Shell } from '../support/documented-commands.ts';
-import { freeGossipPort } from '../support/local-cluster.ts';
-import { freePort, ServerProcess } from '../support/processes.ts';
+import { freeAddress } from '../support/ports.ts';
+import { ServerProcess } from '../support/processes.ts';
 import { startS3Server, withoutS3 } from '../support/s3-server.ts';
 import { findPrometheus } from '../support/servers.ts';
 
@@ -44,7 +44,7 @@ test('the way from nothing ends in a secured cluster with a backup', { skip: wit
   write('s3-keys', keysText.replace('KEY', key).replace('SECRET', secret));
 
   const peers: string[] = [];
-  while (peers.length < 3) peers.push(`127.0.0.1:${await freeGossipPort()}`);
+  while (peers.length < 3) peers.push(await freeAddress());
   const started: Promise<string>[] = [];
   for (const [index, address] of peers.entries()) {
     const etc = join(shell.directory, `etc-${index}`);
@@ -83,7 +83,7 @@ test('the way from nothing ends in a secured cluster with a backup', { skip: wit
   assert.match(await curl('prometheus:PASSWORD', 'query?query=up'), /ROLE_MISSING/);
 
   if (!prometheus) return t.diagnostic('SKIPPED, NOT PROVED: no Prometheus has sent samples');
-  const address = `127.0.0.1:${await freePort()}`;
+  const address = await freeAddress();
   write('timbala-password', 'PASSWORD');
   const scrape = `scrape_configs: [{job_name: sender, scrape_interval: 1s, static_configs: [{targets: ['${address}']}]}]\n`;
   write(

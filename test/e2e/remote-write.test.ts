@@ -7,7 +7,8 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { dataDifference } from '../support/compare-answers.ts';
-import { freePort, removeDirectory, temporaryDirectory } from '../support/processes.ts';
+import { freePort } from '../support/ports.ts';
+import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { type MatrixEntry, metricKey, PrometheusApi, type QueryData } from '../support/prometheus-api.ts';
 import { findPrometheus, startPrometheus, startTimbala } from '../support/servers.ts';
 

@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import { parameterDescriptions } from '../../src/server/http/parameter-descriptions.ts';
 import { nodeRoutes, type RouteDependencies } from '../../src/server/routes.ts';
 import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
-import { freeGossipPort } from '../support/local-cluster.ts';
+import { freePort } from '../support/ports.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
 
@@ -21,7 +21,7 @@ const exampleOf = (name: string): string => (name === 'seconds' ? '1' : (paramet
 for (const kind of ['single node', 'member']) {
   test(`no route of a ${kind} answers 500, without parameters or with usual ones`, async (t) => {
     const directory = temporaryDirectory('routes');
-    const extraArguments = kind === 'member' ? [`--gossip-bind-addr=127.0.0.1:${await freeGossipPort()}`] : [];
+    const extraArguments = kind === 'member' ? [`--gossip-bind-addr=127.0.0.1:${await freePort()}`] : [];
     const node = await startTimbala({ directory, extraArguments, config: 'rule_files: []\n' });
     t.after(() => node.kill().finally(() => removeDirectory(directory)));
     await postWrite(node.url, writeBody([oneSample({ __name__: 'up', job: 'node' }, Date.now(), 1)]));

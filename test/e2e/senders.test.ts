@@ -7,7 +7,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort, removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
+import { freeAddress } from '../support/ports.ts';
+import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { findProgram, repositoryRoot, startTimbala } from '../support/servers.ts';
 
 interface Sender {
@@ -115,7 +116,7 @@ for (const sender of senders) {
   const program = findProgram(sender.program);
   const skip = program === undefined && `SKIPPED, NOT PROVED: ${sender.program} is not on the PATH`;
   test(`${sender.page} has settings that work`, { skip }, async () => {
-    const address = `127.0.0.1:${await freePort()}`;
+    const address = await freeAddress();
     const folder = join(directory, sender.program);
     const { config, options } = documented(sender.page, (text) =>
       text

@@ -5,7 +5,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort, removeDirectory, temporaryDirectory } from '../support/processes.ts';
+import { freePort } from '../support/ports.ts';
+import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { findPrometheus, startPrometheus, startTimbala } from '../support/servers.ts';
 
 const prometheus = findPrometheus(3, false);

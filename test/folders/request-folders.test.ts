@@ -6,7 +6,7 @@ import { enteredAgain, requestFolders } from './request-folders.ts';
 
 test('requests cross the folders that docs/architecture.md shows, and it says why one is entered again', async () => {
   const manual = readFileSync(new URL('../../docs/architecture.md', import.meta.url), 'utf8');
-  const crossed = await requestFolders([28_727, 28_729, 28_735]);
+  const crossed = await requestFolders();
   assert.ok(manual.includes(crossed), `docs/architecture.md does not show what \`npm run folders\` draws:\n${crossed}`);
   for (const folder of enteredAgain(crossed)) {
     const reason = `- \`${folder}\` is entered again`;

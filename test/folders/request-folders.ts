@@ -7,6 +7,7 @@ import { dirname } from 'node:path';
 import { present } from '../../src/base/index.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { freePorts } from '../support/ports.ts';
 
 /** A function that a request reaches, and what it does there. */
 interface Stop {
@@ -168,8 +169,8 @@ class Tracer {
 }
 
 /** As docs/architecture.md shows it. Each node takes one of the ports and the one above it. */
-export async function requestFolders(gossipPorts: readonly number[]): Promise<string> {
-  const cluster = new TestCluster(gossipPorts);
+export async function requestFolders(): Promise<string> {
+  const cluster = new TestCluster(await freePorts(3));
   const tracer = new Tracer();
   try {
     await cluster.start();

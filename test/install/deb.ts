@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { hashSync } from 'bcryptjs';
-import { freeGossipPort } from '../support/local-cluster.ts';
+import { freeAddress } from '../support/ports.ts';
 import { findProgram } from '../support/servers.ts';
 import { enteringOverlay } from './image.ts';
 import { findSample, type InstalledNode, newFolder, releaseFile, start, withoutMounts, writeSample } from './shell.ts';
@@ -110,7 +110,7 @@ test(
         '-addext subjectAltName=IP:127.0.0.1 -keyout /node.key -out /node.crt; cat > /web.yml; chmod 644 /node.* /web.yml',
       `tls_server_config: { cert_file: node.crt, key_file: node.key }\nbasic_auth_users: { alice: '${hashSync('secret', 4)}' }\n`,
     );
-    const peers = [`127.0.0.1:${await freeGossipPort()}`, `127.0.0.1:${await freeGossipPort()}`];
+    const peers = [await freeAddress(), await freeAddress()];
     const members = await Promise.all(
       peers.map((peer, index) =>
         machine.startService(

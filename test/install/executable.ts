@@ -7,8 +7,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
 import { promisify } from 'node:util';
-import { freeGossipPort } from '../support/local-cluster.ts';
-import { freePort } from '../support/processes.ts';
+import { freeAddress, freePort } from '../support/ports.ts';
 import { findProgram } from '../support/servers.ts';
 import { findSample, newFolder, releaseFile, run, start, startWriteQueryStop, writeSample } from './shell.ts';
 
@@ -43,7 +42,7 @@ test('the executable runs without Node, also after its unpacked files were damag
 test('three executables that start at once form a cluster; one of them has no home', async () => {
   const home = newFolder('shared-home');
   const peers: string[] = [];
-  while (peers.length < 3) peers.push(`127.0.0.1:${await freeGossipPort()}`);
+  while (peers.length < 3) peers.push(await freeAddress());
   const member = (index: number, environment: NodeJS.ProcessEnv) =>
     start(
       folder,

@@ -9,7 +9,8 @@ import { afterEach } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
-import { freePort, temporaryDirectory } from '../support/processes.ts';
+import { freeAddress } from '../support/ports.ts';
+import { temporaryDirectory } from '../support/processes.ts';
 import { repositoryRoot } from '../support/servers.ts';
 
 const root = temporaryDirectory('install');
@@ -88,7 +89,7 @@ export async function start(
   commandLine: readonly string[],
   environment = shellEnvironment(),
 ): Promise<InstalledNode> {
-  const address = `127.0.0.1:${await freePort()}`;
+  const address = await freeAddress();
   const [command = '', ...rest] = commandLine;
   const node = spawn(command, [...rest, `--http-bind-addr=${address}`], {
     cwd: folder,

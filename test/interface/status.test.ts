@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freeGossipPort, LocalNode } from '../support/local-cluster.ts';
+import { LocalNode } from '../support/local-cluster.ts';
+import { freePort } from '../support/ports.ts';
 import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
 import { openBrowser, WatchedPage } from './watched-page.ts';
@@ -11,7 +12,7 @@ test('a node tells what is wrong and how to mend it, and its options, those that
   const browser = await openBrowser();
   if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
   const directory = temporaryDirectory('status');
-  const [ownPort, absentPort] = [await freeGossipPort(), await freeGossipPort()];
+  const [ownPort, absentPort] = [await freePort(), await freePort()];
   const waiting = await LocalNode.prepare({
     label: 'waiting',
     directory: join(directory, 'waiting'),

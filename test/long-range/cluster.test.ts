@@ -4,11 +4,12 @@ import { after, before, test } from 'node:test';
 import { dayMs, hourMs, secondMs } from '../../src/base/index.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { postWrite, writeBody } from '../../src/server/test-node.ts';
+import { freePorts } from '../support/ports.ts';
 
 const daysCount = 192;
 const podsCount = 2;
 const endMs = Math.floor(Date.now() / dayMs) * dayMs;
-const cluster = new TestCluster([28_941, 28_943, 28_945, 28_947]);
+const cluster = new TestCluster(await freePorts(4));
 
 before(async () => {
   await cluster.start();

@@ -12,7 +12,7 @@ import { connectRunning } from '../../src/cli/running-store.ts';
 import { openObjectStore, SystemClock, SystemRandom } from '../../src/node/index.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { oneSample, postWrite, startTestNode, type TestNode, until, writeBody } from '../../src/server/test-node.ts';
-import { freeGossipPort } from '../support/local-cluster.ts';
+import { freePorts } from '../support/ports.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 
@@ -105,9 +105,8 @@ test('a restore of an older backup into an empty node names the deletes since, a
 
 test('a restore hands deletes on to all members, and they go on with the next backup; they delete nothing', async (t) => {
   const { before, both } = await corrected(t);
-  const ports = new Set<number>();
-  while (ports.size < 3) ports.add(await freeGossipPort());
-  const cluster = new TestCluster([...ports]);
+  const ports = await freePorts(3);
+  const cluster = new TestCluster(ports);
   await cluster.start();
   t.after(() => cluster.close());
   await cluster.ready();

@@ -5,8 +5,9 @@ import { after, before, test } from 'node:test';
 import { minuteMs } from '../../src/base/index.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { clusterStatusOf, oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
+import { freePorts } from '../support/ports.ts';
 
-const cluster = new TestCluster([28_771, 28_773, 28_775]);
+const cluster = new TestCluster(await freePorts(3));
 const { nodes } = cluster;
 const atMs = Math.floor(Date.now() / minuteMs) * minuteMs - 30 * minuteMs;
 

@@ -13,8 +13,9 @@ import {
   until,
   writeBody,
 } from '../../src/server/test-node.ts';
+import { freePorts } from '../support/ports.ts';
 
-const cluster = new TestCluster([28_851, 28_853, 28_855]);
+const cluster = new TestCluster(await freePorts(3));
 const seriesCount = 300;
 const atMs = Date.now() - 26 * hourMs;
 

@@ -8,8 +8,9 @@ import { bytesField } from '../../src/wasm/test-wire-requests.ts';
 import { encodeHistogramMessage, encodeLabelFields, wrapSnappy } from '../../src/wire/index.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { clusterStatusOf, postWrite, until } from '../../src/server/test-node.ts';
+import { freePorts } from '../support/ports.ts';
 
-const cluster = new TestCluster([28_781, 28_783, 28_785]);
+const cluster = new TestCluster(await freePorts(3));
 const { nodes } = cluster;
 const seriesCount = 12;
 const scrapesCount = 20;

@@ -4,10 +4,11 @@ import { test } from 'node:test';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { isReady, postWrite, until, writeBody } from '../../src/server/test-node.ts';
 import type { WriteSeries } from '../../src/wire/index.ts';
+import { freePorts } from '../support/ports.ts';
 import { countOf, dataOf, limitsOf, many, setLimits, write } from './limits-support.ts';
 
 test('five nodes hold a limit together, and accept an active series wherever it arrives, also with one away', async (t) => {
-  const cluster = new TestCluster([28_611, 28_613, 28_615, 28_617, 28_619]);
+  const cluster = new TestCluster(await freePorts(5));
   t.after(() => cluster.close());
   await cluster.start();
   await cluster.ready();

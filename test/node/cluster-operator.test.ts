@@ -16,14 +16,12 @@ import {
   until,
   writeBody,
 } from '../../src/server/test-node.ts';
-
-let nextPort = 29_301;
-const newPort = (): number => (nextPort += 2);
+import { freeAddress, freePorts } from '../support/ports.ts';
 
 type Given = Readonly<Partial<Record<OptionName, string>>>;
 
 async function formed(t: TestContext, nodesCount: number, given: Given = {}): Promise<TestCluster> {
-  const cluster = new TestCluster(Array.from({ length: nodesCount }, newPort), [], given);
+  const cluster = new TestCluster(await freePorts(nodesCount), [], given);
   t.after(() => cluster.close());
   await cluster.start();
   await cluster.ready();
@@ -38,7 +36,7 @@ async function formed(t: TestContext, nodesCount: number, given: Given = {}): Pr
 
 /** Starts a node at a new address, with the cluster in `--peers`. */
 async function startBeside(t: TestContext, cluster: TestCluster, disk: SimDisk, given: Given = {}): Promise<TestNode> {
-  const address = { 'gossip-bind-addr': `127.0.0.1:${newPort()}`, peers: cluster.names.join() };
+  const address = { 'gossip-bind-addr': await freeAddress(), peers: cluster.names.join() };
   const started = await startTestNode(disk, { ...address, ...given });
   t.after(() => started.node.close());
   return started;
@@ -125,7 +123,7 @@ test('deletes at several nodes at once are all acknowledged, also while a node i
 test('a node that joins does not shorten the retention, not even at its next start', async (t) => {
   const cluster = await formed(t, 3, { retention: '30d' });
   const disk = new SimDisk();
-  const address = { 'gossip-bind-addr': `127.0.0.1:${newPort()}` };
+  const address = { 'gossip-bind-addr': await freeAddress() };
   for (const retention of ['3d', '3d', '20d']) {
     const added = await startBeside(t, cluster, disk, { ...address, retention });
     await until(() => isReady(added), 'the new node is ready');

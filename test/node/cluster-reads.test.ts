@@ -14,8 +14,9 @@ import {
   until,
   writeBody,
 } from '../../src/server/test-node.ts';
+import { freeAddresses } from '../support/ports.ts';
 
-const names = [28_751, 28_753, 28_755].map((port) => `127.0.0.1:${port}`);
+const names = await freeAddresses(3);
 const seriesCount = 30;
 const stepsCount = 12;
 const endMs = Math.floor(Date.now() / 15_000) * 15_000;

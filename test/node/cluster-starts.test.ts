@@ -7,8 +7,9 @@ import { encodeSymbolizedRequest } from '../../src/wasm/test-wire-symbols.ts';
 import { wrapSnappy } from '../../src/wire/index.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { clusterStatusOf, until } from '../../src/server/test-node.ts';
+import { freePorts } from '../support/ports.ts';
 
-const cluster = new TestCluster([28_861, 28_863, 28_865]);
+const cluster = new TestCluster(await freePorts(3));
 const seriesCount = 12;
 const endMs = Math.floor(Date.now() / minuteMs) * minuteMs;
 

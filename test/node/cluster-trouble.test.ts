@@ -1,7 +1,6 @@
 // Whole nodes that can't do their work, and what they tell load balancers, senders and operators who restart them.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { freeGossipPort } from '../support/local-cluster.ts';
 import type { SimDisk } from '../../sim/disk.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import {
@@ -14,9 +13,10 @@ import {
   until,
   writeBody,
 } from '../../src/server/test-node.ts';
+import { freePorts } from '../support/ports.ts';
 
 async function withCluster(use: (cluster: TestCluster) => Promise<void>): Promise<void> {
-  const cluster = new TestCluster([await freeGossipPort(), await freeGossipPort(), await freeGossipPort()]);
+  const cluster = new TestCluster(await freePorts(3));
   try {
     await cluster.start();
     await cluster.ready();

@@ -14,8 +14,9 @@ import {
   until,
   writeBody,
 } from '../../src/server/test-node.ts';
+import { freePorts } from '../support/ports.ts';
 
-const gossipPorts = [28_741, 28_743, 28_745];
+const gossipPorts = await freePorts(3);
 const cluster = new TestCluster(gossipPorts);
 const { names, nodes } = cluster;
 

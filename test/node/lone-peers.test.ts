@@ -13,6 +13,7 @@ import {
   until,
   writeBody,
 } from '../../src/server/test-node.ts';
+import { freeAddress } from '../support/ports.ts';
 
 const running = new Set<TestNode>();
 // The clock's timers do not keep a process alive.
@@ -23,8 +24,8 @@ after(async () => {
   await Promise.all([...running].map(({ node }) => node.close()));
 });
 
-async function start(port: number, peers: string, disk = new SimDisk()): Promise<TestNode> {
-  const node = await startTestNode(disk, { 'gossip-bind-addr': `127.0.0.1:${port}`, peers });
+async function start(address: string, peers: string, disk = new SimDisk()): Promise<TestNode> {
+  const node = await startTestNode(disk, { 'gossip-bind-addr': address, peers });
   running.add(node);
   return node;
 }
@@ -49,18 +50,20 @@ async function find({ url }: TestNode, name: string): Promise<unknown> {
 }
 
 test('a node whose --peers name only itself works alone, reports it, and later joins with its data', async () => {
-  const mistaken = await start(28_801, '127.0.0.1:28801');
+  const [address, loneAddress] = [await freeAddress(), await freeAddress()];
+  const mistaken = await start(address, address);
   await until(() => isReady(mistaken), 'it is ready');
   assert.equal(await write(mistaken, 'early'), 204);
   assert.deepEqual(await find(mistaken, 'early'), ['7', undefined]);
   const { underWay } = await clusterStatusOf(mistaken);
   assert.match(underWay.join(), /--peers names only this node.*works alone/);
 
-  const names = '127.0.0.1:28803,127.0.0.1:28805';
-  const others = await Promise.all([start(28_803, names), start(28_805, names)]);
+  const [first, second] = [await freeAddress(), await freeAddress()];
+  const names = `${first},${second}`;
+  const others = await Promise.all([start(first, names), start(second, names)]);
   await until(async () => (await Promise.all(others.map(isReady))).every(Boolean), 'the right cluster');
   await until(() => mistaken.log.lines.some(({ event }) => event === 'cluster-alone'), 'a warning');
-  const corrected = await start(28_801, names, await stop(mistaken));
+  const corrected = await start(address, names, await stop(mistaken));
   await until(() => isReady(corrected), 'it has joined');
   const [other] = others;
   const { clusterId, members } = await clusterStatusOf(other);
@@ -69,10 +72,10 @@ test('a node whose --peers name only itself works alone, reports it, and later j
   assert.deepEqual(await find(other, 'early'), ['7', undefined]);
 
   // A node that is meant to be alone stays alone, and reports it as long as it runs.
-  const single = await start(28_807, '');
+  const single = await start(loneAddress, '');
   await until(() => isReady(single), 'it is ready');
   assert.equal(await write(single, 'kept'), 204);
-  const apart = await start(28_807, names, await stop(single));
+  const apart = await start(loneAddress, names, await stop(single));
   await until(() => isReady(apart), 'it is ready again');
   assert.match((await clusterStatusOf(apart)).underWay.join(), /they stay apart; take the peer out of --peers/);
   assert.deepEqual(await find(apart, 'kept'), ['7', undefined]);
@@ -80,14 +83,15 @@ test('a node whose --peers name only itself works alone, reports it, and later j
 });
 
 test('a node whose --peers lead only to itself is not ready, lists them, and forms a cluster with a later node', async () => {
+  const address = await freeAddress();
   // The node's own address, but in another form: this name may belong to other nodes later.
-  const waiting = await start(28_811, 'localhost:28811');
+  const waiting = await start(address, address.replace('127.0.0.1', 'localhost'));
   const says = async (): Promise<boolean> =>
     /--peers leads only to this node/.test((await clusterStatusOf(waiting)).underWay.join());
   await until(says, 'the status names --peers');
   assert.ok(!(await isReady(waiting)));
   assert.equal(await write(waiting, 'refused'), 503);
-  const other = await start(28_813, '127.0.0.1:28811');
+  const other = await start(await freeAddress(), address);
   await until(async () => (await isReady(waiting)) && (await isReady(other)), 'both are ready');
   assert.equal(await write(waiting, 'taken'), 204);
   assert.deepEqual(await find(other, 'taken'), ['7', undefined]);

@@ -6,6 +6,7 @@ import { SimDisk } from '../../sim/disk.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { postWrite, startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
+import { freePorts } from '../support/ports.ts';
 
 async function send({ url }: TestNode, metric: string, help: string): Promise<void> {
   const body = wrapSnappy(encodeWriteRequest([], [{ metric, type: 'counter', help, unit: 'orders' }]));
@@ -39,7 +40,7 @@ test('metadata is there after a restart and in a snapshot, although nobody sends
 });
 
 test('all members give the same metadata, also one that was away or has lost its disk', async (t) => {
-  const cluster = new TestCluster([28_471, 28_473, 28_475]);
+  const cluster = new TestCluster(await freePorts(3));
   t.after(() => cluster.close());
   await cluster.start();
   await cluster.ready();

@@ -1,16 +1,16 @@
 // Two nodes on one machine with adjacent gossip ports, although the first node also uses the port above.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { freeGossipPort } from '../support/local-cluster.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { startTestNode } from '../../src/server/test-node.ts';
+import { freePort } from '../support/ports.ts';
 
 // The clock's timers do not keep a process alive.
 const keepAlive = setInterval(() => undefined, 100);
 after(() => clearInterval(keepAlive));
 
 test('if the neighbour uses the port, the error says that each node needs two', { timeout: 60_000 }, async () => {
-  const port = await freeGossipPort();
+  const port = await freePort();
   const start = (gossipPort: number) => startTestNode(new SimDisk(), { 'gossip-bind-addr': `127.0.0.1:${gossipPort}` });
   const first = await start(port);
   try {

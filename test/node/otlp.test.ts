@@ -7,6 +7,7 @@ import { FieldReader } from '../../src/wire/field-reader.ts';
 import { protobufOfJson } from '../../src/wire/otlp/index.ts';
 import { atMs, attributesOf, type Json, otlpJson } from '../../src/wire/otlp/test-requests.ts';
 import { startTestNode, type TestNode } from '../../src/server/test-node.ts';
+import { freeAddress } from '../support/ports.ts';
 
 const path = '/api/v1/otlp/v1/metrics';
 const json = { 'content-type': 'application/json; charset=utf-8' };
@@ -130,7 +131,7 @@ test('unreadable requests are refused in their own encoding, with a remedy', asy
 });
 
 test('a node that can not write now answers 503, so that senders repeat the request', async () => {
-  const alone = await startTestNode(undefined, { 'gossip-bind-addr': '127.0.0.1:28701', peers: '127.0.0.1:28703' });
+  const alone = await startTestNode(undefined, { 'gossip-bind-addr': await freeAddress(), peers: await freeAddress() });
   try {
     const answer = await post(json, otlpJson(shop, [gauge('a', Date.now())]), alone);
     assert.equal(answer.status, 503);

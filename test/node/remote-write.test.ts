@@ -2,7 +2,6 @@
 // them as a failure.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { freeGossipPort } from '../support/local-cluster.ts';
 import { encodeSymbolizedRequest, type SymbolizedSeries } from '../../src/wasm/test-wire-symbols.ts';
 import { wrapSnappy } from '../../src/wire/index.ts';
 import {
@@ -14,6 +13,7 @@ import {
   writeBody,
   writeHeaders,
 } from '../../src/server/test-node.ts';
+import { freeAddress } from '../support/ports.ts';
 
 const headersOfSecond = {
   ...writeHeaders,
@@ -49,7 +49,7 @@ for (const what of ['alone', 'in a cluster']) {
   let running: TestNode;
 
   before(async () => {
-    const options = what === 'alone' ? {} : { 'gossip-bind-addr': `127.0.0.1:${await freeGossipPort()}` };
+    const options = what === 'alone' ? {} : { 'gossip-bind-addr': await freeAddress() };
     running = await startTestNode(undefined, options);
     await running.node.ready;
     await until(async () => (await postWrite(running.url, writeBody([]))).status === 204, 'writes are taken');

@@ -14,7 +14,7 @@ import { oneSample, postWrite, startTestNode, until, writeBody, writeHeaders } f
 import { StateFiles } from '../../src/storage/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { Shell } from '../support/documented-commands.ts';
-import { freeGossipPort } from '../support/local-cluster.ts';
+import { freePorts } from '../support/ports.ts';
 import { data, fill, nowMs, oldEnvs, setLimits, short, skippedAt } from './old-samples.ts';
 
 const shell = new Shell();
@@ -113,7 +113,7 @@ test("a tenant's entry hides only its series, and only operators see it", async 
 });
 
 test('a node that has lost its disk gets the hidden samples, and shows them when the entry is gone', async (context) => {
-  const cluster = new TestCluster(await Promise.all([0, 1, 2].map(() => freeGossipPort())));
+  const cluster = new TestCluster(await freePorts(3));
   context.after(() => cluster.close());
   await cluster.start();
   await cluster.ready();

@@ -6,6 +6,7 @@ import { SimDisk } from '../../sim/disk.ts';
 import { dayMs, hourMs } from '../../src/base/index.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { postWrite, startTestNode, until, writeBody } from '../../src/server/test-node.ts';
+import { freePorts } from '../support/ports.ts';
 
 const seriesCount = 30;
 const rangeMs = 2 * dayMs;
@@ -57,7 +58,7 @@ async function assertHelped(url: string): Promise<void> {
 }
 
 test('an idle worker of a cluster member helps, if no other node has to be read', async () => {
-  const cluster = new TestCluster([28_931, 28_933, 28_935]);
+  const cluster = new TestCluster(await freePorts(3));
   try {
     await cluster.start();
     await cluster.ready();

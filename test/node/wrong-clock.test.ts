@@ -5,8 +5,9 @@ import { after, test } from 'node:test';
 import { minuteMs } from '../../src/base/index.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { clusterStatusOf, oneSample, postWrite, type TestNode, until, writeBody } from '../../src/server/test-node.ts';
+import { freePorts } from '../support/ports.ts';
 
-const cluster = new TestCluster([28_821, 28_823, 28_825], [0, 0, -11 * minuteMs]);
+const cluster = new TestCluster(await freePorts(3), [0, 0, -11 * minuteMs]);
 const { names, nodes } = cluster;
 
 after(() => cluster.close());

@@ -14,7 +14,8 @@ import type { BucketPatience } from '../../src/node/s3/bucket-client.ts';
 import { S3Objects } from '../../src/node/s3/s3-objects.ts';
 import { hasOpenssl, TestCertificates } from '../../src/node/test-certificates.ts';
 import type { ObjectPlace, ObjectStore } from '../../src/ports/index.ts';
-import { freePort, removeDirectory, temporaryDirectory } from '../support/processes.ts';
+import { freePort } from '../support/ports.ts';
+import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { bytesOf, keysOf, runProgram, textAt } from './test-objects.ts';
 
 const variables = {

@@ -7,7 +7,8 @@ import { json } from 'node:stream/consumers';
 import { hashSync } from 'bcryptjs';
 import { hasOpenssl, signsNobody, TestCertificates } from '../../src/node/test-certificates.ts';
 import { until } from '../../src/server/test-node.ts';
-import { freePort, ServerProcess } from '../support/processes.ts';
+import { freeAddress } from '../support/ports.ts';
+import { ServerProcess } from '../support/processes.ts';
 import { findProgram } from '../support/servers.ts';
 import type { Scratch } from './support.ts';
 
@@ -64,7 +65,7 @@ export async function startAlertmanager(
     tls_server_config: { cert_file: certFile, key_file: keyFile },
     basic_auth_users: { timbala: hashSync('pass wörd', 4) },
   };
-  const address = `127.0.0.1:${await freePort()}`;
+  const address = await freeAddress();
   const server = await ServerProcess.spawn({
     name: 'alertmanager',
     command: program ?? '',

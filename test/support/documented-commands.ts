@@ -5,7 +5,8 @@ import { once } from 'node:events';
 import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort, removeDirectory, temporaryDirectory } from './processes.ts';
+import { freeAddress } from './ports.ts';
+import { removeDirectory, temporaryDirectory } from './processes.ts';
 import { repositoryRoot } from './servers.ts';
 
 const startTimeoutMs = 60_000;
@@ -57,7 +58,7 @@ export class Shell {
 
   /** Starts a node. Resolves to its URL when it answers queries. */
   async start(line: string, replacements: Replacements, environment: Replacements = {}): Promise<string> {
-    const address = environment['TIMBALA_HTTP_BIND_ADDR'] ?? `127.0.0.1:${await freePort()}`;
+    const address = environment['TIMBALA_HTTP_BIND_ADDR'] ?? (await freeAddress());
     const variables = { ...environment, TIMBALA_HTTP_BIND_ADDR: address };
     const { child, printed } = this.#spawn(line, replacements, variables, repositoryRoot);
     const deadlineMs = performance.now() + startTimeoutMs;

@@ -1,11 +1,10 @@
 // A cluster of real node processes on loopback, each with a directory and ports of its own: for the demo, benchmarks and
 // tests that need no network faults. What a node says of its cluster is read from its status API.
-import { createSocket } from 'node:dgram';
-import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterStatus } from '../../src/cluster/index.ts';
-import { freePort, type LaunchOptions, ServerProcess } from './processes.ts';
+import { freePort, freePorts } from './ports.ts';
+import { type LaunchOptions, ServerProcess } from './processes.ts';
 import { timbalaLaunch } from './servers.ts';
 
 const host = '127.0.0.1';
@@ -13,38 +12,6 @@ const statusTimeoutMs = 2000;
 const pollMs = 50;
 /** Nodes that start together share the processors. */
 const startMsPerNode = 20_000;
-/** Below the ports that systems hand out by themselves, so that nobody gets one of ours while its node is down. */
-const gossipPortMin = 20_000;
-/** Tests with fixed ports have theirs above. */
-const gossipPortMax = 27_000;
-
-function listen(port: number): Promise<Server | undefined> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(undefined));
-    server.listen(port, host, () => resolve(server));
-  });
-}
-
-/** Keeps a number from being chosen again while this process runs, by any test. It holds the UDP port, where nodes use only TCP. */
-function reserve(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = createSocket('udp4').unref();
-    socket.once('error', () => socket.close(() => resolve(false)));
-    socket.bind(port, host, () => resolve(true));
-  });
-}
-
-/** A port for gossip that was free a moment ago, as was the next one, which the peer protocol takes. */
-export async function freeGossipPort(): Promise<number> {
-  for (;;) {
-    const port = gossipPortMin + 2 * Math.floor(Math.random() * ((gossipPortMax - gossipPortMin) / 2));
-    if (!(await reserve(port + 1))) continue;
-    const servers = await Promise.all([listen(port), listen(port + 1)]);
-    await Promise.all(servers.map((server) => server && new Promise((resolve) => server.close(resolve))));
-    if (servers.every(Boolean)) return port;
-  }
-}
 
 export interface LocalNodeOptions {
   /** For people; the node's name in the cluster is its gossip address. */
@@ -167,9 +134,8 @@ export class LocalCluster {
   /** Starts all nodes at once. */
   static async spawn(options: LocalClusterOptions): Promise<LocalCluster> {
     const cluster = new LocalCluster(options);
-    const ports = new Set<number>();
-    while (ports.size < options.nodesCount) ports.add(await freeGossipPort());
-    const peers = [...ports].map((port) => `${host}:${port}`);
+    const ports = await freePorts(options.nodesCount);
+    const peers = ports.map((port) => `${host}:${port}`);
     try {
       for (const port of ports) await cluster.#prepare(port, peers);
       await Promise.all(cluster.nodes.map((node) => node.spawn()));
@@ -197,7 +163,7 @@ export class LocalCluster {
   /** Starts one more node; it joins through those that there are. Resolves when it is an active member. */
   async add(): Promise<LocalNode> {
     const node = await this.#prepare(
-      await freeGossipPort(),
+      await freePort(),
       this.nodes.map(({ gossipAddress }) => gossipAddress),
     );
     await node.spawn();

@@ -2,7 +2,6 @@
 // awaited until ready, stopped or killed. None outlives the process that started it.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,28 +14,6 @@ const running = new Set<ChildProcess>();
 process.on('exit', () => {
   for (const child of running) child.kill('SIGKILL');
 });
-
-function portOfTheSystem(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.on('error', reject);
-    server.listen(0, '127.0.0.1', () => {
-      const address = server.address();
-      const port = typeof address === 'object' && address !== null ? address.port : 0;
-      server.close(() => resolve(port));
-    });
-  });
-}
-
-const givenPorts = new Set<number>();
-
-/** A TCP port that was free a moment ago. None is given twice: the system may offer one again before its server has taken it. */
-export async function freePort(): Promise<number> {
-  const port = await portOfTheSystem();
-  if (givenPorts.has(port)) return freePort();
-  givenPorts.add(port);
-  return port;
-}
 
 export function temporaryDirectory(prefix: string): string {
   return mkdtempSync(join(tmpdir(), `timbala-${prefix}-`));

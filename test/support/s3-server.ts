@@ -4,7 +4,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AwsClient } from 'aws4fetch';
-import { freePort, removeDirectory, ServerProcess, temporaryDirectory } from './processes.ts';
+import { freePort } from './ports.ts';
+import { removeDirectory, ServerProcess, temporaryDirectory } from './processes.ts';
 import { findProgram } from './servers.ts';
 
 const weed = findProgram('weed');

@@ -5,7 +5,8 @@ import { accessSync, constants, mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { nextLanesOption } from './lanes.ts';
 import { fileURLToPath } from 'node:url';
-import { freePort, type LaunchOptions, ServerProcess } from './processes.ts';
+import { freePort } from './ports.ts';
+import { type LaunchOptions, ServerProcess } from './processes.ts';
 
 export const repositoryRoot = fileURLToPath(new URL('../..', import.meta.url));
 

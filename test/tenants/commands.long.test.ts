@@ -8,7 +8,8 @@ import { timbala } from '../e2e/backup-support.ts';
 import { Scratch } from '../rules/support.ts';
 import { command, Shell } from '../support/documented-commands.ts';
 import { release } from '../support/last-release.ts';
-import { freeGossipPort, LocalNode } from '../support/local-cluster.ts';
+import { LocalNode } from '../support/local-cluster.ts';
+import { freePorts } from '../support/ports.ts';
 import { ServerProcess } from '../support/processes.ts';
 import { startTimbala, timbalaLaunch } from '../support/servers.ts';
 import { type CallerName, Client, outcome, webConfig } from './support.ts';
@@ -94,11 +95,10 @@ test('commands act for one tenant, and release 0.2.0 refuses a directory with te
 });
 
 test('tenants wait until all members are upgraded, and a member that goes back gets nothing', async (t) => {
-  const ports = new Set<number>();
-  while (ports.size < 3) ports.add(await freeGossipPort());
-  const peers = [...ports].map((port) => `127.0.0.1:${port}`);
+  const ports = await freePorts(3);
+  const peers = ports.map((port) => `127.0.0.1:${port}`);
   const prepare = async (index: number, checkout?: string): Promise<LocalNode> => {
-    const [label, gossipPort = 0] = [`member-${index}`, [...ports][index]];
+    const [label, gossipPort = 0] = [`member-${index}`, ports[index]];
     const node = await LocalNode.prepare({
       label,
       directory: join(scratch.directory, label),

@@ -13,6 +13,7 @@ import { encodeSymbolizedRequest } from '../../src/wasm/test-wire-symbols.ts';
 import { encodeReadRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { atMs, attributesOf, otlpJson } from '../../src/wire/otlp/test-requests.ts';
 import { quickGroup, Scratch } from '../rules/support.ts';
+import { freePorts } from '../support/ports.ts';
 import { randomTargets, sendUntilAccepted, sentSeries } from '../view/targets.ts';
 import { Client, textOf, webConfig } from './support.ts';
 
@@ -20,7 +21,7 @@ const middleMs = Math.floor(Date.now() / dayMs) * dayMs - 3 * dayMs + hourMs;
 const range = { start: (middleMs - dayMs) / 1000, end: (middleMs + dayMs) / 1000 };
 const steps = { start: (middleMs - hourMs) / 1000, end: (middleMs + hourMs) / 1000, step: 600 };
 const given = { 'replica-labels': 'prometheus_replica' };
-const cluster = new TestCluster([27_531, 27_533, 27_535, 27_537, 27_539], [], {
+const cluster = new TestCluster(await freePorts(5), [], {
   ...given,
   'web-config-file': new Scratch().write('web.yml', webConfig),
 });

@@ -7,6 +7,7 @@ import { clusterStatusOf, startTestNode, type TestNode, until } from '../../src/
 import type { SymbolizedSeries } from '../../src/wasm/test-wire-symbols.ts';
 import { encodeHistogramMessage } from '../../src/wire/index.ts';
 import { difference } from '../long-range/outcomes.ts';
+import { freePorts } from '../support/ports.ts';
 import type { Scrape } from './model.ts';
 import { ask, ownTotal, untilOwnersAggregate } from './readers.ts';
 import { histogramOf, sentSeries, write } from './targets.ts';
@@ -16,7 +17,7 @@ const intervalMs = 15 * secondMs;
 const scrapesCount = (2 * hourMs) / intervalMs - 1;
 const podsCount = 120;
 const bucketsCount = 12;
-const cluster = new TestCluster([27_451, 27_453, 27_455, 27_457, 27_459]);
+const cluster = new TestCluster(await freePorts(5));
 const random = new SeededRandom(1);
 let single: TestNode;
 

@@ -5,6 +5,7 @@ import { after, before, test } from 'node:test';
 import { dayMs, hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { clusterStatusOf, startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
+import { freePorts } from '../support/ports.ts';
 import { isSample, united, valueAt } from './model.ts';
 import { Look } from './readers.ts';
 import {
@@ -25,7 +26,7 @@ const [lastSeed = 1, firstSeed = 1] = (process.env['VIEW_SEEDS'] ?? '1').split('
 const middleMs = Math.floor(Date.now() / dayMs) * dayMs - 2 * dayMs + hourMs;
 const given = { 'replica-labels': 'prometheus_replica' };
 // Only two members have the option. The node that is asked decides for all.
-const cluster = new TestCluster([27_431, 27_433, 27_435, 27_437, 27_439], [], (index) => (index < 2 ? given : {}));
+const cluster = new TestCluster(await freePorts(5), [], (index) => (index < 2 ? given : {}));
 let single: TestNode;
 
 before(async () => {

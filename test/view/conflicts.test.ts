@@ -1,6 +1,7 @@
 // Two values at one timestamp leave a trace that leads to the series, on a single node and in a cluster. Nothing else does.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { freePorts } from '../support/ports.ts';
 import type { Scrape } from './model.ts';
 import { sentSeries, write } from './targets.ts';
 import { minuteMs } from '../../src/base/index.ts';
@@ -8,7 +9,7 @@ import { TestCluster } from '../../src/server/test-cluster.ts';
 import { clusterStatusOf, startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
 
 const firstMs = Date.now() - 30 * minuteMs;
-const cluster = new TestCluster([27_441, 27_443, 27_445]);
+const cluster = new TestCluster(await freePorts(3));
 
 before(async () => {
   await cluster.start();

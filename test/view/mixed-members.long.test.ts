@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { dayMs } from '../../src/base/index.ts';
 import { release } from '../support/last-release.ts';
-import { freeGossipPort, LocalNode } from '../support/local-cluster.ts';
+import { LocalNode } from '../support/local-cluster.ts';
+import { freePort } from '../support/ports.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { ask, untilOwnersAggregate } from './readers.ts';
 import { write } from './targets.ts';
@@ -17,7 +18,7 @@ test('each member sums by its own replica labels, whatever release and options t
     {},
     ...Array.from({ length: 3 }, () => ({ checkout: release('0.2.0') })),
   ];
-  const ports = await Promise.all(settings.map(freeGossipPort));
+  const ports = await Promise.all(settings.map(freePort));
   const peers = ports.map((port) => `127.0.0.1:${port}`);
   const nodes = await Promise.all(
     settings.map((each, i) =>

@@ -11,7 +11,8 @@ import { hashSync } from 'bcryptjs';
 import { oneSample, postWrite, writeBody, writeHeaders } from '../../src/server/test-node.ts';
 import { timbala } from '../e2e/backup-support.ts';
 import { command, Shell } from '../support/documented-commands.ts';
-import { freePort, type ServerProcess } from '../support/processes.ts';
+import { freeAddress } from '../support/ports.ts';
+import { type ServerProcess } from '../support/processes.ts';
 import { findProgram, startTimbala } from '../support/servers.ts';
 
 const withoutGo = !findProgram('go') && 'SKIPPED, NOT PROVED: go is not on the PATH';
@@ -28,7 +29,7 @@ before(async () => {
   const users = { basic_auth_users: { alice: hash, viewer: hash }, timbala: { roles: { viewer: ['read'] }, tokens } };
   writeFileSync(webConfig, JSON.stringify(users));
   // Nothing listens there.
-  const nobody = `127.0.0.1:${await freePort()}`;
+  const nobody = await freeAddress();
   const rules = [{ alert: 'SECRET_alert', expr: 'SECRET_rule > 0' }];
   writeFileSync(join(shell.directory, 'rules.yml'), JSON.stringify({ groups: [{ name: 'g', rules }] }));
   const alertmanager = { path_prefix: '/SECRET-path', static_configs: [{ targets: [nobody] }] };

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import { freePorts } from '../../../test/support/ports.ts';
 import type { TopQueries } from '../../api/index.ts';
 import type { HttpRequest } from '../../ports/index.ts';
 import { TestCluster } from '../test-cluster.ts';
@@ -53,7 +54,7 @@ const traceparent = (id: string): string => `00-${id}-00f067aa0ba902b7-01`;
 
 test('a collector gets one trace per query with spans of all three nodes, and one per write', async () => {
   const collector = await startCollector();
-  const cluster = new TestCluster([28_791, 28_793, 28_795], [], { 'trace-url': collector.url });
+  const cluster = new TestCluster(await freePorts(3), [], { 'trace-url': collector.url });
   try {
     await cluster.start();
     await cluster.ready();

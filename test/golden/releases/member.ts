@@ -12,10 +12,11 @@ import { oneSample, postWrite, until, writeBody } from '../../../src/server/test
 import { StateFiles } from '../../../src/storage/state/state-files.ts';
 import { identifyStore } from '../../../src/storage/state/store-identity.ts';
 import type { SimDisk } from '../../../sim/disk.ts';
+import { freePorts } from '../../support/ports.ts';
 
 /** Runs three nodes, and returns the disk of the first. It has a delete, and marks for a write that the third has missed. */
 export async function runMember(): Promise<SimDisk> {
-  const cluster = new TestCluster([28_961, 28_963, 28_965], [], { retention: '400d' });
+  const cluster = new TestCluster(await freePorts(3), [], { retention: '400d' });
   try {
     await cluster.start();
     await cluster.ready();

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, suite, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePort } from '../../support/ports.ts';
 
 const folder = import.meta.dirname;
 const key = '000102030405060708090a0b0c0d0e0f';
@@ -187,14 +188,14 @@ suite('memberlist in Go', { concurrency: 3 }, () => {
   test('plain', (context) => prove(context, undefined, [], anyPort));
   test('plain, the Go nodes without compression', (context) => prove(context, undefined, ['-compress=false'], anyPort));
   test('encrypted', (context) => prove(context, key, [], anyPort));
-  test('encrypted with padding, as by nodes of protocol 1', (context) => {
+  test('encrypted with padding, as by nodes of protocol 1', async (context) => {
     // Such nodes know no ports: all have the same, at addresses of their own. macOS has only 127.0.0.1.
     if (process.platform !== 'linux') {
       context.skip('SKIPPED: needs several loopback addresses');
-      return undefined;
+      return;
     }
-    const port = 20_000 + (process.pid % 10_000);
-    return prove(context, key, ['-protocol', '1'], (index) => ({ host: `127.77.0.${index + 1}`, port }));
+    const port = await freePort();
+    await prove(context, key, ['-protocol', '1'], (index) => ({ host: `127.77.0.${index + 1}`, port }));
   });
 
   test('a node with another key stays outside', async (context) => {
