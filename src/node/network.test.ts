@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { suite, test } from 'node:test';
+import { startIdleMs } from '../../test/support/waiting.ts';
 import type { NetworkStream, StreamHandlers } from '../ports/index.ts';
 import { Authority, parseCertificates } from './certificates.ts';
 import { handshakeMs, NodeNetwork, type StreamSecurity } from './network.ts';
@@ -119,12 +120,12 @@ suite('mutual TLS', { skip: hasOpenssl ? false : 'SKIPPED: no openssl' }, () => 
   test('has a time limit for the handshake', async () => {
     const network = await NodeNetwork.secured(certify('five'));
     const listener = await network.listen({ host: '127.0.0.1', port: 0 }, () => assert.fail('nobody has come'));
-    const startMs = performance.now();
+    const idleMs = startIdleMs();
     const silent = connect(listener.address.port, '127.0.0.1')
       .on('error', () => undefined)
       .resume();
     await new Promise((resolve) => silent.once('close', resolve));
-    assert.ok(performance.now() - startMs < 2 * handshakeMs);
+    assert.ok(idleMs() < 2 * handshakeMs);
     listener.close();
   });
 

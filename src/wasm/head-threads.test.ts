@@ -71,7 +71,7 @@ async function withReader(
   return messages[1] as { looks: number; problems: string[] };
 }
 
-test('a reader sees a consistent registry while it grows', { timeout: 60_000 }, async () => {
+test('a reader sees a consistent registry while it grows', async () => {
   const head = createHead();
   const body = `
     const count = reader.stats().seriesCount;
@@ -102,7 +102,7 @@ test('a reader sees a consistent registry while it grows', { timeout: 60_000 }, 
   assert.ok(looks >= 100);
 });
 
-test('a frozen generation does not change while samples are appended to another one', { timeout: 60_000 }, async () => {
+test('a frozen generation does not change while samples are appended to another one', async () => {
   const head = createHead();
   const seriesCount = 500;
   for (let i = 0; i < seriesCount; i++) register(head, i);
@@ -140,32 +140,29 @@ test('a frozen generation does not change while samples are appended to another 
   assert.ok(looks >= 100);
 });
 
-test(
-  'an active generation can be read up to its frame while the same chunks are written',
-  { timeout: 60_000 },
-  async () => {
-    const head = createHead();
-    const seriesCount = 200;
-    for (let i = 0; i < seriesCount; i++) register(head, i);
-    const slot = head.openGeneration();
-    const valueOf = (i: number, k: number): bigint => BigInt(i) * 0x1_0000_0001n + BigInt(k) * 0x123_4567_89abn;
-    const append = (k: number): void => {
-      const batch = head.stage(seriesCount, seriesCount);
-      for (let i = 0; i < seriesCount; i++) {
-        batch.refs[i] = i;
-        batch.samplesEnd[i] = i + 1;
-        // Every seventh sample is late.
-        batch.timestampsMs[i] = BigInt(k * 1000 - (k % 7 === 3 ? 5500 : 0));
-        batch.valueBits[i] = valueOf(i, k);
-      }
-      head.append(slot);
-    };
-    for (let k = 0; k < 100; k++) append(k);
-    const frame = head.outlineSeries(
-      slot,
-      Uint32Array.from({ length: seriesCount }, (_, i) => i),
-    );
-    const body = `
+test('an active generation can be read up to its frame while the same chunks are written', async () => {
+  const head = createHead();
+  const seriesCount = 200;
+  for (let i = 0; i < seriesCount; i++) register(head, i);
+  const slot = head.openGeneration();
+  const valueOf = (i: number, k: number): bigint => BigInt(i) * 0x1_0000_0001n + BigInt(k) * 0x123_4567_89abn;
+  const append = (k: number): void => {
+    const batch = head.stage(seriesCount, seriesCount);
+    for (let i = 0; i < seriesCount; i++) {
+      batch.refs[i] = i;
+      batch.samplesEnd[i] = i + 1;
+      // Every seventh sample is late.
+      batch.timestampsMs[i] = BigInt(k * 1000 - (k % 7 === 3 ? 5500 : 0));
+      batch.valueBits[i] = valueOf(i, k);
+    }
+    head.append(slot);
+  };
+  for (let k = 0; k < 100; k++) append(k);
+  const frame = head.outlineSeries(
+    slot,
+    Uint32Array.from({ length: seriesCount }, (_, i) => i),
+  );
+  const body = `
     const ref = look % ${seriesCount};
     buffer.clear();
     const count = frame.read(ref, -Infinity, Infinity, buffer);
@@ -177,11 +174,10 @@ test(
       if (bits[i] !== BigInt(ref) * 0x1_0000_0001n + BigInt(k) * 0x123_4567_89abn) problem('value ' + k + ' of ' + ref);
     }
   `;
-    const work = (): void => {
-      for (let k = 100; k < 6000; k++) append(k);
-    };
-    const { looks, problems } = await withReader(head, body, work, frame);
-    assert.deepEqual(problems, []);
-    assert.ok(looks >= 100);
-  },
-);
+  const work = (): void => {
+    for (let k = 100; k < 6000; k++) append(k);
+  };
+  const { looks, problems } = await withReader(head, body, work, frame);
+  assert.deepEqual(problems, []);
+  assert.ok(looks >= 100);
+});

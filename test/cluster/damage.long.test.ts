@@ -57,7 +57,7 @@ async function until(what: string, timeoutMs: number, condition: () => Promise<b
   }
 }
 
-test('a rotten part is read elsewhere, and replaced by pieces of the others', { timeout: 180_000 }, async () => {
+test('a rotten part is read elsewhere, and replaced by pieces of the others', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'timbala-rot-'));
   const cluster = await LocalCluster.start({ directory, nodesCount: 3 });
   try {

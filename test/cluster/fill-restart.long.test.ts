@@ -44,84 +44,78 @@ const filledWindows = (log: string): number[] =>
     (fromMs) => fromMs < endMs,
   );
 
-test(
-  'a node that is killed while it is filled continues, and has every sample in the end',
-  { timeout: 10 * minuteMs },
-  async (t) => {
-    const directory = temporaryDirectory('fill');
-    const cluster = await LocalCluster.start({ directory, nodesCount: 3 });
-    t.after(async () => {
-      await cluster.kill();
-      removeDirectory(directory);
-    });
-    const [first, second, replaced] = cluster.nodes as [LocalNode, LocalNode, LocalNode];
-    const isAtRest = (): Promise<boolean> =>
-      cluster.until(3 * minuteMs, (statuses) =>
-        statuses.every(
-          ({ marks, losses, fill }) => marks.dueCount === 0 && !fill && losses.every(({ isHealed }) => isHealed),
-        ),
-      );
-    const histograms = countingHistograms(new SeededRandom(1), timesMs.length, 9);
-    await post(first, '/api/v1/write', body(floatSeries.flatMap((series) => floatsOf(series, 100 + series))));
-    await post(
-      first,
-      '/api/v1/write',
-      body(histograms.map((each, index) => histogramSample(histogramSeries, timesMs[index] ?? 0, each))),
+test('a node that is killed while it is filled continues, and has every sample in the end', async (t) => {
+  const directory = temporaryDirectory('fill');
+  const cluster = await LocalCluster.start({ directory, nodesCount: 3 });
+  t.after(async () => {
+    await cluster.kill();
+    removeDirectory(directory);
+  });
+  const [first, second, replaced] = cluster.nodes as [LocalNode, LocalNode, LocalNode];
+  const isAtRest = (): Promise<boolean> =>
+    cluster.until(3 * minuteMs, (statuses) =>
+      statuses.every(
+        ({ marks, losses, fill }) => marks.dueCount === 0 && !fill && losses.every(({ isHealed }) => isHealed),
+      ),
     );
-    assert.ok(await isAtRest());
-    for (const node of cluster.nodes) await post(node, '/internal/flush');
+  const histograms = countingHistograms(new SeededRandom(1), timesMs.length, 9);
+  await post(first, '/api/v1/write', body(floatSeries.flatMap((series) => floatsOf(series, 100 + series))));
+  await post(
+    first,
+    '/api/v1/write',
+    body(histograms.map((each, index) => histogramSample(histogramSeries, timesMs[index] ?? 0, each))),
+  );
+  assert.ok(await isAtRest());
+  for (const node of cluster.nodes) await post(node, '/internal/flush');
 
-    await replaced.kill();
-    removeDirectory(join(replaced.directory, 'data'));
-    await replaced.spawn();
-    const parts = join(replaced.directory, 'data', 'parts');
-    const partsCount = (): number =>
-      existsSync(parts) ? readdirSync(parts).filter((name) => !name.endsWith('.tmp')).length : 0;
-    while (partsCount() < windowsCount / 4) await sleep(5, undefined, { signal: t.signal });
-    await replaced.kill();
-    const firstLog = readFileSync(replaced.process.logFile, 'utf8');
-    const before = filledWindows(firstLog);
-    assert.ok(before.length > 0 && partsCount() < windowsCount, `killed after ${before.length} windows`);
-    assert.ok(
-      before.every((fromMs) => fromMs >= endMs - (partsCount() + 3) * partMs),
-      'the newest come first',
-    );
+  await replaced.kill();
+  removeDirectory(join(replaced.directory, 'data'));
+  await replaced.spawn();
+  const parts = join(replaced.directory, 'data', 'parts');
+  const partsCount = (): number =>
+    existsSync(parts) ? readdirSync(parts).filter((name) => !name.endsWith('.tmp')).length : 0;
+  while (partsCount() < windowsCount / 4) await sleep(5, undefined, { signal: t.signal });
+  await replaced.kill();
+  const firstLog = readFileSync(replaced.process.logFile, 'utf8');
+  const before = filledWindows(firstLog);
+  assert.ok(before.length > 0 && partsCount() < windowsCount, `killed after ${before.length} windows`);
+  assert.ok(
+    before.every((fromMs) => fromMs >= endMs - (partsCount() + 3) * partMs),
+    'the newest come first',
+  );
 
-    // The delete covers windows that the node has and windows that it lacks. The larger value would win if it came back.
-    await post(first, `/api/v1/admin/tsdb/delete_series?match[]=${encodeURIComponent('{series=~"1|2"}')}`);
-    await post(first, '/api/v1/write', body(floatsOf(2, 1)));
-    const keptCount = partsCount();
-    await replaced.spawn();
-    await replaced.ready();
-    assert.ok(await isAtRest());
-    const later = filledWindows(readFileSync(replaced.process.logFile, 'utf8').replace(firstLog, ''));
-    assert.deepEqual(
-      later.filter((fromMs) => before.includes(fromMs)),
-      [],
-    );
-    // The parts that it has kept include those of the current window.
-    assert.ok(later.length >= windowsCount - keptCount && later.length <= windowsCount - keptCount + 2);
-    assert.deepEqual(
-      readdirSync(parts).filter((name) => name.startsWith('0')),
-      [],
-    );
-    const repaired = /^timbala_cluster_repair_handover_samples_received_total (\d+)/m.exec(
-      await (await fetch(`${replaced.url}/metrics`)).text(),
-    );
-    t.diagnostic(
-      `${keptCount} windows before the kill, ${later.length} after it; repair sent ${repaired?.[1]} samples`,
-    );
+  // The delete covers windows that the node has and windows that it lacks. The larger value would win if it came back.
+  await post(first, `/api/v1/admin/tsdb/delete_series?match[]=${encodeURIComponent('{series=~"1|2"}')}`);
+  await post(first, '/api/v1/write', body(floatsOf(2, 1)));
+  const keptCount = partsCount();
+  await replaced.spawn();
+  await replaced.ready();
+  assert.ok(await isAtRest());
+  const later = filledWindows(readFileSync(replaced.process.logFile, 'utf8').replace(firstLog, ''));
+  assert.deepEqual(
+    later.filter((fromMs) => before.includes(fromMs)),
+    [],
+  );
+  // The parts that it has kept include those of the current window.
+  assert.ok(later.length >= windowsCount - keptCount && later.length <= windowsCount - keptCount + 2);
+  assert.deepEqual(
+    readdirSync(parts).filter((name) => name.startsWith('0')),
+    [],
+  );
+  const repaired = /^timbala_cluster_repair_handover_samples_received_total (\d+)/m.exec(
+    await (await fetch(`${replaced.url}/metrics`)).text(),
+  );
+  t.diagnostic(`${keptCount} windows before the kill, ${later.length} after it; repair sent ${repaired?.[1]} samples`);
 
-    const ofCluster = await everything(first);
-    await Promise.all([first.kill(), second.kill()]);
-    const alone = await everything(replaced);
-    assert.deepEqual(alone, ofCluster);
-    const seriesOf = (series: number) => alone.find(({ metric }) => metric.series === `${series}`);
-    assert.equal(seriesOf(histogramSeries)?.histograms?.length, timesMs.length);
-    for (const series of floatSeries) {
-      const expected =
-        series === 1 ? undefined : timesMs.map((atMs) => [atMs / 1000, `${series === 2 ? 1 : 100 + series}`]);
-      assert.deepEqual(seriesOf(series)?.values, expected, `series ${series}`);
-    }
-  },
-);
+  const ofCluster = await everything(first);
+  await Promise.all([first.kill(), second.kill()]);
+  const alone = await everything(replaced);
+  assert.deepEqual(alone, ofCluster);
+  const seriesOf = (series: number) => alone.find(({ metric }) => metric.series === `${series}`);
+  assert.equal(seriesOf(histogramSeries)?.histograms?.length, timesMs.length);
+  for (const series of floatSeries) {
+    const expected =
+      series === 1 ? undefined : timesMs.map((atMs) => [atMs / 1000, `${series === 2 ? 1 : 100 + series}`]);
+    assert.deepEqual(seriesOf(series)?.values, expected, `series ${series}`);
+  }
+});

@@ -18,7 +18,7 @@ async function writeWhenReady(node: LocalNode): Promise<string> {
   return `${response.status}${await response.text()}`;
 }
 
-test('each node of a new cluster accepts a write as soon as it is ready', { timeout: 120_000 }, async () => {
+test('each node of a new cluster accepts a write as soon as it is ready', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'timbala-founding-'));
   const cluster = await LocalCluster.spawn({ directory, nodesCount: 2 });
   try {

@@ -101,55 +101,51 @@ async function keepOut(cluster: LocalCluster, label: string, extraArguments: rea
 
 const skip = hasOpenssl ? false : 'SKIPPED: no openssl program, so that no certificates can be made';
 
-test(
-  'nodes with keys and certificates are a cluster, which others stay out of',
-  { timeout: 180_000, skip },
-  async () => {
-    writeKeys(1);
-    const tls = certify('ours');
-    const keys = `--gossip-key-file=${keyFile}`;
-    const cluster = await LocalCluster.start({ directory, nodesCount: 3, extraArguments: [keys, ...tls] });
-    try {
-      for (const [index, node] of cluster.nodes.entries()) assert.equal(await write(node, index), 204);
-      const areAllAlive = (): Promise<boolean> =>
-        cluster.until(30_000, (statuses) => statuses.every(({ members }) => members.every(({ isAlive }) => isAlive)));
+test('nodes with keys and certificates are a cluster, which others stay out of', { skip }, async () => {
+  writeKeys(1);
+  const tls = certify('ours');
+  const keys = `--gossip-key-file=${keyFile}`;
+  const cluster = await LocalCluster.start({ directory, nodesCount: 3, extraArguments: [keys, ...tls] });
+  try {
+    for (const [index, node] of cluster.nodes.entries()) assert.equal(await write(node, index), 204);
+    const areAllAlive = (): Promise<boolean> =>
+      cluster.until(30_000, (statuses) => statuses.every(({ members }) => members.every(({ isAlive }) => isAlive)));
+    assert.ok(await areAllAlive());
+    for (const node of cluster.nodes) assert.deepEqual(await count(node), ['3', []]);
+
+    // A new key on all nodes, step by step; in the end the first one counts for nothing.
+    for (const [step, fills] of [[1, 2], [2, 1], [2]].entries()) {
+      writeKeys(...fills);
+      for (const node of cluster.nodes) process.kill(node.process.pid, 'SIGHUP');
+      for (const node of cluster.nodes) await logged(node, new RegExp(`(?:gossip-keys-read[^]*){${step + 1}}`));
       assert.ok(await areAllAlive());
-      for (const node of cluster.nodes) assert.deepEqual(await count(node), ['3', []]);
-
-      // A new key on all nodes, step by step; in the end the first one counts for nothing.
-      for (const [step, fills] of [[1, 2], [2, 1], [2]].entries()) {
-        writeKeys(...fills);
-        for (const node of cluster.nodes) process.kill(node.process.pid, 'SIGHUP');
-        for (const node of cluster.nodes) await logged(node, new RegExp(`(?:gossip-keys-read[^]*){${step + 1}}`));
-        assert.ok(await areAllAlive());
-      }
-      writeFileSync(keyFile, 'no key\n');
-      const [first] = cluster.nodes as [LocalNode];
-      process.kill(first.process.pid, 'SIGHUP');
-      await logged(first, /keys, line 1: .*gossip-keys-not-read/);
-
-      // Neither a plain connection nor a certificate of somebody else is let in; nor is who has no key heard.
-      const [, port] = first.gossipAddress.split(':');
-      await new Promise((resolve) => {
-        const socket = connect({ host: '127.0.0.1', port: Number(port) + 1, rejectUnauthorized: false });
-        socket.on('error', resolve).on('close', resolve).resume();
-      });
-      writeKeys(2);
-      await keepOut(cluster, 'plain', []);
-      await keepOut(cluster, 'other', [keys, ...certify('theirs')]);
-      await logged(first, /gossip-not-decrypted/);
-      const statuses = await Promise.all(cluster.nodes.map((node) => node.status()));
-      for (const status of statuses) assert.equal(status?.members.length, 3);
-
-      // A member that goes and comes is one again.
-      await first.kill();
-      await first.spawn();
-      await first.ready();
-      assert.ok(await areAllAlive());
-      assert.equal(await write(first, 3), 204);
-      for (const node of cluster.nodes) assert.deepEqual(await count(node), ['4', []]);
-    } finally {
-      await cluster.kill();
     }
-  },
-);
+    writeFileSync(keyFile, 'no key\n');
+    const [first] = cluster.nodes as [LocalNode];
+    process.kill(first.process.pid, 'SIGHUP');
+    await logged(first, /keys, line 1: .*gossip-keys-not-read/);
+
+    // Neither a plain connection nor a certificate of somebody else is let in; nor is who has no key heard.
+    const [, port] = first.gossipAddress.split(':');
+    await new Promise((resolve) => {
+      const socket = connect({ host: '127.0.0.1', port: Number(port) + 1, rejectUnauthorized: false });
+      socket.on('error', resolve).on('close', resolve).resume();
+    });
+    writeKeys(2);
+    await keepOut(cluster, 'plain', []);
+    await keepOut(cluster, 'other', [keys, ...certify('theirs')]);
+    await logged(first, /gossip-not-decrypted/);
+    const statuses = await Promise.all(cluster.nodes.map((node) => node.status()));
+    for (const status of statuses) assert.equal(status?.members.length, 3);
+
+    // A member that goes and comes is one again.
+    await first.kill();
+    await first.spawn();
+    await first.ready();
+    assert.ok(await areAllAlive());
+    assert.equal(await write(first, 3), 204);
+    for (const node of cluster.nodes) assert.deepEqual(await count(node), ['4', []]);
+  } finally {
+    await cluster.kill();
+  }
+});

@@ -137,7 +137,7 @@ test('if the node stops while fronts decode, their requests are refused, and the
   assert.equal((await readAll(await openWorld(world.disk))).size, 0);
 });
 
-test('a front in a real thread decodes writes', { timeout: 120_000 }, async (context) => {
+test('a front in a real thread decodes writes', async (context) => {
   const workers = new ThreadWorkers(new URL('../../src/cli/worker.ts', import.meta.url));
   const [mainEnd, ingesterEnd] = createChannel();
   const threads = new IngesterThreads(mainEnd, workers, { modules, logLevel: 'error' } as StorageStart);

@@ -107,7 +107,7 @@ function realThreads(context: TestContext): () => WorkerHandle {
   return () => workers.spawn('lane', modules.head);
 }
 
-test('threads register and append, and end when they are idle', { timeout: 120_000 }, async (context) => {
+test('threads register and append, and end when they are idle', async (context) => {
   const threaded = new ThreadedHead(realThreads(context));
   await threaded.scrapeUntil(() => threaded.callsCount - threaded.ownCallsCount > 500);
   threaded.check();
@@ -116,7 +116,7 @@ test('threads register and append, and end when they are idle', { timeout: 120_0
   assert.deepEqual(await Promise.all(threaded.handles.map(({ ended }) => ended)), [undefined, undefined, undefined]);
 });
 
-test('a call that fails in a thread ends the process', { timeout: 120_000 }, async (context) => {
+test('a call that fails in a thread ends the process', async (context) => {
   const threaded = new ThreadedHead(realThreads(context));
   await threaded.scrapeUntil(() => threaded.callsCount > 0);
   const outside: HeadCall = { name: 'registerQueued', first: 2 ** 31 - 8, second: 1 };

@@ -68,61 +68,57 @@ async function open(dataDirectory: string): Promise<Node> {
   return { store: opened.store, ingester, kill };
 }
 
-test(
-  'marks are saved before the WAL that implies them is removed, whenever the threads end',
-  { timeout: 60_000 },
-  async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'timbala-threads-'));
-    const acknowledged = new Set<number>();
-    let samplesCount = 0;
-    try {
-      for (let life = 0; life < 3; life++) {
-        const node = await open(directory);
-        const { store } = node;
-        const marks = new Set(await store.ready());
-        const saved = await store.loadState('marks');
-        for (const cell of new Float64Array(saved?.slice().buffer ?? new ArrayBuffer(0))) marks.add(cell);
-        for (const cell of acknowledged) assert.ok(marks.has(cell), `life ${life}: cell ${cell} is marked no more`);
-        store.onLogCut = () => new Uint8Array(Float64Array.from(marks).buffer);
-        const held = await store.heldPartitions();
-        const totals = await store.digestsOf(held, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY);
-        const found = totals.reduce((sum, total) => sum + total.samplesCount, 0);
-        assert.ok(found >= samplesCount, `${found} of ${samplesCount} samples`);
-        const write = async (round: number): Promise<void> => {
-          const samples = Array.from({ length: 20 }, (_, i) => ({
-            series: 20 * round + i,
-            timestampMs: nowMs - (life * 100 + (round % 7)) * 60_000,
-            bits: BigInt(round),
-          }));
-          const decoded = await store.decode(body(samples));
-          const all = new Set(decoded.partitions);
-          const payload = await decoded.payloadFor(all);
-          assert.equal(payload.seriesRefs.length, 20);
-          assert.ok(payload.bytes.length > 40);
-          for (const cell of await decoded.append(all)) {
-            marks.add(cell);
-            acknowledged.add(cell);
-          }
-          samplesCount += decoded.samplesCount;
-          decoded.release();
-        };
-        const position = store.position;
-        for (let round = 0; round < 36; round += 6) {
-          const flushed = node.ingester.call('flush', undefined);
-          await Promise.all(Array.from({ length: 6 }, (_, i) => write(round + i)));
-          // The last run ends during a flush.
-          if (round < 30) await flushed;
-          else flushed.catch(() => undefined);
-          await setImmediate();
+test('marks are saved before the WAL that implies them is removed, whenever the threads end', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'timbala-threads-'));
+  const acknowledged = new Set<number>();
+  let samplesCount = 0;
+  try {
+    for (let life = 0; life < 3; life++) {
+      const node = await open(directory);
+      const { store } = node;
+      const marks = new Set(await store.ready());
+      const saved = await store.loadState('marks');
+      for (const cell of new Float64Array(saved?.slice().buffer ?? new ArrayBuffer(0))) marks.add(cell);
+      for (const cell of acknowledged) assert.ok(marks.has(cell), `life ${life}: cell ${cell} is marked no more`);
+      store.onLogCut = () => new Uint8Array(Float64Array.from(marks).buffer);
+      const held = await store.heldPartitions();
+      const totals = await store.digestsOf(held, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY);
+      const found = totals.reduce((sum, total) => sum + total.samplesCount, 0);
+      assert.ok(found >= samplesCount, `${found} of ${samplesCount} samples`);
+      const write = async (round: number): Promise<void> => {
+        const samples = Array.from({ length: 20 }, (_, i) => ({
+          series: 20 * round + i,
+          timestampMs: nowMs - (life * 100 + (round % 7)) * 60_000,
+          bits: BigInt(round),
+        }));
+        const decoded = await store.decode(body(samples));
+        const all = new Set(decoded.partitions);
+        const payload = await decoded.payloadFor(all);
+        assert.equal(payload.seriesRefs.length, 20);
+        assert.ok(payload.bytes.length > 40);
+        for (const cell of await decoded.append(all)) {
+          marks.add(cell);
+          acknowledged.add(cell);
         }
-        assert.ok(store.position > position && store.recoveredPosition <= position);
-        await node.kill();
+        samplesCount += decoded.samplesCount;
+        decoded.release();
+      };
+      const position = store.position;
+      for (let round = 0; round < 36; round += 6) {
+        const flushed = node.ingester.call('flush', undefined);
+        await Promise.all(Array.from({ length: 6 }, (_, i) => write(round + i)));
+        // The last run ends during a flush.
+        if (round < 30) await flushed;
+        else flushed.catch(() => undefined);
+        await setImmediate();
       }
-    } finally {
-      rmSync(directory, { recursive: true, force: true });
+      assert.ok(store.position > position && store.recoveredPosition <= position);
+      await node.kill();
     }
-  },
-);
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+});
 
 test('buffers from a peer go to the ingester and come back for another append, but are gone after an error', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'timbala-threads-'));

@@ -32,57 +32,53 @@ async function finish(clock: SimClock, work: Promise<unknown>): Promise<void> {
   await work;
 }
 
-test(
-  'threads flush and merge, and one that dies loses nothing and leaves nothing',
-  { timeout: 120_000 },
-  async (context) => {
-    const dataDirectory = temporaryDirectory('writers');
-    const sound = new ThreadWorkers(new URL('../../src/cli/worker.ts', import.meta.url));
-    const dying = new ThreadWorkers(new URL('dying-writer.ts', import.meta.url));
-    context.after(async () => {
-      await Promise.all([sound.terminateAll(), dying.terminateAll()]);
-      removeDirectory(dataDirectory);
-    });
-    const started: string[] = [];
-    const spawn = (kind: string): WorkerHandle => {
-      const workers = started.includes(kind) ? sound : dying;
-      started.push(kind);
-      return workers.spawn('writer', { dataDirectory, modules, memory: planMemory(gib, 9), logLevel: 'error', kind });
-    };
-    const errors: string[] = [];
-    const log = {
-      ...quietLog,
-      error: (event: string, fields = {}) => errors.push(`${event} ${JSON.stringify(fields)}`),
-    };
-    const [disk, clock] = [new NodeDisk(dataDirectory), new SimClock(startMs)];
-    const ports = { disk, clock, log, modules, random: new SystemRandom() };
-    const storage = await openStorage({
-      ...ports,
-      retention: { timeMs: 100 * hourMs },
-      memory,
-      pool: { count: 3, spawn },
-    });
-    const { ingester, compactor } = storage;
+test('threads flush and merge, and one that dies loses nothing and leaves nothing', async (context) => {
+  const dataDirectory = temporaryDirectory('writers');
+  const sound = new ThreadWorkers(new URL('../../src/cli/worker.ts', import.meta.url));
+  const dying = new ThreadWorkers(new URL('dying-writer.ts', import.meta.url));
+  context.after(async () => {
+    await Promise.all([sound.terminateAll(), dying.terminateAll()]);
+    removeDirectory(dataDirectory);
+  });
+  const started: string[] = [];
+  const spawn = (kind: string): WorkerHandle => {
+    const workers = started.includes(kind) ? sound : dying;
+    started.push(kind);
+    return workers.spawn('writer', { dataDirectory, modules, memory: planMemory(gib, 9), logLevel: 'error', kind });
+  };
+  const errors: string[] = [];
+  const log = {
+    ...quietLog,
+    error: (event: string, fields = {}) => errors.push(`${event} ${JSON.stringify(fields)}`),
+  };
+  const [disk, clock] = [new NodeDisk(dataDirectory), new SimClock(startMs)];
+  const ports = { disk, clock, log, modules, random: new SystemRandom() };
+  const storage = await openStorage({
+    ...ports,
+    retention: { timeMs: 100 * hourMs },
+    memory,
+    pool: { count: 3, spawn },
+  });
+  const { ingester, compactor } = storage;
 
-    await finish(clock, ingester.write(body(scrape(startMs - 2))));
-    const flushed = ingester.flushNow();
-    await until(clock, () => errors.length > 0);
-    assert.match(errors.join(), /^flush-failed .*WRITER_DIED: the thread that wrote a flush has ended: .* status 1/);
-    assert.deepEqual(disk.list('parts'), []);
-    await clock.advance(10 * secondMs);
-    await finish(clock, flushed);
-    await finish(clock, ingester.write(body(scrape(startMs - 1))));
-    await finish(clock, ingester.flushNow());
+  await finish(clock, ingester.write(body(scrape(startMs - 2))));
+  const flushed = ingester.flushNow();
+  await until(clock, () => errors.length > 0);
+  assert.match(errors.join(), /^flush-failed .*WRITER_DIED: the thread that wrote a flush has ended: .* status 1/);
+  assert.deepEqual(disk.list('parts'), []);
+  await clock.advance(10 * secondMs);
+  await finish(clock, flushed);
+  await finish(clock, ingester.write(body(scrape(startMs - 1))));
+  await finish(clock, ingester.flushNow());
 
-    await assert.rejects(finish(clock, compactor.compactNow()), { code: 'WRITER_DIED' });
-    assert.equal(disk.list('parts').length, 2);
-    await finish(clock, compactor.compactNow());
-    assert.deepEqual(started, ['flush', 'flush', 'merge', 'merge', 'merge']);
-    assert.equal(compactor.status().partsCount, 4);
-    assert.equal((await readAll({ storage, clock })).size, 2 * seriesCount);
-    await finish(clock, storage.close());
-  },
-);
+  await assert.rejects(finish(clock, compactor.compactNow()), { code: 'WRITER_DIED' });
+  assert.equal(disk.list('parts').length, 2);
+  await finish(clock, compactor.compactNow());
+  assert.deepEqual(started, ['flush', 'flush', 'merge', 'merge', 'merge']);
+  assert.equal(compactor.status().partsCount, 4);
+  assert.equal((await readAll({ storage, clock })).size, 2 * seriesCount);
+  await finish(clock, storage.close());
+});
 
 test('a pool that is closed gives up its job without reporting a death, and starts no other', async (context) => {
   const dataDirectory = temporaryDirectory('writers');

@@ -13,7 +13,7 @@ const hostile = '<img src=x onerror="document.title=1">';
 /** Many seconds of work, a series at a time. */
 const heavy = 'quantile_over_time(0.99, (http_request_duration_seconds * time())[100s:10ms])';
 
-test('a heavy query is found, and ended without a mouse', { timeout: 120_000 }, async (t) => {
+test('a heavy query is found, and ended without a mouse', async (t) => {
   const browser = await openBrowser();
   if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
   const directory = temporaryDirectory('queries');

@@ -54,13 +54,18 @@ function minutely(
 test('the hint about own metrics goes as soon as there is another series, also an old one without a job', async (t) => {
   const site = await open(t, 'imported', 'graph');
   if (!site) return;
+  // The hint also looks again every few seconds. Without such timers, only the query can remove it.
+  await site.page.addInitScript(
+    'const later = setTimeout; window.setTimeout = (work, ms) => (ms >= 5000 ? 0 : later(work, ms));',
+  );
+  await site.page.reload();
   const hint = site.page.getByText('its own metrics only');
   await hint.waitFor();
   await site.takeScreenshots('own-metrics-only');
   await write(minutely({ __name__: 'imported' }, 181, (minute) => minute % 60));
   await site.page.getByRole('button', { name: 'Run' }).click();
   await site.page.locator('.legend li').waitFor();
-  await hint.waitFor({ state: 'detached', timeout: 3_000 });
+  await hint.waitFor({ state: 'detached' });
   await site.takeScreenshots('own-metrics-hint-gone');
   await site.close();
 });

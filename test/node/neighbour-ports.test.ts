@@ -9,7 +9,7 @@ import { freePort } from '../support/ports.ts';
 const keepAlive = setInterval(() => undefined, 100);
 after(() => clearInterval(keepAlive));
 
-test('if the neighbour uses the port, the error says that each node needs two', { timeout: 60_000 }, async () => {
+test('if the neighbour uses the port, the error says that each node needs two', async () => {
   const port = await freePort();
   const start = (gossipPort: number) => startTestNode(new SimDisk(), { 'gossip-bind-addr': `127.0.0.1:${gossipPort}` });
   const first = await start(port);

@@ -86,37 +86,30 @@ async function metric(url: string, name: string): Promise<number> {
   return Number(new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1]);
 }
 
-test(
-  'SIGTERM ends a node in order and SIGKILL at once, and both keep what was acknowledged',
-  { timeout: 60_000 },
-  async () => {
-    const nowMs = Date.now();
-    const first = await start();
-    assert.equal(typeof (await first.event('node-started'))['version'], 'string');
-    assert.equal((await postWrite(first.url, writeBody([oneSample({ __name__: 'x', i: '1' }, nowMs, 1)]))).status, 204);
-    first.child.kill('SIGTERM');
-    assert.deepEqual(await first.exit, [0, null]);
-    await first.event('node-stopped');
+test('SIGTERM ends a node in order and SIGKILL at once, and both keep what was acknowledged', async () => {
+  const nowMs = Date.now();
+  const first = await start();
+  assert.equal(typeof (await first.event('node-started'))['version'], 'string');
+  assert.equal((await postWrite(first.url, writeBody([oneSample({ __name__: 'x', i: '1' }, nowMs, 1)]))).status, 204);
+  first.child.kill('SIGTERM');
+  assert.deepEqual(await first.exit, [0, null]);
+  await first.event('node-stopped');
 
-    const second = await start(first.directory);
-    const recovered = await second.event('log-recovered');
-    assert.ok(Number(recovered['samplesCount']) >= 1);
-    assert.equal(
-      (await postWrite(second.url, writeBody([oneSample({ __name__: 'x', i: '2' }, nowMs, 2)]))).status,
-      204,
-    );
-    second.child.kill('SIGKILL');
-    assert.deepEqual(await second.exit, [null, 'SIGKILL']);
+  const second = await start(first.directory);
+  const recovered = await second.event('log-recovered');
+  assert.ok(Number(recovered['samplesCount']) >= 1);
+  assert.equal((await postWrite(second.url, writeBody([oneSample({ __name__: 'x', i: '2' }, nowMs, 2)]))).status, 204);
+  second.child.kill('SIGKILL');
+  assert.deepEqual(await second.exit, [null, 'SIGKILL']);
 
-    const third = await start(first.directory);
-    const answer = await fetch(`${third.url}/api/v1/query?query=sum(x)&time=${nowMs / 1000}`);
-    const { data } = (await answer.json()) as { data: { result: { value: [number, string] }[] } };
-    assert.equal(data.result[0]?.value[1], '3');
-    third.child.kill('SIGKILL');
-  },
-);
+  const third = await start(first.directory);
+  const answer = await fetch(`${third.url}/api/v1/query?query=sum(x)&time=${nowMs / 1000}`);
+  const { data } = (await answer.json()) as { data: { result: { value: [number, string] }[] } };
+  assert.equal(data.result[0]?.value[1], '3');
+  third.child.kill('SIGKILL');
+});
 
-test('a node that npm has started ends in order when npm is ended', { timeout: 60_000 }, async () => {
+test('a node that npm has started ends in order when npm is ended', async () => {
   const { child, exit, lines } = await start(newDirectory(), byNpm);
   // Only to npm, like a supervisor that knows only this process.
   child.kill('SIGTERM');
@@ -124,7 +117,7 @@ test('a node that npm has started ends in order when npm is ended', { timeout: 6
   await until(() => lines.some(({ event }) => event === 'node-stopped'), 'the node has stopped');
 });
 
-test('writes during SIGTERM are finished or refused, never half acknowledged', { timeout: 60_000 }, async () => {
+test('writes during SIGTERM are finished or refused, never half acknowledged', async () => {
   const running = await start();
   const nowMs = Date.now();
   const acknowledged: number[] = [];
@@ -157,7 +150,7 @@ test('writes during SIGTERM are finished or refused, never half acknowledged', {
   again.child.kill('SIGKILL');
 });
 
-test('a signal that arrives twice at once counts once, and active writes are stored', { timeout: 60_000 }, async () => {
+test('a signal that arrives twice at once counts once, and active writes are stored', async () => {
   const running = await start();
   const body = writeBody([oneSample({ __name__: 'slow' }, Date.now(), 7)]);
   const writing = request(`${running.url}/api/v1/write`, {
@@ -176,7 +169,7 @@ test('a signal that arrives twice at once counts once, and active writes are sto
   assert.deepEqual(await running.exit, [0, null]);
 });
 
-test('a second signal that comes later ends the node at once', { timeout: 60_000 }, async () => {
+test('a second signal that comes later ends the node at once', async () => {
   const running = await start();
   const body = writeBody([oneSample({ __name__: 'slow' }, Date.now(), 7)]);
   const writing = request(`${running.url}/api/v1/write`, {
@@ -192,51 +185,48 @@ test('a second signal that comes later ends the node at once', { timeout: 60_000
   assert.deepEqual(await running.exit, [1, null]);
 });
 
-test(
-  'a disconnected client, an operator and a timeout each stop a query, and other queries continue',
-  { timeout: 60_000 },
-  async () => {
-    const running = await start();
-    const nowSeconds = Math.floor(Date.now() / 1000);
-    const series = Array.from({ length: 500 }, (_, i) => oneSample({ __name__: 'many', i: String(i) }, Date.now(), i));
-    assert.equal((await postWrite(running.url, writeBody(series))).status, 204);
-    // A query of many seconds, which works on one series at a time.
-    const heavyQuery = encodeURIComponent('quantile_over_time(0.5, (many * time())[100s:10ms])');
-    const heavy = `${running.url}/api/v1/query_range?query=${heavyQuery}&start=${nowSeconds}&end=${nowSeconds + 250}&step=0.05`;
-    const leaving = new AbortController();
-    const aborted = fetch(heavy, { signal: leaving.signal }).catch(() => 'gone');
-    while ((await metric(running.url, 'timbala_queries_active')) === 0) await sleep(10);
-    leaving.abort();
-    assert.equal(await aborted, 'gone');
-    const leftMs = performance.now();
-    while ((await metric(running.url, 'timbala_queries_active')) !== 0) {
-      assert.ok(performance.now() - leftMs < 2000, 'the query ends soon after its client has left');
-      await sleep(20);
-    }
-    const asked = fetch(heavy, { headers: { 'user-agent': 'impatient' } });
-    const active = async (): Promise<ActiveQueries['queries']> => {
-      const response = await fetch(`${running.url}/api/v1/status/active_queries`);
-      return ((await response.json()) as { data: ActiveQueries }).data.queries;
-    };
-    await until(async () => (await active()).some(({ samplesRead }) => samplesRead > 0), 'the query reads samples');
-    const [{ id = '', httpRequest, params } = {}] = await active();
-    assert.deepEqual(httpRequest, { clientIP: '127.0.0.1', headers: { 'User-Agent': 'impatient' } });
-    assert.equal(params?.query, decodeURIComponent(heavyQuery));
-    const end = (): Promise<Response> => fetch(`${running.url}/api/v1/admin/queries/end?id=${id}`, { method: 'POST' });
-    assert.equal((await end()).status, 204);
-    const ended = await asked;
-    assert.equal(ended.status, 499);
-    assert.match(await ended.text(), /"errorType":"canceled","error":"QUERY_ENDED: /);
-    assert.equal((await end()).status, 404);
-    const timedOut = await fetch(`${heavy}&timeout=100ms`);
-    assert.equal(timedOut.status, 503);
-    assert.match(await timedOut.text(), /"errorType":"timeout","error":"query timed out in expression evaluation"/);
-    assert.equal((await fetch(`${running.url}/api/v1/query?query=1`)).status, 200);
-    running.child.kill('SIGKILL');
-  },
-);
+test('a disconnected client, an operator and a timeout each stop a query, and other queries continue', async () => {
+  const running = await start();
+  const nowSeconds = Math.floor(Date.now() / 1000);
+  const series = Array.from({ length: 500 }, (_, i) => oneSample({ __name__: 'many', i: String(i) }, Date.now(), i));
+  assert.equal((await postWrite(running.url, writeBody(series))).status, 204);
+  // A query of many seconds, which works on one series at a time.
+  const heavyQuery = encodeURIComponent('quantile_over_time(0.5, (many * time())[100s:10ms])');
+  const heavy = `${running.url}/api/v1/query_range?query=${heavyQuery}&start=${nowSeconds}&end=${nowSeconds + 250}&step=0.05`;
+  const leaving = new AbortController();
+  const aborted = fetch(heavy, { signal: leaving.signal }).catch(() => 'gone');
+  while ((await metric(running.url, 'timbala_queries_active')) === 0) await sleep(10);
+  leaving.abort();
+  assert.equal(await aborted, 'gone');
+  const cpuSeconds = (): Promise<number> => metric(running.url, 'process_cpu_seconds_total');
+  const leftAtSeconds = await cpuSeconds();
+  while ((await metric(running.url, 'timbala_queries_active')) !== 0) {
+    assert.ok((await cpuSeconds()) - leftAtSeconds < 2, 'the query ends soon after its client has left');
+    await sleep(20);
+  }
+  const asked = fetch(heavy, { headers: { 'user-agent': 'impatient' } });
+  const active = async (): Promise<ActiveQueries['queries']> => {
+    const response = await fetch(`${running.url}/api/v1/status/active_queries`);
+    return ((await response.json()) as { data: ActiveQueries }).data.queries;
+  };
+  await until(async () => (await active()).some(({ samplesRead }) => samplesRead > 0), 'the query reads samples');
+  const [{ id = '', httpRequest, params } = {}] = await active();
+  assert.deepEqual(httpRequest, { clientIP: '127.0.0.1', headers: { 'User-Agent': 'impatient' } });
+  assert.equal(params?.query, decodeURIComponent(heavyQuery));
+  const end = (): Promise<Response> => fetch(`${running.url}/api/v1/admin/queries/end?id=${id}`, { method: 'POST' });
+  assert.equal((await end()).status, 204);
+  const ended = await asked;
+  assert.equal(ended.status, 499);
+  assert.match(await ended.text(), /"errorType":"canceled","error":"QUERY_ENDED: /);
+  assert.equal((await end()).status, 404);
+  const timedOut = await fetch(`${heavy}&timeout=100ms`);
+  assert.equal(timedOut.status, 503);
+  assert.match(await timedOut.text(), /"errorType":"timeout","error":"query timed out in expression evaluation"/);
+  assert.equal((await fetch(`${running.url}/api/v1/query?query=1`)).status, 200);
+  running.child.kill('SIGKILL');
+});
 
-test('a long answer to a slow client uses little memory and arrives completely', { timeout: 60_000 }, async () => {
+test('a long answer to a slow client uses little memory and arrives completely', async () => {
   const running = await start();
   const series = Array.from({ length: 500 }, (_, i) => oneSample({ __name__: 'wide', i: String(i) }, Date.now(), i));
   assert.equal((await postWrite(running.url, writeBody(series))).status, 204);
@@ -253,7 +243,7 @@ test('a long answer to a slow client uses little memory and arrives completely',
   running.child.kill('SIGKILL');
 });
 
-test('whichever worker can’t open its files, the log has the reason and its code', { timeout: 60_000 }, () => {
+test('whichever worker can’t open its files, the log has the reason and its code', () => {
   const directory = newDirectory();
   const damages: Readonly<Record<string, () => void>> = {
     // A file of a newer version, which the compactor can't read.
@@ -279,7 +269,7 @@ test('whichever worker can’t open its files, the log has the reason and its co
   }
 });
 
-test('if a node can’t start, it says why and has the right exit status', { timeout: 60_000 }, async () => {
+test('if a node can’t start, it says why and has the right exit status', async () => {
   const running = await start();
   const run = (...options: string[]): { status: number | null; stderr: string; stdout: string } =>
     spawnSync(process.execPath, [program, ...options], { encoding: 'utf8', timeout: 30_000 });

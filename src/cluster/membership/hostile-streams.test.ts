@@ -1,6 +1,7 @@
 // Tests that a program which sends a stream byte by byte cannot make a node read the same long value again and again.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { startCpuMs } from '../../../test/support/waiting.ts';
 import { encodePushPull, messageTypes } from './messages.ts';
 import { MessageWriter } from './msgpack.ts';
 import { StreamDecoder } from './stream.ts';
@@ -20,17 +21,17 @@ function longArray(itemsCount: number): Uint8Array {
   return writer.copy();
 }
 
-/** Gives a decoder these bytes, and then `piecesCount` more, one at a time. Returns how long that took, and its error. */
+/** Gives a decoder these bytes, and then `piecesCount` more, one at a time. Returns the CPU time of that, and its error. */
 function trickle(bytes: Uint8Array, piecesCount: number): { readonly tookMs: number; readonly error: unknown } {
   const decoder = new StreamDecoder(undefined);
-  const startMs = performance.now();
+  const cpuMs = startCpuMs();
   try {
     decoder.push(bytes);
     for (let i = 0; i < piecesCount; i++) decoder.push(Uint8Array.of(0xda));
   } catch (error) {
-    return { tookMs: performance.now() - startMs, error };
+    return { tookMs: cpuMs(), error };
   }
-  return { tookMs: performance.now() - startMs, error: undefined };
+  return { tookMs: cpuMs(), error: undefined };
 }
 
 suite('a stream that arrives byte by byte', () => {

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { after, suite, test } from 'node:test';
+import { startIdleMs } from '../../../test/support/waiting.ts';
 import { hasCode, mib } from '../../base/index.ts';
 import { NodeNetwork, SystemClock, SystemRandom } from '../../node/index.ts';
 import { controlFrame, encodePeerFrame, encodePeerOpening, peerFrameTypes } from '../../wire/index.ts';
@@ -89,17 +90,17 @@ suite('peer connections on sockets', () => {
       const body = 1 * mib;
       const toStuck = Array.from({ length: 300 }, () => write('stuck', body));
       // Writes to the other node for more than two seconds. Each of them must succeed.
-      const tookMs: number[] = [];
+      const waitsMs: number[] = [];
       for (let i = 0; i < 100; i++) {
-        const startMs = performance.now();
+        const idleMs = startIdleMs();
         assert.equal(await write('b', body), 'done');
-        tookMs.push(performance.now() - startMs);
+        waitsMs.push(idleMs());
         const queued = a.peers.states().find(({ node: name }) => name === 'stuck')?.queuedBytes ?? 0;
         assert.ok(queued <= classLimits.write.queuedBytesMax, `${queued} bytes wait`);
         await delay(20);
       }
-      tookMs.sort((x, y) => x - y);
-      assert.ok((tookMs[50] ?? Infinity) < 200, `median ${tookMs[50]} ms`);
+      waitsMs.sort((x, y) => x - y);
+      assert.ok((waitsMs[50] ?? Infinity) < 200, `median ${waitsMs[50]} ms`);
       const outcomes = await Promise.all(toStuck);
       assert.ok(outcomes.every((outcome) => outcome === 'PEER_BUSY' || outcome === 'PEER_TIMEOUT'));
       // This is enough for all queues and windows of two peers, and for garbage that was not collected yet.

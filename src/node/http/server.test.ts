@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { connect, type ListenOptions, Server, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { startIdleMs } from '../../../test/support/waiting.ts';
 import { mib } from '../../base/index.ts';
 import type { HttpHandler, HttpServer, Log } from '../../ports/index.ts';
 import { SocketHttp } from './server.ts';
@@ -193,10 +194,10 @@ test('unread answers have a common limit, and the one that has waited longest is
 test('a connection without a request does not delay a stop', async () => {
   const { server, open } = await serve({});
   const { closed } = await open('');
-  const startedMs = performance.now();
+  const idleMs = startIdleMs();
   await server.close(10_000);
   assert.equal(await closed, '');
-  assert.ok(performance.now() - startedMs < 5000);
+  assert.ok(idleMs() < 5000);
 });
 
 test('a handler that throws gives 500, and a stream that throws is cut', async () => {
@@ -257,13 +258,13 @@ test('closing finishes active requests, then cuts those that take too long', asy
   const slow = fetch(`${url}/slow`);
   const never = await open('GET /never HTTP/1.1\r\nhost: x\r\n\r\n');
   await Promise.all([slowEntered.promise, neverEntered.promise]);
-  const startedMs = performance.now();
+  const idleMs = startIdleMs();
   const closing = server.close(300);
   assert.equal(await (await slow).text(), 'done');
   await assert.rejects(fetch(`${url}/slow`));
   await closing;
   assert.equal(await never.closed, '');
-  assert.ok(performance.now() - startedMs < 2000);
+  assert.ok(idleMs() < 2000);
 });
 
 test('the error for a port in use names the port', async () => {
