@@ -2,6 +2,7 @@
 // are checked: all nodes know each other as soon as the network allows it, and no node that others can reach is reported dead.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { testSeeds } from '../test/support/seeds.ts';
 import { GossipCluster, measureCluster } from './membership.ts';
 
 async function clusterOf(size: number, seed: number): Promise<GossipCluster> {
@@ -22,7 +23,7 @@ const died = (cluster: GossipCluster): Set<string> =>
 
 suite('membership in virtual time', () => {
   test('50 nodes find each other despite lost, duplicated and late datagrams, and report only the node dead that is', async () => {
-    for (const seed of [1, 2, 3]) {
+    for (const seed of testSeeds(3)) {
       const cluster = new GossipCluster(seed);
       Object.assign(cluster.network.conditions, {
         lossShare: 0.1,

@@ -1,6 +1,7 @@
 // Many simulated clusters under faults, and all planted bugs, which the simulator must catch. Part of `npm run test:long`.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { testSeeds } from '../../test/support/seeds.ts';
 import { mutants } from './mutants.ts';
 import { addUp, catchMutant, runScenario, type Totals } from './run.ts';
 
@@ -9,7 +10,7 @@ const catchingSeedsMax = 80;
 
 test('a hundred clusters keep every promise under faults', async (t) => {
   const totals: Totals = {};
-  for (let seed = 10_001; seed <= 10_000 + seedsCount; seed++) {
+  for (const seed of testSeeds(seedsCount).map((each) => 10_000 + each)) {
     const outcome = await runScenario(seed, { durationMs: 12_000 });
     addUp(totals, outcome);
     assert.deepEqual(outcome.violations, [], `npm run sim -- ${seed} 12`);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { minuteMs, secondMs, windowMs } from '../../src/base/index.ts';
 import type { ClusterNode } from '../../src/cluster/index.ts';
+import { testSeeds } from '../../test/support/seeds.ts';
 import { partitionOf, seriesCount } from './data.ts';
 import { fillCases, stageOfFill } from './fill-cases.ts';
 import { series, Stage } from './stage.ts';
@@ -35,7 +36,7 @@ const samplesOf = ({ cluster }: Stage, name: string) => [...(cluster.machines.ge
 
 for (const [name, run] of Object.entries(fillCases)) {
   test(`promises are kept: ${name}`, async () => {
-    for (let seed = 1; seed <= 3; seed++) assert.deepEqual(await run(seed), [], `seed ${seed}`);
+    for (const seed of testSeeds(3)) assert.deepEqual(await run(seed), [], `seed ${seed}`);
   });
 }
 

@@ -1,6 +1,7 @@
 // Simulated clusters as in cluster.long.test.ts, but with the real peer connections and frames between the nodes.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { testSeeds } from '../../test/support/seeds.ts';
 import { FramedNetwork } from './framed-links.ts';
 import { addUp, runScenario, type Totals } from './run.ts';
 
@@ -10,7 +11,7 @@ const run = (seed: number) =>
 
 test('clusters keep every promise with real peer connections, too', async (t) => {
   const totals: Totals = {};
-  for (let seed = 1; seed <= seedsCount; seed++) {
+  for (const seed of testSeeds(seedsCount)) {
     const outcome = await run(seed);
     addUp(totals, outcome);
     assert.deepEqual(outcome.violations, [], `seed ${seed} over frames`);

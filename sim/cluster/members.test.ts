@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hasCode, minuteMs, secondMs } from '../../src/base/index.ts';
+import { testSeeds } from '../../test/support/seeds.ts';
 import { SimCluster } from './cluster.ts';
 
 const names = ['n0', 'n1', 'n2'];
@@ -119,7 +120,7 @@ test('if two nodes join through the only active member, neither gives complete a
 /** All machines stop, and restart with copies of their directories. Each copy is a new store. */
 for (const isOneEmpty of [false, true]) {
   test(`a cluster recovers from copies of its directories${isOneEmpty ? ', one of which is empty' : ''}`, async () => {
-    for (const seed of [1, 2, 3]) {
+    for (const seed of testSeeds(3)) {
       const cluster = await formed(seed);
       const clusterId = cluster.nodes[0]?.state.clusterState.clusterId;
       cluster.write([cluster.newSample(0), cluster.newSample(1)], 0);

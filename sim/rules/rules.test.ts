@@ -1,12 +1,13 @@
 // A few seeds of what `npm run sim -- rules 1 1000` runs, and the planted bugs.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { testSeeds } from '../../test/support/seeds.ts';
 import { changedUnderFaults, restartedWithOldFiles } from '../cluster/document-cases.ts';
 import { catchRuleMutant, ruleMutants } from './mutants.ts';
 import { runRuleScenario } from './scenario.ts';
 
 test('under faults, each slot has its results, and alerts are those of an ideal Prometheus', async () => {
-  for (let seed = 1; seed <= 21; seed++) assert.deepEqual((await runRuleScenario(seed)).violations, [], `seed ${seed}`);
+  for (const seed of testSeeds(21)) assert.deepEqual((await runRuleScenario(seed)).violations, [], `seed ${seed}`);
 });
 
 test('seeds that have found false outages, hidden outages, and owners that disagreed about one slot', async () => {
@@ -19,7 +20,7 @@ for (const [name, plant] of Object.entries(ruleMutants)) {
 }
 
 test('documents become equal, and old files change nothing', async () => {
-  for (let seed = 1; seed <= 3; seed++) {
+  for (const seed of testSeeds(3)) {
     assert.deepEqual([...(await changedUnderFaults(seed)), ...(await restartedWithOldFiles(seed))], [], `seed ${seed}`);
   }
 });

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { mock, test } from 'node:test';
 import { setImmediate as tick } from 'node:timers/promises';
 import { type ObjectOperation, SimObjectStore } from '../../sim/object-store.ts';
+import { testSeeds } from '../../test/support/seeds.ts';
 import { dayMs, SeededRandom, TimbalaError } from '../base/index.ts';
 import { findLists, readList } from './list.ts';
 import { pruneBackups } from './prune.ts';
@@ -162,7 +163,7 @@ test('a run keeps no piece that a prune is about to remove, though it has seen i
 
 test('two runners and a prune in random turns, each of which may crash', async () => {
   let failedCount = 0;
-  for (let seed = 1; seed <= Number(process.env['TIMBALA_TEST_SEEDS'] ?? 50); seed++) {
+  for (const seed of testSeeds(Number(process.env['TIMBALA_TEST_SEEDS'] ?? 50))) {
     const random = new SeededRandom(seed);
     const scene = await prepare();
     const busy = (): SimObjectStore => {

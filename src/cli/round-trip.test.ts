@@ -209,6 +209,6 @@ test('each format gives back what it holds of hostile labels and of pairs, and t
       }),
     ),
     // Shrinking would start thousands of nodes.
-    { seed: 27, numRuns: 2, endOnFailure: true },
+    { numRuns: 2, endOnFailure: true },
   );
 });

@@ -109,7 +109,7 @@ for (const [name, format] of Object.entries(textFormats)) {
           given.some(([, its]) => its.some(({ high, low }) => high === stale.high && low === stale.low)) && !isHeld,
         );
       }),
-      { seed: 11, numRuns: 100 },
+      { numRuns: 100 },
     );
   });
 }
@@ -121,7 +121,7 @@ test('no cell begins with a sign that a spreadsheet evaluates, wherever it divid
       assert.equal(unguardFormula(guarded), given);
       for (const cell of guarded.split(/[;\t\r\n]/)) assert.doesNotMatch(cell, /^[=+\-@]/);
     }),
-    { seed: 12, numRuns: 1000 },
+    { numRuns: 1000 },
   );
 });
 

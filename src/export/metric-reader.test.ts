@@ -2,6 +2,7 @@
 // once.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { testRandom } from '../../test/support/seeds.ts';
 import { SeededRandom, TimbalaError } from '../base/index.ts';
 import { Labels, SampleBuffer } from '../model/index.ts';
 import { ChunkFrameWriter, decodeReadRequest, encodeLabelFields, unwrapSnappy } from '../wire/index.ts';
@@ -57,7 +58,7 @@ function nodeThatTires(samplesMax: number, random: SeededRandom): ExportNode {
 const selector = [{ name: '__name__', operator: '=', value: 'up' }] as const;
 
 test('samples that an answer lacks are requested in smaller parts', async () => {
-  const random = new SeededRandom(7);
+  const random = testRandom(7);
   for (const samplesMax of [1e9, 12_345, 3_000, 1_000, 400]) {
     const read = new Map<string, number[]>();
     const reader = new MetricReader(nodeThatTires(samplesMax, random), () => assert.fail());

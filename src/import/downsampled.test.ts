@@ -42,7 +42,7 @@ test('a downsampled counter has the increase of the raw one, across resets and t
     const [found, expected] = [increaseOf([...into.values.subarray(0, into.count)]), increaseOf(rawValues)];
     assert.ok(Math.abs(found - expected) < 1e-6, `${found} is not ${expected}`);
   });
-  fc.assert(property, { seed: 27, numRuns: 2000 });
+  fc.assert(property, { numRuns: 2000 });
 });
 
 test('native histograms get the counter aggregate, and gauges sum ÷ count', () => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { testRandom } from '../../test/support/seeds.ts';
 import { SeededRandom } from '../base/index.ts';
 import { compareValueBits, SampleBodies, Labels, SampleBuffer, standInOf } from './index.ts';
 import { companionOf, isCompanion } from './companions.ts';
@@ -34,7 +35,7 @@ test('a sample finds its own histogram among several at one timestamp', () => {
 });
 
 test('bodies are found whatever the order in which they are added and asked for', () => {
-  const random = new SeededRandom(2);
+  const random = testRandom(2);
   const samples = new SampleBuffer(50);
   const bodies = new SampleBodies();
   const meant = countingBytes(random, 50, 9);

@@ -1,7 +1,8 @@
 // Bodies in a head, compared with a list of all that were stored.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hasCode, mib, SeededRandom } from '../base/index.ts';
+import { testRandom } from '../../test/support/seeds.ts';
+import { hasCode, mib } from '../base/index.ts';
 import { encodeLabels, Labels } from '../model/index.ts';
 import type { SeriesBody } from './head-contract.ts';
 import { Head, bodyBytesMax } from './head.ts';
@@ -22,7 +23,7 @@ const plain = (found: readonly { timestampMs: number; encoded: Uint8Array }[]): 
   found.map(({ timestampMs, encoded }) => `${timestampMs} ${Buffer.from(encoded).toString('hex')}`).sort();
 
 test('bodies of any size are found by series and range, each once', () => {
-  const random = new SeededRandom(3);
+  const random = testRandom(3);
   const { head, reader } = createHead(20, 64 * mib);
   const slot = head.openGeneration();
   const kept: SeriesBody[] = [];

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { SeededRandom } from '../base/index.ts';
+import { testRandom } from '../../test/support/seeds.ts';
 import { rejectedRef, type StagedBatch, unknownRef } from './head-contract.ts';
 import { Head } from './head.ts';
 import { loadTestModule } from './test-modules.ts';
@@ -102,7 +102,7 @@ test('the record of the golden file is written and read correctly', () => {
 });
 
 test('a damaged record gives LOG_SAMPLES_CORRUPT or other samples, and is never read past its end', () => {
-  const random = new SeededRandom(3);
+  const random = testRandom(3);
   const rows = Array.from({ length: 60 }, (_, i) => ({
     ref: i * random.below(50),
     samples: Array.from(

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { SeededRandom } from '../base/index.ts';
+import { testRandom } from '../../test/support/seeds.ts';
 import { decodeLabels, encodeLabels, Labels } from '../model/index.ts';
 import { Head } from './head.ts';
 import { HeadReader } from './head-reader.ts';
@@ -13,7 +13,7 @@ const mib = 1024 * 1024;
 const encoder = new TextEncoder();
 
 function createHead(bytesMax = 64 * mib): { head: Head; reader: HeadReader } {
-  const random = new SeededRandom(1);
+  const random = testRandom();
   const head = Head.create(module, {
     bytesMax,
     random: { fill: (target) => target.forEach((_, i) => (target[i] = random.below(256))) },
@@ -123,7 +123,7 @@ test('sortedRefs and inLabelOrder have the same order as Labels.compare', () => 
 
 test('long values with long common prefixes are sorted correctly and quickly', () => {
   const { head, reader } = createHead();
-  const random = new SeededRandom(9);
+  const random = testRandom(9);
   const values = Array.from({ length: 3000 }, (_, i) => 'x'.repeat(i % 300) + random.uint32().toString(36));
   const series = values.map((value, i) => Labels.of({ a: value, b: String(i) }));
   for (const [i, labels] of series.entries()) head.register(encodeLabels(labels), fingerprint(i));

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { testRandom } from '../../test/support/seeds.ts';
 import { SeededRandom } from '../base/index.ts';
 import { compareValueBits, encodeLabels, Labels, SampleBuffer } from '../model/index.ts';
 import { rejectedRef, unknownRef } from './head-contract.ts';
@@ -172,7 +173,7 @@ test('samples in any order are read back, one per timestamp, from frozen generat
 });
 
 test('long series in order survive a round trip, bit for bit', () => {
-  const random = new SeededRandom(7);
+  const random = testRandom(7);
   const { head, reader } = createHead(4);
   const slot = head.openGeneration();
   const model = new Model();
@@ -210,7 +211,7 @@ test('nothing is lost if a chunk ends because of its size, or a read is divided 
   const { head, reader } = createHead(1);
   const slot = head.openGeneration();
   const model = new Model();
-  const random = new SeededRandom(3);
+  const random = testRandom(3);
   // Samples 1 ms apart in one window, so that chunks end because of their size. Then 80,000 in other windows, more than
   // one read decodes at once.
   for (let round = 0; round < 16; round++) {
@@ -232,7 +233,7 @@ test('several senders in order get one run each, and no samples wait to be sorte
   const { head, reader } = createHead(1);
   const slot = head.openGeneration();
   const model = new Model();
-  const random = new SeededRandom(2);
+  const random = testRandom(2);
   // Each of four senders is in order, but more than one batch behind the previous one.
   const next = [40_000, 30_000, 20_000, 10_000];
   for (let i = 0; i < 400; i++) {
@@ -337,7 +338,7 @@ test('generations are independent, and a dropped one frees its memory for the ne
 test('without free memory, an append changes nothing, and stored samples stay readable', () => {
   const { head, reader } = createHead(2, 6 * 1024 * 1024);
   const slot = head.openGeneration();
-  const random = new SeededRandom(11);
+  const random = testRandom(11);
   const model = new Model();
   const batch = (): Sample[] =>
     Array.from({ length: 2000 }, () => ({
@@ -416,7 +417,7 @@ test('a frame contains the samples from the time when it was made, and no later 
   const { head, reader } = createHead(1);
   const slot = head.openGeneration();
   const model = new Model();
-  const random = new SeededRandom(4);
+  const random = testRandom(4);
   const frames: { bytes: Uint8Array; expected: [number, bigint][] }[] = [];
   for (let round = 0; round < 60; round++) {
     frames.push({ bytes: head.outlineSeries(slot, Uint32Array.of(0)), expected: model.read(0, -Infinity, Infinity) });
@@ -440,7 +441,7 @@ test('a frame contains the samples from the time when it was made, and no later 
 test('a long series is read in pieces if it is in order, and as a whole if it is not', () => {
   const { head, reader } = createHead(2);
   const slot = head.openGeneration();
-  const random = new SeededRandom(6);
+  const random = testRandom(6);
   const count = 400_000;
   // A series in order with a sample every 50 ms, and another one with 100,000 samples in random order, within a few
   // windows.

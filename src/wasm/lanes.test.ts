@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { testSeeds } from '../../test/support/seeds.ts';
 import { mib, partitionsCount, SeededRandom } from '../base/index.ts';
 import { encodeLabels, Labels } from '../model/index.ts';
 import { rejectedRef } from './head-contract.ts';
@@ -65,7 +66,7 @@ function play(lanesCount: number, seed: number): unknown[] {
 }
 
 test('a head answers the same with any number of lanes', () => {
-  for (let seed = 1; seed <= 5; seed++) {
+  for (const seed of testSeeds(5)) {
     const expected = play(1, seed);
     for (const lanesCount of [2, 32]) assert.deepEqual(play(lanesCount, seed), expected, `seed ${seed}`);
   }

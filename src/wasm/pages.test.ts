@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { SeededRandom } from '../base/index.ts';
+import { testRandom } from '../../test/support/seeds.ts';
 import { PagesKernel, pageFlagBase, pageKind, pageKindMask } from './pages.ts';
 import { loadTestModule } from './test-modules.ts';
 
@@ -64,7 +64,7 @@ test('values with any bits survive a round trip', () => {
 });
 
 test('residuals of all lengths are read in any order', () => {
-  const random = new SeededRandom(14);
+  const random = testRandom(14);
   for (let round = 0; round < 2000; round++) {
     const bitsMax = [7, 14, 16, 44][round % 4] as number;
     let value = 0;
@@ -123,7 +123,7 @@ test('near decimals: noise in the last digits costs one or two bytes a sample, n
 });
 
 test('no page is longer than its raw values, even in the worst case', () => {
-  const random = new SeededRandom(99);
+  const random = testRandom(99);
   // Near decimals whose residuals just exceed a byte: 7 bytes for the integers, 2 for the distances.
   const unlucky = numbers(
     Array.from({ length: 2048 }, (_, i) => ((i % 2 ? -1 : 1) * Math.round(2 ** 40 + random.float() * 2 ** 38)) / 1000),

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import fc from 'fast-check';
-import { SeededRandom, TimbalaError } from '../base/index.ts';
+import { testRandom } from '../../test/support/seeds.ts';
+import { TimbalaError } from '../base/index.ts';
 import {
   decodePeerFailure,
   encodePeerFailure,
@@ -168,7 +169,7 @@ suite('peer frames', () => {
   });
 
   test('any bytes give frames, wait for more, or throw a typed error', () => {
-    const random = new SeededRandom(1);
+    const random = testRandom();
     const good = encodePeerFrame(header(), [new Uint8Array(50)]);
     for (let i = 0; i < 3_000; i++) {
       const bytes = join([good, good]);
@@ -188,7 +189,7 @@ suite('openings', () => {
 
   test('are refused if truncated, and give an opening or a typed error if damaged', () => {
     const bytes = encodePeerOpening(opening);
-    const random = new SeededRandom(2);
+    const random = testRandom(2);
     for (let length = 0; length < bytes.length; length++) {
       assert.equal(
         codeOf(() => decodePeerOpening(bytes.subarray(0, length))),

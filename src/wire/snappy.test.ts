@@ -16,7 +16,6 @@ test('our blocks and those of another implementation decode to the original text
       assert.deepEqual(Buffer.from(unwrapSnappy(snappy.compress(text), sizeMax)), text);
       assert.deepEqual(Buffer.from(unwrapSnappy(wrapSnappy(text), sizeMax)), text);
     }),
-    { seed: 1 },
   );
 });
 
@@ -31,7 +30,6 @@ test('a damaged or too large block is refused', () => {
         assert.equal((error as { code?: string }).code, 'WIRE_CORRUPT');
       }
     }),
-    { seed: 2 },
   );
   assert.throws(() => unwrapSnappy(wrapSnappy(new Uint8Array(100)), 99), /WIRE_CORRUPT.*100 bytes/);
 });

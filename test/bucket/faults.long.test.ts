@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, hourMs, SeededRandom } from '../../src/base/index.ts';
 import { bucketFaults } from '../../sim/bucket.ts';
+import { testSeeds } from '../support/seeds.ts';
 import { BucketStore, oldMs, usualAfterMs } from './store.ts';
 
 const seedsCount = Number(process.env['TIMBALA_TEST_SEEDS'] ?? 6);
@@ -78,7 +79,7 @@ for (const [way, afterMs] of [
 
 test(`${seedsCount} random lives with late samples, deletes, crashes and a bucket that misbehaves`, async (t) => {
   const seen = { warned: 0, moves: 0 };
-  for (let seed = 1; seed <= seedsCount; seed++) {
+  for (const seed of testSeeds(seedsCount)) {
     const random = new SeededRandom(seed);
     let store = await BucketStore.filled({ writersCount: seed % 3 });
     let afterMs = usualAfterMs;

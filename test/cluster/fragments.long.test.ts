@@ -11,8 +11,8 @@ import { QueryGenerator } from '../differential/query-generator.ts';
 import { dataDifference } from '../support/compare-answers.ts';
 import { freeAddresses } from '../support/ports.ts';
 import { type ApiAnswer, PrometheusApi, type QueryData } from '../support/prometheus-api.ts';
+import { testSeed as seed } from '../support/seeds.ts';
 
-const seed = Number(process.env['TIMBALA_TEST_SEED'] ?? 1);
 const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 150);
 const names = await freeAddresses(5);
 const nodes: TestNode[] = [];

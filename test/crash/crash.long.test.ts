@@ -8,6 +8,7 @@ import type { NativeHistogram } from '../../src/model/index.ts';
 import { countingHistograms } from '../../src/model/test-histograms.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
+import { testRandom } from '../support/seeds.ts';
 import { body, deleteSeries, histogramSample, openWorld, readAll, type Sample, startMs, type World } from './world.ts';
 
 /** What the outside knows: samples that were sent, and which of them were acknowledged; deletes likewise. */
@@ -183,7 +184,7 @@ suite('crash consistency', () => {
 
   test('a crash during the recovery from a crash', async () => {
     const operationsCount = await countOperations();
-    const random = new SeededRandom(5);
+    const random = testRandom(5);
     for (let round = 0; round < 30; round++) {
       const disk = new SimDisk();
       const witness = new Witness();

@@ -9,12 +9,12 @@ import { sendBody } from '../../bench/load/sender.ts';
 import { SeededRandom } from '../../src/base/index.ts';
 import { LocalCluster, type LocalNode } from '../support/local-cluster.ts';
 import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
+import { testSeed as seed } from '../support/seeds.ts';
 import { startTimbala } from '../support/servers.ts';
 import { dataBodies, dataEndMs, dataStartMs, makeData } from './data.ts';
 import { QueryGenerator } from './query-generator.ts';
 import { nextQuestion } from './question.ts';
 
-const seed = Number(process.env['TIMBALA_TEST_SEED'] ?? 1);
 /** In each of the situations. */
 const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 200) / 4;
 const repeatedOneIn = 5;

@@ -5,12 +5,12 @@ import { test } from 'node:test';
 import { SeededRandom } from '../../src/base/index.ts';
 import type { ApiAnswer, PrometheusApi } from '../support/prometheus-api.ts';
 import { metricKey } from '../support/prometheus-api.ts';
+import { testSeed as seed } from '../support/seeds.ts';
 import { findPrometheus } from '../support/servers.ts';
 import { dataEndMs, dataStartMs } from './data.ts';
 import { type Pair, skipReason, startPair } from './pair.ts';
 import { QueryGenerator } from './query-generator.ts';
 
-const seed = Number(process.env['TIMBALA_TEST_SEED'] ?? 1);
 const expressionsCount = 200;
 const prometheus = findPrometheus(3, false);
 

@@ -11,13 +11,13 @@ import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import { wrapSnappy } from '../../src/wire/index.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
+import { testSeed as seed } from '../support/seeds.ts';
 import { findPrometheus, startPrometheus, startTimbala } from '../support/servers.ts';
 import { answerLines, type HistogramQuestion, linesOf, nextQuestion, stepMs } from './histogram-answers.ts';
 import { histogramWriteRequest, loadHistograms, makeHistogramData } from './histogram-data.ts';
 import { HistogramQueries } from './histogram-queries.ts';
 import { skipReason } from './pair.ts';
 
-const seed = Number(process.env['TIMBALA_TEST_SEED'] ?? 1);
 const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 600);
 const nodeQueriesCount = 100;
 const reportedMax = 20;

@@ -8,10 +8,10 @@ import { protobufOfJson } from '../../src/wire/otlp/index.ts';
 import { atMs, attributesOf, type Json, otlpJson, translated } from '../../src/wire/otlp/test-requests.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { metricKey, PrometheusApi } from '../support/prometheus-api.ts';
+import { testSeed as seed } from '../support/seeds.ts';
 import { findPrometheus, startPrometheus, startTimbala } from '../support/servers.ts';
 import { skipReason } from './pair.ts';
 
-const seed = Number(process.env['TIMBALA_TEST_SEED'] ?? 1);
 const metricsCount = 200;
 const pointsEach = 3;
 const spanMs = 10 * minuteMs;

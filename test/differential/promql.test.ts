@@ -6,13 +6,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../src/base/index.ts';
 import type { ApiAnswer, PrometheusApi, QueryData } from '../support/prometheus-api.ts';
+import { testSeed as seed } from '../support/seeds.ts';
 import { findPrometheus } from '../support/servers.ts';
 import { answerDifference } from './compare.ts';
 import { skipReason, startPair } from './pair.ts';
 import { QueryGenerator } from './query-generator.ts';
 import { nextQuestion, type Question } from './question.ts';
 
-const seed = Number(process.env['TIMBALA_TEST_SEED'] ?? 1);
 const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 600);
 const reportedMax = 20;
 /** Prometheus is asked again before a difference counts: what it answers differently itself, by hash order, is unspecified. */

@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { secondMs, SeededRandom } from '../../src/base/index.ts';
 import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
+import { testSeed as seed } from '../support/seeds.ts';
 import { findPrometheus, startPrometheus, startTimbala } from '../support/servers.ts';
 import { skipReason } from './pair.ts';
 
-const seed = Number(process.env['TIMBALA_TEST_SEED'] ?? 1);
 const prometheus = findPrometheus(3, false);
 const searchesCount = 300;
 

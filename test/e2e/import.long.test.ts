@@ -12,6 +12,7 @@ import { hourMs, SeededRandom } from '../../src/base/index.ts';
 import { encodeHistogramMessage } from '../../src/wire/index.ts';
 import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { metricKey, PrometheusApi } from '../support/prometheus-api.ts';
+import { testRandom } from '../support/seeds.ts';
 import { findPrometheus, repositoryRoot, startPrometheus, startTimbala } from '../support/servers.ts';
 
 const prometheus = findPrometheus(3);
@@ -31,7 +32,7 @@ const valuesOf: readonly ((random: SeededRandom, step: number, before: number) =
 ];
 
 async function fill(url: string): Promise<void> {
-  const random = new SeededRandom(11);
+  const random = testRandom(11);
   const client = new Client(url);
   const builder = new WriteRequestBuilder();
   for (const [kind, next] of valuesOf.entries()) {

@@ -8,6 +8,7 @@ import { CellReader } from '../../src/storage/index.ts';
 import { PagesKernel } from '../../src/wasm/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { body, labelsOf, modules, openWorld, readAll, type Sample, startMs, type World } from '../crash/world.ts';
+import { testRandom, testSeeds } from '../support/seeds.ts';
 
 const windowMs = 2 * hourMs;
 const mask64 = (1n << 64n) - 1n;
@@ -171,7 +172,7 @@ async function deliver(from: World, to: World, payloads: readonly SamplesPayload
 
 suite('cells', () => {
   test('digests count each sample once, whatever was flushed, merged, repeated or replaced', async () => {
-    for (let seed = 1; seed <= 6; seed++) {
+    for (const seed of testSeeds(6)) {
       const random = new SeededRandom(seed);
       let world = await openWorld(new SimDisk(), { seed });
       const model = new Model();
@@ -194,7 +195,7 @@ suite('cells', () => {
   });
 
   test('a node that appends the samples of another becomes equal to it', async () => {
-    const random = new SeededRandom(7);
+    const random = testRandom(7);
     const [full, empty] = [await openWorld(new SimDisk()), await openWorld(new SimDisk(), { seed: 2 })];
     const model = new Model();
     for (let step = 0; step < 20; step++) {

@@ -20,6 +20,7 @@ import {
   type World,
   type WorldOptions,
 } from '../crash/world.ts';
+import { testSeeds } from '../support/seeds.ts';
 
 const always = { startShareMin: 0, bodyBytesMin: 0 };
 const replication = { onLogCut: () => Promise.resolve(new Uint8Array(0)) };
@@ -62,7 +63,7 @@ function randomRequest(random: SeededRandom): Uint8Array {
 
 for (const isMember of [false, true]) {
   test(`fronts change no answer and no sample of a ${isMember ? 'member' : 'single node'}`, async () => {
-    for (const seed of [1, 2, 3]) {
+    for (const seed of testSeeds(3)) {
       const random = new SeededRandom(seed);
       const options = isMember ? { replication } : {};
       const [world, fronts] = await openWithFronts(options, 300);

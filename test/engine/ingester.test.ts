@@ -18,6 +18,7 @@ import {
   type World,
 } from '../crash/world.ts';
 import { oneLane } from '../support/lanes.ts';
+import { testSeeds } from '../support/seeds.ts';
 
 const sample = (series: number, timestampMs: number, bits: number): Sample => ({
   series,
@@ -254,7 +255,7 @@ suite('snapshots', () => {
   });
 
   test('a query that begins at any moment of a flush or a merge sees every sample once', async () => {
-    for (let seed = 1; seed <= 8; seed++) {
+    for (const seed of testSeeds(8)) {
       const world = await openWorld(new SimDisk(), { seed, delaysMax: 80 });
       for (let written = 1; written <= 20; written++) {
         await write(world, [sample(1, startMs + written, written)]);

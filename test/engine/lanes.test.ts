@@ -13,6 +13,7 @@ import { readFile } from '../../src/storage/read-file.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { histogramSample, openWorld, readAll, type Sample, startMs } from '../crash/world.ts';
+import { testSeeds } from '../support/seeds.ts';
 import { AgedStore } from './aged-store.ts';
 
 const growing = { lanesCount: 4, seriesForLanes: 100 };
@@ -86,7 +87,7 @@ async function answersWith(lanes: readonly number[], seed: number): Promise<unkn
 }
 
 test('samples, digests and counts are the same to the bit, whatever lanes each start has', async () => {
-  for (const seed of [1, 2]) {
+  for (const seed of testSeeds(2)) {
     const expected = await answersWith([1], seed);
     assert.deepEqual(await answersWith([4, 1, 8, 2], seed), expected);
   }

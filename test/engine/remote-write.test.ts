@@ -1,7 +1,6 @@
 // Both versions of remote write must store equal samples, and report refused ones alike.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SeededRandom } from '../../src/base/index.ts';
 import type { NativeHistogram } from '../../src/model/index.ts';
 import type { WriteOutcome } from '../../src/storage/index.ts';
 import { bytesField, labelField, metricField, sampleField } from '../../src/wasm/test-wire-requests.ts';
@@ -9,6 +8,7 @@ import { encodeSymbolizedRequest, type SymbolizedSeries } from '../../src/wasm/t
 import { encodeHistogramMessage, wrapSnappy } from '../../src/wire/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { body, labelsOf, openWorld, readAll, type Sample, startMs, type World } from '../crash/world.ts';
+import { testRandom } from '../support/seeds.ts';
 
 const noOnLogCut = { onLogCut: () => Promise.resolve(new Uint8Array(0)) };
 
@@ -18,7 +18,7 @@ const write = (world: World, request: Uint8Array, version: 1 | 2): Promise<Write
   world.clock.runUntil(world.storage.ingester.write(request, version));
 
 test('the same samples are stored alike from 1.0 and 2.0, on a single node and in a cluster', async () => {
-  const random = new SeededRandom(5);
+  const random = testRandom(5);
   const samples = Array.from({ length: 300 }, (_, i): Sample => ({
     series: random.below(40),
     timestampMs: startMs - 15_000 * i,

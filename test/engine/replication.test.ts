@@ -4,10 +4,11 @@
 import type { ReceivedSamples, SamplesPayload } from '../../src/model/index.ts';
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { hourMs, mib, SeededRandom } from '../../src/base/index.ts';
+import { hourMs, mib } from '../../src/base/index.ts';
 import type { RegisteredSeries } from '../../src/storage/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { body, openWorld, readAll, type Sample, startMs, type World } from '../crash/world.ts';
+import { testRandom } from '../support/seeds.ts';
 
 const windowMs = 2 * hourMs;
 const sample = (series: number, timestampMs: number, bits = 1): Sample => ({ series, timestampMs, bits: BigInt(bits) });
@@ -183,7 +184,7 @@ suite('replication', () => {
     const decoded = replicationOf(from).decode(body(Array.from({ length: 6 }, (_, i) => sample(i, startMs + i, i))));
     const payload = replicationOf(from).payloadOf(decoded.writeId, decoded.groups);
     const arrived = deliver(from, to, payload);
-    const random = new SeededRandom(5);
+    const random = testRandom(5);
     for (let i = 0; i < 300; i++) {
       const bytes = payload.bytes.slice();
       const at = random.below(bytes.length);

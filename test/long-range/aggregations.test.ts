@@ -8,6 +8,7 @@ import { Labels, Matcher } from '../../src/model/index.ts';
 import { type InstantQuery, LimitedQueryControl, PromqlEngine, type RangeQuery } from '../../src/promql/index.ts';
 import { encodeSelectors } from '../../src/storage/index.ts';
 import type { World } from '../crash/world.ts';
+import { testSeed as seed } from '../support/seeds.ts';
 import { pick } from '../view/targets.ts';
 import { floats, histograms, type Point, type SeriesHistory, todayMs } from './history.ts';
 import { difference, outcome, reference } from './outcomes.ts';
@@ -15,7 +16,6 @@ import { SpreadStore } from './spread.ts';
 import { openStore, withView, writeHistory } from './store.ts';
 
 const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 300);
-const seed = Number(process.env['TIMBALA_TEST_SEED'] ?? 1);
 /** A day that is merged into a part with rollups, and some hours in the head. */
 const [fromMs, toMs] = [todayMs - dayMs, todayMs + 3 * hourMs];
 const podsCount = 12;

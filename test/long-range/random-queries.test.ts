@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { dayMs, hourMs, SeededRandom } from '../../src/base/index.ts';
 import type { EngineOptions } from '../../src/promql/index.ts';
 import type { World } from '../crash/world.ts';
+import { testSeed } from '../support/seeds.ts';
 import { randomHistory } from './history.ts';
 import { difference, outcome, reference, type WithView } from './outcomes.ts';
 import { randomQuery } from './queries.ts';
@@ -12,7 +13,6 @@ import { SpreadStore } from './spread.ts';
 import { fillStore, withView } from './store.ts';
 
 const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 500);
-const firstSeed = Number(process.env['TIMBALA_TEST_SEED'] ?? 1);
 const queriesPerStore = 2500;
 
 interface Variant {
@@ -40,7 +40,7 @@ async function assertAllPlacesAreUsed({ storage, clock }: World): Promise<void> 
   assert.ok(new Set(parts.map(({ startMs }) => startMs)).size < parts.length, 'some windows have a late part');
 }
 
-for (let asked = 0, seed = firstSeed; asked < queriesCount; asked += queriesPerStore, seed++) {
+for (let asked = 0, seed = testSeed; asked < queriesCount; asked += queriesPerStore, seed++) {
   const count = Math.min(queriesPerStore, queriesCount - asked);
   test(`${count} random queries have the same answer with ${variants.map(({ name }) => name).join(', ')} (seed ${seed})`, async (t) => {
     const random = new SeededRandom(seed);

@@ -9,9 +9,9 @@ import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import { endMs, loadHistograms, makeHistogramData, startMs } from '../differential/histogram-data.ts';
 import { HistogramQueries } from '../differential/histogram-queries.ts';
 import { difference, outcome, reference } from '../long-range/outcomes.ts';
+import { testSeed as seed } from '../support/seeds.ts';
 import { pick } from '../view/targets.ts';
 
-const seed = Number(process.env['TIMBALA_TEST_SEED'] ?? 1);
 const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 1000);
 
 function loaded(series: ReturnType<typeof makeHistogramData>): MemoryQueryable {

@@ -19,8 +19,8 @@ import {
 } from '../../src/promql/index.ts';
 import { type DataSeries, dataEndMs, dataStartMs, makeData } from '../differential/data.ts';
 import { QueryGenerator } from '../differential/query-generator.ts';
+import { testSeed as seed } from '../support/seeds.ts';
 
-const seed = Number(process.env['TIMBALA_TEST_SEED'] ?? 1);
 const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 1500);
 const engine = new PromqlEngine();
 /** Some of the ranges are longer, and are answered in several. */

@@ -5,6 +5,7 @@ import { SeededRandom } from '../../src/base/index.ts';
 import { Labels } from '../../src/model/index.ts';
 import { AlertTemplate, Expansion } from '../../src/rules/template/index.ts';
 import { MemoryStorage } from '../../src/rules/unit/memory-storage.ts';
+import { testSeed } from '../support/seeds.ts';
 import { randomTemplate, sampleLabels } from './random-templates.ts';
 import { promtool, Scratch, withoutPromtool } from './support.ts';
 
@@ -74,7 +75,7 @@ async function differences(texts: readonly string[], expected: readonly string[]
 }
 
 test(`${templatesCount} random templates give promtool's text`, { skip: withoutPromtool }, async () => {
-  const random = new SeededRandom(Number(process.env['TIMBALA_TEST_SEED'] ?? 1));
+  const random = new SeededRandom(testSeed);
   const [refused, wrong]: [string[], string[]] = [[], []];
   let errorsCount = 0;
   for (const value of values) {

@@ -4,8 +4,8 @@ import { globSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
-import { SeededRandom } from '../../src/base/index.ts';
 import { timbala } from '../e2e/backup-support.ts';
+import { testRandom } from '../support/seeds.ts';
 import { promtool, Scratch, sharedRules, withoutPromtool, withoutSharedRules } from './support.ts';
 
 interface Case {
@@ -23,7 +23,7 @@ test('the tests of kubernetes-mixin pass', { skip }, async () => {
   assert.equal((await timbala(['rules', 'test', ...files])).match(/SUCCESS/g)?.length, 8);
 });
 
-const random = new SeededRandom(1);
+const random = testRandom();
 const pick = <Item>(items: readonly Item[] | undefined): Item | undefined => items?.[random.below(items.length)];
 const changes: readonly ((each: Case) => unknown)[] = [
   (each) => each.input_series.splice(random.below(each.input_series.length), 1),

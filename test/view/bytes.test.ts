@@ -1,13 +1,14 @@
 // What five nodes send each other for sums over pairs and over native histograms, and that the answers are those of a single node.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { dayMs, hourMs, minuteMs, secondMs, SeededRandom } from '../../src/base/index.ts';
+import { dayMs, hourMs, minuteMs, secondMs } from '../../src/base/index.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { clusterStatusOf, startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
 import type { SymbolizedSeries } from '../../src/wasm/test-wire-symbols.ts';
 import { encodeHistogramMessage } from '../../src/wire/index.ts';
 import { difference } from '../long-range/outcomes.ts';
 import { freePorts } from '../support/ports.ts';
+import { testRandom } from '../support/seeds.ts';
 import type { Scrape } from './model.ts';
 import { ask, ownTotal, untilOwnersAggregate } from './readers.ts';
 import { histogramOf, sentSeries, write } from './targets.ts';
@@ -18,7 +19,7 @@ const scrapesCount = (2 * hourMs) / intervalMs - 1;
 const podsCount = 120;
 const bucketsCount = 12;
 const cluster = new TestCluster(await freePorts(5));
-const random = new SeededRandom(1);
+const random = testRandom();
 let single: TestNode;
 
 /** A counter for each pod. `changed`: what happens to the scrapes of a pod. */

@@ -6,6 +6,7 @@ import { dayMs, hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { clusterStatusOf, startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
 import { freePorts } from '../support/ports.ts';
+import { testSeed } from '../support/seeds.ts';
 import { isSample, united, valueAt } from './model.ts';
 import { Look } from './readers.ts';
 import {
@@ -22,7 +23,7 @@ import {
   write,
 } from './targets.ts';
 
-const [lastSeed = 1, firstSeed = 1] = (process.env['VIEW_SEEDS'] ?? '1').split('-').map(Number).reverse();
+const [lastSeed = 1, firstSeed = 1] = (process.env['VIEW_SEEDS'] ?? String(testSeed)).split('-').map(Number).reverse();
 const middleMs = Math.floor(Date.now() / dayMs) * dayMs - 2 * dayMs + hourMs;
 const given = { 'replica-labels': 'prometheus_replica' };
 // Only two members have the option. The node that is asked decides for all.

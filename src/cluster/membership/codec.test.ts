@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import fc from 'fast-check';
 import { crc32 } from 'node:zlib';
-import { SeededRandom, TimbalaError } from '../../base/index.ts';
+import { testRandom } from '../../../test/support/seeds.ts';
+import { TimbalaError } from '../../base/index.ts';
 import { NodeAesGcm } from '../../node/index.ts';
 import { addressText, hostOf, networkAddressOf, wireAddressOf } from './address.ts';
 import { Keyring } from './keyring.ts';
@@ -312,7 +313,7 @@ suite('packets', () => {
   });
 
   test('give messages or an error with a code if they are cut or damaged', () => {
-    const random = new SeededRandom(1);
+    const random = testRandom();
     for (const packet of [joinMessages(messages), compressMessage(joinMessages(messages)), ...messages]) {
       for (let length = 0; length < packet.length; length++) {
         const code = codeOf(() => openPacket(packet.subarray(0, length), undefined));
@@ -499,7 +500,7 @@ suite('streams', () => {
   });
 
   test('returns a message, nothing yet, or an error with a code for damaged bytes', () => {
-    const random = new SeededRandom(2);
+    const random = testRandom(2);
     for (const bytes of [goldenPushPull, sealStream(encodePushPull(true, nodes.slice(0, 20)), undefined)]) {
       for (let i = 0; i < 3_000; i++) {
         const damaged = bytes.slice();

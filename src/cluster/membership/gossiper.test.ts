@@ -5,7 +5,7 @@ import { suite, test } from 'node:test';
 import { SimNetwork } from '../../../sim/network.ts';
 import { SimRandom } from '../../../sim/random.ts';
 import { SimWorld } from '../../../sim/world.ts';
-import { SeededRandom } from '../../base/index.ts';
+import { testRandom } from '../../../test/support/seeds.ts';
 import { NodeAesGcm } from '../../node/index.ts';
 import type { Log, Network, NetworkAddress, NetworkStream } from '../../ports/index.ts';
 import { Gossiper, type GossiperOptions } from './gossiper.ts';
@@ -140,7 +140,7 @@ suite('the gossip driver', () => {
     const [a, b] = [await bench.start('a', '1.0.0.1'), await bench.start('b', '1.0.0.2')];
     void b.join([a.advertised]);
     await bench.run(1_000);
-    const random = new SeededRandom(5);
+    const random = testRandom(5);
     const garbage = (): Uint8Array => {
       const bytes = Uint8Array.from({ length: 1 + random.below(200) }, () => random.below(256));
       bytes[0] = random.below(14);

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import fc from 'fast-check';
+import { testSeeds } from '../../../test/support/seeds.ts';
 import { SeededRandom } from '../../base/index.ts';
 import { wireAddressOf } from './address.ts';
 import type { Alive, Message, StreamMessage } from './messages.ts';
@@ -211,7 +212,7 @@ suite('push/pull', () => {
 });
 
 test('after random events, the state is consistent, the next tick is in the future, and the node is alive', () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (const seed of testSeeds(10)) {
     const random = new SeededRandom(seed);
     const bench = new Bench('');
     const one = <Item>(items: readonly Item[]): Item => items[random.below(items.length)] as Item;

@@ -2,6 +2,7 @@
 // recover.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { testRandom, testSeeds } from '../../../test/support/seeds.ts';
 import { hasCode, mib, secondMs, SeededRandom } from '../../base/index.ts';
 import { SimNetwork } from '../../../sim/network.ts';
 import { SimWorld } from '../../../sim/world.ts';
@@ -153,7 +154,7 @@ suite('hostile peers', () => {
   });
 
   test('can’t disturb the node with damaged frames', async () => {
-    const random = new SeededRandom(3);
+    const random = testRandom(3);
     const { world, network, b } = await pair();
     for (let i = 0; i < 300; i++) {
       const bytes = Uint8Array.from([...opening, ...request(text('x'), { id: i })]);
@@ -247,7 +248,7 @@ suite('peer connections under faults', () => {
   }
 
   test('settle every request, execute none twice, confuse no series, and recover', async () => {
-    for (let seed = 1; seed <= 12; seed++) await run(seed);
+    for (const seed of testSeeds(12)) await run(seed);
   });
 
   test('do the same for the same seed', async () => {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { zstdCompressSync } from 'node:zlib';
 import { SimDisk } from '../../../sim/disk.ts';
+import { testSeeds } from '../../../test/support/seeds.ts';
 import { mib, SeededRandom } from '../../base/index.ts';
 import {
   compressions,
@@ -68,7 +69,7 @@ test('damage to a segment is reported whenever it costs a sample', async () => {
   const segments = codecs.map((codec) => walSegment(records, codec));
   const recordEnds = codecs.map((codec) => records.map((_, i) => walSegment(records.slice(0, i), codec).length));
   const next = walSegment([walRecords.floats(1, steps(1, 8000))]);
-  for (let seed = 0; seed < seedsCount; seed++) {
+  for (const seed of testSeeds(seedsCount)) {
     const whole = segments[seed % segments.length] as Uint8Array;
     const changed = seed < segments.length ? whole : mutate(whole, new SeededRandom(seed));
     const imported = await read({ 'wal/00000000': changed, 'wal/00000001': next });
@@ -87,7 +88,7 @@ const isCutAt = (changed: Uint8Array, whole: Uint8Array, end: number): boolean =
 test('records with right checksums and any contents end in a result, within bounded time and memory', async () => {
   const short = records.with(3, walRecords.floats(1, steps(20)));
   const reasons = new Set<string>();
-  for (let seed = 0; seed < seedsCount; seed++) {
+  for (const seed of testSeeds(seedsCount)) {
     const random = new SeededRandom(seed);
     const changed = short.map((bytes) => (random.below(3) === 0 ? mutate(bytes, random) : bytes));
     const { flag, compress } = codecs[random.below(codecs.length)] ?? compressions.none;

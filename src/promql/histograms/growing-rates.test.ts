@@ -1,6 +1,7 @@
 // Compares queries with and without the kernel. The results must be equal in every bit, whichever series the kernel takes.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { testRandom } from '../../../test/support/seeds.ts';
 import { SeededRandom } from '../../base/index.ts';
 import { type Buckets, decodeHistogram, encodeHistogram, Labels, type NativeHistogram } from '../../model/index.ts';
 import { HistogramsKernel } from '../../wasm/index.ts';
@@ -65,7 +66,7 @@ function seriesOf(random: SeededRandom): Uint8Array[] {
 }
 
 test('rate and increase of histograms are the same with the kernel', async () => {
-  const random = new SeededRandom(1);
+  const random = testRandom();
   const verdicts: boolean[] = [];
   const fast = new PromqlEngine({
     growthKernel: {
@@ -98,7 +99,7 @@ test('rate and increase of histograms are the same with the kernel', async () =>
 });
 
 test('the kernel takes no bytes that cannot be decoded', () => {
-  const random = new SeededRandom(2);
+  const random = testRandom(2);
   for (const whole of Array.from({ length: 30 }, () => seriesOf(random)).flat()) {
     assert.ok(!kernel.haveOnlyGrown([whole.subarray(0, random.below(whole.length))]));
     const damaged = whole.with(random.below(whole.length), random.below(256));

@@ -118,7 +118,7 @@ test('adding in place has the result of the general sum in every bit, and change
     assert.deepEqual([first, second, ...rest], operands);
   };
   const lists = [exponential, custom].map((kind) => fc.array<FloatHistogram>(kind, { minLength: 3, maxLength: 12 }));
-  fc.assert(fc.property(fc.oneof(...lists), check), { seed: 14, numRuns: 1000 });
+  fc.assert(fc.property(fc.oneof(...lists), check), { numRuns: 1000 });
   assert.ok(inPlaceCount > 1000, `only ${inPlaceCount} were added in place`);
 });
 
@@ -199,7 +199,7 @@ test('a counter that has only grown is recognized without decoding it', () => {
       assert.equal(bucketsCount !== undefined, hasGrown);
       if (hasGrown) grownCount++;
     }),
-    { seed: 1, numRuns: 2000 },
+    { numRuns: 2000 },
   );
   assert.ok(grownCount > 100, `${grownCount} have grown`);
 });

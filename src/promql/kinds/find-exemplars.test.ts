@@ -106,7 +106,7 @@ test('up to the limit all exemplars are found, however they lie in the range', a
       );
       assert.deepEqual(warnings, []);
     }),
-    { seed: 46, numRuns: 60 },
+    { numRuns: 60 },
   );
 });
 

@@ -1,6 +1,7 @@
 // The test of coverage against the rule itself, which sees all samples of both servers.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { testRandom } from '../../../test/support/seeds.ts';
 import { hourMs, minuteMs, secondMs, SeededRandom } from '../../base/index.ts';
 import { Labels, SampleBuffer } from '../../model/index.ts';
 import { MemoryQueryable, setStale } from '../memory-queryable.ts';
@@ -44,7 +45,7 @@ function randomCopy(random: SeededRandom, intervalMs: number, range: TimeRange):
 }
 
 test('if the coverages say so, a united series shows exactly the samples and markers of one server', async () => {
-  const random = new SeededRandom(1);
+  const random = testRandom();
   const counts = { hiding: 0, alone: 0 };
   for (let i = 0; i < 10_000; i++) {
     const intervalMs = pick(random, intervalsMs);

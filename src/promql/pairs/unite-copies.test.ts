@@ -2,6 +2,7 @@
 // request, but the value is that at the time of the answer. So a sample with a later timestamp may have an earlier value.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { testRandom } from '../../../test/support/seeds.ts';
 import { SeededRandom } from '../../base/index.ts';
 import { Labels, SampleBuffer, staleMarkerHigh, staleMarkerLow } from '../../model/index.ts';
 import type { TimeRange } from '../queryable.ts';
@@ -72,7 +73,7 @@ const longestGapMs = (samples: readonly Scrape[]): number =>
 
 for (const copiesCount of [2, 3]) {
   test(`${copiesCount} servers give one counter that never decreases, without gaps that one of them could fill`, () => {
-    const random = new SeededRandom(7);
+    const random = testRandom(7);
     for (let run = 0; run < 60; run++) {
       const rate = [0.0002, 0.005, 0.2, 5][random.below(4)] ?? 1;
       const copies = Array.from({ length: copiesCount }, () => scrapes(random, rate));
@@ -89,7 +90,7 @@ for (const copiesCount of [2, 3]) {
 }
 
 test('the samples do not depend on the range of the query', () => {
-  const random = new SeededRandom(8);
+  const random = testRandom(8);
   for (let run = 0; run < 60; run++) {
     const copies = [scrapes(random, 1), scrapes(random, 1)];
     const startMs = random.below(scrapesCount * intervalMs);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { kib, mib, SeededRandom } from '../../base/index.ts';
+import { testRandom } from '../../../test/support/seeds.ts';
+import { kib, mib } from '../../base/index.ts';
 import { ageMax, metricIdMax, ActiveTable } from './active-table.ts';
 
 function entriesOf(table: ActiveTable): Map<number, string> {
@@ -10,7 +11,7 @@ function entriesOf(table: ActiveTable): Map<number, string> {
 }
 
 test('the table holds what a Map holds, over many rounds', () => {
-  const random = new SeededRandom(1);
+  const random = testRandom();
   const table = new ActiveTable(mib, 7);
   const model = new Map<number, { readonly id: number; age: number }>();
   // Few shards, so that they grow and shrink; and keys that differ in their partition only.

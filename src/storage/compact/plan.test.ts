@@ -141,7 +141,6 @@ suite('merge planning', () => {
         const small = mergeAll(parts).left.filter(({ sizeBytes }) => sizeBytes < 16 * gib);
         assert.ok(small.length <= 14, `${small.length} parts stay: each should be ten times the next`);
       }),
-      { seed: 1 },
     );
   });
 

@@ -132,7 +132,7 @@ test('stores become equal after any writes and exchanges, also at their limits',
       for (let round = 0; round < 3; round++) for (const into of stores) for (const from of stores) pull(into, from);
       for (const store of stores) assert.deepEqual([store.page(), store.digests()], [at(0).page(), at(0).digests()]);
     }),
-    { seed: 47, numRuns: 200 },
+    { numRuns: 200 },
   );
 });
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import fc from 'fast-check';
+import { testSeeds } from '../../../test/support/seeds.ts';
 import { SeededRandom, secondMs } from '../../base/index.ts';
 import type { Clock, Random } from '../../ports/index.ts';
 import { SimDisk } from '../../../sim/disk.ts';
@@ -148,7 +149,7 @@ suite('WAL', () => {
       } catch (error) {
         assert.ok(disk.crashed, String(error));
       }
-      for (let seed = 0; seed < 20; seed++) {
+      for (const seed of testSeeds(20)) {
         const after = disk.afterCrash(new SeededRandom(seed * 1000 + crashAt));
         if (!after.exists('log')) continue;
         const { texts, damage } = readBack(after, 1);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { testSeeds } from '../../../test/support/seeds.ts';
 import { SeededRandom } from '../../base/index.ts';
 import type { Random } from '../../ports/index.ts';
 import { SimDisk } from '../../../sim/disk.ts';
@@ -94,7 +95,7 @@ suite('MANIFEST', () => {
       } catch {
         assert.ok(disk.crashed);
       }
-      for (let seed = 0; seed < 20; seed++) {
+      for (const seed of testSeeds(20)) {
         const found = stateOf(open(disk.afterCrash(new SeededRandom(seed * 100 + crashAt))));
         assert.ok(
           found === stateAfter(committed) || found === stateAfter(committed + 1),

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimDisk } from '../../../sim/disk.ts';
+import { testRandom } from '../../../test/support/seeds.ts';
 import { ByteReader, ByteWriter, hourMs, secondMs, SeededRandom } from '../../base/index.ts';
 import {
   addBodies,
@@ -120,7 +121,7 @@ test('a merged part has the histograms of both inputs, and at equal timestamps t
 });
 
 test('damaged or truncated histogram columns are refused', () => {
-  const random = new SeededRandom(5);
+  const random = testRandom(5);
   const [series] = someSeries(1, 9) as [HistogramSeries];
   const writer = new ByteWriter();
   writeHistogramRuns(writer, series);

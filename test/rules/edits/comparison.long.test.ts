@@ -1,6 +1,7 @@
 // A few of the edits that `npm run edit-test` compares with a real Prometheus: each kind at least once.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { testSeed } from '../../support/seeds.ts';
 import { findPrometheus } from '../../support/servers.ts';
 import { compareEdits } from './comparison.ts';
 
@@ -8,7 +9,7 @@ const skip = !findPrometheus(3, false) && 'SKIPPED, NOT PROVED: no Prometheus 3 
 
 test('after edits of rule files, series and notifications agree with those of Prometheus', { skip }, async () => {
   const { differences, counts, courses } = await compareEdits({
-    seed: 1,
+    seed: testSeed,
     teamsCount: 20,
     roundsCount: 1,
     shortSeconds: 1,
