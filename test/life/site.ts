@@ -72,8 +72,12 @@ export class Site {
 
   /** Whether old samples may be out of reach for the time being. */
   get isTroubled(): boolean {
-    const { isAway, withheld, objects } = this.plan.bucket;
-    return withheld.size > 0 || (objects.size > 0 && (isAway || this.settings.bucket === 'off' || !this.hasItsFile));
+    const { withheld, objects } = this.plan.bucket;
+    return withheld.size > 0 || (objects.size > 0 && !this.reachesBucket);
+  }
+
+  get reachesBucket(): boolean {
+    return !this.plan.bucket.isAway && this.settings.bucket !== 'off' && this.hasItsFile;
   }
 
   #keepMsOf(series: Series): number {

@@ -193,6 +193,8 @@ export const recoverBucket: Step = async (scene) => {
   // What the backup lacks is missing with a warning until the operator gives it up.
   await scene.life.checkAnswers(site, true);
   const givenUp = await site.command(['lost', 'give-up', '--yes', to(scene)]);
+  // The nodes can't know that a bucket which they don't reach is empty.
+  if (!site.reachesBucket && givenUp.output.includes('BUCKET_UNAVAILABLE')) return 'nothing is given up';
   if (givenUp.status !== 0) throw new Violation('command', givenUp.output);
   site.expected.giveUpLosses();
   return 'recover from the loss of the bucket';
