@@ -118,7 +118,7 @@ test('adding in place has the result of the general sum in every bit, and change
     assert.deepEqual([first, second, ...rest], operands);
   };
   const lists = [exponential, custom].map((kind) => fc.array<FloatHistogram>(kind, { minLength: 3, maxLength: 12 }));
-  fc.assert(fc.property(fc.oneof(...lists), check), { numRuns: 1000 });
+  fc.assert(fc.property(fc.oneof(...lists), check), { numRuns: 1500 });
   assert.ok(inPlaceCount > 1000, `only ${inPlaceCount} were added in place`);
 });
 
