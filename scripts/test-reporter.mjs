@@ -54,6 +54,8 @@ class Run {
   take({ type, data }) {
     if (type === 'test:enqueue') this.#fileOf(data);
     if (type === 'test:stdout' || type === 'test:stderr') this.#fileOf(data).output += data.message;
+    // Among these is an error that nothing has caught.
+    if (type === 'test:diagnostic' && data.file) this.#fileOf(data).output += `${data.message}\n`;
     if (type === 'test:pass' && data.skip) this.#noteSkip(data);
     if (type === 'test:fail') return this.#noteFailure(data);
     if (type === 'test:complete' && !data.entryFile) return this.#noteEnd(data);

@@ -8,6 +8,7 @@ import { test } from 'node:test';
 const files = {
   'good.test.mjs': `test('fine', () => console.log('chatter')); test('left', { skip: 'SKIPPED: no tool; install it' });`,
   'bad.test.mjs': `test('outer', (t) => t.test('inner', () => { console.log('a clue'); throw new Error('wrong value'); }));`,
+  'stray.test.mjs': `test('hasty', () => void setTimeout(() => { throw new Error('too late'); }));`,
   'broken.test.mjs': `throw new Error('not loaded');`,
 };
 
@@ -23,13 +24,14 @@ test('a run shows its failures and skips in full, and nothing of what has passed
     env: { TIMBALA_TEST_SEED: '7' },
   });
   assert.equal(status, 1);
-  assert.match(stdout, /^3 of 3 files$/m);
+  assert.match(stdout, /^4 of 4 files$/m);
   assert.match(
     stdout,
     /✖ inner\n +Error: wrong value[^]*a clue\n +To repeat it: TIMBALA_TEST_SEED=7 npm test -- bad\./,
   );
   assert.match(stdout, /✖ broken\.test\.mjs[^]*Error: not loaded[^]*npm test -- broken\./);
+  assert.match(stdout, /✖ stray\.test\.mjs[^]*Error: too late[^]*npm test -- stray\./);
   assert.match(stdout, /\n {2}no tool; install it\n +1 test in good\.test\.mjs\n/);
-  assert.match(stdout, /\n1 passed, 2 failed, 1 skipped, in \d+ s\.\n$/);
+  assert.match(stdout, /\n2 passed, 3 failed, 1 skipped, in \d+ s\.\n$/);
   assert.doesNotMatch(stdout, /fine|chatter|outer/);
 });

@@ -1,45 +1,58 @@
-// `npm test`: kernels, web interface and bundle, static checks, then the tests; the exit status is non-zero when any of them failed.
-// `npm run test:long`: the tests that take minutes each, `*.long.test.ts`. Arguments choose test files, long ones too, and skip the static
-// checks: `npm test -- src/model`. Each test then gets a line.
+// `npm test`: kernels, web interface and bundle, static checks, then the quick tests; the exit status is non-zero when any of them failed.
+// `npm run test:long`: the slower tests, `*.long.test.ts`. Arguments choose test files, long ones too, and skip the static checks:
+// `npm test -- src/model`. Each test then gets a line.
 // `npm run test:lanes`: the tests of storage and the comparisons with Prometheus, with four lanes and with another number at every start.
 import { spawnSync } from 'node:child_process';
-import { globSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { buildInterface } from './build-interface.mjs';
 import { buildKernels } from './build-kernels.mjs';
 import { buildProgram } from './build-program.mjs';
 import { root } from './runtime.mjs';
+import { isLong, testFilesIn, testFolders } from './tiers.mjs';
 
+/** Only a test that hangs takes so long, also on a slow machine. */
+const hangMs = 20 * 60_000;
+/** Tests wait for timers and processes a third of their time. Some take gigabytes. */
+const filesAtOnce = Math.min(availableParallelism() + 1, 6);
+const lanesFolders = ['test/engine', 'test/crash', 'test/differential'];
+
+const words = process.argv.slice(2);
+const mode = ['--long', '--lanes'].includes(words[0]) ? words.shift() : undefined;
+const isWhole = words.length === 0;
+
+function chooseFiles() {
+  if (!isWhole) return words.flatMap((word) => (/\.(?:m?ts|mjs)$/.test(word) ? [word] : testFilesIn(word)));
+  if (mode === '--lanes') return lanesFolders.flatMap(testFilesIn);
+  return testFolders.flatMap(testFilesIn).filter((file) => isLong(file) === (mode === '--long'));
+}
+
+function runOrExit(nodeArguments, variables) {
+  const { status } = spawnSync(process.execPath, nodeArguments, {
+    cwd: root,
+    stdio: 'inherit',
+    env: { ...process.env, ...variables },
+  });
+  if (status !== 0) process.exit(status ?? 1);
+}
+
+const files = chooseFiles();
+// Without files Node would look for tests by itself, and run everything.
+if (files.length === 0) {
+  process.stderr.write(`no tests in ${words.join(' ')}\n`);
+  process.exit(1);
+}
 buildKernels();
 await buildInterface();
 buildProgram();
-const [first, ...others] = process.argv.slice(2);
-const isLong = first === '--long';
-const isLanes = first === '--lanes';
-const named = isLong || isLanes || first === undefined ? others : [first, ...others];
-const chosen = isLanes && named.length === 0 ? ['test/engine', 'test/crash', 'test/differential'] : named;
-if (chosen.length === 0 && !isLong) {
-  const checks = spawnSync(process.execPath, ['scripts/check.mjs'], { cwd: root, stdio: 'inherit' });
-  if (checks.status !== 0) process.exit(checks.status ?? 1);
-}
-const folders = chosen.length > 0 ? chosen : ['src', 'ui', 'sim', 'test', 'bench', 'demo', 'scripts'];
-const found = folders.flatMap((folder) =>
-  /\.(?:m?ts|mjs)$/.test(folder) ? [folder] : globSync(`${folder}/**/*.test.{ts,mjs}`, { cwd: root }),
-);
-const files = found.filter((file) => chosen.length > 0 || file.includes('.long.test.') === isLong);
-// Without files Node would look for tests by itself, and run everything.
-if (files.length === 0) {
-  process.stderr.write(`no tests in ${folders.join(' ')}\n`);
-  process.exit(1);
-}
-// Quick tests wait for timers and processes a third of their time. Long ones measure memory and patience, and have a core each.
-const concurrency = `--test-concurrency=${isLong ? 2 : 3}`;
-const seeded = `--import=${import.meta.resolve('./seed-properties.mjs')}`;
-const reporter = `--test-reporter=${named.length > 0 ? 'spec' : import.meta.resolve('./test-reporter.mjs')}`;
-for (const lanes of isLanes ? ['4', 'changing'] : [process.env.TIMBALA_TEST_LANES]) {
-  const tests = spawnSync(process.execPath, [seeded, '--test', concurrency, reporter, ...files.sort()], {
-    cwd: root,
-    stdio: 'inherit',
-    env: { ...process.env, TIMBALA_TEST_LANES: lanes },
-  });
-  if (tests.status !== 0) process.exit(tests.status ?? 1);
+if (isWhole && !mode) runOrExit(['scripts/check.mjs']);
+const options = [
+  ...(isWhole ? [`--import=${import.meta.resolve('./untracked-promises.mjs')}`] : []),
+  `--import=${import.meta.resolve('./test-setup.mjs')}`,
+  '--test',
+  `--test-concurrency=${filesAtOnce}`,
+  `--test-timeout=${hangMs}`,
+  `--test-reporter=${isWhole ? import.meta.resolve('./test-reporter.mjs') : 'spec'}`,
+];
+for (const lanes of mode === '--lanes' ? ['4', 'changing'] : [process.env.TIMBALA_TEST_LANES]) {
+  runOrExit([...options, ...files.sort()], { TIMBALA_TEST_LANES: lanes });
 }

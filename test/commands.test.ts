@@ -40,7 +40,7 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
       ['test/watch/profiles.long.test.ts', `command('${beginning}')`],
     ]),
   ),
-  'npm ci && npm test': ['.ci/run', 'npm ci\nnpm test\n'],
+  'npm ci && npm test': ['.ci/run', '\nnpm ci\n', ' npm test\n'],
   'npm install timbala-VERSION.tgz': ['test/install/npm.ts', 'npm install ${releaseFile('],
   'helm upgrade --install': ['test/install/chart.ts', "command('helm upgrade --install')"],
   'sha256sum --check': ['test/install/release.ts', 'sha256sum --check'],

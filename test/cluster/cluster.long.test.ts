@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { testSeed } from '../support/seeds.ts';
 import { repositoryRoot } from '../support/servers.ts';
 import { runInside } from './machines.ts';
 
 test('four nodes keep every promise while each of the usual faults happens to one', async (t) => {
   let output = '';
-  const seed = process.env['TIMBALA_TEST_SEED'] ?? String(Date.now() % 1_000_000);
+  const seed = String(testSeed);
   const status = await runInside(join(repositoryRoot, 'test', 'cluster', 'main.ts'), ['brief', seed], (text) => {
     output += text;
   });

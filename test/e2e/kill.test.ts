@@ -5,13 +5,11 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { request } from 'undici';
 import { encodeLabelFields, WriteRequestBuilder } from '../../bench/load/write-request.ts';
-import { SeededRandom } from '../../src/base/index.ts';
 import { freePort } from '../support/ports.ts';
 import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { startTimbala } from '../support/servers.ts';
 
-const seed = Number(process.env['TIMBALA_TEST_SEED'] ?? Date.now() % 1_000_000);
 const killsCount = 6;
 const writersCount = 3;
 const seriesPerWriter = 60;
@@ -120,11 +118,11 @@ async function maintain(url: string): Promise<void> {
   }
 }
 
-test(`acknowledged samples survive SIGKILL under load (seed ${seed})`, async (t) => {
+test(`acknowledged samples survive SIGKILL under load (seed ${testSeed})`, async (t) => {
   const directory = temporaryDirectory('kill');
   t.after(() => removeDirectory(directory));
   const port = await freePort();
-  const random = new SeededRandom(seed);
+  const random = testRandom();
   let node: ServerProcess = await startTimbala({ directory, port });
   t.after(() => node.kill());
   const writers = Array.from({ length: writersCount }, (_, index) => new Writer(index, node.url));

@@ -1,9 +1,7 @@
 // `npm run install-test [-- PART …]`: installs Timbala in each way that people do, into empty folders, and does there what everyone
 // does first: start, write, query, stop. Takes minutes and needs npm's registry, so `npm test` leaves it out. Packages are made of
 // the files as they are; the other installations are clones, so they have the last commit.
-
-/** Each is a file of this folder. */
-const parts = ['release', 'executable', 'deb', 'npm', 'checkout', 'containers', 'chart'];
+import { parts } from './parts.ts';
 
 const named = process.argv.slice(2);
 const unknown = named.find((name) => !parts.includes(name));

@@ -1,0 +1,47 @@
+// No test is left out of all automatic runs.
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { courses } from '../test/cluster/course.ts';
+import { parts } from '../test/install/parts.ts';
+import { root } from './runtime.mjs';
+import { ciStages, nightlyStages, quickStages, testFilesIn, testFolders } from './tiers.mjs';
+
+const read = (file) => readFileSync(join(root, file), 'utf8');
+const commands = [...quickStages, ...ciStages, ...nightlyStages(1)].flat().map((command) => command.split(' '));
+
+test('every script of package.json is in a tier, or is no test', () => {
+  const noTests = ['prepare', 'start', 'release', 'format', 'bench', 'demo', 'folders'];
+  // `npm test` begins with the first, and the others run tiers.
+  const around = ['check', 'test:ci', 'test:all'];
+  assert.deepEqual(
+    new Set(Object.keys(JSON.parse(read('package.json')).scripts)),
+    new Set([...commands.map(([script]) => script), ...noTests, ...around]),
+  );
+});
+
+test('every course of faults is in a tier', () => {
+  const nightly = commands.filter(([script]) => script === 'cluster-test').map(([, course]) => course);
+  assert.match(read('test/cluster/cluster.long.test.ts'), /'brief'/);
+  assert.deepEqual(new Set(Object.keys(courses)), new Set(['brief', ...nightly]));
+});
+
+test('every file with tests is in a tier', () => {
+  const run = new Set([...testFolders.flatMap(testFilesIn), ...parts.map((part) => `test/install/${part}.ts`)]);
+  const listed = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], { cwd: root });
+  const hasTests = (file) =>
+    file.includes('.test.') || (/\.(?:tsx?|mjs)$/.test(file) && /^(?:await )?(?:test|suite)\(/m.test(read(file)));
+  const files = String(listed).trim().split('\n');
+  assert.deepEqual(
+    files.filter((file) => !run.has(file) && existsSync(join(root, file)) && hasTests(file)),
+    [],
+  );
+});
+
+test('the workflows run the tiers', () => {
+  assert.match(read('.ci/run'), /^ {2}npm run test:all\nelse\n {2}npm test\n {2}npm run test:ci\n/m);
+  assert.match(read('.github/workflows/ci.yml'), /bash \.ci\/run$/m);
+  assert.match(read('.github/workflows/nightly.yml'), /bash \.ci\/run all$/m);
+});
