@@ -1,4 +1,4 @@
-// The import restores what a format has written, for any labels, times and bits. src/cli/export.test.ts tests this with
+// The import restores what a format has written, for any labels, times and bits. src/cli/export.long.test.ts tests this with
 // real nodes.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

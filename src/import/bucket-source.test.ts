@@ -1,4 +1,4 @@
-// Counts the requests and the bytes with which blocks are read from a bucket. src/cli/import.test.ts has whole imports.
+// Counts the requests and the bytes with which blocks are read from a bucket. src/cli/import.long.test.ts has whole imports.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimDisk } from '../../sim/disk.ts';

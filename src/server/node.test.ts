@@ -1,4 +1,4 @@
-// A whole node over HTTP, in one thread. Tests that need threads or processes are in process.test.ts.
+// A whole node over HTTP, in one thread. Tests that need threads or processes are in process.long.test.ts.
 import assert from 'node:assert/strict';
 import { connect, type Socket } from 'node:net';
 import { after, before, test } from 'node:test';

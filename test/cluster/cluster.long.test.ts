@@ -8,10 +8,13 @@ import { runInside } from './machines.ts';
 
 test('four nodes keep every promise while each of the usual faults happens to one', async (t) => {
   let output = '';
-  const seed = String(testSeed);
-  const status = await runInside(join(repositoryRoot, 'test', 'cluster', 'main.ts'), ['brief', seed], (text) => {
-    output += text;
-  });
+  const status = await runInside(
+    join(repositoryRoot, 'test', 'cluster', 'main.ts'),
+    ['brief', String(testSeed)],
+    (text) => {
+      output += text;
+    },
+  );
   assert.equal(status, 0, output);
   for (const line of output.split('\n')) if (/NOT PROVED|^\||acknowledged/.test(line)) t.diagnostic(line);
 });

@@ -1,4 +1,4 @@
-// Courses of faults over a cluster under load, and what has to hold in the end. Each is run by `main.ts`; the brief one in `npm test` too.
+// Courses of faults over a cluster under load, and what has to hold in the end. Each is run by `main.ts`; the brief one in CI too.
 import { ownFormats } from '../../src/cluster/index.ts';
 import { secondMs } from '../../src/base/index.ts';
 import { lastReleaseVersion, type ReleaseVersion } from '../support/last-release.ts';

@@ -1,7 +1,7 @@
 // Damages every kind of file in every way, after every kind of change. Samples outside the damaged file must still be found, deleted
 // samples must not come back, and the damage must be reported.
 //
-// A situation is one data directory on the simulated disk. Each damage is done to a copy of it, which is then opened twice. `npm test` runs
+// A situation is one data directory on the simulated disk. Each damage is done to a copy of it, which is then opened twice. CI runs
 // a short form, `npm run damage` all of it.
 import assert from 'node:assert/strict';
 import { dayMs, hourMs, minuteMs } from '../../src/base/index.ts';

@@ -1,4 +1,4 @@
-// POST /api/v1/import/prometheus on a whole node. routes.test.ts tests who may send it.
+// POST /api/v1/import/prometheus on a whole node. src/server/routes.long.test.ts tests who may send it.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';

@@ -1,4 +1,4 @@
-// The search for metrics and their metadata. test/differential/search.test.ts compares scores, order and errors with
+// The search for metrics and their metadata. test/differential/search.long.test.ts compares scores, order and errors with
 // those of a real Prometheus.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

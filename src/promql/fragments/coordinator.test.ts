@@ -1,4 +1,4 @@
-// Which requests the coordinator sends. test/long-range/aggregations.test.ts tests the results.
+// Which requests the coordinator sends. test/long-range/aggregations.long.test.ts tests the results.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hourMs, minuteMs, TimbalaError } from '../../base/index.ts';

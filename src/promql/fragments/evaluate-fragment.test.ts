@@ -1,4 +1,4 @@
-// Tests how the evaluation of a fragment shares its thread with other work. test/promql/push-down.test.ts tests the results.
+// Tests how the evaluation of a fragment shares its thread with other work. test/promql/push-down.long.test.ts tests the results.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TimbalaError } from '../../base/index.ts';

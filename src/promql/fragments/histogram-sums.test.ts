@@ -1,4 +1,4 @@
-// Which sums of histograms are refused. test/promql/push-down-histograms.test.ts tests the results.
+// Which sums of histograms are refused. test/promql/push-down-histograms.long.test.ts tests the results.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { customBoundsSchema, Labels } from '../../model/index.ts';

@@ -1,4 +1,4 @@
-// When the piece worker is started and ended. Its work is a stand-in; test/engine/pieces.test.ts has the real one.
+// When the piece worker is started and ended. Its work is a stand-in; test/engine/pieces.long.test.ts has the real one.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';

@@ -1,4 +1,4 @@
-// When the replica worker is started and ended. Its work is a stand-in; test/engine/replica-threads.test.ts has the real one.
+// When the replica worker is started and ended. Its work is a stand-in; test/engine/replica-threads.long.test.ts has the real one.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';

@@ -1,4 +1,4 @@
-// The work of finding conflicts is bounded. test/view/conflicts.test.ts shows what whole nodes find.
+// The work of finding conflicts is bounded. test/view/conflicts.long.test.ts shows what whole nodes find.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';

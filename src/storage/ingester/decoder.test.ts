@@ -1,4 +1,4 @@
-// When fronts start and end, and what they know. test/engine/fronts.test.ts has them in a whole storage.
+// When fronts start and end, and what they know. test/engine/fronts.long.test.ts has them in a whole storage.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';

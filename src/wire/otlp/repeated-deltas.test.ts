@@ -1,4 +1,4 @@
-// Deltas of one series and millisecond. test/node/otlp.test.ts has exponential histograms, and what a node then answers.
+// Deltas of one series and millisecond. test/node/otlp.long.test.ts has exponential histograms, and what a node then answers.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';

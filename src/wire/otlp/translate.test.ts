@@ -1,4 +1,4 @@
-// The translation of data points. test/differential/otlp.test.ts compares it with a real Prometheus.
+// The translation of data points. test/differential/otlp.long.test.ts compares it with a real Prometheus.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';

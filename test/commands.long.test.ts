@@ -77,12 +77,12 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
       'timbala sync ',
       'timbala compare site-a',
       'timbala backup --to=/mnt/backups/timbala --take-over',
-    ].map((beginning) => [beginning, ['test/commands-of-backups.test.ts', beginning]]),
+    ].map((beginning) => [beginning, ['test/commands-of-backups.long.test.ts', beginning]]),
   ),
   ...Object.fromEntries(
     ['timbala rules ', 'timbala config ', 'timbala --config-file=prometheus.yml'].map((beginning) => [
       beginning,
-      ['test/rules/manual.test.ts', `command('${beginning}`],
+      ['test/rules/manual.long.test.ts', `command('${beginning}`],
     ]),
   ),
   'timbala config set limits limits.yml --yes': [
@@ -100,7 +100,7 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
     ].map((beginning) => [beginning, ['test/e2e/production.long.test.ts', `'${beginning}'`]]),
   ),
   'timbala backup --to=s3:': ['test/e2e/backups.long.test.ts', "command('timbala backup --to=s3:')"],
-  'timbala import s3://': ['test/e2e/import-bucket.test.ts', "command('timbala import s3://')"],
+  'timbala import s3://': ['test/e2e/import-bucket.long.test.ts', "command('timbala import s3://')"],
   'vmagent -promscrape.config=vmagent.yaml': ['test/e2e/senders.test.ts', "page: 'vmagent.md'"],
 };
 

@@ -1,4 +1,4 @@
-// Counts of series, and the preview of a delete. cluster-reads.test.ts checks that a cluster returns the same.
+// Counts of series, and the preview of a delete. cluster-reads.long.test.ts checks that a cluster returns the same.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs } from '../../src/base/index.ts';

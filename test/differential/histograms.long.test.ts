@@ -1,6 +1,6 @@
 // Random queries over native histograms, to a real Prometheus and to our engine over the same samples in memory: the answers must be
 // the same text, annotations and errors included. So must those of a node that has the samples in parts and in its head. Seed and number
-// as in promql.test.ts. With TIMBALA_TEST_RECORD=1 short answers of Prometheus are kept in test/golden/promql/histograms.jsonl.
+// as in promql.long.test.ts. With TIMBALA_TEST_RECORD=1 short answers of Prometheus are kept in test/golden/promql/histograms.jsonl.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
@@ -21,7 +21,7 @@ import { skipReason } from './pair.ts';
 const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 600);
 const nodeQueriesCount = 100;
 const reportedMax = 20;
-/** As in promql.test.ts: the order of a hash map may change the last digits of a sum. */
+/** As in promql.long.test.ts: the order of a hash map may change the last digits of a sum. */
 const attempts = 64;
 const recordsMax = 250;
 const recordedTextMax = 1200;

@@ -1,5 +1,5 @@
 // Random queries over the real storage give the same answer, however the engine cuts and reads their range. For a long run:
-// `TIMBALA_TEST_QUERIES=20000 npm test -- test/long-range/random-queries.test.ts`; TIMBALA_TEST_SEED chooses other data and queries.
+// `TIMBALA_TEST_QUERIES=20000 npm test -- test/long-range/random-queries.long.test.ts`; TIMBALA_TEST_SEED chooses other data and queries.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, hourMs, SeededRandom } from '../../src/base/index.ts';

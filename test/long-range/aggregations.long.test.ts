@@ -1,6 +1,6 @@
 // Aggregations of pairs and histograms over the real storage, read as if it were spread over three nodes, against the same storage read
 // at once. Most series are without trouble, so that their owners aggregate them. TIMBALA_TEST_SEED and TIMBALA_TEST_QUERIES as in
-// random-queries.test.ts.
+// random-queries.long.test.ts.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, hourMs, minuteMs, secondMs, SeededRandom } from '../../src/base/index.ts';

@@ -8,6 +8,7 @@ import { encodeLabelFields, WriteRequestBuilder } from '../../bench/load/write-r
 import { freePort } from '../support/ports.ts';
 import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
+import { testRandom, testSeed } from '../support/seeds.ts';
 import { startTimbala } from '../support/servers.ts';
 
 const killsCount = 6;
