@@ -156,7 +156,7 @@ const isDumped = (series: string): boolean =>
 function beginsWithSeries(line: string, series: string): boolean {
   if (line.slice(0, series.length) !== series || !isSpace(line.charCodeAt(series.length))) return false;
   // After a name alone, labels may still follow the spaces.
-  return line.charCodeAt(afterSpaces(line, series.length)) !== brace || series.endsWith('}');
+  return line.charCodeAt(afterSpaces(line, series.length)) !== brace || seriesEnd(line) === series.length;
 }
 
 const isSpace = (code: number): boolean => code === space || code === tab;

@@ -24,7 +24,8 @@ const spaces = /[ \t]*/y;
 export function seriesEnd(line: string): number {
   const brace = line.indexOf('{');
   const space = line.search(/[ \t]/);
-  const isAlone = brace < 0 || (space >= 0 && space < brace && !/^[ \t]*\{/.test(line.slice(space)));
+  // After spaces, braces hold labels, or the value of a native histogram.
+  const isAlone = brace < 0 || (space >= 0 && space < brace && !/^[ \t]*\{(?!count:)/.test(line.slice(space)));
   if (isAlone) return space < 0 ? line.length : space;
   let at = brace;
   let end = -1;

@@ -10,9 +10,13 @@ test('labels may follow a name after spaces, also if the line before has that na
   assert.deepEqual(await translated('up 1\nup {job="a"} 2\nup\t 3\n'), await translated('up 1\nup{job="a"} 2\nup 3\n'));
 });
 
-test('a native histogram is recognised after a float of its series', async () => {
-  await assert.rejects(
-    translated('a{b="c"} 1\na{b="c"} {count:1}\n'),
-    /line 2: the text format has no native histograms/,
-  );
+test('a native histogram is recognised, with labels or without, whatever the line before has', async () => {
+  for (const before of ['a', 'a{b="c"}']) {
+    for (const series of ['a', 'a{b="c"}']) {
+      const text = `${before} 1
+${series} {count:1}
+`;
+      await assert.rejects(translated(text), /line 2: the text format has no native histograms/, text);
+    }
+  }
 });
