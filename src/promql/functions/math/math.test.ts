@@ -5,9 +5,10 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { fma } from './fma.ts';
 import * as mathematics from './index.ts';
+import { log1p } from './logarithms.ts';
 
 const { exp, log, pow } = mathematics;
-const functions: Record<string, (...values: number[]) => number> = { ...mathematics } as never;
+const functions: Record<string, (...values: number[]) => number> = { ...mathematics, log1p } as never;
 
 const cell = new DataView(new ArrayBuffer(8));
 
@@ -30,7 +31,7 @@ for (const [name, rows] of byName) {
     for (const [, ...hexes] of rows) {
       const wanted = fromHex(hexes.pop() ?? '');
       const values = hexes.map(fromHex);
-      const got = functions[name]?.(...values) ?? 0;
+      const got = functions[name]?.(...values);
       assert.ok(Object.is(got, wanted), `${name}(${values.join(', ')}) = ${got}, Go: ${wanted}`);
     }
   });
