@@ -22,6 +22,7 @@ test('a mistake is named with its file, line and rule', async () => {
     'expr: up\n      for: soon': /line 7.*Down.*for/,
     'expr: up\n      annotation: {a: b}': /line 7.*Down.*annotation/,
     'expr: up\n      annotations: {a: "{{ $label.x }}"}': /line 7.*Down.*\$label is not defined/,
+    'expr: up\n      annotations: {a: "{{ $value"}': /line 7.*Down.*an action lacks its \}\}/,
     'expr: up\n      record: both': /line \d.*record/,
     'for: 5m': /line 5.*Down.*expr/,
   };

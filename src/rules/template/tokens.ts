@@ -49,7 +49,7 @@ export function tokensOf(source: string): TemplateToken[] {
       throw syntaxError(
         source,
         at,
-        at < source.length ? `unexpected ${source.slice(at, at + 10)}` : 'an action lacks its }}',
+        source.includes('}}', at) ? `unexpected ${source.slice(at, at + 10)}` : 'an action lacks its }}',
       );
     add(kind, source.slice(start, at), start, isAfterSpace);
   };
