@@ -101,6 +101,12 @@ test('after one backup from the future, no other goes earlier than without it, a
   assert.deepEqual(await timesOf(wrong), await timesOf(right));
 });
 
+test('a leap of the clock after the very first backup does not make that one old', async () => {
+  const scene = new Scene('of the node');
+  for (const aheadDays of [0, 400]) await scene.backUp({ aheadDays });
+  assert.deepEqual(await scene.prune({ ...keepsNewest, allMs: dayMs }), []);
+});
+
 test('long gaps count in full if they are usual', async () => {
   const scene = new Scene();
   for (let week = 0; week < 6; week++) await scene.backUp({ afterMs: 7 * dayMs });

@@ -185,6 +185,18 @@ test('the cache keeps to a tenth of the free space, drops what was not used, and
   assert.equal(trimCache(used.world.disk, new Set()).sizeBytes, 0);
 });
 
+test('a node empties its cache by itself when its disk fills', async () => {
+  const store = await (await BucketStore.filled()).configure();
+  const { disk } = store.world;
+  await store.query();
+  await store.pass(minuteMs);
+  assert.ok(store.moves.cacheBytes > 0);
+  disk.capacityBytes = gib;
+  disk.capacityBytes += store.moves.cacheBytes - disk.freeBytes();
+  await store.pass(minuteMs);
+  assert.deepEqual([store.moves.cacheBytes, disk.exists('cache/new'), disk.exists('cache/old')], [0, false, false]);
+});
+
 test('the limit by size counts only the disk, and retention by time removes objects', async () => {
   const filling = { seriesCount: 20, samplesCount: 2000 };
   const moved = await (await BucketStore.filled(filling)).configure();

@@ -67,6 +67,13 @@ test('a series is active for 20 minutes after its last sample and new for an hou
   assert.deepEqual(seen, ['0: 10 10 30 30', '26: 10 10 0 30', '60: 10 0 undefined undefined']);
 });
 
+test('a metric that was forgotten is counted and limited again, also if nothing else was written meanwhile', async () => {
+  const world = await openLimited('series_per_metric: 30');
+  await write(world, many('m', 20));
+  await pass(world, 7 * hourMs);
+  assert.deepEqual([await write(world, many('m', 50, 100)), useOf(world, 'm')?.activeCount], [30, 30]);
+});
+
 test('a metric at its limit keeps its series and gets no new ones, which take no memory', async () => {
   for (const lanesCount of [1, 4]) {
     const limits = { lanesCount, seriesForLanes: 0 };
@@ -257,8 +264,10 @@ test('after a crash, the file and the WAL tell which series are active', async (
     new ActiveSeriesFile(storage.ingester.activeSeries, { disk, clock, log: quietLog }, assert.ifError);
   const world = await openLimited('series_per_metric: 30');
   openFile(world).follow();
-  await write(world, many('m', 20));
-  await pass(world, 10 * secondMs);
+  for (const count of [10, 20]) {
+    await write(world, many('m', count));
+    await pass(world, 10 * secondMs);
+  }
   await world.clock.runUntil(world.storage.ingester.flushNow());
   await write(world, many('m', 10, 20));
   for (const [downMs, activeCount] of [

@@ -45,6 +45,7 @@ test('the command shows what it hides and asks, late samples are refused, and th
   assert.deepEqual([entry?.match, entry?.tenant, entry?.removedBeforeMs], ['{env="test"}', null, null]);
   assert.ok(Math.abs((entry?.hiddenBeforeMs ?? 0) - (nowMs - 30 * dayMs)) <= windowMs);
   assert.ok(Math.abs((entry?.undoUntilMs ?? 0) - (nowMs + dayMs)) < hourMs);
+  assert.doesNotMatch(JSON.stringify((await data<{ problems: [] }>(url, 'status/node', {})).problems), /retention/i);
 
   assert.match(await skippedAt({ url, log }), /^OUT_OF_BOUNDS_OLD .*past the retention that the document limits sets/);
   const long = await setLimits(url, 'retention: [{keep: 11y}]');

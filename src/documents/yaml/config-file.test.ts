@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import * as z from 'zod';
-import { ConfigFile, integer, list, portableText, section } from './index.ts';
+import { ConfigFile, integer, list, portableText, section, wholeNumber } from './index.ts';
 
 const read = (yaml: string): ConfigFile => new ConfigFile(yaml, 'f.yml', 'CONFIG_FILE');
 
@@ -72,6 +72,7 @@ test('whole numbers have the forms of go-yaml', () => {
   for (const form of forms) assert.equal(integer.parse(form), 1000, form);
   for (const wrong of ['', ' ', '1.5', '1k', '_1', '.', 'Infinity'])
     assert.equal(integer.safeParse(wrong).success, false);
+  assert.deepEqual([wholeNumber.parse('0'), wholeNumber.safeParse('-1').success], [0, false]);
 });
 
 test('in the formats of Prometheus, a value that was left out is not set', () => {
