@@ -86,7 +86,8 @@ export class Asking {
     const { clock, traffic, peerName, isPeerAlive } = this.#options;
     const waitMs = traffic.limits.creditWaitMsMax ?? 0;
     return clock.setTimer(waitMs, () => {
-      if (!traffic.outbox.has(item) || !isPeerAlive()) return;
+      // With credit left, it waits for definitions from this node's store, which says nothing about the peer.
+      if (!traffic.outbox.has(item) || traffic.outbox.creditBytes > 0 || !isPeerAlive()) return;
       traffic.counters.requestsHeldBack++;
       this.#withdraw(id, new TimbalaError('PEER_BUSY', `${peerName()} accepted no more bytes for ${waitMs} ms`));
     });

@@ -125,6 +125,17 @@ suite('a peer that is busy', () => {
     for (const error of await Promise.all(inHand)) assert.ok(hasCode(error, 'PEER_TIMEOUT'));
   });
 
+  test('is not suspected while a write waits for the definitions of this node', async () => {
+    const { world, a } = await pair();
+    a.store.beforeDefinitions = () => new Promise((resolve) => world.clock.setTimer(700, resolve));
+    const asked = ['first', 'second'].map((name) => a.peers.request('b', write(a, name), 10 * secondMs));
+    const answers = await settled(world, Promise.all(asked));
+    assert.deepEqual(
+      answers.map(({ body }) => textOf(body)),
+      ['w: first', 'w: second'],
+    );
+  });
+
   test('keeps the connection, and registers new series when it has room again', async () => {
     const { world, a, b } = await pair();
     const writeOf = (name: string) => settled(world, a.peers.request('b', write(a, name), secondMs));
