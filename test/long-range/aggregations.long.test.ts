@@ -130,7 +130,16 @@ test(`${queriesCount} random aggregations have the same answer if owners evaluat
   };
   /** Of each query: its kind, and what it has asked other nodes for. */
   const ways: string[] = [];
-  for (let i = 0; i < queriesCount; i++) {
+  const rareWays = (): string[] =>
+    ['floats', 'histograms'].flatMap((kind) =>
+      ['alike', 'summary, leads', 'list, leads', 'list, leads, samples']
+        .filter(
+          (way) => ways.filter((each) => each.startsWith(kind) && each.endsWith(way)).length <= queriesCount / 100,
+        )
+        .map((way) => `${kind}: ${way}`),
+    );
+  for (let i = 0; i < queriesCount || rareWays().length > 0; i++) {
+    assert.ok(i < 5 * queriesCount, `too few queries went by these ways: ${rareWays().join('; ')}`);
     const query = randomQuery(random, eventsMs);
     const expected = await outcome((ask) => withView(world, ask), reference, query);
     const options = { stretchMs: pick(random, [Infinity, Infinity, 5 * hourMs]) };
@@ -138,12 +147,6 @@ test(`${queriesCount} random aggregations have the same answer if owners evaluat
     const found = await outcome((ask) => spread.withAggregations(ask), options, query);
     assert.equal(difference(found, expected, 1e-12), undefined, `query ${i}: ${JSON.stringify(query)}`);
     ways.push(`${query.text.includes('latency') ? 'histograms' : 'floats'}: ${spread.asked.join(', ')}`);
-  }
-  for (const kind of ['floats', 'histograms']) {
-    for (const way of ['alike', 'summary, leads', 'list, leads', 'list, leads, samples']) {
-      const count = ways.filter((each) => each.startsWith(kind) && each.endsWith(way)).length;
-      assert.ok(count > queriesCount / 100, `only ${count} queries of ${kind} went by ${way}`);
-    }
   }
   await world.clock.runUntil(world.storage.close());
 });

@@ -23,7 +23,8 @@ import {
   write,
 } from './targets.ts';
 
-const [lastSeed = 1, firstSeed = 1] = (process.env['VIEW_SEEDS'] ?? String(testSeed)).split('-').map(Number).reverse();
+const seedRange = process.env['VIEW_SEEDS'] ?? `${testSeed}-${testSeed}`;
+const [lastSeed = 1, firstSeed = 1] = seedRange.split('-').map(Number).reverse();
 const middleMs = Math.floor(Date.now() / dayMs) * dayMs - 2 * dayMs + hourMs;
 const given = { 'replica-labels': 'prometheus_replica' };
 // Only two members have the option. The node that is asked decides for all.

@@ -197,8 +197,9 @@ suite('peer connections under faults', () => {
     for (const name of names) await boot(name);
     const asked: Promise<void>[] = [];
     let answered = 0;
-    // With some seeds, links are cut most of the time.
-    for (let step = 0; step < 120 || (answered <= 60 && step < 240); step++) {
+    for (let step = 0; step < 240; step++) {
+      // With some seeds, links are cut most of the time.
+      if (step >= 120 && answered > 60) break;
       const [from = 'a', to = 'b'] = names.toSorted(() => random.float() - 0.5);
       const node = nodes.get(from);
       assert.ok(node);

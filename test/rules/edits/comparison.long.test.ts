@@ -5,6 +5,7 @@ import { testSeed } from '../../support/seeds.ts';
 import { findPrometheus } from '../../support/servers.ts';
 import { compareEdits } from './comparison.ts';
 
+const kindsCount = 15;
 const skip = !findPrometheus(3, false) && 'SKIPPED, NOT PROVED: no Prometheus 3 on PATH';
 
 test('after edits of rule files, series and notifications agree with those of Prometheus', { skip }, async () => {
@@ -12,9 +13,10 @@ test('after edits of rule files, series and notifications agree with those of Pr
     seed: testSeed,
     teamsCount: 20,
     roundsCount: 1,
+    kindsCount,
     shortSeconds: 1,
   });
   assert.deepEqual(differences, []);
-  assert.equal(counts.size, 15, [...counts.keys()].join());
+  assert.equal(counts.size, kindsCount, [...counts.keys()].join());
   assert.ok(courses.agreed > 0 && courses.interrupted > 0);
 });

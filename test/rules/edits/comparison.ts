@@ -20,6 +20,8 @@ export interface Plan {
   readonly teamsCount: number;
   /** In each, one of five teams has a change of its load, and the others an edit. */
   readonly roundsCount: number;
+  /** Up to three more rounds follow while fewer kinds of change than this have been tried. */
+  readonly kindsCount?: number;
   /** The shorter of the two intervals. */
   readonly shortSeconds: number;
 }
@@ -74,7 +76,8 @@ class Comparison {
     const outcome: Outcome = { differences: [], counts: new Map(), courses: { agreed: 0, interrupted: 0 } };
     const start = { what: 'the start', isMove: false };
     let restMs = await this.#round(new Map(this.#teams.map(({ name }) => [name, start])), Date.now(), outcome);
-    for (let round = 0; round < this.#plan.roundsCount; round++) {
+    const { roundsCount, kindsCount = 0 } = this.#plan;
+    for (let round = 0; round < roundsCount + (outcome.counts.size < kindsCount ? 3 : 0); round++) {
       let turn = this.#random.below(100);
       const changeOf = (team: Team, index: number): Change =>
         (index + round) % 5 === 4 ? team.changeLoad() : (team.putBack() ?? team.edit(turn++));
