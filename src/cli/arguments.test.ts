@@ -127,6 +127,7 @@ test('an import has a directory or a file, and external labels', () => {
   const { reading, ...rest } = command as Extract<typeof command, { kind: 'import' }>;
   assert.deepEqual(rest, {
     kind: 'import',
+    kinds: { counter: [], gauge: [] },
     path: 'data',
     bucket: undefined,
     httpAddress: 'https://node:9080',

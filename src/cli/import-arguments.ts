@@ -1,12 +1,15 @@
 // Options of `timbala import`.
+import { errorMessage } from '../base/index.ts';
 import {
   decimalSigns,
   escapeStyles,
+  type KindChoices,
   letterCases,
   textFormatNames,
   type TextReading,
   timeUnits,
 } from '../import/index.ts';
+import { compileRegex } from '../model/index.ts';
 import type { ObjectPlace } from '../ports/index.ts';
 import {
   commandHelp,
@@ -33,6 +36,8 @@ export interface ImportCommand {
   readonly labels: readonly (readonly [name: string, value: string])[];
   /** Skips blocks up to this one, because an earlier import has sent them. */
   readonly after: string;
+  /** Which metrics of downsampled blocks are counters or gauges, whatever they look like. */
+  readonly kinds: KindChoices;
   /** Reads everything, but sends nothing. */
   readonly isDryRun: boolean;
   /** Options for what a text file itself does not say. */
@@ -48,6 +53,8 @@ const table: OptionTable = {
   ...tenantOption,
   'dry-run': ['', 'reads and checks everything, and sends nothing'],
   after: ['BLOCK', 'continues an interrupted import of a directory or a bucket after this block'],
+  counter: ['REGEX', 'in downsampled blocks of Thanos, metrics with these names are counters; can be repeated'],
+  gauge: ['REGEX', 'the same for gauges'],
   ...objectOptions,
   format: [textFormatNames.join('|'), 'format of a text file, if its name and its first line do not show it'],
   encoding: ['NAME', 'encoding of text that is not UTF-8, such as windows-1252'],
@@ -75,6 +82,17 @@ const importHelp = (): string =>
     table,
   );
 
+function patternsOf(options: CommandOptions, name: string): readonly string[] {
+  for (const pattern of options.all(name)) {
+    try {
+      compileRegex(pattern);
+    } catch (error) {
+      throw options.refuse(`--${name}=${pattern}: ${errorMessage(error)}`);
+    }
+  }
+  return options.all(name);
+}
+
 /** Throws COMMAND_INVALID. */
 export function parseImportCommand(argv: readonly string[], environment: Environment): ImportCommand | HelpCommand {
   const options = new CommandOptions(argv, table, importUsage);
@@ -95,6 +113,7 @@ export function parseImportCommand(argv: readonly string[], environment: Environ
     tenant: tenantOf(options),
     labels,
     after: options.one('after') ?? '',
+    kinds: { counter: patternsOf(options, 'counter'), gauge: patternsOf(options, 'gauge') },
     isDryRun: options.has('dry-run'),
     reading: {
       format: options.choice('format', textFormatNames),

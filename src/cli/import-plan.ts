@@ -1,7 +1,7 @@
-// The plan of `timbala import DIRECTORY` as text: sources, times, labels, and what is left out.
+// The plan of `timbala import DIRECTORY` as text: sources, times, labels, what is left out, and what is assumed.
 import { minuteMs } from '../base/index.ts';
 import {
-  counterSuffixes,
+  type Assumptions,
   type ImportPlan,
   ownReplicaLabel,
   type PlannedBlock,
@@ -39,6 +39,22 @@ export function planText(plan: ImportPlan, path: string): string {
   return [`Plan for ${path}:`, ...lines.map((line) => `  ${line}`), ...notes(plan), ''].join('\n');
 }
 
+/** Names every metric, because the user can check only what is named. Empty if nothing was assumed. */
+export function assumptionsText({ againstName, byName, mixed }: Assumptions): string {
+  const lists = [
+    ['counters, because they rise like counters, though their names do not say so', againstName.counter],
+    ['gauges, because they fall like gauges, though their names are those of counters', againstName.gauge],
+    ['counters by their names, because their values do not tell', byName.counter],
+    ['gauges by their names, because their values do not tell', byName.gauge],
+    ['counters in some series, and gauges in others', mixed],
+  ] as const;
+  const lines = lists.flatMap(([what, names]) => (names.length > 0 ? `  ${what}: ${names.join(', ')}` : []));
+  if (lines.length === 0) return '';
+  const advice =
+    'To decide otherwise, add --counter=REGEX or --gauge=REGEX. Samples that were sent must be deleted first.';
+  return ['In downsampled blocks, these metrics are taken for', ...lines, advice, ''].join('\n');
+}
+
 function blocksLine(blocks: readonly PlannedBlock[]): string {
   const { folder, labels, meta } = blocks[0] as PlannedBlock;
   const endMs = blocks.reduce((latestMs, each) => Math.max(latestMs, each.meta.maxTimeMs), -Infinity);
@@ -63,8 +79,8 @@ function labelsText({ external, added }: PlannedHead['labels']): string {
 function* notes({ blocks, heads, replicaLabels }: ImportPlan): Generator<string> {
   if (blocks.some(({ meta }) => meta.resolutionMs > 0)) {
     yield (
-      `Downsampled blocks are read only for times that no finer block has. Names that end in ${counterSuffixes.join(', ')} ` +
-      'get the counter aggregate, all others sum ÷ count.'
+      'Downsampled blocks are read only for times that no finer block has. Counters keep their increase, and gauges get ' +
+      'sum ÷ count. These blocks are read once before anything is sent, to tell the two apart.'
     );
   }
   for (const [name, isRenamed] of replicaLabels) {

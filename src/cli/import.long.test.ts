@@ -8,11 +8,15 @@ import { setLimits } from '../../test/node/limits-support.ts';
 import { removeDirectory, temporaryDirectory } from '../../test/support/processes.ts';
 import { PrometheusApi } from '../../test/support/prometheus-api.ts';
 import { errorMessage, hourMs, secondMs, TimbalaError } from '../base/index.ts';
+import {
+  downsampledFloats,
+  downsampledHistograms,
+  type TestHistogram,
+} from '../import/downsampled/test-downsampling.ts';
 import { readWhole } from '../import/file-window.ts';
 import { BucketSource, directorySource } from '../import/index.ts';
 import {
   compressions,
-  downsampledChunk,
   floatChunk,
   headChunksFile,
   putBlock,
@@ -390,13 +394,7 @@ test('the tenants of a Mimir stay apart, without what is deleted, merged or half
 test('a downsampled block gives only the times that no finer block has', async (t) => {
   const source = await Source.start(t);
   const put = (from: number, to: number, resolution: number, seconds: number[]): string => {
-    const column = (value: (second: number) => number) =>
-      floatChunk(at(...seconds).map(([timeMs, second]) => [timeMs, value(second)]));
-    const chunk = downsampledChunk(
-      column(() => 4),
-      column((second) => 4 * second),
-      column((second) => 1000 + second),
-    );
+    const chunk = downsampledFloats(at(...seconds), secondMs);
     const both = [
       [load, chunk],
       [{ __name__: 'orders_total' }, chunk],
@@ -407,12 +405,51 @@ test('a downsampled block gives only the times that no finer block has', async (
   put(100, 300, 300_000, [102, 202]);
   const needless = put(200, 300, 300_000, [203]);
   source.block(200, 300, { meta: bucketMeta({}) });
-  const output = await source.import();
+  const output = await source.import('--gauge=load');
   assert.match(
     output,
     new RegExp(`downsampled to 60 min\n.*finer blocks cover its time: ${needless}\n.*sum ÷ count`, 's'),
   );
-  assert.deepEqual([await source.stored(), await source.stored('orders_total')], [['1 102 200'], ['1001 1102']]);
+  assert.deepEqual([await source.stored(), await source.stored('orders_total')], [['1 102 200'], ['1 1 102 102']]);
+  await source.assertSameInBucket();
+});
+
+test('downsampled counters keep their increase over blocks, gauges their range, and what is assumed is told', async (t) => {
+  const source = await Source.start(t);
+  const scrapes = Array.from({ length: 720 }, (_, i) => i);
+  const restarted = (i: number): number => (i < 130 ? 1_000_000 + 15 * i : 15 * (i - 129));
+  const [first] = [0, 240, 480].map((from) => {
+    const part = scrapes.slice(from, from + 240);
+    const raw = (of: (i: number) => number): TestSample[] => part.map((i) => [originMs + 15_000 * i, of(i)]);
+    const histograms = raw(restarted).map(([timeMs, count]): TestHistogram => [timeMs, [count]]);
+    return source.block(15 * from, 15 * (from + 240), {
+      meta: bucketMeta({}, 300_000),
+      series: [
+        [{ __name__: 'faults' }, downsampledFloats(raw(restarted))],
+        [{ __name__: 'request_seconds' }, downsampledHistograms(histograms)],
+        [{ __name__: 'sessions_count' }, downsampledFloats(raw((i) => (i < 240 ? 40 + ((8 * i) % 21) : 50)))],
+      ],
+    });
+  });
+  await assert.rejects(source.import('--gauge=fault'), /COMMAND_INVALID: --gauge=fault matches the whole name of no/);
+  await assert.rejects(source.import('--gauge=('), /COMMAND_INVALID: --gauge=\(: REGEX_INVALID/);
+  assert.deepEqual(await source.stored('faults'), []);
+  const assumed = /counters, because .*: faults\n  gauges, because .*: sessions_count\nTo decide .*--counter=REGEX/;
+  assert.match(await source.import('--dry-run', `--after=${first}`), assumed);
+  assert.doesNotMatch(await source.import('--dry-run', '--gauge=faults|sessions_count'), /taken for/);
+  assert.match(await source.import(), assumed);
+
+  const valueOf = async (query: string, timeMs = originMs + 2 * hourMs): Promise<number> => {
+    const { data, warnings } = await source.api.query({ query, timeMs });
+    assert.equal(warnings, undefined);
+    return Number(data?.resultType === 'vector' ? data.result[0]?.value[1] : undefined);
+  };
+  // These ranges begin and end with a sample, so that nothing is extrapolated.
+  assert.equal(Math.round(await valueOf('increase(faults[2h1ms])')), 7200);
+  const observed = await valueOf('histogram_count(increase(request_seconds[2h1ms]))', originMs + 2 * hourMs + 299_999);
+  assert.ok(observed >= 7200 && observed < 7200 + 300, `${observed}`);
+  assert.ok((await valueOf('min_over_time(sessions_count[2h])')) > 45);
+  assert.ok((await valueOf('max_over_time(sessions_count[2h])')) < 55);
   await source.assertSameInBucket();
 });
 

@@ -8,6 +8,7 @@ import {
   importHead,
   type ImportPlan,
   type ImportSource,
+  Kinds,
   planImport,
   type PlannedBlock,
   type PlannedHead,
@@ -17,7 +18,7 @@ import {
 import { requestHttp } from '../node/index.ts';
 import { type AskedNode, nodeAt } from './asked-node.ts';
 import type { ImportCommand } from './import-arguments.ts';
-import { inFolder, planText, timeText } from './import-plan.ts';
+import { assumptionsText, inFolder, planText, timeText } from './import-plan.ts';
 import { count, Progress, type ProgressPorts, type ProgressState } from './progress.ts';
 import { tenantNode } from './tenant-node.ts';
 import { Unstored } from './unstored.ts';
@@ -31,7 +32,7 @@ export interface ImportPorts extends ProgressPorts {
   readonly print: (text: string) => void;
 }
 
-/** Throws IMPORT_NOTHING, IMPORT_REFUSED, IMPORT_INTERRUPTED, IMPORT_INCOMPLETE, and the errors of the source. */
+/** Throws COMMAND_INVALID, IMPORT_NOTHING, IMPORT_REFUSED, IMPORT_INTERRUPTED, IMPORT_INCOMPLETE, and the errors of the source. */
 export async function runImportCommand(command: ImportCommand, ports: ImportPorts): Promise<void> {
   const { path, labels, isDryRun } = command;
   const { source } = ports;
@@ -85,7 +86,9 @@ class SourceImport {
   readonly #send: SendWrite;
   readonly #unstored = new Unstored();
   readonly #ports: ImportPorts;
-  readonly #progress: Progress;
+  readonly #kinds: Kinds;
+  /** Begins with the sending, so that its speed is that of sending. */
+  #progress: Progress;
   /** The blocks to send. A Prometheus that runs may add more. */
   readonly #blocks: PlannedBlock[];
   /** What is missing and how to get it, each with its code. */
@@ -113,6 +116,7 @@ class SourceImport {
     this.#send = async (body, version) =>
       this.#unstored.add(command.isDryRun ? [] : await writeToNode(node, body, ports.clock, version));
     this.#ports = ports;
+    this.#kinds = new Kinds(command.kinds);
     this.#progress = new Progress(ports);
     this.#last = after;
     const remedy = ports.source.disk
@@ -128,6 +132,7 @@ class SourceImport {
   /** `planAgain`: makes the plan for the source as it is then. */
   async run(planAgain: () => ImportPlan): Promise<void> {
     this.#ports.tell(planText({ ...this.#plan, blocks: this.#blocks }, this.#command.path));
+    await this.#surveyKinds();
     const { source } = this.#ports;
     const opened = new Map<string, HeadFiles>();
     try {
@@ -154,6 +159,19 @@ class SourceImport {
     this.#report();
   }
 
+  /** Also reads the blocks before `--after`, so that an import that continues decides as it did before. */
+  async #surveyKinds(): Promise<void> {
+    const blocks = this.#plan.blocks.flatMap(({ meta }) => (meta.resolutionMs > 0 ? meta : []));
+    const what = 'telling counters from gauges';
+    try {
+      await this.#kinds.survey(this.#ports.source, blocks, (share) => this.#progress.show({ share, what }));
+    } finally {
+      this.#progress.end();
+    }
+    this.#progress = new Progress(this.#ports);
+    this.#ports.tell(assumptionsText(this.#kinds.assumptions));
+  }
+
   #newBlocks(later: ImportPlan): PlannedBlock[] {
     const known = new Set(this.#plan.blocks.map(({ meta }) => meta.directory));
     return later.blocks.filter((block) => !known.has(block.meta.directory) && !this.#isRead(block));
@@ -171,7 +189,7 @@ class SourceImport {
     this.#work.all = this.#blocks.reduce((sum, { meta }) => sum + meta.samplesCount, 0);
     for (const block of this.#blocks.slice(this.#totals.blocksCount)) {
       const { id, directory, minTimeMs, maxTimeMs } = block.meta;
-      const imported = await importBlock(this.#ports.source, block, this.#sending());
+      const imported = await importBlock(this.#ports.source, block, this.#kinds, this.#sending());
       const { samplesCount, damage, failure, replacedNames } = imported;
       this.#totals.samplesCount += samplesCount;
       this.#totals.blocksCount++;

@@ -1,12 +1,14 @@
 // Reads the samples of a block: a directory with an index, chunks, and perhaps tombstones.
-import { ByteReader } from '../base/index.ts';
-import { metricNameLabel, type SampleBuffer } from '../model/index.ts';
+import { ByteReader, TimbalaError } from '../base/index.ts';
+import type { SampleBuffer } from '../model/index.ts';
 import { crc32c } from '../wire/index.ts';
 import { BlockIndex, type BlockSeries } from './block-index.ts';
 import type { BlockMeta } from './block-meta.ts';
 import { ChunkDecoder, type ImportedHistogram, removeRanges } from './chunk-samples.ts';
 import { Damage, inputProblem } from './damage.ts';
-import { counterSuffixes, DownsampledDecoder, downsampledEncoding } from './downsampled.ts';
+import { AggregateReader, downsampledEncoding, type FloatAggregates } from './downsampled/aggregates.ts';
+import { appendFloats } from './downsampled/floats.ts';
+import { histogramsOf } from './downsampled/histograms.ts';
 import { entryBytesMax, join, type SourceFile } from './file-window.ts';
 import type { RawLabel } from './source-labels.ts';
 import type { ImportSource } from './source.ts';
@@ -18,7 +20,12 @@ const chunkHeadBytesMax = 6;
 const checksumBytes = 4;
 /** Chunks lie in the order of their series, so earlier files are not needed again. Each open one takes memory. */
 const segmentsMax = 2;
-const utf8 = new TextDecoder();
+
+type Decode = (encoding: number, data: Uint8Array) => void;
+
+/** True for errors of damaged or missing files. All others are of sending or of a bucket, and end an import. */
+export const isReadingError = (error: unknown): error is TimbalaError =>
+  error instanceof TimbalaError && /^(?:BLOCK|DECODE|DISK)_/.test(error.code);
 
 export class Block {
   readonly index: BlockIndex;
@@ -30,7 +37,7 @@ export class Block {
   readonly #indexFile: SourceFile;
   readonly #segments = new Map<number, SourceFile>();
   readonly #decoder = new ChunkDecoder();
-  readonly #downsampled = new DownsampledDecoder();
+  readonly #aggregates = new AggregateReader();
 
   /** Throws BLOCK_CORRUPT, BLOCK_VERSION, and the errors of the source. */
   static async open(source: ImportSource, meta: BlockMeta): Promise<Block> {
@@ -61,11 +68,29 @@ export class Block {
 
   /**
    * Reads the floats of a series, with all stale markers, into `into`, and returns its native histograms. Deleted
-   * samples are left out.
+   * samples are left out. `isCounter` matters only for downsampled floats.
    */
-  async read(series: BlockSeries, into: SampleBuffer): Promise<readonly ImportedHistogram[]> {
+  async read(series: BlockSeries, into: SampleBuffer, isCounter = false): Promise<readonly ImportedHistogram[]> {
     into.clear();
     const histograms: ImportedHistogram[] = [];
+    await this.#decodeChunks(series, (encoding, data) => {
+      const aggregates = encoding === downsampledEncoding ? this.#aggregates.read(data) : undefined;
+      if (!aggregates) histograms.push(...this.#decoder.decode(encoding, data, into));
+      else if ('histograms' in aggregates) histograms.push(...histogramsOf(aggregates));
+      else appendFloats(aggregates, isCounter, into);
+    });
+    return removeRanges(into, histograms, this.#deleted.get(series.ref) ?? []);
+  }
+
+  /** Calls `use` for each downsampled chunk of floats. */
+  readAggregates(series: BlockSeries, use: (aggregates: FloatAggregates) => void): Promise<void> {
+    return this.#decodeChunks(series, (encoding, data) => {
+      const aggregates = encoding === downsampledEncoding ? this.#aggregates.read(data) : undefined;
+      if (aggregates && !('histograms' in aggregates)) use(aggregates);
+    });
+  }
+
+  async #decodeChunks(series: BlockSeries, decode: Decode): Promise<void> {
     for (const { segment, offset } of series.chunks) {
       try {
         const file = this.#segment(segment);
@@ -75,36 +100,11 @@ export class Block {
         const { start, length } = chunkExtent(file, offset);
         const loading = file.load(start, length);
         if (loading) await loading;
-        histograms.push(...this.#decode(series, file, offset, file.at(start, length), into));
+        decodeChecked(file, offset, file.at(start, length), decode);
       } catch (error) {
         this.damage.add(inputProblem(error));
       }
     }
-    return removeRanges(into, histograms, this.#deleted.get(series.ref) ?? []);
-  }
-
-  #decode(
-    series: BlockSeries,
-    file: SourceFile,
-    offset: number,
-    bytes: Uint8Array,
-    into: SampleBuffer,
-  ): readonly ImportedHistogram[] {
-    const contents = bytes.subarray(0, -checksumBytes);
-    const checksum = new DataView(bytes.buffer, bytes.byteOffset).getUint32(contents.length);
-    if (checksum !== crc32c(contents)) throw file.corrupt(offset, 'the checksum of a chunk is wrong');
-    const [encoding, data] = [contents[0] as number, contents.subarray(1)];
-    try {
-      if (encoding !== downsampledEncoding) return this.#decoder.decode(encoding, data, into);
-      return this.#downsampled.decode(data, this.#isCounter(series), into);
-    } catch (cause) {
-      throw file.corrupt(offset, `a chunk cannot be decoded: ${inputProblem(cause)}`, cause);
-    }
-  }
-
-  #isCounter(series: BlockSeries): boolean {
-    const metric = utf8.decode(this.labelsOf(series).find(([name]) => utf8.decode(name) === metricNameLabel)?.[1]);
-    return counterSuffixes.some((suffix) => metric.endsWith(suffix));
   }
 
   #segment(number: number): SourceFile {
@@ -125,6 +125,17 @@ export class Block {
   close(): void {
     this.#indexFile.close();
     for (const file of this.#segments.values()) file.close();
+  }
+}
+
+function decodeChecked(file: SourceFile, offset: number, bytes: Uint8Array, decode: Decode): void {
+  const contents = bytes.subarray(0, -checksumBytes);
+  const checksum = new DataView(bytes.buffer, bytes.byteOffset).getUint32(contents.length);
+  if (checksum !== crc32c(contents)) throw file.corrupt(offset, 'the checksum of a chunk is wrong');
+  try {
+    decode(contents[0] as number, contents.subarray(1));
+  } catch (cause) {
+    throw file.corrupt(offset, `a chunk cannot be decoded: ${inputProblem(cause)}`, cause);
   }
 }
 

@@ -6,6 +6,7 @@ import { SimObjectStore } from '../../sim/object-store.ts';
 import type { ObjectRange } from '../ports/index.ts';
 import { BucketSource } from './bucket-source.ts';
 import { importBlock } from './import-blocks.ts';
+import { Kinds } from './kinds.ts';
 import { planImport } from './plan.ts';
 import { directorySource, type ImportSource } from './source.ts';
 import { floatChunk, putBlock, type TestSample, upload } from './test-sources.ts';
@@ -51,7 +52,7 @@ async function importOnly(source: ImportSource) {
   const send = async (body: Uint8Array): Promise<void> => {
     bodies.push(body.slice());
   };
-  return { ...(await importBlock(source, planned, { send })), bodies };
+  return { ...(await importBlock(source, planned, new Kinds({ counter: [], gauge: [] }), { send })), bodies };
 }
 
 test('a block gives the requests that it gives on a disk, and each page of its chunks is fetched once', async () => {

@@ -1,16 +1,13 @@
 // Sends the samples of a block to a node.
-import { TimbalaError } from '../base/index.ts';
 import { SampleBuffer } from '../model/index.ts';
-import { Block } from './block.ts';
+import { Block, isReadingError } from './block.ts';
 import { removeRanges } from './chunk-samples.ts';
 import { Damage } from './damage.ts';
+import type { Kinds } from './kinds.ts';
 import type { PlannedBlock } from './plan.ts';
 import { type Sending, SeriesSender } from './series-sender.ts';
 import { SeriesLabeller } from './source-labels.ts';
 import type { ImportSource } from './source.ts';
-
-/** Errors of damaged or missing files. All others are of sending or of a bucket, and end the import. */
-const readingCodes = /^(?:BLOCK|DECODE|DISK)_/;
 
 export interface ImportedBlock {
   readonly samplesCount: number;
@@ -26,6 +23,7 @@ export interface ImportedBlock {
 export async function importBlock(
   source: ImportSource,
   planned: PlannedBlock,
+  kinds: Kinds,
   sending: Sending,
 ): Promise<ImportedBlock> {
   const { meta, labels, covered } = planned;
@@ -39,7 +37,8 @@ export async function importBlock(
     let seriesCount = 0;
     for await (const series of block.index.series()) {
       seriesCount++;
-      const histograms = removeRanges(floats, await block.read(series, floats), covered);
+      const isCounter = meta.resolutionMs > 0 && kinds.isCounter(block.labelsOf(series));
+      const histograms = removeRanges(floats, await block.read(series, floats, isCounter), covered);
       if (floats.count + histograms.length === 0) continue;
       const labelFields = labeller.encode(block.labelsOf(series));
       await sender.addFloats(labelFields, floats, 0, floats.count);
@@ -50,7 +49,7 @@ export async function importBlock(
       failure = `BLOCK_CORRUPT: its index has ${seriesCount} of the ${meta.seriesCount} series that meta.json counts`;
     }
   } catch (error) {
-    if (!(error instanceof TimbalaError && readingCodes.test(error.code))) throw error;
+    if (!isReadingError(error)) throw error;
     failure = error.message;
   } finally {
     block?.close();

@@ -1,8 +1,8 @@
 export { BucketSource } from './bucket-source.ts';
-export { counterSuffixes } from './downsampled.ts';
 export { HeadFiles } from './head/files.ts';
 export { importHead } from './head/import-head.ts';
 export { importBlock } from './import-blocks.ts';
+export { type Assumptions, type KindChoices, Kinds } from './kinds.ts';
 export {
   type ImportPlan,
   ownReplicaLabel,

@@ -46,20 +46,6 @@ export function floatChunk(samples: readonly TestSample[]): PrometheusChunk {
   return { encoding: 1, minTimeMs: samples[0]?.[0] ?? 0, maxTimeMs: samples.at(-1)?.[0] ?? 0, data };
 }
 
-/** A chunk of a downsampled block. Minimum and maximum are left out. */
-export function downsampledChunk(
-  count: PrometheusChunk,
-  sum: PrometheusChunk,
-  counter: PrometheusChunk,
-): PrometheusChunk {
-  const writer = new ByteWriter();
-  for (const chunk of [count, sum, undefined, undefined, counter]) {
-    writer.uvarint(chunk?.data.length ?? 0);
-    if (chunk) writer.bytes(Uint8Array.of(chunk.encoding, ...chunk.data));
-  }
-  return { ...count, encoding: 255, data: writer.copy() };
-}
-
 let blocksCount = 0;
 
 export interface TestBlock {
