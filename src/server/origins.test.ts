@@ -48,6 +48,13 @@ test('a browser starts nothing by GET unless it says which page has asked', () =
   assert.equal(verdict(byDefault, browser, 'GET'), 'ORIGIN_REFUSED');
   assert.equal(verdict(byDefault, { ...browser, 'sec-fetch-site': 'none' }, 'GET'), 'taken');
   assert.equal(verdict(byDefault, { host: 'node-1:9080', 'user-agent': 'Go-http-client/1.1' }, 'GET'), 'taken');
+  const inAdvance = { ...browser, 'sec-fetch-site': 'none', 'sec-purpose': 'prefetch' };
+  assert.equal(verdict(byDefault, inAdvance, 'GET'), 'ORIGIN_REFUSED');
+  const disguised = { host: 'evil.example:9080', 'user-agent': 'curl/8.5.0', 'accept-language': '' };
+  assert.equal(verdict(byDefault, disguised, 'GET'), 'ORIGIN_REFUSED');
+  const ofNode = { host: 'alias.example', 'user-agent': 'node', 'accept-language': '*', 'sec-fetch-mode': 'cors' };
+  assert.equal(verdict(byDefault, ofNode, 'GET'), 'taken');
+  assert.equal(verdict(byDefault, { ...browser, 'sec-fetch-site': 'same-origin' }, 'GET'), 'taken');
   // PowerShell has a browser's name too.
   assert.equal(verdict(byDefault, browser, 'POST'), 'taken');
 });

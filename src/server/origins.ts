@@ -53,7 +53,7 @@ export class Origins {
     const host = request.header('host') ?? '';
     if (origin !== undefined && (origin === this.#ownOrigin || this.mayChange(origin))) return undefined;
     // Browsers send Sec-Fetch-Site only to HTTPS and loopback, and Origin with every method but GET.
-    const isForeign = site === undefined ? isOther(origin, host) : site !== 'same-origin' && site !== 'none';
+    const isForeign = site === undefined ? isOther(origin, host) : site !== 'same-origin' && !isByPerson(request);
     if (isForeign) {
       const page = origin === undefined ? 'a web page of another origin' : `a web page of ${JSON.stringify(origin)}`;
       return `ORIGIN_REFUSED: ${page} may not change anything here, and nothing was changed; --http-cors-origin can name its origin`;
@@ -81,5 +81,15 @@ function isOther(origin: string | undefined, host: string): boolean {
   return origin !== undefined && parsedUrl(origin)?.host !== host.toLowerCase();
 }
 
-/** All browsers call themselves Mozilla. A page can change that only in requests that have an `Origin`, or after DNS rebinding. */
-const isFromBrowser = (request: HttpRequest): boolean => request.header('user-agent')?.startsWith('Mozilla/') === true;
+/** From the address bar or a bookmark. A page can make the browser load any address in advance, which also names no site. */
+const isByPerson = (request: HttpRequest): boolean =>
+  request.header('sec-fetch-site') === 'none' && request.header('sec-purpose') === undefined;
+
+/**
+ * All browsers call themselves Mozilla. After DNS rebinding, some let a page change that, but it can at most empty
+ * `Accept-Language`. Node's `fetch` sends that header too, and with it `Sec-Fetch-Mode`, which browsers don't over plain HTTP.
+ */
+function isFromBrowser(request: HttpRequest): boolean {
+  if (request.header('user-agent')?.startsWith('Mozilla/')) return true;
+  return request.header('accept-language') !== undefined && request.header('sec-fetch-mode') === undefined;
+}

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { secondMs } from '../../src/base/index.ts';
 import { nodeRoutes, type RouteDependencies } from '../../src/server/routes.ts';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
 import { Browser, findChromium } from '../support/browser.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
@@ -60,7 +60,11 @@ async function servePage(
   const server = createServer((request, response) => {
     if (request.url === '/') {
       response.setHeader('content-type', 'text/html');
-      response.end(`<script>(${attack.toString()})(${JSON.stringify(planOf(url))})</script>`);
+      const plan = planOf(url);
+      // The browser loads these in advance, and says that no site has asked for them.
+      const urls = plan.getPaths.map((path) => `${plan.bases[0]}${path}?seconds=1`);
+      response.write(`<script type="speculationrules">${JSON.stringify({ prefetch: [{ urls }] })}</script>`);
+      response.end(`<script>(${attack.toString()})(${JSON.stringify(plan)})</script>`);
     } else if (request.url === '/report') {
       let text = '';
       request.on('data', (chunk: Buffer) => (text += chunk.toString()));
@@ -118,14 +122,25 @@ test('a page of another origin changes nothing through a real browser', async (t
     pageServer.close();
   });
   const browser = Browser.open(chromium, pageUrl);
+  t.after(() => browser.close());
+  const answersTo = async (path: string): Promise<{ code: string; count: number }[]> => {
+    const metrics = await (await fetch(`${node.url}/metrics`)).text();
+    const answers = metrics.matchAll(/^timbala_http_requests_total\{handler="([^"]+)",code="(\d+)"\} (\d+)/gm);
+    return [...answers].flatMap(([, handler, code = '', count]) =>
+      handler === path ? { code, count: Number(count) } : [],
+    );
+  };
 
-  const read = await within(reported, 'the page').finally(() => browser.close());
+  const read = await within(reported, 'the page');
+  for (const path of pathsOf('GET')) {
+    const answeredCount = async (): Promise<number> =>
+      (await answersTo(path)).reduce((sum, { count }) => sum + count, 0);
+    await until(async () => (await answeredCount()) > read.length, `${path} is also loaded in advance`);
+  }
   assert.equal(read.length, 3);
   for (const answer of read) assert.match(answer, /"42"/, 'the page reaches the node, and may read');
-  const metrics = await (await fetch(`${node.url}/metrics`)).text();
-  const answers = [...metrics.matchAll(/^timbala_http_requests_total\{handler="([^"]+)",code="(\d+)"\}/gm)];
   for (const { path } of changing) {
-    const codes = answers.filter(([, handler]) => handler === path).map(([, , code]) => code);
+    const codes = (await answersTo(path)).map(({ code }) => code);
     // The one write that the test itself has sent.
     const expected = path === '/api/v1/write' ? ['204', '403'] : ['403'];
     assert.deepEqual(codes.sort(), expected, `${path}: requests came, and all were refused`);
