@@ -45,6 +45,12 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
   'helm upgrade --install': ['test/install/chart.ts', "command('helm upgrade --install')"],
   'sha256sum --check': ['test/install/release.ts', 'sha256sum --check'],
   'dpkg --install timbala_': ['test/install/deb.ts', 'dpkg --install'],
+  ...Object.fromEntries(
+    ['useradd ', 'install timbala ', 'cp timbala.service ', 'systemctl enable --now timbala'].map((beginning) => [
+      beginning,
+      ['test/install/deb.ts', `'${beginning}'`],
+    ]),
+  ),
   'tar -xzf timbala-VERSION-linux': ['test/install/executable.ts', 'tar -xzf'],
   './timbala --data-directory=': ['test/install/executable.ts', "'./timbala', '--data-directory="],
   'npx timbala --data-directory=/var/lib/timbala': ['test/install/npm.ts', "'npx', 'timbala', '--data-directory"],
@@ -61,7 +67,7 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
       'timbala --data-directory=/var/tmp/timbala-copy',
       'timbala export orders_total ',
       'timbala import orders.jsonl.gz ',
-      'cp -a /mnt/backup/node-2 ',
+      'cp -a /mnt/backup/node-2/',
       'timbala --data-directory=/var/lib/timbala --peers=10.1.0.1',
     ].map((beginning) => [beginning, ['test/e2e/copies.long.test.ts', `command('${beginning}')`]]),
   ),
@@ -106,10 +112,6 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
 
 /** Why no test runs the commands that begin like this, and what is tested instead. */
 const unproved: Readonly<Record<string, string>> = {
-  'useradd ': 'changes the machine',
-  'install timbala /usr/local/bin/': 'changes the machine; test/install/executable.ts runs the same file from a folder',
-  'cp timbala.service /etc/systemd/system/': 'changes the machine; test/deploy.test.ts lets systemd check the unit',
-  'systemctl ': 'needs a running systemd',
   'docker ':
     'needs a container engine; test/install/containers.ts builds the image without one, and checks compose.yaml',
   'for pod in $(kubectl ': 'needs a Kubernetes cluster; test/install/chart.ts runs its may-stop beside real nodes',
@@ -134,8 +136,10 @@ const here = {
   takeOwnSnapshot: command('curl -X POST http://localhost:9080/api/v1/admin/tsdb/snapshot'),
   saveSnapshot: command('cp -a /var/lib/timbala/snapshots/'),
   removeSnapshot: command('rm -r /var/lib/timbala/snapshots/'),
-  setAside: command('mv /var/lib/timbala '),
-  restore: command('cp -a /mnt/backup/timbala '),
+  makeRoom: command('mkdir /var/lib/timbala/'),
+  setAside: command('mv /var/lib/timbala/'),
+  restore: command('cp -a /mnt/backup/timbala/'),
+  markAsCopy: command('rm -f /var/lib/timbala/'),
   importFromVictoria: command('curl http://victoria:8428/api/v1/export'),
   makeAuthority: command(
     "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 3650 -subj '/CN=timbala'",
@@ -229,9 +233,11 @@ test('a snapshot is taken, saved and restored', { skip: withoutCurl }, async () 
   await run(here.removeSnapshot, ofNode);
 
   const restored = { '/var/lib/timbala': join(directory, 'stopped') };
-  mkdirSync(join(directory, 'stopped'));
+  mkdirSync(join(directory, 'stopped', 'parts'), { recursive: true });
+  await run(here.makeRoom, restored);
   await run(here.setAside, restored);
   await run(here.restore, { ...restored, '/mnt/backup': join(directory, 'backup') });
+  await run(here.markAsCopy, restored);
   const url = await shell.start(here.startNode, restored);
   const answer = await new PrometheusApi(url).query({ query: 'saved', timeMs });
   assert.equal(answer.data?.result.length, 1);

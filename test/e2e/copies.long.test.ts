@@ -85,7 +85,7 @@ test('a cluster is restored at new addresses, although one copy is missing', asy
   const start = async (address: string, index: number): Promise<string> => {
     const directory = { '/var/lib/timbala': join(shell.directory, `${index}`) };
     if (index > 0)
-      await shell.run(command('cp -a /mnt/backup/node-2 '), { '/mnt/backup/node-2': backupOf(index), ...directory });
+      await shell.run(command('cp -a /mnt/backup/node-2/'), { '/mnt/backup/node-2': backupOf(index), ...directory });
     return shell.start(
       command('timbala --data-directory=/var/lib/timbala --peers=10.1.0.1'),
       { ...directory, '10.1.0.1,10.1.0.2,10.1.0.3': addresses.join() },

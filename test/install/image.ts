@@ -25,7 +25,7 @@ if [ -d "$stage/volume" ]; then mount --bind "$stage/volume" "$stage/root/var/li
 exec chroot "$stage/root" "$@"`;
 
 /** What comes before a command that runs in the overlay of this folder. It must have `upper`, `work` and `root`. */
-export const enteringOverlay = (folder: string): string[] => ['unshare', '--mount', 'sh', '-c', enter, 'sh', folder];
+const enteringOverlay = (folder: string): string[] => ['unshare', '--mount', 'sh', '-c', enter, 'sh', folder];
 
 /** This machine may have another user with the number. */
 const addUser = `groupadd --non-unique --gid 1000 node && useradd --non-unique --uid 1000 --gid 1000 node`;
