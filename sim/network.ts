@@ -54,6 +54,7 @@ export class SimNetwork {
       listen: async (address, onStream) => this.#listen(address, onStream),
       connect: (to, handlers) => this.#connect({ host, port: ++this.#lastPort }, to, handlers),
       resolve: async (name) => [name],
+      isCertifiedFor: () => true,
     };
   }
 
@@ -169,7 +170,9 @@ export class SimNetwork {
       if (!this.carries(from.host, to.host)) return;
       const onStream = this.#listeners.get(keyOf(to));
       if (!onStream) {
-        this.#world.schedule(this.delayMs(), () => near.end(new Error(`connection to ${keyOf(to)} refused`)));
+        this.#world.schedule(this.delayMs(), () =>
+          near.end(new TimbalaError('NETWORK_REFUSED', `connection to ${keyOf(to)} refused`)),
+        );
         return;
       }
       far.attach(onStream(far, from));

@@ -293,6 +293,7 @@ export interface ShownMember {
   readonly zone: string;
   readonly isSelf: boolean;
   readonly presence?: 'here' | 'starting' | 'behind' | 'away' | undefined;
+  readonly seemsUp?: boolean | undefined;
   readonly isEarlier?: boolean | undefined;
   readonly report?: { readonly heldCount: number; readonly vitals?: ShownVitals | undefined } | undefined;
 }
@@ -304,6 +305,7 @@ export interface ShownEvent {
   readonly risk?: string | undefined;
   readonly doing?: string | undefined;
   readonly remedy?: string | undefined;
+  readonly advisesRemoval?: boolean | undefined;
   readonly progress?: number | undefined;
   readonly leftMs?: number | undefined;
 }

@@ -106,8 +106,10 @@ function jsonErrorIn(body: string): string | undefined {
 export function statusText(page: ClusterStatusPage): string {
   if (page.state === 'standalone')
     return 'This node is not in a cluster: it was started without --peers and --gossip-bind-addr.\n';
-  const { name, state, isReady, clusterId, marks, partitions, retentionMs } = page;
-  const lines = [`node      ${name}: ${state ?? ''}${isReady ? '' : ', not ready'}`];
+  const { name, state, isReady, hindrance, clusterId, marks, partitions, retentionMs } = page;
+  const lines = [
+    `node      ${name}: ${state ?? ''}${isReady ? '' : ', not ready'}${hindrance ? `: ${hindrance}` : ''}`,
+  ];
   if (clusterId !== undefined) lines.push(`cluster   ${clusterId}`);
   if (retentionMs !== undefined) {
     lines.push(`retention ${retentionMs === 0 ? 'for ever' : retentionText(retentionMs)}`);
@@ -120,12 +122,19 @@ export function statusText(page: ClusterStatusPage): string {
   if (page.members.length > 0) lines.push('', ...memberRows(page));
   const advice = adviceFor(page);
   const unhealed = page.losses.filter(({ isHealed }) => !isHealed).length;
-  if (page.tolerance) lines.push('', ...(page.health ? [page.health.text] : []), page.tolerance.text);
+  if (page.tolerance)
+    lines.push('', ...(page.health ? [page.health.text] : []), page.tolerance.text, ...obstacleLines(page));
   lines.push('', ...(page.underWay.length > 0 ? page.underWay.map((line) => `- ${line}`) : ['nothing is under way']));
   if (unhealed > 0)
     lines.push(`Copies of ${unhealed} lost data directories are not complete yet: do not lose another one`);
   if (advice) lines.push(advice);
   return `${lines.join('\n')}\n`;
+}
+
+/** Why members do not respond, and what to do. */
+function obstacleLines({ members, events = [] }: ClusterStatusPage): string[] {
+  const hindered = new Set(members.flatMap(({ name, obstacle }) => (obstacle ? name : [])));
+  return events.flatMap(({ node = '', what, remedy }) => (hindered.has(node) && remedy ? `${what} ${remedy}` : []));
 }
 
 /** Advice for a node that will not become ready by itself. */

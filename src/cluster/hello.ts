@@ -41,6 +41,8 @@ export interface Greeting {
 }
 
 export class Greeter {
+  /** Whether any node has answered since the start. */
+  hasAnswer = false;
   readonly #state: NodeState;
   readonly #exchange: Exchange;
   readonly #deadlineMs: number;
@@ -62,7 +64,11 @@ export class Greeter {
 
   /** Afterwards each node has the other's cluster state on disk. Returns the owner token of the other node. */
   async greet(to: NodeName): Promise<OwnerToken> {
-    const answer = await this.#exchange.ask(to, helloQuestion, {}, this.#deadlineMs);
+    const answer = await this.#exchange.ask(to, helloQuestion, {}, this.#deadlineMs).catch((error: unknown) => {
+      this.hasAnswer ||= !isAbsence(error);
+      throw error;
+    });
+    this.hasAnswer = true;
     const token = ownerToken(to, answer.store);
     this.#onAnswer(to, token);
     return token;

@@ -27,6 +27,7 @@ import {
   type Assessment,
   assessmentOf,
   Reports,
+  seemsUp,
   type Tolerance,
 } from './health/index.ts';
 import {
@@ -39,7 +40,7 @@ import {
   type ReadStream,
 } from './read/index.ts';
 import { Dropper } from './rebalance/index.ts';
-import type { ClusterState } from './cluster-state/index.ts';
+import type { ClusterState, Member } from './cluster-state/index.ts';
 import {
   Backoff,
   CellDigests,
@@ -81,6 +82,7 @@ export class ClusterNode {
   readonly #timing: ClusterTiming;
   readonly #isAlive: Liveness;
   readonly #toldFormats: ToldFormats;
+  readonly #obstacleOf: NonNullable<ClusterPorts['obstacleOf']>;
   readonly #repairCounters = createRepairCounters();
   readonly #fillCounters = createFillCounters();
   readonly #pacer: Pacer;
@@ -104,6 +106,7 @@ export class ClusterNode {
     this.#random = random;
     this.#isAlive = ports.isAlive ?? (() => undefined);
     this.#toldFormats = ports.toldFormats ?? (() => undefined);
+    this.#obstacleOf = ports.obstacleOf ?? (() => undefined);
     this.#pacer = new Pacer(clock);
     this.#backoff = new Backoff(clock, timing.repairBackoffMs, this.#isAlive);
     store.mayAbandon = (partId) => this.#hasCompany && this.filler.mender.hasArrived(partId);
@@ -213,6 +216,12 @@ export class ClusterNode {
       (member) => member.name !== name && this.#isAlive(member.name) !== false,
     );
     return self !== undefined && self.alone === 0 && others.length > 0;
+  }
+
+  /** Other members are up, but none has answered since the start. The likely cause is a mistake in this node's settings. */
+  get isCutOff(): boolean {
+    const isUp = ({ name }: Member): boolean => seemsUp(this.#isAlive(name), this.#obstacleOf(name));
+    return !this.#greeter.hasAnswer && this.state.otherMembers.some(isUp);
   }
 
   #run(): void {
@@ -336,7 +345,9 @@ export class ClusterNode {
       if (!current.has(member.name)) return member;
       // A member that has not answered yet may be slow or down.
       const presence = member.isAlive === false ? 'away' : 'here';
-      return { ...member, presence, silentMs: this.state.clocks.silentMs(member.name), ...heard.get(member.name) };
+      const [silentMs, obstacle] = [this.state.clocks.silentMs(member.name), this.#obstacleOf(member.name)];
+      const seen = { presence, silentMs, obstacle, seemsUp: seemsUp(member.isAlive, obstacle) } as const;
+      return { ...member, ...seen, ...heard.get(member.name) };
     });
   }
 

@@ -9,6 +9,7 @@ import type { WantedNow } from './horizons.ts';
 import type { LocalActiveSeries } from './active-series.ts';
 import type { LocalMetadata } from './metric-metadata.ts';
 import type { MemberVitals } from './health/index.ts';
+import type { Obstacle } from './peers/index.ts';
 import type { RetentionWish } from './retention.ts';
 import { type ClusterTiming, defaultClusterTiming } from './timing.ts';
 import type { Place } from './topology.ts';
@@ -42,6 +43,8 @@ export interface ClusterPorts {
   readonly isAlive?: Liveness;
   /** Formats that members said they read. */
   readonly toldFormats?: ToldFormats;
+  /** What stands between this node and a member. */
+  readonly obstacleOf?: (name: NodeName) => Obstacle | undefined;
   /** Addresses of nodes that have found this one by gossip. They are asked if `peers` lead to no other node. */
   readonly visitors?: () => readonly string[];
   /** What this node reports to operators about its process and disk. */

@@ -38,6 +38,9 @@ function isForHosts({ subjectAltName }: X509Certificate): boolean {
   return /\b(?:DNS|IP Address):/.test(subjectAltName ?? '');
 }
 
+const isFor = (certificate: X509Certificate, host: string): boolean =>
+  (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host)) !== undefined;
+
 export class Authority {
   readonly #own: X509Certificate;
   readonly #signers: readonly X509Certificate[];
@@ -62,13 +65,15 @@ export class Authority {
   /** Why a peer's certificate does not prove that it is the node at `host`. Undefined if it does. */
   faultOf(certificate: X509Certificate | undefined, host: string): string | undefined {
     if (!certificate) return 'it has shown no certificate';
-    if ((isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host)) === undefined) {
-      return `its certificate is not for ${host}`;
-    }
+    if (!isFor(certificate, host)) return `its certificate is not for ${host}`;
     if (this.#hasSigned(certificate)) return undefined;
     const issuer = certificate.issuer.replaceAll('\n', ', ');
     const rule = "a node's certificate must not sign others, and other authorities have to be in --peer-tls-ca";
     return `its certificate was signed by "${issuer}": ${rule}`;
+  }
+
+  isOwnFor(host: string): boolean {
+    return isFor(this.#own, host);
   }
 
   /** Problems of this node's certificate because of which peers may refuse it, now or later, each with a remedy. */

@@ -80,6 +80,17 @@ function bindFailed(what: string, { host, port }: NetworkAddress, cause: unknown
   return new TimbalaError('NETWORK_BIND_FAILED', message, { cause });
 }
 
+function streamFailure(cause: NodeJS.ErrnoException & { reason?: string }, socket: TcpSocket): TimbalaError {
+  const { code = '', message, reason = message } = cause;
+  if (message.includes('wrong version number')) return new TimbalaError('PEER_TLS', 'it uses no TLS', { cause });
+  if (code.startsWith('ERR_SSL_') || code === 'EPROTO' || (socket as TLSSocket).authorizationError)
+    return new TimbalaError('PEER_TLS', reason, { cause });
+  if (code === 'ECONNREFUSED') return new TimbalaError('NETWORK_REFUSED', message, { cause });
+  return new TimbalaError(['ECONNRESET', 'EPIPE'].includes(code) ? 'NETWORK_RESET' : 'NETWORK_FAILED', message, {
+    cause,
+  });
+}
+
 /** A socket for both families returns IPv4 addresses as ::ffff:a.b.c.d. Peers use the form a.b.c.d. */
 const plainHost = (host: string): string => (host.startsWith('::ffff:') ? host.slice(7) : host);
 
@@ -126,7 +137,7 @@ class TcpStream implements NetworkStream {
       if (!this.#isClosed) handlers.onBytes(bytes);
     });
     this.#socket.on('error', (error) => {
-      failure = error;
+      failure = streamFailure(error, this.#socket);
     });
     const end = (): void => {
       if (this.#isClosed) return;
@@ -250,6 +261,10 @@ export class NodeNetwork implements Network {
     const stream = new TcpStream(this.#sockets.connect(to), this.#sockets.authority);
     stream.attach(handlers);
     return stream;
+  }
+
+  isCertifiedFor(host: string): boolean {
+    return this.#sockets.authority?.isOwnFor(host) ?? true;
   }
 
   async resolve(host: string): Promise<string[]> {

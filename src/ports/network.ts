@@ -26,7 +26,10 @@ export interface DatagramSocket {
 export interface StreamHandlers {
   /** The receiver owns `bytes`. */
   onBytes(bytes: Uint8Array): void;
-  /** The last event of a stream. Without an error, the other side has ended it. Not called after `close`. */
+  /**
+   * The last event of a stream. Without an error, the other side has ended it. Not called after `close`. Errors: NETWORK_REFUSED if
+   * nothing listens, NETWORK_RESET if the other side has broken off, PEER_TLS, and NETWORK_FAILED.
+   */
   onEnd(error?: Error): void;
 }
 
@@ -74,4 +77,6 @@ export interface Network {
   connect(to: NetworkAddress, handlers: StreamHandlers): NetworkStream;
   /** The IP addresses of a host name, in any order. An IP address resolves to itself. Throws NETWORK_NAME_UNKNOWN. */
   resolve(host: string): Promise<string[]>;
+  /** Whether this node's own certificate is for `host`. True if the network uses no certificates. */
+  isCertifiedFor(host: string): boolean;
 }

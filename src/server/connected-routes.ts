@@ -44,7 +44,7 @@ export function connectedRoutes(node: RoutedNode): NodeRoute[] {
     interfaceFiles: facts.interfaceFiles,
     isReady: () => services.isReady,
     limitation: () => (hasRoom(ports.disk) ? undefined : diskFullText),
-    hindrance: () => services.member?.diskTrouble,
+    hindrance: () => services.member?.hindrance,
     mayStop: mayStopCheck(clock, () => services.member?.freshStatus() ?? clusterStatus(node)),
     reporter: services.reporter,
     threads: ports.threads,

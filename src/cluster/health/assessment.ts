@@ -5,9 +5,12 @@
 // store that is not healed. A write needs two stores.
 import { hourMs, minuteMs, secondMs } from '../../base/index.ts';
 import type { NodeName } from '../contracts.ts';
+import { replicasCount } from '../decisions.ts';
 import type { MemberState } from '../cluster-state/index.ts';
 import type { FillStatus } from '../fill/index.ts';
+import type { Obstacle } from '../peers/index.ts';
 import type { LostStoreStatus, MemberStatus } from '../status.ts';
+import { causeText, remedyText } from './obstacles.ts';
 import type { MemberReport, Presence } from './reports.ts';
 
 export interface MemberHealth extends MemberStatus {
@@ -15,6 +18,9 @@ export interface MemberHealth extends MemberStatus {
   readonly presence?: Presence | undefined;
   /** Time since it was last heard; missing if it was never heard since this node's start. */
   readonly silentMs?: number | undefined;
+  readonly obstacle?: Obstacle | undefined;
+  /** Its process seems to run, whether it responds or not. */
+  readonly seemsUp?: boolean | undefined;
   /** Missing if it is away, or has not reported yet. */
   readonly report?: MemberReport | undefined;
   /** It runs an earlier version, which sends no report. */
@@ -45,6 +51,8 @@ export interface ClusterEvent {
   readonly doing?: string | undefined;
   /** What an operator can do. */
   readonly remedy?: string | undefined;
+  /** The remedy is to remove `node` if it will not come back. */
+  readonly advisesRemoval?: boolean | undefined;
   /** From 0 to 1. */
   readonly progress?: number | undefined;
   readonly leftMs?: number | undefined;
@@ -91,6 +99,8 @@ class Situation {
   readonly #full: readonly NodeName[];
   /** Members with samples that no other member has yet. */
   readonly #sole: readonly NodeName[];
+  /** Members that respond, but that gossip can't hear. */
+  readonly #withOtherKey: readonly MemberHealth[];
 
   constructor(entries: readonly MemberHealth[], lostStores: readonly LostStoreStatus[]) {
     this.#members = entries.filter(({ state }) => state === 'joining' || state === 'active' || state === 'leaving');
@@ -101,6 +111,9 @@ class Situation {
       presence === 'here' && report?.vitals?.isDiskFull ? name : [],
     );
     this.#sole = this.#members.length < 2 ? [] : this.#members.flatMap((each) => (each.mayHoldAlone ? each.name : []));
+    this.#withOtherKey = this.#members.filter(
+      ({ presence, obstacle }) => presence === 'here' && obstacle?.kind === 'key',
+    );
   }
 
   /** Members that can store samples. */
@@ -136,7 +149,7 @@ class Situation {
     }
     if (this.#isIncomplete) return { level: 'error', text: `Queries may lack samples: ${cause}.` };
     if (causes.length > 0) return { level: 'warning', text: `Writes and queries continue, but ${cause}.` };
-    if (notes.length > 0) return { level: 'warning', text: 'The cluster needs attention.' };
+    if (notes.length + this.#withOtherKey.length > 0) return { level: 'warning', text: 'The cluster needs attention.' };
     return {
       level: 'ok',
       text: count > 1 ? `The cluster is healthy: ${count > 2 ? `all ${count}` : 'both'} nodes are up.` : aloneText,
@@ -194,14 +207,13 @@ class Situation {
     const { level, risk } = this.#riskOfMissing();
     const events = [
       // The risk results from all of them together.
-      ...this.#missing.map((member, index) =>
-        missingEvent(
-          member,
-          level,
-          index === 0 ? risk : undefined,
-          this.#missing.length + this.#lostStores.length === 1,
-        ),
-      ),
+      ...this.#missing.map((member, index) => ({
+        level,
+        node: member.name,
+        risk: index === 0 ? risk : undefined,
+        ...(member.presence === 'away' ? this.#awayEvent(member) : presentEvent(member)),
+      })),
+      ...this.#withOtherKey.map(keyEvent),
       ...this.#lostStores.map((lostStore) => this.#lostStoreEvent(lostStore)),
       ...this.#full.map((name) => fullEvent(name, this.#writableCount)),
       ...this.#sole.map((node): ClusterEvent => ({
@@ -231,6 +243,22 @@ class Situation {
     const next =
       this.#writableCount < 3 ? 'writes are refused, and queries may lack samples' : 'queries may lack samples';
     return { level: 'warning', risk: `Nothing is lost; writes and queries continue. If one more node fails, ${next}.` };
+  }
+
+  #awayEvent(member: MemberHealth): Omit<ClusterEvent, 'level'> {
+    const { name, address, silentMs, obstacle, seemsUp } = member;
+    const silence = silentMs === undefined ? 'does not respond' : `has not responded for ${durationText(silentMs)}`;
+    const event = {
+      what: `${name} ${silence}.${obstacle ? ` ${causeText(obstacle)}` : ''}`,
+      doing: 'When it is back, the other nodes send it what it has missed.',
+    };
+    if (seemsUp) return { ...event, remedy: remedyText(obstacle, address) };
+    if (this.#missing.length + this.#lostStores.length > 1) {
+      const lost = 'Remove it only if the others will not come back either: what only these had is then lost.';
+      return { ...event, remedy: `Start it again. ${lost}` };
+    }
+    const replaced = this.#members.length > replicasCount ? 'remove it' : 'add another node, and then remove it';
+    return { ...event, remedy: `Start it again. If it will not come back, ${replaced}.`, advisesRemoval: true };
   }
 
   #lostStoreEvent(lostStore: LostStoreStatus): ClusterEvent {
@@ -310,43 +338,24 @@ export function farewellEvent(state: MemberState | undefined, heldCount: number)
   };
 }
 
-/** `isOnly`: nothing else is missing, so nothing is lost if it is removed. */
-function missingEvent(
-  member: MemberHealth,
-  level: ClusterEvent['level'],
-  risk: string | undefined,
-  isOnly: boolean,
-): ClusterEvent {
-  const { name: node, presence, silentMs } = member;
-  if (presence === 'starting') {
-    return {
-      level,
-      node,
-      what: `${node} reads the WAL after a start.`,
-      risk,
-      doing: 'It then gets what it has missed.',
-    };
-  }
-  if (presence === 'behind') {
-    return {
-      level,
-      node,
-      what: `${node} can't save the cluster state: its disk is full, or fails.`,
-      risk,
-      doing: 'Until it can, it exchanges nothing with the other nodes, and is not ready.',
-      remedy: 'Free some space on it, or see cluster-state-not-saved in its log. The node then continues by itself.',
-    };
-  }
+/** For a member that responds, but takes no part. */
+function presentEvent({ name, presence }: MemberHealth): Omit<ClusterEvent, 'level'> {
+  if (presence === 'starting')
+    return { what: `${name} reads the WAL after a start.`, doing: 'It then gets what it has missed.' };
   return {
-    level,
-    node,
-    what:
-      silentMs === undefined ? `${node} does not respond.` : `${node} has not responded for ${durationText(silentMs)}.`,
-    risk,
-    doing: 'When it is back, the other nodes send it what it has missed.',
-    remedy: isOnly
-      ? 'Start it again. If it will not come back, remove it.'
-      : 'Start it again. Remove it only if the others will not come back either: what only these had is then lost.',
+    what: `${name} can't save the cluster state: its disk is full, or fails.`,
+    doing: 'Until it can, it exchanges nothing with the other nodes, and is not ready.',
+    remedy: 'Free some space on it, or see cluster-state-not-saved in its log. The node then continues by itself.',
+  };
+}
+
+function keyEvent({ name, address }: MemberHealth): ClusterEvent {
+  return {
+    level: 'warning',
+    node: name,
+    what: `${name} responds, but not to gossip. ${causeText({ kind: 'key' })}`,
+    risk: 'Alerts take it for dead, and it may not accept the log-ins of other nodes.',
+    remedy: remedyText({ kind: 'key' }, address),
   };
 }
 

@@ -94,6 +94,20 @@ suite('the gossip driver', () => {
     assert.equal(await joined, 1);
   });
 
+  test('a node that has advertised a wrong address is alive for all within 25 s of its correction', async () => {
+    for (let wrongMs = 0; wrongMs < 60_000; wrongMs += 3_700) {
+      const bench = new Bench();
+      const others = [await bench.start('a', '1.0.0.1'), await bench.start('b', '1.0.0.2')];
+      const moved = await bench.start('c', '1.0.0.3', { advertise: { host: '1.0.0.9', port } });
+      for (const each of [...others, moved]) void each.join([{ host: '1.0.0.1', port }]);
+      await bench.run(1_000 + wrongMs);
+      moved.moveTo({ host: '1.0.0.3', port });
+      await bench.run(25_000);
+      const hosts = others.map((other) => other.members().find(({ name }) => name === 'c')?.address.host);
+      assert.deepEqual(hosts, ['1.0.0.3', '1.0.0.3'], `after ${wrongMs} ms`);
+    }
+  });
+
   test('resolves host names again, because they may get an address later', async () => {
     const bench = new Bench();
     const resolved = new Map<string, string[]>();

@@ -56,6 +56,8 @@ export interface GossiperOptions {
   readonly keyring?: Keyring;
   readonly timing?: Partial<GossipTiming>;
   readonly onMember?: (change: MemberChange, member: MemberView) => void;
+  /** Called now and then while messages arrive that have another key, or none. */
+  readonly onOtherKey?: () => void;
 }
 
 export interface GossipStatus {
@@ -76,7 +78,7 @@ export interface GossipPeer {
 export class Gossiper {
   readonly counters: GossipCounters = createCounters();
   /** The address at which other nodes reach this one. */
-  readonly advertised: NetworkAddress;
+  advertised: NetworkAddress;
   readonly #ports: GossiperPorts;
   readonly #options: GossiperOptions;
   readonly #state: MembershipState;
@@ -217,6 +219,12 @@ export class Gossiper {
     this.#step({ kind: 'addresses', addresses });
   }
 
+  /** Advertises another address. The sockets stay as they are. */
+  moveTo(address: NetworkAddress): void {
+    this.advertised = address;
+    this.#step({ kind: 'moved', address });
+  }
+
   setMetadata(metadata: Uint8Array): void {
     this.#step({ kind: 'metadata', metadata });
   }
@@ -342,21 +350,23 @@ export class Gossiper {
   #noticeUndecrypted(error: unknown, from: NetworkAddress): void {
     if (!hasCode(error, 'GOSSIP_DECRYPT')) return;
     const fields = { from: addressText(from), error: errorMessage(error) };
-    this.#notice({ kind: 'notice', event: 'gossip-not-decrypted', fields });
+    if (this.#notice({ kind: 'notice', event: 'gossip-not-decrypted', fields })) this.#options.onOtherKey?.();
   }
 
-  #notice({ event, fields }: Extract<Effect, { kind: 'notice' }>): void {
+  /** Returns whether it was logged. */
+  #notice({ event, fields }: Extract<Effect, { kind: 'notice' }>): boolean {
     const counter = counterOfNotice[event];
     if (counter) this.counters[counter]++;
     const nowMs = this.#ports.clock.monotonicMs();
     const previous = this.#notices.get(event);
     if (previous && nowMs < previous.nextMs) {
       previous.suppressedCount++;
-      return;
+      return false;
     }
     const suppressed = previous?.suppressedCount ? { suppressedCount: previous.suppressedCount } : {};
     this.#notices.set(event, { nextMs: nowMs + noticeIntervalMs, suppressedCount: 0 });
     this.#ports.log.warn(event, { ...fields, ...suppressed });
+    return true;
   }
 
   #contacted(address: NetworkAddress, error: string | undefined): void {

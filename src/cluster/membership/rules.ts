@@ -214,6 +214,14 @@ function rememberAddress({ state, nowMs }: Turn, member: TrackedMember): void {
   }
 }
 
+/**
+ * Others accept a new address of this node only some time after they have found the old one dead. So it tells them again soon, until
+ * they have it.
+ */
+export function insistOnAddress({ state, nowMs }: Turn): void {
+  state.pushPullAtMs = Math.min(state.pushPullAtMs, nowMs + state.timing.deadNodeReclaimMs / 4);
+}
+
 /** Merges the members that a peer knows. Members that are dead for the peer are only suspected here, because they may be alive. */
 export function mergeReports(turn: Turn, reports: readonly NodeReport[]): void {
   const { self } = turn.state;
@@ -223,6 +231,7 @@ export function mergeReports(turn: Turn, reports: readonly NodeReport[]): void {
   for (const report of reports) {
     const { node, incarnation } = report;
     const state = nodeStateNames[report.state];
+    if (node === self.name && !sameAddress(self.address, report.address)) insistOnAddress(turn);
     if (state === 'alive') learnAlive(turn, report, isNews);
     else if (state === 'left') learnDead(turn, { incarnation, node, from: node });
     else learnSuspect(turn, { incarnation, node, from: self.name });

@@ -4,7 +4,7 @@
 // docs/formats/gossip.md describes the messages, docs/decisions/0008-gossip.md the reasons.
 import { unreachable } from '../../base/index.ts';
 import type { NetworkAddress } from '../../ports/index.ts';
-import { addressText, networkAddressOf } from './address.ts';
+import { addressText, networkAddressOf, wireAddressOf } from './address.ts';
 import { encodeError, encodeMessage, type Message, type StreamMessage } from './messages.ts';
 import {
   isForUs,
@@ -15,7 +15,15 @@ import {
   receivePing,
   receiveStreamAck,
 } from './probe.ts';
-import { aliveMessage, changeAwareness, learnAlive, learnDead, learnSuspect, mergeReports } from './rules.ts';
+import {
+  aliveMessage,
+  changeAwareness,
+  insistOnAddress,
+  learnAlive,
+  learnDead,
+  learnSuspect,
+  mergeReports,
+} from './rules.ts';
 import { addressesMax, isGone, type MembershipState, nextWakeMs, requireMetadata } from './state.ts';
 import {
   announced,
@@ -46,6 +54,8 @@ export type MembershipEvent =
   | { readonly kind: 'contact'; readonly addresses: readonly NetworkAddress[] }
   /** Replace the metadata of this node, and tell the other nodes. */
   | { readonly kind: 'metadata'; readonly metadata: Uint8Array }
+  /** Other nodes reach this one at another address from now on. */
+  | { readonly kind: 'moved'; readonly address: NetworkAddress }
   | { readonly kind: 'leave' };
 
 /** Changes `state`, and returns what the caller has to do. `random` gives uniform numbers in [0, 1). */
@@ -84,6 +94,10 @@ export function step(
       state.self.metadata = event.metadata;
       state.self.incarnation++;
       broadcast(turn, state.self.name, aliveMessage(state.self));
+      break;
+    case 'moved':
+      state.self.address = wireAddressOf(event.address);
+      insistOnAddress(turn);
       break;
     case 'leave':
       leave(turn);

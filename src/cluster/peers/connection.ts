@@ -2,7 +2,7 @@
 // the other node answers them in any order (answering.ts). Both use this class.
 // Invariants: The handler gets a request at most once. What a peer sends takes no more memory than its window and one message.
 // When a connection ends, all its requests are settled, and no callback is called after `onEnded`.
-import { discardIfLarge, errorMessage, present, receivedCode, secondMs, TimbalaError } from '../../base/index.ts';
+import { discardIfLarge, present, receivedCode, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Clock, Log, NetworkStream, StreamHandlers, Timer } from '../../ports/index.ts';
 import {
   commonPeerVersion,
@@ -91,8 +91,8 @@ export interface ConnectionOptions {
   readonly isAlive: (node: NodeName) => boolean | undefined;
   /** Called when both nodes have accepted the opening of the other. */
   readonly onOpen: (peer: PeerIdentity, connectionClass: ConnectionClass) => void;
-  /** Called once when the connection has ended, no matter which node ended it. `isOrderly`: one of them closed it on purpose. */
-  readonly onEnded: (error: TimbalaError, isOrderly: boolean) => void;
+  /** Called once when the connection has ended, no matter which node ended it. `error` is what its requests get. */
+  readonly onEnded: (error: TimbalaError, cause: PeerFailure) => void;
 }
 
 /** Exists as soon as the class of the connection is known: from the start if this node dialed, otherwise from the opening on. */
@@ -101,6 +101,9 @@ interface Halves {
   readonly asking: Asking;
   readonly answering: Answering;
 }
+
+/** The host that a node's certificate must have. A node's name is the address under which it joined. */
+export const hostOfName = (node: NodeName): string => node.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
 
 export class PeerConnection implements StreamHandlers {
   readonly #options: ConnectionOptions;
@@ -172,7 +175,7 @@ export class PeerConnection implements StreamHandlers {
     if (this.#isEnded) return;
     this.#write(encodePeerFrame(controlFrame(peerFrameTypes.closing), [encodePeerFailure(failure)]));
     this.#stream?.close();
-    this.#end(`closed by us: ${failure.code}: ${failure.text}`, failure.code === closedCode);
+    this.#end(`closed by us: ${failure.code}: ${failure.text}`, failure);
   }
 
   onBytes(bytes: Uint8Array): void {
@@ -191,7 +194,8 @@ export class PeerConnection implements StreamHandlers {
   }
 
   onEnd(error?: Error): void {
-    this.#end(error ? errorMessage(error) : 'ended by the other side');
+    const cause = error ? failureOf(error) : { code: 'NETWORK_RESET', text: 'ended by the other side' };
+    this.#end(cause.text, cause);
   }
 
   #name(): string {
@@ -264,7 +268,7 @@ export class PeerConnection implements StreamHandlers {
     if (header.type === peerFrameTypes.closing) {
       const { code, text } = decodePeerFailure(body);
       this.#stream?.close();
-      this.#end(`the other side closed the connection: ${code}: ${text}`, code === closedCode);
+      this.#end(`the other side closed the connection: ${code}: ${text}`, { code, text });
     } else if (this.#peer) {
       this.#takeMessage(header, body);
     } else {
@@ -308,9 +312,7 @@ export class PeerConnection implements StreamHandlers {
     if (isNameKnown && actual !== expected) {
       return { code: 'PEER_WRONG_NODE', text: `this is ${actual}, not ${expected}` };
     }
-    // A node's name is the address under which it joined, so it begins with a host.
-    const host = theirs.node.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
-    const fault = this.#stream?.certificateFault(host);
+    const fault = this.#stream?.certificateFault(hostOfName(theirs.node));
     return fault === undefined ? undefined : { code: 'PEER_CERTIFICATE', text: `${theirs.node}: ${fault}` };
   }
 
@@ -425,13 +427,13 @@ export class PeerConnection implements StreamHandlers {
     if (failure.code === 'PEER_SILENT' || failure.code === 'PEER_NOT_READING') {
       // The other node does not respond or does not read, so waiting frames are dropped.
       this.#stream?.abort();
-      this.#end(`${failure.code}: ${failure.text}`);
+      this.#end(`${failure.code}: ${failure.text}`, failure);
     } else {
       this.close(failure);
     }
   }
 
-  #end(reason: string, isOrderly = false): void {
+  #end(reason: string, cause: PeerFailure): void {
     if (this.#isEnded) return;
     const error = this.#unreachable(reason);
     const isAgreed = this.isOpen;
@@ -445,6 +447,6 @@ export class PeerConnection implements StreamHandlers {
       answering.end();
       asking.end(error);
     }
-    this.#options.onEnded(error, isOrderly);
+    this.#options.onEnded(error, cause);
   }
 }

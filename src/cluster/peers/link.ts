@@ -3,9 +3,11 @@
 // nodes.
 import { errorMessage, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Network, NetworkAddress, Random } from '../../ports/index.ts';
+import type { PeerFailure } from '../../wire/index.ts';
 import type { NodeName, PeerFrame, ReceivedFrame } from '../contracts.ts';
 import type { ConnectionClass } from './classes.ts';
 import { closedCode, type ConnectionOptions, PeerConnection } from './connection.ts';
+import { type Obstacle, obstacleAfter } from './obstacle.ts';
 
 /** The back-off doubles with each failure in a row. The node waits between 0.5 and 1.5 times as long, at random. */
 const backoffMsMin = 50;
@@ -32,6 +34,8 @@ export interface LinkState {
 }
 
 export class PeerLink {
+  /** What the last attempt to connect has met. */
+  obstacle: Obstacle | undefined;
   readonly #options: LinkOptions;
   #address: string;
   #connection: PeerConnection | undefined;
@@ -100,7 +104,7 @@ export class PeerLink {
       // Until a node is in a cluster, it knows only addresses, and accepts any node that answers there.
       dialed: { node, isNameKnown: node !== this.#address, connectionClass },
       onOpen: () => this.#onOpen(),
-      onEnded: (error, isOrderly) => this.#onEnded(error, isOrderly),
+      onEnded: (error, cause) => this.#onEnded(error, cause),
     });
     void this.#connect(connection, this.#address);
     return connection;
@@ -124,20 +128,22 @@ export class PeerLink {
   #onOpen(): void {
     const { clock, log, node, connectionClass } = this.#options;
     this.#openedMs = clock.monotonicMs();
+    this.obstacle = undefined;
     log.info('peer-connected', { node, connectionClass, address: this.#address });
   }
 
-  #onEnded(error: TimbalaError, isOrderly: boolean): void {
+  #onEnded(error: TimbalaError, cause: PeerFailure): void {
     const { log, node, connectionClass } = this.#options;
     // Not every attempt is logged, because a peer may be down for days.
     if (this.#openedMs !== undefined || this.#failures === 0) {
       const fields = { node, connectionClass, address: this.#address, error: error.message };
-      if (isOrderly) log.info('peer-disconnected', fields);
+      if (cause.code === closedCode) log.info('peer-disconnected', fields);
       else log.warn('peer-disconnected', fields);
     }
     const nowMs = this.#options.clock.monotonicMs();
     this.#connection = undefined;
     this.#lastError = error;
+    this.obstacle = obstacleAfter(cause, this.#openedMs !== undefined);
     const hasLived = this.#openedMs !== undefined && nowMs - this.#openedMs >= livedMsMin;
     this.#failures = hasLived ? 0 : this.#failures + 1;
     const backoffMs = hasLived ? 0 : Math.min(backoffMsMax, backoffMsMin * 2 ** (this.#failures - 1));

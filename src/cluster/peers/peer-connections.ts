@@ -17,6 +17,7 @@ import { classOf, type ConnectionClass, limitsAmong } from './classes.ts';
 import { closedCode, type ConnectionOptions, PeerConnection, type PeerIdentity } from './connection.ts';
 import { createCounters, type PeerCountersByClass } from './counters.ts';
 import { type LinkState, PeerLink } from './link.ts';
+import type { Obstacle } from './obstacle.ts';
 import { Pulse } from './pulse.ts';
 
 /**
@@ -131,6 +132,11 @@ export class PeerConnections implements PeerLinks {
   /** Ends the back-off for a node that is known to respond: the next request connects at once. */
   retry(node: NodeName): void {
     for (const link of this.#links.get(node)?.values() ?? []) link.retryNow();
+  }
+
+  /** Why the last hello to a node got no connection. */
+  obstacleOf(node: NodeName): Obstacle | undefined {
+    return this.#links.get(node)?.get(classOf('hello'))?.obstacle;
   }
 
   /** The states of all links that have been used. */

@@ -1,7 +1,7 @@
 // The main thread's client of the gossip worker: a table of all members with their last known state and metadata.
 // Whether a member is alive is only an estimate. It may decide which node to ask first and what to show, but never
 // whether a write is acknowledged.
-import { dayMs, RpcPeer } from '../../base/index.ts';
+import { dayMs, minuteMs, RpcPeer } from '../../base/index.ts';
 import {
   decodeMetadata,
   encodeMetadata,
@@ -63,6 +63,7 @@ export class GossipClient {
   #metadata: NodeMetadata;
   #address: GossipPeer = { host: '', port: 0 };
   #peersText = '';
+  #otherKeyMs = Number.NEGATIVE_INFINITY;
 
   /** Resolves when the sockets are bound. Throws NETWORK_BIND_FAILED, GOSSIP_ADDRESS. */
   static async start(
@@ -92,13 +93,16 @@ export class GossipClient {
     this.#onChange = onChange;
     const start: GossipStart = { ...options, metadata: encodeMetadata(metadata) };
     this.#handle = workers.spawn('gossip', start);
-    const listener: GossipListener = { memberChanged: ({ change, member }) => this.#memberChanged(change, member) };
+    const listener: GossipListener = {
+      memberChanged: ({ change, member }) => this.#memberChanged(change, member),
+      otherKeyHeard: () => void (this.#otherKeyMs = clock.monotonicMs()),
+    };
     this.#worker = new RpcPeer<GossipHandlers>(this.#handle.channel, listener);
     this.ended = this.#handle.ended;
     void this.ended.then((cause) => this.#worker.close(`gossip has ended: ${String(cause)}`));
   }
 
-  /** Address that this node advertises to others. */
+  /** Address that this node has advertised at its start. */
   get address(): GossipPeer {
     return this.#address;
   }
@@ -112,6 +116,11 @@ export class GossipClient {
   isAlive(name: NodeName): boolean | undefined {
     const known = this.#members.get(name);
     return known && this.#judged(known).isAlive;
+  }
+
+  /** Whether a message with another key, or without one, has arrived lately. */
+  get hearsOtherKey(): boolean {
+    return this.#clock.monotonicMs() - this.#otherKeyMs < minuteMs;
   }
 
   /** Spreads this node's changed metadata. */

@@ -9,7 +9,7 @@ export interface GossipStart {
   readonly name: string;
   /** An empty host means every interface. */
   readonly bind: GossipPeer;
-  /** Address that other nodes use. A host name is resolved once, at the start. */
+  /** Address that other nodes use. If it has a host name, the node follows the address of that. */
   readonly advertise: GossipPeer;
   /** Seeds: asked at the start, and again until one of them is found to be a member. */
   readonly peers: readonly GossipPeer[];
@@ -24,7 +24,8 @@ export interface GossipStart {
 
 export type GossipHandlers = {
   /**
-   * Resolves with the advertised address when the sockets are bound. Rejects with NETWORK_BIND_FAILED, GOSSIP_ADDRESS.
+   * Resolves with the advertised address when the sockets are bound, and the seeds that answer at once have told their members.
+   * Rejects with NETWORK_BIND_FAILED, GOSSIP_ADDRESS.
    */
   started(): Promise<GossipPeer>;
   setMetadata(metadata: Uint8Array): void;
@@ -44,4 +45,5 @@ export type GossipHandlers = {
 /** Events that the worker sends to the main thread, in the order in which it learnt of them. */
 export type GossipListener = {
   memberChanged(news: { readonly change: MemberChange; readonly member: MemberView }): void;
+  otherKeyHeard(): void;
 };

@@ -1,21 +1,23 @@
 // The gossip worker. Membership has its own thread, because long work on the main thread would make this node look
 // dead.
-import { errorMessage, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
-import { Gossiper, type GossipPeer, Keyring } from '../../cluster/index.ts';
-import type { NetworkAddress } from '../../ports/index.ts';
+import { RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
+import { Gossiper, Keyring } from '../../cluster/index.ts';
+import { waitAtMost } from '../../ports/index.ts';
 import type { GossipHandlers, GossipListener, GossipStart } from './gossip-protocol.ts';
-import type { RoleContext, ThreadPorts } from '../role.ts';
+import { OwnAddress } from './own-address.ts';
+import type { RoleContext } from '../role.ts';
 
-/** The node's own host name may not resolve until the machine's network is up. */
-const resolveTriesMax = 30;
+/** Readiness asks gossip whether other members are up. A seed that is down must not hold up the start for longer. */
+const joinMsMax = secondMs;
 
 export async function startGossipRole({ start, channel, ports }: RoleContext): Promise<void> {
   const { name, bind, advertise, peers: seeds, keys, metadata } = start as GossipStart;
   const keyring = keys.length > 0 ? new Keyring(ports.cipher, ports.random, keys) : undefined;
+  const own = new OwnAddress(ports, advertise.host);
   const starting = (async (): Promise<Gossiper> => {
-    const advertised = await resolveOwn(ports, advertise);
+    const advertised = { host: await own.resolve(), port: advertise.port };
     const everyHost = advertised.host.includes(':') ? '::' : '0.0.0.0';
-    return Gossiper.start(ports, {
+    const gossiper = await Gossiper.start(ports, {
       name,
       bind: { host: bind.host || everyHost, port: bind.port },
       // If the system chose the port, the node advertises that one.
@@ -23,7 +25,11 @@ export async function startGossipRole({ start, channel, ports }: RoleContext): P
       ...(keyring ? { keyring } : {}),
       metadata,
       onMember: (change, member) => main.notify('memberChanged', { change, member }),
+      onOtherKey: () => main.notify('otherKeyHeard', undefined),
     });
+    if (advertise.port > 0) own.follow(advertised.host, (host) => gossiper.moveTo({ ...advertised, host }));
+    if (seeds.length > 0) await waitAtMost(ports.clock, joinMsMax, gossiper.join(seeds));
+    return gossiper;
   })();
   const handlers: GossipHandlers = {
     started: async () => (await starting).advertised,
@@ -35,32 +41,12 @@ export async function startGossipRole({ start, channel, ports }: RoleContext): P
     },
     status: async () => (await starting).status(),
     leave: async ({ timeoutMs }) => (await starting).leave(timeoutMs),
-    close: async () => (await starting.catch(() => undefined))?.stop(),
+    close: async () => {
+      (await starting.catch(() => undefined))?.stop();
+      own.stop();
+    },
   };
   const main = new RpcPeer<GossipListener>(channel, handlers);
   // `started` reports a failure to the main thread.
-  const gossiper = await starting.catch(() => undefined);
-  if (gossiper && seeds.length > 0) void gossiper.join(seeds);
+  await starting.catch(() => undefined);
 }
-
-/** The IP address that this node advertises. Throws GOSSIP_ADDRESS. */
-async function resolveOwn({ network, clock, log }: ThreadPorts, own: GossipPeer): Promise<NetworkAddress> {
-  for (let tries = 1; ; tries++) {
-    try {
-      const hosts = await network.resolve(own.host);
-      // Prefers IPv4, and addresses that other machines can reach.
-      const host = hosts.toSorted((a, b) => rankOf(a) - rankOf(b))[0] ?? own.host;
-      if (host !== own.host && isLoopback(host))
-        log.warn('gossip-advertises-loopback', { host: own.host, address: host });
-      return { host, port: own.port };
-    } catch (error) {
-      const text = `${own.host} has no address: ${errorMessage(error)}; say with --gossip-advertise-addr where others reach us`;
-      if (tries === resolveTriesMax) throw new TimbalaError('GOSSIP_ADDRESS', text, { cause: error });
-      if (tries === 1) log.warn('gossip-address-unknown', { host: own.host, error: errorMessage(error) });
-      await new Promise<void>((resolve) => clock.setTimer(secondMs, resolve));
-    }
-  }
-}
-
-const isLoopback = (host: string): boolean => host.startsWith('127.') || host === '::1';
-const rankOf = (host: string): number => (isLoopback(host) ? 2 : 0) + (host.includes(':') ? 1 : 0);

@@ -8,11 +8,12 @@ import type { ClusterStatusPage } from './status.ts';
 const reusedMs = secondMs;
 
 /** `status`: of the node that would stop. */
-export function mayStop({ members, tolerance }: ClusterStatusPage): boolean {
+export function mayStop({ members, tolerance, hindrance }: ClusterStatusPage): boolean {
   const present = members.filter(({ state }) => state !== 'left' && state !== 'removed');
   const self = present.find(({ isSelf }) => isSelf);
   // The cluster works without such a node already, or there is no other that could take over.
-  if (!self || self.presence === 'starting' || self.presence === 'behind' || present.length === 1) return true;
+  if (!self || hindrance || self.presence === 'starting' || self.presence === 'behind' || present.length === 1)
+    return true;
   return tolerance?.level === 'full';
 }
 

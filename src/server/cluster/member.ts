@@ -7,7 +7,9 @@ import {
   ClusterNode,
   type ClusterState,
   type DeleteRequest,
+  hostOfName,
   nameOfStore,
+  type Obstacle,
   ownFormats,
   PeerConnections,
   type PeerIdentity,
@@ -70,6 +72,9 @@ const weight = 1_000;
 /** After these errors, the node looks for the cluster again: the cause is temporary, or an operator can remove it. */
 const passingCodes = ['CLUSTER_NOT_FOUND', 'STORE_BUSY', 'STORE_FULL'] as const;
 
+const uncertifiedText = 'its certificate, --peer-tls-cert, is not for the host in its name, so other members refuse it';
+const cutOffText = 'other members are up, but none has answered this one since its start';
+
 const place: Place = (members, previous) =>
   previous instanceof Placement ? previous.change(members) : Placement.build(members);
 
@@ -90,6 +95,7 @@ export class ClusterMember {
   readonly #links: PeerConnections;
   readonly #gossip: GossipClient;
   readonly #clusterStateLog: ClusterStateLog;
+  readonly #isCertified: boolean;
   readonly #activated = Promise.withResolvers<void>();
   #clusterState: ClusterState | undefined;
   #node: ClusterNode | undefined;
@@ -135,7 +141,11 @@ export class ClusterMember {
           logLevel: start.logLevel,
         },
         (change, member) => {
-          if (change === 'joined' || change === 'recovered') links?.retry(member.name);
+          if (change !== 'joined' && change !== 'recovered') return;
+          links?.retry(member.name);
+          // This node is not ready until a member that is up has answered.
+          const node = late.member ? late.member.#node : undefined;
+          if (node?.isCutOff) void node.tellAll();
         },
       );
       late.gossip = gossip;
@@ -165,6 +175,8 @@ export class ClusterMember {
     this.#clusterStateLog = new ClusterStateLog(ports.log);
     const { id, reason } = opened.identity;
     ports.log.info('store-identified', { store: id, reason, node: name, peers: formatHostPort(links.address) });
+    this.#isCertified = ports.network.isCertifiedFor(hostOfName(name));
+    if (!this.#isCertified) ports.log.error('node-not-ready', { reason: uncertifiedText, host: hostOfName(name) });
     this.joined = this.#join();
     this.active = this.joined.then(() => this.#activated.promise);
     this.active.catch(() => {});
@@ -195,14 +207,20 @@ export class ClusterMember {
     };
   }
 
-  /** True when the WAL has been replayed and this node is an active member. */
+  /** True when the WAL has been replayed, this node is an active member, and it can work with the others. */
   get isReady(): boolean {
-    return this.#node?.state.isServing ?? false;
+    return (this.#node?.state.isServing ?? false) && this.hindrance === undefined;
   }
 
-  /** Set while the node takes no part because of its own disk. */
-  get diskTrouble(): string | undefined {
-    return this.#node?.state.diskTrouble;
+  /** Why the node takes no part, if its own disk or settings are the cause. Anybody may read it, so it names no node. */
+  get hindrance(): string | undefined {
+    if (!this.#isCertified) return uncertifiedText;
+    return this.#node?.state.diskTrouble ?? (this.#node?.state.isReady && this.#node.isCutOff ? cutOffText : undefined);
+  }
+
+  #obstacleOf(name: string): Obstacle | undefined {
+    const hasOtherKey = this.#gossip.hearsOtherKey && name !== this.#name && !this.#gossip.isAlive(name);
+    return this.#links.obstacleOf(name) ?? (hasOtherKey ? { kind: 'key' } : undefined);
   }
 
   async #join(): Promise<ClusterNode> {
@@ -262,6 +280,7 @@ export class ClusterMember {
         log,
         isAlive: (name) => this.#gossip.isAlive(name),
         toldFormats: (name) => this.#links.toldFormats(name),
+        obstacleOf: (name) => this.#obstacleOf(name),
         visitors: () => this.#gossip.members().flatMap((each) => (each.isAlive && each.metadata?.peerAddress) || []),
         vitals: this.#options.vitals,
         documents: this.#options.documents,
@@ -417,6 +436,7 @@ export class ClusterMember {
       vitals: this.#options.vitals(),
       status: status && assessment && { ...status, ...assessment },
       searching: this.#searching,
+      hindrance: this.hindrance,
       gossip: this.#gossip.members(),
       connections: this.#links.states(),
     });

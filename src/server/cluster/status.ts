@@ -17,6 +17,8 @@ export interface ClusterStatusPage extends Partial<Omit<ClusterStatus, 'state' |
   readonly name: string;
   readonly state: ClusterStatus['state'] | 'standalone' | 'searching' | 'replaced';
   readonly isReady: boolean;
+  /** Why it is not ready, if its own disk or settings are the cause. */
+  readonly hindrance?: string | undefined;
   /** What is the matter now. Older versions do not send it. */
   readonly health?: Assessment['health'];
   /** The failure that the cluster can survive now. Older versions do not send this field and the next two. */
@@ -39,6 +41,7 @@ export interface StatusSources {
   readonly status: (ClusterStatus & Assessment) | undefined;
   /** Why the cluster has not been found yet. */
   readonly searching: string;
+  readonly hindrance: string | undefined;
   readonly gossip: readonly GossipMember[];
   readonly connections: readonly LinkState[];
 }
@@ -58,6 +61,7 @@ export function clusterStatusPage({
   vitals,
   status,
   searching,
+  hindrance,
   ...heard
 }: StatusSources): ClusterStatusPage {
   const gossip = heard.gossip.map((member) => ({
@@ -69,13 +73,17 @@ export function clusterStatusPage({
     changedMs: member.changedMs,
   }));
   const { connections } = heard;
-  if (status) return { ...status, state: status.state ?? 'replaced', vitals, gossip, connections };
+  if (status) {
+    const isReady = status.isReady && hindrance === undefined;
+    return { ...status, state: status.state ?? 'replaced', isReady, hindrance, vitals, gossip, connections };
+  }
   const underWay = [`this node is looking for its cluster: ${searching}`];
   return {
     name,
     store,
     state: 'searching',
     isReady: false,
+    hindrance,
     health: { level: 'error', text: 'This node has not found its cluster, and takes no requests.' },
     tolerance: {
       level: 'none',

@@ -171,7 +171,7 @@ export class NodeReporter {
       isReady,
       problems: problemsOf({
         isReady,
-        hindrance: member?.diskTrouble,
+        hindrance: member?.hindrance,
         storage,
         generationsCount: ingester?.generationsCount ?? 0,
         pairLabels: { found: ingester?.pairLabels ?? [], given: config.replicaLabels },

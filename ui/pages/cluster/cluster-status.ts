@@ -4,6 +4,7 @@ import type { Health } from '../../base/health.ts';
 
 export interface ClusterStatus {
   readonly name: string;
+  readonly hindrance?: string;
   readonly state: string;
   readonly health: Health;
   readonly tolerance: { readonly level: 'full' | 'limited' | 'none'; readonly text: string };

@@ -25,7 +25,8 @@ export default function ClusterPage() {
       {value && (
         <div class={error ? 'cluster-outdated' : ''}>
           <Headline status={value} />
-          <Events events={value.events} members={value.members} onFarewell={setFarewell} />
+          {value.hindrance && <Notice kind="error" title={`This node is not ready: ${value.hindrance}.`} />}
+          <Events events={value.events} onFarewell={setFarewell} />
           {value.members.length === 0 ? (
             <SingleNode vitals={value.vitals} />
           ) : (

@@ -105,18 +105,18 @@ export function MemberTable({ members, onFarewell }: MemberTableProps) {
   const gone = members.filter((member) => !isMember(member));
   const actions: Column<ShownMember> = {
     title: 'Take out',
-    cell: ({ name, state, presence }) =>
-      presence === 'away' ? (
-        <button type="button" class="link" onClick={() => onFarewell({ kind: 'remove', node: name })}>
-          Remove …
-        </button>
-      ) : (
-        state === 'active' && (
-          <button type="button" class="link" onClick={() => onFarewell({ kind: 'decommission', node: name })}>
-            Decommission …
-          </button>
-        )
-      ),
+    cell: ({ name, state, presence, seemsUp }) =>
+      presence === 'away'
+        ? !seemsUp && (
+            <button type="button" class="link" onClick={() => onFarewell({ kind: 'remove', node: name })}>
+              Remove …
+            </button>
+          )
+        : state === 'active' && (
+            <button type="button" class="link" onClick={() => onFarewell({ kind: 'decommission', node: name })}>
+              Decommission …
+            </button>
+          ),
     isExtra: true,
   };
   return (
