@@ -82,10 +82,11 @@ test('where the values do not tell, the name decides and is listed; a constant n
     locks_count: toggling,
     rare_count: toggling,
     rare_sum: toggling,
+    starts_total: (minute) => (minute < 100 ? 50 : 48),
     up: toggling,
     users_count: steppingBack,
   });
-  const counter = ['errors_total', 'iowait_total', 'rare_count', 'rare_sum'];
+  const counter = ['errors_total', 'iowait_total', 'rare_count', 'rare_sum', 'starts_total'];
   assert.deepEqual(found, {
     counters: [...counter, 'idle_total'].toSorted(),
     againstName: none,

@@ -7,6 +7,8 @@ export type Kind = 'counter' | 'gauge';
 
 /** Some counters of kernels step back now and then, so a few dips prove nothing. */
 const dipsShareMin = 1 / 10;
+/** A counter of what a program does at its start is soon back at its value, so its restart looks like a dip. */
+const dipsCountMin = 5;
 /** A program in a crash loop swings too, but not for most of its history. */
 const swingsShareMin = 1 / 2;
 /** A gauge that is only ever 0 or 1 "resets" in half of its changes. So does a counter of very rare events. */
@@ -49,7 +51,10 @@ export class Behaviour {
   get kind(): Kind | undefined {
     const { changesCount } = this;
     if (changesCount === 0) return undefined;
-    if (this.#dipsCount >= dipsShareMin * changesCount || this.#swingsCount > swingsShareMin * changesCount)
+    if (
+      this.#dipsCount >= Math.max(dipsCountMin, dipsShareMin * changesCount) ||
+      this.#swingsCount > swingsShareMin * changesCount
+    )
       return 'gauge';
     const deepFallsCount = this.#resetsCount + this.#swingsCount;
     return deepFallsCount <= resetsShareMax * changesCount && this.#dipsCount <= deepFallsCount ? 'counter' : undefined;
