@@ -12,6 +12,8 @@ export interface LogInControl {
   logOut(): string;
   /** The reason to refuse a request from a page of another origin. Undefined: it is accepted. */
   originRefusal(request: HttpRequest): string | undefined;
+  /** Whether the browser has logged in before, in a cluster whose nodes do not accept each other's sessions. */
+  hasUnsharedSession(request: HttpRequest): boolean;
   /** The user of a request. */
   identify(request: HttpRequest): Promise<{ readonly name: string; readonly roles: readonly string[] } | undefined>;
 }
@@ -22,6 +24,7 @@ export const noLogIn: LogInControl = {
   logIn: async () => undefined,
   logOut: () => '',
   originRefusal: () => undefined,
+  hasUnsharedSession: () => false,
   identify: async () => undefined,
 };
 
@@ -69,6 +72,9 @@ ${message && `<p role="alert">${message}</p>`}
 `;
 
 const wrongText = 'The name or the password is wrong.';
+const unsharedText =
+  'Your log-in is valid only at the node that took it, and until that node restarts. Behind a load balancer, ' +
+  'all nodes need the same <code>--gossip-key-file</code>. Until they have it, open the address of one node.';
 
 /**
  * Where to go after the log-in. The result is always below the folder of this page, whatever the parameter contains.
@@ -81,7 +87,9 @@ export function logInHandler(control: LogInControl): HttpHandler {
   return async (request): Promise<HttpAnswer> => {
     const onwards = { status: 303, headers: { location: locationOf('') } };
     if (!control.isOn()) return onwards;
-    if (request.method !== 'POST') return { status: 200, headers: pageHeaders, body: page('') };
+    if (request.method !== 'POST') {
+      return { status: 200, headers: pageHeaders, body: page(control.hasUnsharedSession(request) ? unsharedText : '') };
+    }
     const refused = control.originRefusal(request);
     if (refused !== undefined) throw new ApiError('forbidden', refused);
     const form = await readChangeParameters(request, { once: ['user', 'password', 'to'] });

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { hashSync } from 'bcryptjs';
 import { Agent, request } from 'undici';
+import { freeAddress } from '../../../test/support/ports.ts';
 import { hasOpenssl, signsNobody, TestCertificates } from '../../node/test-certificates.ts';
 import { oneSample, postWrite, startTestNode, type TestNode, until, writeBody, writeHeaders } from '../test-node.ts';
 
@@ -32,11 +33,15 @@ timbala:
       roles: [read, write]
 `;
 
-async function withNode(yaml: string, use: (node: TestNode, file: string) => Promise<void>): Promise<void> {
+async function withNode(
+  yaml: string,
+  use: (node: TestNode, file: string) => Promise<void>,
+  options: Record<string, string> = {},
+): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'timbala-access-'));
   const file = join(directory, 'web.yml');
   writeFileSync(file, yaml);
-  const started = await startTestNode(undefined, { 'web-config-file': file });
+  const started = await startTestNode(undefined, { 'web-config-file': file, ...options });
   try {
     await started.node.ready;
     await use(started, file);
@@ -145,6 +150,26 @@ test('a browser is sent to the log-in page, and then back to the requested page'
     const out = await go('/logout', { method: 'POST', headers: { cookie } });
     assert.match(out.headers.get('set-cookie') ?? '', /timbala-session=;.*Max-Age=0/);
   });
+});
+
+test('the log-in page names the gossip key if a browser comes back to it in a cluster without one', async () => {
+  const isKeyNamed = async (url: string, cookie: string): Promise<boolean> =>
+    (await (await fetch(`${url}/login`, { headers: { cookie } })).text()).includes('--gossip-key-file');
+  const cluster = async (): Promise<Record<string, string>> => ({ 'gossip-bind-addr': await freeAddress() });
+  for (const [options, lacksKey] of [
+    [{}, false],
+    [await cluster(), true],
+    [{ ...(await cluster()), 'gossip-key-file': 'gossip.key' }, false],
+  ] as const) {
+    await withNode(
+      users,
+      async ({ url }) => {
+        assert.equal(await isKeyNamed(url, 'timbala-session=of-another-node'), lacksKey);
+        assert.equal(await isKeyNamed(url, 'other=1'), false);
+      },
+      options,
+    );
+  }
 });
 
 test('a session counts if a proxy adds an Authorization header that the node does not know', async () => {

@@ -113,6 +113,11 @@ export class Gate {
     return cookie(session, sessionMs / 1000, isSecure);
   }
 
+  /** Whether the request has the cookie of a session, valid or not. */
+  hasSession(request: HttpRequest): boolean {
+    return Boolean(cookieOf(request, sessionCookie));
+  }
+
   /** Returns the cookie that ends a session. */
   logOut(isSecure: boolean): string {
     return cookie('', 0, isSecure);

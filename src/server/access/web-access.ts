@@ -77,14 +77,15 @@ export class WebAccess {
     this.#log.warn('web-config-allows-no-client', { reason });
   }
 
-  /** `isSecure`: browsers use HTTPS to reach the node. */
-  logInControl(origins: Origins, isSecure: boolean): LogInControl {
+  /** `isSecure`: browsers use HTTPS to reach the node. `lacksSharedKey`: it is in a cluster without a gossip key. */
+  logInControl(origins: Origins, isSecure: boolean, lacksSharedKey: boolean): LogInControl {
     const { gate } = this;
     return {
       isOn: () => gate.isLogInOn,
       logIn: (user, password) => gate.logIn(user, password, isSecure),
       logOut: () => gate.logOut(isSecure),
       originRefusal: (request) => origins.refusal(request),
+      hasUnsharedSession: (request) => lacksSharedKey && gate.hasSession(request),
       identify: async (request) => gate.identify(request),
     };
   }

@@ -64,9 +64,11 @@ export class HttpFront {
 
   /** What the routes need from this class. */
   get dependencies(): Pick<PageRouteDependencies, 'logIn' | 'trace'> {
-    const isSecure = this.#isSecure || this.#config.externalUrl?.protocol === 'https:';
+    const { cluster, externalUrl } = this.#config;
+    const isSecure = this.#isSecure || externalUrl?.protocol === 'https:';
+    const lacksSharedKey = cluster !== undefined && cluster.gossipKeyFile === undefined;
     return {
-      logIn: this.#access?.logInControl(this.#origins, isSecure) ?? noLogIn,
+      logIn: this.#access?.logInControl(this.#origins, isSecure, lacksSharedKey) ?? noLogIn,
       trace: (traceId, tenants) => this.#traces.get(traceId, tenants),
     };
   }
