@@ -20,8 +20,8 @@ test('every option in deploy/ is understood', () => {
   const nodeFiles = text.filter((each) => each.includes('--peers=') || each.includes('ExecStart='));
   assert.equal(nodeFiles.length, 3, 'Kubernetes, Compose and systemd');
   for (const each of nodeFiles) {
-    const given = [...each.replace(/ cluster may-stop .*/, '').matchAll(/(?<=[\s'"])--[a-z-]+=[^\s'"]+/g)].map(
-      ([option]) => option.replace('$(POD_NAME)', 'timbala-0'),
+    const given = [...each.matchAll(/(?<=[\s'"])--[a-z-]+=[^\s'"]+/g)].map(([option]) =>
+      option.replace('$(POD_NAME)', 'timbala-0'),
     );
     assert.ok(given.length > 0);
     const command = parseArguments(given, {});
@@ -45,13 +45,14 @@ test('in Compose one service builds the image, and the other nodes wait for it',
 
 test('a pod asks the cluster before it stops, and has the time to wait for it', () => {
   const documents = parseAllDocuments(readFileSync(join(folder, 'kubernetes.yaml'), 'utf8'));
-  const pod = documents.map((each) => each.toJS()).find(({ kind }) => kind === 'StatefulSet').spec.template.spec;
+  const objects = documents.map((each) => each.toJS());
+  const pod = objects.find(({ kind }) => kind === 'StatefulSet').spec.template.spec;
   const script: string = pod.containers[0].lifecycle.preStop.exec.command.at(-1);
-  const [, pauseSeconds, program, words = ''] = /^sleep (\d+); exec node (\S+) (.*)$/.exec(script) ?? [];
-  assert.ok(readFileSync(join(folder, 'Dockerfile'), 'utf8').includes(`ENTRYPOINT ["node", "${program}"]`));
-  const command = parseArguments(words.split(' '), {});
-  assert.ok(command.kind === 'cluster' && command.action === 'may-stop' && command.waitMs);
-  assert.ok(pod.terminationGracePeriodSeconds >= Number(pauseSeconds) + command.waitMs / 1000 + 30);
+  const form = /^sleep (\d+); \S+ exec node \/etc\/timbala\/(\S+) http:\/\/localhost:9080\/-\/may-stop ([1-9]\d*)$/;
+  const [, pauseSeconds, file = '', waitSeconds] = form.exec(script) ?? assert.fail(script);
+  const { data } = objects.find(({ kind }) => kind === 'ConfigMap');
+  assert.equal(data[file], readFileSync(join(folder, 'chart', 'files', file), 'utf8'));
+  assert.ok(pod.terminationGracePeriodSeconds >= Number(pauseSeconds) + Number(waitSeconds) + 30);
 });
 
 test('systemd understands the unit', (context) => {

@@ -1,16 +1,19 @@
 # The manual explains these in docs/operating/kubernetes.md.
 
-# Made of deploy/Dockerfile, such as registry.example/timbala:0.3.0.
-image: timbala
+# Made of deploy/Dockerfile. A text such as registry.example/timbala:0.3.0, or a map of registry, repository, tag and pullPolicy.
+# Empty: timbala.
+image:
 
 # Nodes, in all zones together: 1, or 3 and more. Decommission a node before you lower this.
 replicas: 3
 # Three or more values of the label topology.kubernetes.io/zone. Set them at the first installation, and add further ones at the end.
 zones: []
 
-# For each node. It divides its memory by itself.
+# For each node. It divides its memory by itself, and needs at least 384Mi.
 memory: 2Gi
 cpu: 500m
+# Further requests and limits. They count before memory and cpu.
+resources: {}
 # Kubernetes does not let an upgrade change these.
 volume:
   size: 100Gi
@@ -27,6 +30,7 @@ security:
   # Whether that file has tls_server_config, and whether it demands certificates of clients. Probes and the hook must know.
   https: false
   clientCertificates: false
+  # Encrypts gossip, and makes the log-in of a browser valid at all pods.
   gossipKeyFile: ''
   # These three turn on TLS between nodes. The certificate has the names of all pods, such as timbala-0.timbala-nodes.
   certFile: ''
@@ -41,9 +45,52 @@ ruleFiles: {}
 options: {}
 # Further variables, as in the description of a container.
 env: []
+envFrom: []
 
-# annotations, labels, imagePullSecrets, nodeSelector, priorityClassName, serviceAccountName and tolerations of the pods.
-pod: {}
+# As in the description of a pod. The mounts are those of the node's container; one at /tmp replaces the chart's.
+extraVolumes: []
+extraVolumeMounts: []
+extraContainers: []
+initContainers: []
+imagePullSecrets: []
+priorityClassName: ''
+podAnnotations: {}
+podLabels: {}
+# Of the StatefulSets.
+annotations: {}
+
+nodeSelector: {}
+tolerations: []
+# With zones, the chart adds the zone to it.
+affinity: {}
+# One constraint or a list. Missing fields are those of the default: this release's pods, over machines, by maxSkew 1, if possible.
+topologySpreadConstraints:
+
+# These add to the chart's fields or replace them, and null removes one. By default, pods meet the level `restricted` as user 1000.
+podSecurityContext: {}
+# Of the node's container.
+securityContext: {}
+# Such as `timeoutSeconds: 20`. There is a startupProbe only if it has a field.
+readinessProbe: {}
+livenessProbe: {}
+startupProbe: {}
+
+global:
+  compatibility:
+    openshift:
+      # Whether the cluster chooses user and groups: force, disabled, or auto if it is OpenShift.
+      adaptSecurityContext: auto
+
+serviceAccount:
+  create: false
+  # Empty: the name of the release's objects with create, and otherwise the default account of the namespace.
+  name: ''
+  annotations: {}
+  # Pods get no token unless this is true.
+  automountToken:
+
+# annotations, labels, type, nodePort, externalTrafficPolicy, loadBalancerClass and loadBalancerSourceRanges of the Service for clients.
+service: {}
 
 ingress:
   # Empty: no Ingress.
@@ -53,6 +100,8 @@ ingress:
   tlsSecret: ''
   # Whether the proxy asks for a log-in. If not, the nodes must.
   hasLogIn: false
+  # Whether the proxy keeps each browser at one pod, or only programs use it. If not, a log-in needs security.gossipKeyFile.
+  isSticky: false
 
 # For the Prometheus operator.
 serviceMonitor:
@@ -60,3 +109,13 @@ serviceMonitor:
   labels: {}
   # Further fields of the endpoint, such as basicAuth and tlsConfig.
   endpoint: {}
+# The alerts, for the Prometheus operator.
+prometheusRule:
+  enabled: false
+  labels: {}
+  annotations: {}
+# The dashboard, as a ConfigMap with the label grafana_dashboard.
+dashboards:
+  enabled: false
+  labels: {}
+  annotations: {}

@@ -1,5 +1,5 @@
 // The Helm chart, with the values of docs/operating/kubernetes.md: what it renders, what it refuses, and real nodes that run as it
-// says (pods.ts). No pod runs.
+// says (pods.ts). chart-releases.ts installs it in an API server. No pod runs.
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -8,47 +8,34 @@ import { suite, test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hashSync } from 'bcryptjs';
 import { parse } from 'yaml';
-import { command, pages, Shell } from '../support/documented-commands.ts';
+import { memoryBytesMin } from '../../src/server/memory-plan.ts';
+import { command, Shell } from '../support/documented-commands.ts';
 import { repositoryRoot } from '../support/servers.ts';
-import { chartFolder, helm, manifestsOf, render, statefulSets, withoutHelm } from './helm.ts';
+import {
+  awkward,
+  blocks,
+  certified,
+  chartPage,
+  demanded,
+  earlierValues,
+  keylessIngress,
+  laterValues,
+  rules,
+  secured,
+  sizes,
+  watched,
+  zones,
+} from './chart-values.ts';
+import { chartFolder, helm, manifestsOf, type PodSpec, render, statefulSets, withoutHelm } from './helm.ts';
 import { type Pod, Pods, withoutNamespaces } from './pods.ts';
 
-const page = pages.find(({ file }) => file.endsWith('kubernetes.md'))?.text ?? '';
-const blocks = [...page.matchAll(/^```yaml\n([^]*?)^```/gm)].map(([, text = '']) => text);
-const [sizes, secured, rules, zones] = blocks.map((text) => parse(text));
-const certified = { ...secured, security: { ...secured.security, clientCertificates: true } };
-/** Text that YAML or Helm would take for something else. */
-const awkward = 'a: "b" #c {{ .d }}\n---\n e';
-const everything = {
-  ...certified,
-  ...zones,
-  replicas: 6,
-  volume: { size: '2Ti', storageClass: '1' },
-  config: `rule_files: []\n# ${awkward}`,
-  ruleFiles: { '1': awkward },
-  options: { 'http-cors-origin': awkward, 'http-admin': false, processors: 4 },
-  env: [{ name: 'AWS_REGION', value: awkward }],
-  pod: {
-    annotations: { note: awkward },
-    labels: { team: 'true' },
-    imagePullSecrets: [{ name: 'registry' }],
-    nodeSelector: { disk: 'ssd' },
-    priorityClassName: 'high',
-    serviceAccountName: 'backups',
-    tolerations: [{ key: 'storage', operator: 'Exists' }],
-  },
-  ingress: { host: 'metrics.example', className: 'proxy', annotations: { note: awkward }, tlsSecret: 'public' },
-  serviceMonitor: {
-    enabled: true,
-    labels: { release: 'prometheus' },
-    endpoint: { tlsConfig: { serverName: 'timbala' }, relabelings: [{ targetLabel: 'site', replacement: 'north' }] },
-  },
-};
+const everything = { ...earlierValues, ...laterValues };
 const valueSets = [
   {},
   { replicas: 1, ingress: { host: 'metrics.example', hasLogIn: true }, serviceMonitor: { enabled: true } },
   { ...sizes, ...secured, ...rules },
   { config: rules.config },
+  earlierValues,
   everything,
 ];
 
@@ -61,8 +48,9 @@ function newShell(context: TestContext): Shell {
 const read = (...path: string[]): string => readFileSync(join(...path), 'utf8');
 const podsOf = (values: object): unknown[] =>
   statefulSets(manifestsOf(render(values))).map(({ spec }) => spec.template);
-const argumentsOf = (values: object): string[] =>
-  statefulSets(manifestsOf(render(values)))[0]?.spec.template.spec.containers[0].args ?? [];
+const podOf = (values: object): PodSpec =>
+  statefulSets(manifestsOf(render(values)))[0]?.spec.template.spec ?? assert.fail();
+const argumentsOf = (values: object): string[] => podOf(values).containers[0].args;
 
 test('helm lint passes, and Kubernetes knows every field that is rendered', { skip: withoutHelm }, (context) => {
   const { directory } = newShell(context);
@@ -76,7 +64,8 @@ test('helm lint passes, and Kubernetes knows every field that is rendered', { sk
   if (spawnSync('go', ['version']).status !== 0) return context.skip('SKIPPED, NOT PROVED: go is not on the PATH');
   const cwd = join(import.meta.dirname, 'manifests');
   const kinds = execFileSync('go', ['run', '.', ...files], { cwd, encoding: 'utf8' });
-  for (const kind of ['ConfigMap', 'Ingress', 'ServiceMonitor', 'StatefulSet']) assert.ok(kinds.includes(kind), kind);
+  for (const kind of ['ConfigMap', 'Ingress', 'PrometheusRule', 'ServiceAccount', 'ServiceMonitor', 'StatefulSet'])
+    assert.ok(kinds.includes(kind), kind);
 });
 
 test('deploy/kubernetes.yaml has the defaults of the chart', { skip: withoutHelm }, () => {
@@ -105,6 +94,92 @@ test('values arrive as they were written', { skip: withoutHelm }, () => {
   for (const retention of ['1y,50GB', '50 gb', '2048MB']) {
     assert.ok(argumentsOf({ retention }).includes(`--retention=${retention}`), retention);
   }
+});
+
+test('sizes and large numbers are read as Kubernetes and the nodes read them', { skip: withoutHelm }, () => {
+  const options: [object, string][] = [
+    [{ volume: { size: '500G' } }, '--retention=5y,325GB'],
+    [{ volume: { size: '1.5Ti' } }, '--retention=5y,1075GB'],
+    [{ volume: { size: '2048Mi' }, retention: '1d180m' }, '--retention=1d180m,1GB'],
+    [{ retention: '4096M,1y' }, '--retention=4096M,1y'],
+    [{ options: { zeros: 50_000_000 } }, '--zeros=50000000'],
+  ];
+  for (const [values, option] of options) assert.ok(argumentsOf(values).includes(option), option);
+  const memories: [object, string, string][] = [
+    [{ memory: `${memoryBytesMin / 2 ** 20}Mi` }, '384Mi', '384Mi'],
+    [{ resources: { limits: { memory: '1G' } } }, '1G', '1G'],
+    [{ resources: { requests: { memory: '8Gi' } } }, '8Gi', '8Gi'],
+    [{ resources: { requests: { memory: '1Gi' } } }, '1Gi', '2Gi'],
+  ];
+  for (const [values, request, limit] of memories) {
+    const resources = { requests: { cpu: '500m', memory: request }, limits: { memory: limit } };
+    assert.deepEqual(podOf(values).containers[0].resources, resources);
+  }
+});
+
+test('values add to the defaults of a pod, and to its zone', { skip: withoutHelm }, () => {
+  const manifests = manifestsOf(render(everything));
+  const [set = assert.fail()] = statefulSets(manifests);
+  const { pod } = earlierValues;
+  const inZone = { key: 'topology.kubernetes.io/zone', operator: 'In', values: ['west-a'] };
+  const term = (key: string): object => ({ matchExpressions: [{ key, operator: 'Exists' }, inZone] });
+  const labelSelector = { matchLabels: { 'app.kubernetes.io/name': 'timbala' } };
+  const node = {
+    image: 'registry.example/timbala:1',
+    imagePullPolicy: 'Always',
+    envFrom: laterValues.envFrom,
+    resources: { requests: { ...laterValues.resources.requests, cpu: '500m' }, limits: { cpu: 2, memory: '2Gi' } },
+    securityContext: { readOnlyRootFilesystem: false, capabilities: { drop: ['ALL'] } },
+    readinessProbe: { periodSeconds: 2, timeoutSeconds: 5, exec: {} },
+    livenessProbe: { ...laterValues.livenessProbe, failureThreshold: 6 },
+    startupProbe: { failureThreshold: 60, exec: { command: ['/-/healthy'] } },
+    volumeMounts: laterValues.extraVolumeMounts,
+  };
+  assert.partialDeepStrictEqual(set.metadata, { annotations: laterValues.annotations });
+  assert.partialDeepStrictEqual(set.spec.template, {
+    metadata: {
+      annotations: { ...pod.annotations, ...laterValues.podAnnotations },
+      labels: { ...pod.labels, ...laterValues.podLabels },
+    },
+    spec: {
+      containers: [node, ...laterValues.extraContainers],
+      initContainers: laterValues.initContainers,
+      volumes: laterValues.extraVolumes,
+      imagePullSecrets: laterValues.imagePullSecrets,
+      tolerations: laterValues.tolerations,
+      nodeSelector: { ...pod.nodeSelector, ...laterValues.nodeSelector },
+      securityContext: { runAsUser: 1_000_680_000, fsGroup: 1000 },
+      topologySpreadConstraints: [{ ...demanded.topologySpreadConstraints, maxSkew: 1, labelSelector }],
+      affinity: {
+        nodeAffinity: {
+          requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [term('ssd'), term('nvme')] },
+        },
+      },
+    },
+  });
+  const { containers, securityContext } = set.spec.template.spec;
+  assert.ok(!('runAsGroup' in securityContext) && !('exec' in containers[0].livenessProbe));
+  assert.equal(containers[0].volumeMounts.filter(({ mountPath }) => mountPath.startsWith('/tmp')).length, 1);
+  assert.partialDeepStrictEqual(podOf({}), {
+    containers: [{ volumeMounts: [{ name: 'tmp', mountPath: '/tmp' }] }],
+    volumes: [{ name: 'tmp', emptyDir: {} }],
+  });
+
+  const { annotations, labels, nodePort, ...spec } = laterValues.service;
+  assert.partialDeepStrictEqual(manifests, [
+    { kind: 'NetworkPolicy', spec: { ingress: [{ ports: [{ port: 'http' }, { port: 4180 }] }] } },
+    { kind: 'ServiceAccount', metadata: { annotations }, automountServiceAccountToken: false },
+    { kind: 'Service', metadata: { annotations, labels }, spec: { ...spec, ports: [{ nodePort }] } },
+  ]);
+});
+
+test('the alerts and the dashboard become objects as they are', { skip: withoutHelm }, () => {
+  const dashboard = { 'timbala.json': read(repositoryRoot, 'deploy', 'dashboard.json') };
+  const alerts = parse(read(repositoryRoot, 'deploy', 'alerts.yml'));
+  assert.partialDeepStrictEqual(manifestsOf(render(watched)), [
+    { kind: 'ConfigMap', metadata: { labels: { grafana_dashboard: '1' } }, data: dashboard },
+    { kind: 'PrometheusRule', metadata: { labels: watched.prometheusRule.labels }, spec: alerts },
+  ]);
 });
 
 test(
@@ -136,12 +211,27 @@ test('values that would give a broken or an open cluster are refused', { skip: w
     [{ ruleFiles: rules.ruleFiles }, /no node would read them/],
     [{ options: { peers: 'a' } }, /options.peers: the chart sets/],
     [{ pod: { labels: { 'app.kubernetes.io/name': 'a' } } }, /selects its pods/],
+    [{ ...zones, podLabels: { 'timbala/zone': 'a' } }, /selects its pods/],
+    [{ memory: `${memoryBytesMin / 2 ** 20 - 1}Mi` }, /memory: a node needs at least/],
+    [{ resources: { limits: { memory: '400M' } } }, /its limit would be 400M/],
+    [{ options: { memory: '256 mb' } }, /options.memory: a node needs at least/],
+    [{ volume: { size: '1Gi' } }, /less than 1Gi for samples/],
+    [{ image: { pullPolicy: 'Always' } }, /missing property 'repository'/],
+    [{ service: { type: 'LoadBalancer' } }, /service.type: anyone could/],
+    [{ serviceAccount: { annotations: { role: 'a' } } }, /Set serviceAccount.create/],
+    [keylessIngress, /Set security.gossipKeyFile/],
   ];
   for (const [values, reason] of refused) assert.match(helm(['template', 'timbala'], values).stderr, reason);
+  const { ingress } = keylessIngress;
+  for (const remedy of [secured, { replicas: 1 }, { ingress: { ...ingress, isSticky: true } }]) {
+    render({ ...keylessIngress, ...remedy });
+  }
 });
 
 const timbala = ['node', 'scripts/timbala.mjs'];
 const hook = (pod: Pod): Promise<string> => pod.probe(pod.container.lifecycle.preStop);
+/** Longer than its pause of five seconds. */
+const hookWatchedMs = 8000;
 
 /** The Secret of the page. `hosts`: of the pods. */
 async function makeSecret(
@@ -163,19 +253,27 @@ async function makeSecret(
 
 // At the same time, because they mostly wait.
 suite('real nodes', { skip: withoutHelm || withoutNamespaces, concurrency: true }, () => {
-  test('one replica grows to a cluster of three, which has its samples', async (context) => {
+  test('one replica grows to a cluster of three, which has its samples, and is uninstalled without a wait', async (context) => {
     const pods = new Pods();
     context.after(() => pods.close());
     const [first = assert.fail()] = await pods.apply(manifestsOf(render({ replicas: 1 })));
     await first.exec('curl', '-fsS', '-d', 'installed 7', 'localhost:9080/api/v1/import/prometheus');
     const [, , last = assert.fail()] = await pods.apply(manifestsOf(render({})));
-    assert.match(await hook(first), /may stop/);
+    await hook(first);
+    assert.match(await first.exec(...timbala, 'cluster', 'may-stop'), /may stop/);
     assert.match(
       await last.exec(...timbala, 'cluster', 'status'),
       /(?:^timbala-\d\.timbala-nodes:7946 .*active.*\n){3}/m,
     );
     await first.stop();
     assert.match(await last.exec('curl', '-fsS', 'localhost:9080/api/v1/query?query=installed'), /"7"/);
+
+    pods.deleteNames('fails');
+    const waiting = hook(last);
+    assert.equal(await Promise.race([waiting, sleep(hookWatchedMs, 'waits')]), 'waits');
+    pods.deleteNames('answers');
+    await waiting;
+    await assert.rejects(last.exec(...timbala, 'cluster', 'may-stop'), /CLUSTER_NEEDS_NODE/);
   });
 
   test('three zones with secrets form a cluster, read new rules, and keep a pod that is needed', async (context) => {
@@ -202,8 +300,7 @@ suite('real nodes', { skip: withoutHelm || withoutNamespaces, concurrency: true 
 
     await second.stop();
     const waiting = hook(first);
-    // Longer than its pause of five seconds.
-    assert.equal(await Promise.race([waiting, sleep(8000, 'waits')]), 'waits');
+    assert.equal(await Promise.race([waiting, sleep(hookWatchedMs, 'waits')]), 'waits');
     await apply(rules);
     await waiting;
   });
@@ -219,5 +316,8 @@ suite('real nodes', { skip: withoutHelm || withoutNamespaces, concurrency: true 
     const [pod = assert.fail()] = await pods.apply(manifestsOf(render({ ...certified, replicas: 1 })), secrets);
     await assert.rejects(pod.probe({ httpGet: { path: '/-/ready', scheme: 'HTTPS' } }));
     await hook(pod);
+    await pod.exec(...(/`(node \/etc\/timbala\/ask.mjs .*?)`/.exec(chartPage)?.[1]?.split(' ') ?? assert.fail()));
   });
 });
+
+await import('./chart-releases.ts');

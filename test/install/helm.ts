@@ -1,4 +1,4 @@
-// Renders deploy/chart with Helm, which is given no cluster.
+// Runs Helm on deploy/chart. It never sees the settings of the user, so it knows only a cluster that the test has started.
 import assert from 'node:assert/strict';
 import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
 import { join } from 'node:path';
@@ -8,10 +8,14 @@ import { findProgram, repositoryRoot } from '../support/servers.ts';
 export const chartFolder = join(repositoryRoot, 'deploy', 'chart');
 export const withoutHelm = findProgram('helm') === undefined && 'SKIPPED, NOT PROVED: helm is not on the PATH';
 
-export function helm(words: readonly string[], values: object): SpawnSyncReturns<string> {
-  return spawnSync('helm', [...words, chartFolder, '--values=-'], {
+export function helm(
+  words: readonly string[],
+  values: object,
+  { chart = chartFolder, variables = {} }: { chart?: string | undefined; variables?: object } = {},
+): SpawnSyncReturns<string> {
+  return spawnSync('helm', [...words, chart, '--values=-'], {
     input: JSON.stringify(values),
-    env: { PATH: process.env['PATH'], KUBECONFIG: '/dev/null' },
+    env: { PATH: process.env['PATH'], KUBECONFIG: '/dev/null', ...variables },
     encoding: 'utf8',
   });
 }
@@ -35,10 +39,13 @@ export interface PodSpec {
       readonly readinessProbe: Probe;
       readonly livenessProbe: Probe;
       readonly lifecycle: { preStop: Probe };
+      readonly resources: object;
       readonly volumeMounts: { name: string; mountPath: string }[];
     },
   ];
-  readonly volumes?: (VolumeSource & { name: string; projected?: { sources: VolumeSource[] } })[];
+  readonly securityContext: { runAsUser?: number };
+  readonly serviceAccountName?: string;
+  readonly volumes?: (VolumeSource & { name: string; emptyDir?: object; projected?: { sources: VolumeSource[] } })[];
 }
 
 export interface VolumeSource {

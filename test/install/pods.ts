@@ -79,7 +79,7 @@ export class Pod {
 
   /** Brings the files up to date, and restarts the node only if the pod has changed. */
   async apply(spec: PodSpec, configMaps: Record<string, Files>, secrets: Record<string, Files>): Promise<void> {
-    for (const volume of spec.volumes ?? []) {
+    for (const volume of spec.volumes?.filter(({ emptyDir }) => !emptyDir) ?? []) {
       const mount =
         spec.containers[0].volumeMounts.find(({ name }) => name === volume.name) ?? assert.fail(volume.name);
       const files = (volume.projected?.sources ?? [volume]).flatMap(({ configMap, secret }) =>
@@ -155,6 +155,13 @@ export class Pods {
     return wanted.map(([pod]) => pod);
   }
 
+  /** The pods lose their names, as with the end of their Service. A DNS that fails can't tell that. */
+  deleteNames(dns: 'answers' | 'fails'): void {
+    // Nothing listens at the name server of a pod.
+    fs.writeFileSync(join(this.#folder, 'nsswitch.conf'), dns === 'fails' ? 'hosts: files dns\n' : 'hosts: files\n');
+    fs.writeFileSync(join(this.#folder, 'hosts'), '127.0.0.1 localhost\n');
+  }
+
   async #add(name: string, service: string): Promise<Pod> {
     const hosts = join(this.#folder, 'hosts');
     const hold = async (script: string): Promise<ChildProcess> => {
@@ -164,7 +171,8 @@ export class Pods {
       return holder;
     };
     if (this.#holders.length === 0) {
-      fs.writeFileSync(hosts, '127.0.0.1 localhost\n');
+      this.deleteNames('answers');
+      fs.writeFileSync(join(this.#folder, 'resolv.conf'), 'nameserver 127.0.0.1\n');
       await hold('ip link add pods up type bridge');
     }
     const [bridge = assert.fail()] = this.#holders;
@@ -173,7 +181,7 @@ export class Pods {
     fs.appendFileSync(hosts, `${address} ${name}.${service} ${name}\n`);
     const holder = await hold(`
       echo ${name} > /proc/sys/kernel/hostname
-      mount --bind '${hosts}' /etc/hosts
+      for file in hosts nsswitch.conf resolv.conf; do mount --bind '${this.#folder}'/$file /etc/$file; done
       ip link set lo up
       ip link add eth0 type veth peer name pod${number} netns ${bridge.pid}
       ip address add ${address}/24 dev eth0

@@ -25,24 +25,29 @@ function run(command: string, commandArguments: readonly string[], cwd: string, 
   throw new Error(`${command} ${commandArguments.join(' ')}: ${error?.message ?? stderr.toString().trim()}`);
 }
 
+/** Writes the files of a release into `directory`: those below `paths`, or all. Throws if the history is missing. */
+export function unpackRelease(version: ReleaseVersion, directory: string, ...paths: string[]): void {
+  const commit = releaseCommits[version];
+  let archive: Buffer;
+  try {
+    archive = run('git', ['archive', '--format=tar', commit, ...paths], repositoryRoot);
+  } catch (cause) {
+    const remedy = 'clone the repository with its history, or complete it by `git fetch --unshallow`';
+    throw new Error(`release ${version}, commit ${commit}, is not in this repository: ${remedy}`, { cause });
+  }
+  run('tar', ['-x', '-f', '-'], directory, archive);
+}
+
 /**
  * The directory of a release, ready to run with the packages of this checkout. The first call makes it below `build/`. If the history
  * is missing, it throws and says what to do.
  */
 export function release(version: ReleaseVersion): string {
-  const commit = releaseCommits[version];
-  const directory = join(repositoryRoot, 'build', `release-${commit.slice(0, 12)}`);
+  const directory = join(repositoryRoot, 'build', `release-${releaseCommits[version].slice(0, 12)}`);
   if (existsSync(directory)) return directory;
-  let archive: Buffer;
-  try {
-    archive = run('git', ['archive', '--format=tar', commit], repositoryRoot);
-  } catch (cause) {
-    const remedy = 'clone the repository with its history, or complete it by `git fetch --unshallow`';
-    throw new Error(`release ${version}, commit ${commit}, is not in this repository: ${remedy}`, { cause });
-  }
   mkdirSync(join(repositoryRoot, 'build'), { recursive: true });
   const unfinished = mkdtempSync(`${directory}-`);
-  run('tar', ['-x', '-f', '-'], unfinished, archive);
+  unpackRelease(version, unfinished);
   symlinkSync(join(repositoryRoot, 'node_modules'), join(unfinished, 'node_modules'));
   run(process.execPath, ['scripts/build-kernels.mjs'], unfinished);
   // Otherwise nodes that start at the same time would all build it.

@@ -11,11 +11,34 @@
 {{- if and $zonesCount (mod $replicas $zonesCount) }}
   {{- fail (printf "replicas: all zones need the same number of nodes. Use a multiple of %d" $zonesCount) }}
 {{- end }}
-{{- range .Values.zones | default (list "") }}
-  {{- $set := list (include "timbala.name" $) . | compact | join "-" }}
+{{- $wanted := include "timbala.wantedSets" . | fromJson }}
+{{- range $set, $_ := $wanted }}
   {{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" $set) }}
     {{- fail (printf "%s: a StatefulSet needs a name of at most 52 characters, with a letter first and no dot. Choose another name for the release" $set) }}
   {{- end }}
+{{- end }}
+{{- with include "timbala.runningSets" . | fromJson }}
+  {{- $isAnyKept := false }}
+  {{- range $set, $_ := . }}{{ $isAnyKept = or $isAnyKept (hasKey $wanted $set) }}{{ end }}
+  {{- if not $isAnyKept }}
+    {{- fail (printf "zones: all pods of %s would be replaced by others with empty volumes. Leave zones as they were. For other zones, or none, install a second release, and copy the samples with `timbala sync`" (keys . | sortAlpha | join ", ")) }}
+  {{- end }}
+{{- end }}
+
+{{- /* As memoryBytesMin of the program. */}}
+{{- $memoryMin := "384Mi" }}
+{{- $memoryBytesMin := include "timbala.bytes" $memoryMin | int64 }}
+{{- $memory := include "timbala.memory" . }}
+{{- if lt (include "timbala.bytes" $memory | int64) $memoryBytesMin }}
+  {{- fail (printf "memory: a node needs at least %s, and its limit would be %s. Give it 1Gi or more" $memoryMin $memory) }}
+{{- end }}
+{{- with (.Values.options).memory | toString | include "timbala.optionBytes" }}
+  {{- if lt (int64 .) $memoryBytesMin }}
+    {{- fail (printf "options.memory: a node needs at least %sB. Remove it, and the node uses the limit of its container" $memoryMin) }}
+  {{- end }}
+{{- end }}
+{{- if eq (include "timbala.samplesGib" .) "0" }}
+  {{- fail (printf "volume.size: %s leaves less than 1Gi for samples. Use 2Gi or more" .Values.volume.size) }}
 {{- end }}
 
 {{- with .Values.security }}
@@ -33,7 +56,20 @@
     {{- fail "security.clientCertificates: probes show the certificate of the node. Set security.https and security.certFile" }}
   {{- end }}
   {{- if and $.Values.ingress.host (not (or .webConfigFile $.Values.ingress.hasLogIn)) }}
-    {{- fail "ingress: anyone could read, write and delete. Set security.webConfigFile, or ingress.hasLogIn if the proxy has a log-in" }}
+    {{- fail "ingress: anyone could read, write and delete. Set security.webConfigFile and security.gossipKeyFile, or ingress.hasLogIn if the proxy has a log-in" }}
+  {{- end }}
+  {{- $service := $.Values.service | default dict }}
+  {{- if and (eq ($service.type | toString) "LoadBalancer") (not (or .webConfigFile $service.loadBalancerSourceRanges)) }}
+    {{- fail "service.type: anyone could read, write and delete. Set security.webConfigFile and security.gossipKeyFile, or service.loadBalancerSourceRanges" }}
+  {{- end }}
+{{- end }}
+{{- /* A running cluster can't get the key without an outage, so an upgrade only warns. */}}
+{{- if and .Release.IsInstall .Values.ingress.host (not .Values.ingress.hasLogIn) (include "timbala.lacksSessionKey" .) }}
+  {{- fail "ingress: no browser could log in, because without a common key each pod accepts only its own log-ins. Set security.gossipKeyFile, or ingress.isSticky if the proxy keeps each browser at one pod or only programs use it" }}
+{{- end }}
+{{- with .Values.serviceAccount }}
+  {{- if and .annotations (not .create) }}
+    {{- fail "serviceAccount.annotations: the chart makes no account that could have them. Set serviceAccount.create" }}
   {{- end }}
 {{- end }}
 
@@ -45,7 +81,9 @@
     {{- fail (printf "options.%s: the chart sets this option from its other values. Remove it" $option) }}
   {{- end }}
 {{- end }}
-{{- if hasKey (.Values.pod.labels | default dict) "app.kubernetes.io/name" }}
-  {{- fail "pod.labels: the chart selects its pods by app.kubernetes.io/name. Remove it" }}
+{{- range $label, $_ := (include "timbala.plainFields" . | fromJson).labels }}
+  {{- if or (eq $label "app.kubernetes.io/name") (and $zonesCount (eq $label "timbala/zone")) }}
+    {{- fail (printf "podLabels: the chart selects its pods by %s. Remove it" $label) }}
+  {{- end }}
 {{- end }}
 {{- end }}

@@ -21,12 +21,41 @@ app.kubernetes.io/name: {{ include "timbala.name" . }}
 {{- join "," $hosts }}
 {{- end }}
 
-{{/* A full volume refuses writes, so there is always a size. The WAL and merges need the rest. */}}
-{{- define "timbala.retention" -}}
-{{- $size := .Values.volume.size }}
-{{- $gib := regexFind "[0-9]+" $size | atoi | mul (hasSuffix "Ti" $size | ternary 1024 1) }}
-{{- .Values.retention }}
-{{- if not (regexMatch "(?i)[BGTP]|(?-i)M" .Values.retention) }},{{ div (mul $gib 7) 10 }}GB{{ end }}
+{{/* The StatefulSets that the values ask for, as JSON: the replicas of each by its name. */}}
+{{- define "timbala.wantedSets" -}}
+{{- $zones := .Values.zones | default (list "") }}
+{{- $sets := dict }}
+{{- range $zones }}
+  {{- $_ := div $.Values.replicas (len $zones) | set $sets (list (include "timbala.name" $) . | compact | join "-") }}
+{{- end }}
+{{- toJson $sets }}
+{{- end }}
+
+{{/* The StatefulSets that the release has before this upgrade, as JSON: the spec of each by its name. `helm template` sees none. */}}
+{{- define "timbala.runningSets" -}}
+{{- $sets := dict }}
+{{- if .Release.IsUpgrade }}
+  {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+    {{- if dig "metadata" "labels" "app.kubernetes.io/name" "" . | eq (include "timbala.name" $) }}
+      {{- $_ := set $sets .metadata.name .spec }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- toJson $sets }}
+{{- end }}
+
+{{/* Empty: that of the value `pod`, or the default account of the namespace. */}}
+{{- define "timbala.accountName" -}}
+{{- with .Values.serviceAccount }}
+  {{- if .name }}{{ .name }}{{ else if .create }}{{ include "timbala.name" $ }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty if a browser's log-in is valid at only one of several pods: nodes seal their cookies with the gossip key. */}}
+{{- define "timbala.lacksSessionKey" -}}
+{{- with .Values.security }}
+  {{- if and .webConfigFile (not .gossipKeyFile) (gt (int $.Values.replicas) 1) (not $.Values.ingress.isSticky) }}true{{ end }}
+{{- end }}
 {{- end }}
 
 {{/* The options that are the same on all nodes, as items of a list. */}}
@@ -57,30 +86,9 @@ app.kubernetes.io/name: {{ include "timbala.name" . }}
 {{- range $option, $value := .Values.options }}
 {{- /* Helm reads an unquoted on or off as true or false. */}}
 {{- if kindIs "bool" $value }}{{ $value = ternary "on" "off" $value }}{{ end }}
+{{- /* It reads numbers as floats, and would print a million as 1e+06. */}}
+{{- if kindIs "float64" $value }}{{ $value = int64 $value }}{{ end }}
 - {{ printf "--%s=%v" $option $value | quote }}
-{{- end }}
-{{- end }}
-
-{{/* A command that asks the pod's own node by HTTPS. Takes a list: the values of security, a path, and the seconds to wait for a 200. */}}
-{{- define "timbala.ask" -}}
-{{- $security := first . -}}
-node /etc/timbala/ask.mjs {{ rest . | join " " }}
-{{- if $security.clientCertificates }} /etc/timbala/{{ $security.certFile }} /etc/timbala/{{ $security.keyFile }}{{ end }}
-{{- end }}
-
-{{/* How a probe asks. Takes a list: the values of security, and a path. */}}
-{{- define "timbala.probe" -}}
-{{- $security := first . }}
-{{- if $security.clientCertificates -}}
-exec:
-  command: {{ include "timbala.ask" (append . 0) | splitList " " | toJson }}
-{{- else -}}
-httpGet:
-  path: {{ last . }}
-  port: http
-  {{- if $security.https }}
-  scheme: HTTPS
-  {{- end }}
 {{- end }}
 {{- end }}
 

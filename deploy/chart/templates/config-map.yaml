@@ -1,4 +1,3 @@
-{{- if or .Values.config .Values.security.https -}}
 # The pods have no checksum of this: nodes read their files again, and need no restart.
 apiVersion: v1
 kind: ConfigMap
@@ -8,11 +7,8 @@ data:
   {{- with .Values.config }}
   timbala.yml: {{ include "timbala.document" . }}
   {{- end }}
-  {{- if .Values.security.https }}
   ask.mjs: |
     {{- .Files.Get "files/ask.mjs" | trim | nindent 4 }}
-  {{- end }}
-{{- end }}
 {{- if .Values.config }}
 ---
 # Also without a rule file, so that the first one restarts no pod.

@@ -11,6 +11,12 @@ spec:
   ingress:
     - ports:
         - port: http
+        {{- range .Values.extraContainers }}
+        {{- range .ports }}
+        - port: {{ int .containerPort }}
+          protocol: {{ .protocol | default "TCP" | quote }}
+        {{- end }}
+        {{- end }}
     - from:
         - podSelector:
             matchLabels:

@@ -1,17 +1,27 @@
-{{- $name := include "timbala.name" . -}}
+{{- $name := include "timbala.name" . }}
+{{- $service := .Values.service | default dict -}}
 # For Prometheus and Grafana: any node that is ready.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
   labels:
-    {{ include "timbala.label" . }}
+    {{- include "timbala.overlay" (list ($service.labels | default dict) (include "timbala.label" . | fromYaml)) | nindent 4 }}
+  {{- with $service.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
+  {{- with omit $service "annotations" "labels" "nodePort" }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
   selector:
     {{ include "timbala.label" . }}
   ports:
     - name: http
       port: 9080
+      {{- with $service.nodePort }}
+      nodePort: {{ int . }}
+      {{- end }}
       {{- if .Values.security.https }}
       appProtocol: https
       {{- end }}

@@ -3,8 +3,9 @@
 {{- $label := include "timbala.label" . }}
 {{- $values := .Values }}
 {{- $security := .Values.security }}
-{{- $hasConfigMap := or .Values.config $security.https }}
-{{- $hasFiles := or $hasConfigMap .Values.secrets }}
+{{- $plain := include "timbala.plainFields" . | fromJson }}
+{{- $hasOwnTmp := false }}
+{{- range .Values.extraVolumeMounts }}{{ $hasOwnTmp = or $hasOwnTmp (eq (clean .mountPath) "/tmp") }}{{ end }}
 {{- $zones := .Values.zones | default (list "") }}
 {{- range $zone := $zones }}
 ---
@@ -14,6 +15,9 @@ metadata:
   name: {{ list $name $zone | compact | join "-" }}
   labels:
     {{ $label }}
+  {{- with $values.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
   replicas: {{ div $values.replicas (len $zones) }}
   serviceName: {{ $name }}-nodes
@@ -37,17 +41,17 @@ spec:
         {{- if $zone }}
         timbala/zone: {{ quote $zone }}
         {{- end }}
-        {{- with $values.pod.labels }}
+        {{- with $plain.labels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- with $values.pod.annotations }}
+      {{- with $plain.annotations }}
       annotations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
       containers:
         - name: timbala
-          image: {{ quote $values.image }}
+          {{- include "timbala.image" $ | nindent 10 }}
           args:
             {{- include "timbala.options" $ | nindent 12 }}
             {{- if $zone }}
@@ -70,6 +74,10 @@ spec:
             {{- with $values.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+          {{- with $values.envFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - name: http
               containerPort: 9080
@@ -81,60 +89,58 @@ spec:
             - name: peers
               containerPort: 7947
           readinessProbe:
-            {{- include "timbala.probe" (list $security "/-/ready") | nindent 12 }}
-            periodSeconds: 5
-            timeoutSeconds: 5
+            {{- $times := dict "periodSeconds" 5 "timeoutSeconds" 5 }}
+            {{- include "timbala.probe" (list $security "/-/ready" $times $values.readinessProbe) | nindent 12 }}
+          # A node may be right not to be ready, and a restart would not help it.
           livenessProbe:
-            {{- include "timbala.probe" (list $security "/-/healthy") | nindent 12 }}
-            initialDelaySeconds: 30
-            timeoutSeconds: 10
-            failureThreshold: 6
+            {{- $times = dict "initialDelaySeconds" 30 "timeoutSeconds" 10 "failureThreshold" 6 }}
+            {{- include "timbala.probe" (list $security "/-/healthy" $times $values.livenessProbe) | nindent 12 }}
+          {{- with $values.startupProbe }}
+          startupProbe:
+            {{- include "timbala.probe" (list $security "/-/healthy" (dict "timeoutSeconds" 10) .) | nindent 12 }}
+          {{- end }}
           # A rolling update goes on when the last pod is ready, which is before a new volume has its copies. The pause is for the
           # Service, which must drop this pod before its port closes.
           lifecycle:
             preStop:
               exec:
-                {{- if $security.https }}
-                command: [sh, -c, 'sleep 5; exec {{ include "timbala.ask" (list $security "/-/may-stop" 600) }}']
-                {{- else }}
-                command: [sh, -c, 'sleep 5; exec node /opt/timbala/scripts/timbala.mjs cluster may-stop --wait=10m']
-                {{- end }}
+                command:
+                  - sh
+                  - -c
+                  - sleep 5; WHILE_RESOLVES=$POD_NAME.{{ $name }}-nodes exec {{ include "timbala.ask" (list $security "/-/may-stop" 600) }}
           resources:
-            requests:
-              cpu: {{ quote $values.cpu }}
-              memory: {{ $values.memory }}
-            # A node divides what its container may use.
-            limits:
-              memory: {{ $values.memory }}
+            {{- include "timbala.resources" $ | nindent 12 }}
           securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+            {{- include "timbala.securityContext" $ | nindent 12 }}
           volumeMounts:
             - name: data
               mountPath: /var/lib/timbala
-            {{- if $hasFiles }}
             - name: files
               mountPath: /etc/timbala
               readOnly: true
-            {{- end }}
             {{- if $values.config }}
             - name: rules
               mountPath: /etc/timbala-rules
               readOnly: true
             {{- end }}
-      {{- if $hasFiles }}
+            {{- if not $hasOwnTmp }}
+            - name: tmp
+              mountPath: /tmp
+            {{- end }}
+            {{- with $values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+        {{- with $values.extraContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       volumes:
         # One folder, so that the files can name each other as they do on any machine.
         - name: files
           projected:
             defaultMode: 288 # 0440
             sources:
-              {{- if $hasConfigMap }}
               - configMap:
                   name: {{ $name }}
-              {{- end }}
               {{- range $values.secrets }}
               - secret:
                   name: {{ quote . }}
@@ -144,40 +150,27 @@ spec:
           configMap:
             name: {{ $name }}-rules
         {{- end }}
-      {{- end }}
+        {{- if not $hasOwnTmp }}
+        # For commands such as `timbala compare`. On the volume of the samples, what they leave behind would stay.
+        - name: tmp
+          emptyDir: {}
+        {{- end }}
+        {{- with $values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       # Variables such as TIMBALA_PORT, which Kubernetes derives from the services, are no options.
       enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        fsGroup: 1000
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
+        {{- include "timbala.podSecurityContext" $ | nindent 8 }}
       # The wait of preStop, and a minute to stop. Afterwards Kubernetes ends the pod, whatever the cluster says.
       terminationGracePeriodSeconds: 660
-      # Two nodes on one machine would be away together.
       topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              {{ $label }}
-      {{- if $zone }}
+        {{- include "timbala.spread" $ | nindent 8 }}
+      {{- if or $zone $values.affinity }}
       affinity:
-        nodeAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            nodeSelectorTerms:
-              - matchExpressions:
-                  - key: topology.kubernetes.io/zone
-                    operator: In
-                    values: [{{ quote $zone }}]
+        {{- include "timbala.affinity" (list $values.affinity $zone) | nindent 8 }}
       {{- end }}
-      {{- with omit $values.pod "annotations" "labels" }}
-      {{- toYaml . | nindent 6 }}
-      {{- end }}
+      {{- omit $plain "annotations" "labels" | toYaml | nindent 6 }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -48,7 +48,9 @@ func checkKubernetes(file string) error {
 			"Ingress":             &networking.Ingress{},
 			"NetworkPolicy":       &networking.NetworkPolicy{},
 			"PodDisruptionBudget": &policy.PodDisruptionBudget{},
+			"PrometheusRule":      &monitoring.PrometheusRule{},
 			"Service":             &core.Service{},
+			"ServiceAccount":      &core.ServiceAccount{},
 			"ServiceMonitor":      &monitoring.ServiceMonitor{},
 			"StatefulSet":         &apps.StatefulSet{},
 		}

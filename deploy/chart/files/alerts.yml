@@ -1,0 +1,381 @@
+# Alerts for Timbala itself, for Prometheus or for Timbala. docs/operating/alerts.md says how to load them, and what to do about each.
+#
+# A node stores its own metrics. If a Prometheus sends them too, they exist twice. So each expression computes within one copy, and ends
+# with `max by`: nothing is added up, and both copies give one alert.
+groups:
+  - name: timbala-watchdog
+    rules:
+      - alert: TimbalaWatchdog
+        expr: vector(1)
+        labels:
+          severity: none
+        annotations:
+          summary: Always fires. If it stops, the alerts of Timbala do not arrive.
+          runbook_url: docs/operating/alerts.md#timbalawatchdog
+
+  - name: timbala-node
+    rules:
+      - alert: TimbalaNodeDown
+        expr: max by (instance) (up{job=~".*timbala.*"} == 0)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} cannot be scraped.'
+          runbook_url: docs/operating/alerts.md#timbalanodedown
+
+      - alert: TimbalaNotReady
+        expr: max by (instance) (timbala_ready == 0)
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} answers no queries.'
+          runbook_url: docs/operating/alerts.md#timbalanotready
+
+      - alert: TimbalaRestarting
+        expr: |
+          max by (instance) (
+            changes(process_start_time_seconds[30m]) > 2
+            and on (job, instance) timbala_build_info
+          )
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has started more than twice in half an hour.'
+          runbook_url: docs/operating/alerts.md#timbalarestarting
+
+      - alert: TimbalaMemoryHigh
+        expr: max by (instance) (process_resident_memory_bytes / timbala_memory_limit_bytes > 0.95)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} uses over 95 % of its memory.'
+          runbook_url: docs/operating/alerts.md#timbalamemoryhigh
+
+      - alert: TimbalaThreadDelayed
+        expr: max by (instance, thread) (timbala_thread_event_loop_delay_seconds{thread=~"main|ingester|gossip"} > 1)
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Work waits over a second for the thread {{ $labels.thread }} of {{ $labels.instance }}.
+          runbook_url: docs/operating/alerts.md#timbalathreaddelayed
+
+      - alert: TimbalaConfigInvalid
+        expr: max by (instance) (timbala_config_valid == 0)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The configuration of {{ $labels.instance }} has a mistake.
+          runbook_url: docs/operating/alerts.md#timbalaconfiginvalid
+
+      - alert: TimbalaConfigSectionEnded
+        expr: max by (instance) (timbala_config_sections_ended > 0)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The configuration of {{ $labels.instance }} has lost its backups, its bucket or its Alertmanagers.
+          runbook_url: docs/operating/alerts.md#timbalaconfigsectionended
+
+  - name: timbala-storage
+    rules:
+      - alert: TimbalaDiskFull
+        expr: max by (instance) (timbala_disk_full == 1)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of {{ $labels.instance }} is full, and it stores nothing.
+          runbook_url: docs/operating/alerts.md#timbaladiskfull
+
+      - alert: TimbalaDiskFillingUp
+        expr: |
+          max by (instance) (
+            predict_linear(timbala_disk_free_bytes[1d], 4 * 86400) < 0
+            and timbala_disk_free_bytes < timbala_parts_bytes + timbala_log_bytes
+          )
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk of {{ $labels.instance }} will be full within four days.
+          runbook_url: docs/operating/alerts.md#timbaladiskfillingup
+
+      - alert: TimbalaFlushesFail
+        expr: max by (instance) (timbala_head_generations > 3)
+        for: 30m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} does not write recent samples to parts.'
+          runbook_url: docs/operating/alerts.md#timbalaflushesfail
+
+      - alert: TimbalaPartDamaged
+        expr: max by (instance) (timbala_parts_damaged_total > 0)
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} has found a damaged part.'
+          runbook_url: docs/operating/alerts.md#timbalapartdamaged
+
+  - name: timbala-requests
+    rules:
+      - alert: TimbalaWritesFail
+        expr: |
+          max by (instance) (
+            rate(timbala_http_requests_total{handler=~"/write|/api/v1/(write|otlp/.*|import/.*)", code=~"5.."}[2m]) > 0
+          )
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} cannot store writes.'
+          runbook_url: docs/operating/alerts.md#timbalawritesfail
+
+      - alert: TimbalaWritesRejected
+        expr: |
+          max by (instance, code) (
+            rate(timbala_http_requests_total{handler=~"/write|/api/v1/(write|otlp/.*|import/.*)", code=~"4.."}[5m]) > 0
+          )
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} answers writes with {{ $labels.code }}.'
+          runbook_url: docs/operating/alerts.md#timbalawritesrejected
+
+      - alert: TimbalaSamplesSkipped
+        expr: max by (instance, reason) (rate(timbala_rejected_samples_total{reason!="DROPPED"}[5m]) > 0)
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} skips samples: {{ $labels.reason }}.'
+          runbook_url: docs/operating/alerts.md#timbalasamplesskipped
+
+      - alert: TimbalaSamplesConflict
+        expr: max by (instance) (rate(timbala_conflicting_samples_total[5m]) > 0)
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} gets different values for one series and time.'
+          runbook_url: docs/operating/alerts.md#timbalasamplesconflict
+
+      - alert: TimbalaQueriesWait
+        expr: max by (instance) (timbala_queries_waiting > 0)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Queries always wait at {{ $labels.instance }}.
+          runbook_url: docs/operating/alerts.md#timbalaquerieswait
+
+      - alert: TimbalaQueryWorkerDied
+        expr: max by (instance) (increase(timbala_query_worker_respawns_total[15m]) > 0)
+        labels:
+          severity: warning
+        annotations:
+          summary: A query has ended a query worker of {{ $labels.instance }}.
+          runbook_url: docs/operating/alerts.md#timbalaqueryworkerdied
+
+      - alert: TimbalaFlood
+        expr: max by (instance) (timbala_flooding_metrics > 0)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} sees a metric whose series multiply.'
+          runbook_url: docs/operating/alerts.md#timbalaflood
+
+      - alert: TimbalaSeriesLimitNear
+        expr: max by (instance) (timbala_series_limit_use_ratio > 0.8)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} sees a tenant or a metric above 80 % of its limit.'
+          runbook_url: docs/operating/alerts.md#timbalaserieslimitnear
+
+  - name: timbala-cluster
+    rules:
+      - alert: TimbalaMemberDead
+        expr: max by (cluster_id) (timbala_cluster_info and on (instance) timbala_cluster_members_dead > 0)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A member of cluster {{ $labels.cluster_id }} does not respond.
+          runbook_url: docs/operating/alerts.md#timbalamemberdead
+
+      - alert: TimbalaNoNodeToSpare
+        expr: |
+          max by (cluster_id) (
+            timbala_cluster_info
+            and on (instance) (timbala_cluster_tolerance < 2 and on (instance) timbala_cluster_members{state="active"} > 1)
+          )
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: The failure of one more node would disturb cluster {{ $labels.cluster_id }}.
+          runbook_url: docs/operating/alerts.md#timbalanonodetospare
+
+      - alert: TimbalaAnswersIncomplete
+        expr: max by (instance) (rate(timbala_cluster_read_warned_total[2m]) > 0)
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Answers of {{ $labels.instance }} may lack samples.
+          runbook_url: docs/operating/alerts.md#timbalaanswersincomplete
+
+      - alert: TimbalaCopiesMissing
+        expr: max by (cluster_id) (timbala_cluster_info and on (instance) timbala_cluster_losses > 0)
+        for: 3h
+        labels:
+          severity: warning
+        annotations:
+          summary: The copies of a lost data directory of cluster {{ $labels.cluster_id }} are not complete.
+          runbook_url: docs/operating/alerts.md#timbalacopiesmissing
+
+      - alert: TimbalaRepairStalled
+        expr: |
+          max by (instance) (
+            timbala_cluster_marks_due > 0
+            and rate(timbala_cluster_repair_marks_cleared_total[1h]) == 0
+          )
+        for: 6h
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} makes no progress with comparing its copies.'
+          runbook_url: docs/operating/alerts.md#timbalarepairstalled
+
+      - alert: TimbalaPeerUnreachable
+        expr: |
+          max by (instance, peer) (
+            timbala_peer_connected{class="control"} == 0
+            and on (instance) timbala_cluster_members_dead == 0
+            and on (instance, peer) label_replace(timbala_cluster_marks_waiting, "peer", "$1", "owner", "(.*)")
+          )
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has no connection to {{ $labels.peer }}, which is alive.'
+          runbook_url: docs/operating/alerts.md#timbalapeerunreachable
+
+      - alert: TimbalaMemberBusy
+        expr: max by (instance) (rate(timbala_peer_appends_refused_total[5m]) > 0)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} is too slow for the samples of other members.'
+          runbook_url: docs/operating/alerts.md#timbalamemberbusy
+
+      - alert: TimbalaClockWrong
+        expr: max by (node) (abs(timbala_cluster_clock_offset_seconds) > 10)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The clock of {{ $labels.node }} is more than 10 s off.
+          runbook_url: docs/operating/alerts.md#timbalaclockwrong
+
+  - name: timbala-rules
+    rules:
+      - alert: TimbalaRulesFail
+        expr: max by (tenant, namespace, group) (rate(timbala_rule_evaluation_failures_total[10m]) > 0)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A rule of the group {{ $labels.group }} fails.
+          runbook_url: docs/operating/alerts.md#timbalarulesfail
+
+      - alert: TimbalaRulesMissed
+        expr: |
+          max by (tenant, namespace, group) (
+            rate(timbala_rule_slots_missed_total[10m]) > 0
+            or rate(timbala_rule_slots_failed_total[10m]) > 0
+          )
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The group {{ $labels.group }} is not evaluated in time.
+          runbook_url: docs/operating/alerts.md#timbalarulesmissed
+
+      - alert: TimbalaAlertsNotSent
+        expr: |
+          max by (instance, alertmanager) (
+            rate(timbala_notifications_errors_total[5m]) > 0
+            or rate(timbala_notifications_dropped_total[5m]) > 0
+          )
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} cannot send alerts to {{ $labels.alertmanager }}.'
+          runbook_url: docs/operating/alerts.md#timbalaalertsnotsent
+
+  - name: timbala-backups
+    rules:
+      - alert: TimbalaBackupTooOld
+        expr: max by (instance) (abs(time() - timbala_backup_last_success_seconds) > 2 * timbala_backup_interval_seconds)
+        for: 1h
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} knows no backup from the last two intervals.'
+          runbook_url: docs/operating/alerts.md#timbalabackuptooold
+
+      - alert: TimbalaBackupsFail
+        expr: max by (instance) (increase(timbala_backup_failures_total[3h]) > 2)
+        labels:
+          severity: warning
+        annotations:
+          summary: Backups or prunes of {{ $labels.instance }} keep failing.
+          runbook_url: docs/operating/alerts.md#timbalabackupsfail
+
+      - alert: TimbalaBackupProblem
+        expr: max by (instance) (timbala_backup_problems > 0)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Backups of {{ $labels.instance }} succeed, but samples are missing or old backups stay.
+          runbook_url: docs/operating/alerts.md#timbalabackupproblem
+
+      - alert: TimbalaBucketAway
+        expr: max by (instance) (timbala_bucket_up == 0)
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} cannot read old samples from its bucket.'
+          runbook_url: docs/operating/alerts.md#timbalabucketaway
+
+      - alert: TimbalaPartUnavailable
+        expr: max by (instance) (timbala_parts_unavailable > 0)
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The bucket has lost old samples of {{ $labels.instance }}.'
+          runbook_url: docs/operating/alerts.md#timbalapartunavailable
+
+      - alert: TimbalaBucketWorkFails
+        expr: max by (instance) (increase(timbala_bucket_work_failures_total[90m]) > 0)
+        for: 2h
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} cannot move parts to its bucket, or remove objects.'
+          runbook_url: docs/operating/alerts.md#timbalabucketworkfails

@@ -1,0 +1,173 @@
+// Releases of the chart in a real API server: what Kubernetes admits, and what an upgrade may change.
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { after, before, suite, test } from 'node:test';
+import { lastReleaseVersion, unpackRelease } from '../support/last-release.ts';
+import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
+import { ApiServer, withoutApiServer } from './api-server.ts';
+import { chartPage, earlierValues, keylessIngress, laterValues, secured, zones } from './chart-values.ts';
+import { helm, type Manifest, type PodSpec, withoutHelm } from './helm.ts';
+
+interface UpgradeOptions {
+  readonly chart?: string;
+  readonly isReusing?: boolean;
+}
+
+/** The release `timbala`, alone in a namespace. */
+class Release {
+  static #count = 0;
+  readonly #server: ApiServer;
+  readonly #namespace = `team-${++Release.#count}`;
+
+  private constructor(server: ApiServer) {
+    this.#server = server;
+  }
+
+  static async prepare(server: ApiServer): Promise<Release> {
+    const release = new Release(server);
+    await server.addNamespace(release.#namespace);
+    return release;
+  }
+
+  #helm(values: object, { chart, isReusing }: UpgradeOptions = {}): ReturnType<typeof helm> {
+    // Without either, Helm would reuse the values if there are no new ones.
+    const earlier = isReusing ? '--reuse-values' : '--reset-values';
+    const words = ['upgrade', '--install', `--namespace=${this.#namespace}`, earlier, 'timbala'];
+    return helm(words, values, { chart, variables: this.#server.variables });
+  }
+
+  /** Installs or upgrades. Returns the notes. */
+  apply(values: object, options?: UpgradeOptions): string {
+    const { status, stdout, stderr } = this.#helm(values, options);
+    assert.deepEqual([status, stderr], [0, '']);
+    return stdout;
+  }
+
+  async assertRefuses(values: object, reason: RegExp): Promise<void> {
+    const specs = async (): Promise<unknown> => (await this.sets()).map(({ metadata, spec }) => [metadata.name, spec]);
+    const earlier = await specs();
+    const { status, stderr } = this.#helm(values);
+    assert.equal(status, 1);
+    assert.match(stderr, reason);
+    assert.deepEqual(await specs(), earlier);
+  }
+
+  async sets(): Promise<Manifest[]> {
+    return JSON.parse(await this.#server.ask(`/apis/apps/v1/namespaces/${this.#namespace}/statefulsets`)).items;
+  }
+
+  /** The first pod as the server would store it. Like the controller, this adds the claim. Rejects if it is not admitted. */
+  async pod(changes: object = {}): Promise<PodSpec> {
+    const [set = assert.fail('there is no StatefulSet')] = await this.sets();
+    const { spec } = set.spec.template;
+    const volumes = [...(spec.volumes ?? []), { name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+    const pod = { metadata: { name: 'first' }, spec: { ...spec, volumes, ...changes } };
+    const path = `/api/v1/namespaces/${this.#namespace}/pods?dryRun=All`;
+    return JSON.parse(await this.#server.ask(path, pod)).spec;
+  }
+}
+
+suite('releases in an API server', { skip: withoutHelm || withoutApiServer }, () => {
+  let server: ApiServer;
+  let earlierFolder: string;
+  const earlierChart = (): string => join(earlierFolder, 'deploy', 'chart');
+  const hasToken = async (release: Release): Promise<boolean> =>
+    (await release.pod()).volumes?.some(({ name }) => name.startsWith('kube-api-access')) ?? false;
+
+  before(async () => {
+    server = new ApiServer();
+    earlierFolder = temporaryDirectory('chart');
+    unpackRelease(lastReleaseVersion, earlierFolder, 'deploy/chart');
+    await server.start();
+    for (const kind of ['ServiceMonitor', 'PrometheusRule']) await server.addKind('monitoring.coreos.com', kind);
+    await server.ask('/apis/scheduling.k8s.io/v1/priorityclasses', { metadata: { name: 'high' }, value: 1 });
+  });
+
+  after(async () => {
+    await server.close();
+    removeDirectory(earlierFolder);
+  });
+
+  test('pods are admitted at the level restricted, and have no token', async () => {
+    const release = await Release.prepare(server);
+    assert.doesNotMatch(release.apply({}), /WARNING/);
+    assert.equal(await hasToken(release), false);
+    await assert.rejects(release.pod({ securityContext: {} }), /violates PodSecurity/);
+
+    release.apply(laterValues);
+    assert.deepEqual([(await release.pod()).serviceAccountName, await hasToken(release)], ['timbala', false]);
+    release.apply({ serviceAccount: { create: true, automountToken: true } });
+    assert.equal(await hasToken(release), true);
+  });
+
+  test('a release of the last version upgrades with its values, also by --reuse-values', async () => {
+    for (const values of [{}, { ...earlierValues, pod: { ...earlierValues.pod, serviceAccountName: 'default' } }]) {
+      const release = await Release.prepare(server);
+      const kept = async (): Promise<unknown> => {
+        const changing = new Set(['automountServiceAccountToken', 'lifecycle', 'volumeMounts', 'volumes']);
+        return JSON.parse(JSON.stringify(await release.pod(), (key, value) => (changing.has(key) ? undefined : value)));
+      };
+      release.apply(values, { chart: earlierChart() });
+      const earlier = await kept();
+      release.apply({}, { isReusing: true });
+      assert.deepEqual(await kept(), earlier);
+      release.apply(values);
+      assert.deepEqual(await kept(), earlier);
+      assert.equal(await hasToken(release), 'pod' in values, 'an account that was named keeps its token');
+    }
+  });
+
+  test('an Ingress with a log-in needs the gossip key, but a release that lacks it upgrades', async () => {
+    const release = await Release.prepare(server);
+    await release.assertRefuses(keylessIngress, /no browser could log in.*security.gossipKeyFile/);
+    release.apply(keylessIngress, { chart: earlierChart() });
+    assert.match(release.apply(keylessIngress), /WARNING: without security.gossipKeyFile/);
+  });
+
+  test('zones are turned neither on nor off, and removing several members gets a warning', async () => {
+    const plain = await Release.prepare(server);
+    plain.apply({ replicas: 6 });
+    await plain.assertRefuses(zones, /zones: all pods of timbala would be replaced/);
+    assert.doesNotMatch(plain.apply({ replicas: 5 }), /WARNING/);
+    assert.match(plain.apply({}), /WARNING: this upgrade removes timbala-3, timbala-4 at once/);
+
+    const zoned = await Release.prepare(server);
+    const four = [...zones.zones, 'west-d'];
+    zoned.apply({ zones: four, replicas: 16 });
+    await zoned.assertRefuses({}, /zones: all pods of timbala-west-a, timbala-west-b/);
+    await zoned.assertRefuses({ zones: ['a', 'b', 'c'] }, /would be replaced/);
+    assert.doesNotMatch(zoned.apply({ zones: four, replicas: 12 }), /WARNING/);
+    assert.equal(zoned.apply({ zones: four, replicas: 4 }).match(/removes (timbala-west-.)-1, \1-2 at/g)?.length, 4);
+    assert.match(zoned.apply(zones), /WARNING: this upgrade removes timbala-west-d-0 at once/);
+  });
+
+  test('too little memory is refused, and a retention that outgrows the volume gets a warning', async () => {
+    const release = await Release.prepare(server);
+    // Kubernetes stores this size as 1536Gi, and lets no upgrade change it.
+    const volume = { size: '1.5Ti' };
+    assert.doesNotMatch(release.apply({ volume, retention: '5y,1.4TB' }), /WARNING/);
+    await release.assertRefuses({ volume, memory: '256Mi' }, /memory: a node needs at least 384Mi/);
+    assert.match(release.apply({ volume, retention: '5y,2TB' }), /WARNING: the retention 5y,2TB does not fit .* 1.5Ti/);
+  });
+
+  test('the certificate of the manual has the address and the names in the notes', async () => {
+    const notes = (await Release.prepare(server)).apply(secured);
+    const covered = Array.from(chartPage.matchAll(/DNS:([\w.-]+)/g), ([, name]) => name);
+    assert.deepEqual(notes.match(/(?<=https:\/\/)[\w.-]+/g), covered.slice(0, 1));
+    assert.deepEqual(/these names: (.*)/.exec(notes)?.[1]?.split(', '), covered);
+  });
+
+  // Last, because it changes the server.
+  test('OpenShift chooses the user, unless the files are already those of ours', async () => {
+    const [running, fresh] = [await Release.prepare(server), await Release.prepare(server)];
+    await server.addKind('security.openshift.io', 'SecurityContextConstraint');
+    running.apply({}, { chart: earlierChart() });
+    running.apply({});
+    assert.equal((await running.pod()).securityContext.runAsUser, 1000);
+    for (const step of ['install', 'upgrade']) {
+      fresh.apply({});
+      const fields = Object.keys((await fresh.pod()).securityContext);
+      assert.deepEqual(fields.sort(), ['fsGroupChangePolicy', 'runAsNonRoot', 'seccompProfile'], step);
+    }
+  });
+});
