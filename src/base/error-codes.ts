@@ -58,4 +58,4 @@ export type SystemCode =
   | `ERR_${string}`
   | `ZSTD_${string}`
   | `E${'ACCES' | 'ADDRNOTAVAIL' | 'AFNOSUPPORT' | 'AGAIN' | 'CONNRESET' | 'DQUOT' | 'EXIST'}`
-  | `E${'ISDIR' | 'NOENT' | 'NOSPC' | 'INVAL' | 'NOTSUP' | 'NOTDIR' | 'PERM' | 'ROFS'}`;
+  | `E${'ISDIR' | 'NODATA' | 'NOENT' | 'NOSPC' | 'INVAL' | 'NOTFOUND' | 'NOTSUP' | 'NOTDIR' | 'PERM' | 'ROFS'}`;

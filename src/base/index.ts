@@ -10,5 +10,5 @@ export { type Handlers, RpcPeer, type Served, Transferred } from './rpc.ts';
 export { SeededRandom } from './random.ts';
 export { runWithoutPause, type Steps } from './steps.ts';
 export { type Attributes, Span, Trace } from './trace.ts';
-export { withoutPassword } from './urls.ts';
+export { proxyUrlForm, proxyUrlOf, withoutPassword } from './urls.ts';
 export { dayMs, gib, hourMs, kib, mib, minuteMs, retentionText, secondMs, weekMs, yearMs } from './units.ts';

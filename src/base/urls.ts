@@ -7,3 +7,16 @@
 export function withoutPassword(url: string): string {
   return url.replace(/^(\s*(?:[a-z]+:\/\/|https?:\/?)).*@/is, '$1');
 }
+
+export const proxyUrlForm =
+  'of the form http://HOST:PORT, or https://, with NAME:PASSWORD@ before the host for a log-in. ' +
+  'In a password, write /, ? and # as %2F, %3F and %23. SOCKS is not supported';
+
+/** Without a scheme it has `http`. Undefined if the text is not of `proxyUrlForm`. */
+export function proxyUrlOf(text: string): URL | undefined {
+  const url = URL.parse(text.includes('://') ? text : `http://${text.trim()}`);
+  // With an `@` after the host, the beginning of a password would be taken for the port, and be shown.
+  return url && /^https?:$/.test(url.protocol) && !`${url.pathname}${url.search}${url.hash}`.includes('@')
+    ? url
+    : undefined;
+}

@@ -1,7 +1,13 @@
 // Requests of commands to the JSON API of a running node.
 import { TimbalaError } from '../base/index.ts';
-import { requestHttp } from '../node/index.ts';
-import { answerFailure, type AskedNode, codedErrorIn, connectionFailure, failureText } from './asked-node.ts';
+import {
+  answerFailure,
+  type AskedNode,
+  codedErrorIn,
+  connectionFailure,
+  failureText,
+  requestNode,
+} from './asked-node.ts';
 
 /**
  * Returns `data` of the answer. With a `body` it is a POST, which needs `role`. Throws CLUSTER_NOT_REACHED, and the errors of the node with
@@ -16,11 +22,11 @@ export async function askApi<Data>(
   const isForm = body instanceof URLSearchParams;
   const posted = body && {
     method: 'POST',
-    headers: { ...node.headers, 'content-type': isForm ? 'application/x-www-form-urlencoded' : 'application/json' },
+    headers: { 'content-type': isForm ? 'application/x-www-form-urlencoded' : 'application/json' },
     body: Buffer.from(isForm ? body.toString() : JSON.stringify(body)),
   };
   const notReached = (text: string): TimbalaError => new TimbalaError('CLUSTER_NOT_REACHED', `${node.url}: ${text}`);
-  const { status, text } = await requestHttp(`${node.url}/api/v1/${path}`, posted ?? { headers: node.headers })
+  const { status, text } = await requestNode(node, `/api/v1/${path}`, posted)
     .then(async (response) => ({ status: response.status, text: await response.text() }))
     .catch((error: unknown) => {
       throw notReached(failureText(node, connectionFailure(error)));

@@ -1,15 +1,17 @@
-// The node to which a `timbala` command connects: its URL and log-in, and why a request to it has failed.
+// The node to which a `timbala` command connects: its URL, log-in and certificates, and why a request to it has failed. No proxy is taken.
 import { errorMessage, receivedCode, TimbalaError } from '../base/index.ts';
-import { httpAddressVariable } from './command-options.ts';
+import { type OutgoingRequest, readTlsFiles, requestHttp } from '../node/index.ts';
+import { httpAddressVariable, tlsVariables } from './command-options.ts';
 
 export interface AskedNode {
   /** Without user and password. */
   readonly url: string;
   readonly host: string;
   readonly headers: Readonly<Record<string, string>>;
+  readonly tls: OutgoingRequest['tls'];
 }
 
-/** Throws CLUSTER_NOT_REACHED if the address is invalid. */
+/** Throws CLUSTER_NOT_REACHED if the address is invalid, or a file for TLS is unfit. */
 export function nodeAt(address: string): AskedNode {
   const text = /^https?:\/\//i.test(address) ? address : `http://${address}`;
   let url: URL;
@@ -24,7 +26,21 @@ export function nodeAt(address: string): AskedNode {
   }
   const encoded = Buffer.from(credentials).toString('base64');
   const headers = credentials === ':' ? {} : { authorization: `Basic ${encoded}` };
-  return { url: `${url.origin}${url.pathname.replace(/\/$/, '')}`, host: url.host, headers };
+  // The address wins, because the two nodes of a comparison may need different files.
+  const fileOf = (name: keyof typeof tlsVariables): string | undefined =>
+    url.searchParams.get(name) ?? process.env[tlsVariables[name]];
+  const files = { caFile: fileOf('ca_file'), certFile: fileOf('cert_file'), keyFile: fileOf('key_file') };
+  const tls = url.protocol === 'https:' ? readTlsFiles(files, 'CLUSTER_NOT_REACHED') : undefined;
+  return { url: `${url.origin}${url.pathname.replace(/\/$/, '')}`, host: url.host, headers, tls };
+}
+
+/** As `requestHttp`, with the log-in and the certificates for this node. `path` begins with a slash. */
+export function requestNode(
+  { url, headers, tls }: AskedNode,
+  path: string,
+  request: OutgoingRequest = {},
+): Promise<Response> {
+  return requestHttp(url + path, { ...request, headers: { ...headers, ...request.headers }, tls });
 }
 
 /** Why a request has failed. */
@@ -35,13 +51,13 @@ export interface RequestFailure {
 }
 
 const clientCertificateRemedy =
-  'the node seems to demand a certificate of the client, and commands have none. Use a proxy that has one, or set ' +
-  'client_auth_type: VerifyClientCertIfGiven and add a user';
+  `the node seems to demand a certificate of the client. Set ${tlsVariables.cert_file} and ${tlsVariables.key_file} ` +
+  'to the files of one that its client_ca_file and client_allowed_sans accept';
 
 const tlsRemedies: readonly (readonly [code: RegExp, remedy: string])[] = [
   [
     /SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)|CERT_UNTRUSTED/,
-    'TLS: the certificate of the node is not trusted. Set NODE_EXTRA_CA_CERTS to the file of its certificate authority',
+    `TLS: the certificate of the node is not trusted. Set NODE_EXTRA_CA_CERTS or ${tlsVariables.ca_file} to the file of its authority`,
   ],
   [/ALTNAME_INVALID/, 'TLS: use a name of the node that its certificate has, or add this name to the certificate'],
   [/CERT_HAS_EXPIRED|CERT_NOT_YET_VALID/, 'TLS: renew the certificate of the node, or correct the clock here'],
@@ -49,7 +65,7 @@ const tlsRemedies: readonly (readonly [code: RegExp, remedy: string])[] = [
     /WRONG_VERSION_NUMBER|wrong version number|packet length too long/i,
     'this port has no TLS. Use http://, not https://',
   ],
-  [/certificate.required|bad.certificate|handshake.failure/i, `TLS: ${clientCertificateRemedy}`],
+  [/certificate.required|bad.certificate|handshake.failure|unknown.ca/i, `TLS: ${clientCertificateRemedy}`],
   [/ERR_SSL|ERR_TLS|CERT_|EPROTO/, 'TLS: check tls_server_config in the web configuration file of the node'],
 ];
 

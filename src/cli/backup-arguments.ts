@@ -108,7 +108,8 @@ const documents: OptionTable = {
 };
 const ends =
   'A and B are each HOST:PORT or the URL of a running node, which stands for its cluster, or the place of backups: s3://BUCKET/PREFIX\n' +
-  'or a directory, with #NAME for another than the newest. env:VARIABLE keeps a URL with a password off the command line.';
+  'or a directory, with #NAME for another than the newest. env:VARIABLE keeps a URL with a password off the command line.\n' +
+  'If a node demands a certificate, end its URL with ?cert_file=FILE&key_file=FILE.';
 
 const syntaxes: Readonly<Record<string, Syntax>> = {
   backup: {

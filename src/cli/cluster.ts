@@ -1,10 +1,10 @@
 // `timbala cluster …`: sends a request to a running node, and describes its answer.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { retentionText, secondMs, TimbalaError } from '../base/index.ts';
-import { requestHttp, SystemClock } from '../node/index.ts';
+import { SystemClock } from '../node/index.ts';
 import { type ClusterStatusPage, mayStop } from '../server/index.ts';
 import type { ClusterCommand } from './arguments.ts';
-import { type AskedNode, connectionFailure, failureText, nodeAt } from './asked-node.ts';
+import { type AskedNode, connectionFailure, failureText, nodeAt, requestNode } from './asked-node.ts';
 import { tableRows } from './table.ts';
 
 /** Returns the text to print. Throws CLUSTER_NOT_REACHED, CLUSTER_REFUSED, CLUSTER_NEEDS_NODE. */
@@ -74,7 +74,7 @@ async function request(
 ): Promise<{ url: string; response: Response; body: string }> {
   const url = `${node.url}/${path}`;
   try {
-    const response = await requestHttp(url, { method, headers: node.headers, signal: AbortSignal.timeout(timeoutMs) });
+    const response = await requestNode(node, `/${path}`, { method, signal: AbortSignal.timeout(timeoutMs) });
     return { url, response, body: await response.text() };
   } catch (cause) {
     throw new TimbalaError('CLUSTER_NOT_REACHED', `${url}: ${failureText(node, connectionFailure(cause))}`);

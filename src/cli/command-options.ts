@@ -11,9 +11,17 @@ export type OptionTable = Readonly<Record<string, readonly [placeholder: string,
  */
 export const httpAddressVariable = 'TIMBALA_HTTP_ADDR';
 
+/** The files for a node with HTTPS, by the parameters of its address that replace them. */
+export const tlsVariables = {
+  ca_file: 'TIMBALA_NODE_CA_FILE',
+  cert_file: 'TIMBALA_CLIENT_CERT_FILE',
+  key_file: 'TIMBALA_CLIENT_KEY_FILE',
+} as const;
+
 export const httpAddressOption: OptionTable[string] = [
   'HOST:PORT',
-  `the running node, by default localhost:9080. With a log-in, set ${httpAddressVariable}=https://NAME:PASSWORD@HOST:PORT instead`,
+  `the running node, by default localhost:9080. With a log-in, set ${httpAddressVariable}=https://NAME:PASSWORD@HOST:PORT instead.\n` +
+    `      If it demands a certificate, set ${tlsVariables.cert_file} and ${tlsVariables.key_file}`,
 ];
 
 export type Environment = Readonly<Record<string, string | undefined>>;

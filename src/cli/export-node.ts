@@ -1,7 +1,7 @@
 // The requests of `timbala export` to a running node. They are repeated while the node is busy or restarts.
 import { minuteMs, present, secondMs, TimbalaError } from '../base/index.ts';
 import type { ExportNode } from '../export/index.ts';
-import { type OutgoingRequest, requestHttp } from '../node/index.ts';
+import type { OutgoingRequest } from '../node/index.ts';
 import type { Clock } from '../ports/index.ts';
 import {
   answerFailure,
@@ -10,6 +10,7 @@ import {
   errorIn,
   failureText,
   type RequestFailure,
+  requestNode,
 } from './asked-node.ts';
 
 const patienceMs = 5 * minuteMs;
@@ -36,7 +37,7 @@ export function exportNodeAt(node: AskedNode, { clock, isPartial, warn }: Export
     for (;;) {
       let failure: RequestFailure;
       try {
-        const response = await requestHttp(`${node.url}/api/v1/${path}`, init);
+        const response = await requestNode(node, `/api/v1/${path}`, init);
         if (response.ok) return await take(response);
         const body = await response.text();
         if (response.status === 422) throw new TimbalaError('EXPORT_TOO_LARGE', errorIn(body));
@@ -59,7 +60,7 @@ export function exportNodeAt(node: AskedNode, { clock, isPartial, warn }: Export
       form.set('partial_response', String(isPartial));
       const { data, warnings = [] } = await ask(
         `${path}?${form.toString()}`,
-        { headers: node.headers },
+        {},
         async (response) =>
           (await response.json()) as { readonly data: unknown; readonly warnings?: readonly string[] },
       );
@@ -68,7 +69,7 @@ export function exportNodeAt(node: AskedNode, { clock, isPartial, warn }: Export
       return data;
     },
     stream: async (body) => {
-      const headers = { ...node.headers, 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' };
+      const headers = { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' };
       const init = { method: 'POST', headers, body };
       const answer = await ask(`read?partial_response=${isPartial}`, init, async (response) => response.body);
       hasGivenSamples = true;

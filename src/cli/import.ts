@@ -15,8 +15,7 @@ import {
   type Sending,
   type SendWrite,
 } from '../import/index.ts';
-import { requestHttp } from '../node/index.ts';
-import { type AskedNode, nodeAt } from './asked-node.ts';
+import { type AskedNode, nodeAt, requestNode } from './asked-node.ts';
 import type { ImportCommand } from './import-arguments.ts';
 import { assumptionsText, inFolder, planText, timeText } from './import-plan.ts';
 import { count, Progress, type ProgressPorts, type ProgressState } from './progress.ts';
@@ -70,9 +69,9 @@ function demandSamples(plan: ImportPlan, path: string): void {
 }
 
 /** The node's `--replica-labels`. Empty if it does not tell them, as to a user who may only write. */
-async function replicaLabelsOf({ url, headers }: AskedNode): Promise<string[]> {
+async function replicaLabelsOf(node: AskedNode): Promise<string[]> {
   try {
-    const response = await requestHttp(`${url}/api/v1/status/flags`, { headers });
+    const response = await requestNode(node, '/api/v1/status/flags');
     const { data } = (await response.json()) as { readonly data?: Readonly<Record<string, string>> };
     return data?.['replica-labels']?.match(/[^\s,]+/g) ?? [];
   } catch {

@@ -4,7 +4,10 @@ import type { ObjectPlace, SettingChecks } from '../ports/index.ts';
 import type { CommandOptions, OptionTable } from './command-options.ts';
 
 export const objectOptions: OptionTable = {
-  's3-endpoint': ['URL', 'the server of an s3:// address; by default AWS_ENDPOINT_URL, or Amazon S3'],
+  's3-endpoint': [
+    'URL',
+    'the server of an s3:// address, without the name of the bucket; by default AWS_ENDPOINT_URL, or Amazon S3',
+  ],
   's3-region': ['NAME', 'by default AWS_REGION, or us-east-1'],
   's3-credentials-file': ['FILE', 'has the keys; by default they are AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'],
   's3-credentials': ['aws', 'gets the keys as the tools of AWS do, also from the role of the machine or the pod'],
@@ -12,6 +15,8 @@ export const objectOptions: OptionTable = {
     'FILE',
     'the certificate of the authority that has signed that of the server; by default AWS_CA_BUNDLE',
   ],
+  's3-cert-file': ['FILE', 'a certificate of the client, if the server demands one'],
+  's3-key-file': ['FILE', 'the private key of that certificate'],
 };
 
 /** Throws COMMAND_INVALID. */
@@ -22,6 +27,8 @@ export function objectPlace(url: string, options: CommandOptions): ObjectPlace {
     region: options.one('s3-region'),
     credentialsFile: options.one('s3-credentials-file'),
     caFile: options.one('s3-ca-file'),
+    certFile: options.one('s3-cert-file'),
+    keyFile: options.one('s3-key-file'),
     credentials: options.choice('s3-credentials', ['aws']),
   };
 }
@@ -34,6 +41,8 @@ export function objectArguments(urlOption: string, place: ObjectPlace): string[]
     's3-region': place.region,
     's3-credentials-file': place.credentialsFile,
     's3-ca-file': place.caFile,
+    's3-cert-file': place.certFile,
+    's3-key-file': place.keyFile,
     's3-credentials': place.credentials,
   };
   return Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : `--${name}=${value}`));

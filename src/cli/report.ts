@@ -4,8 +4,16 @@
 // Status pages quote selectors, labels, and errors of files and other servers. So texts are kept by a list of their fields: that of
 // a new field stays out until it is added here.
 import { errorMessage, secondMs, TimbalaError } from '../base/index.ts';
-import { requestHttp, writeTextFile } from '../node/index.ts';
-import { answerFailure, type AskedNode, connectionFailure, errorIn, failureText, nodeAt } from './asked-node.ts';
+import { writeTextFile } from '../node/index.ts';
+import {
+  answerFailure,
+  type AskedNode,
+  connectionFailure,
+  errorIn,
+  failureText,
+  nodeAt,
+  requestNode,
+} from './asked-node.ts';
 import type { ProgressPorts } from './progress.ts';
 import type { ReportCommand } from './report-arguments.ts';
 import { tarChunks } from './tar.ts';
@@ -86,7 +94,7 @@ const profile = (file: string, name: string, seconds: number): Item => ({
 /** Throws an error that says why, and what to do. */
 async function fetchItem(node: AskedNode, { path, contentOf, seconds }: Item): Promise<Uint8Array> {
   const signal = AbortSignal.timeout(patienceMs + (seconds ?? 0) * secondMs);
-  const { status, body } = await requestHttp(node.url + path, { headers: node.headers, signal })
+  const { status, body } = await requestNode(node, path, { signal })
     .then(async (response) => ({ status: response.status, body: Buffer.from(await response.arrayBuffer()) }))
     .catch((error: unknown) => {
       throw new Error(signal.aborted ? 'no answer in time' : failureText(node, connectionFailure(error)));

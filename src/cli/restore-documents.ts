@@ -121,7 +121,7 @@ function leftOutText(leftOut: ReadonlyMap<string, string>, command: TransferActi
     ...(typeof command.origin === 'string' ? [] : objectArguments('from', command.origin.place)),
     ...(origin instanceof SavedOrigin ? [`--backup=${origin.list.name}`] : []),
     // An address with a password is in a variable, or must not be shown.
-    ...('authorization' in headers ? [] : [`--http-addr=${url}`]),
+    ...('authorization' in headers ? [] : [`--http-addr=${url}${/\?.*/.exec(command.httpAddress)?.[0] ?? ''}`]),
     `--document=${leftOut.has(limitsName) ? limitsName : leftOut.keys().next().value}`,
   ];
   lines.push(

@@ -1,7 +1,6 @@
 // Sends the calls of backups to a running node over HTTP.
 import { RunningStore } from '../backup/index.ts';
 import { TimbalaError } from '../base/index.ts';
-import { requestHttp } from '../node/index.ts';
 import type { Clock, Random } from '../ports/index.ts';
 import {
   answerFailure,
@@ -10,6 +9,7 @@ import {
   failureText,
   nodeAt,
   type RequestFailure,
+  requestNode,
 } from './asked-node.ts';
 
 /** Throws CLUSTER_NOT_REACHED if the address is invalid. */
@@ -22,9 +22,9 @@ export function connectRunning(httpAddress: string, clock: Clock, random: Random
       ? new TimbalaError('SPAN_LOST', `${node.url}: ${failure.reason}`)
       : new TimbalaError('CLUSTER_NOT_REACHED', `${node.url}: ${failureText(node, failure)}`);
   const send = async (message: Uint8Array, isChange: boolean): Promise<Uint8Array> => {
-    const headers = { ...node.headers, 'content-type': 'application/octet-stream' };
-    const url = `${node.url}/api/v1/${isChange ? 'admin/restore' : 'backup'}`;
-    const { status, type, body } = await requestHttp(url, { method: 'POST', headers, body: message })
+    const headers = { 'content-type': 'application/octet-stream' };
+    const path = `/api/v1/${isChange ? 'admin/restore' : 'backup'}`;
+    const { status, type, body } = await requestNode(node, path, { method: 'POST', headers, body: message })
       .then(async (response) => ({
         status: response.status,
         type: response.headers.get('content-type'),

@@ -2,7 +2,6 @@
 // The command would then read or change the tenant `default`. So it first asks which tenant the node has taken.
 import { TimbalaError } from '../base/index.ts';
 import { defaultTenant } from '../model/index.ts';
-import { requestHttp } from '../node/index.ts';
 import {
   answerFailure,
   type AskedNode,
@@ -10,6 +9,7 @@ import {
   failureText,
   nodeAt,
   type RequestFailure,
+  requestNode,
 } from './asked-node.ts';
 
 const tenantHeader = 'x-scope-orgid';
@@ -20,8 +20,8 @@ export async function tenantsAt(node: AskedNode): Promise<readonly string[]> {
     throw new TimbalaError('CLUSTER_NOT_REACHED', `${node.url}: ${failureText(node, failure)}`);
   };
   // Any route of tenants will do. The answer names them even if the user has no role for it.
-  const response = await requestHttp(`${node.url}/api/v1/format_query?query=1`, { headers: node.headers }).catch(
-    (error: unknown) => failed(connectionFailure(error)),
+  const response = await requestNode(node, '/api/v1/format_query?query=1').catch((error: unknown) =>
+    failed(connectionFailure(error)),
   );
   const text = await response.text();
   if (response.status === 401) failed(answerFailure(node, response.status, text, 'read'));

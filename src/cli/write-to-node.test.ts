@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
-import { globalAgent } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { suite, test, type TestContext } from 'node:test';
@@ -88,7 +87,7 @@ suite('a refusal by TLS', { skip: hasOpenssl ? false : 'SKIPPED, NOT PROVED: no 
     await assert.rejects(write(host), /if the node has TLS, use https:\/\/127/);
     await assert.rejects(write(`https://${await startNode(t, '')}`), /this port has no TLS/);
 
-    globalAgent.options.ca = certificates.read('ca.crt');
+    process.env['TIMBALA_NODE_CA_FILE'] = path('ca.crt');
     await write(`https://${host}`);
     await assert.rejects(write(`https://${await startNode(t, section('other'))}`), /a name of the node that its cert/);
     const demand = `client_auth_type: RequireAndVerifyClientCert, client_ca_file: ${path('ca.crt')}`;

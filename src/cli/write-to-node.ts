@@ -1,10 +1,16 @@
 // Sends write requests to a running node, and repeats them while it is busy or restarts. They need the role `write`
 // only.
 import { minuteMs, secondMs, TimbalaError } from '../base/index.ts';
-import { requestHttp } from '../node/index.ts';
 import type { Clock } from '../ports/index.ts';
 import type { WriteRejection } from '../server/index.ts';
-import { answerFailure, type AskedNode, connectionFailure, failureText, type RequestFailure } from './asked-node.ts';
+import {
+  answerFailure,
+  type AskedNode,
+  connectionFailure,
+  failureText,
+  type RequestFailure,
+  requestNode,
+} from './asked-node.ts';
 
 /** How long to repeat a request while the node is busy or restarts. */
 const patienceMs = 10 * minuteMs;
@@ -50,14 +56,13 @@ export async function writeToNode(
 
 async function tryWrite(node: AskedNode, body: Uint8Array, version: 1 | 2): Promise<WriteRejection[] | WriteFailure> {
   const headers = {
-    ...node.headers,
     'content-type': `application/x-protobuf${version === 2 ? ';proto=io.prometheus.write.v2.Request' : ''}`,
     'content-encoding': 'snappy',
     'x-prometheus-remote-write-version': version === 2 ? '2.0.0' : '0.1.0',
     'x-timbala-skipped-reasons': 'true',
   };
   try {
-    const response = await requestHttp(`${node.url}/api/v1/write`, { method: 'POST', headers, body });
+    const response = await requestNode(node, '/api/v1/write', { method: 'POST', headers, body });
     const { status, ok } = response;
     const text = await response.text();
     const skipped = response.headers.get('x-timbala-skipped-samples');

@@ -1,6 +1,7 @@
 // HTTP requests that a node sends itself. It does not follow redirects, so that data go only to the address that an operator has named.
-import { errorMessage, kib, secondMs, TimbalaError, withoutPassword } from '../base/index.ts';
+import { errorText, kib, TimbalaError, withoutPassword } from '../base/index.ts';
 import type { ClientOptions, DnsAddress, HttpClient, HttpClientAnswer } from '../ports/index.ts';
+import { readTlsFiles } from './outgoing/tls.ts';
 
 const bodyLengthMax = 64 * kib;
 
@@ -19,17 +20,20 @@ export class NodeHttpClient implements HttpClient {
     timeoutMs: number,
     options: ClientOptions = {},
   ): Promise<HttpClientAnswer> {
+    const [{ sendHttp }, { proxyFor, through }] = await Promise.all([loadRequests(), import('./outgoing/proxies.ts')]);
+    const tls = options.tlsFiles && /^https:/i.test(url) ? readTlsFiles(options.tlsFiles, 'HTTP_TLS') : options.tls;
+    let proxy: ReturnType<typeof proxyFor>;
     try {
-      const { sendHttp } = await loadRequests();
-      const headers = { ...options.headers, 'content-type': contentType };
-      const request = {
-        ...options.tls,
+      const target = new URL(url);
+      proxy = options.proxy && proxyFor(target, options.proxy, process.env, 'HTTP_NOT_SENT');
+      const answer = await sendHttp(target, {
         method: 'POST',
-        headers,
+        headers: { ...options.headers, 'content-type': contentType },
         body: Buffer.from(body),
         signal: AbortSignal.timeout(timeoutMs),
-      };
-      const answer = await sendHttp(new URL(url), request);
+        tls,
+        proxy,
+      });
       let text = '';
       for await (const piece of answer.setEncoding('utf8')) if ((text += piece).length >= bodyLengthMax) break;
       const given = Object.entries(answer.headers).map(([name, value]) => [name, String(value)]);
@@ -37,22 +41,13 @@ export class NodeHttpClient implements HttpClient {
     } catch (cause) {
       // A name with several addresses fails once for each.
       const reason: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
-      throw new TimbalaError('HTTP_NOT_SENT', `${withoutPassword(url)}: ${errorMessage(reason)}`, { cause });
+      throw new TimbalaError('HTTP_NOT_SENT', `${withoutPassword(url)}${through(proxy)}: ${errorText(reason)}`, {
+        cause,
+      });
     }
   }
 
   async lookUp(name: string, type: 'SRV' | 'A' | 'AAAA'): Promise<DnsAddress[]> {
-    const dns = await import('node:dns/promises');
-    try {
-      if (type === 'SRV') {
-        const records = await new dns.Resolver({ timeout: 2 * secondMs, tries: 2 }).resolveSrv(name);
-        return records.map(({ name: host, port }) => ({ host, port }));
-      }
-      // The system's resolver also knows the search domains and the hosts file.
-      const found = await dns.lookup(name, { all: true, family: type === 'A' ? 4 : 6 });
-      return found.map(({ address: host }) => ({ host }));
-    } catch (cause) {
-      throw new TimbalaError('DNS_FAILED', errorMessage(cause), { cause });
-    }
+    return await (await import('./outgoing/names.ts')).lookUp(name, type);
   }
 }

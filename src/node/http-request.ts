@@ -1,8 +1,9 @@
-// HTTP requests of commands to a node. `fetch` is of no use for them: it refuses the ports that browsers block, such as
-// 6000 and 10080, and a node may listen on any port.
-import { type IncomingMessage, request as plainRequest } from 'node:http';
+// HTTP requests whose body is at hand, and whose answer is a stream. `fetch` is of no use for them: it refuses the ports that browsers
+// block, such as 6000 and 10080, and a node may listen on any port.
+import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import { hasCode, minuteMs } from '../base/index.ts';
+import { type Route, startRequest } from './outgoing/request.ts';
 
 const idleMsMax = 5 * minuteMs;
 const redirectsMax = 5;
@@ -10,7 +11,7 @@ const redirectsMax = 5;
 const redirects = new Set([301, 302, 307, 308]);
 const withoutBody = new Set([204, 205, 304]);
 
-export interface OutgoingRequest {
+export interface OutgoingRequest extends Route {
   /** Default: GET. */
   readonly method?: string;
   /** Names in lower case. */
@@ -46,20 +47,20 @@ export async function requestHttp(address: string, request: OutgoingRequest = {}
   }
 }
 
-/** Follows no redirect. A user and a password in the URL become the log-in. Further fields of `outgoing` are options of TLS. */
-export async function sendHttp(url: URL, outgoing: OutgoingRequest): Promise<IncomingMessage> {
-  const { body, ...options } = outgoing;
-  // A node does not need the memory of TLS unless it has certificates.
-  const request = url.protocol === 'https:' ? (await import('node:https')).request : plainRequest;
-  return await new Promise((resolve, reject) => {
-    const sent = request(url, { ...options, timeout: idleMsMax }, resolve);
+/** Follows no redirect. */
+export function sendHttp(url: URL, outgoing: OutgoingRequest): Promise<IncomingMessage> {
+  const { method, headers, body, signal } = outgoing;
+  return new Promise((resolve, reject) => {
+    const sent = startRequest(url, { method, headers, signal, idleMs: idleMsMax }, outgoing);
     let isAnswered = false;
-    sent.on('response', () => (isAnswered = true));
-    sent.on('timeout', () => sent.destroy(new Error(`no answer for ${idleMsMax / minuteMs} minutes`)));
+    sent.on('response', (answer) => {
+      isAnswered = true;
+      resolve(answer);
+    });
     sent.on('error', (error) => {
       // The server may close an idle connection at the moment in which it is used again.
       if (sent.reusedSocket && !isAnswered && hasCode(error, 'ECONNRESET')) resolve(sendHttp(url, outgoing));
-      else reject(options.signal?.aborted ? options.signal.reason : error);
+      else reject(signal?.aborted ? signal.reason : error);
     });
     sent.end(body);
   });

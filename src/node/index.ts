@@ -9,6 +9,7 @@ export { type InputFile, openInputFile } from './input-file.ts';
 export { loadKernels } from './kernels.ts';
 export { PinoLog } from './log.ts';
 export { NodeNetwork } from './network.ts';
+export { readTlsFiles } from './outgoing/tls.ts';
 export { writeTextFile } from './output-file.ts';
 export {
   collectBuffersWithHeap,

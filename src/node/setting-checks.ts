@@ -1,11 +1,11 @@
 // SettingChecks, by the code that will later use the settings.
 import { readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { createSecureContext } from 'node:tls';
-import { errorMessage, hasCode, TimbalaError } from '../base/index.ts';
+import { hasCode } from '../base/index.ts';
 import { isBucketUrl, type SettingChecks } from '../ports/index.ts';
 import { parseCertificates } from './certificates.ts';
 import { directoryOf } from './objects.ts';
+import { checkKeyPair } from './outgoing/tls.ts';
 
 /** They stand for keys that come from the environment or from a role. Nothing is signed with them. */
 const anyKeys = { AWS_ACCESS_KEY_ID: 'any', AWS_SECRET_ACCESS_KEY: 'any' };
@@ -27,8 +27,9 @@ export const settingChecks: SettingChecks = {
     await S3Objects.open({ ...place, credentials }, { ...anyKeys, AWS_PROFILE: process.env['AWS_PROFILE'] });
   },
 
-  idleSettings({ url, endpoint, region, credentials, credentialsFile, caFile }) {
-    if (isBucketUrl(url) || !(endpoint || region || credentials || credentialsFile || caFile)) return undefined;
+  idleSettings({ url, endpoint, region, credentials, credentialsFile, caFile, certFile, keyFile }) {
+    if (isBucketUrl(url) || !(endpoint || region || credentials || credentialsFile || caFile || certFile || keyFile))
+      return undefined;
     let folder: string;
     try {
       folder = resolve(directoryOf(url));
@@ -41,13 +42,8 @@ export const settingChecks: SettingChecks = {
     return { folder, isInUse, remedy: `For a bucket, ${toBucket} s3://BUCKET/PREFIX. For the folder, remove them` };
   },
 
-  checkTls({ ca, cert, key }) {
-    if (ca !== undefined) parseCertificates(ca, 'the authority');
-    try {
-      createSecureContext({ cert, key });
-    } catch (cause) {
-      const what = `the certificate and its key can't be used: ${errorMessage(cause)}`;
-      throw new TimbalaError('CONFIG_FILE', `${what}; both must be in PEM format, and belong together`, { cause });
-    }
+  checkTls(tls) {
+    if (tls.ca !== undefined) parseCertificates(tls.ca, 'the authority');
+    checkKeyPair(tls, 'the certificate and its key', 'CONFIG_FILE');
   },
 };

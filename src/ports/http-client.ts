@@ -11,7 +11,7 @@ export interface HttpClientAnswer {
 
 /** Certificates and keys are PEM texts. The names are those of Node's options. */
 export interface ClientTls {
-  /** Undefined: the authorities that browsers trust. */
+  /** Is trusted alone. Undefined: the authorities of the system, and those of Node. */
   readonly ca: string | undefined;
   readonly cert: string | undefined;
   readonly key: string | undefined;
@@ -22,10 +22,30 @@ export interface ClientTls {
   readonly maxVersion: HttpTls['maxVersion'];
 }
 
+/** Paths of PEM files: the authority that alone is trusted, and the client's own certificate with its key. */
+export interface TlsFiles {
+  readonly caFile?: string | undefined;
+  readonly certFile?: string | undefined;
+  readonly keyFile?: string | undefined;
+}
+
+/** Without `url`, the variables HTTPS_PROXY, HTTP_PROXY and NO_PROXY decide. May have secrets. */
+export interface ClientProxy {
+  readonly url?: string | undefined;
+  /** For `url`, in the form of NO_PROXY. Undefined: even requests to this machine take the proxy. */
+  readonly exceptions?: string | undefined;
+  /** Sent to the proxy when it is asked for a connection to a server with HTTPS. */
+  readonly connectHeaders?: Readonly<Record<string, string[]>> | undefined;
+}
+
 export interface ClientOptions {
   /** Names are in lower case. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly tls?: ClientTls | undefined;
+  /** In place of `tls`. They are read for each request, so that new certificates apply at once. */
+  readonly tlsFiles?: TlsFiles | undefined;
+  /** Undefined: none. */
+  readonly proxy?: ClientProxy | undefined;
 }
 
 /** Only SRV records have a port. */
@@ -35,7 +55,7 @@ export interface DnsAddress {
 }
 
 export interface HttpClient {
-  /** Follows no redirect. Throws HTTP_NOT_SENT if there was no answer in time. */
+  /** Follows no redirect. Throws HTTP_NOT_SENT if there was no answer in time, and HTTP_TLS if one of `tlsFiles` is unfit. */
   post(
     url: string,
     contentType: string,

@@ -2,7 +2,15 @@ export type { AesGcm } from './cipher.ts';
 export { type Clock, sleep, type Timer, waitAtMost } from './clock.ts';
 export type { Disk, DiskEntry, DiskFile, DiskLock } from './disk.ts';
 export type { Hashes } from './hashes.ts';
-export type { ClientOptions, ClientTls, DnsAddress, HttpClient, HttpClientAnswer } from './http-client.ts';
+export type {
+  ClientOptions,
+  ClientProxy,
+  ClientTls,
+  DnsAddress,
+  HttpClient,
+  HttpClientAnswer,
+  TlsFiles,
+} from './http-client.ts';
 export type {
   BodyReservation,
   Http,

@@ -8,6 +8,7 @@
 // OBJECTS_FULL; OBJECTS_FAILED (anything else). After an error, a `put` or `remove` may still have happened.
 // OBJECTS_INVALID is a mistake in the settings, or a text that is no key.
 import { assert, hasCode, TimbalaError } from '../base/index.ts';
+import type { TlsFiles } from './http-client.ts';
 
 export interface StoredObject {
   readonly key: string;
@@ -51,15 +52,13 @@ export async function getIfThere(
 }
 
 /** A place for objects, as an operator names it. Missing settings come from the variables of AWS, or have a default. */
-export interface ObjectPlace {
+export interface ObjectPlace extends TlsFiles {
   /** `s3://BUCKET/PREFIX`, or a directory, also as `file://`. */
   readonly url: string;
   /** `{bucket}` in it stands for the bucket, which is otherwise the first name of the path. */
   readonly endpoint?: string | undefined;
   readonly region?: string | undefined;
   readonly credentialsFile?: string | undefined;
-  /** The certificate of a private authority. */
-  readonly caFile?: string | undefined;
   /** Ask the providers of AWS, also the cloud's metadata address. */
   readonly credentials?: 'aws' | undefined;
 }

@@ -417,7 +417,7 @@ export const options = {
     schema: word.transform(parseTraceUrl),
     placeholder: 'URL',
     defaultText: '',
-    help: 'endpoint that receives traces, OTLP over HTTP, such as http://collector:4318/v1/traces',
+    help: 'endpoint that receives traces, OTLP over HTTP, such as http://collector:4318/v1/traces. Certificates: docs/operating/network.md',
   },
   'log-level': {
     group: 'process',

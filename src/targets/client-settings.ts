@@ -1,7 +1,8 @@
-// How a client logs in at its targets, and how it checks their certificates, with the keys of Prometheus's HTTP clients.
+// The log-in of a client at its targets, its certificates and its proxy, with the keys of Prometheus's HTTP clients.
 import * as z from 'zod';
-import { anyText, flag, list, oneOf, optionalText, section } from '../documents/yaml/index.ts';
-import type { ClientTls } from '../ports/index.ts';
+import { proxyUrlForm, proxyUrlOf } from '../base/index.ts';
+import { anyText, flag, list, mapOf, oneOf, optionalText, section } from '../documents/yaml/index.ts';
+import type { ClientProxy, ClientTls } from '../ports/index.ts';
 
 const version = oneOf('TLS10', 'TLS11', 'TLS12', 'TLS13').optional();
 const tlsVersions = { TLS10: 'TLSv1', TLS11: 'TLSv1.1', TLS12: 'TLSv1.2', TLS13: 'TLSv1.3' } as const;
@@ -32,35 +33,42 @@ export const clientKeys = {
     min_version: version,
     max_version: version,
   }).optional(),
+  proxy_url: optionalText,
+  no_proxy: optionalText,
+  proxy_from_environment: flag.default(false),
+  proxy_connect_header: mapOf(anyText, list(anyText)),
   /** Without effect: no redirect is followed, and requests use HTTP/1.1. */
   follow_redirects: flag.optional(),
   enable_http2: flag.optional(),
 };
 
 type Given = z.output<z.ZodObject<typeof clientKeys>>;
+/** Throws the error for a key of the section. */
+type Refuse = (key: string, what: string) => never;
 
 /** Plain data, which a worker can receive. It has secrets. */
 export interface ClientSettings {
   readonly headers: Readonly<Record<string, string>>;
   readonly tls: ClientTls | undefined;
+  readonly proxy: ClientProxy | undefined;
 }
 
-/** `readNamed` reads a file that the section names. `refuse` throws the error for a key of the section. */
-export function clientSettingsOf(
-  given: Given,
-  readNamed: (path: string) => string,
-  refuse: (key: string, what: string) => never,
-): ClientSettings {
+/** `readNamed` reads a file that the section names. */
+export function clientSettingsOf(given: Given, readNamed: (path: string) => string, refuse: Refuse): ClientSettings {
   const content = (inline: string, path: string): string => (path === '' ? inline : readNamed(path).trim());
   const { tls_config: tls } = given;
   if (tls && !(tls.cert || tls.cert_file) !== !(tls.key || tls.key_file))
     refuse('tls_config', 'a certificate needs its key, and a key its certificate');
+  // An empty file must not count as none: all authorities of the system would be trusted.
+  const pem = (inline: string, path: string): string | undefined =>
+    content(inline, path) || (path === '' ? undefined : refuse('tls_config', `${path} is empty`));
   return {
     headers: headersOf(given, content, refuse),
+    proxy: proxyOf(given, refuse),
     tls: tls && {
-      ca: content(tls.ca, tls.ca_file) || undefined,
-      cert: content(tls.cert, tls.cert_file) || undefined,
-      key: content(tls.key, tls.key_file) || undefined,
+      ca: pem(tls.ca, tls.ca_file),
+      cert: pem(tls.cert, tls.cert_file),
+      key: pem(tls.key, tls.key_file),
       servername: tls.server_name || undefined,
       rejectUnauthorized: !tls.insecure_skip_verify,
       minVersion: tlsVersions[tls.min_version ?? 'TLS12'],
@@ -72,7 +80,7 @@ export function clientSettingsOf(
 function headersOf(
   { basic_auth: basic, authorization, bearer_token, bearer_token_file, http_headers }: Given,
   content: (inline: string, path: string) => string,
-  refuse: (key: string, what: string) => never,
+  refuse: Refuse,
 ): Record<string, string> {
   const token = content(bearer_token, bearer_token_file);
   const pair =
@@ -90,10 +98,31 @@ function headersOf(
     return [name.toLowerCase(), [...values, ...secrets, ...files.map((path) => content('', path))].join(', ')];
   });
   for (const logIn of logIns) headers.push(['authorization', logIn]);
-  // The value may be a secret, so the error does not show it.
-  const [unfit] =
-    headers.find(([name, value]) => !/^[\w!#$%&'*+.^`|~-]+$/.test(name) || !/^[\t\x20-\x7e]*$/.test(value)) ?? [];
-  if (unfit !== undefined)
-    refuse(unfit === 'authorization' ? unfit : 'http_headers', `${unfit} has characters that no header can carry`);
+  for (const [name, value] of headers)
+    checkHeader(name === 'authorization' ? name : 'http_headers', name, value, refuse);
   return Object.fromEntries(headers);
+}
+
+function proxyOf(given: Given, refuse: Refuse): ClientProxy | undefined {
+  const {
+    proxy_url: url,
+    no_proxy: exceptions,
+    proxy_from_environment: asksVariables,
+    proxy_connect_header: headers,
+  } = given;
+  if (url && asksVariables) refuse('proxy_url', 'only one of proxy_url and proxy_from_environment can be set');
+  if (url && !proxyUrlOf(url)) refuse('proxy_url', `is not ${proxyUrlForm}`);
+  if (exceptions && !url) refuse('no_proxy', 'needs proxy_url; with proxy_from_environment, set NO_PROXY');
+  if (!url && !asksVariables) {
+    return headers.size > 0 ? refuse('proxy_connect_header', 'needs proxy_url or proxy_from_environment') : undefined;
+  }
+  for (const [name, values] of headers) checkHeader('proxy_connect_header', name, values.join(''), refuse);
+  const connectHeaders = Object.fromEntries([...headers].map(([name, values]) => [name.toLowerCase(), values]));
+  return { url: url || undefined, exceptions: exceptions || undefined, connectHeaders };
+}
+
+/** The value may be a secret, so the error does not show it. */
+function checkHeader(key: string, name: string, value: string, refuse: Refuse): void {
+  if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name) || !/^[\t\x20-\x7e]*$/.test(value))
+    refuse(key, `${name} has characters that no header can carry`);
 }

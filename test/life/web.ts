@@ -1,8 +1,9 @@
 // HTTP without sockets, so that it needs no real time. The test calls the routes of a node directly. Commands use Node's HTTP client,
 // whose connections end here while `serveCommands` is in force.
 import http from 'node:http';
-import { duplexPair } from 'node:stream';
+import { type Duplex, duplexPair } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import { plainAgent } from '../../src/node/outgoing/request.ts';
 import type { Http, HttpRequest, HttpRoute } from '../../src/ports/index.ts';
 
 export interface WebRequest {
@@ -90,15 +91,15 @@ export class SimWeb {
   /** Returns the function that gives Node's client its sockets back. */
   serveCommands(): () => void {
     const server = http.createServer((request, response) => void this.#forward(request, response));
-    const [usual, agent] = [http.globalAgent, new http.Agent()];
-    agent.createConnection = () => {
+    const connect = (): Duplex => {
       const [near, far] = duplexPair();
       far.on('close', () => near.push(null));
       server.emit('connection', far);
       return Object.assign(near, { setTimeout: () => near });
     };
-    http.globalAgent = agent;
-    return () => void (http.globalAgent = usual);
+    const usual = { keepAlive: true, createConnection: plainAgent.createConnection.bind(plainAgent) };
+    Object.assign(plainAgent, { keepAlive: false, createConnection: connect });
+    return () => void Object.assign(plainAgent, usual);
   }
 
   async #forward(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {

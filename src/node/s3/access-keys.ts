@@ -1,8 +1,10 @@
 // The keys that sign requests to a bucket. No error shows a key, or a line of the file.
-import { errorMessage, TimbalaError } from '../../base/index.ts';
+import { errorText, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
 import type { ObjectPlace } from '../../ports/index.ts';
+import type { Route } from '../outgoing/request.ts';
 import { readText } from '../secrets.ts';
 import type { AwsVariables } from './bucket-address.ts';
+import { exchange } from './exchange.ts';
 
 export interface AccessKeys {
   readonly accessKeyId: string;
@@ -17,14 +19,29 @@ export interface AccessKeySource {
   read(): Promise<AccessKeys>;
 }
 
-/** Throws OBJECTS_INVALID. */
+/** As the SDK of AWS gives it to a handler. */
+interface ProviderRequest {
+  readonly method: string;
+  readonly protocol: string;
+  readonly hostname: string;
+  readonly port?: number;
+  readonly path: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: string | Uint8Array;
+}
+
+const providerDeadlines = { idleMs: 30 * secondMs, wholeMs: minuteMs };
+
+/** `routeTo` is for the services that give out the keys of a role. Throws OBJECTS_INVALID. */
 export async function accessKeySource(
   place: ObjectPlace,
   region: string,
   variables: AwsVariables,
+  routeTo: (url: string) => Route,
 ): Promise<AccessKeySource> {
   if (place.credentials === 'aws') {
-    if (place.credentialsFile === undefined) return await providersOfAws(region);
+    if (place.credentialsFile === undefined) return await providersOfAws(region, routeTo);
     throw new TimbalaError('OBJECTS_INVALID', 'there is a credentials file, and the credentials are "aws"; choose one');
   }
   const path =
@@ -39,15 +56,23 @@ export async function accessKeySource(
   return { name: 'the environment', read: async () => keysOf(variables, 'the environment', remedy) };
 }
 
-async function providersOfAws(region: string): Promise<AccessKeySource> {
+async function providersOfAws(region: string, routeTo: (url: string) => Route): Promise<AccessKeySource> {
   // It takes 20 MB of memory, and may ask the cloud's metadata address. It renews keys before they expire.
   const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
-  const provide = defaultProvider({ clientConfig: { region } });
+  // STS and single sign-on use this handler. The metadata addresses of machines and containers do not: a proxy would ask its own.
+  const handle = async ({ method, protocol, hostname, port, path, query, headers, body }: ProviderRequest) => {
+    const search = new URLSearchParams(query).toString();
+    const url = `${protocol}//${hostname}${port ? `:${port}` : ''}${path}${search && `?${search}`}`;
+    const request = { method, url, headers, ...(body && { body: Buffer.from(body) }) };
+    const { status: statusCode, ...answer } = await exchange(request, providerDeadlines, routeTo(url));
+    return { response: { statusCode, ...answer } };
+  };
+  const provide = defaultProvider({ clientConfig: { region, requestHandler: { handle } } });
   const read = (): Promise<AccessKeys> =>
     provide().catch((error: unknown) => {
       throw new TimbalaError(
         'OBJECTS_DENIED',
-        `the providers of AWS have no keys: ${errorMessage(error)}; give the machine or the pod a role, or name a credentials file`,
+        `the providers of AWS have no keys: ${errorText(error)}; give the machine or the pod a role, or name a credentials file`,
       );
     });
   return { name: 'the providers of AWS', read };

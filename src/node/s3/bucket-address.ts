@@ -14,6 +14,11 @@ export interface BucketAddress {
   readonly region: string;
   /** The URL of the bucket, without a slash at its end. */
   readonly url: string;
+  /**
+   * The endpoint seems to have the bucket's name already, as providers show it. It is used as it is all the same: a server may really
+   * have such an address, and objects may have been stored with it.
+   */
+  readonly repeatsBucket: boolean;
 }
 
 const whereKeysBelong = 'Keys belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or in a credentials file';
@@ -38,7 +43,12 @@ export function bucketAddress(place: ObjectPlace, variables: AwsVariables): Buck
     variables['AWS_ENDPOINT_URL'] ||
     `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
   const prefix = path && `${path}/`;
-  return { place: `s3://${bucket}/${prefix}`.slice(0, -1), bucket, prefix, region, url: bucketUrl(endpoint, bucket) };
+  const url = bucketUrl(endpoint, bucket);
+  const { hostname, pathname } = new URL(url);
+  const namesCount = [...pathname.split('/'), ...(hostname.startsWith(`${bucket}.`) ? [bucket] : [])].filter(
+    (name) => name === bucket,
+  ).length;
+  return { place: `s3://${bucket}/${prefix}`.slice(0, -1), bucket, prefix, region, url, repeatsBucket: namesCount > 1 };
 }
 
 function bucketUrl(endpoint: string, bucket: string): string {

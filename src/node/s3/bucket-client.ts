@@ -4,11 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { AwsV4Signer } from 'aws4fetch';
 import { minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
 import type { ObjectPlace } from '../../ports/index.ts';
-import { readText } from '../secrets.ts';
+import { proxyFor, through } from '../outgoing/proxies.ts';
+import type { Route } from '../outgoing/request.ts';
+import { readTlsFiles } from '../outgoing/tls.ts';
 import { type AccessKeys, type AccessKeySource, accessKeySource } from './access-keys.ts';
 import { type AwsVariables, type BucketAddress, bucketAddress } from './bucket-address.ts';
 import { type BucketAnswer, type BucketRequest, exchange, type ExchangeDeadlines } from './exchange.ts';
-import { type BucketFailure, connectionFailure, refusalOf, wrongAnswer } from './failures.ts';
+import { type BucketFailure, connectionFailure, listFailure, refusalOf, wrongAnswer } from './failures.ts';
 
 export interface BucketPatience extends ExchangeDeadlines {
   /** One before each further attempt. Up to half of each is left out at random, so that clients spread. */
@@ -25,7 +27,7 @@ const reasonLengthMax = 300;
 
 export interface BucketCall<Result> extends BucketRequest {
   /** For messages: a verb, and the object as the operator names it. */
-  readonly action: string;
+  readonly action: 'list' | 'read' | 'write' | 'remove';
   readonly object: string;
   /** A status outside 200 to 299 that `read` understands. */
   readonly alsoStatus?: number;
@@ -35,29 +37,40 @@ export interface BucketCall<Result> extends BucketRequest {
   earlierOutcome?(): Promise<{ readonly result: Result } | undefined>;
 }
 
+interface Secrets {
+  readonly keys: AccessKeys;
+  readonly route: Route;
+}
+
 export class BucketClient {
   readonly address: BucketAddress;
   readonly #keys: AccessKeySource;
-  readonly #caFile: string | undefined;
+  /** Reads the files each time, so that new certificates apply at once. Throws OBJECTS_INVALID. */
+  readonly #routeTo: (url: string) => Route;
   readonly #patience: BucketPatience;
 
   private constructor(
     address: BucketAddress,
     keys: AccessKeySource,
-    caFile: string | undefined,
+    routeTo: (url: string) => Route,
     patience: BucketPatience,
   ) {
     this.address = address;
     this.#keys = keys;
-    this.#caFile = caFile;
+    this.#routeTo = routeTo;
     this.#patience = patience;
   }
 
   /** Checks the settings, and sends nothing to the bucket. */
   static async open(place: ObjectPlace, variables: AwsVariables, patience = usualPatience): Promise<BucketClient> {
     const address = bucketAddress(place, variables);
-    const keys = await accessKeySource(place, address.region, variables);
-    const client = new BucketClient(address, keys, place.caFile ?? variables['AWS_CA_BUNDLE'], patience);
+    const files = { ...place, caFile: place.caFile ?? variables['AWS_CA_BUNDLE'] };
+    const routeTo = (url: string): Route => ({
+      tls: readTlsFiles(files, 'OBJECTS_INVALID'),
+      proxy: proxyFor(new URL(url), {}, variables, 'OBJECTS_INVALID'),
+    });
+    const keys = await accessKeySource(place, address.region, variables, routeTo);
+    const client = new BucketClient(address, keys, routeTo, patience);
     await client.#secrets();
     return client;
   }
@@ -70,29 +83,24 @@ export class BucketClient {
         if (pauseMs === undefined) throw error;
       });
       if (secrets) {
-        const outcome = await this.#attempt(call, secrets.keys, secrets.authority);
+        const outcome = await this.#attempt(call, secrets);
         if ('result' in outcome) return outcome.result;
         const isRepetitionDenied = attempt > 1 && outcome.code === 'OBJECTS_DENIED' && !outcome.mayPass;
         const earlier = isRepetitionDenied && (await call.earlierOutcome?.());
         if (earlier) return earlier.result;
-        if (!outcome.mayPass || pauseMs === undefined) throw this.#error(call, outcome, secrets.keys, attempt);
+        if (!outcome.mayPass || pauseMs === undefined) throw this.#error(call, outcome, secrets, attempt);
       }
       await sleep((pauseMs ?? 0) * (1 - Math.random() / 2));
     }
   }
 
-  async #secrets(): Promise<{ keys: AccessKeys; authority: string | undefined }> {
-    const authority = this.#caFile ? readText(this.#caFile, 'OBJECTS_INVALID') : undefined;
-    if (authority?.includes('CERTIFICATE-----') === false) {
-      throw new TimbalaError('OBJECTS_INVALID', `${this.#caFile} has no certificate; name a CA file in PEM form`);
-    }
-    return { keys: await this.#keys.read(), authority };
+  async #secrets(): Promise<Secrets> {
+    return { route: this.#routeTo(this.address.url), keys: await this.#keys.read() };
   }
 
   async #attempt<Result>(
     call: BucketCall<Result>,
-    keys: AccessKeys,
-    authority: string | undefined,
+    { keys, route }: Secrets,
   ): Promise<{ readonly result: Result } | BucketFailure> {
     let answer: BucketAnswer;
     try {
@@ -105,20 +113,20 @@ export class BucketClient {
         service: 's3',
         region: this.address.region,
       }).sign();
-      answer = await exchange({ ...call, headers: Object.fromEntries(signed.headers) }, this.#patience, authority);
+      answer = await exchange({ ...call, headers: Object.fromEntries(signed.headers) }, this.#patience, route);
     } catch (error) {
       return connectionFailure(error);
     }
-    if (answer.status >= 300 && answer.status !== call.alsoStatus)
-      return refusalOf(answer, this.address, this.#keys.name);
-    const outcome = call.read(answer);
-    return typeof outcome === 'string' ? wrongAnswer(outcome) : outcome;
+    const isRefused = answer.status >= 300 && answer.status !== call.alsoStatus;
+    const outcome = isRefused ? refusalOf(answer, this.address, this.#keys.name) : call.read(answer);
+    const judged = typeof outcome === 'string' ? wrongAnswer(outcome) : outcome;
+    return call.action === 'list' && 'code' in judged ? listFailure(judged, this.address) : judged;
   }
 
   #error(
     { action, object }: BucketCall<unknown>,
     failure: BucketFailure,
-    keys: AccessKeys,
+    { keys, route: { proxy } }: Secrets,
     attemptsCount: number,
   ): TimbalaError {
     if (failure.code === 'OBJECT_NOT_FOUND') return new TimbalaError(failure.code, `${object} does not exist`);
@@ -128,10 +136,11 @@ export class BucketClient {
     }
     reason = reason.replaceAll(/[\s\p{Cc}]+/gu, ' ').slice(0, reasonLengthMax);
     const attempts = attemptsCount > 1 ? `, after ${attemptsCount} attempts` : '';
-    const { origin } = new URL(this.address.url);
+    const { origin, hostname } = new URL(this.address.url);
+    const direct = proxy && failure.code === 'OBJECTS_FAILED' ? `. For no proxy, add ${hostname} to NO_PROXY` : '';
     return new TimbalaError(
       failure.code,
-      `can't ${action} ${object} at ${origin}: ${reason}${attempts}; ${failure.remedy}`,
+      `can't ${action} ${object} at ${origin}${through(proxy)}: ${reason}${attempts}; ${failure.remedy}${direct}`,
     );
   }
 }

@@ -1,8 +1,9 @@
-// One HTTP request to a bucket and its whole answer, within deadlines. It follows no redirect, so that signed requests
+// One HTTP request to a bucket, or for its keys, and its whole answer, within deadlines. It follows no redirect, so that signed requests
 // go only to the endpoint that the operator has named.
 import { once } from 'node:events';
-import { type ClientRequest, type IncomingHttpHeaders, type IncomingMessage, request as plainRequest } from 'node:http';
+import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { mib, secondMs } from '../../base/index.ts';
+import { type Route, startRequest } from '../outgoing/request.ts';
 
 /**
  * A larger body waits for "100 Continue". A server that refuses a request closes the connection, and its reason would
@@ -13,7 +14,7 @@ const unaskedBodyBytesMax = mib;
 const continueWaitMs = secondMs;
 
 export interface BucketRequest {
-  readonly method: 'GET' | 'PUT' | 'DELETE';
+  readonly method: string;
   readonly url: string;
   readonly headers?: Readonly<Record<string, string>>;
   /** Is not read after the exchange has settled. */
@@ -33,28 +34,23 @@ export interface ExchangeDeadlines {
   readonly wholeMs: number;
 }
 
-/** `authority` is a PEM text. Rejects with the error of the socket, also if only a part of the answer has arrived. */
+/** Rejects with the error of the socket, also if only a part of the answer has arrived. */
 export async function exchange(
   { method, url, headers, body }: BucketRequest,
   { idleMs, wholeMs }: ExchangeDeadlines,
-  authority: string | undefined,
+  route: Route,
 ): Promise<BucketAnswer> {
-  const request = url.startsWith('https:') ? (await import('node:https')).request : plainRequest;
   const asksFirst = body !== undefined && body.length > unaskedBodyBytesMax;
-  const sent = request(url, {
-    method,
-    headers: {
-      ...headers,
-      ...(body && { 'content-length': body.length }),
-      ...(asksFirst && { expect: '100-continue' }),
-    },
-    timeout: idleMs,
-    ...(authority !== undefined && { ca: authority }),
-  });
+  const allHeaders = {
+    ...headers,
+    ...(body && { 'content-length': body.length }),
+    ...(asksFirst && { expect: '100-continue' }),
+  };
+  const sent = startRequest(new URL(url), { method, headers: allHeaders, idleMs }, route);
   const failed = Promise.withResolvers<never>();
-  const giveUp = (text: string) => (): void => failed.reject(new Error(text));
-  sent.on('error', failed.reject).on('timeout', giveUp(`no answer for ${idleMs / secondMs} s`));
-  const deadline = setTimeout(giveUp(`the answer was not complete after ${wholeMs / secondMs} s`), wholeMs);
+  sent.on('error', failed.reject);
+  const giveUp = (): void => failed.reject(new Error(`the answer was not complete after ${wholeMs / secondMs} s`));
+  const deadline = setTimeout(giveUp, wholeMs);
   const sendBody = (): void => void (sent.writableEnded || sent.end(body));
   const waiting = asksFirst ? setTimeout(sendBody, continueWaitMs) : undefined;
   if (asksFirst) sent.on('continue', sendBody);

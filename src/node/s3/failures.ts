@@ -1,11 +1,12 @@
 // What a failed request to a bucket means: the code of the port, a remedy, and whether another attempt may succeed.
 import { errorMessage, kib } from '../../base/index.ts';
+import { TunnelRefused } from '../outgoing/request.ts';
 import type { BucketAddress } from './bucket-address.ts';
 import type { BucketAnswer } from './exchange.ts';
 import { textOf } from './xml.ts';
 
 export interface BucketFailure {
-  readonly code: 'OBJECT_NOT_FOUND' | `OBJECTS_${'DENIED' | 'MISSING' | 'FULL' | 'FAILED'}`;
+  readonly code: 'OBJECT_NOT_FOUND' | `OBJECTS_${'DENIED' | 'MISSING' | 'FULL' | 'FAILED' | 'INVALID'}`;
   /** Has words of the server, which may repeat a key. */
   readonly reason: string;
   readonly remedy: string;
@@ -20,6 +21,7 @@ const keyCodes = /^(InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken|Expire
 /** Of Google, Cloudflare, MinIO and others, with various statuses. */
 const lockWords = /RetentionPolicy|retention policy|ObjectLocked|object lock|Immutab|\bWORM\b/i;
 const lockRemedy = 'A bucket with a lock or a retention policy refuses to replace or remove an object';
+const proxyLogInRemedy = 'check NAME:PASSWORD@ in the address of the proxy';
 const passingCodes = /^(RequestTimeout|SlowDown|OperationAborted|BadDigest|IncompleteBody|InternalError)$/;
 
 /** `keysName` says where the keys come from. */
@@ -43,6 +45,7 @@ export function refusalOf(
   if (name === 'NoSuchBucket') {
     return failure('OBJECTS_MISSING', `create the bucket ${address.bucket}, or check its name and the endpoint`);
   }
+  if (status === 407) return failure('OBJECTS_FAILED', proxyLogInRemedy);
   if (status === 507 || fullCodes.test(name))
     return failure('OBJECTS_FULL', 'make room in the bucket, or raise its quota');
   const region = headers['x-amz-bucket-region']?.toString() ?? textOf(xml, 'Region');
@@ -83,11 +86,35 @@ export function wrongAnswer(reason: string): BucketFailure {
   return { code: 'OBJECTS_FAILED', reason, remedy: notS3, mayPass: true };
 }
 
+/** For a list that the server has answered, but not with a list. */
+export function listFailure(failure: BucketFailure, { bucket, prefix, repeatsBucket }: BucketAddress): BucketFailure {
+  const surplus = repeatsBucket ? `the name ${bucket}` : 'buckets and folders';
+  const remedy = `the endpoint must be the address of the server alone: leave out ${surplus}`;
+  if (failure.code !== 'OBJECT_NOT_FOUND')
+    return repeatsBucket ? { ...failure, remedy: `${failure.remedy}. Also, ${remedy}` } : failure;
+  // A server says NoSuchKey only if it has taken the request for that of an object.
+  const moved = `. If a node has moved parts with this endpoint, they are in s3://${bucket}/${bucket}/${prefix}`;
+  return { ...failure, code: 'OBJECTS_INVALID', remedy: repeatsBucket ? remedy + moved : remedy };
+}
+
 export function connectionFailure(error: unknown): BucketFailure {
   // If a host has several addresses, the error has no text of its own.
   const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
   const errno = first instanceof Error && 'code' in first ? String(first.code) : '';
   const failure = { code: 'OBJECTS_FAILED', reason: errorMessage(first), mayPass: false } as const;
+  if (first instanceof TunnelRefused && first.status < 500) {
+    return {
+      ...failure,
+      remedy: first.status === 407 ? proxyLogInRemedy : 'check that the proxy allows this host and port',
+    };
+  }
+  if (/alert (?:certificate|bad certificate|unknown ca|handshake failure)/.test(failure.reason)) {
+    return {
+      ...failure,
+      reason: `the server has refused TLS (${/alert [a-z ]+/.exec(failure.reason)?.[0]})`,
+      remedy: 'if it demands a certificate of the client, name the files of one that it trusts, and of its key',
+    };
+  }
   if (/CERT|UNABLE_TO_VERIFY/.test(errno)) {
     return {
       ...failure,

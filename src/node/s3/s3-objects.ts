@@ -28,6 +28,7 @@ export class S3Objects implements ObjectStore {
   readonly place: string;
   readonly server: string;
   readonly #client: BucketClient;
+  #hasListed = false;
 
   private constructor(client: BucketClient) {
     this.place = client.address.place;
@@ -40,6 +41,8 @@ export class S3Objects implements ObjectStore {
   }
 
   async put(key: string, bytes: Uint8Array): Promise<void> {
+    // If the endpoint has the bucket's name, the server stores the object in a wrong folder. Only a list shows that.
+    if (this.#client.address.repeatsBucket && !this.#hasListed) await this.list('').next();
     await this.#client.call({
       ...this.#target(key),
       action: 'write',
@@ -84,6 +87,7 @@ export class S3Objects implements ObjectStore {
         url: asked === undefined ? first : `${first}&continuation-token=${encode(asked)}`,
         read: ({ body }) => readPage(new TextDecoder().decode(body), asked),
       });
+      this.#hasListed = true;
       for (const object of page.objects) {
         const key = object.key.slice(top.length);
         // Consoles make empty objects that end with a slash, to show them as folders.

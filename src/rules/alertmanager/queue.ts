@@ -115,10 +115,10 @@ export class AlertQueue {
   }
 
   async #post(alerts: readonly WaitingAlert[]): Promise<SendFailure | undefined> {
-    const { timeoutMs, headers, tls } = this.#settings;
+    const { timeoutMs, headers, tls, proxy } = this.#settings;
     const json = `[${alerts.map(({ notice }) => jsonOf(notice)).join()}]`;
     const { status, body } = await this.#ports.client
-      .post(this.url, 'application/json', json, timeoutMs, { headers, tls })
+      .post(this.url, 'application/json', json, timeoutMs, { headers, tls, proxy })
       .catch((error: unknown) => ({ status: 0, body: errorMessage(error) }));
     return status >= 200 && status < 300 ? undefined : { status, text: `${status || ''} ${body.slice(0, 500)}`.trim() };
   }

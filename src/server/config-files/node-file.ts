@@ -47,7 +47,7 @@ const placeKeys = {
   url: z.string('expected s3://BUCKET/PREFIX, or a directory').pipe(text),
   endpoint: text.optional(),
   region: text.optional(),
-  tls_config: section({ ca_file: text }).optional(),
+  tls_config: section({ ca_file: text.optional(), cert_file: text.optional(), key_file: text.optional() }).optional(),
   credentials_file: text.optional(),
   credentials: z.literal('aws', 'expected aws; keys belong in credentials_file').optional(),
 };
@@ -110,7 +110,10 @@ export function parseNodeFile(path: string, { readText, findFiles, variable }: F
   // Prometheus reads only the first document, too. But a section `timbala` can only be meant for this node.
   const stray = later.find((other) => other.valueAt(['timbala']) !== undefined);
   if (stray) throw stray.mistake(['timbala'], unread);
-  for (const named of [backup, bucket].flatMap((place) => [place?.credentials_file, place?.tls_config?.ca_file])) {
+  for (const named of [backup, bucket].flatMap((place) => [
+    place?.credentials_file,
+    ...Object.values(place?.tls_config ?? {}),
+  ])) {
     try {
       if (named) readText(beside(path, named));
     } catch {
@@ -146,13 +149,16 @@ export function parseNodeFile(path: string, { readText, findFiles, variable }: F
 }
 
 function placeOf(given: z.output<z.ZodObject<typeof placeKeys>>, path: string): ObjectPlace {
-  const { url, endpoint, region, credentials } = given;
-  const [credentialsFile, caFile] = [given.credentials_file, given.tls_config?.ca_file].map(
-    (named) => named && beside(path, named),
-  );
+  const { url, endpoint, region, credentials, tls_config: tls = {} } = given;
+  const [credentialsFile, caFile, certFile, keyFile] = [
+    given.credentials_file,
+    tls.ca_file,
+    tls.cert_file,
+    tls.key_file,
+  ].map((named) => named && beside(path, named));
   // Also a mistyped address stays as it is, so that it is refused and does not become a directory.
   const resolved = /^s3(:|\/\/)|:\//i.test(url) ? url : beside(path, url);
-  return { url: resolved, endpoint, region, credentials, credentialsFile, caFile };
+  return { url: resolved, endpoint, region, credentials, credentialsFile, caFile, certFile, keyFile };
 }
 
 function settingsOf(given: z.output<typeof backupSection>, path: string): BackupSettings {

@@ -16,6 +16,7 @@ import { openTraces, type Traces } from '../tracing/index.ts';
 export interface HttpFrontPorts extends WebAccessPorts {
   readonly http: Http;
   readonly client: HttpClient;
+  variable(name: string): string | undefined;
   /** Reads the keys for gossip; the first encrypts. Empty: gossip is not encrypted. Throws GOSSIP_KEY. */
   readonly gossipKeys: () => readonly Uint8Array[];
 }

@@ -2,8 +2,9 @@
 // batch is sent again, as OTLP/HTTP asks. Only a limited number of traces wait meanwhile. Further ones are dropped, so
 // that traces never delay requests.
 import * as z from 'zod';
-import { errorMessage, minuteMs, secondMs, withoutPassword } from '../../base/index.ts';
+import { errorMessage, hasCode, minuteMs, secondMs, withoutPassword } from '../../base/index.ts';
 import {
+  type ClientOptions,
   type Clock,
   type HttpClient,
   type HttpClientAnswer,
@@ -28,6 +29,7 @@ export interface CollectorPorts {
   readonly clock: Clock;
   readonly log: Log;
   readonly random: Random;
+  variable(name: string): string | undefined;
 }
 
 interface Failure {
@@ -40,6 +42,7 @@ export class Collector {
   readonly #url: string;
   readonly #source: TraceSource;
   readonly #ports: CollectorPorts;
+  readonly #options: ClientOptions;
   #waiting: FinishedTrace[] = [];
   /** Since the last line in the log. */
   #lost = { droppedCount: 0, rejectedSpansCount: 0 };
@@ -50,6 +53,11 @@ export class Collector {
     this.#url = url;
     this.#source = source;
     this.#ports = ports;
+    // The variables with which every exporter of OpenTelemetry is given these files.
+    const [caFile, certFile, keyFile] = ['CERTIFICATE', 'CLIENT_CERTIFICATE', 'CLIENT_KEY'].map(
+      (name) => ports.variable(`OTEL_EXPORTER_OTLP_TRACES_${name}`) || ports.variable(`OTEL_EXPORTER_OTLP_${name}`),
+    );
+    this.#options = { tlsFiles: { caFile, certFile, keyFile }, proxy: {} };
   }
 
   collect(finished: FinishedTrace): void {
@@ -91,9 +99,10 @@ export class Collector {
   async #attempt(body: string): Promise<Failure | undefined> {
     let answer: HttpClientAnswer;
     try {
-      answer = await this.#ports.client.post(this.#url, 'application/json', body, timeoutMs);
+      answer = await this.#ports.client.post(this.#url, 'application/json', body, timeoutMs, this.#options);
     } catch (error) {
-      return { reason: errorMessage(error), waitMs: 0 };
+      // A mistake in a file is logged at once, and not after minutes of attempts.
+      return { reason: errorMessage(error), waitMs: hasCode(error, 'HTTP_TLS') ? Number.POSITIVE_INFINITY : 0 };
     }
     const { status, headers } = answer;
     const reason = `${withoutPassword(this.#url)} answered ${status}`;

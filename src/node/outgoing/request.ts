@@ -1,0 +1,130 @@
+// The one way in which HTTP requests leave the program: to buckets, Alertmanagers, collectors of traces, and from commands to a node.
+// It never uses Node's global agents, so NODE_USE_ENV_PROXY has no effect: a request takes a proxy only if its route has one.
+// docs/operating/network.md tells operators what follows from it.
+import { Agent, type ClientRequest, type OutgoingHttpHeaders, request, STATUS_CODES } from 'node:http';
+import type { RequestOptions } from 'node:https';
+import { isIP } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { urlToHttpOptions } from 'node:url';
+import { minuteMs, secondMs } from '../../base/index.ts';
+import type { ClientTls } from '../../ports/index.ts';
+import type { ChosenProxy } from './proxies.ts';
+import { secureContextOf } from './tls.ts';
+
+export interface Route {
+  /** Also for a proxy with HTTPS, as in Go programs. Only `servername` is for the server alone. */
+  readonly tls?: Partial<ClientTls> | undefined;
+  readonly proxy?: ChosenProxy | undefined;
+}
+
+export interface RequestHead {
+  /** Default: GET. */
+  readonly method?: string | undefined;
+  /** Names in lower case. */
+  readonly headers?: OutgoingHttpHeaders | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** The request fails after this time without a byte in either direction. */
+  readonly idleMs: number;
+}
+
+/** A proxy has not opened a connection to the server. */
+export class TunnelRefused extends Error {
+  readonly status: number;
+
+  constructor(status: number) {
+    super(`the proxy answers ${status} ${STATUS_CODES[status] ?? ''}`.trim());
+    this.status = status;
+  }
+}
+
+interface ConnectionOptions extends RequestOptions {
+  readonly openTunnel?: (() => Promise<Duplex>) | undefined;
+}
+
+/** Node's own choice: most servers keep an idle connection for longer. */
+const pooling = { keepAlive: true, timeout: 5 * secondMs };
+/** Certificates are renewed, and an agent with the authorities of the system holds some megabytes. */
+const unusedAgentMsMax = 10 * minuteMs;
+
+export const plainAgent = new Agent(pooling);
+/** A connection is used again only with the trust, the certificate and the proxy with which it was made. */
+const secureAgents = new Map<string, { readonly agent: Agent; readonly expiry: NodeJS.Timeout }>();
+
+/** The caller listens for `error`, and ends the request. A user and a password in the URL become the log-in. */
+export function startRequest(url: URL, head: RequestHead, { tls, proxy }: Route): ClientRequest {
+  const target = urlToHttpOptions(url);
+  if (url.protocol === 'https:') {
+    return open(head, {
+      ...target,
+      agent: secureAgent({ tls, proxy }),
+      servername: tls?.servername,
+      openTunnel: proxy && (() => openTunnel(url, head, proxy, tls)),
+    });
+  }
+  if (!proxy) return open(head, { ...target, agent: plainAgent });
+  // Many proxies open tunnels only to port 443, so they get plain requests as such.
+  const headers = { ...head.headers, host: url.host, ...proxy.logIn };
+  return open({ ...head, headers }, { ...target, ...toProxy(proxy, tls), path: `${url.origin}${target.path}` });
+}
+
+function open({ method, headers, signal, idleMs }: RequestHead, options: ConnectionOptions): ClientRequest {
+  const sent = request({ ...options, method, headers, signal, timeout: idleMs });
+  return sent.on('timeout', () => sent.destroy(new Error(`no answer for ${idleMs / secondMs} s`)));
+}
+
+function toProxy({ origin }: ChosenProxy, tls: Route['tls']): ConnectionOptions {
+  const { protocol, hostname, port } = urlToHttpOptions(new URL(origin));
+  const agent = protocol === 'https:' ? secureAgent({ tls }) : plainAgent;
+  // Node would check the proxy's certificate against the header Host, which names the server.
+  return { protocol, hostname, port, agent, servername: hostname && !isIP(hostname) ? hostname : '' };
+}
+
+/** The agents of Node can do this too, but they send no headers of ours, and no signal stops them while the proxy is silent. */
+function openTunnel(url: URL, head: RequestHead, proxy: ChosenProxy, tls: Route['tls']): Promise<Duplex> {
+  const host = `${url.hostname}:${url.port || 443}`;
+  const headers = { ...proxy.connectHeaders, host, ...proxy.logIn };
+  return new Promise((resolve, reject) => {
+    open({ ...head, method: 'CONNECT', headers }, { ...toProxy(proxy, tls), path: host })
+      .on('error', reject)
+      .on('connect', ({ statusCode: status = 0 }, socket) => {
+        if (status >= 200 && status < 300) return resolve(socket.setTimeout(0));
+        socket.destroy();
+        reject(new TunnelRefused(status));
+      })
+      .end();
+  });
+}
+
+function secureAgent({ tls = {}, proxy }: Route): Agent {
+  const key = JSON.stringify([tls, proxy]);
+  const known = secureAgents.get(key) ?? {
+    agent: newSecureAgent(tls),
+    expiry: setTimeout(() => secureAgents.delete(key), unusedAgentMsMax).unref(),
+  };
+  secureAgents.set(key, known);
+  known.expiry.refresh();
+  return known.agent;
+}
+
+function newSecureAgent(tls: Partial<ClientTls>): Agent {
+  // A thread that sends only plain requests does not need the memory of TLS.
+  const agent = new (process.getBuiltinModule('node:https').Agent)({
+    ...pooling,
+    secureContext: secureContextOf(tls),
+    ...(tls.rejectUnauthorized !== undefined && { rejectUnauthorized: tls.rejectUnauthorized }),
+  });
+  const connect = agent.createConnection.bind(agent);
+  agent.createConnection = (
+    options: ConnectionOptions,
+    done: (error: Error | null, socket?: Duplex | null) => void,
+  ) => {
+    if (!options.openTunnel) return connect(options);
+    const finish = (secured: Duplex | null | undefined): void => done(null, secured);
+    options
+      .openTunnel()
+      .then((socket) => connect({ ...options, socket } as RequestOptions))
+      .then(finish, done);
+    return undefined;
+  };
+  return agent;
+}
