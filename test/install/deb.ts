@@ -110,11 +110,12 @@ test('the .deb is installed on a data disk, upgraded and removed, and the data s
 test('an upgrade leaves a node running that its cluster needs', { skip }, async (context) => {
   const machine = await boot(context);
   machine.shell('dpkg --install /new.deb');
-  // A cluster of two can spare neither node. This one has HTTPS and a log-in.
+  // A cluster of two can spare neither node. This one has HTTPS and a log-in, and demands certificates of clients.
   machine.shell(
     'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=node ' +
       '-addext subjectAltName=IP:127.0.0.1 -keyout /node.key -out /node.crt; cat > /web.yml; chmod 644 /node.* /web.yml',
-    `tls_server_config: { cert_file: node.crt, key_file: node.key }\nbasic_auth_users: { alice: '${hashSync('secret', 4)}' }\n`,
+    'tls_server_config: { cert_file: node.crt, key_file: node.key, client_ca_file: node.crt, client_auth_type: RequireAndVerifyClientCert }\n' +
+      `basic_auth_users: { alice: '${hashSync('secret', 4)}' }\n`,
   );
   const options = [
     'TIMBALA_PEERS=127.0.0.1:7946,127.0.0.1:8946',
@@ -122,15 +123,18 @@ test('an upgrade leaves a node running that its cluster needs', { skip }, async 
     'TIMBALA_WEB_CONFIG_FILE=/web.yml',
     'TIMBALA_HTTP_ADDR=https://127.0.0.1:9080',
     'NODE_EXTRA_CA_CERTS=/node.crt',
+    'TIMBALA_CLIENT_CERT_FILE=/node.crt',
+    'TIMBALA_CLIENT_KEY_FILE=/node.key',
   ];
   machine.shell('cat >> /etc/default/timbala; systemctl start timbala', `${options.join('\n')}\n`);
   const other = '--data-directory=/other --gossip-bind-addr=127.0.0.1:8946 --http-bind-addr=127.0.0.1:9081';
   machine.shell(`systemd-run --property=EnvironmentFile=/etc/default/timbala timbala ${other}`);
-  await ready(machine, 'https://127.0.0.1:9080');
+  const shown = '--cert /node.crt --key /node.key';
+  await ready(machine, `${shown} https://127.0.0.1:9080`);
   const before = processOf(machine);
   assert.match(machine.shell('dpkg --install /new.deb'), /CLUSTER_NEEDS_NODE[^]*NOT restarted/);
   // The executable of this node was replaced under it.
-  machine.shell('curl --fail --cacert /node.crt https://alice:secret@127.0.0.1:9080/api/v1/query?query=up');
+  machine.shell(`curl --fail --cacert /node.crt ${shown} https://alice:secret@127.0.0.1:9080/api/v1/query?query=up`);
   assert.equal(processOf(machine), before);
 });
 
