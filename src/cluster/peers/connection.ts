@@ -2,7 +2,7 @@
 // the other node answers them in any order (answering.ts). Both use this class.
 // Invariants: The handler gets a request at most once. What a peer sends takes no more memory than its window and one message.
 // When a connection ends, all its requests are settled, and no callback is called after `onEnded`.
-import { discardIfLarge, present, receivedCode, secondMs, TimbalaError } from '../../base/index.ts';
+import { discardIfLarge, errorMessage, present, receivedCode, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Clock, Log, NetworkStream, StreamHandlers, Timer } from '../../ports/index.ts';
 import {
   commonPeerVersion,
@@ -195,7 +195,7 @@ export class PeerConnection implements StreamHandlers {
 
   onEnd(error?: Error): void {
     const cause = error ? failureOf(error) : { code: 'NETWORK_RESET', text: 'ended by the other side' };
-    this.#end(cause.text, cause);
+    this.#end(error ? errorMessage(error) : cause.text, cause);
   }
 
   #name(): string {
