@@ -29,7 +29,9 @@ test('every course of faults is in a tier', () => {
 });
 
 test('every file with tests is in a tier', () => {
-  const run = new Set([...testFolders.flatMap(testFilesIn), ...parts.map((part) => `test/install/${part}.ts`)]);
+  const importedBy = (part) => read(`test/install/${part}.ts`).match(/(?<=^await import\('\.\/)[\w-]+/gm) ?? [];
+  const installs = [...parts, ...parts.flatMap(importedBy)].map((part) => `test/install/${part}.ts`);
+  const run = new Set([...testFolders.flatMap(testFilesIn), ...installs]);
   const listed = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], { cwd: root });
   const hasTests = (file) =>
     file.includes('.test.') || (/\.(?:tsx?|mjs)$/.test(file) && /^(?:await )?(?:test|suite)\(/m.test(read(file)));

@@ -138,6 +138,8 @@ test('giving up needs all members, ends the warnings, and keeps what one of them
   site.take((key) => isOfOldest(key) && key.includes(store));
   assert.match(await site.fails('lost', 'give-up', '--yes', site.at), /RESTORE_MEMBER_AWAY/);
   await site.restart();
+  // A member is ready before it has heard of all the others.
+  await site.around.wait(10_000);
   await site.must('lost', 'give-up', '--yes', site.at);
   site.samples = site.samples.filter(({ timeMs }) => timeMs < middleMs || timeMs >= windowsMs[2]);
   assert.equal(await site.warnersCount(), 0);

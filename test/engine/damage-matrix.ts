@@ -153,6 +153,8 @@ export function* damagesOf({ disk, earlier }: Situation, density: number): Gener
  */
 const isSilent = ({ path, kind }: Damage): boolean =>
   ['MANIFEST.copy', 'log/0.segments', 'retention'].includes(path) ||
+  // The size then counts as new, and deletes nothing for a day.
+  (path === 'retention-size' && kind === 'removed') ||
   (path.startsWith('cluster/') && ['removed', 'put back from before'].includes(kind));
 
 /** Damages a copy of the directory. Throws if more is lost than the file held. */

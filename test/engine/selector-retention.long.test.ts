@@ -6,6 +6,7 @@ import { type KeepEntry, noHorizonMs, rollupAt, Rollups, type SelectorRetention 
 import { countingHistograms } from '../../src/model/test-histograms.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { body, control, histogramSample, openWorld, readAll, type Sample, startMs } from '../crash/world.ts';
+import { oneLane } from '../support/lanes.ts';
 import { AgedStore, asMember } from './aged-store.ts';
 import { Member, oldWindow } from './piece-members.ts';
 
@@ -82,7 +83,7 @@ test('the shortest entry hides at once, in parts and in the head, and all comes 
 });
 
 test('after a day, parts that have expired as a whole are rewritten once, and the others not at all', async () => {
-  const store = await filledStore();
+  const store = await filledStore({ limits: oneLane });
   await want(store, keep('0|2', middleDays));
   const [oldest, cut] = await store.partIds();
   await store.rest(25 * hourMs);
