@@ -114,7 +114,8 @@ test('an upgrade leaves a node running that its cluster needs', { skip }, async 
   machine.shell(
     'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=node ' +
       '-addext subjectAltName=IP:127.0.0.1 -keyout /node.key -out /node.crt; cat > /web.yml; chmod 644 /node.* /web.yml',
-    'tls_server_config: { cert_file: node.crt, key_file: node.key, client_ca_file: node.crt, client_auth_type: RequireAndVerifyClientCert }\n' +
+    'tls_server_config: { cert_file: node.crt, key_file: node.key,\n' +
+      '  client_ca_file: node.crt, client_auth_type: RequireAndVerifyClientCert }\n' +
       `basic_auth_users: { alice: '${hashSync('secret', 4)}' }\n`,
   );
   const options = [
