@@ -12,6 +12,8 @@ import { promtool, Scratch, withoutPromtool } from './support.ts';
 const templatesCount = 5000;
 const values = [0, 1, -1.5, 0.000_123_456, 0.995, 1234.5678, 1e7, 3661.9, 1e21, 1_643_114_203.25, Infinity, Number.NaN];
 const others = { b: 2.5, a: 1e6, c: -3 };
+/** Where docs/operating/rules.md says that a template can do less than in Prometheus. */
+const documentedLimits = /%![xX]\(float64=|more than 65536 characters/;
 const externalUrl = 'http://metrics.example/sub';
 
 const scratch = new Scratch();
@@ -84,8 +86,10 @@ test(`${templatesCount} random templates give promtool's text`, { skip: withoutP
       const text = randomTemplate(random);
       // See the next test.
       if (/[^$]externalURL/.test(text)) continue;
+      // A typing mistake in the label leaves the order of a result to chance.
+      if (/sortByLabel "[id]"/.test(text)) continue;
       const expansion = await expand(text, value, `A${texts.length}`).catch(() => void refused.push(text));
-      if (expansion === undefined) continue;
+      if (expansion === undefined || documentedLimits.test(expansion)) continue;
       texts.push(text);
       expected.push(expansion);
       errorsCount += Number(expansion.startsWith('<error'));
