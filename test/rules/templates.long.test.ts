@@ -113,6 +113,12 @@ test(`${templatesCount} random templates give promtool's text`, { skip: withoutP
   assert.equal((await differences(['{{ 1 }}'], ['2'], 1)).length, 1, 'a difference is found');
 });
 
+test('a malformed index in a format gives the complaint of Go', { skip: withoutPromtool }, async () => {
+  const texts = ['%[1T', '%[2v %[1]T', '%[x]v', '%[]v.', '%['].map((format) => `{{ printf "${format}" 1 2 }}`);
+  const expected = await Promise.all(texts.map((text) => expand(text)));
+  assert.deepEqual(await differences(texts, expected, 1), []);
+});
+
 test('the functions that fail in promtool, for want of an address', async () => {
   assert.equal(await expand('{{externalURL}} {{pathPrefix}}'), `${externalUrl} /sub`);
 });

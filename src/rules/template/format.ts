@@ -151,8 +151,9 @@ export function print(values: readonly GoValue[]): string {
 export const println = (values: readonly GoValue[]): string =>
   `${values.map((value) => valueText(value, usual)).join(' ')}\n`;
 
+/** A malformed index before the letter is captured as empty. As in Go, it reaches to the next `]`, if there is one. */
 const directive =
-  /%([-+# 0]*)(?:\[(\d+)\](?=\*))?(\*|\d+)?(?:\.(?=[^])(?:\[(\d+)\](?=\*))?(\*|\d*))?(?:\[(\d+)\])?([^]?)/gu;
+  /%([-+# 0]*)(?:\[(\d+)\](?=\*))?(\*|\d+)?(?:\.(?=[^])(?:\[(\d+)\](?=\*))?(\*|\d*))?(?:\[(\d+(?=\])|)(?:[^\]]*\]|\d*))?([^]?)/gu;
 
 export function printf(format: string, values: readonly GoValue[]): string {
   let [next, length] = [0, 0];
