@@ -5,7 +5,16 @@ import { SimDisk } from '../../../sim/disk.ts';
 import { dayMs, hourMs } from '../../base/index.ts';
 import { compareValueBits, Labels } from '../../model/index.ts';
 import { mergeParts, openPart, type Part, PartCaches } from './index.ts';
-import { bitsOf, kernel, plainPart, type PlainSeries, sourceOf, staleMarker, writeTestPart } from './test-support.ts';
+import {
+  bitsOf,
+  kernel,
+  plainPart,
+  type PlainSeries,
+  readPlain,
+  sourceOf,
+  staleMarker,
+  writeTestPart,
+} from './test-support.ts';
 
 const startMs = Date.UTC(2026, 0, 5);
 const oneDay = { startMs, endMs: startMs + dayMs };
@@ -102,5 +111,25 @@ test('merging in one step or in several steps gives the same bytes', () => {
       return bytes;
     });
     assert.deepEqual(a, b);
+  }
+});
+
+test('a series keeps its timestamps if they are those of one page of a denser series', () => {
+  const scraped = (n: number, fromHour: number, toHour: number): PlainSeries => ({
+    labels: labelsOf(n),
+    samples: Array.from({ length: (toHour - fromHour) * 240 }, (_, i) => [
+      startMs + fromHour * hourMs + i * 15_000,
+      bitsOf(i),
+    ]),
+  });
+  for (const series of [
+    [scraped(0, 0, 24), scraped(2, 8, 16)],
+    [scraped(0, 8, 16), scraped(2, 0, 24)],
+  ]) {
+    const disk = new SimDisk();
+    writeTestPart(disk, 'part', oneDay, sourceOf(series));
+    // Each is read by a part of its own, because the cache would have the timestamps of the other.
+    for (const [position, { samples }] of series.entries())
+      assert.deepEqual(readPlain(open(disk, 'part'), position), samples);
   }
 });

@@ -80,7 +80,7 @@ export class TimelineWriter {
   readonly #timelinesFile: BlockFileWriter;
   readonly #columnsTree: BlockTreeWriter;
   readonly #timelinesTree: BlockTreeWriter;
-  readonly #columns = new TimestampsMap<number>();
+  readonly #columns = new TimestampsMap<{ readonly id: number; readonly startMs: number }>();
   readonly #timelines = new TimestampsMap<Timeline>();
   readonly #columnsLeaf = new LeafBuffer(columnsLeafBytesMax);
   readonly #timelinesLeaf = new LeafBuffer(timelinesLeafBytesMax);
@@ -133,7 +133,8 @@ export class TimelineWriter {
 
   #columnOf(timestamps: Float64Array<ArrayBuffer>, startMs: number): number {
     const known = this.#columns.get(timestamps);
-    if (known !== undefined) return known;
+    // A column counts from the start of its slot. The same timestamps may also fill a wider slot, of a series that has no others.
+    if (known?.startMs === startMs) return known.id;
     const id = this.#columnsLeaf.entriesCount;
     this.#kernel.setTimes(timestamps, 0, timestamps.length);
     const page = this.#kernel.encodeTimes(timestamps.length, startMs);
@@ -144,7 +145,7 @@ export class TimelineWriter {
       entries.bytes(page);
     });
     if (leaf.isFull) this.#cutColumns();
-    this.#columns.set(timestamps, id);
+    this.#columns.set(timestamps, { id, startMs });
     return id;
   }
 
