@@ -422,3 +422,44 @@ test('series, names and values of a range only include series with samples there
     }
   }
 });
+
+function manySeries(count: number): PlainSeries[] {
+  return Array.from({ length: count }, (_, n) => ({
+    labels: Labels.of({ __name__: 'orders_total', item: `${n}` }),
+    samples: [[startMs, bitsOf(n)]],
+  }));
+}
+
+test('a check reads the index a few times at most, also if it is far larger than the cache', () => {
+  const disk = new SimDisk();
+  writeTestPart(disk, 'part', twoHours, sourceOf(manySeries(30_000)));
+  let readBytes = 0;
+  const open = disk.open.bind(disk);
+  disk.open = (...where) => {
+    const file = open(...where);
+    const read = file.read.bind(file);
+    file.read = (into, offset) => {
+      readBytes += into.length;
+      return read(into, offset);
+    };
+    return file;
+  };
+  using part = openPart(disk, 'part', kernel, new PartCaches({ bytesMax: 2 * mib }));
+  part.verify();
+  assert.ok(readBytes <= 3 * part.sizeBytes, `${readBytes} bytes were read of ${part.sizeBytes}`);
+});
+
+test('a check finds a series that is listed under another partition', () => {
+  const disk = new SimDisk();
+  const source = sourceOf(manySeries(100));
+  let count = 0;
+  writeTestPart(disk, 'part', twoHours, {
+    next() {
+      const series = source.next();
+      if (count++ === 57) series?.fingerprint.fill(1, 0, 2);
+      return series;
+    },
+  });
+  using part = openPart(disk, 'part', kernel, new PartCaches());
+  assert.throws(() => part.verify(), /PART_CORRUPT.*listed under partition/);
+});

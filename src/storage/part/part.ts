@@ -19,7 +19,7 @@ import { compareLabelBytes } from '../index/label-rows.ts';
 import { type KeepsTimeline, SeriesIndex } from '../index/series-index.ts';
 import { decodeNamesLeaf, decodePairsLeaf, decodePostingsLeaf, decodeSeriesLeaf } from '../index/series-leaves.ts';
 import { decodeDigestsLeaf, type DigestsLeaf, DigestTable, findDigests, partitionOf, readDigests } from './digests.ts';
-import { decodePartitionsLeaf, findPositions, type PartitionsLeaf } from './partitions.ts';
+import { decodePartitionsLeaf, findPositions, PartitionColumn, type PartitionsLeaf } from './partitions.ts';
 import { decodeHistogramsLeaf, findHistograms, type HistogramsLeaf } from './histograms.ts';
 import { type CountedTree, decodeEntriesLeaf, RollupReader } from './rollup-reader.ts';
 import { type Footer, type LaterTreeName, partFile, readFooter, readMeta, type TreeName } from './meta.ts';
@@ -55,6 +55,7 @@ export function openPart(disk: Disk, directory: string, kernel: PagesKernel, cac
 
 /** Series in one step of a check, which then takes its thread for about a millisecond. */
 const seriesPerStep = 16;
+const partitionsPerStep = 64;
 /** Reading ahead in a moved part looks at no more series than this. */
 const aheadSeriesMax = 16_384;
 
@@ -450,6 +451,7 @@ export class Part implements Holder, Disposable {
   *#recomputing(): Generator<number, { digests: PartitionDigest[]; samplesCount: number }, undefined> {
     const kernel = this.#kernel;
     const table = new DigestTable();
+    const partitions = new PartitionColumn();
     const samples = new SampleBuffer();
     let samplesCount = 0;
     for (let position = 0; position < this.meta.seriesCount; position++) {
@@ -460,13 +462,24 @@ export class Part implements Holder, Disposable {
       const { timestampsMs, values, count } = samples;
       this.#checkHistograms(position, samples);
       const partition = partitionOf(fingerprint);
-      if (this.positionsOf(Uint32Array.of(partition))?.includes(position) === false) {
-        throw this.#index.corrupt(0, `series ${position} is not listed under its partition ${partition}`);
-      }
+      partitions.add(partition);
       table.add(partition, count, kernel.digestOf(fingerprint, timestampsMs, values, count));
       samplesCount += count;
     }
+    yield* this.#checkingPartitions(partitions);
     return { digests: [...table.entries()], samplesCount };
+  }
+
+  /** Goes by partitions, so that each leaf is decoded once. In the order of series, a large part's leaves would not stay in the cache. */
+  *#checkingPartitions(found: PartitionColumn): Generator<number, void, undefined> {
+    if (!this.#partitions) return;
+    for (const { partition, positions } of found.groups()) {
+      if (partition % partitionsPerStep === 0) yield 0;
+      const listed = findPositions(this.#partitions, Uint32Array.of(partition));
+      if (listed.length !== positions.length || listed.some((position, index) => position !== positions[index])) {
+        throw this.#index.corrupt(0, `other series are listed under partition ${partition} than belong to it`);
+      }
+    }
   }
 
   /** Every sample that stands for a histogram must have one. */
