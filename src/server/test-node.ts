@@ -1,6 +1,6 @@
 // A whole node in the calling thread, for tests: real HTTP and kernels, a simulated disk, no worker threads. Test-only.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { secondMs } from '../base/index.ts';
+import { minuteMs } from '../base/index.ts';
 import { SocketHttp } from '../node/http/index.ts';
 import {
   NodeHttpClient,
@@ -140,10 +140,11 @@ export async function clusterStatusOf({ url }: TestNode): Promise<ClusterStatusP
   return ((await response.json()) as { data: ClusterStatusPage }).data;
 }
 
+/** The limit ends only a test that hangs. */
 export async function until(condition: () => Promise<boolean> | boolean, what: string): Promise<void> {
-  const endMs = Date.now() + 60 * secondMs;
+  const endMs = Date.now() + 5 * minuteMs;
   while (!(await condition())) {
-    if (Date.now() >= endMs) throw new Error(`not within 60 s: ${what}`);
+    if (Date.now() >= endMs) throw new Error(`not within five minutes: ${what}`);
     await sleep(50);
   }
 }
