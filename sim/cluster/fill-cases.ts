@@ -34,6 +34,8 @@ export async function stageOfFill(seed: number, plant?: Plant) {
       await stage.finish(cluster.delete([series], stage.node(a), range));
       const corrected: Sample[] = samples.slice(20).map((sample) => cluster.corrected(sample));
       cluster.write(corrected, 3, stage.node(a));
+      // Until the write has begun, the cluster would seem to be at rest.
+      await stage.pass(secondMs);
     },
     async end() {
       await stage.readAtRest();
