@@ -1,9 +1,10 @@
 // Finds the aggregations of a plan that other nodes can evaluate, each over its own series. Below such an aggregation, every output series
 // must be made of one stored series only. So there may be a selector, functions of a range or of single samples, and arithmetic and
 // comparison with scalars that need no series.
+import { isTrim } from '../functions/binary-kernels.ts';
 import type { AggregationOperator } from '../parse/ast.ts';
 import { type Grid, referenceMs } from '../plan/grid.ts';
-import { type AggregationNode, childrenOf, mapChildren, type PlanNode, some } from '../plan/plan-node.ts';
+import { type AggregationNode, childrenOf, mapChildren, type PlanNode, planType, some } from '../plan/plan-node.ts';
 import { isSeriesFree, selectorBelow, type SelectorNode } from '../plan/selector-below.ts';
 import { gridOfChildren, windowRead } from '../plan/selectors.ts';
 import type { PartialOperator } from '../operators/aggregation.ts';
@@ -51,10 +52,16 @@ export function findPushable(root: PlanNode, grid: Grid, lookbackDeltaMs: number
 function pushableOf(node: PlanNode, grid: Grid, lookbackDeltaMs: number): Pushable | undefined {
   if (!isPushableAggregation(node)) return undefined;
   if (node.parameter && !isSeriesFree(node.parameter)) return undefined;
+  if (some(node.expression, trimsScalar)) return undefined;
   const selector = selectorBelow(node.expression);
   if (!selector) return undefined;
   const reach = reachOf(node.expression, grid, lookbackDeltaMs);
   return reach && { aggregation: node, selector, grid, reach };
+}
+
+/** This refuses floats and histograms with different infos. Only that of a step's last series counts, and no owner knows which that is. */
+function trimsScalar(node: PlanNode): boolean {
+  return node.kind === 'binary' && isTrim(node.operator) && planType(node.left) === 'scalar';
 }
 
 function isPushableAggregation(node: PlanNode): node is PushableAggregation {
