@@ -44,7 +44,9 @@ test(`random aggregations of histograms answer as over all series (seed ${seed},
   const all = loaded(data);
   const divisions = Array.from({ length: 6 }, () => [...Map.groupBy(data, () => random.below(3)).values()].map(loaded));
   let summedCount = 0;
-  for (let i = 0; i < queriesCount; i++) {
+  // The data of some seeds needs more queries for enough sums.
+  const hasEnough = (): boolean => summedCount > queriesCount / 10;
+  for (let i = 0; i < (hasEnough() ? 1 : 2) * queriesCount; i++) {
     const shares = pick(random, divisions);
     let [hasSelected, hasSums] = [false, false];
     const shared: Queryable = Object.assign(new MemoryQueryable(), {
@@ -74,5 +76,5 @@ test(`random aggregations of histograms answer as over all series (seed ${seed},
     assert.equal(difference(found, expected, 1e-12), undefined, JSON.stringify(query));
     if (hasSums && !hasSelected) summedCount++;
   }
-  assert.ok(summedCount > queriesCount / 10, `only ${summedCount} queries did with sums of histograms`);
+  assert.ok(hasEnough(), `only ${summedCount} queries did with sums of histograms`);
 });
