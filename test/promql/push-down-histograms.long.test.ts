@@ -69,8 +69,9 @@ test(`random aggregations of histograms answer as over all series (seed ${seed},
     } satisfies Partial<Queryable>);
     const text = nextText(random, queries);
     const timeMs = startMs + random.below(endMs - startMs);
-    const query =
-      random.below(2) === 0 ? { text, timeMs } : { text, startMs: timeMs, endMs: timeMs + 600_000, stepMs: 60_000 };
+    // The series of a subquery over `topk` have no defined order, but the answer to a range query is sorted.
+    const isInstant = random.below(2) === 0 && !text.startsWith('rate(topk');
+    const query = isInstant ? { text, timeMs } : { text, startMs: timeMs, endMs: timeMs + 600_000, stepMs: 60_000 };
     const expected = await outcome((ask) => ask(all), reference, query);
     const found = await outcome((ask) => ask(shared), reference, query);
     assert.equal(difference(found, expected, 1e-12), undefined, JSON.stringify(query));
