@@ -59,7 +59,10 @@ function pushableOf(node: PlanNode, grid: Grid, lookbackDeltaMs: number): Pushab
   return reach && { aggregation: node, selector, grid, reach };
 }
 
-/** This refuses floats and histograms with different infos. Only that of a step's last series counts, and no owner knows which that is. */
+/**
+ * `1 >/ x` gives one info for floats and another for histograms. Prometheus keeps that of a step's last series, and no owner knows whether
+ * it has the last one.
+ */
 function trimsScalar(node: PlanNode): boolean {
   return node.kind === 'binary' && isTrim(node.operator) && planType(node.left) === 'scalar';
 }
