@@ -6,19 +6,10 @@ import fc from 'fast-check';
 import snappy from 'snappyjs';
 import { wrapSnappy } from '../wire/index.ts';
 import { rejectedRef } from './head-contract.ts';
+import { assertDamageIsJudgedAlike } from './test-wire-damage.ts';
 import { createKernel, decodeBody, decodeSeries, FakeHead, hex, readBatch, sorted } from './test-wire-kernel.ts';
-import { Corrupt, referenceSnappy, referenceSymbolizedRequest } from './test-wire-reference.ts';
-import {
-  applyDamage,
-  bytesField,
-  damage,
-  maxMs,
-  minMs,
-  nowMs,
-  sampleField,
-  varint,
-  varintField,
-} from './test-wire-requests.ts';
+import { referenceSymbolizedRequest } from './test-wire-reference.ts';
+import { bytesField, maxMs, minMs, nowMs, sampleField, varint, varintField } from './test-wire-requests.ts';
 import { encodeSymbolizedRequest, type SymbolizedSeries, symbolizedRequest } from './test-wire-symbols.ts';
 import type { WireKernel } from './wire.ts';
 import type { WireBatch } from './wire-batch.ts';
@@ -52,31 +43,7 @@ test('any valid request gives the result of the reference decoder, with and with
 });
 
 test('a damaged request is refused, or gives the result of the reference decoder', () => {
-  const kernel = createKernel();
-  const head = new FakeHead();
-  let [refused, read] = [0, 0];
-  fc.assert(
-    fc.property(symbolizedRequest, damage, fc.boolean(), (request, steps, isBeforeCompression) => {
-      const body = isBeforeCompression
-        ? snappy.compress(applyDamage(request, steps))
-        : applyDamage(snappy.compress(request), steps);
-      let expected: object | undefined;
-      try {
-        expected = readReference(referenceSnappy(body));
-      } catch (error) {
-        if (!(error instanceof Corrupt)) throw error;
-      }
-      if (expected) {
-        assert.deepEqual(readActual(kernel, body, head), expected);
-        read++;
-      } else {
-        assert.throws(() => decode(kernel, body), { code: /^WIRE_(CORRUPT|TOO_LARGE)$/ });
-        refused++;
-      }
-    }),
-    { numRuns: 4000 },
-  );
-  assert.ok(refused > 200 && read > 200, `both happen: ${refused} refused, ${read} read`);
+  assertDamageIsJudgedAlike(2, symbolizedRequest, referenceSymbolizedRequest);
 });
 
 test('a series is recognised whatever the numbers of its symbols, and also if it comes by 1.0', () => {

@@ -4,11 +4,10 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import snappy from 'snappyjs';
 import { encodeWriteRequest, wrapSnappy } from '../wire/index.ts';
-import { Corrupt, referenceRequest, referenceSipHash, referenceSnappy } from './test-wire-reference.ts';
+import { assertDamageIsJudgedAlike } from './test-wire-damage.ts';
+import { Corrupt, referenceRequest, referenceSipHash } from './test-wire-reference.ts';
 import {
-  applyDamage,
   bytesField,
-  damage,
   maxMs,
   minMs,
   nowMs,
@@ -69,33 +68,7 @@ test('any valid request gives the result of the reference decoder, with and with
 });
 
 test('a damaged request is refused, or gives the result of the reference decoder', () => {
-  const kernel = createKernel();
-  const head = new FakeHead();
-  let [refused, read] = [0, 0];
-  fc.assert(
-    fc.property(writeRequest, damage, fc.boolean(), (request, steps, beforeCompression) => {
-      const body = beforeCompression
-        ? snappy.compress(applyDamage(request, steps))
-        : applyDamage(snappy.compress(request), steps);
-      let expected: object | undefined;
-      try {
-        expected = sorted(referenceRequest(referenceSnappy(body), BigInt(minMs), BigInt(maxMs)));
-      } catch (error) {
-        if (!(error instanceof Corrupt)) throw error;
-      }
-      if (expected) {
-        // The kernel leaves out malformed metadata, but the reference decoder counts it.
-        const actual = sorted(readBatch(decodeBody(kernel, body), head));
-        assert.deepEqual({ ...actual, metadataCount: 0 }, { ...expected, metadataCount: 0 });
-        read++;
-      } else {
-        assert.throws(() => decodeBody(kernel, body), { code: /^WIRE_(CORRUPT|TOO_LARGE)$/ });
-        refused++;
-      }
-    }),
-    { numRuns: 4000 },
-  );
-  assert.ok(refused > 200 && read > 200, `both happen: ${refused} refused, ${read} read`);
+  assertDamageIsJudgedAlike(1, writeRequest, referenceRequest);
 });
 
 test('random bytes are refused, or give the result of the reference decoder', () => {
