@@ -37,6 +37,17 @@ function nextText(random: SeededRandom, queries: HistogramQueries): string {
   return pick(random, around).replace('#', aggregation);
 }
 
+type Outcome = Awaited<ReturnType<typeof outcome>>;
+
+/** For the series of a subquery over `topk`, which have no defined order. */
+function inOrderOfLabels(answer: Outcome): object {
+  if (answer.value?.kind !== 'vector') return answer;
+  const { labels, values, histograms, ...vector } = answer.value;
+  const series = labels.map((each, index) => ({ labels: each, value: values[index], histogram: histograms?.[index] }));
+  series.sort((one, other) => String(one.labels).localeCompare(String(other.labels)));
+  return { ...answer, value: { ...vector, series } };
+}
+
 test(`random aggregations of histograms answer as over all series (seed ${seed}, ${queriesCount} queries)`, async () => {
   const data = makeHistogramData(seed);
   const random = new SeededRandom(seed);
@@ -69,11 +80,11 @@ test(`random aggregations of histograms answer as over all series (seed ${seed},
     } satisfies Partial<Queryable>);
     const text = nextText(random, queries);
     const timeMs = startMs + random.below(endMs - startMs);
-    // The series of a subquery over `topk` have no defined order, but the answer to a range query is sorted.
-    const isInstant = random.below(2) === 0 && !text.startsWith('rate(topk');
-    const query = isInstant ? { text, timeMs } : { text, startMs: timeMs, endMs: timeMs + 600_000, stepMs: 60_000 };
-    const expected = await outcome((ask) => ask(all), reference, query);
-    const found = await outcome((ask) => ask(shared), reference, query);
+    const query =
+      random.below(2) === 0 ? { text, timeMs } : { text, startMs: timeMs, endMs: timeMs + 600_000, stepMs: 60_000 };
+    const comparable = (answer: Outcome) => (text.startsWith('rate(topk') ? inOrderOfLabels(answer) : answer);
+    const expected = comparable(await outcome((ask) => ask(all), reference, query));
+    const found = comparable(await outcome((ask) => ask(shared), reference, query));
     assert.equal(difference(found, expected, 1e-12), undefined, JSON.stringify(query));
     if (hasSums && !hasSelected) summedCount++;
   }
