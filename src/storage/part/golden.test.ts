@@ -1,6 +1,6 @@
-// The first version of format 1 wrote the part in test/golden/part/v1. The first version that stores partitions wrote v1-partitions. Every
-// later version must read both. To write a new one (only for a new format, under a new name): TIMBALA_WRITE_GOLDEN=1 node --test
-// src/storage/part/golden.test.ts
+// The first version of format 1 wrote the part in test/golden/part/v1. The first version that stores partitions wrote v1-partitions, and
+// 0.3.0 wrote v1-borrowed. Every later version must read them. To write a new one (only for a new format, under a new name):
+// TIMBALA_WRITE_GOLDEN=1 node --test src/storage/part/golden.test.ts
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,6 +16,7 @@ import {
   kernel,
   plainPart,
   type PlainSeries,
+  readPlain,
   sourceOf,
   staleMarker,
   testOptions,
@@ -102,6 +103,25 @@ for (const name of ['v1', 'v1-partitions']) {
     part.close();
   });
 }
+
+test('a part of 0.3.0 in which slots with different starts share columns is read as it was written', () => {
+  const scraped = (name: string, offsetMs: number, fromHour: number, toHour: number): PlainSeries => ({
+    labels: Labels.of({ __name__: name }),
+    samples: Array.from({ length: (toHour - fromHour) * 240 }, (_, i) => [
+      startMs + fromHour * hourMs + i * 15_000 + offsetMs,
+      bitsOf(i),
+    ]),
+  });
+  // First the wider slot borrows from the narrower one, then the other way round.
+  const series = [scraped('a', 0, 0, 24), scraped('b', 0, 8, 16), scraped('c', 1, 8, 16), scraped('d', 1, 0, 24)];
+  for (const [position, { samples }] of series.entries()) {
+    // A shared cache would have the timestamps of the series before.
+    using part = openPart(new NodeDisk(golden), 'v1-borrowed', kernel, new PartCaches());
+    assert.deepEqual(readPlain(part, position), samples);
+  }
+  using uncached = openPart(new NodeDisk(golden), 'v1-borrowed', kernel, new PartCaches({ bytesMax: 1 }));
+  uncached.verify();
+});
 
 test('the digests of the golden part have not changed', () => {
   assert.equal(digestLines(), readFileSync(digestsFile, 'utf8'));

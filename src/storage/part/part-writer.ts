@@ -191,6 +191,7 @@ export class PartWriter {
       pagesBytes: this.#pages.sizeBytes,
       indexBytes: this.#index.sizeBytes,
       timestampsBytes: this.#timelines.columnsBytes,
+      columnsBySlot: true,
       ...(this.#rollups && { rollupBytes: this.#rollups.sizeBytes }),
     };
     this.#pages.finish();

@@ -18,6 +18,7 @@ import { BlockTree, type Leaf, type LeafDecoder } from '../index/block-tree.ts';
 import { compareLabelBytes } from '../index/label-rows.ts';
 import { type KeepsTimeline, SeriesIndex } from '../index/series-index.ts';
 import { decodeNamesLeaf, decodePairsLeaf, decodePostingsLeaf, decodeSeriesLeaf } from '../index/series-leaves.ts';
+import { findBorrowedColumns } from './borrowed-columns.ts';
 import { decodeDigestsLeaf, type DigestsLeaf, DigestTable, findDigests, partitionOf, readDigests } from './digests.ts';
 import { decodePartitionsLeaf, findPositions, PartitionColumn, type PartitionsLeaf } from './partitions.ts';
 import { decodeHistogramsLeaf, findHistograms, type HistogramsLeaf } from './histograms.ts';
@@ -132,10 +133,12 @@ export class Part implements Holder, Disposable {
     const timelines = tree(index, 'timelines', (payload, firstOrdinal) =>
       decodeTimelinesLeaf(payload, firstOrdinal, footer.startMs, footer.stripeMs),
     );
+    let borrowed: ReadonlyMap<number, number> | undefined;
     this.#timelines = new TimelineReader(
       timelines,
       tree(pages, 'columns', decodeColumnsLeaf),
       footer.trees.timelines.entriesCount,
+      () => (meta.columnsBySlot ? undefined : (borrowed ??= findBorrowedColumns(timelines, footer))),
       kernel,
       pages.caches,
     );

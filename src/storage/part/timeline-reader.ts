@@ -86,19 +86,23 @@ export class TimelineReader {
   readonly #timelines: BlockTree<TimelinesLeaf>;
   readonly #columns: BlockTree<ColumnsLeaf>;
   readonly #timelinesCount: number;
+  readonly #borrowed: () => ReadonlyMap<number, number> | undefined;
   readonly #kernel: PagesKernel;
   readonly #caches: PartCaches;
   readonly #columnsSerial: number;
   readonly #viewsSerial: number;
 
+  /** `borrowed`: see borrowed-columns.ts. */
   constructor(
     timelines: BlockTree<TimelinesLeaf>,
     columns: BlockTree<ColumnsLeaf>,
     timelinesCount: number,
+    borrowed: () => ReadonlyMap<number, number> | undefined,
     kernel: PagesKernel,
     caches: PartCaches,
   ) {
     this.#timelinesCount = timelinesCount;
+    this.#borrowed = borrowed;
     this.#timelines = timelines;
     this.#columns = columns;
     this.#kernel = kernel;
@@ -201,12 +205,12 @@ export class TimelineReader {
   /** A view of the kernel's timestamps. */
   #decode(timeline: TimelinePages, page: number): Float64Array {
     const id = present(timeline.columnIds[page], 'page');
+    const baseMs = this.#borrowed()?.get(id) ?? present(timeline.slotStartsMs[page], 'page');
     const leaf = this.#columns.leafAt(id);
     const index = id - leaf.firstOrdinal;
     const count = present(leaf.samplesCounts[index], 'column');
     try {
-      const slotStartMs = present(timeline.slotStartsMs[page], 'page');
-      this.#kernel.decodeTimes(present(leaf.pages[index], 'column'), count, slotStartMs);
+      this.#kernel.decodeTimes(present(leaf.pages[index], 'column'), count, baseMs);
     } catch (cause) {
       if (hasCode(cause, 'PAGE_CORRUPT'))
         throw this.#columns.corrupt(id, `column ${id}, ${errorMessage(cause)}`, cause);

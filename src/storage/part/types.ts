@@ -65,6 +65,8 @@ export interface PartMeta extends StoredRange {
   readonly indexBytes: number;
   /** The bytes of `pagesBytes` that hold timestamps. */
   readonly timestampsBytes: number;
+  /** Every column of timestamps counts from the start of each slot that uses it. Absent up to release 0.3.0 (borrowed-columns.ts). */
+  readonly columnsBySlot?: true;
   /** The bytes of `indexBytes` that hold rollups. Absent if the window is too short for them, or an earlier release wrote the part. */
   readonly rollupBytes?: number;
   /** Only in format 2: `pages` lies in a bucket. */

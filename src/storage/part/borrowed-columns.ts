@@ -1,0 +1,36 @@
+// A column of timestamps counts from the start of its slot. Releases up to 0.3.0 also let a slot with another start use it, if that had the
+// same timestamps. Such a column counts from the slot of the first timeline that names it, which only a look at all timelines can tell.
+import { secondMs } from '../../base/index.ts';
+import type { BlockTree } from '../index/block-tree.ts';
+import { isPartDamage } from './damage.ts';
+import type { Footer } from './meta.ts';
+import type { TimelinePages, TimelinesLeaf } from './timeline-reader.ts';
+
+const unnamed = -(2 ** 31);
+
+/** The time from which each borrowed column counts, by its number. Nearly always empty. */
+export function findBorrowedColumns(timelines: BlockTree<TimelinesLeaf>, footer: Footer): Map<number, number> {
+  const borrowed = new Map<number, number>();
+  // Slots begin at whole seconds. Counted from the window, these fit into half the memory.
+  const originSeconds = Math.floor(footer.startMs / secondMs);
+  const firstStarts = new Int32Array(footer.trees.columns.entriesCount).fill(unnamed);
+  for (const { columnIds, slotStartsMs } of readable(timelines, footer.trees.timelines.entriesCount)) {
+    for (let page = 0; page < columnIds.length; page++) {
+      const id = columnIds[page] as number;
+      const start = (slotStartsMs[page] as number) / secondMs - originSeconds;
+      const firstStart = firstStarts[id] as number;
+      if (firstStart === unnamed) firstStarts[id] = start;
+      else if (firstStart !== start) borrowed.set(id, (originSeconds + firstStart) * secondMs);
+    }
+  }
+  return borrowed;
+}
+
+/** Ends at a damaged leaf, so that it costs no more series than its own. The tree has reported it. */
+function* readable(timelines: BlockTree<TimelinesLeaf>, count: number): Generator<TimelinePages> {
+  try {
+    for (const leaf of timelines.leaves(0, count)) yield* leaf.timelines;
+  } catch (error) {
+    if (!isPartDamage(error)) throw error;
+  }
+}
