@@ -10,7 +10,7 @@ import { quantile, send } from './load/sender.ts';
 import { withSteadyLoad } from './load/steady-thread.ts';
 import { seriesPerTarget } from './load/target.ts';
 import type { Peer } from './peers.ts';
-import { benchQueries, pathOf } from './query.ts';
+import { benchQueries, pathOf, queryHeaders } from './query.ts';
 import { progress } from './report.ts';
 import {
   type BenchOptions,
@@ -43,10 +43,9 @@ const panels: readonly string[] = [
 
 /** False if the server is too busy. */
 async function isAnswered(pool: Pool, path: string): Promise<boolean> {
-  const { statusCode, body } = await pool.request({ path, method: 'GET' });
-  if (![200, 429, 503].includes(statusCode))
-    throw new Error(`${path} was answered by ${statusCode}: ${await body.text()}`);
+  const { statusCode, body } = await pool.request({ path, method: 'GET', headers: queryHeaders });
   await finished(body.resume());
+  if (![200, 429, 503].includes(statusCode)) throw new Error(`${path} was answered by ${statusCode}`);
   return statusCode === 200;
 }
 

@@ -4,7 +4,7 @@ import { secondMs } from '../src/base/index.ts';
 import { benchRequests, requestsScenario } from './cluster-requests.ts';
 import type { PreparedLoad } from './load/generator.ts';
 import { quantile, send } from './load/sender.ts';
-import { measureQueries, withGeometricMean } from './query.ts';
+import { queriedStores, queryRows, type Stage, stagesFor } from './query.ts';
 import { progress, type Row } from './report.ts';
 import {
   type BenchOptions,
@@ -13,7 +13,7 @@ import {
   type LoadShape,
   manySeries,
   Measurements,
-  queriedStores,
+  secondLoad,
   turns,
 } from './run.ts';
 import type { Store, StoreKind } from './stores.ts';
@@ -28,12 +28,10 @@ interface Scenario extends LoadShape {
 const scenarios: readonly Scenario[] = [
   { name: 'C1 100k series × 60', ...manySeries, connections },
   { name: 'C1 3k series × 2,000', ...fewSeries, connections },
+  { name: 'C1 second load', ...secondLoad },
 ];
 
-const queried = queriedStores.flatMap(({ suffix, shapes }) => [
-  { name: `C2 three nodes, Q1${suffix}`, nodesCount: 3, shapes },
-  { name: `C2 five nodes, Q1${suffix}`, nodesCount: 5, shapes },
-]);
+const queriedSizes = { 'three nodes': 3, 'five nodes': 5 };
 
 async function measureIngest(
   scenario: Scenario,
@@ -82,21 +80,30 @@ async function benchClusterIngest(
 async function benchClusterQueries(
   options: BenchOptions,
   kinds: readonly StoreKind[],
-  { name, nodesCount, shapes }: (typeof queried)[number],
+  [size, nodesCount]: readonly [string, number],
+  allStages: readonly Stage[],
+  names: RegExp,
 ): Promise<Row[]> {
+  const nameOf = ({ suffix }: Stage): string => `C2 ${size}, Q1${suffix}`;
+  const stages = stagesFor(allStages, (stage) => names.test(nameOf(stage)));
+  if (stages.length === 0) return [];
   const started: { readonly name: string; readonly url: string; readonly store: Store }[] = [];
   try {
     for (const kind of kinds) {
-      progress(`${name}: loading ${kind.name}`);
       const store = await kind.start(options.workDirectory, nodesCount);
       started.push({ name: kind.name, url: store.queryUrl, store });
-      for (const shape of shapes) await send(store.writeUrls, loadOf(options, { ...shape, connections }).bodies);
-      await store.flush();
-      await store.quiet();
     }
-    const measurements = new Measurements();
-    for (let round = 0; round < options.rounds; round++) await measureQueries(name, round, started, measurements);
-    return withGeometricMean(name, measurements.rows());
+    const rows: Row[] = [];
+    for (const stage of stages) {
+      for (const { name, store } of started) {
+        progress(`${nameOf(stage)}: loading ${name}`);
+        await send(store.writeUrls, loadOf(options, stage.shape).bodies);
+        await store.flush();
+        await store.quiet();
+      }
+      if (names.test(nameOf(stage))) rows.push(...(await queryRows(nameOf(stage), options.rounds, started)));
+    }
+    return rows;
   } finally {
     for (const { store } of started) await store.kill();
   }
@@ -110,8 +117,8 @@ export async function benchCluster(options: BenchOptions, kinds: readonly StoreK
   const ours = kinds.filter(({ name }) => name !== 'victoriametrics');
   if (names.test(requestsScenario)) await benchRequests(options, ours, measurements);
   const rows = measurements.rows();
-  for (const scenario of queried.filter(({ name }) => names.test(name))) {
-    rows.push(...(await benchClusterQueries(options, kinds, scenario)));
+  for (const size of Object.entries(queriedSizes)) {
+    for (const stages of queriedStores) rows.push(...(await benchClusterQueries(options, kinds, size, stages, names)));
   }
   return rows;
 }

@@ -18,6 +18,7 @@ import {
   Measurements,
   rotated,
   scaled,
+  secondLoad,
   turns,
   withServer,
 } from './run.ts';
@@ -47,6 +48,7 @@ function ingestScenarios(scale: number): Scenario[] {
   return [
     { name: 'I1 100k series × 60', ...manySeries },
     { name: 'I1 3k series × 2,000', ...fewSeries },
+    { name: 'I1 second load', ...secondLoad },
     ...shapes.map(([name, seriesCount, scrapes, connections, samplesPerRequest]) => ({
       name: `I1 ${name}`,
       seriesCount,

@@ -41,7 +41,8 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|growth
   --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too
   --twice                    measures this version twice, to show how much it differs from itself
   --only=NAME[,NAME]         timbala, prometheus, victoriametrics
-  --scenario=PATTERN         of ingest, query, histograms, long, years and cluster: only those whose name matches this regular expression
+  --scenario=PATTERN         of ingest, query, histograms, long, years and cluster: only those whose name matches this regular expression,
+                             such as 'second load', 'head' or 'Q4'
   --scale=FACTOR             0.1: a tenth of the load (default 1)
   --rounds=N                 interleaved rounds, of which the median counts (default 3)
   --connections=N            of the sender (default 4)

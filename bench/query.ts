@@ -1,15 +1,28 @@
-// Q1: ten queries over 3,000 series × 24 h at 15 s, alone and beside 100,000 that have ended. The whole HTTP request counts, in medians
-// of interleaved rounds, without a cache of results.
-import { mkdirSync } from 'node:fs';
+// Q1: ten queries over 3,000 series × 24 h at 15 s of both loads, from the head and from parts, and beside 100,000 series that have
+// ended. The whole HTTP request counts, in medians of interleaved rounds, without a cache of results.
+// Q4: the CPU time of the smallest requests.
 import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 import type { Dispatcher } from 'undici';
-import { dayMs, hourMs, secondMs } from '../src/base/index.ts';
-import { type LaunchOptions, removeDirectory, ServerProcess } from '../test/support/processes.ts';
+import { dayMs, hourMs, minuteMs, secondMs } from '../src/base/index.ts';
+import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
+import { directoryBytes } from '../test/support/usage.ts';
 import { openClient } from './load/client.ts';
 import { send } from './load/sender.ts';
 import type { Peer } from './peers.ts';
 import { geometricMean, progress, type Row } from './report.ts';
-import { type BenchOptions, loadEndMs, loadOf, type LoadShape, Measurements, queriedStores, rotated } from './run.ts';
+import {
+  type BenchOptions,
+  dayOfSeries,
+  loadEndMs,
+  loadOf,
+  type LoadShape,
+  manySeries,
+  Measurements,
+  rotated,
+  scaled,
+  secondLoad,
+} from './run.ts';
 
 const quietTimeoutMs = 120 * secondMs;
 /** Each server first answers the queries for this long, unmeasured. A server in use has read its files and compiled its code. */
@@ -17,6 +30,11 @@ const warmUpMs = 4 * secondMs;
 const requestsMin = 5;
 /** A round repeats each query for at least this long for each server, because the times of short queries scatter most. */
 const askingMsMin = 300;
+/** Of each small request, measured and before that. The system counts CPU time in steps of 10 ms. */
+const smallRequestsCount = 2000;
+
+/** Grafana asks for gzip, and compressing is a large part of what a large answer costs. */
+export const queryHeaders = { 'accept-encoding': 'gzip' };
 
 export interface BenchQuery {
   readonly text: string;
@@ -70,18 +88,24 @@ export function pathOf(query: BenchQuery, endMs: number): string {
 
 interface Timed {
   readonly elapsedMs: number;
+  /** Decompressed when it is read, off the clock. */
   readonly answer: Uint8Array;
 }
 
 export async function timedRequest(client: Dispatcher, path: string): Promise<Timed> {
   const startedMs = performance.now();
-  const response = await client.request({ path, method: 'GET' });
-  const answer = await response.body.bytes();
-  const elapsedMs = performance.now() - startedMs;
-  if (response.statusCode !== 200) {
-    throw new Error(`${path} was answered by ${response.statusCode}: ${new TextDecoder().decode(answer)}`);
+  const { statusCode, headers, body } = await client.request({ path, method: 'GET', headers: queryHeaders });
+  const bytes = await body.bytes();
+  const timed = {
+    elapsedMs: performance.now() - startedMs,
+    get answer() {
+      return headers['content-encoding'] === 'gzip' ? gunzipSync(bytes) : bytes;
+    },
+  };
+  if (statusCode !== 200) {
+    throw new Error(`${path} was answered by ${statusCode}: ${new TextDecoder().decode(timed.answer)}`);
   }
-  return { elapsedMs, answer };
+  return timed;
 }
 
 /** How many series and points an answer holds: a server that answers less does not win. */
@@ -91,20 +115,9 @@ export function extent(answer: Uint8Array): string {
   return `${data.result.length} series, ${points} points`;
 }
 
-/** Fills a directory, and returns how to start the server on it. */
-async function load(options: BenchOptions, peer: Peer, shapes: readonly LoadShape[]): Promise<LaunchOptions> {
-  progress(`Q1: loading ${peer.name}`);
-  const directory = join(options.workDirectory, peer.name);
-  removeDirectory(directory);
-  mkdirSync(directory, { recursive: true });
-  const launch = { ...(await peer.launch({ directory })), name: peer.name };
-  const server = await ServerProcess.start(launch);
-  for (const shape of shapes) await send(server.url, loadOf(options, shape).bodies);
-  // A day was sent in seconds: what a server would have written out of memory by now, it writes out now.
-  await peer.flush?.(server.url);
-  await server.quiet(quietTimeoutMs);
-  await server.stop();
-  return launch;
+interface Queried {
+  readonly name: string;
+  readonly url: string;
 }
 
 export interface NamedClient {
@@ -113,15 +126,16 @@ export interface NamedClient {
 }
 
 /** Asks each server each query a few times, in turns. The first round also compares the answers. */
-export async function measureQueries(
+async function measureQueries(
   benchmark: string,
   round: number,
-  servers: readonly { readonly name: string; readonly url: string }[],
+  servers: readonly Queried[],
   into: Measurements,
+  isWarm: boolean,
 ): Promise<void> {
   progress(`${benchmark}: round ${round + 1}`);
   const clients = servers.map(({ name, url }) => ({ name, client: openClient(url) }));
-  for (const { client } of rotated(clients, round)) await warmUp(client);
+  if (!isWarm) for (const { client } of rotated(clients, round)) await warmUp(client);
   for (const [index, query] of [...benchQueries, emptyQuery].entries()) {
     const what = query === emptyQuery ? `${benchmark} ${emptyQueryName}` : queryName(benchmark, index, query);
     const path = pathOf(query, loadEndMs);
@@ -150,34 +164,128 @@ async function compareAnswers(what: string, path: string, clients: readonly Name
   progress(`ANSWERS DIFFER: ${what}: ${[...extents].map(([name, size]) => `${name}: ${size}`).join('; ')}`);
 }
 
+/** All rounds of the ten queries, on servers that go on running. */
+export async function queryRows(benchmark: string, rounds: number, servers: readonly Queried[]): Promise<Row[]> {
+  const measurements = new Measurements();
+  for (let round = 0; round < rounds; round++) await measureQueries(benchmark, round, servers, measurements, round > 0);
+  return withGeometricMean(benchmark, measurements.rows());
+}
+
+async function measureSmallRequests(
+  options: BenchOptions,
+  servers: readonly ServerProcess[],
+  into: Measurements,
+): Promise<void> {
+  const range = `start=${(loadEndMs - hourMs) / secondMs}&end=${loadEndMs / secondMs}`;
+  const paths = {
+    'a query that finds nothing': pathOf(emptyQuery, loadEndMs),
+    'label values': `/api/v1/label/handler/values?${range}`,
+  };
+  const count = scaled(smallRequestsCount, options.scale);
+  for (const server of servers) {
+    const client = openClient(server.url);
+    const cpuMsOf = async (path: string): Promise<number> => {
+      const before = server.cpuSeconds();
+      for (let request = 0; request < count; request++) await timedRequest(client, path);
+      return ((server.cpuSeconds() - before) * secondMs) / count;
+    };
+    for (const path of Object.values(paths)) await cpuMsOf(path);
+    for (const [what, path] of Object.entries(paths))
+      into.add(`Q4 ${what}, CPU time`, 'ms', server.name, await cpuMsOf(path));
+    await client.close();
+  }
+}
+
+/** A store gets the samples of its stages one after another, and is asked after each. So nothing is loaded twice. */
+export interface Stage {
+  readonly suffix: string;
+  readonly shape: LoadShape;
+}
+
+/** In the wide store, most series have lived for a quarter of an hour. */
+export const queriedStores: readonly (readonly Stage[])[] = [
+  [
+    { suffix: '', shape: dayOfSeries },
+    { suffix: ' wide', shape: { ...manySeries, endedMs: 15 * minuteMs } },
+  ],
+  [{ suffix: ' second load', shape: secondLoad }],
+];
+
+/** The stages that must be loaded for those that are wanted. */
+export const stagesFor = (stages: readonly Stage[], isWanted: (stage: Stage) => boolean): Stage[] =>
+  stages.slice(0, stages.findLastIndex(isWanted) + 1);
+
+const directoryOf = ({ workDirectory }: BenchOptions, peer: Peer): string => join(workDirectory, peer.name);
+
+const allQuiet = (servers: readonly ServerProcess[]): Promise<unknown> =>
+  Promise.all(servers.map((server) => server.quiet(quietTimeoutMs)));
+
+/** New processes of all peers, in their order, on what their directories hold. */
+async function withServers(options: BenchOptions, use: (servers: ServerProcess[]) => Promise<void>): Promise<void> {
+  const start = async (peer: Peer): Promise<ServerProcess> =>
+    ServerProcess.start({ ...(await peer.launch({ directory: directoryOf(options, peer) })), name: peer.name });
+  const servers = await Promise.all(options.peers.map(start));
+  try {
+    await allQuiet(servers);
+    await use(servers);
+  } finally {
+    await Promise.all(servers.map((server) => server.stop()));
+  }
+}
+
+/** The scenarios of a stage that are chosen, each by its name. */
+function scenariosOf(stage: Stage, names: RegExp) {
+  const ifChosen = (name: string): string | undefined => (names.test(name) ? name : undefined);
+  return {
+    head: stage.shape.endedMs ? undefined : ifChosen(`Q1${stage.suffix} head`),
+    parts: ifChosen(`Q1${stage.suffix}`),
+    small: stage.shape.isSecond ? ifChosen('Q4') : undefined,
+  };
+}
+
+async function benchStage(options: BenchOptions, stage: Stage, names: RegExp): Promise<Row[]> {
+  const { head, parts, small } = scenariosOf(stage, names);
+  const rows: Row[] = [];
+  progress(`Q1${stage.suffix}: loading`);
+  const { bodies } = loadOf(options, stage.shape);
+  await withServers(options, async (servers) => {
+    await Promise.all(servers.map(({ url }) => send(url, bodies)));
+    if (head) {
+      await allQuiet(servers);
+      rows.push(...(await queryRows(head, options.rounds, servers)));
+      const hasParts = (peer: Peer): boolean => directoryBytes(directoryOf(options, peer), peer.disk.samples) > 0;
+      if (options.peers.some((peer) => peer.isOurs && hasParts(peer))) progress(`NOT ONLY THE HEAD: ${head}`);
+    }
+    // A day was sent in seconds: what a server would have written out of memory by now, it writes out now.
+    await Promise.all(servers.map(async ({ url }, index) => options.peers[index]?.flush?.(url)));
+    await allQuiet(servers);
+  });
+  if (!parts && !small) return rows;
+  const [ofParts, ofSmall] = [new Measurements(), new Measurements()];
+  // Each round has new processes, because two processes of one program differ more than two requests to one process.
+  for (let round = 0; round < options.rounds; round++) {
+    await withServers(options, async (servers) => {
+      if (parts) await measureQueries(parts, round, servers, ofParts, false);
+      if (small) await measureSmallRequests(options, rotated(servers, round), ofSmall);
+    });
+  }
+  return [...rows, ...(parts ? withGeometricMean(parts, ofParts.rows()) : []), ...ofSmall.rows()];
+}
+
 /** Runs the scenarios whose name matches. */
 export async function benchQueryLatency(options: BenchOptions, names: RegExp): Promise<Row[]> {
   const rows: Row[] = [];
-  for (const { suffix, shapes } of queriedStores) {
-    if (names.test(`Q1${suffix}`)) rows.push(...(await benchStore(options, `Q1${suffix}`, shapes)));
+  for (const stages of queriedStores) {
+    for (const peer of options.peers) removeDirectory(directoryOf(options, peer));
+    for (const stage of stagesFor(stages, (each) => Object.values(scenariosOf(each, names)).some(Boolean))) {
+      rows.push(...(await benchStage(options, stage, names)));
+    }
   }
   return rows;
 }
 
-async function benchStore(options: BenchOptions, name: string, shapes: readonly LoadShape[]): Promise<Row[]> {
-  const launches: LaunchOptions[] = [];
-  for (const peer of options.peers) launches.push(await load(options, peer, shapes));
-  const measurements = new Measurements();
-  // Each round has new processes, because two processes of one program differ more than two requests to one process.
-  for (let round = 0; round < options.rounds; round++) {
-    const servers = await Promise.all(launches.map((launch) => ServerProcess.start(launch)));
-    try {
-      await Promise.all(servers.map((server) => server.quiet(quietTimeoutMs)));
-      await measureQueries(name, round, servers, measurements);
-    } finally {
-      await Promise.all(servers.map((server) => server.stop()));
-    }
-  }
-  return withGeometricMean(name, measurements.rows());
-}
-
 /** Adds the mean of the ten queries, which are the first rows. */
-export function withGeometricMean(benchmark: string, rows: readonly Row[]): Row[] {
+function withGeometricMean(benchmark: string, rows: readonly Row[]): Row[] {
   const ten = rows.slice(0, benchQueries.length);
   const servers = [...new Set(rows.flatMap(({ figures }) => [...figures.keys()]))];
   const means = servers.map((server) => {

@@ -3,7 +3,8 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import { minuteMs, secondMs, windowMs } from '../src/base/index.ts';
-import { loadDefaults, type PreparedLoad, prepareLoad } from './load/generator.ts';
+import { loadDefaults, prepared, type PreparedLoad, prepareLoad } from './load/generator.ts';
+import { secondLoadBodies } from './load/second-load.ts';
 import { seriesPerTarget } from './load/target.ts';
 import type { Peer } from './peers.ts';
 import { median, progress, type Row } from './report.ts';
@@ -53,23 +54,34 @@ export interface LoadShape {
   readonly samplesPerRequest?: number;
   /** The series end this long before `loadEndMs`, and are of other pods than those that do not. */
   readonly endedMs?: number;
+  /** The second load has its own series, connections and requests. A smaller one has fewer scrapes. */
+  readonly isSecond?: boolean;
 }
 
 /** The data that queries are measured on: 3,000 series over a day. */
 export const dayOfSeries: LoadShape = { seriesCount: 3000, scrapesCount: 5760 };
 export const fewSeries: LoadShape = { seriesCount: 3000, scrapesCount: 2000 };
 export const manySeries: LoadShape = { seriesCount: 100_000, scrapesCount: 60 };
-
-/** What the store of a benchmark of queries has. In the wide one, most series have lived for a quarter of an hour. */
-export const queriedStores: readonly { readonly suffix: string; readonly shapes: readonly LoadShape[] }[] = [
-  { suffix: '', shapes: [dayOfSeries] },
-  { suffix: ' wide', shapes: [dayOfSeries, { ...manySeries, endedMs: 15 * minuteMs }] },
-];
+export const secondLoad: LoadShape = { ...dayOfSeries, isSecond: true };
 
 const preparedLoads = new Map<string, PreparedLoad>();
 
-/** Requests of this shape that end at `loadEndMs`. They are kept for the whole run: making them takes longer than storing them. */
+/** Loads are kept for the whole run: making them takes longer than storing them. */
+function kept<Wanted>(wanted: Wanted, prepare: (wanted: Wanted) => PreparedLoad): PreparedLoad {
+  const key = JSON.stringify(wanted);
+  const load = preparedLoads.get(key) ?? prepare(wanted);
+  preparedLoads.set(key, load);
+  return load;
+}
+
+/** Requests of this shape that end at `loadEndMs`. */
 export function loadOf(options: BenchOptions, shape: LoadShape): PreparedLoad {
+  if (shape.isSecond) {
+    const scrapesCount = scaled(shape.scrapesCount, options.scale);
+    const startMs = loadEndMs - scrapesCount * scrapeIntervalMs;
+    const second = { seed: options.seed, startMs, intervalMs: scrapeIntervalMs, scrapesCount };
+    return kept(second, () => prepared(secondLoadBodies(second)));
+  }
   const durationMs = shape.scrapesCount * scrapeIntervalMs;
   const wanted = {
     ...loadDefaults,
@@ -81,10 +93,7 @@ export function loadOf(options: BenchOptions, shape: LoadShape): PreparedLoad {
     startMs: loadEndMs - (shape.endedMs ?? 0) - durationMs,
     durationMs,
   };
-  const key = JSON.stringify(wanted);
-  const load = preparedLoads.get(key) ?? prepareLoad(wanted);
-  preparedLoads.set(key, load);
-  return load;
+  return kept(wanted, prepareLoad);
 }
 
 /** The servers in the order of a round. The first one and the direction change, because a server is affected by the one before it. */

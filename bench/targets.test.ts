@@ -16,13 +16,21 @@ test('a target is reached only if the ratios to all its peers are', () => {
 });
 
 test('small requests have lower targets, and none by the clock', () => {
-  const figures = { timbala: 4, victoriametrics: 4, prometheus: 1 };
+  const figures = { timbala: 6, victoriametrics: 4, prometheus: 1.5 };
   const reached = (shape: string, measure = 'CPU-second') => result(`I1 ${shape}: samples per ${measure}`, figures);
   assert.deepEqual(reached('3k, 1 connection, 100 a request'), ['4.00', 'yes']);
-  assert.deepEqual(reached('3k, 2 connections, 500 a request'), ['1.00, 4.00', 'yes']);
-  assert.deepEqual(reached('3k, 10 connections, 10,000 a request'), ['1.00, 4.00', '**no**']);
-  assert.deepEqual(reached('3k, 10 connections, 10,000 a request', 'second'), ['1.00, 4.00', '**no**']);
+  assert.deepEqual(reached('3k, 2 connections, 500 a request'), ['1.50, 4.00', 'yes']);
+  assert.deepEqual(reached('3k, 10 connections, 10,000 a request'), ['1.50, 4.00', '**no**']);
+  assert.deepEqual(reached('3k, 10 connections, 10,000 a request', 'second'), ['1.50, 4.00', '**no**']);
   assert.equal(reached('3k, 2 connections, 500 a request', 'second'), undefined);
+});
+
+test('the ten queries have one target for both loads, from the head and from parts, and another in the wide store', () => {
+  const figures = { timbala: 5.5, victoriametrics: 10, prometheus: 55 };
+  for (const scenario of ['Q1', 'Q1 head', 'Q1 second load', 'Q1 second load head']) {
+    assert.deepEqual(result(`${scenario} geometric mean`, figures), ['0.550, 0.100', '**no**']);
+  }
+  assert.deepEqual(result('Q1 wide geometric mean', figures), ['0.550', 'yes']);
 });
 
 test('a target without a peer limits the figure itself', () => {

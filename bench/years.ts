@@ -158,6 +158,7 @@ function agedPanels(daysCount: number, endMs: number): Panel[] {
     lastHour,
     { name: 'label names', path: `/api/v1/labels?start=1&end=${endMs / secondMs}`, tolerance: 0 },
     { name: 'one series at 15 s', path: ofRange('sum(rate(orders_total[1d]))'), tolerance: 0.01 },
+    sum('one series with four samples a day', 'backups_total'),
     sum('pods of one namespace', 'container_cpu_seconds_total{namespace="team-0"}'),
     sum('all pods', 'container_cpu_seconds_total'),
   ];

@@ -16,12 +16,12 @@ export interface AgedLoad {
   readonly endMs: number;
   /** Each has six series with a sample an hour, and is replaced after a day. */
   readonly podsCount: number;
-  /** Series that stay, with two samples a day. One more is scraped every 15 s. */
+  /** Series that stay, with two samples a day. One more is scraped every 15 s, and one four times a day. */
   readonly lastingCount: number;
 }
 
 export function seriesEverSeen({ daysCount, podsCount, lastingCount }: AgedLoad): number {
-  return (daysCount + 1) * podsCount * podMetrics.length + lastingCount + 1;
+  return (daysCount + 1) * podsCount * podMetrics.length + lastingCount + 2;
 }
 
 class Counter {
@@ -78,6 +78,7 @@ export function* agedBodies({ seed, daysCount, endMs, podsCount, lastingCount }:
     yield* bodies.add(counters, scrapesMs(Math.max(fromMs, recentFromMs), Math.min(toMs, endMs), denseMs, phaseMs));
   }
   const dense = [new Counter({ __name__: 'orders_total', job: 'shop' })];
+  const sparse = [new Counter({ __name__: 'backups_total', job: 'shop' })];
   const lasting = Array.from(
     { length: lastingCount },
     (_, i) =>
@@ -85,6 +86,7 @@ export function* agedBodies({ seed, daysCount, endMs, podsCount, lastingCount }:
   );
   for (let fromMs = startMs - dayMs; fromMs < endMs; fromMs += dayMs) {
     yield* scrape(dense, fromMs, fromMs + dayMs, denseMs, 1000);
+    yield* scrape(sparse, fromMs, fromMs + dayMs, dayMs / 4, 3000);
     yield* scrape(lasting, fromMs, fromMs + dayMs, dayMs / 2, 2000);
     for (let slot = 0; slot < podsCount; slot++) {
       const pod = `app-${slot}-${random.uint32().toString(16)}-${random.below(36 ** 5).toString(36)}`;

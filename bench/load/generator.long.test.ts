@@ -3,7 +3,8 @@ import { describe, test } from 'node:test';
 import snappy from 'snappyjs';
 import { hourMs, minuteMs } from '../../src/base/index.ts';
 import { isStaleMarker } from '../../src/model/index.ts';
-import { generateLoad, loadDefaults, type LoadOptions, prepareLoad } from './generator.ts';
+import { generateLoad, type LoadBody, loadDefaults, type LoadOptions, prepareLoad } from './generator.ts';
+import { secondLoadBodies } from './second-load.ts';
 import { seriesPerTarget } from './target.ts';
 
 interface DecodedSample {
@@ -64,11 +65,13 @@ function decodeTimeSeries(shard: number, message: Uint8Array): DecodedSample {
   };
 }
 
-function decodeLoad(options: LoadOptions): DecodedSample[] {
-  return [...generateLoad(options)].flatMap(({ shard, body }) =>
+function decodeBodies(bodies: Iterable<LoadBody>): DecodedSample[] {
+  return [...bodies].flatMap(({ shard, body }) =>
     [...fields(snappy.uncompress(body))].map(([, message]) => decodeTimeSeries(shard, asBytes(message))),
   );
 }
+
+const decodeLoad = (options: LoadOptions): DecodedSample[] => decodeBodies(generateLoad(options));
 
 const seriesKey = ({ labels }: DecodedSample): string => JSON.stringify(labels);
 
@@ -149,4 +152,31 @@ describe('load generator', () => {
     assert(bySeries.length >= 2 * alive.length && bySeries.length <= 3 * alive.length);
     for (const series of bySeries) assert(series.slice(0, -1).every(({ stale }) => !stale));
   });
+});
+
+test('the second load has 3,000 series of eight labels, of which a sixth are constant, and a sixth random', () => {
+  const bodies = [...secondLoadBodies({ seed: 1, startMs: small.startMs, intervalMs: 15_000, scrapesCount: 3 })];
+  assert.deepEqual(
+    bodies.map(({ shard, node, samplesCount }) => [shard, node, samplesCount]),
+    [0, 1, 2].flatMap((scrape) => [
+      [0, scrape, 2000],
+      [1, scrape + 1, 1000],
+    ]),
+  );
+  const series = [...Map.groupBy(decodeBodies(bodies), seriesKey).values()];
+  const countOf = (holds: (sample: DecodedSample) => boolean): number =>
+    series.filter((each) => each.every(holds)).length;
+  assert.equal(
+    countOf(({ labels }) => labels.length === 8),
+    3000,
+  );
+  assert.equal(
+    countOf(({ labels }) => labels[0]?.[1] === 'http_requests_total'),
+    300,
+  );
+  assert.equal(
+    countOf(({ value }) => value > 0 && value < 1 && String(value).length > 10),
+    498,
+  );
+  assert.ok(countOf(({ value }) => value === 1) >= 498);
 });

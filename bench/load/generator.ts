@@ -25,6 +25,8 @@ export interface LoadOptions {
 
 export interface LoadBody {
   readonly shard: number;
+  /** Which node of a cluster gets it, counted round and round. Undefined: the same as `shard`. */
+  readonly node?: number;
   readonly samplesCount: number;
   /** A snappy-compressed remote write 1.0 request. */
   readonly body: Uint8Array;
@@ -123,8 +125,10 @@ export interface PreparedLoad {
   readonly samplesCount: number;
 }
 
-/** The load with all its bodies in memory, so that sending costs no generation. */
-export function prepareLoad(options: LoadOptions): PreparedLoad {
-  const bodies = [...generateLoad(options)];
+/** A load with all its bodies in memory, so that sending costs no generation. */
+export function prepared(generated: Iterable<LoadBody>): PreparedLoad {
+  const bodies = [...generated];
   return { bodies, samplesCount: bodies.reduce((sum, { samplesCount }) => sum + samplesCount, 0) };
 }
+
+export const prepareLoad = (options: LoadOptions): PreparedLoad => prepared(generateLoad(options));

@@ -73,6 +73,18 @@ describe('send', () => {
     );
   });
 
+  test('sends a body to the node that it names', async (t) => {
+    const received: string[] = [];
+    const start = (name: string): Promise<string> =>
+      startServer(t, (_, response) => {
+        received.push(name);
+        accept(response);
+      });
+    const roaming = bodies(4, 1).map((body, node) => ({ ...body, node }));
+    await send(await Promise.all(['a', 'b', 'c'].map(start)), roaming);
+    assert.deepEqual(received, ['a', 'b', 'c', 'a']);
+  });
+
   test('sends a body again that was answered by 503, before the next of its shard', async (t) => {
     const received: string[] = [];
     const url = await startServer(t, (body, response) => {

@@ -1,6 +1,6 @@
 // Sends remote write bodies over keep-alive connections, one connection a shard, in order within a shard, and honours what
 // a server asks for: 503 and 429 are retried after Retry-After, anything else that is not a success is an error. Shards are
-// dealt to the nodes of a cluster in turn.
+// dealt to the nodes of a cluster in turn, unless their bodies name a node.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Dispatcher } from 'undici';
 import { openClient } from './client.ts';
@@ -84,18 +84,19 @@ export function quantile(sorted: readonly number[], q: number): number {
 export async function send(url: string | readonly string[], bodies: readonly LoadBody[]): Promise<SendReport> {
   const urls = typeof url === 'string' ? [url] : url;
   const shards = Map.groupBy(bodies.entries(), ([, { shard }]) => shard);
-  const clientOf = (shard: number): Dispatcher => openClient(urls[shard % urls.length] ?? '');
-  const clients = new Map(Array.from(shards.keys(), (shard) => [shard, clientOf(shard)]));
+  // A client connects at its first request.
+  const clients = new Map(Array.from(shards.keys(), (shard) => [shard, urls.map(openClient)]));
   const pace = new Pace(shards.keys());
   const latenciesMs: number[] = [];
   let samplesCount = 0;
   let retriesCount = 0;
   const startedMs = performance.now();
-  const sendShard = async (shard: number, client: Dispatcher): Promise<void> => {
+  const sendShard = async (shard: number, nodes: readonly Dispatcher[]): Promise<void> => {
     try {
       for (const [position, body] of shards.get(shard) ?? []) {
         await pace.reach(shard, position);
         const sentMs = performance.now();
+        const client = nodes[(body.node ?? shard) % nodes.length] as Dispatcher;
         const retries = await sendBody(client, body.body, body.headers);
         retriesCount += retries;
         latenciesMs.push(performance.now() - sentMs);
@@ -106,9 +107,9 @@ export async function send(url: string | readonly string[], bodies: readonly Loa
     }
   };
   try {
-    await Promise.all(Array.from(clients, ([shard, client]) => sendShard(shard, client)));
+    await Promise.all(Array.from(clients, ([shard, nodes]) => sendShard(shard, nodes)));
   } finally {
-    await Promise.all(Array.from(clients.values(), (client) => client.destroy()));
+    await Promise.all([...clients.values()].flat().map((client) => client.destroy()));
   }
   const elapsedMs = performance.now() - startedMs;
   latenciesMs.sort((a, b) => a - b);
