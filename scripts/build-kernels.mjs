@@ -64,7 +64,7 @@ const kernelFlags = {
   wire: ['--initialMemory', '64'],
   pages: ['--initialMemory', '64'],
   histograms: ['--initialMemory', '7'],
-  text: ['--initialMemory', '2'],
+  text: ['--initialMemory', '12'],
 };
 
 export function buildKernels() {

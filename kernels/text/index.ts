@@ -1,8 +1,10 @@
 // The text kernel: writes samples as the JSON of an answer, `[1435781430.781,"0.25"]`. For large answers, most of the time goes into this.
 // The text is the same as Prometheus's: seconds have three decimals or none, and values have the fewest digits possible, with an exponent
 // below 1e-6 and from 1e21 on.
-import { digitsAt, powersAt, textAt, timesAt, valuesAt } from './layout.ts';
+import { codesAt, digitsAt, inputAt, outputAt, powersAt, textAt, timesAt, valuesAt } from './layout.ts';
 import { findShortest, shortestDigits, shortestExponent } from './shortest.ts';
+
+export { deflate } from './deflate';
 
 const comma: u8 = 44;
 const minus: u8 = 45;
@@ -22,6 +24,15 @@ export function valuesAddress(): usize {
 }
 export function textAddress(): usize {
   return textAt;
+}
+export function codesAddress(): usize {
+  return codesAt;
+}
+export function inputAddress(): usize {
+  return inputAt;
+}
+export function outputAddress(): usize {
+  return outputAt;
 }
 
 /** Writes `count` samples with commas between them. Returns the length of the text. */

@@ -1,16 +1,22 @@
-// The binding of the text kernel, which formats samples as JSON. An instance belongs to one thread. The returned bytes
-// are views of the kernel's memory, valid until the next call.
-import { assert } from '../base/index.ts';
+// The binding of the text kernel, which formats samples as JSON, and compresses that. An instance belongs to one thread. The returned
+// bytes are views of the kernel's memory, valid until the next call.
+import { assert, kib } from '../base/index.ts';
+import { deflateCode } from './deflate-code.ts';
 
-/** Must equal the value in the kernel's layout. */
+/** These must equal the values in the kernel's layout. */
 const samplesMax = 512;
+const deflatedBytesMax = 256 * kib;
 
 interface TextExports {
   powersAddress(): number;
   timesAddress(): number;
   valuesAddress(): number;
   textAddress(): number;
+  codesAddress(): number;
+  inputAddress(): number;
+  outputAddress(): number;
   writeSamples(count: number): number;
+  deflate(count: number, headerBits: number): number;
 }
 
 /** Powers of ten for scaling, enough for all doubles. */
@@ -37,9 +43,11 @@ export class TextKernel {
   readonly #times: Float64Array;
   readonly #values: Float64Array;
   readonly #text: Uint8Array;
+  /** Undefined until the first text is compressed. */
+  #code: ReturnType<typeof deflateCode> | undefined;
 
   constructor(module: WebAssembly.Module) {
-    const memory = new WebAssembly.Memory({ initial: 2 });
+    const memory = new WebAssembly.Memory({ initial: 12 });
     this.#exports = new WebAssembly.Instance(module, { env: { memory } }).exports as unknown as TextExports;
     const { buffer } = memory;
     this.#times = new Float64Array(buffer, this.#exports.timesAddress(), samplesMax);
@@ -67,5 +75,28 @@ export class TextKernel {
     this.#times[0] = timeMs;
     this.#values[0] = value;
     return this.#text.subarray(0, this.#exports.writeSamples(1));
+  }
+
+  /** Copies of deflate blocks for `text`. None is marked as the last, and each ends with a whole byte. */
+  deflate(text: Uint8Array): Uint8Array[] {
+    const kernel = this.#exports;
+    const { buffer } = this.#text;
+    if (!this.#code) {
+      this.#code = deflateCode();
+      new Uint32Array(buffer, kernel.codesAddress()).set(this.#code.tables);
+    }
+    const { header, headerBits } = this.#code;
+    const [input, output] = [
+      new Uint8Array(buffer, kernel.inputAddress()),
+      new Uint8Array(buffer, kernel.outputAddress()),
+    ];
+    const blocks: Uint8Array[] = [];
+    for (let from = 0; from < text.length; from += deflatedBytesMax) {
+      const piece = text.subarray(from, from + deflatedBytesMax);
+      input.set(piece);
+      output.set(header);
+      blocks.push(output.slice(0, kernel.deflate(piece.length, headerBits)));
+    }
+    return blocks;
   }
 }

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gunzipSync, inflateSync } from 'node:zlib';
+import { gunzipSync, gzipSync, inflateSync } from 'node:zlib';
 import fc from 'fast-check';
+import { TextKernel } from '../../wasm/index.ts';
+import { loadTestModule } from '../../wasm/test-modules.ts';
 import { AnswerEncoder, chooseEncoding } from './answer-encoder.ts';
 
 test('Accept-Encoding chooses the encoding, and gzip wins if deflate is equally welcome', () => {
@@ -32,6 +34,52 @@ test('chunks of any size and number decompress to the original bytes', () => {
     }),
     { numRuns: 50 },
   );
+});
+
+const kernel = new TextKernel(loadTestModule('text'));
+
+function byKernel(chunks: readonly Uint8Array[]): Buffer {
+  const encoder = new AnswerEncoder('gzip', 1024, false, kernel);
+  return Buffer.concat(
+    chunks.map((chunk, index) => encoder.encode(new Uint8Array(chunk), index === chunks.length - 1)),
+  );
+}
+
+test('the kernel compresses any bytes rightly, with repeats of all lengths and distances', () => {
+  const words = fc.array(fc.uint8Array({ maxLength: 300, size: 'max' }), { minLength: 1, maxLength: 8 });
+  const uses = fc.array(fc.tuple(fc.nat(), fc.nat(300), fc.oneof(fc.nat(3), fc.nat(33_000))), {
+    maxLength: 60,
+    size: 'max',
+  });
+  fc.assert(
+    fc.property(words, uses, fc.nat(), (all, used, cut) => {
+      const whole = Buffer.concat(
+        used.flatMap(([word, length, gap]) => [
+          Buffer.from(',"'),
+          (all[word % all.length] as Uint8Array).subarray(0, length),
+          Buffer.alloc(gap, word),
+        ]),
+      );
+      const at = cut % (whole.length + 1);
+      assert.ok(gunzipSync(byKernel([whole.subarray(0, at), whole.subarray(at)])).equals(whole));
+    }),
+    { numRuns: 40 },
+  );
+});
+
+test('the kernel reaches back as far as deflate allows, and no further', () => {
+  for (const distance of [32_767, 32_768, 32_769]) {
+    const text = Buffer.from('"a repeated text"'.padEnd(distance, '\u00ff').repeat(9), 'latin1');
+    assert.ok(gunzipSync(byKernel([text])).equals(text), `a distance of ${distance}`);
+  }
+});
+
+test('the kernel makes samples without a pattern about as small as zlib does', () => {
+  const samples = (series: number) =>
+    Array.from({ length: 300 }, (_, i) => [1.79e9 + 60 * i, `${Math.sin(series + i)}`]);
+  const text = Buffer.from(JSON.stringify(Array.from({ length: 30 }, (_, series) => samples(1000 * series))));
+  const ratio = byKernel([text]).length / gzipSync(text, { level: 1 }).length;
+  assert.ok(ratio < 1.1, `${ratio} times as large`);
 });
 
 test('the checksum does not overflow for a long answer of bytes 255', () => {

@@ -3,11 +3,14 @@
 // form one ordinary gzip member or zlib stream. zstd is not offered, because its frames can't be divided like this, and
 // decoders such as Node's stop after the first frame.
 import { constants, crc32, deflateRawSync } from 'node:zlib';
+import type { TextKernel } from '../../wasm/index.ts';
 
 export type ContentEncoding = 'identity' | 'gzip' | 'deflate';
 
 /** Smaller answers are not compressed. */
 const compressedBytesMin = 1024;
+/** The kernel sends its whole code with each chunk, which does not pay for a smaller one. */
+const kernelBytesMin = 8192;
 // The fastest level, because the client is waiting. It still makes JSON about ten times smaller.
 const deflateOptions = { level: 1, finishFlush: constants.Z_SYNC_FLUSH };
 const header = {
@@ -40,12 +43,17 @@ export function chooseEncoding(acceptEncoding: string | undefined): ContentEncod
 /** Encodes one answer. The caller owns the returned chunks. */
 export class AnswerEncoder {
   readonly encoding: ContentEncoding;
+  readonly #kernel: TextKernel | undefined;
   #isStarted = false;
   #checksum: number;
   #lengthBytes = 0;
 
-  /** `firstBytes`: size of the first chunk. `isOnly`: it is the whole answer, and may be too small to compress. */
-  constructor(wanted: ContentEncoding, firstBytes: number, isOnly: boolean) {
+  /**
+   * `firstBytes`: size of the first chunk. `isOnly`: it is the whole answer, and may be too small to compress. `kernel` compresses an
+   * answer that is mostly samples.
+   */
+  constructor(wanted: ContentEncoding, firstBytes: number, isOnly: boolean, kernel?: TextKernel) {
+    this.#kernel = kernel;
     this.encoding = isOnly && firstBytes < compressedBytesMin ? 'identity' : wanted;
     this.#checksum = this.encoding === 'gzip' ? 0 : 1;
   }
@@ -55,7 +63,8 @@ export class AnswerEncoder {
     if (encoding === 'identity') return chunk;
     this.#checksum = encoding === 'gzip' ? crc32(chunk, this.#checksum) : adler32(chunk, this.#checksum);
     this.#lengthBytes += chunk.length;
-    const pieces: Uint8Array[] = [deflateRawSync(chunk, deflateOptions)];
+    const kernel = chunk.length >= kernelBytesMin ? this.#kernel : undefined;
+    const pieces: Uint8Array[] = kernel?.deflate(chunk) ?? [deflateRawSync(chunk, deflateOptions)];
     if (!this.#isStarted) pieces.unshift(header[encoding]);
     this.#isStarted = true;
     if (isLast) pieces.push(deflateEnd, this.#trailer());

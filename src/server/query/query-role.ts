@@ -49,13 +49,23 @@ class RunningAnswer {
   pulledMs = 0;
 
   /** `release` is called once, when the answer has been sent or discarded. */
-  constructor(chunks: Iterable<Uint8Array<ArrayBuffer>>, encoding: QueryCall['encoding'], release: () => void) {
+  constructor(
+    chunks: Iterable<Uint8Array<ArrayBuffer>>,
+    { encoding, endpoint }: QueryCall,
+    kernel: TextKernel,
+    release: () => void,
+  ) {
     this.#chunks = chunks[Symbol.iterator]();
     this.#release = release;
     const first = this.#chunks.next();
     this.#next = this.#chunks.next();
     const firstChunk = first.done ? new Uint8Array() : first.value;
-    this.encoder = new AnswerEncoder(encoding, firstChunk.length, Boolean(this.#next.done));
+    this.encoder = new AnswerEncoder(
+      encoding,
+      firstChunk.length,
+      Boolean(this.#next.done),
+      endpoint === 'query_range' ? kernel : undefined,
+    );
     this.first = this.#encode(firstChunk);
   }
 
@@ -207,7 +217,7 @@ class QueryRole {
     const { apiCall, release, hold } = this.#take(call);
     try {
       const { status, chunks, headers: ownHeaders, error } = await this.#evaluate(apiCall, call, release, hold);
-      const answer = new RunningAnswer(chunks, call.encoding, release);
+      const answer = new RunningAnswer(chunks, call, this.#sampleText, release);
       const { first } = answer;
       if (!first.isLast) this.#keep(call.id, answer);
       const { encoding } = answer.encoder;
