@@ -7,8 +7,8 @@ import { type LaunchOptions, onCores, removeDirectory, ServerProcess } from '../
 import { timbalaLaunch } from '../test/support/servers.ts';
 import { directoryBytes, threadsOf, type ThreadUsage } from '../test/support/usage.ts';
 import { openClient } from './load/client.ts';
-import { ScrapeBody, selectorOf, selectorsOfAll, seriesPerScrape } from './load/fleet.ts';
-import { sendBody } from './load/sender.ts';
+import { selectorOf, selectorsOfAll, sendScrape, seriesPerScrape } from './load/fleet.ts';
+import { post } from './node-calls.ts';
 import { pathOf, timedRequest } from './query.ts';
 import { progress, type Row } from './report.ts';
 import { type BenchOptions, loadEndMs, Measurements, scaled, scrapeIntervalMs, turns, type Version } from './run.ts';
@@ -145,16 +145,8 @@ class CapacityRun {
 
   async #scrape({ url }: ServerProcess, scrape: number): Promise<void> {
     const timeMs = loadEndMs - (this.#scrapesCount - scrape) * scrapeIntervalMs;
-    const waiting = this.#targets.values();
-    const connection = async (): Promise<void> => {
-      const [client, body] = [openClient(url), new ScrapeBody()];
-      for (const target of waiting) {
-        const refusalsCount = await sendBody(client, body.of(target, scrape, timeMs));
-        this.#refusalsCount += refusalsCount;
-      }
-      await client.close();
-    };
-    await Promise.all(Array.from({ length: this.#connections }, connection));
+    const wanted = { targetsCount: this.#targets.length, scrape, timeMs, connections: this.#connections };
+    this.#refusalsCount += await sendScrape(url, wanted);
   }
 
   async #askWidely(node: ServerProcess): Promise<void> {
@@ -175,13 +167,7 @@ class CapacityRun {
   }
 }
 
-async function flushHead({ url }: ServerProcess): Promise<void> {
-  const client = openClient(url);
-  const { statusCode, body } = await client.request({ path: '/internal/flush', method: 'POST' });
-  const text = await body.text();
-  await client.close();
-  if (statusCode >= 300) throw new Error(`the flush was answered by ${statusCode}: ${text}`);
-}
+const flushHead = ({ url }: ServerProcess): Promise<void> => post(url, '/internal/flush');
 
 async function valueOf({ url }: ServerProcess, text: string): Promise<number> {
   const client = openClient(url);

@@ -78,7 +78,7 @@ async function writeParts(url: string): Promise<void> {
 }
 
 /** All owners have confirmed all partitions. */
-async function untilFilled(cluster: LocalCluster): Promise<void> {
+export async function untilFilled(cluster: LocalCluster): Promise<void> {
   const isFilled = ({ marks, members }: ClusterStatus): boolean =>
     marks.partitionsCount === 0 && members.filter(({ state }) => state === 'active').length === cluster.nodes.length;
   if (!(await cluster.until(timeoutMs, (statuses) => statuses.every(isFilled), pollMs))) {

@@ -5,6 +5,7 @@ import { parseArgs } from 'node:util';
 import { removeDirectory, temporaryDirectory } from '../test/support/processes.ts';
 import { repositoryRoot } from '../test/support/servers.ts';
 import { benchBackup } from './backup.ts';
+import { benchChores, choresColumns } from './chores.ts';
 import { benchCluster } from './cluster.ts';
 import { benchClusterGrowth } from './cluster-growth.ts';
 import { benchBusyServer } from './busy.ts';
@@ -33,6 +34,7 @@ import { benchYears } from './years.ts';
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|growth|long|years|storage|replay|all [options]
        npm run bench -- cluster|cluster-growth|fill|import|backup|merges|cores|tenants [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
+       npm run bench -- chores [--series=N] [--scenario=STEPS] [--node-option=OPTION]…
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
        npm run bench -- placement
   --prometheus=PROGRAM       a Prometheus 3 (default: prometheus on PATH)
@@ -41,14 +43,14 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|growth
   --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too
   --twice                    measures this version twice, to show how much it differs from itself
   --only=NAME[,NAME]         timbala, prometheus, victoriametrics
-  --scenario=PATTERN         of ingest, query, histograms, long, years and cluster: only those whose name matches this regular expression,
-                             such as 'second load', 'head' or 'Q4'
+  --scenario=PATTERN         of ingest, query, histograms, long, years, cluster and chores: only those whose name matches
+                             this regular expression, such as 'second load', 'head' or 'Q4'
   --scale=FACTOR             0.1: a tenth of the load (default 1)
   --rounds=N                 interleaved rounds, of which the median counts (default 3)
   --connections=N            of the sender (default 4)
-  --series=N                 of the benchmark of capacity (default 4000000)
-  --scrapes=N                of each of them, at least 2 (default 6)
-  --node-option=OPTION       of its node, such as --node-option=--memory=16GiB
+  --series=N                 of capacity and chores (default 4000000)
+  --scrapes=N                of each series of capacity, at least 2 (default 6)
+  --node-option=OPTION       of their nodes, such as --node-option=--memory=16GiB
   --memory=SIZE[,SIZE]       limits of the benchmark of memory (default 512MiB,1GiB,2GiB)
   --label-length=N           of its new series: characters of the label that tells them apart, a multiple of 8 (default 32)
   --seed=N                   of the load (default 1)
@@ -123,6 +125,10 @@ const ofClusters: Readonly<
   async capacity(options) {
     const load = { seriesCount: Number(flags.series), scrapesCount: Number(flags.scrapes) };
     return { servers: versionNames, rows: await benchCapacity(options, versions, load, flags['node-option']) };
+  },
+  async chores(options) {
+    const load = { seriesCount: Number(flags.series), nodeOptions: flags['node-option'] };
+    return { servers: choresColumns, rows: await benchChores(options, load, new RegExp(flags.scenario, 'i')) };
   },
   tenants: async (options) => ({ servers: tenantServers, rows: (await benchTenants(options)).rows() }),
   cores: async (options) => ({ servers: ['timbala'], rows: await benchCores(options) }),

@@ -8,6 +8,7 @@ import {
   timbalaLaunch,
   victoriaMetricsLaunch,
 } from '../test/support/servers.ts';
+import { post } from './node-calls.ts';
 
 export interface Peer {
   readonly name: string;
@@ -24,21 +25,15 @@ export interface Peer {
   readonly disk: { readonly samples: (path: string) => boolean; readonly withIndex: (path: string) => boolean };
 }
 
-async function post(url: string): Promise<void> {
-  const response = await fetch(url, { method: 'POST' });
-  const text = await response.text();
-  if (!response.ok) throw new Error(`${url} answered ${response.status}: ${text}`);
-}
-
 export const timbala = (name: string, checkout?: string): Peer => ({
   name,
   isOurs: true,
   keepsLog: true,
   launch: (options) => timbalaLaunch(options, checkout),
-  flush: (url) => post(`${url}/internal/flush`),
+  flush: (url) => post(url, '/internal/flush'),
   async compact(url) {
-    await post(`${url}/internal/flush`);
-    await post(`${url}/internal/compact`);
+    await post(url, '/internal/flush');
+    await post(url, '/internal/compact');
   },
   disk: {
     samples: (path) => /^data\/parts\/.*\/pages$/.test(path),
@@ -50,7 +45,7 @@ const prometheus = (binary: string): Peer => ({
   name: 'prometheus',
   keepsLog: true,
   launch: (options) => prometheusLaunch({ ...options, binary }),
-  compact: (url) => post(`${url}/api/v1/admin/tsdb/snapshot`),
+  compact: (url) => post(url, '/api/v1/admin/tsdb/snapshot'),
   disk: {
     samples: (path) => /^data\/snapshots\/.*\/chunks\//.test(path),
     withIndex: (path) => path.startsWith('data/snapshots/'),
@@ -61,10 +56,10 @@ const victoriaMetrics = (binary: string): Peer => ({
   name: 'victoriametrics',
   keepsLog: false,
   launch: (options) => victoriaMetricsLaunch({ ...options, binary }),
-  flush: (url) => post(`${url}/internal/force_flush`),
+  flush: (url) => post(url, '/internal/force_flush'),
   async compact(url) {
-    await post(`${url}/internal/force_flush`);
-    await post(`${url}/internal/force_merge`);
+    await post(url, '/internal/force_flush');
+    await post(url, '/internal/force_merge');
   },
   disk: {
     samples: (path) => /^data\/data\/(?:small|big)\/.*\/(?:values|timestamps)\.bin$/.test(path),

@@ -9,6 +9,7 @@ import { freeAddress } from '../test/support/ports.ts';
 import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import { findProgram } from '../test/support/servers.ts';
 import { threadsOf } from '../test/support/usage.ts';
+import { metricOf } from './node-calls.ts';
 
 const copiesCount = 3;
 const quietTimeoutMs = 60 * secondMs;
@@ -53,10 +54,8 @@ export class Store {
   }
 
   /** The sum of a counter of Timbala, over all nodes and labels. */
-  async counter(name: string): Promise<number> {
-    const pages = await Promise.all(this.writeUrls.map(async (url) => (await fetch(`${url}/metrics`)).text()));
-    const lines = pages.flatMap((page) => page.split('\n')).filter((line) => line.split(/[ {]/)[0] === name);
-    return sum(lines.map((line) => Number(line.split(' ').at(-1))));
+  counter(name: string): Promise<number> {
+    return metricOf(this.writeUrls, name);
   }
 
   async flush(): Promise<void> {

@@ -58,6 +58,7 @@ const targets = [
   target('N6', /^N6 .*a series is written$/, ['≤', 150]),
   target('N6', /^N6 .*disk in/, ['≤', 1.06]),
   target('N7', /^N7 samples read/, ['≤', 0]),
+  target('N8', /^N8 /, ['≤', 2, 'a tenth']),
   target('Q3', /^Q3 query of the head/, ['≤', 5]),
   target('Q3', /^Q3 .*CPU time of the second request$/, ['≤', 1.5, vm]),
   target('H2', /^H2 histograms taken in/, ['≥', 1, prometheus]),

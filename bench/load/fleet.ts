@@ -1,5 +1,7 @@
 // Scrapes of any number of targets with the same series. There is one compressed body, into which each scrape's target, time and values
 // are written. So the sender needs no memory for series, and little of the machine that it shares with the node.
+import { openClient } from './client.ts';
+import { sendBody } from './sender.ts';
 import { encodeLabelFields, snappyLiteralTag, uvarint } from './write-request.ts';
 
 /** A request has one scrape of one target. */
@@ -96,6 +98,31 @@ export class ScrapeBody {
     }
     return this.#bytes;
   }
+}
+
+export interface FleetScrape {
+  readonly targetsCount: number;
+  readonly scrape: number;
+  readonly timeMs: number;
+  readonly connections: number;
+}
+
+/** Sends one scrape of all targets as fast as the node takes it. Returns how often a request was refused, and sent again. */
+export async function sendScrape(
+  url: string,
+  { targetsCount, scrape, timeMs, connections }: FleetScrape,
+): Promise<number> {
+  let [next, refusalsCount] = [0, 0];
+  const connection = async (): Promise<void> => {
+    const [client, body] = [openClient(url), new ScrapeBody()];
+    while (next < targetsCount) {
+      const retriesCount = await sendBody(client, body.of(next++, scrape, timeMs));
+      refusalsCount += retriesCount;
+    }
+    await client.close();
+  };
+  await Promise.all(Array.from({ length: connections }, connection));
+  return refusalsCount;
 }
 
 function* differenceOf(bytes: Uint8Array, before: Uint8Array): Generator<number> {
