@@ -6,24 +6,24 @@ export function quantileOf(quantile: number, values: Float64Array): number {
   if (values.length === 0) return NaN;
   if (bound !== undefined) return bound;
   sortNaNFirst(values);
-  return interpolate(quantile, values, values.length);
+  return interpolate(quantile, values, 0, values.length);
 }
 
-/** The same of the first `count` values, which are sorted already, NaN first. */
-export function sortedQuantileOf(quantile: number, sorted: Float64Array, count: number): number {
+/** The same of the values from `first` to before `end`, which are sorted already, NaN first. */
+export function sortedQuantileOf(quantile: number, sorted: Float64Array, first: number, end: number): number {
   const bound = quantileOutOfRange(quantile);
-  if (count === 0) return NaN;
-  return bound ?? interpolate(quantile, sorted, count);
+  if (first === end) return NaN;
+  return bound ?? interpolate(quantile, sorted, first, end - first);
 }
 
-function interpolate(quantile: number, values: Float64Array, count: number): number {
+function interpolate(quantile: number, values: Float64Array, first: number, count: number): number {
   const last = count - 1;
   const rank = quantile * last;
   const lower = Math.floor(rank);
   const weight = rank - lower;
-  const lowerValue = values[lower] as number;
+  const lowerValue = values[first + lower] as number;
   if (weight === 0) return lowerValue;
-  return lowerValue * (1 - weight) + (values[Math.min(last, lower + 1)] as number) * weight;
+  return lowerValue * (1 - weight) + (values[first + Math.min(last, lower + 1)] as number) * weight;
 }
 
 /** The result of every quantile function for a φ outside [0, 1]. Undefined: φ is valid. */

@@ -74,7 +74,7 @@ function findResets({ values, count }: SampleBuffer): number[] {
 }
 
 /** The first index from `first` on whose value is lower than the one before, or `end`. Resets are rare, so this skips four at a time. */
-function nextFall(values: Float64Array, first: number, end: number): number {
+export function nextFall(values: Float64Array, first: number, end: number): number {
   let i = first;
   for (let previous = values[i - 1] as number; i + 4 <= end; i += 4) {
     const a = values[i] as number;

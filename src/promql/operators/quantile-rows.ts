@@ -1,9 +1,11 @@
 // `quantile_over_time` over all windows of a series. For a high φ (0.95, 0.99), it keeps only the highest values of the window in order.
 // Otherwise it keeps all samples of the window sorted, and when the window moves, it removes and merges only samples that leave or enter.
+// A window whose values never fall, as those of a constant or a counter, is sorted as it is.
 // It refuses series with NaN or −0, because their order is a special case.
 import type { SampleBuffer } from '../../model/index.ts';
 import { sortedQuantileOf } from '../functions/index.ts';
 import type { QueryControl } from '../queryable.ts';
+import { nextFall } from './counter-rows.ts';
 import { HighestValues } from './highest-values.ts';
 import type { RowFunction } from './row-function.ts';
 import { WorkMeter } from './work-meter.ts';
@@ -19,7 +21,9 @@ export function quantileRows(quantiles: Float64Array, control: QueryControl): Ro
     if (sizeMax > window.capacity) window = new SortedWindow(2 * sizeMax);
     window.clear();
     highest.clear();
+    const { values, count } = samples;
     let presentCount = 0;
+    let fall = 0;
     for (let step = firstStep; step < endStep; step++) {
       const first = bounds[2 * step] as number;
       const end = bounds[2 * step + 1] as number;
@@ -28,9 +32,12 @@ export function quantileRows(quantiles: Float64Array, control: QueryControl): Ro
         continue;
       }
       work.add(end - first);
+      const quantile = quantiles[step] as number;
+      if (fall <= first) fall = nextFall(values, first + 1, count);
       row.values[step] =
-        highQuantile(highest, quantiles[step] as number, samples.values, first, end) ??
-        window.quantileOf(quantiles[step] as number, samples.values, first, end);
+        fall >= end
+          ? sortedQuantileOf(quantile, values, first, end)
+          : (highQuantile(highest, quantile, values, first, end) ?? window.quantileOf(quantile, values, first, end));
       row.presence[step] = 1;
       presentCount++;
     }
@@ -78,7 +85,7 @@ class SortedWindow {
 
   quantileOf(quantile: number, values: Float64Array, first: number, end: number): number {
     this.#moveTo(values, first, end);
-    return sortedQuantileOf(quantile, this.#sorted, end - first);
+    return sortedQuantileOf(quantile, this.#sorted, 0, end - first);
   }
 
   #moveTo(values: Float64Array, first: number, end: number): void {
