@@ -323,6 +323,22 @@ function decodeChunk(header: usize, chunkCount: u32, streamBytes: u32, start: i6
     // A sample takes at most 105 bits, so with the slack all loads stay within the image.
     if (position >= bitEnd) return DECODE_CORRUPT;
     let word = bitsAt(stream, position);
+    // Most series hardly change: two zero bits are a punctual sample with the value before.
+    if (word >> 56 == 0 && i > 0) {
+      const repeats = min(<u32>clz(word | 0x80) >> 1, chunkCount - i);
+      const last = timestamp + delta * repeats;
+      const isWithin = timestamp >= start && last <= end;
+      if (isWithin) {
+        repeat(timestamps + (<usize>count << 3), values + (<usize>count << 3), repeats, <f64>timestamp, <f64>delta, value);
+        count += repeats;
+      }
+      if (isWithin || last < start) {
+        timestamp = last;
+        position += 2 * repeats;
+        i += repeats - 1;
+        continue;
+      }
+    }
     if (i > 0) {
       if (<i64>word >= 0) {
         // The usual case: the same word also contains the code of the value.
@@ -378,9 +394,23 @@ function decodeChunk(header: usize, chunkCount: u32, streamBytes: u32, start: i6
   return position > bitEnd ? DECODE_CORRUPT : count;
 }
 
+/** Writes `count` samples that follow the one at `timestamp`. */
+function repeat(timestamps: usize, values: usize, count: u32, timestamp: f64, delta: f64, value: u64): void {
+  for (let at: usize = 0; at < <usize>count << 3; at += 8) {
+    store<f64>(timestamps + at, (timestamp += delta));
+    store<u64>(values + at, value);
+  }
+}
+
 /** Whether one of the values is a stale marker. */
 export function holdsStale(values: usize, count: u32): bool {
   const end = values + (<usize>count << 3);
+  let found = i64x2.splat(0);
+  for (; values + 32 <= end; values += 32) {
+    const markers = i64x2.splat(STALE_MARKER);
+    found = v128.or(found, v128.or(i64x2.eq(v128.load(values), markers), i64x2.eq(v128.load(values, 16), markers)));
+  }
+  if (v128.any_true(found)) return true;
   for (; values < end; values += 8) if (load<u64>(values) == STALE_MARKER) return true;
   return false;
 }

@@ -489,3 +489,25 @@ test('a truncated frame is refused', () => {
     }, /HEAD_FRAME_CORRUPT/);
   }
 });
+
+test('punctual samples that seldom change are read rightly, wherever a range cuts them', () => {
+  const random = testRandom(7);
+  const { head, reader } = createHead(1);
+  const slot = head.openGeneration();
+  let [timestampMs, bits] = [0, 0n];
+  const samples = Array.from({ length: 1500 }, (): Sample => {
+    if (random.below(25) === 0) bits = specialBits[random.below(specialBits.length)] as bigint;
+    timestampMs += random.below(60) === 0 ? 15_001 : 15_000;
+    return { ref: 0, timestampMs, bits };
+  });
+  const model = new Model();
+  model.add(samples);
+  append(head, slot, samples);
+  head.freezeGeneration(slot);
+  for (let i = 0; i < 300; i++) {
+    const first = random.below(samples.length);
+    const near = (index: number): number => (samples[index]?.timestampMs ?? timestampMs) + random.below(3) - 1;
+    const [startMs, endMs] = [near(first), near(first + 1 + random.below(100))];
+    checkRead(model, 0, startMs, endMs, (into) => reader.readSeries(slot, 0, startMs, endMs, into));
+  }
+});
