@@ -4,6 +4,7 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { dayMs, hourMs, minuteMs, secondMs } from '../src/base/index.ts';
 import type { ClusterStatus } from '../src/cluster/index.ts';
+import { catalogWindow, windowSettleMs } from '../src/storage/windows.ts';
 import { LocalCluster, type LocalNode } from '../test/support/local-cluster.ts';
 import { removeDirectory } from '../test/support/processes.ts';
 import { startTimbala } from '../test/support/servers.ts';
@@ -20,6 +21,7 @@ const historyDays = 32;
 const samplesPerBody = 20_000;
 const timeoutMs = 60 * minuteMs;
 const pollMs = 500;
+const together = 'CPU time of senders and receiver together';
 const [megabyte, terabyte] = [1e6, 1e12];
 
 /** `--scale` changes the number of days. */
@@ -33,8 +35,10 @@ export async function benchFill(options: BenchOptions, versions: readonly Versio
     try {
       await untilFilled(cluster);
       for (const which of ['third node', 'fourth node']) {
-        for (const [what, unit, value] of await addNode(cluster))
-          measurements.add(`${which}: ${what}`, unit, name, value);
+        for (const [what, unit, value] of await addNode(cluster)) {
+          const id = which === 'fourth node' && what === together ? 'F1 ' : '';
+          measurements.add(`${id}${which}: ${what}`, unit, name, value);
+        }
       }
     } finally {
       await cluster.kill();
@@ -48,6 +52,9 @@ export async function benchFill(options: BenchOptions, versions: readonly Versio
 async function makeHistory({ workDirectory, seed, scale }: BenchOptions): Promise<string> {
   const directory = join(workDirectory, 'history');
   const durationMs = scaled(historyDays, scale) * dayMs;
+  // Nodes store metrics about themselves. If those shared a window with the history, `writeParts` would rewrite days of samples for a
+  // few of them, which no node does by itself.
+  const { startMs: endMs } = catalogWindow(loadEndMs, Date.now() + dayMs + windowSettleMs + timeoutMs);
   progress(`fill: a node takes ${durationMs / dayMs} days of samples`);
   const node = await startTimbala({ directory });
   const client = openClient(node.url);
@@ -56,7 +63,7 @@ async function makeHistory({ workDirectory, seed, scale }: BenchOptions): Promis
     const load = { ...loadDefaults, seed, targetsCount, samplesPerBody, shardsCount: 1 };
     let sending: Promise<unknown> | undefined;
     // The next body is made while the node stores the last one.
-    for (const { body } of generateLoad({ ...load, startMs: loadEndMs - durationMs, durationMs })) {
+    for (const { body } of generateLoad({ ...load, startMs: endMs - durationMs, durationMs })) {
       await sending;
       sending = sendBody(client, body);
       await new Promise(setImmediate);
@@ -100,6 +107,7 @@ async function addNode(cluster: LocalCluster): Promise<[what: string, unit: stri
   // What came through the WAL is not in its final form yet, and the CPU time for that belongs to the filling.
   await writeParts(node.url);
   const sizeBytes = directoryBytes(join(node.directory, 'data', 'parts'));
+  const receivedSeconds = node.process.cpuSeconds() - receiverBefore;
   const perGigabyte = (seconds: number): number => (seconds * 1000 * megabyte) / sizeBytes;
   return [
     ['on its disk', 'MB', sizeBytes / megabyte],
@@ -107,8 +115,9 @@ async function addNode(cluster: LocalCluster): Promise<[what: string, unit: stri
     ['rate', 'MB/s', sizeBytes / megabyte / (durationMs / secondMs)],
     ['a terabyte at this rate', 'h', ((terabyte / sizeBytes) * durationMs) / hourMs],
     ['bytes received, against those on its disk', '×', receivedBytes / sizeBytes],
-    ['its CPU time', 's/GB', perGigabyte(node.process.cpuSeconds() - receiverBefore)],
+    ['its CPU time', 's/GB', perGigabyte(receivedSeconds)],
     ['CPU time of the senders', 's/GB', perGigabyte(sentSeconds)],
+    [together, 's/GB', perGigabyte(sentSeconds + receivedSeconds)],
     ['its highest memory', 'MB', node.process.memory().peakBytes / megabyte],
   ];
 }

@@ -63,6 +63,12 @@ export function keepBase(slot: i32, count: u32): void {
   if (target) memory.copy(target, mantissasAt, <usize>count << 3);
 }
 
+/** Whether a slot has the mantissas of the page that was just encoded. */
+export function isKept(slot: i32, count: u32): bool {
+  const kept = baseAddress(slot);
+  return kept !== 0 && memory.compare(kept, mantissasAt, <usize>count << 3) === 0;
+}
+
 /** See decodePage; a slot is −1 if it is not used. */
 export function decodeValues(length: u32, count: u32, baseSlot: i32, keepSlot: i32): u32 {
   return decodePage(length, count, baseAddress(baseSlot), baseAddress(keepSlot));

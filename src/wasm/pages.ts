@@ -57,6 +57,7 @@ interface PagesExports {
   hashInputAddress(): number;
   encodeValues(count: number, baseSlot: number, baseExponent: number, baseDistance: number): number;
   keepBase(slot: number, count: number): void;
+  isKept(slot: number, count: number): number;
   decodeValues(length: number, count: number, baseSlot: number, keepSlot: number): number;
   holdsStale(count: number): number;
   encodeTimes(count: number, slotStartMs: number): number;
@@ -158,10 +159,15 @@ export class PagesKernel {
     return this.#page.subarray(0, length);
   }
 
-  /** Keeps the mantissas of the last encoded page in a slot. They belong to `owner` until the slot is used again. */
+  /** Keeps the mantissas of the last encoded or decoded page in a slot. They belong to `owner` until the slot is used again. */
   keepBase(slot: number, count: number, owner: object): void {
     this.#exports.keepBase(slot, count);
     this.#baseOwners[slot] = owner;
+  }
+
+  /** Whether a slot has the mantissas of the last encoded page. */
+  isKept(slot: number, count: number): boolean {
+    return this.#exports.isKept(slot, count) !== 0;
   }
 
   /** The owner of a slot's mantissas. Parts and writers share the slots, so each must check this before it uses one. */

@@ -1,6 +1,7 @@
 export { PartCaches, type PartCachesOptions } from '../index/block-cache.ts';
 export { mergeParts } from './merge.ts';
 export { damagedPartId, isLostObject, isPartDamage, unreadablePartId } from './damage.ts';
+export type { CopySource } from './encoded-series.ts';
 export { partitionOf } from './digests.ts';
 export {
   boundsOfRanges,
@@ -22,6 +23,7 @@ export {
   writeMeta,
 } from './meta.ts';
 export { openPart, Part } from './part.ts';
+export { PartCopy, type PartCopyOptions } from './part-copy.ts';
 export { PartWriter } from './part-writer.ts';
 export { getsRollups } from './rollup-writer.ts';
 export type { Moved, PartMeta, PartOptions, PartSeries, PartSummary, SeriesSource, TimeInterval } from './types.ts';

@@ -166,7 +166,7 @@ function copySample(from: SampleBuffer, index: number, into: SampleBuffer): void
 }
 
 /** Removes the samples within an interval. */
-function removeInterval(samples: SampleBuffer, { startMs, endMs }: TimeInterval): void {
+export function removeInterval(samples: SampleBuffer, { startMs, endMs }: TimeInterval): void {
   const { timestampsMs, values, count } = samples;
   const from = lowerBound(timestampsMs, 0, count, startMs);
   const to = lowerBound(timestampsMs, from, count, endMs + 1);

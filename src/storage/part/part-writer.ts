@@ -7,6 +7,7 @@ import { BlockFileWriter } from '../index/block-file.ts';
 import { writeIndex } from '../index/index-writer.ts';
 import { LabelRows } from '../index/label-rows.ts';
 import { DigestTable, partitionOf, writeDigests } from './digests.ts';
+import type { CopiedSeries, CopySource } from './encoded-series.ts';
 import { HistogramWriter } from './histograms.ts';
 import { storedRange } from './label-range.ts';
 import { indexMagic, pagesMagic, partFile, partFormat, writeFooter, writeMeta } from './meta.ts';
@@ -91,18 +92,23 @@ export class PartWriter {
 
   /**
    * Adds the series of `source`, one in each step, until it ends or the index reaches `indexMemoryBytesMax`, and finishes the part. The
-   * caller writes the rest to another part. Without samples, or after an error, nothing stays on disk.
+   * caller writes the rest to another part. Without samples, or after an error, nothing stays on disk. `check` is called before
+   * each series, and may throw.
    */
-  *writeAll(source: SeriesSource): Steps<PartSummary | undefined> {
+  *writeAll(source: SeriesSource | CopySource, check?: () => void): Steps<PartSummary | undefined> {
     try {
       const { indexMemoryBytesMax = Number.POSITIVE_INFINITY } = this.#options;
       let series = source.next();
       while (series) {
-        this.add(series);
+        check?.();
+        if ('encoded' in series) this.#copy(series);
+        else this.add(series);
         if (this.indexMemoryBytes >= indexMemoryBytesMax) break;
         yield;
         series = source.next();
       }
+      const copied = 'digestsOfCopies' in source ? yield* source.digestsOfCopies(series !== undefined) : [];
+      for (const { partition, count, sum } of copied) this.#digests.add(partition, count, sum);
       if (this.#samplesCount > 0) return this.finish(series?.labelBytes);
       this.abort();
       return undefined;
@@ -132,13 +138,33 @@ export class PartWriter {
       kernel.setTimes(timestampsMs, page.from, page.to);
       kernel.setValues(values, page.from, page.to);
       kernel.addDigest(page.to - page.from);
-      const stripe = stripeOf(page.slotStartMs, startMs, this.#stripeMs);
-      this.#tiles.addPage(stripe, page.slotStartMs, page.columnId, page.to - page.from);
+      this.#tiles.addPage(stripeOf(page.slotStartMs, startMs, this.#stripeMs), page);
     }
     const partition = partitionOf(fingerprint);
     this.#digests.add(partition, count, kernel.endDigest());
     this.#partitions.add(partition);
     this.#samplesCount += count;
+    this.#extendTimeRange(firstMs, lastMs);
+  }
+
+  #copy({ labelBytes, fingerprint, encoded }: CopiedSeries): void {
+    const { timelinesCount } = this.#timelines;
+    const { id, pages } = this.#timelines.copy(encoded);
+    if (id === timelinesCount) {
+      const { minTimeMs, maxTimeMs } = encoded.timeRange();
+      this.#extendTimeRange(minTimeMs, maxTimeMs);
+    }
+    this.#rollups?.copy(this.#rows.count, id, encoded);
+    this.#rows.add(labelBytes, id);
+    this.#tiles.beginSeries(encoded.position);
+    for (const page of pages) {
+      this.#tiles.copyPage(stripeOf(page.slotStartMs, this.#options.startMs, this.#stripeMs), page, encoded);
+      this.#samplesCount += page.to - page.from;
+    }
+    this.#partitions.add(partitionOf(fingerprint));
+  }
+
+  #extendTimeRange(firstMs: number, lastMs: number): void {
     this.#minTimeMs = Math.min(this.#minTimeMs, firstMs);
     this.#maxTimeMs = Math.max(this.#maxTimeMs, lastMs);
   }

@@ -19,6 +19,7 @@ import { compareLabelBytes } from '../index/label-rows.ts';
 import { type KeepsTimeline, SeriesIndex } from '../index/series-index.ts';
 import { decodeNamesLeaf, decodePairsLeaf, decodePostingsLeaf, decodeSeriesLeaf } from '../index/series-leaves.ts';
 import { findBorrowedColumns } from './borrowed-columns.ts';
+import type { EncodedSeries } from './encoded-series.ts';
 import { decodeDigestsLeaf, type DigestsLeaf, DigestTable, findDigests, partitionOf, readDigests } from './digests.ts';
 import { decodePartitionsLeaf, findPositions, PartitionColumn, type PartitionsLeaf } from './partitions.ts';
 import { decodeHistogramsLeaf, findHistograms, type HistogramsLeaf } from './histograms.ts';
@@ -66,12 +67,13 @@ export class Part implements Holder, Disposable {
   readonly meta: PartMeta;
   /** Size of all files together. */
   readonly sizeBytes: number;
+  /** A writer that copies its pages must use the same, because it takes over what decoding leaves there. */
+  readonly kernel: PagesKernel;
   readonly #footer: Footer;
   readonly #pages: BlockFile;
   /** The same file, if it lies in a bucket. */
   readonly #moved: MovedPages | undefined;
   readonly #index: BlockFile;
-  readonly #kernel: PagesKernel;
   readonly #trees: readonly BlockTree<Leaf>[];
   readonly #series: SeriesIndex;
   /** For the last range for which series were selected. */
@@ -103,7 +105,7 @@ export class Part implements Holder, Disposable {
     this.#pages = pages;
     this.#moved = pages instanceof MovedPages ? pages : undefined;
     this.#index = index;
-    this.#kernel = kernel;
+    this.kernel = kernel;
     const trees: BlockTree<Leaf>[] = [];
     const open = <L extends Leaf>(
       file: BlockFile,
@@ -231,7 +233,7 @@ export class Part implements Holder, Disposable {
   /** A copy of the series' fingerprint (16 bytes). */
   fingerprint(position: number): Uint8Array {
     this.#checkPosition(position);
-    return this.#kernel.fingerprint(this.#series.labelBytes(position)).slice();
+    return this.kernel.fingerprint(this.#series.labelBytes(position)).slice();
   }
 
   /**
@@ -279,7 +281,7 @@ export class Part implements Holder, Disposable {
         if (hasCode(error, 'BUCKET_UNAVAILABLE')) break;
         continue;
       }
-      values.set(this.#kernel.valuesIn(piece.from, piece.to), at);
+      values.set(this.kernel.valuesIn(piece.from, piece.to), at);
       at += piece.to - piece.from;
     }
     if (into.count === 0) into.timestampsKey = key;
@@ -299,6 +301,28 @@ export class Part implements Holder, Disposable {
       into.timestampsMs.set(this.#timelines.timesOf(timeline, piece), into.count);
       into.count += piece.to - piece.from;
     }
+  }
+
+  /**
+   * A series as it is stored, valid until another one is read. Undefined if it has histograms or exemplars, which share their blocks with
+   * those of other series, or a borrowed column. `following`: see `read`.
+   */
+  encoded(position: number, following: () => Iterable<number>): EncodedSeries | undefined {
+    this.#checkPosition(position);
+    const timelineId = this.#series.timelineId(position);
+    const timeline = this.#timelines.pagesOf(timelineId);
+    if ((this.#histograms && this.#hasHistograms(position)) || this.#timelines.borrows(timeline)) return undefined;
+    if (this.#moved) this.#moved.ahead = this.#framesOf.bind(this, position, following, -Infinity, Infinity);
+    return {
+      position,
+      timelineId,
+      timeline,
+      timeRange: () => this.#timelines.timeRange(timelineId),
+      column: (id) => this.#timelines.encodedColumn(id),
+      page: (page) => this.#tiles.encoded({ position, timeline, page }),
+      outline: () => this.#rollups?.encoded('outlines', timelineId),
+      rollups: () => this.#rollups?.encoded('rollups', position),
+    };
   }
 
   /** Decodes nothing, so it may run in the middle of a `read`. */
@@ -452,7 +476,7 @@ export class Part implements Holder, Disposable {
   }
 
   *#recomputing(): Generator<number, { digests: PartitionDigest[]; samplesCount: number }, undefined> {
-    const kernel = this.#kernel;
+    const { kernel } = this;
     const table = new DigestTable();
     const partitions = new PartitionColumn();
     const samples = new SampleBuffer();

@@ -117,6 +117,12 @@ export class RollupReader {
     }
   }
 
+  /** The rollups of a series or the outline of a timeline, as they are stored. Undefined if there are none. */
+  encoded(tree: 'rollups' | 'outlines', ordinal: number): Uint8Array | undefined {
+    const entry = entryAt(this.#trees[tree], ordinal);
+    return entry?.bytes(entry.remaining);
+  }
+
   /** Decodes a column into the kernel's values, and returns their number. */
   #nextColumn(entry: ByteReader): number {
     const count = entry.uvarint();

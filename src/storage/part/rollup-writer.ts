@@ -5,6 +5,7 @@ import { decodeLabels, GrowthDetector, kindOf, rollupsInRowMin, type SampleBuffe
 import { type PagesKernel, pageSamplesMax } from '../../wasm/index.ts';
 import { type BlockFileWriter, blockKind } from '../index/block-file.ts';
 import { BlockTreeWriter } from '../index/block-tree.ts';
+import type { EncodedSeries } from './encoded-series.ts';
 import { HistogramWriter } from './histograms.ts';
 import type { Footer, TreeRoot } from './meta.ts';
 import { lowerBound } from './slots.ts';
@@ -102,8 +103,7 @@ export class RollupWriter {
 
   /** Series must come in the order of their positions, and new timelines in that of their numbers. */
   add(position: number, timelineId: number, { labelBytes, samples }: PartSeries): void {
-    const isNewTimeline = timelineId >= this.#timelinesCount;
-    if (isNewTimeline) this.#timelinesCount = timelineId + 1;
+    const isNewTimeline = this.#noteTimeline(timelineId);
     const bounds = boundsOfHours(samples);
     if (!bounds) return;
     const before = this.#file.sizeBytes;
@@ -117,6 +117,23 @@ export class RollupWriter {
       this.#histograms.add(position, samples, ends);
     }
     this.#sizeBytes += this.#file.sizeBytes - before;
+  }
+
+  /** Like `add`. */
+  copy(position: number, timelineId: number, series: EncodedSeries): void {
+    const before = this.#file.sizeBytes;
+    const outline = this.#noteTimeline(timelineId) && series.outline();
+    if (outline) this.#outlines.set(timelineId, outline);
+    const rollups = series.rollups();
+    if (rollups) this.#rollups.set(position, rollups);
+    this.#sizeBytes += this.#file.sizeBytes - before;
+  }
+
+  /** Returns whether it is new. */
+  #noteTimeline(timelineId: number): boolean {
+    if (timelineId < this.#timelinesCount) return false;
+    this.#timelinesCount = timelineId + 1;
+    return true;
   }
 
   /** Each column becomes a page of values. */

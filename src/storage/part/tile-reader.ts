@@ -110,6 +110,19 @@ export interface PageLocation {
   readonly page: number;
 }
 
+/** A page as it is stored, for a writer that copies it. The checksum of its frame was right. */
+export interface EncodedPage {
+  /** Valid until the part reads something else. */
+  readonly bytes: Uint8Array;
+  readonly frameOffset: number;
+  /** Its number in the frame. */
+  readonly index: number;
+  /** The kernel's slot in which `decode` leaves its mantissas, if other pages are differences from it. */
+  readonly slot: number;
+  /** Like `TileReader.decode`. */
+  decode(samplesCount: number): void;
+}
+
 export class TileReader {
   readonly #file: BlockFile;
   readonly #tiles: BlockTree<TilesLeaf>;
@@ -146,6 +159,21 @@ export class TileReader {
       }
       throw cause;
     }
+  }
+
+  /** Throws PART_CORRUPT. */
+  encoded(location: PageLocation): EncodedPage {
+    const { frame, ordinal, nth } = this.#frameOf(location);
+    return this.#file.decoding(frame.offset, () => {
+      const index = frame.indexOf(ordinal, nth);
+      return {
+        bytes: frame.page(index),
+        frameOffset: frame.offset,
+        index,
+        slot: readerSlots + (location.page % readerSlots),
+        decode: (samplesCount) => this.decode(location, samplesCount),
+      };
+    });
   }
 
   #decodeReferenced(page: Uint8Array, location: PageLocation, samplesCount: number): void {

@@ -2,8 +2,8 @@
 // frames of about 64 KiB (docs/formats/part.md, "Tiles and frames").
 //
 // The writer decides how to store each page: as values, as a reference to an equal page, or as the difference from a page of the series
-// before.
-import { ByteWriter, discard, kib, present } from '../../base/index.ts';
+// before. A page that is copied from another part keeps its form, and only gets the new distance to the page on which it depends.
+import { ByteReader, ByteWriter, discard, kib, present } from '../../base/index.ts';
 import {
   pageBaseSlots,
   pageExponentMask,
@@ -15,7 +15,9 @@ import {
 import type { PagesKernel } from '../../wasm/index.ts';
 import { type BlockFileWriter, blockKind, type CompressedPayload } from '../index/block-file.ts';
 import { BlockTreeWriter } from '../index/block-tree.ts';
-import { LeafBuffer } from './timeline-writer.ts';
+import { CopiedOrdinals, type EncodedSeries } from './encoded-series.ts';
+import type { EncodedPage } from './tile-reader.ts';
+import { LeafBuffer, type PageCut } from './timeline-writer.ts';
 
 const frameBytesTarget = 64 * kib;
 const tileSeriesMax = 2048;
@@ -38,7 +40,12 @@ interface Base {
   readonly chain: number;
   /** Offset of its first byte in the pages of its frame. */
   readonly offset: number;
+  /** The page of another part that has the same mantissas. */
+  readonly copied: EncodedPage | undefined;
 }
+
+const isDifference = (head: number): boolean =>
+  (head & pageKindMask) === pageKind.differenceDelta || (head & pageKindMask) === pageKind.differenceSlope;
 
 /** Collects pages of one stripe for a frame. */
 class FrameBuilder {
@@ -106,6 +113,8 @@ export class TileWriter {
   #stripe = -1;
   readonly #hashKey: Uint8Array;
   readonly #hash = new Uint8Array(16);
+  readonly #copiedSeries = new CopiedOrdinals();
+  readonly #scratch = new ByteWriter(16);
   #referencesCount = 0;
   #differencesCount = 0;
   #pagesCount = 0;
@@ -125,42 +134,80 @@ export class TileWriter {
     return { pages: this.#pagesCount, references: this.#referencesCount, differences: this.#differencesCount };
   }
 
-  beginSeries(): void {
+  /** `copiedPosition`: its position in the part from which its pages are copied. */
+  beginSeries(copiedPosition?: number): void {
     const seriesInTile = this.#position + 1 - this.#tileStart;
     if (seriesInTile >= tileSeriesMax || this.#rawBytes >= frameBytesTarget * this.#stripesCount) this.#finishTile();
     this.#position++;
     this.#pageNumber = 0;
     this.#pageInStripe = 0;
     this.#stripe = -1;
+    if (copiedPosition !== undefined) this.#copiedSeries.set(copiedPosition, this.#position);
   }
 
   /** Adds a page with the values that are set in the kernel. Stripes must not descend. */
-  addPage(stripe: number, slotStartMs: number, columnId: number, count: number): void {
-    this.#pageInStripe = stripe === this.#stripe ? this.#pageInStripe + 1 : 0;
-    this.#stripe = stripe;
-    const ordinal = this.#position - this.#tileStart;
-    const frame = this.#frameFor(stripe, ordinal);
+  addPage(stripe: number, cut: PageCut): void {
+    this.#addValues(this.#frameFor(stripe), cut);
+  }
+
+  /** Like `addPage`. Decodes the page only if it depends on one that is not where it would have to be. */
+  copyPage(stripe: number, cut: PageCut, series: EncodedSeries): void {
+    const frame = this.#frameFor(stripe);
+    const page = series.page(this.#pageNumber);
+    const head = page.bytes[0] as number;
+    const isReference = (head & pageKindMask) === pageKind.reference;
+    if (!isReference && !isDifference(head)) return void this.#put(frame, page.bytes, cut, page);
+    const reader = new ByteReader(page.bytes, isReference ? 1 : 2);
+    const distance = reader.uvarint();
+    const original = isReference ? this.#copiedSeries.get(series.position - distance) : undefined;
+    if (original !== undefined && original < this.#position) return this.#putReference(frame, cut, head, original);
+    const base = this.#baseIn(frame, cut);
+    if (!isReference && base?.copied?.frameOffset === page.frameOffset && base.copied.index === page.index - distance) {
+      const moved = this.#scratch;
+      moved.clear();
+      moved.bytes(page.bytes.subarray(0, 2));
+      moved.uvarint(frame.count - base.pageIndex);
+      moved.bytes(reader.bytes(reader.remaining));
+      return void this.#put(frame, moved.view(), cut, page);
+    }
+    const count = cut.to - cut.from;
+    // The page may still become a difference, from the last one that was kept.
+    if (base?.copied && this.#kernel.baseOwner(this.#pageNumber) !== base) {
+      base.copied.decode(count);
+      this.#kernel.keepBase(this.#pageNumber, count, base);
+    }
+    page.decode(count);
+    // Copied references may lead to a difference, so it must not become a reference itself.
+    if (isReference) this.#addValues(frame, cut);
+    else this.#encodePage(frame, cut, head & pageFlagBase ? page : undefined);
+  }
+
+  #addValues(frame: FrameBuilder, cut: PageCut): void {
+    const count = cut.to - cut.from;
     // A copy, because the next call overwrites the kernel's result.
     const hash = this.#hash;
     hash.set(this.#kernel.hashValues(this.#hashKey, count));
-    const original = this.#contents.positionOf(hash, slotStartMs, count);
-    const before = frame.pages.length;
+    const original = this.#contents.positionOf(hash, cut.slotStartMs, count);
     if (original !== undefined) {
-      frame.add(ordinal, this.#reference(original, count));
-      this.#referencesCount++;
-    } else {
-      const length = this.#encodePage(frame, ordinal, columnId, count);
-      if (length >= referencedBytesMin) this.#contents.set(hash, slotStartMs, count, this.#position);
+      this.#putReference(
+        frame,
+        cut,
+        pageKind.reference | (this.#kernel.holdsStale(count) ? pageFlagStale : 0),
+        original,
+      );
+    } else if (this.#encodePage(frame, cut) >= referencedBytesMin) {
+      this.#contents.set(hash, cut.slotStartMs, count, this.#position);
     }
-    this.#rawBytes += frame.pages.length - before;
-    this.#pageNumber++;
-    this.#pagesCount++;
   }
 
-  #frameFor(stripe: number, ordinal: number): FrameBuilder {
+  /** The frame for the next page. */
+  #frameFor(stripe: number): FrameBuilder {
+    this.#pageInStripe = stripe === this.#stripe ? this.#pageInStripe + 1 : 0;
+    this.#stripe = stripe;
     const open = this.#open[stripe];
     if (open && open.pages.length < frameBytesTarget) return open;
     if (open) this.#closeFrame(stripe, open);
+    const ordinal = this.#position - this.#tileStart;
     return (this.#open[stripe] = new FrameBuilder(this.#framesCount++, ordinal, this.#pageInStripe));
   }
 
@@ -173,54 +220,58 @@ export class TileWriter {
     discard(frame.pages.view());
   }
 
-  /** A page that refers to an earlier series with the same values in the same slot, by its distance in positions. */
-  #reference(original: number, count: number): Uint8Array {
-    const page = new ByteWriter(16);
-    page.u8(pageKind.reference | (this.#kernel.holdsStale(count) ? pageFlagStale : 0));
+  /** Adds a page that refers to an earlier series with the same values in the same slot, by its distance in positions. */
+  #putReference(frame: FrameBuilder, cut: PageCut, head: number, original: number): void {
+    const page = this.#scratch;
+    page.clear();
+    page.u8(head);
     page.uvarint(this.#position - original);
-    return page.view();
+    this.#put(frame, page.view(), cut);
+    this.#referencesCount++;
   }
 
-  /** Returns the page's length. */
-  #encodePage(frame: FrameBuilder, ordinal: number, columnId: number, count: number): number {
-    const slot = this.#pageNumber;
-    const base = this.#usableBase(frame, slot, columnId);
-    const page = this.#kernel.encodeValues(
+  /** Adds the values that are set in the kernel, and returns the page's length. `decoded`: the base from which they have just come. */
+  #encodePage(frame: FrameBuilder, cut: PageCut, decoded?: EncodedPage): number {
+    const kernel = this.#kernel;
+    const [slot, count] = [this.#pageNumber, cut.to - cut.from];
+    const base = this.#baseIn(frame, cut);
+    const isHeld = base !== undefined && kernel.baseOwner(slot) === base;
+    const page = kernel.encodeValues(
       count,
-      base && { slot, exponent: base.exponent, distance: frame.count - base.pageIndex },
+      isHeld ? { slot, exponent: base.exponent, distance: frame.count - base.pageIndex } : undefined,
     );
-    const kind = present(page[0], 'page') & pageKindMask;
-    const isDifference = kind === pageKind.differenceDelta || kind === pageKind.differenceSlope;
-    if (isDifference && base) {
-      const bytes = frame.pages.view();
-      bytes[base.offset] = present(bytes[base.offset], 'base') | pageFlagBase;
-      this.#differencesCount++;
-    }
-    if (slot < writerSlots && (isDifference || kind === pageKind.delta || kind === pageKind.slope)) {
-      const next: Base = {
-        frameNumber: frame.number,
-        pageIndex: frame.count,
-        columnId,
-        exponent: present(page[1], 'exponent') & pageExponentMask,
-        chain: isDifference && base ? base.chain + 1 : 0,
-        offset: frame.pages.length,
-      };
-      this.#kernel.keepBase(slot, count, next);
-      this.#bases[slot] = next;
-    }
-    frame.add(ordinal, page);
+    // The same values may get other mantissas. Then the differences from the decoded page are not those from this one.
+    const next = this.#put(frame, page, cut, decoded && kernel.isKept(decoded.slot, count) ? decoded : undefined);
+    if (next) kernel.keepBase(slot, count, next);
     return page.length;
   }
 
-  #usableBase(frame: FrameBuilder, slot: number, columnId: number): Base | undefined {
-    const base = this.#bases[slot];
-    const usable =
-      base &&
-      base.frameNumber === frame.number &&
-      base.columnId === columnId &&
-      base.chain < chainMax &&
-      this.#kernel.baseOwner(slot) === base;
-    return usable ? base : undefined;
+  /** The page from which the next one may be a difference. */
+  #baseIn(frame: FrameBuilder, { columnId }: PageCut): Base | undefined {
+    const base = this.#bases[this.#pageNumber];
+    return base?.frameNumber === frame.number && base.columnId === columnId && base.chain < chainMax ? base : undefined;
+  }
+
+  /** Appends the next page of the series. Returns it as a base, if it can be one. */
+  #put(frame: FrameBuilder, page: Uint8Array, { columnId }: PageCut, copied?: EncodedPage): Base | undefined {
+    const slot = this.#pageNumber++;
+    const [pageIndex, offset] = [frame.count, frame.pages.length];
+    frame.add(this.#position - this.#tileStart, page);
+    this.#rawBytes += page.length;
+    this.#pagesCount++;
+    const head = page[0] as number;
+    const bytes = frame.pages.view();
+    bytes[offset] = head & ~pageFlagBase;
+    const base = isDifference(head) ? present(this.#bases[slot], 'base') : undefined;
+    if (base) {
+      bytes[base.offset] = present(bytes[base.offset], 'base') | pageFlagBase;
+      this.#differencesCount++;
+    }
+    const kind = head & pageKindMask;
+    if (slot >= writerSlots || !(base || kind === pageKind.delta || kind === pageKind.slope)) return undefined;
+    const exponent = (page[1] as number) & pageExponentMask;
+    const chain = base ? base.chain + 1 : 0;
+    return (this.#bases[slot] = { frameNumber: frame.number, pageIndex, columnId, exponent, chain, offset, copied });
   }
 
   #finishTile(): void {

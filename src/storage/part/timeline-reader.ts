@@ -219,6 +219,19 @@ export class TimelineReader {
     return this.#kernel.times.subarray(0, count);
   }
 
+  /** Whether slots with different starts share one of its columns. */
+  borrows({ columnIds }: TimelinePages): boolean {
+    const borrowed = this.#borrowed();
+    return borrowed !== undefined && columnIds.some((id) => borrowed.has(id));
+  }
+
+  /** A column as it is stored. */
+  encodedColumn(id: number): { readonly samplesCount: number; readonly bytes: Uint8Array } {
+    const { samplesCounts, pages, firstOrdinal } = this.#columns.leafAt(id);
+    const index = id - firstOrdinal;
+    return { samplesCount: present(samplesCounts[index], 'column'), bytes: present(pages[index], 'column') };
+  }
+
   /** The first and the last timestamp of a timeline. */
   timeRange(timelineId: number): { readonly minTimeMs: number; readonly maxTimeMs: number } {
     const timeline = this.pagesOf(timelineId);

@@ -6,6 +6,7 @@ import type { SampleBuffer } from '../../model/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { type BlockFileWriter, blockKind } from '../index/block-file.ts';
 import { BlockTreeWriter } from '../index/block-tree.ts';
+import { CopiedOrdinals, type EncodedSeries } from './encoded-series.ts';
 import { chooseSlotWidth, lowerBound, slotStartMs, slotWidthsMs } from './slots.ts';
 
 /**
@@ -84,6 +85,8 @@ export class TimelineWriter {
   readonly #timelines = new TimestampsMap<Timeline>();
   readonly #columnsLeaf = new LeafBuffer(columnsLeafBytesMax);
   readonly #timelinesLeaf = new LeafBuffer(timelinesLeafBytesMax);
+  readonly #copiedColumns = new CopiedOrdinals();
+  readonly #copiedTimelines = new CopiedOrdinals();
   #columnsBytes = 0;
 
   /** Columns go to the file of pages, timelines to the index file. */
@@ -114,6 +117,23 @@ export class TimelineWriter {
     return this.#timelines.get(timestampsMs, count) ?? this.#addTimeline(timestampsMs.subarray(0, count));
   }
 
+  /** Like `timelineOf`. The slots stay as they are, because a column counts from the start of its slot. */
+  copy(series: EncodedSeries): Timeline {
+    const { columnIds, slotStartsMs, widthMs } = series.timeline;
+    let to = 0;
+    const pages = columnIds.map((id, page): PageCut => {
+      const { samplesCount, bytes } = series.column(id);
+      const columnId =
+        this.#copiedColumns.get(id) ?? this.#copiedColumns.set(id, this.#writeColumn(samplesCount, bytes));
+      to += samplesCount;
+      return { slotStartMs: slotStartsMs[page] as number, from: to - samplesCount, to, columnId };
+    });
+    const id =
+      this.#copiedTimelines.get(series.timelineId) ??
+      this.#copiedTimelines.set(series.timelineId, this.#writeTimeline(slotWidthsMs.indexOf(widthMs), pages));
+    return { id, pages };
+  }
+
   #addTimeline(timestamps: Float64Array<ArrayBuffer>): Timeline {
     const widthIndex = chooseSlotWidth(timestamps, timestamps.length, this.#windowMs);
     const widthMs = present(slotWidthsMs[widthIndex], 'slot width');
@@ -125,8 +145,7 @@ export class TimelineWriter {
       pages.push({ slotStartMs: startMs, from, to, columnId });
       from = to;
     }
-    const timeline = { id: this.#timelinesLeaf.entriesCount, pages };
-    this.#writeTimeline(widthIndex, pages);
+    const timeline = { id: this.#writeTimeline(widthIndex, pages), pages };
     this.#timelines.set(timestamps, timeline);
     return timeline;
   }
@@ -135,21 +154,26 @@ export class TimelineWriter {
     const known = this.#columns.get(timestamps);
     // A column counts from the start of its slot. The same timestamps may also fill a wider slot, of a series that has no others.
     if (known?.startMs === startMs) return known.id;
-    const id = this.#columnsLeaf.entriesCount;
     this.#kernel.setTimes(timestamps, 0, timestamps.length);
-    const page = this.#kernel.encodeTimes(timestamps.length, startMs);
-    const leaf = this.#columnsLeaf;
-    leaf.entry((entries) => {
-      entries.uvarint(timestamps.length);
-      entries.uvarint(page.length);
-      entries.bytes(page);
-    });
-    if (leaf.isFull) this.#cutColumns();
+    const id = this.#writeColumn(timestamps.length, this.#kernel.encodeTimes(timestamps.length, startMs));
     this.#columns.set(timestamps, { id, startMs });
     return id;
   }
 
-  #writeTimeline(widthIndex: number, pages: readonly PageCut[]): void {
+  /** Returns its id. */
+  #writeColumn(samplesCount: number, page: Uint8Array): number {
+    const leaf = this.#columnsLeaf;
+    leaf.entry((entries) => {
+      entries.uvarint(samplesCount);
+      entries.uvarint(page.length);
+      entries.bytes(page);
+    });
+    if (leaf.isFull) this.#cutColumns();
+    return leaf.entriesCount - 1;
+  }
+
+  /** Returns its id. */
+  #writeTimeline(widthIndex: number, pages: readonly PageCut[]): number {
     const widthMs = present(slotWidthsMs[widthIndex], 'slot width');
     const leaf = this.#timelinesLeaf;
     leaf.entry((entries) => {
@@ -166,6 +190,7 @@ export class TimelineWriter {
       }
     });
     if (leaf.isFull) this.#cutTimelines();
+    return leaf.entriesCount - 1;
   }
 
   #cutColumns(): void {

@@ -12,7 +12,7 @@ import {
 import { mergeParts, openPart, type Part, PartCaches, partitionOf, type TimeInterval } from '../part/index.ts';
 import { decodeSelectors, isSelected } from '../selectors.ts';
 import { type ArrivedPiece, checkPiece, type PieceCheckOptions, refuseOtherTime } from './piece-check.ts';
-import { type PieceWriterOptions, writePieceParts } from './piece-writer.ts';
+import { type PiecePartsOptions, writePieceParts } from './piece-parts.ts';
 
 /** Selectors are encoded (selectors.ts). */
 export interface PieceSieve extends TimeInterval {
@@ -35,7 +35,7 @@ export interface SieveHost {
   check(): void;
 }
 
-type Options = PieceCheckOptions & PieceWriterOptions;
+type Options = PieceCheckOptions & PiecePartsOptions;
 
 /** Throws PART_CORRUPT, PART_VERSION, PIECE_INVALID and the disk's errors. */
 export function* siftPiece(
@@ -54,8 +54,13 @@ export function* siftPiece(
   if (isAll) return { ...(yield* checkPiece(options, arrived)), ...reservedIn(inputs) };
   host.reserve(inputs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
   const directories = [...arrived.directories];
-  const target = { ...host, directories, window: extent, tombstoneSeq: arrived.tombstoneSeq };
-  const samplesCount = yield* writePieceParts(options, target, chosenOf(inputs, new Set(extent.partitions), sieve));
+  const target = { ...host, directories, tombstoneSeq: arrived.tombstoneSeq };
+  const samplesCount = yield* writePieceParts(
+    options,
+    target,
+    extent,
+    chosenOf(inputs, new Set(extent.partitions), sieve),
+  );
   const written = directories.slice(inputs.length);
   const outputs = written.map(open);
   const partitions = new Set(outputs.flatMap((part) => part.digests().map(({ partition }) => partition)));

@@ -1,35 +1,19 @@
 // Makes a piece of the parts in one version of the catalog. A local part goes as it is if the piece is to have all of its samples and
-// none of them is hidden. All others are merged in one pass, without what deletes and drops hide.
+// none of them is hidden. Of another part within the piece's time, the wanted series are copied (part/part-copy.ts). Parts that this time
+// cuts are merged in one pass, and so are all of a piece that must be merged.
 //
 // So a piece has no hidden samples, and the numbers of this store's deletes mean nothing in it. Samples in the head are not included.
 import { partitionsCount, type Steps } from '../../base/index.ts';
-import type { Disk, Random } from '../../ports/index.ts';
-import type { PieceExtent, PieceWindow } from '../../model/index.ts';
-import type { PagesKernel } from '../../wasm/index.ts';
+import type { PieceExtent } from '../../model/index.ts';
 import { partPath } from '../compactor/catalog.ts';
-import { compressionLevelOf } from '../compactor/part-jobs.ts';
 import { isMoved, type PartEntry } from '../manifest/manifest-edit.ts';
-import {
-  isPartDamage,
-  mergeParts,
-  type Part,
-  partitionOf,
-  type PartSeries,
-  PartWriter,
-  type SeriesSource,
-  unfinishedDirectory,
-} from '../part/index.ts';
+import { isPartDamage, mergeParts, type Part, type PartCopyOptions, partitionOf } from '../part/index.ts';
 import type { Catalog } from '../protocol.ts';
 import type { Reader } from '../reader/reader.ts';
-import { levelOfWindow } from '../windows.ts';
+import { copyIntoPiece, type PiecePartsOptions, writePieceParts } from './piece-parts.ts';
 
-export interface PieceWriterOptions {
-  readonly disk: Disk;
-  readonly random: Random;
+export interface PieceWriterOptions extends PiecePartsOptions {
   readonly reader: Reader;
-  readonly kernel: PagesKernel;
-  /** Limit for the index of one part while it is written. Further series go into another part. */
-  readonly indexMemoryBytesMax: number;
 }
 
 export class PieceWriter {
@@ -40,6 +24,7 @@ export class PieceWriter {
   readonly #extent: PieceExtent;
   /** 1 for each partition of the extent. */
   readonly #wanted = new Uint8Array(partitionsCount);
+  readonly #copied: PartEntry[] = [];
   readonly #inputs: PartEntry[] = [];
   readonly #damaged = new Set<Part>();
 
@@ -53,7 +38,8 @@ export class PieceWriter {
 
   /**
    * Decides which parts go as they are. Returns about how many bytes must be written for the others. `isMerged`: no sample may be
-   * in two parts. `unreadableIds`: parts of which the piece may lack samples. Throws PART_CORRUPT.
+   * in two parts, and the caller does not check written parts. `unreadableIds`: parts of which the piece may lack samples. Throws
+   * PART_CORRUPT.
    */
   *choose(isMerged: boolean, unreadableIds: readonly number[]): Steps<number> {
     const { reader } = this.#options;
@@ -70,10 +56,11 @@ export class PieceWriter {
       for (const { partition, count } of reader.part(entry).digests()) {
         if (this.#wanted[partition] === 1 && !drops.has(partition)) samplesCount += count;
       }
-      if (samplesCount === entry.samplesCount && !isMoved(entry) && !isUnreadable && this.#isWhollyShown(entry))
+      const isInside = !isUnreadable && this.#isInside(entry);
+      if (samplesCount === entry.samplesCount && isInside && !isMoved(entry) && this.#isWhollyShown(entry))
         whole.push(entry);
       else if (samplesCount > 0) {
-        this.#inputs.push(entry);
+        (isInside && !isMerged ? this.#copied : this.#inputs).push(entry);
         writtenBytes += (entry.sizeBytes * samplesCount) / entry.samplesCount;
       }
       yield;
@@ -98,77 +85,42 @@ export class PieceWriter {
     }
   }
 
-  #isWhollyShown(part: PartEntry): boolean {
+  #isInside(part: PartEntry): boolean {
     const { startMs, fromMs, endMs } = this.#extent;
-    const isInside = part.startMs >= startMs && part.endMs <= endMs && part.minTimeMs >= fromMs;
+    return part.startMs >= startMs && part.endMs <= endMs && part.minTimeMs >= fromMs;
+  }
+
+  #isWhollyShown(part: PartEntry): boolean {
     const { reader } = this.#options;
     const deletions = reader.deletions(this.#catalog);
     const pending = deletions.pending(part);
     // A horizon stays pending for a part that has been rewritten for it.
-    return isInside && (pending.length === 0 || deletions.hiddenIn(reader.part(part), pending).length === 0);
+    return pending.length === 0 || deletions.hiddenIn(reader.part(part), pending).length === 0;
   }
 
-  /** Writes the merged parts. `check` is called before each series, and may throw. Throws PART_CORRUPT and the disk's errors. */
+  /** Writes the other parts. `check` is called before each series, and may throw. Throws PART_CORRUPT and the disk's errors. */
   *write(pieceId: number, check: () => void): Steps<void> {
-    if (this.#inputs.length === 0) return;
-    const target = { pieceId, directories: this.directories, window: this.#extent, tombstoneSeq: 0, check };
-    yield* writePieceParts(this.#options, target, this.#source());
-  }
-
-  #source(): SeriesSource {
     const { reader } = this.#options;
+    const { partitions, startMs, fromMs, endMs } = this.#extent;
     const deletions = reader.deletions(this.#catalog);
-    return mergeParts(
+    const deletedIntervals: PartCopyOptions['deletedIntervals'] = (fingerprint, labels, input) =>
+      deletions.ofPart(input)?.(fingerprint, labels) ?? [];
+    const target = { pieceId, directories: this.directories, tombstoneSeq: 0, check };
+    for (const entry of this.#copied) {
+      const drops = deletions.drops(entry.tombstoneSeq);
+      const shown = partitions.filter((partition) => !drops.has(partition));
+      yield* copyIntoPiece(this.#options, target, reader.part(entry), { partitions: shown, deletedIntervals });
+    }
+    if (this.#inputs.length === 0) return;
+    const merged = mergeParts(
       this.#inputs.map((entry) => reader.part(entry)),
       {
-        range: { startMs: this.#extent.fromMs, endMs: this.#extent.endMs - 1 },
+        range: { startMs: fromMs, endMs: endMs - 1 },
         damaged: this.#damaged,
-        deletedIntervals: (fingerprint, labels, input) => deletions.ofPart(input)?.(fingerprint, labels) ?? [],
+        deletedIntervals,
         isDropped: (fingerprint) => this.#wanted[partitionOf(fingerprint)] !== 1,
       },
     );
+    yield* writePieceParts(this.#options, target, { startMs, endMs }, merged);
   }
-}
-
-export interface PieceTarget {
-  readonly pieceId: number;
-  /** Those that the piece has so far. The new ones are added. */
-  readonly directories: string[];
-  readonly window: PieceWindow;
-  readonly tombstoneSeq: number;
-  /** Called before each series. May throw. */
-  readonly check: () => void;
-}
-
-/** Writes further parts of a piece: one, unless its index would take too much memory. Returns the number of their samples. */
-export function* writePieceParts(
-  { disk, random, kernel, indexMemoryBytesMax }: Omit<PieceWriterOptions, 'reader'>,
-  { pieceId, directories, window, tombstoneSeq, check }: PieceTarget,
-  merged: SeriesSource,
-): Steps<number> {
-  const level = levelOfWindow(window);
-  const fixed = {
-    startMs: window.startMs,
-    endMs: window.endMs,
-    level,
-    tombstoneSeq,
-    replaces: [],
-    indexMemoryBytesMax,
-  };
-  const next = (): PartSeries | undefined => {
-    check();
-    return merged.next();
-  };
-  let samplesCount = 0;
-  for (let isCut = true; isCut;) {
-    const directory = unfinishedDirectory(pieceId, directories.length);
-    const contentHashKey = new Uint8Array(16);
-    random.fill(contentHashKey);
-    const options = { ...fixed, contentHashKey, compressionLevel: compressionLevelOf(level) };
-    const summary = yield* new PartWriter(disk, directory, options, kernel).writeAll({ next });
-    if (summary) directories.push(directory);
-    samplesCount += summary?.meta.samplesCount ?? 0;
-    isCut = summary?.isCut ?? false;
-  }
-  return samplesCount;
 }
