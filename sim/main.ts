@@ -2,6 +2,7 @@
 //   npm run sim -- SEED [SECONDS]     one seed, the same every time
 //   npm run sim -- seeds FIRST COUNT  many seeds: what was checked, and each violated promise
 //   npm run sim -- retention FIRST COUNT  the same, while retention by selector changes
+//   npm run sim -- bucket FIRST COUNT  the same, while wiped nodes take over their objects in a bucket
 //   npm run sim -- mutants [WORDS]    planted bugs, or those with these words in their names, and what shows each of them
 //   npm run sim -- rules FIRST COUNT  rules under faults, and changes of their documents
 //   npm run sim -- membership [SIZE…] gossip: how fast a death is found, and what it costs, by the size of the cluster
@@ -111,6 +112,8 @@ async function main([what = 'seeds', ...rest]: readonly string[]): Promise<boole
   if (what === 'seeds') return runSeeds(numbers[0] ?? 1, numbers[1] ?? 100);
   if (what === 'retention')
     return runSeeds(numbers[0] ?? 1, numbers[1] ?? 100, { changesEntries: true, durationMs: 20_000 });
+  if (what === 'bucket')
+    return runSeeds(numbers[0] ?? 1, numbers[1] ?? 100, { plant: { hasBucket: true }, durationMs: 12_000 });
   // run.ts turns stack traces off, but a single seed is run to find a bug.
   Error.stackTraceLimit = 10;
   const outcome = await runScenario(Number(what), { durationMs: (numbers[0] ?? 40) * 1000 });

@@ -28,6 +28,7 @@ import { isOpen, noteKnownDeletes } from './known-deletes.ts';
 import { ClusterNetwork } from './links.ts';
 import { ModelDisk } from './model-disk.ts';
 import { matchersOf, type ModelStore } from './model-store.ts';
+import type { ModelBucket } from './model-takeover.ts';
 import { isOutside } from './outsiders.ts';
 import { type Plant, Process } from './process.ts';
 
@@ -78,6 +79,7 @@ export class SimCluster {
   /** All processes that were started, for their counters. */
   readonly processes: Process[] = [];
   readonly plant: Plant;
+  readonly bucket: ModelBucket | undefined;
   /** Stores whose nodes have acknowledged a histogram. */
   readonly #storingHistograms = new Set<string>();
   #forcedLeavesCount = 0;
@@ -95,6 +97,7 @@ export class SimCluster {
     this.#seed = seed;
     this.#hasWrongClock = seed % 4 === 0;
     this.plant = plant;
+    this.bucket = plant.hasBucket ? new Map() : undefined;
     if (plant.hasOldMember) this.upgradedMs = Number.POSITIVE_INFINITY;
     this.world = new SimWorld(seed, startMs);
     this.random = this.world.random;
@@ -216,6 +219,12 @@ export class SimCluster {
     this.world.trace(`crash ${name}`);
     machine.process.crash(isUnsyncedLost);
     machine.process = undefined;
+  }
+
+  /** The bucket gets what a machine has on its disk, with the samples that deletes hide there. */
+  move(name: NodeName): void {
+    const disk = this.machines.get(name)?.disk;
+    if (disk) this.bucket?.set(disk.storeId, [...disk.samples.values()]);
   }
 
   /** Crashes a machine, and starts it with an empty disk. */

@@ -36,7 +36,7 @@ export interface PieceHost {
 }
 
 /** Wider than the windows of repair, as in production. */
-const pieceWindowMs = 2 * windowMs;
+export const pieceWindowMs = 2 * windowMs;
 const stepMsMax = 1;
 /** The samples of a piece that has taken longer may have expired on its way. */
 const promptMsMax = 4000;

@@ -37,7 +37,8 @@ import {
   type Sample,
 } from './data.ts';
 import { type HorizonBugs, ModelHorizons } from './model-horizons.ts';
-import { ModelPieces, type PieceBugs } from './model-pieces.ts';
+import { ModelPieces, type PieceBugs, type PieceHost } from './model-pieces.ts';
+import { type BucketHost, ModelTakeover } from './model-takeover.ts';
 import type { ModelDisk } from './model-disk.ts';
 
 export interface StoreBugs extends PieceBugs, HorizonBugs {
@@ -95,6 +96,7 @@ const storedLagMs = 4 * hourMs;
 export class ModelStore implements LocalStore {
   readonly disk: ModelDisk;
   readonly pieces: ModelPieces;
+  readonly takeover: ModelTakeover;
   readonly horizons: ModelHorizons;
   isReady = false;
   isBusy = false;
@@ -130,7 +132,7 @@ export class ModelStore implements LocalStore {
   readonly #seriesOfRef: number[] = [];
   readonly #refs = new Map<number, number>();
 
-  constructor(disk: ModelDisk, world: SimWorld, isAlive: () => boolean, bugs: StoreBugs = {}) {
+  constructor(disk: ModelDisk, world: SimWorld, isAlive: () => boolean, bugs: StoreBugs = {}, bucket?: BucketHost) {
     this.disk = disk;
     this.#world = world;
     this.#isAlive = isAlive;
@@ -139,7 +141,7 @@ export class ModelStore implements LocalStore {
     if (bugs.forgetsSettled) disk.settledDeletes.clear();
     this.#replayMs = world.random.below(2) === 0 ? 0 : world.random.below(3000);
     this.dictionary = world.random.below(1_000_000);
-    this.pieces = new ModelPieces({
+    const host: PieceHost = {
       bugs,
       disk,
       within: (delayMsMax, result) => this.#after(0.1 + world.random.float() * delayMsMax, result),
@@ -148,7 +150,9 @@ export class ModelStore implements LocalStore {
       nowMs: () => world.nowMs,
       onCopied: (sample) => this.onCopied?.(sample),
       add: (samples, appliedIds) => this.#addPiece(samples, appliedIds),
-    });
+    };
+    this.pieces = new ModelPieces(host);
+    this.takeover = new ModelTakeover(host, bucket, (sample) => this.#isDeleted(sample, this.#deletes.keys()));
   }
 
   get id(): string {

@@ -34,6 +34,7 @@ import {
 } from './operator-cases.ts';
 import type { Plant } from './process.ts';
 import type { Case } from './stage.ts';
+import { deletedAfterMove, deletedBeforeCluster } from './takeover-cases.ts';
 
 /** Reads samples before it asks for the marks, and uses these old samples for the query. */
 function readsDataBeforeMarks(links: PeerLinks): PeerLinks {
@@ -148,6 +149,11 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'a piece that nobody checks': { case: filledFromDamagedDisks, store: { trustsPieces: true } },
   'old rule files published at a restart': { case: restartedWithOldFiles, publishesAlways: true },
   'a wait for pieces without an end': { case: filledFromDamagedDisks, decisions: { waitsForPieces: () => true } },
+  'taken-over objects that bring deleted samples back': { case: deletedAfterMove, decisions: { vouches: () => true } },
+  'taken-over objects that have more than the members': {
+    case: deletedBeforeCluster,
+    decisions: { mayTakeOver: () => true },
+  },
   'a horizon outside the topology': { case: withHorizonsOutsideTopology(relaxedWhileAway) },
   'a horizon moved without two members': {
     case: undoneInMinority,

@@ -25,6 +25,7 @@ import { entriesOf, simRestMs } from './horizon-checker.ts';
 import type { Endpoint } from './links.ts';
 import type { ModelDisk } from './model-disk.ts';
 import { ModelStore, type StoreBugs } from './model-store.ts';
+import type { ModelBucket } from './model-takeover.ts';
 
 /** Replaces parts of a cluster, in most cases by a bug. */
 export interface Plant {
@@ -38,6 +39,8 @@ export interface Plant {
   readonly links?: (links: PeerLinks) => PeerLinks;
   /** Members always tell only the formats of the first release. */
   readonly hasOldMember?: boolean;
+  /** Stores move their samples to a bucket, and those that replace them take these over. */
+  readonly hasBucket?: boolean;
   /** A member publishes its rule files at every start, as a single node does. */
   readonly publishesAlways?: boolean;
   /** Changes the marks from which reads of single owners are planned. */
@@ -99,6 +102,7 @@ export interface Surroundings {
   readonly world: SimWorld;
   readonly network: ClusterLinks;
   readonly plant: Plant;
+  readonly bucket: ModelBucket | undefined;
 }
 
 /** How a process is started. */
@@ -127,7 +131,7 @@ export class Process {
   readonly onCrash: (() => void)[] = [];
   readonly #world: SimWorld;
 
-  constructor({ world, network, plant }: Surroundings, launch: Launch) {
+  constructor({ world, network, plant, bucket }: Surroundings, launch: Launch) {
     const {
       name,
       address,
@@ -139,7 +143,7 @@ export class Process {
       toldFormats = () => undefined,
     } = launch;
     this.#world = world;
-    const store = new ModelStore(disk, world, () => this.endpoint.isAlive, plant.store);
+    const store = new ModelStore(disk, world, () => this.endpoint.isAlive, plant.store, bucket && { bucket, nowMs });
     this.store = store;
     this.documents = new DocumentSet(disk.documents, (bytes) => {
       const { promise, resolve } = Promise.withResolvers<void>();

@@ -35,6 +35,7 @@ export interface Outcome {
   readonly piecesStored: number;
   readonly pieceSamples: number;
   readonly piecesFailed: number;
+  readonly windowsTakenOver: number;
   readonly framesCount: number;
   readonly counts: Readonly<Record<string, number>>;
 }
@@ -49,6 +50,8 @@ class Scenario implements Site {
   readonly #first: readonly string[];
   #nextName: number;
   #isOver = false;
+  /** Until then, clients write only recent samples. Otherwise all that has moved would be outdated within a second. */
+  #lateWritesDueMs = 0;
 
   constructor(cluster: SimCluster, durationMs: number) {
     this.#cluster = cluster;
@@ -122,6 +125,7 @@ class Scenario implements Site {
       this.#repeat(1500 + random.below(5000), () => this.count(changeSomeEntry(this.#cluster) ?? 'entry not changed'));
       this.#repeat(500, () => this.#cluster.some(this.#cluster.machines.values())?.process?.store.flush());
     }
+    if (this.#cluster.bucket) this.#repeat(1500, () => this.#loseMoved());
     const operator = new Operator(this.#cluster, this);
     if (random.below(3) > 0) this.#repeat(1000 + random.below(3000), () => operator.act());
     const isSplit = await world.runSettledUntil(
@@ -146,8 +150,11 @@ class Scenario implements Site {
   }
 
   #write(): void {
-    const { random } = this.#cluster;
-    const samples = Array.from({ length: 1 + random.below(4) }, () => this.#cluster.newSample());
+    const { random, world, nowMs } = this.#cluster;
+    const drawn = Array.from({ length: 1 + random.below(4) }, () => this.#cluster.newSample());
+    const fromMs = world.nowMs < this.#lateWritesDueMs ? nowMs - minuteMs : 0;
+    const samples = drawn.filter(({ timestampMs }) => timestampMs >= fromMs);
+    if (samples.length === 0) return;
     this.#cluster.write(samples, random.below(4));
     // A client times out, and sends the samples again while the first request is still in progress.
     if (random.below(6) === 0) {
@@ -212,6 +219,16 @@ class Scenario implements Site {
       this.#changeMembers(machine.name, 82 + random.below(18));
     } else if (dice < 7) machine.disk.damagesPieces = !machine.disk.damagesPieces;
     else machine.disk.pieceMsMax = 2000;
+  }
+
+  /** A machine moves its samples, and is wiped a moment later. */
+  #loseMoved(): void {
+    const cluster = this.#cluster;
+    const name = cluster.some(cluster.machines.keys());
+    if (name === undefined) return;
+    cluster.move(name);
+    this.#lateWritesDueMs = cluster.world.nowMs + cluster.random.below(4000);
+    cluster.world.schedule(cluster.random.below(500), () => this.#isOver || this.#wipe(name));
   }
 
   /** All machines lose power at once. They restart within 4 s, sometimes with copies of their directories. */
@@ -294,12 +311,16 @@ class Scenario implements Site {
     else if (dice < 91) {
       this.count('decommission');
       if (node) void cluster.decommission(node, random.below(3) === 0);
-    } else if (dice < 96) {
-      const isActive = cluster.clusterStates.some((clusterState) => clusterState.member(name)?.state === 'active');
-      if (!isActive || !cluster.mayLoseStore(name) || cluster.machines.size < 2) return;
-      this.count('wipe');
-      cluster.wipe(name, this.#names());
-    } else this.#remove(name);
+    } else if (dice < 96) this.#wipe(name);
+    else this.#remove(name);
+  }
+
+  #wipe(name: string): void {
+    const cluster = this.#cluster;
+    const isActive = cluster.clusterStates.some((clusterState) => clusterState.member(name)?.state === 'active');
+    if (!isActive || !cluster.mayLoseStore(name) || cluster.machines.size < 2) return;
+    this.count('wipe');
+    cluster.wipe(name, this.#names());
   }
 
   #remove(name: string): void {
@@ -393,6 +414,7 @@ export async function runScenario(seed: number, options: ScenarioOptions = {}): 
     piecesStored: filled('piecesStored'),
     pieceSamples: filled('pieceSamplesStored'),
     piecesFailed: filled('piecesFailed'),
+    windowsTakenOver: filled('windowsTakenOver'),
     framesCount: network.framesCount,
     counts: options.changesEntries ? { ...scenario.counts, ...cluster.horizons.counts } : scenario.counts,
   };

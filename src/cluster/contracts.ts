@@ -18,6 +18,7 @@ import {
   type SamplesPayload,
   type SelectorRetention,
   type StoredWindow,
+  type TakeoverStore,
   type WindowDigest,
   type WriteGroups,
   type WriteTerms,
@@ -148,6 +149,7 @@ export interface UnreadableWindow extends PieceWindow {
 export interface LocalStore {
   readonly id: StoreId;
   readonly pieces: PieceStore;
+  readonly takeover: TakeoverStore;
 
   /** False while the WAL is replayed. Meanwhile the node accepts samples, but answers neither reads nor comparisons. */
   readonly isReady: boolean;

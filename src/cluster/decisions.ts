@@ -83,6 +83,16 @@ export const decisions = {
     return stalledMs < patienceMs;
   },
 
+  /** Whether a member's answer proves that the parts of a lost store show what they should in a partition. */
+  vouches(isDigestEqual: boolean): boolean {
+    return isDigestEqual;
+  },
+
+  /** Whether the parts of a lost store may be committed, after members have sent the partitions that differ. */
+  mayTakeOver(addsSamples: boolean): boolean {
+    return !addsSamples;
+  },
+
   /** Whether a node may drop a partition that it does not own. */
   mayDrop(isMarked: boolean): boolean {
     return !isMarked;

@@ -50,6 +50,7 @@ export {
   type PieceWindow,
   type StoredWindow,
 } from './pieces.ts';
+export type { DigestOfPartition, LeftWindow, TakeoverStore } from './takeover.ts';
 export {
   keepUsable,
   rollupAt,

@@ -33,6 +33,8 @@ export class Life {
   readonly daysMs: number[];
   /** A copy of a data directory, by the site that it was made of. */
   readonly copies = new Map<Site, Machine>();
+  /** The disk that each site has lost last, in a machine with its address that does not run. */
+  readonly lostNodes = new Map<Site, Machine>();
   readonly #birth: Birth;
   readonly #random: SeededRandom;
   #sitesCount = 0;

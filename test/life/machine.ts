@@ -21,13 +21,16 @@ export class Machine {
   disk = new SimDisk();
   /** How far its clock is ahead. */
   clockOffsetMs = 0;
+  /** It loses power when so many beginnings and ends of its requests for objects have passed. */
+  bucketTurnsLeft = Infinity;
   readonly #around: Surroundings;
   /** Each start has its own. What belongs to an earlier one never runs again. */
   #process: { node?: StartedNode } | undefined;
 
-  constructor(around: Surroundings) {
+  /** Of two with one host, only one may run. */
+  constructor(around: Surroundings, host = around.newHost()) {
     this.#around = around;
-    this.host = around.newHost();
+    this.host = host;
     this.wipe();
   }
 
@@ -56,7 +59,10 @@ export class Machine {
       client: noClient,
       hashes: new NodeHashes(),
     };
-    const onRequest = (): Promise<void> | void => (isAlive() ? undefined : never);
+    const onRequest = (): Promise<void> | void => {
+      if (isAlive() && this.bucketTurnsLeft-- === 0) this.kill();
+      return isAlive() ? undefined : never;
+    };
     const objects = new ObjectsClient({ places: around.places, clock: around.world.clock, writer, onRequest });
     const threadPorts = { ...shared, cipher: new NodeAesGcm(), openDisk: () => disk, lowerThreadPriority: () => {} };
     const starting = startNode(
@@ -111,7 +117,7 @@ export class Machine {
   kill(): void {
     if (!this.isUp) return;
     const { network, web, world } = this.#around;
-    this.#process = undefined;
+    [this.#process, this.bucketTurnsLeft] = [undefined, Infinity];
     network.crash(this.host);
     web.cut(this.host);
     this.disk = this.disk.afterCrash(new SeededRandom(world.random.uint32()));

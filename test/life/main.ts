@@ -1,16 +1,19 @@
 // Lives of an operator (README.md). The exit status is 1 if one breaks a promise.
 //   npm run life -- SEED COUNT          these lives, on all processors; each that fails is shortened
 //   npm run life -- SEED COUNT --whole  the same, without shortening
+//   npm run life -- SEED COUNT --plant=NAME  the same, with the wrong decisions of a planted bug of sim/cluster/mutants.ts
 //   npm run life -- SEED --show         one life, with the logs of its nodes and the output of its commands
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
+import { mutants } from '../../sim/cluster/mutants.ts';
 import { planOf, play, report, shorten } from './run.ts';
 
 interface Task {
   readonly seeds: readonly number[];
   readonly isWhole: boolean;
+  readonly plant: string;
 }
 
 /** A thread ends after so many lives, which frees the memories of its kernels. */
@@ -19,9 +22,10 @@ const seedsPerThread = 15;
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
 /** The reports of the lives that fail. */
-async function playAll({ seeds, isWhole }: Task, show?: (line: string) => void): Promise<string[]> {
+async function playAll({ seeds, isWhole, plant }: Task, show?: (line: string) => void): Promise<string[]> {
   const reports = [];
-  for (const plan of seeds.map(planOf)) {
+  for (const seed of seeds) {
+    const plan = { ...planOf(seed), planted: mutants[plant]?.decisions };
     const played = await play(plan, show);
     if (played.violation) reports.push(report(plan, isWhole ? played : await shorten(plan, played)));
   }
@@ -30,15 +34,20 @@ async function playAll({ seeds, isWhole }: Task, show?: (line: string) => void):
 
 async function main(): Promise<void> {
   const flag = { type: 'boolean', default: false } as const;
-  const { positionals, values } = parseArgs({ allowPositionals: true, options: { whole: flag, show: flag } });
+  const { positionals, values } = parseArgs({
+    allowPositionals: true,
+    options: { whole: flag, show: flag, plant: { type: 'string', default: '' } },
+  });
   const [first = 1, count = 1] = positionals.map(Number);
   if (![first, count].every((number) => Number.isSafeInteger(number) && number > 0))
-    throw new Error('usage: npm run life -- SEED [COUNT] [--whole] [--show]');
+    throw new Error('usage: npm run life -- SEED [COUNT] [--whole] [--show] [--plant=NAME]');
+  const { plant } = values;
+  if (plant && !mutants[plant]?.decisions) throw new Error(`sim/cluster/mutants.ts has no wrong decision "${plant}"`);
   const left = Array.from({ length: count }, (_, index) => first + index);
   let [doneCount, failedCount] = [0, 0];
   const work = async (): Promise<void> => {
     while (left.length > 0) {
-      const task = { seeds: left.splice(0, seedsPerThread), isWhole: values.whole || values.show };
+      const task = { seeds: left.splice(0, seedsPerThread), isWhole: values.whole || values.show, plant };
       const [reports] = values.show
         ? [await playAll(task, print)]
         : ((await once(new Worker(new URL(import.meta.url), { workerData: task }), 'message')) as [string[]]);

@@ -1,5 +1,6 @@
 // Draws a life from a seed, plays it, and shortens one that fails.
 import { errorMessage, SeededRandom } from '../../src/base/index.ts';
+import { decisions, type Decisions } from '../../src/cluster/index.ts';
 import { type Birth, Life, pick } from './life.ts';
 import type { FileSettings } from './settings.ts';
 import { lastSteps, type StepName, steps, themes } from './steps/index.ts';
@@ -14,6 +15,8 @@ export interface PlannedStep {
 export interface LifePlan {
   readonly birth: Birth;
   readonly steps: readonly PlannedStep[];
+  /** Bugs of sim/cluster/mutants.ts, for all nodes of this life. */
+  readonly planted?: Partial<Decisions> | undefined;
 }
 
 export interface Played {
@@ -70,6 +73,8 @@ export async function play(plan: LifePlan, show: (line: string) => void = () => 
     if (done === undefined) story.pop();
   };
   const leave = life.around.enter();
+  const sound = { ...decisions };
+  Object.assign(decisions, plan.planted);
   try {
     await life.step(() => life.begin().then(() => 'birth'));
     for (const { name, seed } of plan.steps) {
@@ -85,6 +90,7 @@ export async function play(plan: LifePlan, show: (line: string) => void = () => 
     const violation = error instanceof Violation ? error : new Violation('process', text ?? errorMessage(error));
     return { story, begunCount, violation };
   } finally {
+    Object.assign(decisions, sound);
     leave();
   }
 }

@@ -1,5 +1,5 @@
 // The loop that fills this node with pieces when it owns partitions whose past it lacks: after it has joined, replaced a lost
-// store, or taken over from a node that has gone.
+// store, or taken over from a node that has gone. In place of a lost store, it takes the old windows from the bucket if it can.
 //
 // Pieces confirm nothing. Repair compares afterwards as always, and finds little to send. Until then it must leave these
 // partitions alone, or it would send them a second time. That wait ends by itself: this node ends it if no piece has arrived for
@@ -13,16 +13,19 @@ import { PartitionSet } from '../partition-set.ts';
 import type { Topology } from '../topology.ts';
 import type { FilledPartitions } from './filled.ts';
 import { Mender } from './mender.ts';
-import type { Sender } from './plan.ts';
-import type { FillStatus } from './progress.ts';
+import { type Sender, withWindows } from './plan.ts';
+import type { FillProgress, FillStatus } from './progress.ts';
 import { type FillContext, fillingQuestion, offerQuestion } from './questions.ts';
 import { Round, type RoundHost } from './round.ts';
 import { PieceSender } from './sender.ts';
+import { Takeover } from './takeover.ts';
 
 /** A node tells this often within the time of a lease what it fills, so that one message may be lost. */
 const tellsPerLease = 3;
 /** The pause after a failed round is this share of the time for which rounds have failed. */
 const pauseShare = 0.25;
+/** A takeover that fails is tried again for this share of the time for which repair waits. Pieces get the rest. */
+const takeoverPatienceShare = 0.5;
 
 export interface FillerPorts {
   readonly toldFormats: ToldFormats;
@@ -35,6 +38,7 @@ export class Filler {
   readonly #filled: FilledPartitions;
   readonly #ports: FillerPorts;
   readonly #sender: PieceSender;
+  readonly #takeover: Takeover;
   readonly #stop = new AbortController();
   readonly #host: RoundHost;
   /** What other nodes have said that they fill. */
@@ -45,7 +49,7 @@ export class Filler {
   /** False while a member does not read pieces. */
   #isPossible = true;
   #isWorking = false;
-  #round: Round | undefined;
+  #progress: FillProgress | undefined;
   /** Since when rounds have failed without storing a further window, and why. */
   #stall: { readonly sinceMs: number; readonly reason: string } | undefined;
   /** A window that is stored a second time is no progress. */
@@ -71,6 +75,7 @@ export class Filler {
         this.#storedStartsMs.add(startMs);
       },
     };
+    this.#takeover = new Takeover(context, this.#host);
     this.mender = new Mender(context, {
       ...this.#host,
       onStored: () => undefined,
@@ -114,7 +119,7 @@ export class Filler {
 
   /** Undefined unless there are windows to fill. */
   status(): FillStatus | undefined {
-    const status = this.#round?.progress.status(this.#stall?.reason);
+    const status = this.#progress?.status(this.#stall?.reason);
     return status && (status.windowsCount > 0 || status.trouble !== undefined) ? status : undefined;
   }
 
@@ -152,7 +157,7 @@ export class Filler {
   #noteLacking(): void {
     this.#lacking = this.#filled.lacking();
     if (this.#lacking.length > 0) return;
-    this.#round = this.#stall = undefined;
+    this.#progress = this.#stall = undefined;
     this.#storedStartsMs.clear();
     this.#isPossible = true;
   }
@@ -188,8 +193,11 @@ export class Filler {
   /** Runs one round. Resolves with the reason if it has left partitions unfilled. */
   async #fill(lacking: readonly number[]): Promise<string | undefined> {
     const { senders, failure } = await this.#askForOffers();
-    const round = new Round(this.#context, this.#host, senders, lacking);
-    this.#round = round;
+    const reason = await this.#takeOver(senders, lacking);
+    // Pieces may take weeks for what the bucket gives in hours, so they do not begin at its first failure.
+    if (reason !== undefined && this.#stalledMs < takeoverPatienceShare * this.#context.timing.fillPatienceMs)
+      return reason;
+    const round = this.#roundOf(senders, lacking);
     if (!(await round.run()) || this.#stop.signal.aborted) return round.failure;
     // What nobody offers is complete as it is, unless a member that did not answer has it.
     const isKnown = (partition: number): boolean =>
@@ -197,6 +205,21 @@ export class Filler {
     const done = lacking.filter((partition) => isKnown(partition) && !round.unfinished.has(partition));
     await this.#filled.add(done);
     return done.length === lacking.length ? undefined : (round.failure ?? failure);
+  }
+
+  /** Resolves with the reason if it has failed. The windows that are too new for the bucket still come first. */
+  async #takeOver(senders: readonly Sender[], lacking: readonly number[]): Promise<string | undefined> {
+    const untilMs = await this.#takeover.untilMs(lacking.length);
+    if (!senders.some(({ windows }) => windows.some(({ endMs }) => endMs <= untilMs))) return undefined;
+    const newer = withWindows(senders, ({ endMs }) => endMs > untilMs);
+    await this.#roundOf(newer, lacking).run();
+    return this.#takeover.run(senders, (progress) => (this.#progress = progress));
+  }
+
+  #roundOf(senders: readonly Sender[], lacking: readonly number[]): Round {
+    const round = new Round(this.#context, this.#host, senders, lacking);
+    this.#progress = round.progress;
+    return round;
   }
 
   async #askForOffers(): Promise<{ senders: Sender[]; failure: string | undefined }> {

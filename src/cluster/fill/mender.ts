@@ -6,7 +6,7 @@ import { errorMessage, hourMs, minuteMs, secondMs } from '../../base/index.ts';
 import { liesIn, type PieceWindow } from '../../model/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { UnreadableWindow } from '../contracts.ts';
-import { overlap, type Sender } from './plan.ts';
+import { overlap, type Sender, withWindows } from './plan.ts';
 import type { FillContext } from './questions.ts';
 import { Round, type RoundHost } from './round.ts';
 
@@ -99,10 +99,7 @@ export class Mender {
     const wanted = left ?? all;
     const isConfirmed = !left && !all.some((partition) => state.marks.isMarkedBefore(partition, window.endMs));
     const offers = await this.#host.askForOffers();
-    const senders = offers.senders.map((sender) => ({
-      ...sender,
-      windows: sender.windows.filter((offered) => overlap(offered, window)),
-    }));
+    const senders = withWindows(offers.senders, (offered) => overlap(offered, window));
     if (wanted.length === 0 || senders.every(({ windows }) => windows.length === 0))
       throw new Error(offers.failure ?? 'no member has parts in this window');
     const round = new Round(this.#context, this.#host, senders, wanted);

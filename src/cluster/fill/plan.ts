@@ -17,6 +17,10 @@ const largeShareMin = 0.9;
 
 export const overlap = (a: PieceWindow, b: PieceWindow): boolean => a.startMs < b.endMs && b.startMs < a.endMs;
 
+/** The senders as if they had offered only some of their windows. */
+export const withWindows = (senders: readonly Sender[], isKept: (window: PieceWindow) => boolean): Sender[] =>
+  senders.map((sender) => ({ ...sender, windows: sender.windows.filter(isKept) }));
+
 /**
  * The windows in which senders have parts, the newest first, with about the bytes that the lacking partitions take in each.
  * Windows of different widths lie in one another. If senders differ, the wider one is taken.

@@ -73,6 +73,8 @@ export const createFillCounters = () => ({
   pieceSamplesStored: 0,
   /** Pieces that did not arrive, were damaged, or had no room. */
   piecesFailed: 0,
+  /** Windows whose parts were taken over from a lost store. */
+  windowsTakenOver: 0,
 });
 
 export type FillCounters = ReturnType<typeof createFillCounters>;

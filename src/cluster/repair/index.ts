@@ -3,5 +3,5 @@ export { Backoff } from './backoff.ts';
 export { CellDigests } from './cell-digests.ts';
 export { Leases } from './leases.ts';
 export { Pacer } from './pacer.ts';
-export { createRepairCounters, type RepairCounters } from './questions.ts';
+export { checkQuestion, createRepairCounters, type RepairCounters } from './questions.ts';
 export { Repairer } from './repairer.ts';

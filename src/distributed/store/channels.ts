@@ -10,6 +10,7 @@ import {
   type SamplesPayload,
   type SelectorRetention,
   type StoredWindow,
+  type TakeoverStore,
   type WindowDigest,
   type WriteGroups,
   type WriteTerms,
@@ -66,6 +67,13 @@ type CompactorMethods = {
   readonly catalogVersion: (argument: Record<string, never>) => number;
   readonly tombstoneSeq: (deleteIds: readonly string[]) => number;
   readonly commitPieces: (directories: readonly string[]) => void;
+  readonly movedUntilMs: TakeoverStore['movedUntilMs'];
+  readonly claimLeft: TakeoverStore['claim'];
+  readonly fetchLeft: TakeoverStore['fetch'];
+  readonly hideDeleted: TakeoverStore['hideDeleted'];
+  readonly addsSamples: TakeoverStore['addsSamples'];
+  readonly commitLeft: TakeoverStore['commit'];
+  readonly releaseLeft: TakeoverStore['release'];
 };
 
 /** Served by the protocols' thread to the compactor. */
@@ -178,6 +186,13 @@ export function serveReplicaCompactor(channel: Channel, compactor: ReplicaCompac
     catalogVersion: () => compactor.pieces.catalogVersion(),
     tombstoneSeq: (deleteIds) => compactor.pieces.tombstoneSeq(deleteIds),
     commitPieces: (directories) => compactor.pieces.commit(directories),
+    movedUntilMs: () => compactor.takeover.movedUntilMs(),
+    claimLeft: (lostStores) => compactor.takeover.claim(lostStores),
+    fetchLeft: (order) => compactor.takeover.fetch(order),
+    hideDeleted: () => compactor.takeover.hideDeleted(),
+    addsSamples: (partitions) => compactor.takeover.addsSamples(partitions),
+    commitLeft: () => compactor.takeover.commit(),
+    releaseLeft: () => compactor.takeover.release(),
   };
   const peer = new RpcPeer<ListenerMethods>(channel, handlers);
   compactor.attach({
@@ -207,6 +222,15 @@ export function connectReplicaCompactor(channel: Channel): ReplicaCompactor {
       catalogVersion: () => peer.call('catalogVersion', {}),
       tombstoneSeq: (deleteIds) => peer.call('tombstoneSeq', deleteIds),
       commit: (directories) => peer.call('commitPieces', directories),
+    },
+    takeover: {
+      movedUntilMs: () => peer.call('movedUntilMs', undefined),
+      claim: (lostStores) => peer.call('claimLeft', lostStores),
+      fetch: (order) => peer.call('fetchLeft', order),
+      hideDeleted: () => peer.call('hideDeleted', undefined),
+      addsSamples: (partitions) => peer.call('addsSamples', partitions),
+      commit: () => peer.call('commitLeft', undefined),
+      release: () => peer.call('releaseLeft', undefined),
     },
     attach: (listener) => {
       attached = listener;

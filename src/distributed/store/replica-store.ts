@@ -10,6 +10,7 @@ import {
   type SampleOrigin,
   type SamplesPayload,
   type SelectorRetention,
+  type TakeoverStore,
   type WindowDigest,
   type WriteGroups,
   type WriteTerms,
@@ -54,6 +55,7 @@ export interface ReplicaIngester {
 
 export interface ReplicaCompactor {
   readonly pieces: ReplicaPieceCommits;
+  readonly takeover: TakeoverStore;
   dropBefore(past: PastRetention, rules: readonly RequestedDelete[]): Promise<void>;
   applyDeletes(rules: readonly RequestedDelete[]): Promise<AppliedDeletes>;
   setHorizons(retention: SelectorRetention): Promise<void>;
@@ -94,6 +96,7 @@ const releaseLingerMs = 100;
 export class ReplicaStore implements LocalStore {
   readonly id: string;
   readonly pieces: PieceStore;
+  readonly takeover: TakeoverStore;
   /** Set by the protocols. Returns whether other members have sent the window of this part. */
   mayAbandon: ((partId: number) => boolean) | undefined;
   readonly #options: ReplicaStoreOptions;
@@ -117,6 +120,7 @@ export class ReplicaStore implements LocalStore {
   constructor(options: ReplicaStoreOptions) {
     this.id = options.id;
     this.pieces = piecesForReplica(options.pieceFiles, options.compactor.pieces);
+    this.takeover = options.compactor.takeover;
     this.#options = options;
     options.compactor.attach({
       reach: (reach) => {

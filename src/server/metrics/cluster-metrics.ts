@@ -79,6 +79,7 @@ const fillHelps: Helps<ClusterCounters['fill']> = {
   piecesStored: 'Pieces that this node has checked and committed.',
   pieceSamplesStored: 'Samples in the pieces that this node has committed.',
   piecesFailed: 'Pieces that this node asked for and that did not arrive, were damaged, or had no room.',
+  windowsTakenOver: 'Windows whose parts in the bucket this node has taken over from a lost store.',
 };
 
 const dropHelps: Helps<ClusterCounters['drop']> = {

@@ -1,7 +1,8 @@
 // The objects of one store in the bucket: keeps the store's registration, and removes the objects that nothing can need any more.
 //
-// An object is needed while a part in this directory or in one of its snapshots names it, for a rest after that, and while another
-// store's registration does. The bucket is listed only after a start and after such a change: an idle store just reads its registration.
+// An object is needed while a part in this directory or in one of its snapshots names it or a takeover claims it, for a rest after that,
+// and while another store's registration names it. The bucket is listed only after a start and after such a change: an idle store just
+// reads its registration.
 import { TimbalaError } from '../../base/index.ts';
 import { type Disk, randomHex } from '../../ports/index.ts';
 import type { BucketSettings } from '../contracts.ts';
@@ -39,10 +40,13 @@ export interface RemovedStore {
 }
 
 export class OwnObjects {
+  /** Objects of other stores that parts may come to name. The next look registers them as needed. */
+  claimed: readonly string[] = [];
   readonly #options: OwnObjectsOptions;
   readonly #registration: OwnRegistration;
   /** Monotonic time at which objects were last seen named, or being written. */
   readonly #neededMs = new Map<string, number>();
+  #looking: Promise<unknown> = Promise.resolve();
   #lookedMs = -Infinity;
   /** An earlier run may have left objects. */
   #isSweepDue = true;
@@ -71,9 +75,17 @@ export class OwnObjects {
    * Finds what is named, and checks the registration. `isLossAccepted`: the store goes on in this bucket even if that has nothing of it.
    * Throws BUCKET_UNAVAILABLE and the bucket's errors.
    */
-  async look({ node, directory }: BucketSettings, isLossAccepted = false): Promise<void> {
+  look(settings: BucketSettings, isLossAccepted = false): Promise<void> {
+    // One at a time, so that an older registration never replaces a newer one.
+    const looked = this.#looking.then(() => this.#look(settings, isLossAccepted));
+    this.#looking = looked.catch(() => undefined);
+    return looked;
+  }
+
+  async #look({ node, directory }: BucketSettings, isLossAccepted: boolean): Promise<void> {
     const { clock, disk, partIds } = this.#options;
     const { named, ofManifest, isCertain } = namedObjects(disk, partIds());
+    for (const objects of this.claimed) named.add(objects);
     this.#isCertain = isCertain;
     // One time for both: however long the request takes, what is named now has not rested.
     const nowMs = clock.monotonicMs();
@@ -174,7 +186,8 @@ export class OwnObjects {
     // With another token, a store that runs after all takes a new id.
     const givenUp: StoreRegistration = { ...registration, token: '', needs: [], isGivenUp: true };
     await writeRegistration(bucket, store, givenUp);
-    const removed = await this.#sweepStore(store, registrations.set(store, givenUp));
+    // A takeover may have claimed objects since the first reading. One that does so from now on sees that the store is given up.
+    const removed = await this.#sweepStore(store, (await readRegistrations(bucket)).set(store, givenUp));
     log.info('bucket-store-removed', { store, ...removed });
     return removed;
   }

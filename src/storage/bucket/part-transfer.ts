@@ -56,14 +56,28 @@ export async function moveOut(transfer: PartTransfer, objects: string): Promise<
 
 /** Throws what `moveOut` throws. PART_CORRUPT may also mean that an answer was wrong. */
 export async function bringBack(transfer: PartTransfer): Promise<void> {
-  const { disk, bucket, from, to, goOn } = transfer;
+  const { disk, from, to } = transfer;
   const { moved, ...meta } = readMeta(disk, from).meta;
   disk.makeDirectory(to);
-  const file = disk.open(partFile.pages(to), 'create');
+  await download(transfer, (moved as Moved).objects, 'pages', meta.pagesBytes);
+  finish(transfer, { ...meta, format: partFormat });
+  await withPart(transfer, to, function* (part) {
+    for (const _ of part.verifying()) yield;
+  });
+}
+
+/** Joins the objects of one file in `to`, and syncs it. */
+export async function download(
+  { disk, bucket, to, goOn }: Pick<PartTransfer, 'disk' | 'bucket' | 'to' | 'goOn'>,
+  objects: string,
+  name: 'pages' | 'index',
+  fileBytes: number,
+): Promise<void> {
+  const file = disk.open(partFile[name](to), 'create');
   try {
-    for (const { offset, sizeBytes } of cutsOf(meta.pagesBytes)) {
+    for (const { offset, sizeBytes } of cutsOf(fileBytes)) {
       await goOn();
-      const key = objectKey((moved as Moved).objects, 'pages', offset);
+      const key = objectKey(objects, name, offset);
       const bytes = await bucket.objects.get(key);
       if (bytes.length !== sizeBytes) throw unavailable(`${key}: ${bytes.length} of ${sizeBytes} bytes came`);
       await file.writeAsync([bytes], offset);
@@ -72,10 +86,6 @@ export async function bringBack(transfer: PartTransfer): Promise<void> {
   } finally {
     file.close();
   }
-  finish(transfer, { ...meta, format: partFormat });
-  await withPart(transfer, to, function* (part) {
-    for (const _ of part.verifying()) yield;
-  });
 }
 
 function finish({ disk, partId, from, to }: PartTransfer, { generation: _generation, ...meta }: PartMeta): void {
@@ -84,8 +94,8 @@ function finish({ disk, partId, from, to }: PartTransfer, { generation: _generat
   disk.syncDirectory(to);
 }
 
-async function withPart<Result>(
-  { disk, kernel, run }: PartTransfer,
+export async function withPart<Result>(
+  { disk, kernel, run }: Pick<PartTransfer, 'disk' | 'kernel' | 'run'>,
   directory: string,
   work: (part: Part) => Steps<Result>,
 ): Promise<Result> {
@@ -97,7 +107,7 @@ async function withPart<Result>(
   }
 }
 
-/** Nodes only read `pages` from the bucket. With the other two files, a person can put the part together when its disk is lost. */
+/** This store reads only `pages` from the bucket. The other two files are for the store that replaces it when its disk is lost. */
 function* objectsOfPart(disk: Disk, directory: string, objects: string): Generator<[key: string, bytes: Uint8Array]> {
   for (const name of ['pages', 'index', 'meta.json']) {
     const file = disk.open(`${directory}/${name}`, 'read');

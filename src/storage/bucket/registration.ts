@@ -138,12 +138,8 @@ export class OwnRegistration {
   async hold(node: string, named: ReadonlySet<string>, expected: readonly string[]): Promise<void> {
     const { bucket, disk, clock, log } = this.#options;
     let found = await readRegistration(bucket, this.store);
-    if (!found && expected.some((objects) => storeOf(objects) === this.store)) {
-      const listed = await Array.fromAsync(bucket.objects.list(storePrefix(this.store)));
-      const what = `neither ${registrationKey(this.store)} nor an object of its parts is there`;
-      if (listed.length === 0)
-        throw unavailable(`${what}: the bucket was emptied, or is not the bucket to which they have moved`);
-    }
+    // A copy of a directory has no registration yet, and may be given another bucket.
+    if (!found && this.#saved.tokens.length > 0) await this.#demandAny(new Set(expected.map(storeOf)));
     const tokens = Number.isFinite(this.#heldSinceMs) ? [this.#token] : this.#saved.tokens;
     // A torn registration is written again, and is then held no longer than a new one.
     if (found === 'torn') found = undefined;
@@ -168,6 +164,15 @@ export class OwnRegistration {
       await writeRegistration(bucket, this.store, registration);
     }
     this.#heldSinceMs = Math.min(this.#heldSinceMs, clock.monotonicMs());
+  }
+
+  /** Throws BUCKET_UNAVAILABLE if there are such stores, and the bucket has no object of them. */
+  async #demandAny(stores: ReadonlySet<string>): Promise<void> {
+    if (stores.size === 0) return;
+    for (const store of stores)
+      if ((await Array.fromAsync(this.#options.bucket.objects.list(storePrefix(store)))).length > 0) return;
+    const what = `neither ${registrationKey(this.store)} nor an object of its parts is there`;
+    throw unavailable(`${what}: the bucket was emptied, or is not the bucket to which they have moved`);
   }
 
   /** A mount point would take the registration and then the parts, and the next mount would hide them. Throws BUCKET_UNAVAILABLE. */

@@ -54,6 +54,7 @@ import { ReplacementWork } from './replacement-work.ts';
 import { awaitRoom } from './restore-room.ts';
 import { removeUnfinished, takeSnapshot } from './snapshot.ts';
 import { storeUsage } from './store-usage.ts';
+import { TakeoverWork } from './takeover-work.ts';
 import { WorkUnderWay } from './work-under-way.ts';
 import { type PoolConnection, Writers } from './writers.ts';
 
@@ -87,6 +88,7 @@ export class Compactor {
   readonly damage: readonly DamageReport[];
   readonly pieces: PieceCommits;
   readonly moves: MoveWork;
+  readonly takeover: TakeoverWork;
   readonly #options: CompactorOptions;
   readonly #manifest: Manifest;
   readonly #catalog: CatalogVersions;
@@ -184,6 +186,13 @@ export class Compactor {
       whileOpen: (job) => this.#whileOpen(job),
     });
     this.moves = new MoveWork({ ...shared, choice: this.#choice, isHeld, exclusive: (job) => this.#exclusive(job) });
+    this.takeover = new TakeoverWork({
+      ...shared,
+      moves: this.moves,
+      pieces: this.pieces,
+      goOn: () => this.#whileOpen(() => undefined),
+      exclusive: (job) => this.#exclusive(job),
+    });
     this.#replacements = new ReplacementWork({ ...shared, onLossAccepted: () => this.moves.acceptLoss() });
     // An ingester may ask soon whether the disk has room.
     this.#renewReserve();

@@ -65,6 +65,7 @@ const firstJobId = 800_000_000_000;
 
 export class MoveWork {
   readonly #options: MoveWorkOptions;
+  readonly #configured = Promise.withResolvers<void>();
   #settings: BucketSettings | undefined;
   #ownObjects: OwnObjects | undefined;
   #timer: Timer | undefined;
@@ -91,6 +92,7 @@ export class MoveWork {
   configure(settings: BucketSettings | undefined): void {
     [this.#settings, this.#isLookWanted, this.#failure, this.#retryMs] = [settings, true, '', retryMsMin];
     this.#options.expiry.setMovesAfter(settings?.afterMs ?? Infinity);
+    this.#configured.resolve();
     this.#trimTimer?.cancel();
     this.#trim();
     this.#schedule(0);
@@ -102,6 +104,32 @@ export class MoveWork {
    */
   acceptLoss(): void {
     [this.#isLossAccepted, this.#isLookWanted, this.#retryMs] = [true, true, retryMsMin];
+    this.#schedule(0);
+  }
+
+  /** Windows that end by this time belong in the bucket; −∞ if none do. Waits until the node has said whether it has a bucket. */
+  async movedUntilMs(): Promise<number> {
+    if (this.#options.bucket) await this.#configured.promise;
+    return this.#movedUntilMs;
+  }
+
+  /** Only the largest window is never merged again. */
+  get #movedUntilMs(): number {
+    const endedMs = this.#options.clock.nowMs() - (this.#settings?.afterMs ?? Infinity);
+    return alignedWindow(endedMs, windowWidthsMs.length - 1).startMs;
+  }
+
+  /** Registers objects of other stores as needed, until `endClaim`. Throws BUCKET_UNAVAILABLE and the bucket's errors. */
+  async claim(objects: readonly string[]): Promise<void> {
+    if (!this.#settings) throw unavailable('the node has no bucket');
+    const ownObjects = this.#openOwnObjects();
+    ownObjects.claimed = objects;
+    await ownObjects.look(this.#settings);
+  }
+
+  endClaim(): void {
+    if (!this.#ownObjects?.claimed.length) return;
+    [this.#ownObjects.claimed, this.#isLookWanted] = [[], true];
     this.#schedule(0);
   }
 
@@ -193,14 +221,14 @@ export class MoveWork {
     return (this.#ownObjects ??= new OwnObjects({ ...this.#options, bucket: this.#bucket, partIds }));
   }
 
-  /** The parts that are not where their age puts them, the oldest first. Only the largest window is never merged again. */
+  /** The parts that are not where their age puts them, the oldest first. */
   #misplaced(): PartEntry[] {
-    const { clock, state, expiry } = this.#options;
+    const { state, expiry } = this.#options;
     if (!this.#settings) return [];
-    const endedMs = clock.nowMs() - this.#settings.afterMs;
+    const untilMs = this.#movedUntilMs;
     const { horizonMs } = expiry;
     const isMisplaced = (part: PartEntry): boolean => {
-      const isOld = alignedWindow(part.startMs, windowWidthsMs.length - 1).endMs <= endedMs;
+      const isOld = part.endMs <= untilMs;
       return isMoved(part) ? !isOld : isOld && part.maxTimeMs >= horizonMs;
     };
     return [...state.parts.values()].filter(isMisplaced).sort((a, b) => a.startMs - b.startMs || a.id - b.id);

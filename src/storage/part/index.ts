@@ -16,6 +16,7 @@ export {
   indexMagic,
   movedFormat,
   pagesMagic,
+  parseMeta,
   partFile,
   partFormat,
   readMeta,

@@ -159,6 +159,11 @@ function checksumOf(meta: unknown): string {
 export function readMeta(disk: Disk, directory: string): { readonly meta: PartMeta; readonly bytesCount: number } {
   const path = partFile.meta(directory);
   const bytes = readFile(disk, path);
+  return { meta: parseMeta(path, bytes), bytesCount: bytes.length };
+}
+
+/** `path` is for errors. Throws PART_CORRUPT, PART_VERSION. */
+export function parseMeta(path: string, bytes: Uint8Array): PartMeta {
   const corrupt = (what: string, cause?: unknown): TimbalaError =>
     new TimbalaError('PART_CORRUPT', `${path}: ${what}; the part cannot be opened`, { cause });
   let parsed: { readonly crc32?: unknown; readonly meta?: unknown };
@@ -174,7 +179,7 @@ export function readMeta(disk: Disk, directory: string): { readonly meta: PartMe
   // The checksum is right, so writeMeta has written this, and the type is right too.
   const meta = parsed.meta as PartMeta;
   if (meta.format !== (meta.moved ? movedFormat : partFormat)) throw newerPart(path, meta.format);
-  return { meta, bytesCount: bytes.length };
+  return meta;
 }
 
 /** `magic` comes from a trailer with a valid checksum. */

@@ -24,11 +24,11 @@ const decodeKeptLeaf = (block: Uint8Array, firstOrdinal: number): KeptLeaf => ({
   sizeBytes: block.length + 128,
 });
 
-/** Writes and syncs `kept` in `directory`, with these blocks of `pages`. */
+/** Writes and syncs `kept` in `directory`, with these blocks of `pages`. Each step reads one, in the order of their offsets. */
 export function* writeKept(
   disk: Disk,
   directory: string,
-  pages: BlockFile,
+  pages: { readBytes(offset: number, count: number): Uint8Array },
   blocks: readonly BlockPointer[],
 ): Steps<Omit<Moved, 'objects'>> {
   const file = new BlockFileWriter(disk, partFile.kept(directory), keptMagic, 1);

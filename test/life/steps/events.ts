@@ -26,7 +26,7 @@ export const passHours = passing([1, 3, 7, 13]);
 export const passDays = passing([30, 3 * 24, 40 * 24, 400 * 24]);
 
 /** Whether the cluster says that it can do without this node. */
-async function mayStop({ life, site }: Scene, machine: Machine): Promise<boolean> {
+export async function mayStop({ life, site }: Scene, machine: Machine): Promise<boolean> {
   const isSpare = async (): Promise<boolean> => (await site.ask(machine, 'GET /-/may-stop'))?.status === 200;
   return site.running.length === site.machines.length && (await life.around.soon(isSpare, 5 * minuteMs));
 }
@@ -104,7 +104,7 @@ export const jumpClock: Step = async (scene) => {
 };
 
 /** The manual allows this at any time. Without it, the cache would hide what happens to the bucket. */
-function dropCaches({ machines }: Site): void {
+export function dropCaches({ machines }: Site): void {
   for (const { disk } of machines) {
     if (disk.exists('cache')) disk.removeTree('cache');
   }

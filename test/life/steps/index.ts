@@ -3,6 +3,7 @@ import { hourMs, secondMs } from '../../../src/base/index.ts';
 import * as backups from './backups.ts';
 import * as data from './data.ts';
 import * as events from './events.ts';
+import * as replacements from './replacements.ts';
 import * as settings from './settings.ts';
 import type { Step } from './step.ts';
 
@@ -30,6 +31,9 @@ export const steps = {
   passDays: events.passDays,
   killNode: events.killNode,
   wipeNode: events.wipeNode,
+  replaceNode: replacements.replaceNode,
+  returnLostNode: replacements.returnLostNode,
+  removeLostStores: replacements.removeLostStores,
   addNode: events.addNode,
   removeNode: events.removeNode,
   tryCopy: events.tryCopy,
@@ -49,6 +53,17 @@ export const themes: readonly (readonly StepName[])[] = [
   ['setEntry', 'setBucket', 'setSchedule', 'mistypeFile', 'mistypeTime', 'mistypeSize', 'restore', 'killNode'],
   ['killNode', 'wipeNode', 'addNode', 'removeNode', 'bucketLoses', 'correct', 'restore'],
   ['passDays', 'jumpClock', 'tryCopy', 'unmount', 'prune', 'verify', 'loseSite', 'write'],
+  [
+    'replaceNode',
+    'replaceNode',
+    'replaceNode',
+    'returnLostNode',
+    'removeLostStores',
+    'correct',
+    'setEntry',
+    'mistypeTime',
+    'passDays',
+  ],
 ];
 
 /** The operator mends what is broken, and takes back what was mistyped. */
