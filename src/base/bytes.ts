@@ -257,6 +257,10 @@ export class ByteReader {
     for (let i = 0; i < count; i++) target[at + i] = this.#bytes[from + i] as number;
   }
 
+  skip(count: number): void {
+    this.#take(count);
+  }
+
   /** Returns a view of the next `count` bytes. */
   bytes(count: number): Uint8Array {
     const at = this.#take(count);

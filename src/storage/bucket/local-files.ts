@@ -9,7 +9,7 @@ import { indexMagic, type Moved, movedFormat, PartCaches, partFile, writeMeta } 
 import { readFooter } from '../part/meta.ts';
 import { writeKept } from '../part/moved-pages.ts';
 import { decodeTilesLeaf } from '../part/tile-reader.ts';
-import { decodeColumnsLeaf } from '../part/timeline-reader.ts';
+import { decodeColumnsLeaf } from '../part/timeline-leaves.ts';
 import { type BucketPort, objectBytes, objectKey, rangeBytesMax, unavailable } from './layout.ts';
 import type { LeftPart } from './left-parts.ts';
 import { download, type PartTransfer, withPart } from './part-transfer.ts';

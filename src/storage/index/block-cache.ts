@@ -126,6 +126,12 @@ class BlockCache {
     this.#all.set(key, block);
   }
 
+  resize(key: number, block: Cached, size: number): void {
+    if (this.#all.peek(key) !== block) return;
+    this.#all.delete(key);
+    this.#all.set(key, block, { size });
+  }
+
   forget(serials: ReadonlySet<number>): void {
     for (const key of this.#all.keys()) if (serials.has(Math.floor(key / 2 ** 32))) this.#all.delete(key);
   }
@@ -143,7 +149,7 @@ export class PartCaches {
   readonly #serialsInUse = new Set<number>();
   #lastSerial = 0;
   readonly #heldBytesMax: number;
-  #holders: Holder[] = [];
+  readonly #holders = new Set<Holder>();
   #heldBytes = 0;
 
   constructor(options: PartCachesOptions = {}) {
@@ -168,7 +174,7 @@ export class PartCaches {
 
   /** To be called when a holder begins to keep about `sizeBytes`. It keeps them until `trim` tells it to let go. */
   hold(holder: Holder, sizeBytes: number): void {
-    this.#holders.push(holder);
+    this.#holders.add(holder);
     this.#heldBytes += sizeBytes;
   }
 
@@ -179,7 +185,7 @@ export class PartCaches {
   trim(): void {
     if (this.#heldBytes <= this.#heldBytesMax) return;
     for (const holder of this.#holders) holder.letGo();
-    this.#holders = [];
+    this.#holders.clear();
     this.#heldBytes = 0;
   }
 
@@ -189,6 +195,11 @@ export class PartCaches {
 
   set(key: number, block: Cached): void {
     this.#blocks.set(key, block);
+  }
+
+  /** For a block without `free` that has grown. Does nothing if it has left the cache. */
+  resize(key: number, block: Cached, sizeBytes: number): void {
+    this.#blocks.resize(key, block, sizeBytes);
   }
 
   /** Memory of all cached blocks and samples. */

@@ -155,7 +155,13 @@ interface LeafPointer extends BlockPointer {
   readonly firstOrdinal: number;
 }
 
-export type LeafDecoder<L extends Leaf> = (payload: Uint8Array, firstOrdinal: number) => L;
+/** Counts memory that a leaf takes after it was decoded, for entries that it has unpacked and keeps. */
+export type Grow = (bytes: number) => void;
+
+export type LeafDecoder<L extends Leaf> = (payload: Uint8Array, firstOrdinal: number, grow: Grow) => L;
+
+/** The cache learns of growth in steps, because that costs as much as a new entry. */
+const growthStepBytes = 4096;
 
 /** Reads a tree. Its leaves are in `leafFile`, its fences in `fencesFile`. */
 export class BlockTree<L extends Leaf> implements Holder {
@@ -269,7 +275,15 @@ export class BlockTree<L extends Leaf> implements Holder {
     const cached = file.caches.get(key) as L | undefined;
     if (cached) return cached;
     const payload = file.readBlock(this.#kind, pointer);
-    const leaf = file.decoding(pointer.offset, () => this.#decode(payload, pointer.firstOrdinal));
+    let [grownBytes, countedBytes] = [0, 0];
+    const grow: Grow = (bytes) => {
+      grownBytes += bytes;
+      if (grownBytes < countedBytes + growthStepBytes) return;
+      file.caches.resize(key, leaf, leaf.sizeBytes + grownBytes);
+      if (leaf === this.#last) file.caches.hold(this, grownBytes - countedBytes);
+      countedBytes = grownBytes;
+    };
+    const leaf: L = file.decoding(pointer.offset, () => this.#decode(payload, pointer.firstOrdinal, grow));
     file.caches.set(key, leaf);
     return leaf;
   }

@@ -3,13 +3,15 @@
 import { ByteReader, TimbalaError } from '../../base/index.ts';
 import type { Labels } from '../../model/index.ts';
 import { longTextBytes } from '../label-memory.ts';
-import type { Leaf } from './block-tree.ts';
+import type { Grow, Leaf } from './block-tree.ts';
 import { type StringTable, StringTableBuilder } from './string-table.ts';
 
 /** Limit for long strings in the label sets that a leaf keeps, per series of the leaf. */
 const keptTextBytesPerRow = 128;
 /** Limit for the labels of all series in a leaf. Without it, a small damaged leaf of shared labels could expand to any size. */
 const leafPairsMax = 4 * 1024 * 1024;
+/** Memory of a leaf's arrays without their contents. */
+const objectsBytes = 1536;
 
 export interface NamesLeaf extends Leaf {
   readonly names: StringTable;
@@ -41,9 +43,11 @@ export interface SeriesLeaf extends Leaf {
 /** Keeps label sets of a leaf that were read before, by row. Label sets with too many long strings are not kept. */
 class KeptLabels {
   readonly #rows: (Labels | undefined)[];
+  readonly #grow: Grow;
   #textBytesLeft: number;
 
-  constructor(count: number) {
+  constructor(count: number, grow: Grow) {
+    this.#grow = grow;
     this.#rows = Array<Labels | undefined>(count);
     this.#textBytesLeft = keptTextBytesPerRow * count;
   }
@@ -57,10 +61,11 @@ class KeptLabels {
     if (textBytes > this.#textBytesLeft) return;
     this.#textBytesLeft -= textBytes;
     this.#rows[row] = labels;
+    this.#grow(160 + 4 * labels.pairs.length + textBytes);
   }
 }
 
-export function decodeNamesLeaf(payload: Uint8Array, firstOrdinal: number): NamesLeaf {
+export function decodeNamesLeaf(payload: Uint8Array, firstOrdinal: number, grow: Grow): NamesLeaf {
   const reader = new ByteReader(payload);
   const count = boundedCount(reader);
   const names = new StringTableBuilder(count);
@@ -69,11 +74,11 @@ export function decodeNamesLeaf(payload: Uint8Array, firstOrdinal: number): Name
     names.readFrontCoded(reader);
     firstPairs[i] = reader.uvarint();
   }
-  const table = names.finish();
-  return { firstOrdinal, count, names: table, firstPairs, sizeBytes: 2 * table.bytesCount + 96 * count };
+  const table = names.finish(grow);
+  return { firstOrdinal, count, names: table, firstPairs, sizeBytes: table.bytesCount + 8 * count + objectsBytes };
 }
 
-export function decodePairsLeaf(payload: Uint8Array, firstOrdinal: number): PairsLeaf {
+export function decodePairsLeaf(payload: Uint8Array, firstOrdinal: number, grow: Grow): PairsLeaf {
   const reader = new ByteReader(payload);
   const count = boundedCount(reader);
   let nameId = reader.uvarint();
@@ -97,8 +102,8 @@ export function decodePairsLeaf(payload: Uint8Array, firstOrdinal: number): Pair
       stream += last;
     }
   }
-  const table = values.finish();
-  const sizeBytes = 2 * table.bytesCount + 96 * count;
+  const table = values.finish(grow);
+  const sizeBytes = table.bytesCount + 24 * count + objectsBytes;
   return { firstOrdinal, count, nameIds, values: table, seriesCounts, listStarts, listBytes, sizeBytes };
 }
 
@@ -106,14 +111,14 @@ export function decodePostingsLeaf(payload: Uint8Array, firstOrdinal: number): P
   return { firstOrdinal, count: 1, bytes: payload, sizeBytes: payload.length + 64 };
 }
 
-export function decodeSeriesLeaf(payload: Uint8Array, firstOrdinal: number): SeriesLeaf {
+export function decodeSeriesLeaf(payload: Uint8Array, firstOrdinal: number, grow: Grow): SeriesLeaf {
   const reader = new ByteReader(payload);
   const count = boundedCount(reader);
   const ends = new Uint32Array(count);
   const timelines = new Uint32Array(count);
   const pairs = readRows(reader, ends, timelines);
-  const labels = new KeptLabels(count);
-  const sizeBytes = 12 * count + 12 * pairs.length + 160 * count;
+  const labels = new KeptLabels(count, grow);
+  const sizeBytes = 16 * count + 4 * pairs.length + objectsBytes;
   return { firstOrdinal, count, ends, pairs: new Uint32Array(pairs), timelines, labels, sizeBytes };
 }
 

@@ -1,6 +1,8 @@
 // The strings of a block (docs/formats/index.md, "Front coding"). They are stored as bytes, and only become JavaScript strings when someone
 // reads them. Merges need only the bytes, and queries only a few of the strings.
 import { type ByteReader, type ByteWriter, TimbalaError } from '../../base/index.ts';
+import { listedBytes } from '../label-memory.ts';
+import type { Grow } from './block-tree.ts';
 
 const utf8Decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
@@ -8,13 +10,15 @@ export class StringTable {
   readonly #bytes: Uint8Array;
   readonly #ends: Uint32Array;
   readonly #strings = new Map<number, string>();
+  readonly #grow: Grow;
 
-  constructor(bytes: Uint8Array, ends: Uint32Array) {
+  constructor(bytes: Uint8Array, ends: Uint32Array, grow: Grow) {
+    this.#grow = grow;
     this.#bytes = bytes;
     this.#ends = ends;
   }
 
-  /** Length of all strings in full. As JavaScript strings, they take the same amount again. */
+  /** Length of all strings in full. */
   get bytesCount(): number {
     return this.#bytes.length;
   }
@@ -25,7 +29,9 @@ export class StringTable {
 
   get(index: number): string {
     let string = this.#strings.get(index);
-    if (string === undefined) this.#strings.set(index, (string = this.#decode(index)));
+    if (string !== undefined) return string;
+    this.#strings.set(index, (string = this.#decode(index)));
+    this.#grow(listedBytes(string));
     return string;
   }
 
@@ -78,8 +84,8 @@ export class StringTableBuilder {
     this.#bytes = grown;
   }
 
-  finish(): StringTable {
-    return new StringTable(this.#bytes.slice(0, this.#ends[this.#count - 1] ?? 0), this.#ends);
+  finish(grow: Grow): StringTable {
+    return new StringTable(this.#bytes.slice(0, this.#ends[this.#count - 1] ?? 0), this.#ends, grow);
   }
 }
 

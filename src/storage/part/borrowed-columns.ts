@@ -4,7 +4,7 @@ import { secondMs } from '../../base/index.ts';
 import type { BlockTree } from '../index/block-tree.ts';
 import { isPartDamage } from './damage.ts';
 import type { Footer } from './meta.ts';
-import type { TimelinePages, TimelinesLeaf } from './timeline-reader.ts';
+import type { TimelinePages, TimelinesLeaf } from './timeline-leaves.ts';
 
 const unnamed = -(2 ** 31);
 
@@ -29,7 +29,7 @@ export function findBorrowedColumns(timelines: BlockTree<TimelinesLeaf>, footer:
 /** Ends at a damaged leaf, so that it costs no more series than its own. The tree has reported it. */
 function* readable(timelines: BlockTree<TimelinesLeaf>, count: number): Generator<TimelinePages> {
   try {
-    for (const leaf of timelines.leaves(0, count)) yield* leaf.timelines;
+    for (let id = 0; id < count; id++) yield timelines.leafAt(id).unpack(id);
   } catch (error) {
     if (!isPartDamage(error)) throw error;
   }

@@ -2,7 +2,8 @@
 // the other. All bytes come from blocks whose checksums were right.
 import type { Steps } from '../../base/index.ts';
 import type { EncodedPage } from './tile-reader.ts';
-import type { TimelinePages, TimelineReader } from './timeline-reader.ts';
+import type { TimelinePages } from './timeline-leaves.ts';
+import type { TimelineReader } from './timeline-reader.ts';
 import type { PartitionDigest, PartSeries } from './types.ts';
 
 /** Positions and ids are those of the part that is read. The functions throw what `Part.read` throws. */

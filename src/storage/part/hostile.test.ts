@@ -14,16 +14,33 @@ import { partFile, readFooter, readMeta } from './meta.ts';
 import { decodePartitionsLeaf } from './partitions.ts';
 import { bitsOf, kernel, sourceOf, writeTestPart } from './test-support.ts';
 import { decodeTilesLeaf } from './tile-reader.ts';
-import { decodeColumnsLeaf, decodeTimelinesLeaf } from './timeline-reader.ts';
+import { ColumnsLeaf, TimelinesLeaf } from './timeline-leaves.ts';
 
 const window = { startMs: 0, endMs: 24 * hourMs };
+const grow = (): void => undefined;
+
+/** Outside the decoding of a leaf, an error would not be reported as damage. */
+function unpackAll({ count }: { readonly count: number }, unpack: (id: number) => unknown): void {
+  assert.doesNotThrow(() => Array.from({ length: count }, (_, id) => unpack(id)));
+}
+
+function decodeColumns(payload: Uint8Array): void {
+  const leaf = new ColumnsLeaf(payload, 0);
+  unpackAll(leaf, (id) => leaf.column(id));
+}
+
+function decodeTimelines(payload: Uint8Array): void {
+  const leaf = new TimelinesLeaf(payload, 0, grow, { startMs: 0, stripeMs: hourMs });
+  unpackAll(leaf, (id) => leaf.take(id));
+}
+
 const decoders = new Map<number, (payload: Uint8Array) => unknown>([
-  [blockKind.columns, (payload) => decodeColumnsLeaf(payload, 0)],
-  [blockKind.timelines, (payload) => decodeTimelinesLeaf(payload, 0, 0, hourMs)],
+  [blockKind.columns, decodeColumns],
+  [blockKind.timelines, decodeTimelines],
   [blockKind.tiles, (payload) => decodeTilesLeaf(payload, 0)],
-  [blockKind.series, (payload) => decodeSeriesLeaf(payload, 0)],
-  [blockKind.pairs, (payload) => decodePairsLeaf(payload, 0)],
-  [blockKind.names, (payload) => decodeNamesLeaf(payload, 0)],
+  [blockKind.series, (payload) => decodeSeriesLeaf(payload, 0, grow)],
+  [blockKind.pairs, (payload) => decodePairsLeaf(payload, 0, grow)],
+  [blockKind.names, (payload) => decodeNamesLeaf(payload, 0, grow)],
   [blockKind.postings, (payload) => decodePostingsLeaf(payload, 0)],
   [blockKind.digests, (payload) => decodeDigestsLeaf(payload, 0)],
   [blockKind.partitions, (payload) => decodePartitionsLeaf(payload, 0)],

@@ -265,6 +265,21 @@ test('opening a part reads the ends of its files, not the whole index', () => {
   assert.ok(caches.sizeBytes < mib, `${caches.sizeBytes} bytes for one series`);
 });
 
+test('the cache counts what is unpacked from a leaf, and not what could be', () => {
+  const series = Array.from({ length: 500 }, (_, n) => ({
+    labels: Labels.of({ __name__: 'm', pod: `pod-${1000 + n}` }),
+    samples: [[startMs + n, 0n]] as const,
+  }));
+  const caches = new PartCaches();
+  const part = partOf(series, twoHours, caches);
+  readPlain(part, 0);
+  part.labels(0);
+  const forOne = caches.sizeBytes;
+  assert.ok(forOne < 64 * kib, `${forOne} bytes for one series`);
+  for (const position of series.keys()) part.labels(position);
+  assert.ok(caches.sizeBytes > forOne + 200 * series.length, `${caches.sizeBytes} bytes with all labels`);
+});
+
 test('stored digests match the samples, and those of single partitions can be found', () => {
   const series = someSeries(twoHours, 50, 60 * secondMs);
   const disk = new SimDisk();

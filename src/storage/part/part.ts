@@ -28,7 +28,8 @@ import { type Footer, type LaterTreeName, partFile, readFooter, readMeta, type T
 import { isMovedKind, MovedPages, writeKept } from './moved-pages.ts';
 import { lowerBound } from './slots.ts';
 import { decodeTilesLeaf, TileReader } from './tile-reader.ts';
-import { decodeColumnsLeaf, decodeTimelinesLeaf, TimelineReader, type TimestampsKey } from './timeline-reader.ts';
+import { decodeColumnsLeaf, TimelinesLeaf } from './timeline-leaves.ts';
+import { TimelineReader, type TimestampsKey } from './timeline-reader.ts';
 import type { Moved, PartitionDigest, PartMeta, TimeInterval } from './types.ts';
 
 /**
@@ -132,9 +133,7 @@ export class Part implements Holder, Disposable {
         pairs: footer.trees.pairs.entriesCount,
       },
     );
-    const timelines = tree(index, 'timelines', (payload, firstOrdinal) =>
-      decodeTimelinesLeaf(payload, firstOrdinal, footer.startMs, footer.stripeMs),
-    );
+    const timelines = tree(index, 'timelines', (...leaf) => new TimelinesLeaf(...leaf, footer));
     let borrowed: ReadonlyMap<number, number> | undefined;
     this.#timelines = new TimelineReader(
       timelines,

@@ -22,7 +22,8 @@ export function decodeEntriesLeaf(payload: Uint8Array, firstOrdinal: number): En
   for (let i = 0; i < count; i++) {
     const length = reader.uvarint();
     bounds[2 * i] = reader.position;
-    bounds[2 * i + 1] = reader.position + reader.bytes(length).length;
+    reader.skip(length);
+    bounds[2 * i + 1] = reader.position;
   }
   return { firstOrdinal, count, payload, bounds, sizeBytes: payload.length + bounds.byteLength + 256 };
 }

@@ -6,7 +6,7 @@ import type { Cached } from '../index/block-cache.ts';
 import { type BlockFile, blockKind, type BlockPointer } from '../index/block-file.ts';
 import type { BlockTree, Leaf } from '../index/block-tree.ts';
 import { boundedCount } from '../index/series-leaves.ts';
-import type { TimelinePages } from './timeline-reader.ts';
+import type { TimelinePages } from './timeline-leaves.ts';
 
 /** The frames of one tile, ordered by stripe, series and page. */
 interface Tile {

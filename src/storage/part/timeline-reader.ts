@@ -1,36 +1,22 @@
 // Reads the timestamps of a part: timelines and their columns (docs/formats/part.md, "Timestamps"). All series of a timeline share one view
 // of the queried range.
-import { ByteReader, errorMessage, hasCode, present, TimbalaError } from '../../base/index.ts';
+import { errorMessage, hasCode, present } from '../../base/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { type Cached, CachedNumbers, type PartCaches } from '../index/block-cache.ts';
-import type { BlockTree, Leaf } from '../index/block-tree.ts';
-import { boundedCount } from '../index/series-leaves.ts';
-import { lowerBound, slotWidthsMs, stripeOf } from './slots.ts';
+import type { BlockTree } from '../index/block-tree.ts';
+import { lowerBound } from './slots.ts';
+import type { ColumnsLeaf, EncodedColumn, TimelinePages, TimelinesLeaf } from './timeline-leaves.ts';
 
 /**
- * The pages of a series in time order, with the starts of their slots and the numbers of their columns. The arrays are plain ones, which
- * are much faster to make than typed ones: each pod has a timeline of its own, often of one page.
+ * The timelines of one page that were read from a leaf. They are cached with the samples and not with their leaf, because the pods of some
+ * years would push out the index.
  */
-export interface TimelinePages {
-  readonly slotStartsMs: readonly number[];
-  readonly columnIds: readonly number[];
-  readonly widthMs: number;
-  /** The stripe of each page, and the number of the page among those of the series in that stripe. */
-  readonly stripes: readonly number[];
-  readonly pagesInStripe: readonly number[];
-  /** The last view of a timeline of one page. It is so small that the cache would cost more. */
-  view: RangeView | undefined;
+interface Singles extends Cached {
+  readonly byId: Map<number, TimelinePages>;
 }
 
-export interface TimelinesLeaf extends Leaf {
-  readonly timelines: readonly TimelinePages[];
-}
-
-/** Encoded columns. */
-export interface ColumnsLeaf extends Leaf {
-  readonly samplesCounts: Uint32Array;
-  readonly pages: readonly Uint8Array[];
-}
+/** The cache learns of them in steps. */
+const singlesPerStep = 16;
 
 /** A column with at most this many timestamps is decoded each time. That is faster than to make an array for it, and to cache that. */
 const shortColumnMax = 64;
@@ -91,6 +77,7 @@ export class TimelineReader {
   readonly #caches: PartCaches;
   readonly #columnsSerial: number;
   readonly #viewsSerial: number;
+  readonly #singlesSerial: number;
 
   /** `borrowed`: see borrowed-columns.ts. */
   constructor(
@@ -109,27 +96,48 @@ export class TimelineReader {
     this.#caches = caches;
     this.#columnsSerial = caches.takeSerial();
     this.#viewsSerial = caches.takeSerial();
+    this.#singlesSerial = caches.takeSerial();
   }
 
   /** Serial numbers of this reader's entries in the cache. */
   get serials(): readonly number[] {
-    return [this.#columnsSerial, this.#viewsSerial];
+    return [this.#columnsSerial, this.#viewsSerial, this.#singlesSerial];
   }
 
   pagesOf(timelineId: number): TimelinePages {
     const leaf = this.#timelines.leafAt(timelineId);
-    return present(leaf.timelines[timelineId - leaf.firstOrdinal], 'timeline');
+    return leaf.kept(timelineId) ?? this.#singlesOf(leaf)?.byId.get(timelineId) ?? leaf.take(timelineId);
+  }
+
+  #singlesOf({ firstOrdinal }: TimelinesLeaf): Singles | undefined {
+    return this.#caches.samples.get(this.#singlesSerial * 2 ** 32 + firstOrdinal) as Singles | undefined;
+  }
+
+  #keepSingle(timelineId: number, timeline: TimelinePages): void {
+    const { samples } = this.#caches;
+    const leaf = this.#timelines.leafAt(timelineId);
+    const key = this.#singlesSerial * 2 ** 32 + leaf.firstOrdinal;
+    let singles = this.#singlesOf(leaf);
+    if (!singles) {
+      singles = { byId: new Map(), sizeBytes: singlesPerStep * timeline.sizeBytes };
+      samples.set(key, singles);
+    }
+    const { size } = singles.byId.set(timelineId, timeline);
+    if (size % singlesPerStep === 0) samples.resize(key, singles, (size + singlesPerStep) * timeline.sizeBytes);
   }
 
   /** The timestamps within [startMs, endMs]. Keeps one view for each timeline, because a query reads the same range of all series. */
   view(timelineId: number, startMs: number, endMs: number): RangeView {
     const timeline = this.pagesOf(timelineId);
     const key = timeline.columnIds.length > 1 ? this.#viewsSerial * 2 ** 32 + timelineId : undefined;
-    const known = key === undefined ? timeline.view : (this.#caches.samples.get(key) as RangeView | undefined);
+    const known = (key === undefined ? timeline.view : this.#caches.samples.get(key)) as RangeView | undefined;
     if (known && known.startMs === startMs && known.endMs === endMs) return known;
     const view = this.#makeView(timeline, startMs, endMs);
-    if (key === undefined) timeline.view = view;
-    else this.#caches.samples.set(key, view);
+    if (key !== undefined) this.#caches.samples.set(key, view);
+    else {
+      if (!timeline.view) this.#keepSingle(timelineId, timeline);
+      timeline.view = view;
+    }
     return view;
   }
 
@@ -206,11 +214,9 @@ export class TimelineReader {
   #decode(timeline: TimelinePages, page: number): Float64Array {
     const id = present(timeline.columnIds[page], 'page');
     const baseMs = this.#borrowed()?.get(id) ?? present(timeline.slotStartsMs[page], 'page');
-    const leaf = this.#columns.leafAt(id);
-    const index = id - leaf.firstOrdinal;
-    const count = present(leaf.samplesCounts[index], 'column');
+    const { samplesCount: count, bytes } = this.encodedColumn(id);
     try {
-      this.#kernel.decodeTimes(present(leaf.pages[index], 'column'), count, baseMs);
+      this.#kernel.decodeTimes(bytes, count, baseMs);
     } catch (cause) {
       if (hasCode(cause, 'PAGE_CORRUPT'))
         throw this.#columns.corrupt(id, `column ${id}, ${errorMessage(cause)}`, cause);
@@ -226,10 +232,8 @@ export class TimelineReader {
   }
 
   /** A column as it is stored. */
-  encodedColumn(id: number): { readonly samplesCount: number; readonly bytes: Uint8Array } {
-    const { samplesCounts, pages, firstOrdinal } = this.#columns.leafAt(id);
-    const index = id - firstOrdinal;
-    return { samplesCount: present(samplesCounts[index], 'column'), bytes: present(pages[index], 'column') };
+  encodedColumn(id: number): EncodedColumn {
+    return this.#columns.leafAt(id).column(id);
   }
 
   /** The first and the last timestamp of a timeline. */
@@ -239,59 +243,4 @@ export class TimelineReader {
     const maxTimeMs = present(this.#column(timeline, timeline.columnIds.length - 1).at(-1), 'timestamp');
     return { minTimeMs, maxTimeMs };
   }
-}
-
-export function decodeTimelinesLeaf(
-  payload: Uint8Array,
-  firstOrdinal: number,
-  windowStartMs: number,
-  stripeMs: number,
-): TimelinesLeaf {
-  const reader = new ByteReader(payload);
-  const count = boundedCount(reader);
-  const timelines: TimelinePages[] = [];
-  let pagesTotal = 0;
-  for (let i = 0; i < count; i++) {
-    const timeline = readTimeline(reader, windowStartMs, stripeMs);
-    timelines.push(timeline);
-    pagesTotal += timeline.columnIds.length;
-  }
-  return { firstOrdinal, count, timelines, sizeBytes: 640 * count + 32 * pagesTotal };
-}
-
-function readTimeline(reader: ByteReader, windowStartMs: number, stripeMs: number): TimelinePages {
-  const widthMs = slotWidthsMs[reader.u8()];
-  if (widthMs === undefined) throw new TimbalaError('DECODE_TIMELINE', 'its slots have an unknown width');
-  const count = reader.uvarint();
-  // A page takes at least two bytes.
-  if (count === 0 || count > reader.remaining / 2) throw new TimbalaError('DECODE_TIMELINE', `${count} pages`);
-  const slotStartsMs = Array<number>(count);
-  const columnIds = Array<number>(count);
-  const stripes = Array<number>(count);
-  const pagesInStripe = Array<number>(count);
-  let slot = 0;
-  let columnId = 0;
-  for (let page = 0; page < count; page++) {
-    slot += reader.varint();
-    columnId += reader.varint();
-    slotStartsMs[page] = slot * widthMs;
-    columnIds[page] = columnId;
-    const stripe = stripeOf(slot * widthMs, windowStartMs, stripeMs);
-    stripes[page] = stripe;
-    const continues = page > 0 && stripes[page - 1] === stripe;
-    pagesInStripe[page] = continues ? (pagesInStripe[page - 1] as number) + 1 : 0;
-  }
-  return { slotStartsMs, columnIds, widthMs, stripes, pagesInStripe, view: undefined };
-}
-
-export function decodeColumnsLeaf(payload: Uint8Array, firstOrdinal: number): ColumnsLeaf {
-  const reader = new ByteReader(payload);
-  const count = boundedCount(reader);
-  const samplesCounts = new Uint32Array(count);
-  const pages: Uint8Array[] = [];
-  for (let i = 0; i < count; i++) {
-    samplesCounts[i] = reader.uvarint();
-    pages.push(reader.bytes(reader.uvarint()));
-  }
-  return { firstOrdinal, count, samplesCounts, pages, sizeBytes: payload.length + 128 * count };
 }
