@@ -81,8 +81,9 @@ export async function download(
       const bytes = await bucket.objects.get(key);
       if (bytes.length !== sizeBytes) throw unavailable(`${key}: ${bytes.length} of ${sizeBytes} bytes came`);
       await file.writeAsync([bytes], offset);
+      // Each object by itself, for the reason that write-large.ts gives.
+      await file.syncAsync();
     }
-    await file.syncAsync();
   } finally {
     file.close();
   }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimDisk } from '../../../sim/disk.ts';
+import { mib, SeededRandom } from '../../base/index.ts';
 import { PartCaches } from './block-cache.ts';
 import { BlockFile, BlockFileWriter, blockKind, type BlockPointer } from './block-file.ts';
 import { BlockTree, BlockTreeWriter, type Leaf } from './block-tree.ts';
@@ -27,6 +28,15 @@ test('blocks are read back from where they were written, and are aligned', () =>
     assert.equal(pointer.offset % 16, 0);
     assert.deepEqual(Uint8Array.from(file.readBlock(blockKind.frame, pointer)), payloads[i]);
   }
+});
+
+test('a large file reaches the disk while it is written, and not all at its end', () => {
+  const disk = new SimDisk();
+  const writer = new BlockFileWriter(disk, 'file', 'magic__1', 3);
+  disk.syncDirectory('');
+  for (let i = 0; i < 90; i++) writer.append(new Uint8Array(100_000).fill(1));
+  const kept = new BlockFile(disk.afterCrash(new SeededRandom(1)), 'file', new PartCaches()).readBytes(8, 8 * mib - 8);
+  assert.equal(Buffer.from(kept).indexOf(0), -1);
 });
 
 test('every damaged byte of a block is noticed, and so is a block in a wrong place', () => {

@@ -3,6 +3,7 @@
 import { crc32, constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { assert, discard, errorMessage, hasCode, mib, TimbalaError } from '../../base/index.ts';
 import type { Disk, DiskFile } from '../../ports/index.ts';
+import { writeLarge } from '../write-large.ts';
 import type { LazyFile, PartCaches } from './block-cache.ts';
 
 /** The kinds of blocks, stored in the first byte. The numbers are part of the format and must not change. */
@@ -100,7 +101,7 @@ export class BlockFileWriter {
   append(bytes: Uint8Array): void {
     if (this.#buffered + bytes.length > bufferBytesMax) this.#flush();
     if (bytes.length > bufferBytesMax) {
-      this.#file.write(bytes, this.#flushedBytes);
+      writeLarge(this.#file, bytes, this.#flushedBytes);
       this.#flushedBytes += bytes.length;
       return;
     }
@@ -121,7 +122,7 @@ export class BlockFileWriter {
 
   #flush(): void {
     if (this.#buffered === 0) return;
-    this.#file.write(this.#buffer.subarray(0, this.#buffered), this.#flushedBytes);
+    writeLarge(this.#file, this.#buffer.subarray(0, this.#buffered), this.#flushedBytes);
     this.#flushedBytes += this.#buffered;
     this.#buffered = 0;
   }

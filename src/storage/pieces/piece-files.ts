@@ -10,6 +10,7 @@ import type { StoragePorts } from '../contracts.ts';
 import type { Catalog } from '../protocol.ts';
 import type { Reader } from '../reader/reader.ts';
 import { hasRoom } from '../space/reserve.ts';
+import { writeLarge } from '../write-large.ts';
 import { checkPiece } from './piece-check.ts';
 import { damagedPartId, removeUnfinishedParts, unfinishedDirectory } from '../part/index.ts';
 import { filesOfPart, filesPerPart } from './piece-paths.ts';
@@ -122,7 +123,7 @@ export class PieceFiles {
   write(pieceId: number, { file, offset }: PieceChunk, bytes: Uint8Array): void {
     const piece = this.#piece(pieceId);
     this.#refuseGoingOn(piece);
-    this.#withFile(this.#pathOf(pieceId, file), 'write', (opened) => opened.write(bytes, offset));
+    this.#withFile(this.#pathOf(pieceId, file), 'write', (opened) => writeLarge(opened, bytes, offset));
     piece.promisedBytes -= bytes.length;
   }
 
