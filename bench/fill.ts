@@ -26,7 +26,10 @@ const [megabyte, terabyte] = [1e6, 1e12];
 
 /** `--scale` changes the number of days. */
 export async function benchFill(options: BenchOptions, versions: readonly Version[]): Promise<Row[]> {
-  const history = await makeHistory(options);
+  // Nodes store metrics about themselves. If those shared a window with the history, `writeParts` would rewrite days of samples for a
+  // few of them, which no node does by itself.
+  const { startMs: endMs } = catalogWindow(loadEndMs, Date.now() + dayMs + windowSettleMs + timeoutMs);
+  const history = await makeHistory(options, 'history', endMs);
   const measurements = new Measurements();
   for (const { name, checkout } of turns('fill', options.rounds, versions)) {
     const directory = join(options.workDirectory, name);
@@ -49,12 +52,13 @@ export async function benchFill(options: BenchOptions, versions: readonly Versio
 }
 
 /** Returns the data directory of a single node. */
-async function makeHistory({ workDirectory, seed, scale }: BenchOptions): Promise<string> {
-  const directory = join(workDirectory, 'history');
+export async function makeHistory(
+  { workDirectory, seed, scale }: BenchOptions,
+  name: string,
+  endMs: number,
+): Promise<string> {
+  const directory = join(workDirectory, name);
   const durationMs = scaled(historyDays, scale) * dayMs;
-  // Nodes store metrics about themselves. If those shared a window with the history, `writeParts` would rewrite days of samples for a
-  // few of them, which no node does by itself.
-  const { startMs: endMs } = catalogWindow(loadEndMs, Date.now() + dayMs + windowSettleMs + timeoutMs);
   progress(`fill: a node takes ${durationMs / dayMs} days of samples`);
   const node = await startTimbala({ directory });
   const client = openClient(node.url);
@@ -77,7 +81,7 @@ async function makeHistory({ workDirectory, seed, scale }: BenchOptions): Promis
   return join(directory, 'data');
 }
 
-async function writeParts(url: string): Promise<void> {
+export async function writeParts(url: string): Promise<void> {
   for (const step of ['flush', 'compact']) {
     const response = await fetch(`${url}/internal/${step}`, { method: 'POST' });
     if (!response.ok) throw new Error(`${step} was answered by ${response.status}: ${await response.text()}`);

@@ -27,6 +27,7 @@ import { benchRules } from './rules.ts';
 import type { BenchOptions } from './run.ts';
 import { benchStorage } from './storage.ts';
 import { findStores } from './stores.ts';
+import { benchTakeover } from './takeover.ts';
 import { targetsTable } from './targets.ts';
 import { benchTenants, tenantServers } from './tenants.ts';
 import { benchYears } from './years.ts';
@@ -43,8 +44,8 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|growth
   --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too
   --twice                    measures this version twice, to show how much it differs from itself
   --only=NAME[,NAME]         timbala, prometheus, victoriametrics
-  --scenario=PATTERN         of ingest, query, histograms, long, years, cluster and chores: only those whose name matches
-                             this regular expression, such as 'second load', 'head' or 'Q4'
+  --scenario=PATTERN         of ingest, query, histograms, long, years, cluster, chores and fill: only those whose name
+                             matches this regular expression, such as 'second load', 'head' or 'Q4'; fill has 'join' and 'lost'
   --scale=FACTOR             0.1: a tenth of the load (default 1)
   --rounds=N                 interleaved rounds, of which the median counts (default 3)
   --connections=N            of the sender (default 4)
@@ -134,7 +135,12 @@ const ofClusters: Readonly<
   cores: async (options) => ({ servers: ['timbala'], rows: await benchCores(options) }),
   merges: async (options) => ({ servers: ['timbala'], rows: await benchMerges(options) }),
   backup: async (options) => ({ servers: ['timbala'], rows: await benchBackup(options) }),
-  fill: async (options) => ({ servers: versionNames, rows: await benchFill(options, versions) }),
+  async fill(options) {
+    const rows: Row[] = [];
+    for (const [name, bench] of Object.entries({ join: benchFill, lost: benchTakeover }))
+      if (new RegExp(flags.scenario, 'i').test(name)) rows.push(...(await bench(options, versions)));
+    return { servers: versionNames, rows };
+  },
   import: async (options) => ({ servers: versionNames, rows: await benchImport(options, flags.prometheus, versions) }),
 };
 

@@ -1,0 +1,88 @@
+// What it costs to replace a lost node whose old parts are in a bucket. Three nodes have moved one window, and one gets an empty disk.
+// The bucket is a directory: the bytes are the same as with a server.
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ShownBucket } from '../src/api/index.ts';
+import { dayMs, minuteMs, secondMs } from '../src/base/index.ts';
+import { alignedWindow, windowWidthsMs } from '../src/storage/windows.ts';
+import { bucketStatusOf } from '../test/support/bucket-gate.ts';
+import { LocalCluster, type LocalNode } from '../test/support/local-cluster.ts';
+import { removeDirectory } from '../test/support/processes.ts';
+import { makeHistory, untilFilled, writeParts } from './fill.ts';
+import type { Row } from './report.ts';
+import { type BenchOptions, loadEndMs, Measurements, turns, type Version } from './run.ts';
+
+const megabyte = 1e6;
+
+/** `--scale` changes the number of days. */
+export async function benchTakeover(options: BenchOptions, versions: readonly Version[]): Promise<Row[]> {
+  const { startMs: endMs } = alignedWindow(loadEndMs - dayMs, windowWidthsMs.length - 1);
+  const history = await makeHistory(options, 'old-history', endMs);
+  const measurements = new Measurements();
+  for (const { name, checkout } of turns('lost node', options.rounds, versions)) {
+    const directory = join(options.workDirectory, name);
+    for (const label of ['A', 'B', 'C']) cpSync(history, join(directory, label, 'data'), { recursive: true });
+    const [url, configFile] = [join(directory, 'bucket'), join(directory, 'timbala.yml')];
+    mkdirSync(url);
+    writeFileSync(configFile, JSON.stringify({ timbala: { bucket: { url, after: '1d' } } }));
+    const extraArguments = [`--config-file=${configFile}`];
+    const cluster = await LocalCluster.start({ directory, nodesCount: 3, checkout, extraArguments });
+    try {
+      for (const [what, unit, value] of await replaceNode(cluster)) measurements.add(what, unit, name, value);
+    } finally {
+      await cluster.kill();
+      removeDirectory(directory);
+    }
+  }
+  return measurements.rows();
+}
+
+async function replaceNode(cluster: LocalCluster): Promise<[what: string, unit: string, value: number][]> {
+  const [lost, ...peers] = cluster.nodes as [LocalNode, ...LocalNode[]];
+  await untilFilled(cluster);
+  const { partsBytes } = await untilMoved(lost);
+  for (const peer of peers) await untilMoved(peer);
+  await Promise.all(peers.map(({ process }) => process.quiet(minuteMs, 0.1)));
+  await lost.kill();
+  removeDirectory(join(lost.directory, 'data'));
+  const before = await usageOf(peers);
+  await lost.spawn();
+  await lost.ready();
+  await untilFilled(cluster);
+  // A node that was sent the parts has still to upload them.
+  const { keptBytes } = await untilMoved(lost);
+  const after = await usageOf(cluster.nodes);
+  const [bucketBytes, peerBytes] = [after.bucketBytes - before.bucketBytes, after.peerBytes - before.peerBytes];
+  return [
+    ['lost node: its parts in the bucket', 'MB', partsBytes / megabyte],
+    ['lost node: what they keep on the disk', 'MB', keptBytes / megabyte],
+    ['lost node: read from and written to the bucket, by all nodes', 'MB', bucketBytes / megabyte],
+    ['lost node: all traffic between nodes', 'MB', peerBytes / megabyte],
+    ['F2 lost node: bytes read or written, against the size of its parts', '×', (bucketBytes + peerBytes) / partsBytes],
+    ['lost node: CPU time of all nodes, with its start', 's', after.cpuSeconds - before.cpuSeconds],
+  ];
+}
+
+async function untilMoved({ url }: LocalNode): Promise<ShownBucket> {
+  await writeParts(url);
+  for (; ; await sleep(secondMs)) {
+    const status = await bucketStatusOf(url);
+    if (!status || status.reason) throw new Error(`the bucket does not work: ${status?.reason}`);
+    if (status.partsCount > 0 && status.leavingBytes === 0) return status;
+  }
+}
+
+/** Since the start of these nodes. */
+async function usageOf(nodes: readonly LocalNode[]) {
+  const usage = { bucketBytes: 0, peerBytes: 0, cpuSeconds: 0 };
+  for (const { url, process } of nodes) {
+    const { readBytes = NaN, writtenBytes = NaN } = (await bucketStatusOf(url))?.requests ?? {};
+    usage.bucketBytes += readBytes + writtenBytes;
+    const metrics = await (await fetch(`${url}/metrics`)).text();
+    for (const [, bytes] of metrics.matchAll(/^timbala_peer_bytes_received_total\S* (\S+)/gm))
+      usage.peerBytes += Number(bytes);
+    usage.cpuSeconds += process.cpuSeconds();
+  }
+  return usage;
+}
