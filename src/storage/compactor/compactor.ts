@@ -190,7 +190,7 @@ export class Compactor {
       ...shared,
       moves: this.moves,
       pieces: this.pieces,
-      goOn: () => this.#whileOpen(() => undefined),
+      isStopping: () => this.#closing || options.isInterrupted?.() === true,
       exclusive: (job) => this.#exclusive(job),
     });
     this.#replacements = new ReplacementWork({ ...shared, onLossAccepted: () => this.moves.acceptLoss() });

@@ -3,16 +3,7 @@
 //
 // A move changes no part. Its output (bucket/part-transfer.ts) replaces the part in one edit of MANIFEST, as the output of a
 // merge does. If a merge or retention has taken the part meanwhile, the output is thrown away.
-import {
-  errorMessage,
-  hasCode,
-  hourMs,
-  minuteMs,
-  present,
-  secondMs,
-  type Steps,
-  TimbalaError,
-} from '../../base/index.ts';
+import { errorMessage, hasCode, hourMs, minuteMs, present, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { type BucketPort, storeOf, unavailable } from '../bucket/layout.ts';
@@ -34,7 +25,7 @@ import { alignedWindow, windowWidthsMs } from '../windows.ts';
 import { partPath } from './catalog.ts';
 import type { Expiry } from './expiry.ts';
 import type { MergeChoice } from './merge-choice.ts';
-import { runWithPauses } from './merge-pauses.ts';
+import { checked, runWithPauses } from './merge-pauses.ts';
 import type { PartChecks } from './part-checks.ts';
 import type { PartFiles } from './part-files.ts';
 import { stopping } from './writer-protocol.ts';
@@ -370,18 +361,5 @@ export class MoveWork {
     this.#isClosed = true;
     this.#timer?.cancel();
     this.#trimTimer?.cancel();
-  }
-}
-
-function* checked<Result>(steps: Steps<Result>, check: () => void): Steps<Result> {
-  try {
-    for (;;) {
-      check();
-      const step = steps.next();
-      if (step.done) return step.value;
-      yield;
-    }
-  } finally {
-    steps.return(undefined as Result);
   }
 }

@@ -32,18 +32,18 @@ import { groupsOf } from '../partitions/part-groups.ts';
 import { Deletions } from '../reader/deletions.ts';
 import { alignedWindow, type Window, windowWidthsMs } from '../windows.ts';
 import { partPath } from './catalog.ts';
-import { runWithPauses } from './merge-pauses.ts';
+import { checked, runWithPauses } from './merge-pauses.ts';
 import type { MoveWork } from './move-work.ts';
 import { entryOf } from './part-recovery.ts';
 import type { PieceCommits } from './piece-commits.ts';
+import { stopping } from './writer-protocol.ts';
 
 export interface TakeoverWorkOptions extends StoragePorts {
   readonly kernel: PagesKernel;
   readonly state: ManifestState;
   readonly moves: MoveWork;
   readonly pieces: PieceCommits;
-  /** Throws if the compactor has been closed. */
-  readonly goOn: () => Promise<void>;
+  readonly isStopping: () => boolean;
   /** Runs a job while no merge does. */
   readonly exclusive: <Result>(job: () => Promise<Result>) => Promise<Result>;
 }
@@ -80,6 +80,16 @@ export class TakeoverWork implements TakeoverStore {
   get #bucket(): BucketPort {
     return present(this.#options.bucket, 'the port of the bucket');
   }
+
+  #demandRunning(): void {
+    if (this.#options.isStopping()) throw stopping();
+  }
+
+  readonly #run = <Result>(steps: Steps<Result>): Promise<Result> =>
+    runWithPauses(
+      this.#options.clock,
+      checked(steps, () => this.#demandRunning()),
+    );
 
   movedUntilMs(): Promise<number> {
     return this.#options.moves.movedUntilMs();
@@ -120,7 +130,7 @@ export class TakeoverWork implements TakeoverStore {
   }
 
   async fetch({ startMs, deleteIds }: Parameters<TakeoverStore['fetch']>[0]): Promise<DigestOfPartition[]> {
-    const { disk, clock, kernel, pieces } = this.#options;
+    const { disk, kernel, pieces } = this.#options;
     this.#discard();
     const window = present(
       this.#claimed.find((each) => each.startMs === startMs),
@@ -130,12 +140,12 @@ export class TakeoverWork implements TakeoverStore {
     const localBytes = window.parts.reduce((sum, { meta }) => sum + meta.indexBytes + meta.timestampsBytes, 0);
     if (localBytes > freeShareMax * disk.freeBytes())
       throw new TimbalaError('DISK_FULL', `the disk has no room for the ${localBytes} bytes that a window keeps on it`);
-    const run = <Result>(steps: Steps<Result>): Promise<Result> => runWithPauses(clock, steps);
+    const fetching = { disk, kernel, bucket: this.#bucket, run: this.#run, goOn: async () => this.#demandRunning() };
     const directories: string[] = [];
     const sums = new DigestSums();
     for (const left of window.parts) {
       const to = unfinishedDirectory(jobId, directories.length);
-      await fetchLocalFiles({ ...this.#options, bucket: this.#bucket, to, run }, left);
+      await fetchLocalFiles({ ...fetching, to }, left);
       directories.push(to);
       using part = openPart(disk, to, kernel, new PartCaches({ bytesMax: mib }));
       for (const { partition, count, sum } of part.digests()) sums.add(partition, { samplesCount: count, sum });
@@ -187,7 +197,7 @@ export class TakeoverWork implements TakeoverStore {
     partitions: Uint32Array,
     deletions: Deletions,
   ): Promise<DigestOfPartition[]> {
-    const { disk, clock, kernel } = this.#options;
+    const { disk, kernel } = this.#options;
     const caches = new PartCaches({ bytesMax: cacheBytes, remote: remotePages(this.#options) });
     const sumOf: CorrectionRequest['sumOf'] = (fingerprint, { timestampsMs, values, count }) =>
       kernel.digestOf(fingerprint, timestampsMs, values, count);
@@ -200,11 +210,9 @@ export class TakeoverWork implements TakeoverStore {
           sums.add(partition, { samplesCount: count, sum });
         return { entry, part, positions: part.positionsOf(partitions) ?? part.select([]) };
       });
-      const excess = await runWithPauses(clock, computeCorrection({ group, inputs, deletions, sumOf })).catch(
-        (error: unknown) => {
-          throw isLostObject(error) ? new TimbalaError('OBJECT_NOT_FOUND', errorText(error)) : error;
-        },
-      );
+      const excess = await this.#run(computeCorrection({ group, inputs, deletions, sumOf })).catch((error: unknown) => {
+        throw isLostObject(error) ? new TimbalaError('OBJECT_NOT_FOUND', errorText(error)) : error;
+      });
       for (const [partition, digest] of excess.entries()) sums.subtract(partition, digest);
     }
     return listOf(sums, partitions);
