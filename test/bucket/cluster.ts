@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import type { InstantQuery, RangeQuery } from '../../src/promql/index.ts';
+import type { ListedStore } from '../../src/server/index.ts';
 import { postWrite } from '../../src/server/test-node.ts';
 import { post, repaired, timbala, urlOf } from '../e2e/backup-support.ts';
 import { bordersMs, nowMs, randomHistory, type SeriesHistory } from '../long-range/history.ts';
@@ -25,7 +26,7 @@ type Query = InstantQuery | RangeQuery;
 const seconds = (timeMs: number): string => String(timeMs / 1000);
 const isOfStorage = (warning: string): boolean => !warning.startsWith('PromQL ');
 
-async function answerOf(url: string, query: Query, more = {}) {
+export async function answerOf(url: string, query: Query, more = {}) {
   const times =
     'timeMs' in query
       ? { time: seconds(query.timeMs) }
@@ -52,12 +53,12 @@ async function eventually(what: string, holds: () => Promise<boolean>): Promise<
     assert.ok(performance.now() < endMs, what);
 }
 
-async function send(url: string, history: readonly SeriesHistory[]): Promise<void> {
+export async function send(url: string, history: readonly SeriesHistory[]): Promise<void> {
   for (const body of bodiesOf(history))
     await eventually('a write', async () => (await postWrite(url, body.slice())).ok);
 }
 
-async function moveAll(nodes: readonly LocalNode[]): Promise<void> {
+export async function moveAll(nodes: readonly LocalNode[]): Promise<void> {
   for (const { url, label, directory } of nodes) {
     await eventually(`${label} has moved its parts`, async () => {
       for (const action of ['flush', 'compact']) await post(url, `/internal/${action}`);
@@ -69,19 +70,40 @@ async function moveAll(nodes: readonly LocalNode[]): Promise<void> {
   }
 }
 
-/** `tell` gets a line for each step that has passed. */
-export async function runBucketCluster(queriesCount: number, tell: (line: string) => void): Promise<void> {
-  await using stack = new AsyncDisposableStack();
+export async function takenOverCount({ url }: LocalNode): Promise<number> {
+  const metrics = await (await fetch(`${url}/metrics`)).text();
+  return Number(/^timbala_cluster_windows_taken_over_total (\d+)/m.exec(metrics)?.[1]);
+}
+
+/** Of a store that was removed, the bucket has only what another has taken over. Resolves with the size of that. */
+export async function assertOnlyNeededLeft(url: string, removed: string): Promise<number> {
+  const answer = await fetch(`${url}/api/v1/admin/bucket/stores`, { method: 'POST' });
+  const left = ((await answer.json()) as { data: ListedStore[] }).data.find(({ store }) => store === removed);
+  if (left)
+    assert.ok(left.isGivenUp && left.sizeBytes > 0 && left.sizeBytes === left.neededBytes, JSON.stringify(left));
+  return left?.sizeBytes ?? 0;
+}
+
+/** Three nodes and their bucket. `checkout`: by default this one. */
+export async function startOnBucket(stack: AsyncDisposableStack, checkout?: string) {
   const directory = stack.adopt(temporaryDirectory('bucket'), removeDirectory);
-  const shell = stack.adopt(new Shell(), (each) => each.close());
   const gate = await BucketGate.before(stack.adopt(await startS3Server(), (s3) => s3.stop()));
   stack.defer(() => gate.close());
   writeFileSync(join(directory, 'keys'), gate.keysText);
   writeFileSync(join(directory, 'timbala.yml'), gate.configText('64d'));
   const extraArguments = [`--config-file=${join(directory, 'timbala.yml')}`];
-  const cluster = stack.adopt(await LocalCluster.start({ directory, nodesCount: 3, extraArguments }), (each) =>
-    each.kill(),
+  const cluster = stack.adopt(
+    await LocalCluster.start({ directory, nodesCount: 3, checkout, extraArguments }),
+    (each) => each.kill(),
   );
+  return { directory, gate, cluster, extraArguments };
+}
+
+/** `tell` gets a line for each step that has passed. */
+export async function runBucketCluster(queriesCount: number, tell: (line: string) => void): Promise<void> {
+  await using stack = new AsyncDisposableStack();
+  const { directory, gate, cluster } = await startOnBucket(stack);
+  const shell = stack.adopt(new Shell(), (each) => each.close());
   const local = stack.adopt(
     await startTimbala({ directory: join(directory, 'local') }),
     async (each) => void (await each.kill()),
@@ -145,6 +167,8 @@ export async function runBucketCluster(queriesCount: number, tell: (line: string
   await wiped.spawn();
   await wiped.ready();
   await repaired(cluster);
+  const windowsCount = await takenOverCount(wiped);
+  assert.ok(windowsCount > 0);
   await moveAll(cluster.nodes);
   assert.match(
     await shell.run(command('timbala bucket list'), {}, atFirst),
@@ -155,8 +179,8 @@ export async function runBucketCluster(queriesCount: number, tell: (line: string
     await shell.run(`${command('timbala bucket remove')} --yes`, { STORE: lostStore }, atFirst),
     /^Removed [1-9]/,
   );
-  assert.doesNotMatch(await timbala(['bucket', 'list'], 0, atFirst), new RegExp(lostStore));
-  await assertSame('one wiped and replaced');
+  const neededBytes = await assertOnlyNeededLeft(urlOf(cluster), lostStore);
+  await assertSame(`one wiped, ${windowsCount} windows taken over, and ${neededBytes} bytes of the lost store kept`);
 
   await cluster.add();
   await repaired(cluster);

@@ -27,11 +27,16 @@ test('after deletes, a correction, damage and a bucket that was away; what it ne
   replaced.kill();
   replaced.wipe();
   await remove(site, 'a', newestMs, newestMs + hourMs);
-  await remove(site, 'b', middleMs, middleMs + hourMs);
-  await site.write([middleMs + hourMs], [seriesNamed('b')]);
-  const isOfOldest = site.ofWindow(oldestMs);
-  for (const [key, { bytes }] of site.bucket.objects)
-    if (key.includes(lostStore) && isOfOldest(key) && key.includes('/index.')) bytes.fill(0xa5, 20, 28);
+  await remove(site, 'b', newestMs, newestMs + hourMs);
+  await site.write([newestMs + hourMs], [seriesNamed('b')]);
+  const damage = (startMs: number, file: string): void => {
+    const isOfWindow = site.ofWindow(startMs);
+    for (const [key, { bytes }] of site.bucket.objects)
+      if (key.includes(lostStore) && isOfWindow(key) && key.includes(file)) bytes.fill(0xa5, 32, 40);
+  };
+  damage(oldestMs, '/index.');
+  // These are values, which a takeover does not read.
+  damage(middleMs, '/pages.');
 
   site.bucket.isAway = true;
   await site.site.startAll();
@@ -40,9 +45,17 @@ test('after deletes, a correction, damage and a bucket that was away; what it ne
   site.bucket.isAway = false;
   await site.until('the node is filled', () => site.isCalm());
   assert.equal(await counted(site, replaced, 'windows_taken_over'), 2);
+  const piecesCount = await counted(site, replaced, 'pieces_stored');
 
   assert.match(await site.must('bucket', 'remove', lostStore, '--yes', site.at), /^Removed .* stay as long/);
   if (replaced.disk.exists('cache')) replaced.disk.removeTree('cache');
   assert.equal(await site.warnersCount(), 0);
-  assert.match(await site.must('lost', 'list', site.at), /knows of no part/);
+  await site.until(
+    'a peer has sent the damaged values',
+    async () => (await counted(site, replaced, 'pieces_stored')) > piecesCount,
+  );
+  await site.until('all parts can be read', async () =>
+    /knows of no part/.test(await site.must('lost', 'list', site.at)),
+  );
+  assert.equal(await site.warnersCount(), 0);
 });

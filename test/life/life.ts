@@ -127,8 +127,7 @@ export class Life {
   }
 
   /** What retention has hidden may take minutes to come back. A wrong value, or a hole while the bucket fails, counts at once. */
-  async checkAnswers(site: Site, wasTroubled = false): Promise<void> {
-    const machine = site.anyNode(this.#random);
+  async checkAnswers(site: Site, wasTroubled = false, machine = site.anyNode(this.#random)): Promise<void> {
     let lack: Violation | undefined;
     const isWhole = async (): Promise<boolean> => {
       lack = undefined;

@@ -61,7 +61,6 @@ export const themes: readonly (readonly StepName[])[] = [
     'removeLostStores',
     'correct',
     'setEntry',
-    'mistypeTime',
     'passDays',
   ],
 ];

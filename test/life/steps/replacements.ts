@@ -12,6 +12,11 @@ export const replaceNode: Step = async (scene) => {
   const { life, site, random } = scene;
   const machine = site.anyNode(random);
   if (!site.isCluster || !(await mayStop(scene, machine))) return undefined;
+  // Otherwise it would seldom have moved all that is old.
+  if (site.reachesBucket && random.below(3) > 0) {
+    for (const action of ['flush', 'compact']) await site.ask(machine, `POST /internal/${action}`);
+    await life.around.wait(secondMs);
+  }
   machine.kill();
   const lost = new Machine(life.around, machine.host);
   lost.disk = machine.disk;
@@ -26,6 +31,9 @@ export const replaceNode: Step = async (scene) => {
     machine.kill();
   }
   await site.startAll();
+  // Other nodes would answer from their own copies.
+  await life.around.wait(3 * secondMs);
+  await life.checkAnswers(site, false, machine);
   return [`${machine.host} is lost`, meanwhile ?? [], `it is replaced${isKilled ? ', and killed soon after' : ''}`]
     .flat()
     .join('; ');
