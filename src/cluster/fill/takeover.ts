@@ -3,7 +3,7 @@
 // These parts may have deleted samples, and lack newer ones. So each of their partitions needs one of two proofs: a member that has its
 // whole past has an equal digest, or a member has sent it as a piece, and the parts add nothing to that. A window without these is filled
 // as usual. Like pieces, a takeover confirms nothing. It asks only what members of release 0.3.0 answer.
-import { errorMessage, hasCode, TimbalaError } from '../../base/index.ts';
+import { errorMessage, hasCode } from '../../base/index.ts';
 import type { DigestOfPartition, LeftWindow, TakeoverStore } from '../../model/index.ts';
 import { digestsMax } from '../contracts.ts';
 import { checkQuestion } from '../repair/index.ts';
@@ -123,19 +123,27 @@ export class Takeover {
   ): Promise<Set<number>> {
     const { state, exchange, timing } = this.#context;
     const differing = new Set(all.map(({ partition }) => partition));
-    if (!differing.values().every((partition) => senders.some(({ partitions }) => partitions.has(partition))))
-      throw new TimbalaError('PEER_UNREACHABLE', 'for some partitions, no member that has their past has answered');
+    const unanswered = new Set(differing);
+    let failure = 'no member that has their past has answered';
     // With an end, the question confirms no mark of the member.
     const range = { windowStartMs: undefined, fromMs: startMs, toMs: endMs, isAudit: false };
     for (const { name, partitions } of senders) {
       const asked = all.filter(({ partition }) => differing.has(partition) && partitions.has(partition));
-      for (let at = 0; at < asked.length; at += digestsMax) {
-        const digests = asked.slice(at, at + digestsMax);
-        const { body } = await exchange.ask(name, checkQuestion, { ...range, digests }, timing.copyDeadlineMs);
-        for (const [index, { partition }] of digests.entries())
-          if (state.decisions.vouches(body.findings[index] === 'equal')) differing.delete(partition);
+      try {
+        for (let at = 0; at < asked.length; at += digestsMax) {
+          const digests = asked.slice(at, at + digestsMax);
+          const { body } = await exchange.ask(name, checkQuestion, { ...range, digests }, timing.copyDeadlineMs);
+          for (const [index, { partition }] of digests.entries()) {
+            unanswered.delete(partition);
+            if (state.decisions.vouches(body.findings[index] === 'equal')) differing.delete(partition);
+          }
+        }
+      } catch (error) {
+        // The damage of a member says nothing about the objects, and the next member may answer.
+        failure = errorMessage(error);
       }
     }
+    if (unanswered.size > 0) throw new Error(`${unanswered.size} partitions were not compared: ${failure}`);
     return differing;
   }
 
