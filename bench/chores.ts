@@ -63,6 +63,7 @@ class Chores {
   /** Takes the steps whose name matches, and those that they need. */
   async run(names: RegExp): Promise<void> {
     const wants = (...steps: string[]): boolean => steps.some((step) => names.test(step));
+    removeDirectory(this.#directory);
     const node = await this.#start('node');
     await this.#flush(node);
     if (wants('merges', 'check', 'move', 'backup', 'restore', 'comparison', 'fill')) await this.#merge(node);
@@ -104,23 +105,27 @@ class Chores {
     if (count !== sentCount) throw new Error(`the parts have ${count} samples instead of ${sentCount}`);
   }
 
-  /** The first flush of a node, because no merge can run beside that one. */
+  /** One flush of all series, and nothing else. A node that grew has flushed some of them before, when it added lanes. */
   async #flush(node: ServerProcess): Promise<void> {
     await this.#sendGeneration(node, 0);
     await node.quiet(hourMs);
-    const before = node.cpuSeconds();
+    const mergesCount = (): Promise<number> => metricOf([node.url], 'timbala_compactions_total');
+    const [mergedCount, before] = [await mergesCount(), node.cpuSeconds()];
+    if ((await metricOf([node.url], 'timbala_head_series')) < this.#load.seriesCount) {
+      throw new Error('the head is too small for these series: add --node-option=--memory=SIZE');
+    }
     await post(node.url, '/internal/flush');
     this.#note('flush', node.cpuSeconds() - before);
-    if ((await metricOf([node.url], 'timbala_flushes_total')) !== 1) {
-      throw new Error('the head was too small for these series: add --node-option=--memory=SIZE');
-    }
+    if ((await mergesCount()) > mergedCount) progress('NOT ONLY THE FLUSH: a merge ran beside it');
   }
 
-  /** Merges begin after the second flush. */
+  /** Of two generations, at both sizes. So what a growing node has flushed early is first merged, which happens once in its life. */
   async #merge(node: ServerProcess): Promise<void> {
+    const compact = (): Promise<void> => post(node.url, '/internal/compact');
+    await compact();
     await this.#sendGeneration(node, 1);
     await post(node.url, '/internal/flush');
-    this.#note('merges', await cpuSecondsOf([node], () => post(node.url, '/internal/compact')));
+    this.#note('merges', await cpuSecondsOf([node], compact));
     await this.#expectAllSamples(node);
   }
 
