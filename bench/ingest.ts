@@ -5,7 +5,7 @@
 import { secondMs } from '../src/base/index.ts';
 import { onCores, type ServerProcess } from '../test/support/processes.ts';
 import type { LoadBody, PreparedLoad } from './load/generator.ts';
-import { quantile, send, type SendReport } from './load/sender.ts';
+import { quantile, type SendReport, sendTo } from './load/sender.ts';
 import { seriesPerTarget } from './load/target.ts';
 import type { Peer } from './peers.ts';
 import { progress } from './report.ts';
@@ -98,7 +98,7 @@ async function sendToAll(trials: readonly Trial[], bodies: readonly LoadBody[]):
   const length = trials.length === 1 ? bodies.length : Math.ceil(bodies.length / slicesCount);
   for (let slice = 0; slice * length < bodies.length; slice++) {
     const some = bodies.slice(slice * length, (slice + 1) * length);
-    for (const { server, reports } of rotated(trials, slice)) reports.push(await send(server.url, some));
+    for (const { server, reports } of rotated(trials, slice)) reports.push(await sendTo(server, some));
   }
 }
 
@@ -178,7 +178,10 @@ export async function measureScenario(
     return measure(scenario, trials, load, into);
   };
   const chosen = scenario.isSmall ? options.peers.filter(({ isOurs }) => isOurs).map(onSmallMachine) : options.peers;
-  for (const { peers } of turns(scenario.name, options.rounds, groupsOf(chosen))) await run(peers, []);
+  const [usual, further] = [chosen.filter(({ isFurther }) => !isFurther), chosen.filter(({ isFurther }) => isFurther)];
+  for (const { peers } of turns(scenario.name, options.rounds, groupsOf(usual))) await run(peers, []);
+  // They take longest, and no target depends on them.
+  for (const peer of turns(scenario.name, 1, further)) await run([peer], []);
 }
 
 export async function benchIngest(options: BenchOptions, names: RegExp): Promise<Measurements> {

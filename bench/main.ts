@@ -40,10 +40,11 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|growth
        npm run bench -- placement
   --prometheus=PROGRAM       a Prometheus 3 (default: prometheus on PATH)
   --victoriametrics=PROGRAM  a single-node VictoriaMetrics (default: victoria-metrics on PATH)
+  --mimir=PROGRAM            for ingest, query and storage, as is --thanos (default: by name on PATH)
   --vminsert=PROGRAM         of VictoriaMetrics' cluster, as are --vmstorage and --vmselect (default: by name on PATH)
   --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too
   --twice                    measures this version twice, to show how much it differs from itself
-  --only=NAME[,NAME]         timbala, prometheus, victoriametrics
+  --only=NAME[,NAME]         timbala, prometheus, victoriametrics, mimir, thanos
   --scenario=PATTERN         of ingest, query, histograms, long, years, cluster, chores and fill: only those whose name
                              matches this regular expression, such as 'second load', 'head' or 'Q4'; fill has 'join' and 'lost'
   --scale=FACTOR             0.1: a tenth of the load (default 1)
@@ -65,6 +66,8 @@ const { values: flags, positionals } = parseArgs({
   options: {
     prometheus: { type: 'string', default: 'prometheus' },
     victoriametrics: { type: 'string', default: 'victoria-metrics' },
+    mimir: { type: 'string', default: 'mimir' },
+    thanos: { type: 'string', default: 'thanos' },
     vminsert: { type: 'string', default: 'vminsert' },
     vmstorage: { type: 'string', default: 'vmstorage' },
     vmselect: { type: 'string', default: 'vmselect' },
@@ -98,6 +101,8 @@ const versionNames = versions.map(({ name }) => name);
 
 /** What `all` runs: the benchmarks of a single node that have targets. */
 const withTargets = ['ingest', 'query', 'busy', 'growth', 'storage', 'replay', 'merges'];
+
+const withFurtherPeers = new Set(['ingest', 'query', 'storage']);
 
 const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Row[]>>> = {
   ingest: async (options) => (await benchIngest(options, new RegExp(flags.scenario, 'i'))).rows(),
@@ -148,6 +153,8 @@ function peers(): Peer[] {
   return findPeers({
     prometheus: flags.prometheus,
     victoriaMetrics: flags.victoriametrics,
+    mimir: flags.mimir,
+    thanos: flags.thanos,
     before,
     twice: flags.twice,
     only: flags.only.split(',').filter(Boolean),
@@ -156,8 +163,8 @@ function peers(): Peer[] {
 
 async function run(names: readonly string[]): Promise<void> {
   const workDirectory = flags.directory ? resolve(flags.directory) : temporaryDirectory('bench');
-  const options: BenchOptions = {
-    peers: names.some((name) => name in besidePeers) ? peers() : [],
+  const found = names.some((name) => name in besidePeers) ? peers() : [];
+  const common = {
     workDirectory,
     seed: Number(flags.seed),
     scale: Number(flags.scale),
@@ -167,10 +174,11 @@ async function run(names: readonly string[]): Promise<void> {
     requestScale: Number(flags['request-scale']),
     captureFile: flags.capture,
   };
-  const peerNames = options.peers.map(({ name }) => name);
   const measured: Row[] = [];
   try {
     for (const name of names) {
+      const options = { ...common, peers: found.filter(({ isFurther }) => !isFurther || withFurtherPeers.has(name)) };
+      const peerNames = options.peers.map((peer) => peer.name);
       const ofCluster = await ofClusters[name]?.(options);
       const rows = ofCluster?.rows ?? (await besidePeers[name]?.(options)) ?? [];
       console.log(`\n${name}, scale ${options.scale}, seed ${options.seed}; ${machine()}\n`);

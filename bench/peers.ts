@@ -8,12 +8,15 @@ import {
   timbalaLaunch,
   victoriaMetricsLaunch,
 } from '../test/support/servers.ts';
+import { mimir, thanos } from './further-peers.ts';
 import { post } from './node-calls.ts';
 
 export interface Peer {
   readonly name: string;
   /** True for all versions of this repository's node. */
   readonly isOurs?: boolean;
+  /** True for those that take part only in `ingest`, `query` and `storage`. */
+  readonly isFurther?: boolean;
   launch(options: ServerOptions): Promise<LaunchOptions>;
   /** Makes the server write out what it holds in memory, where it has a way to be told. */
   flush?(url: string): Promise<void>;
@@ -75,6 +78,8 @@ export interface PeerChoice {
   /** Paths or names on PATH. */
   readonly prometheus: string;
   readonly victoriaMetrics: string;
+  readonly mimir: string;
+  readonly thanos: string;
   /** Only these, where given. */
   readonly only: readonly string[];
 }
@@ -89,6 +94,8 @@ export function findPeers(choice: PeerChoice): Peer[] {
   const binaries = [
     ['victoriametrics', choice.victoriaMetrics, victoriaMetrics],
     ['prometheus', choice.prometheus, prometheus],
+    ['mimir', choice.mimir, mimir],
+    ['thanos', choice.thanos, thanos],
   ] as const;
   for (const [name, program, make] of binaries) {
     if (!wanted(name)) continue;

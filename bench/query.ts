@@ -8,7 +8,7 @@ import { dayMs, hourMs, minuteMs, secondMs } from '../src/base/index.ts';
 import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import { directoryBytes } from '../test/support/usage.ts';
 import { openClient } from './load/client.ts';
-import { send } from './load/sender.ts';
+import { sendTo } from './load/sender.ts';
 import type { Peer } from './peers.ts';
 import { geometricMean, progress, type Row } from './report.ts';
 import {
@@ -20,7 +20,6 @@ import {
   manySeries,
   Measurements,
   rotated,
-  scaled,
   secondLoad,
 } from './run.ts';
 
@@ -115,6 +114,19 @@ export function extent(answer: Uint8Array): string {
   return `${data.result.length} series, ${points} points`;
 }
 
+/** The sum of the finite values, without the digits that depend on the order of adding. Labels are left out, since Thanos adds some. */
+function valuesSum(answer: Uint8Array): string {
+  type Point = readonly [seconds: number, value: string];
+  const { data } = JSON.parse(new TextDecoder().decode(answer)) as {
+    data: { result: { values?: Point[]; value?: Point }[] };
+  };
+  const values = data.result.flatMap((series) => (series.values ?? [series.value]).map((point) => Number(point?.[1])));
+  return values
+    .filter(Number.isFinite)
+    .reduce((sum, value) => sum + value, 0)
+    .toPrecision(9);
+}
+
 interface Queried {
   readonly name: string;
   readonly url: string;
@@ -158,10 +170,16 @@ async function warmUp(client: Dispatcher): Promise<void> {
 }
 
 async function compareAnswers(what: string, path: string, clients: readonly NamedClient[]): Promise<void> {
-  const extents = new Map<string, string>();
-  for (const { name, client } of clients) extents.set(name, extent((await timedRequest(client, path)).answer));
-  if (new Set(extents.values()).size === 1) return;
-  progress(`ANSWERS DIFFER: ${what}: ${[...extents].map(([name, size]) => `${name}: ${size}`).join('; ')}`);
+  const [extents, sums] = [new Map<string, string>(), new Map<string, string>()];
+  for (const { name, client } of clients) {
+    const { answer } = await timedRequest(client, path);
+    extents.set(name, extent(answer));
+    // Its rates and windows are not those of PromQL.
+    if (name !== 'victoriametrics') sums.set(name, valuesSum(answer));
+  }
+  for (const found of [extents, sums].filter((each) => new Set(each.values()).size > 1)) {
+    progress(`ANSWERS DIFFER: ${what}: ${[...found].map(([name, text]) => `${name}: ${text}`).join('; ')}`);
+  }
 }
 
 /** All rounds of the ten queries, on servers that go on running. */
@@ -171,23 +189,18 @@ export async function queryRows(benchmark: string, rounds: number, servers: read
   return withGeometricMean(benchmark, measurements.rows());
 }
 
-async function measureSmallRequests(
-  options: BenchOptions,
-  servers: readonly ServerProcess[],
-  into: Measurements,
-): Promise<void> {
+async function measureSmallRequests(servers: readonly ServerProcess[], into: Measurements): Promise<void> {
   const range = `start=${(loadEndMs - hourMs) / secondMs}&end=${loadEndMs / secondMs}`;
   const paths = {
     'a query that finds nothing': pathOf(emptyQuery, loadEndMs),
     'label values': `/api/v1/label/handler/values?${range}`,
   };
-  const count = scaled(smallRequestsCount, options.scale);
   for (const server of servers) {
     const client = openClient(server.url);
     const cpuMsOf = async (path: string): Promise<number> => {
       const before = server.cpuSeconds();
-      for (let request = 0; request < count; request++) await timedRequest(client, path);
-      return ((server.cpuSeconds() - before) * secondMs) / count;
+      for (let request = 0; request < smallRequestsCount; request++) await timedRequest(client, path);
+      return ((server.cpuSeconds() - before) * secondMs) / smallRequestsCount;
     };
     for (const path of Object.values(paths)) await cpuMsOf(path);
     for (const [what, path] of Object.entries(paths))
@@ -229,7 +242,7 @@ async function withServers(options: BenchOptions, use: (servers: ServerProcess[]
     await allQuiet(servers);
     await use(servers);
   } finally {
-    await Promise.all(servers.map((server) => server.stop()));
+    await Promise.all(servers.map((server) => server.stop(quietTimeoutMs)));
   }
 }
 
@@ -243,13 +256,15 @@ function scenariosOf(stage: Stage, names: RegExp) {
   };
 }
 
-async function benchStage(options: BenchOptions, stage: Stage, names: RegExp): Promise<Row[]> {
+async function benchStage(given: BenchOptions, stage: Stage, names: RegExp): Promise<Row[]> {
+  // Mimir and Thanos refuse samples that are older than the blocks which they have written.
+  const options = { ...given, peers: given.peers.filter(({ isFurther }) => !(isFurther && stage.shape.endedMs)) };
   const { head, parts, small } = scenariosOf(stage, names);
   const rows: Row[] = [];
   progress(`Q1${stage.suffix}: loading`);
   const { bodies } = loadOf(options, stage.shape);
   await withServers(options, async (servers) => {
-    await Promise.all(servers.map(({ url }) => send(url, bodies)));
+    await Promise.all(servers.map((server) => sendTo(server, bodies)));
     if (head) {
       await allQuiet(servers);
       rows.push(...(await queryRows(head, options.rounds, servers)));
@@ -266,7 +281,7 @@ async function benchStage(options: BenchOptions, stage: Stage, names: RegExp): P
   for (let round = 0; round < options.rounds; round++) {
     await withServers(options, async (servers) => {
       if (parts) await measureQueries(parts, round, servers, ofParts, false);
-      if (small) await measureSmallRequests(options, rotated(servers, round), ofSmall);
+      if (small) await measureSmallRequests(rotated(servers, round), ofSmall);
     });
   }
   return [...rows, ...(parts ? withGeometricMean(parts, ofParts.rows()) : []), ...ofSmall.rows()];

@@ -6,7 +6,7 @@ import { zstdDecompressSync } from 'node:zlib';
 import { hourMs, secondMs } from '../src/base/index.ts';
 import { directoryBytes } from '../test/support/usage.ts';
 import { type LoadBody, loadDefaults, prepareLoad } from './load/generator.ts';
-import { send } from './load/sender.ts';
+import { sendTo } from './load/sender.ts';
 import type { Peer } from './peers.ts';
 import { progress } from './report.ts';
 import { type BenchOptions, loadEndMs, Measurements, scaled, withServer } from './run.ts';
@@ -73,12 +73,12 @@ export async function benchStorage(options: BenchOptions): Promise<Measurements>
   // Sizes do not depend on speed, so there is one round, with all servers at once.
   const measure = (peer: Peer): Promise<void> =>
     withServer(options, peer, async (server, directory) => {
-      await send(server.url, load.bodies);
+      await sendTo(server, load.bodies);
       await server.quiet(quietTimeoutMs);
       await peer.compact(server.url);
       await settled(() => directoryBytes(directory, peer.disk.withIndex));
-      // VictoriaMetrics writes parts of its index only as it stops.
-      await server.stop();
+      // VictoriaMetrics writes parts of its index only as it stops, and Thanos its blocks.
+      await server.stop(quietTimeoutMs);
       const perSample = (accept: (path: string) => boolean): number =>
         directoryBytes(directory, accept) / load.samplesCount;
       const unit = 'B/sample';

@@ -14,6 +14,7 @@ const retriesMax = 600;
  */
 const bodiesAheadMax = 16;
 
+const writePath = '/api/v1/write';
 const writeHeaders = {
   'content-type': 'application/x-protobuf',
   'content-encoding': 'snappy',
@@ -30,10 +31,15 @@ export interface SendReport {
 }
 
 /** Sends one body until it is acknowledged; returns how often it had to be sent again. */
-export async function sendBody(to: Dispatcher, body: Uint8Array, more?: LoadBody['headers']): Promise<number> {
+export async function sendBody(
+  to: Dispatcher,
+  body: Uint8Array,
+  more?: LoadBody['headers'],
+  path = writePath,
+): Promise<number> {
   const headers = { ...writeHeaders, ...more };
   for (let retries = 0; ; retries++) {
-    const response = await to.request({ path: '/api/v1/write', method: 'POST', headers, body });
+    const response = await to.request({ path, method: 'POST', headers, body });
     const text = await response.body.text();
     if (response.statusCode >= 200 && response.statusCode < 300) return retries;
     const busy = response.statusCode === 503 || response.statusCode === 429;
@@ -81,7 +87,11 @@ export function quantile(sorted: readonly number[], q: number): number {
 }
 
 /** Sends all bodies to the server at `url`, or to those of a cluster; resolves when the last one is acknowledged. */
-export async function send(url: string | readonly string[], bodies: readonly LoadBody[]): Promise<SendReport> {
+export async function send(
+  url: string | readonly string[],
+  bodies: readonly LoadBody[],
+  path = writePath,
+): Promise<SendReport> {
   const urls = typeof url === 'string' ? [url] : url;
   const shards = Map.groupBy(bodies.entries(), ([, { shard }]) => shard);
   // A client connects at its first request.
@@ -97,7 +107,7 @@ export async function send(url: string | readonly string[], bodies: readonly Loa
         await pace.reach(shard, position);
         const sentMs = performance.now();
         const client = nodes[(body.node ?? shard) % nodes.length] as Dispatcher;
-        const retries = await sendBody(client, body.body, body.headers);
+        const retries = await sendBody(client, body.body, body.headers, path);
         retriesCount += retries;
         latenciesMs.push(performance.now() - sentMs);
         samplesCount += body.samplesCount;
@@ -119,4 +129,10 @@ export async function send(url: string | readonly string[], bodies: readonly Loa
     retriesCount,
     latenciesMs,
   };
+}
+
+/** The same for a server of any kind. */
+export function sendTo({ writeUrl }: { readonly writeUrl: string }, bodies: readonly LoadBody[]): Promise<SendReport> {
+  const { origin, pathname } = new URL(writeUrl);
+  return send(origin, bodies, pathname);
 }

@@ -28,6 +28,8 @@ export interface LaunchOptions {
   readonly command: string;
   readonly commandArguments: readonly string[];
   readonly url: string;
+  /** Where it takes remote write. Undefined: where Prometheus does. */
+  readonly writeUrl?: string;
   /** Answers 200 once the server takes requests. */
   readonly readyPath: string;
   /** Standard output and error are appended to it. */
@@ -44,6 +46,7 @@ export interface Exit {
 export class ServerProcess {
   readonly name: string;
   readonly url: string;
+  readonly writeUrl: string;
   readonly pid: number;
   readonly logFile: string;
   /** When the process was started, by performance.now(). */
@@ -57,6 +60,7 @@ export class ServerProcess {
   private constructor(options: LaunchOptions, child: ChildProcess, pid: number, startedAtMs: number) {
     this.name = options.name;
     this.url = options.url;
+    this.writeUrl = options.writeUrl ?? `${options.url}/api/v1/write`;
     this.logFile = options.logFile;
     this.pid = pid;
     this.startedAtMs = startedAtMs;
