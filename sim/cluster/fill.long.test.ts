@@ -13,11 +13,11 @@ const repairedCount = (node: ClusterNode | undefined): number | undefined =>
 const pieceSamplesCount = (node: ClusterNode | undefined): number | undefined =>
   node?.counters().fill.pieceSamplesStored;
 
-/** A cluster in which each series has one sample in each of twelve windows of pieces. */
-async function aged(seed: number, nodesCount: number): Promise<Stage> {
+/** A cluster in which each series has one sample in each of some windows of pieces. */
+async function aged(seed: number, nodesCount: number, windowsCount = 12): Promise<Stage> {
   const stage = await Stage.set(seed, undefined, nodesCount);
   const { cluster } = stage;
-  for (let age = 1; age <= 12; age++) {
+  for (let age = 1; age <= windowsCount; age++) {
     const timestampMs = cluster.nowMs - 2 * age * windowMs;
     const samples = Array.from({ length: seriesCount }, (_, each) => ({ ...cluster.newSample(each), timestampMs }));
     cluster.write(samples, 3, stage.node('n0'));
@@ -49,6 +49,18 @@ test('a node that joins gets each sample once, in pieces from several senders, a
   assert.equal(repairedCount(stage.node('n3')), 0);
   assert.equal(stage.node('n3').counters().fill.piecesStored, 12);
   for (const name of stage.owners) assert.ok(stage.node(name).counters().fill.pieceBytesSent > 0, name);
+  assert.deepEqual(stage.end(), []);
+});
+
+test('all senders that a window needs make their pieces at once', async (t) => {
+  const stage = await aged(8, 5, 1);
+  const { cluster } = stage;
+  const opened = cluster.actives.map(({ state }) => t.mock.method(state.store.pieces, 'open'));
+  for (const { disk } of cluster.machines.values()) disk.pieceMsMax = 1000 * minuteMs;
+  cluster.add('n5', ['n0']);
+  await stage.pass(20 * secondMs);
+  assert.equal(stage.node('n5').counters().fill.pieceBytesReceived, 0);
+  assert.ok(opened.filter(({ mock }) => mock.callCount() > 0).length > 1);
   assert.deepEqual(stage.end(), []);
 });
 

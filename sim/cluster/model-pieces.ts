@@ -15,6 +15,8 @@ export interface PieceBugs {
   readonly numbersPiecesAtCommit?: boolean;
   /** Parts are sent as they are, although a delete is pending for them. */
   readonly sendsHiddenSamples?: boolean;
+  /** The sender takes the checksum from the pages that it copies, and not from what it has stored about them. */
+  readonly sealsDamagedPages?: boolean;
   /** The receiver does not compare checksums. */
   readonly trustsPieces?: boolean;
 }
@@ -84,13 +86,17 @@ export class ModelPieces implements PieceStore {
     };
   }
 
-  /** A checksum, and the samples. Damage changes the value of the last one. */
+  /** A checksum, which stands for the stored digests, and the samples. Damage changes the value of the last one. */
   #fileOf(samples: readonly Sample[]): Uint8Array {
     const encoded = encodeSamples(samples);
-    const file = new Uint8Array(4 + encoded.length);
-    new DataView(file.buffer).setUint32(0, crc32(encoded));
-    file.set(encoded, 4);
-    if (this.#host.disk.damagesPieces && samples.length > 0) file[file.length - 1] = (file.at(-1) ?? 0) ^ 0x40;
+    const { disk, bugs } = this.#host;
+    const copied =
+      disk.damagesPieces && samples.length > 0
+        ? encoded.with(encoded.length - 1, (encoded.at(-1) ?? 0) ^ 0x40)
+        : encoded;
+    const file = new Uint8Array(4 + copied.length);
+    new DataView(file.buffer).setUint32(0, crc32(bugs.sealsDamagedPages ? copied : encoded));
+    file.set(copied, 4);
     return file;
   }
 

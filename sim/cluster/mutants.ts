@@ -147,6 +147,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'a piece that brings deleted samples back': { case: deletedWhileFilled, store: { numbersPiecesAtCommit: true } },
   'a part sent with what a delete hides': { case: deletedBeforeFill, store: { sendsHiddenSamples: true } },
   'a piece that nobody checks': { case: filledFromDamagedDisks, store: { trustsPieces: true } },
+  'a damaged page that is copied on': { case: filledFromDamagedDisks, store: { sealsDamagedPages: true } },
   'old rule files published at a restart': { case: restartedWithOldFiles, publishesAlways: true },
   'a wait for pieces without an end': { case: filledFromDamagedDisks, decisions: { waitsForPieces: () => true } },
   'taken-over objects that bring deleted samples back': { case: deletedAfterMove, decisions: { vouches: () => true } },

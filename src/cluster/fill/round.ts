@@ -1,7 +1,7 @@
 // One pass over all windows, the newest first, for the partitions that a node lacks.
 //
-// The pieces of a window are committed together, so the compactor merges them at most once. If a sender fails, its partitions
-// go to the next one that has them. What no sender could give is left for another round.
+// All senders that a window needs work at once. Their pieces are committed together, so the compactor merges them at most once. If a
+// sender fails, its partitions go to others that have them. What no sender could give is left for another round.
 import { errorMessage, TimbalaError } from '../../base/index.ts';
 import type { CheckedPiece, PieceExtent, PieceWindow, StoredWindow } from '../../model/index.ts';
 import type { IncomingPiece, NodeName } from '../contracts.ts';
@@ -82,34 +82,40 @@ export class Round {
     for (const piece of incoming) await this.#release(piece);
   }
 
-  /** Adds the pieces that the caller must release to `incoming`. */
+  /** Adds the pieces that the caller must release to `incoming`. Never rejects. */
   async #gather(
     window: PlannedWindow,
     incoming: IncomingPiece[],
-  ): Promise<{ pieces: CheckedPiece[]; failed: Uint32Array }> {
+  ): Promise<{ pieces: CheckedPiece[]; failed: number[] }> {
     const { state } = this.#context;
-    const { startMs, endMs } = window;
+    const { startMs, endMs, senders } = window;
     const pieces: CheckedPiece[] = [];
-    const isOffered = (partition: number): boolean =>
-      window.senders.some(({ partitions }) => partitions.has(partition));
-    let left = this.#lacking.filter(isOffered);
-    let { senders } = window;
-    for (;;) {
-      senders = senders.filter(({ name }) => !this.#silent.has(name));
-      const share = chooseSender(senders, left, (name) => this.#loads.get(name) ?? 0);
-      if (!share) return { pieces, failed: left };
-      const { sender, partitions } = share;
-      senders = senders.filter((other) => other !== sender);
+    const failed: number[] = [];
+    const failing = new Set<NodeName>();
+    const ask = async (name: NodeName, partitions: Uint32Array): Promise<void> => {
       const fromMs = Math.max(startMs, state.comparedFromMs ?? startMs);
       try {
-        const piece = await this.#fetch(sender.name, { startMs, endMs, fromMs, partitions }, incoming);
+        const piece = await this.#fetch(name, { startMs, endMs, fromMs, partitions }, incoming);
         if (piece) pieces.push(piece);
-        left = left.filter((partition) => !sender.partitions.has(partition));
       } catch (error) {
-        this.#failed(window, sender.name, error);
-        if (error instanceof TimbalaError && error.code.startsWith('PEER_')) this.#silent.add(sender.name);
+        this.#failed(window, name, error);
+        failing.add(name);
+        if (error instanceof TimbalaError && error.code.startsWith('PEER_')) this.#silent.add(name);
+        await shareOut(partitions);
       }
-    }
+    };
+    const shareOut = async (wanted: Uint32Array): Promise<void> => {
+      const able = senders.filter(({ name }) => !this.#silent.has(name) && !failing.has(name));
+      const share = chooseSender(able, wanted, (name) => this.#loads.get(name) ?? 0);
+      if (!share) return wanted.forEach((partition) => failed.push(partition));
+      const { name, partitions } = share.sender;
+      await Promise.all([
+        ask(name, share.partitions),
+        shareOut(wanted.filter((partition) => !partitions.has(partition))),
+      ]);
+    };
+    await shareOut(this.#lacking.filter((partition) => senders.some(({ partitions }) => partitions.has(partition))));
+    return { pieces, failed };
   }
 
   async #fetch(sender: NodeName, extent: PieceExtent, incoming: IncomingPiece[]): Promise<CheckedPiece | undefined> {
