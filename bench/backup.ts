@@ -1,11 +1,18 @@
 // What `timbala backup` and `timbala restore` cost at two sizes, beside remote write of the same samples. CPU time is that of
 // the node and the command together. Each step has a new node, so that its highest memory belongs to this step alone.
+// The scenario `five` counts the bytes that a restore sends to five nodes.
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
-import { dayMs, mib, minuteMs } from '../src/base/index.ts';
+import { pipeline } from 'node:stream';
+import { dayMs, mib, minuteMs, present } from '../src/base/index.ts';
+import { LocalCluster } from '../test/support/local-cluster.ts';
 import { removeDirectory, type ServerProcess } from '../test/support/processes.ts';
 import { repositoryRoot, startTimbala } from '../test/support/servers.ts';
+import { directoryBytes } from '../test/support/usage.ts';
 import { type CommandCost, runCommand } from './command.ts';
-import { loadDefaults, prepareLoad } from './load/generator.ts';
+import { backgroundBytes, untilFilled } from './fill.ts';
+import { loadDefaults, type PreparedLoad, prepareLoad } from './load/generator.ts';
 import { send } from './load/sender.ts';
 import { seriesPerTarget } from './load/target.ts';
 import { median, progress, type Row } from './report.ts';
@@ -16,6 +23,7 @@ const intervalMs = minuteMs;
 const quietTimeoutMs = minuteMs;
 const small = { name: 'a day', daysCount: 1 };
 const large = { name: 'ten days', daysCount: 10 };
+const endMs = Math.floor(loadEndMs / dayMs) * dayMs;
 
 interface StepCost {
   readonly cpuSeconds: number;
@@ -28,6 +36,19 @@ interface SizeCosts {
 }
 
 const timbala = (...words: string[]): Promise<CommandCost> => runCommand(repositoryRoot, words);
+const compare = (saved: string, url: string): Promise<CommandCost> =>
+  timbala('compare', saved, url, `--end=${new Date(endMs - 1).toISOString()}`);
+
+const loadOf = (options: BenchOptions, daysCount: number): PreparedLoad =>
+  prepareLoad({
+    ...loadDefaults,
+    seed: options.seed,
+    shardsCount: options.connections,
+    targetsCount: scaled(seriesCount / seriesPerTarget, options.scale),
+    intervalsMs: [intervalMs],
+    startMs: endMs - daysCount * dayMs,
+    durationMs: daysCount * dayMs,
+  });
 
 /** Counts from when the node is idle after its start until it is idle again, so that the merges after a step are paid for. */
 async function measure(
@@ -55,16 +76,7 @@ async function measureSize(options: BenchOptions, { name, daysCount }: typeof sm
     join(options.workDirectory, each),
   ) as [string, string, string];
   progress(`backup: ${name}, remote write`);
-  const endMs = Math.floor(loadEndMs / dayMs) * dayMs;
-  const { bodies, samplesCount } = prepareLoad({
-    ...loadDefaults,
-    seed: options.seed,
-    shardsCount: options.connections,
-    targetsCount: scaled(seriesCount / seriesPerTarget, options.scale),
-    intervalsMs: [intervalMs],
-    startMs: endMs - daysCount * dayMs,
-    durationMs: daysCount * dayMs,
-  });
+  const { bodies, samplesCount } = loadOf(options, daysCount);
   const write = await measure(source, async ({ url }) => {
     await send(url, bodies);
     // A restore also ends with its samples in parts.
@@ -77,11 +89,7 @@ async function measureSize(options: BenchOptions, { name, daysCount }: typeof sm
     progress(`backup: ${name}, round ${round} of ${options.rounds}`);
     backup.push(await measure(source, ({ url }) => timbala('backup', `--to=${saved}`, `--http-addr=${url}`)));
     const step = ({ url }: ServerProcess) => timbala('restore', `--from=${saved}`, `--http-addr=${url}`);
-    restore.push(
-      await measure(restored, step, ({ url }) =>
-        timbala('compare', saved, url, `--end=${new Date(endMs - 1).toISOString()}`),
-      ),
-    );
+    restore.push(await measure(restored, step, ({ url }) => compare(saved, url)));
     for (const directory of [saved, restored]) removeDirectory(directory);
   }
   removeDirectory(source);
@@ -92,7 +100,61 @@ const cpuOf = (costs: readonly StepCost[]): number => median(costs.map(({ cpuSec
 const peakOf = (costs: readonly StepCost[], who: keyof StepCost['peakBytes']): number =>
   median(costs.map(({ peakBytes }) => peakBytes[who]));
 
-export async function benchBackup(options: BenchOptions): Promise<Row[]> {
+/** Runs `use` with an address that leads to the node, and resolves with the bytes that were sent there. */
+async function bytesSentTo(url: string, use: (url: string) => Promise<unknown>): Promise<number> {
+  const { hostname, port } = new URL(url);
+  let bytesCount = 0;
+  const relay = createServer((client) => {
+    client.on('data', ({ length }) => (bytesCount += length));
+    // The command reports a broken connection.
+    pipeline(client, connect(Number(port), hostname), client, () => undefined);
+  });
+  await once(relay.listen(0, hostname), 'listening');
+  await use(`http://${hostname}:${(relay.address() as AddressInfo).port}`).finally(() => relay.close());
+  return bytesCount;
+}
+
+/** What the command sends to one node counts, and what the nodes send each other. */
+async function benchFive(options: BenchOptions): Promise<Row[]> {
+  const [source, saved, directory] = ['source', 'saved', 'five'].map((each) => join(options.workDirectory, each)) as [
+    string,
+    string,
+    string,
+  ];
+  progress('backup: a restore into five nodes');
+  await measure(source, async ({ url }) => {
+    await send(url, loadOf(options, 2).bodies);
+    return timbala('backup', `--to=${saved}`, `--http-addr=${url}`);
+  });
+  const cluster = await LocalCluster.start({ directory, nodesCount: 5 });
+  try {
+    const { url } = present(cluster.nodes[0], 'a node');
+    const betweenNodes = async (): Promise<number> => {
+      // New members compare all their partitions, which takes megabytes too.
+      await untilFilled(cluster);
+      return (await Promise.all(cluster.nodes.map(backgroundBytes))).reduce((sum, bytesCount) => sum + bytesCount);
+    };
+    const before = await betweenNodes();
+    const direct = await bytesSentTo(url, (relayed) => timbala('restore', `--from=${saved}`, `--http-addr=${relayed}`));
+    const sentBytes = direct + (await betweenNodes()) - before;
+    await compare(saved, url);
+    const measurements = new Measurements();
+    const savedBytes = directoryBytes(saved);
+    measurements.add('B five nodes: size of the backup', 'MB', 'timbala', savedBytes / 1e6);
+    measurements.add(
+      'F3 five nodes: bytes that a restore sends them, against the backup',
+      '×',
+      'timbala',
+      sentBytes / savedBytes,
+    );
+    return measurements.rows();
+  } finally {
+    await cluster.kill();
+    for (const each of [source, saved, directory]) removeDirectory(each);
+  }
+}
+
+async function benchOne(options: BenchOptions): Promise<Row[]> {
   const measurements = new Measurements();
   const add = (what: string, unit: string, value: number): void => measurements.add(what, unit, 'timbala', value);
   const [ofSmall, ofLarge] = [await measureSize(options, small), await measureSize(options, large)];
@@ -117,4 +179,9 @@ export async function benchBackup(options: BenchOptions): Promise<Row[]> {
     }
   }
   return measurements.rows();
+}
+
+export async function benchBackup(options: BenchOptions, scenario: RegExp): Promise<Row[]> {
+  const rows = scenario.test('one node') ? await benchOne(options) : [];
+  return scenario.test('five nodes') ? [...rows, ...(await benchFive(options))] : rows;
 }

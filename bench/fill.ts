@@ -127,7 +127,7 @@ async function addNode(cluster: LocalCluster): Promise<[what: string, unit: stri
 }
 
 /** Pieces and repair use this class of connections. */
-async function backgroundBytes({ url }: LocalNode): Promise<number> {
+export async function backgroundBytes({ url }: LocalNode): Promise<number> {
   const metrics = await (await fetch(`${url}/metrics`)).text();
   return Number(/^timbala_peer_bytes_received_total\{class="background"\} (\S+)/m.exec(metrics)?.[1]);
 }

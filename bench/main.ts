@@ -45,8 +45,9 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|growth
   --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too
   --twice                    measures this version twice, to show how much it differs from itself
   --only=NAME[,NAME]         timbala, prometheus, victoriametrics, mimir, thanos
-  --scenario=PATTERN         of ingest, query, histograms, long, years, cluster, chores and fill: only those whose name
-                             matches this regular expression, such as 'second load', 'head' or 'Q4'; fill has 'join' and 'lost'
+  --scenario=PATTERN         of ingest, query, histograms, long, years, cluster, chores, backup and fill: only those whose
+                             name matches this regular expression, such as 'second load', 'head' or 'Q4'; backup has
+                             'one node' and 'five nodes', fill has 'join' and 'lost'
   --scale=FACTOR             0.1: a tenth of the load (default 1)
   --rounds=N                 interleaved rounds, of which the median counts (default 3)
   --connections=N            of the sender (default 4)
@@ -139,7 +140,10 @@ const ofClusters: Readonly<
   tenants: async (options) => ({ servers: tenantServers, rows: (await benchTenants(options)).rows() }),
   cores: async (options) => ({ servers: ['timbala'], rows: await benchCores(options) }),
   merges: async (options) => ({ servers: ['timbala'], rows: await benchMerges(options) }),
-  backup: async (options) => ({ servers: ['timbala'], rows: await benchBackup(options) }),
+  backup: async (options) => ({
+    servers: ['timbala'],
+    rows: await benchBackup(options, new RegExp(flags.scenario, 'i')),
+  }),
   async fill(options) {
     const rows: Row[] = [];
     for (const [name, bench] of Object.entries({ join: benchFill, lost: benchTakeover }))

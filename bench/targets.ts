@@ -79,6 +79,7 @@ const targets = [
   target('Y10', /^Y ten years: one series with four samples a day, CPU time$/, ['≤', 3, vm]),
   target('F1', /^F1 /, ['≤', 0.5, before]),
   target('F2', /^F2 /, ['≤', 0.1]),
+  target('F3', /^F3 /, ['≤', 3.5]),
   target('B1', /^B1 /, ['≤', 0.333]),
   target('B2', /^B2 /, ['≤', 1.3]),
 ];

@@ -79,7 +79,7 @@ export interface ReadablePiece {
 export const chunkBytesMax = 4 * 2 ** 20;
 
 /** The chunks in which a file of a piece is read. */
-export function* chunksOfFile({ fileSizes }: ReadablePiece, file: number): Generator<PieceChunk> {
+export function* chunksOfFile({ fileSizes }: Pick<ReadablePiece, 'fileSizes'>, file: number): Generator<PieceChunk> {
   const fileBytes = fileSizes[file] ?? 0;
   for (let offset = 0; offset < fileBytes; offset += chunkBytesMax) {
     yield { file, offset, sizeBytes: Math.min(chunkBytesMax, fileBytes - offset) };

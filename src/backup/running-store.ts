@@ -78,21 +78,34 @@ class Job {
   async finish<Kind extends keyof MemberCalls>(
     kind: Kind,
     given: Given<Kind>,
+    members = this.#members,
   ): Promise<NonNullable<ResultOf<MemberCalls, Kind>>[]> {
     for (;;) {
-      const { results } = await this.call(kind, given);
+      const { results } = await this.call(kind, given, undefined, members);
       if (results.every((result) => result !== null)) return results as NonNullable<ResultOf<MemberCalls, Kind>>[];
     }
   }
 
-  /** Also touches the job on the other members now and then, so that they keep their pieces. */
   async read(member: string, chunk: PieceChunk): Promise<Uint8Array> {
-    const nowMs = this.#options.clock.monotonicMs();
-    if (nowMs - this.#touchedMs > touchIntervalMs) {
-      this.#touchedMs = nowMs;
-      await this.call('touch', {});
-    }
+    await this.#touch(this.#members);
     return (await this.call('read', { chunk }, undefined, [member])).bytes;
+  }
+
+  /** Has the member that holds the piece send each of the others its share. One after the other, so that it needs room for one. */
+  async handOn(holder: string, topology: string): Promise<void> {
+    const others = this.#members.filter((member) => member !== holder);
+    for (const [index, to] of others.entries()) {
+      do await this.#touch(others.slice(0, index));
+      while ((await this.call('hand-on', { to, topology }, undefined, [holder])).results[0] === null);
+    }
+  }
+
+  /** Members that wait for others hear of the job now and then, so that they keep their pieces. */
+  async #touch(members: readonly string[]): Promise<void> {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs - this.#touchedMs <= touchIntervalMs) return;
+    this.#touchedMs = nowMs;
+    await this.call('touch', {}, undefined, members);
   }
 
   /** Members that miss this call give the job up after `jobIdleMsMax`. */
@@ -312,27 +325,35 @@ export class RunningStore implements Destination {
     });
   }
 
-  /** All members first prepare their parts, so that few failures can come between their commits. */
+  /**
+   * All members first prepare their parts, so that few failures can come between their commits. Unless they all own everything, only the
+   * coordinator gets the whole pieces.
+   */
   store(day: PieceWindow, pieces: readonly ReadablePiece[], choice: SampleChoice): Promise<number> {
     let lost: unknown;
-    const storeOnce = async (): Promise<number> => {
-      const { owners, copiesCount, topology } = await this.#wholeCluster();
+    const storeOnce = async (mayHandOn: boolean): Promise<number> => {
+      const { name, owners, copiesCount, topology } = await this.#wholeCluster();
+      const holder = mayHandOn && owners.length > copiesCount ? owners.find((owner) => owner === name) : undefined;
+      const receivers = holder === undefined ? owners : [holder];
       await using job = new Job(this.#options, owners);
-      await job.finish('receive', { fileSizes: pieces.flatMap(({ fileSizes }) => fileSizes) });
+      await job.finish('receive', { fileSizes: pieces.flatMap(({ fileSizes }) => fileSizes) }, receivers);
       for (const { piece, chunk, file } of chunksOf(pieces)) {
         const bytes = await piece.read(chunk).catch((error: unknown) => {
           throw (lost = error);
         });
         if (bytes.length !== chunk.sizeBytes)
           throw (lost = new TimbalaError('SPAN_LOST', 'a piece is shorter than it was'));
-        await job.call('write', { chunk: { ...chunk, file } }, bytes);
+        await job.call('write', { chunk: { ...chunk, file } }, bytes, receivers);
       }
+      if (holder !== undefined) await job.handOn(holder, topology);
       const counts = await job.finish('sift', { span: { ...day, fromMs: day.startMs, topology }, choice });
       if (counts.some((count) => count > 0)) await job.finish('commit', {});
       return Math.round(counts.reduce((sum, count) => sum + count, 0) / copiesCount);
     };
+    // Behind a load balancer, a later call may reach a coordinator of release 0.3.0.
+    const attempt = async (): Promise<number> => (await unlessUnknown(storeOnce(true))) ?? storeOnce(false);
     // Only the caller can open the pieces again.
-    return this.#retrying(storeOnce, (error) => error !== lost);
+    return this.#retrying(attempt, (error) => error !== lost);
   }
 
   async #wholeCluster(): Promise<ClusterFacts> {

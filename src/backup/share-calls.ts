@@ -31,6 +31,8 @@ export interface SharedSpan extends PieceWindow {
 
 export interface ClusterFacts {
   readonly id: string;
+  /** Of the coordinator, if it is a member that knows `hand-on`. */
+  readonly name?: string;
   readonly nowMs: number;
   readonly topology: string;
   /** Members that have answered just now, those that own partitions, and of these the ones that have not answered. */
@@ -91,6 +93,8 @@ export interface MemberCalls {
   read(call: OfJob & { readonly chunk: PieceChunk }): null;
   receive(call: OfJob & { readonly fileSizes: readonly number[] }): true | null;
   write(call: OfJob & { readonly chunk: PieceChunk }): null;
+  /** Sends another member the samples of its partitions in what was written, as its piece of the same job. */
+  'hand-on'(call: OfJob & { readonly to: string; readonly topology: string }): true | null;
   /** The result is the number of samples that the member will store. */
   sift(call: OfJob & { readonly span: SharedSpan; readonly choice: SampleChoice }): number | null;
   commit(call: OfJob): true | null;
@@ -125,6 +129,7 @@ export type CoordinatorCall =
 const changingKinds: ReadonlySet<CoordinatorCall['kind']> = new Set([
   'receive',
   'write',
+  'hand-on',
   'sift',
   'commit',
   'settle',

@@ -1,7 +1,7 @@
 // A member's part in backups and restores (docs/formats/backup.md): plans as reads make them, a way to the other members, and the checks
 // that a share must pass. What the members say to each other is opaque here. Every question first brings their cluster states together,
 // so a member knows all deletes that the asking node knows.
-import { partitionsBytes, TimbalaError } from '../base/index.ts';
+import { partitionsBytes, partitionsCount, TimbalaError } from '../base/index.ts';
 import type { ReadSegment } from '../model/index.ts';
 import { pendingProposals } from './cluster-state/index.ts';
 import { bytes, struct } from './codec.ts';
@@ -122,6 +122,14 @@ export class MemberForBackups {
 
   ownedPartitions(): Uint32Array {
     return Uint32Array.from(this.#state.ownedPartitions());
+  }
+
+  /** Those that another member owns, ascending. */
+  partitionsOf(member: NodeName): Uint32Array {
+    const { topology } = this.#state;
+    return new Uint32Array(partitionsCount)
+      .map((_, partition) => partition)
+      .filter((each) => topology.isOwner(member, each));
   }
 
   /** To be called when a share has been read or stored. Throws SPAN_LOST and PEER_DROPPED if its plan no longer holds. */

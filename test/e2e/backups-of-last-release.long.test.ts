@@ -6,7 +6,7 @@ import { cpSync, readdirSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
-import { hourMs } from '../../src/base/index.ts';
+import { dayMs, hourMs, minuteMs } from '../../src/base/index.ts';
 import { oneSample } from '../../src/server/test-node.ts';
 import { release } from '../support/last-release.ts';
 import { LocalNode } from '../support/local-cluster.ts';
@@ -14,6 +14,7 @@ import { freePorts } from '../support/ports.ts';
 import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { timbalaLaunch } from '../support/servers.ts';
+import { directoryBytes } from '../support/usage.ts';
 import { dayName, daysAgoMs, post, readHour, timbala, write, writeHour } from './backup-support.ts';
 
 const root = temporaryDirectory('last-backups');
@@ -88,21 +89,27 @@ test('this version verifies, continues, prunes and restores it', () => takeTurn(
 test('release 0.3.0 does the same with what this version has written', () => takeTurn('old'));
 test('and this version again', () => takeTurn('new'));
 
-test('a cluster with a member of 0.3.0 is restored, synced, compared and saved through every member', async () => {
-  const { url: single } = node ?? assert.fail();
-  await post(single, '/api/v1/admin/tsdb/delete_series?match[]=shop_heat');
-  await timbala(['backup', to, `--http-addr=${single}`]);
-  const ports = await freePorts(2);
+/** The second member is of release 0.3.0. */
+async function startMixed(name: string, count: number): Promise<LocalNode[]> {
+  const ports = await freePorts(count);
   const peers = ports.map((port) => `127.0.0.1:${port}`);
   const members = await Promise.all(
     ports.map((gossipPort, index) => {
-      const [label, checkout] = [`mixed-${index}`, index === 1 ? release('0.3.0') : undefined];
+      const [label, checkout] = [`${name}-${index}`, index === 1 ? release('0.3.0') : undefined];
       return LocalNode.prepare({ label, directory: join(root, label), gossipPort, peers, checkout });
     }),
   );
   running.push(...members);
   await Promise.all(members.map((member) => member.spawn()));
   await Promise.all(members.map((member) => member.ready()));
+  return members;
+}
+
+test('a cluster with a member of 0.3.0 is restored, synced, compared and saved through every member', async () => {
+  const { url: single } = node ?? assert.fail();
+  await post(single, '/api/v1/admin/tsdb/delete_series?match[]=shop_heat');
+  await timbala(['backup', to, `--http-addr=${single}`]);
+  const members = await startMixed('mixed', 2);
   for (const [index, { url }] of members.entries()) {
     await timbala(['restore', from, `--http-addr=${url}`]);
     const timeMs = daysAgoMs(5 + index);
@@ -118,4 +125,46 @@ test('a cluster with a member of 0.3.0 is restored, synced, compared and saved t
       assert.match(await run(['backup', `--to=${join(root, 'mixed')}`, `--http-addr=${url}`]), /is complete/);
     }
   }
+});
+
+test('of four members, each is sent only its share, also one of 0.3.0; through that one, all are sent everything', async () => {
+  const { url: single } = node ?? assert.fail();
+  const members = await startMixed('four', 4);
+  const [first, old] = members as [LocalNode, LocalNode];
+  const receivedBytes = async ({ url }: LocalNode): Promise<number> => {
+    const metrics = await (await fetch(`${url}/metrics`)).text();
+    return Number(/^timbala_peer_bytes_received_total\{class="background"\} (\S+)/m.exec(metrics)?.[1]);
+  };
+  const shares: number[] = [];
+  for (const [index, { url }] of [first, old].entries()) {
+    const startMs = daysAgoMs(9 + index);
+    const timestampsMs = Array.from({ length: 400 }, (_, i) => startMs + i * minuteMs);
+    const series = Array.from({ length: 500 }, (_, id) => ({
+      labels: ['__name__', 'noise', 'id', `${id}`],
+      timestampsMs,
+      values: Float64Array.from(timestampsMs, (timeMs) => Math.sin(id + timeMs)),
+    }));
+    await write(single, ...series);
+    await writeHour(single, startMs);
+    await timbala(['backup', to, `--http-addr=${single}`]);
+    const restore = [
+      'restore',
+      from,
+      `--http-addr=${url}`,
+      `--start=${dayName(startMs)}`,
+      `--end=${dayName(startMs + dayMs)}`,
+    ];
+    const watched = index === 0 ? old : first;
+    const before = await receivedBytes(watched);
+    await timbala(restore);
+    shares.push(((await receivedBytes(watched)) - before) / directoryBytes(join(place, 'pieces', dayName(startMs))));
+    assert.deepEqual(await readHour(old.url, startMs), await readHour(single, startMs));
+    // A day is skipped only if all its owners have it.
+    assert.match(await timbala(restore), /Nothing was stored/);
+  }
+  assert.deepEqual(
+    shares.map((share) => share < 0.95),
+    [true, false],
+    `${shares}`,
+  );
 });

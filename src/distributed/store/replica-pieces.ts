@@ -9,7 +9,7 @@ type Eventual<Methods> = {
     : never;
 };
 
-export type ReplicaPieceFiles = Eventual<Omit<PieceFiles, 'totalsOf' | 'sift'>>;
+export type ReplicaPieceFiles = Eventual<Omit<PieceFiles, 'totalsOf' | 'sift' | 'makeShare'>>;
 export type ReplicaPieceCommits = Pick<PieceCommits, 'windows' | 'catalogVersion' | 'tombstoneSeq' | 'commit'>;
 
 export function piecesForReplica(files: ReplicaPieceFiles, commits: ReplicaPieceCommits): PieceStore {

@@ -123,7 +123,7 @@ export class BackupCoordinator {
     const living = owners.filter((owner) => heard.includes(owner));
     const away = owners.filter((owner) => !heard.includes(owner));
     const rank = living.includes(name) ? living.indexOf(name) : living.length;
-    return { id, nowMs, topology, heard, owners, away, copiesCount, rank, warnings };
+    return { id, name, nowMs, topology, heard, owners, away, copiesCount, rank, warnings };
   }
 
   async #plan({ startMs, endMs }: PieceWindow, avoided: readonly string[] | undefined): Promise<SpanPlan> {

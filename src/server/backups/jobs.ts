@@ -70,6 +70,12 @@ export class ShareJobs {
     return job;
   }
 
+  /** Lends a further piece to a step. */
+  async withPiece(use: (id: number) => Promise<void>): Promise<void> {
+    const id = this.#nextPieceId++;
+    await this.#worker.use(() => use(id).finally(() => this.#worker.peer().call('release', { id })));
+  }
+
   /** Never rejects. */
   async release(id: string): Promise<void> {
     const job = this.#jobs.get(id);

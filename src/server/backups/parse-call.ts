@@ -43,6 +43,7 @@ const call = z.discriminatedUnion('kind', [
   ofJob.extend({ kind: z.literal('give-up'), ids: z.array(count).max(filesMax) }),
   ofJob.extend({ kind: z.literal(['read', 'write']), chunk }),
   ofJob.extend({ kind: z.literal('receive'), fileSizes: z.array(count).max(filesMax) }),
+  ofJob.extend({ kind: z.literal('hand-on'), to: name, topology: name }),
   ofJob.extend({ kind: z.literal('sift'), span, choice }),
 ]);
 

@@ -14,6 +14,7 @@ export type ShareMethods = {
     fileSizes: number[];
     totals: PieceTotals;
   };
+  readonly makeShare: (argument: { id: number; arrivedId: number; partitions: Uint32Array }) => number[];
   readonly read: (argument: { id: number; chunk: PieceChunk }) => Uint8Array<ArrayBuffer>;
   readonly receive: (argument: { id: number; fileSizes: readonly number[] }) => void;
   readonly write: (argument: { id: number; chunk: PieceChunk; bytes: Uint8Array }) => void;

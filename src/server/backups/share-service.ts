@@ -5,15 +5,20 @@
 //
 // The digests of a part that can't be read still count its samples. So no total is given for its time.
 import {
+  type ArgumentsOf,
+  chunksOfFile,
+  decodeShareMessage,
+  encodeShareMessage,
   isChange,
   type MemberCall,
+  type MemberCalls,
   type MemberSurvey,
   type SampleChoice,
   type SharedSpan,
   type ShareMessage,
   type SpanTotals,
 } from '../../backup/index.ts';
-import { holdsPartition, partitionsCount, TimbalaError } from '../../base/index.ts';
+import { codeOf, errorText, holdsPartition, partitionsCount, TimbalaError } from '../../base/index.ts';
 import type { Digest, PieceExtent } from '../../model/index.ts';
 import {
   decodeSelectors,
@@ -102,6 +107,8 @@ export class ShareService {
             .call('receive', { id, fileSizes: call.fileSizes })
             .then(() => true),
         );
+      case 'hand-on':
+        return job.step(`${call.kind} ${call.to}`, () => this.#handOn(id, call));
       case 'sift':
         return (await job.step(call.kind, () => this.#sift(id, call.span, call.choice)))?.piece.samplesCount ?? null;
       case 'commit':
@@ -190,6 +197,30 @@ export class ShareService {
     const unreadableIds = mayLack ? (await this.#unreadableIn(extent)).map((part) => part.id) : [];
     const catalogVersion = await compactor.call('catalogVersion', undefined);
     return this.#worker.peer().call('make', { id, extent, catalogVersion, unreadableIds });
+  }
+
+  /** Sends another member its share of the piece that has arrived here, by the calls with which a runner would. */
+  async #handOn(arrivedId: number, { job, to, topology }: ArgumentsOf<MemberCalls, 'hand-on'>): Promise<true> {
+    const member = this.#options.member?.();
+    if (!member) throw new TimbalaError('BACKUP_CALL_INVALID', 'a single node has no other members');
+    const ask = async (call: object, bytes?: Uint8Array): Promise<unknown> => {
+      const message = encodeShareMessage({ value: { ...call, job, members: [to] }, bytes });
+      const answer = await member.ask(to, message).catch((cause: unknown) => {
+        throw new TimbalaError(codeOf(cause), `while it sent to ${to}: ${errorText(cause)}`, { cause });
+      });
+      return decodeShareMessage(answer).value;
+    };
+    member.demandUnchanged(topology);
+    const partitions = member.partitionsOf(to);
+    await this.#jobs.withPiece(async (id) => {
+      const fileSizes = await this.#worker.peer().call('makeShare', { id, arrivedId, partitions });
+      for (let isReady: unknown = null; isReady === null;) isReady = await ask({ kind: 'receive', fileSizes });
+      for (const file of fileSizes.keys()) {
+        for (const chunk of chunksOfFile({ fileSizes }, file))
+          await ask({ kind: 'write', chunk }, await this.#worker.peer().call('read', { id, chunk }));
+      }
+    });
+    return true;
   }
 
   async #sift(id: number, span: SharedSpan, choice: SampleChoice): Promise<Sifted> {

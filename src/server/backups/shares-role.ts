@@ -15,6 +15,7 @@ export async function startSharesRole(role: RoleContext): Promise<void> {
       fileSizes: await files.make(id, extent, catalogVersion, true, unreadableIds),
       totals: await files.totalsOf(id),
     }),
+    makeShare: ({ id, arrivedId, partitions }) => files.makeShare(id, arrivedId, partitions),
     read: ({ id, chunk }) => {
       const bytes = files.read(id, chunk);
       return new Transferred(bytes, [bytes.buffer]);

@@ -1,7 +1,7 @@
 // The pieces that this store is sending or receiving, by numbers that the caller chooses and never uses twice.
 //
-// This runs outside the compactor, so that flushes and merges go on. Files are read and written in chunks, and only one piece is written at
-// a time. So the memory is that of one index and two caches, whatever the size of a part.
+// This runs outside the compactor, so that flushes and merges go on. Files are read and written in chunks, and only one piece is made or
+// checked at a time. So the memory is that of one index and two caches, whatever the size of a part.
 import { present, type Steps, TimbalaError } from '../../base/index.ts';
 import type { DiskFile } from '../../ports/index.ts';
 import type { CheckedPiece, PieceChunk, PieceExtent } from '../../model/index.ts';
@@ -14,6 +14,7 @@ import { writeLarge } from '../write-large.ts';
 import { checkPiece } from './piece-check.ts';
 import { damagedPartId, removeUnfinishedParts, unfinishedDirectory } from '../part/index.ts';
 import { filesOfPart, filesPerPart } from './piece-paths.ts';
+import { type PieceHost, shareOf } from './piece-share.ts';
 import { type PieceSieve, type SiftedPiece, siftPiece } from './piece-sieve.ts';
 import { type PieceTotals, totalsOfPiece } from './piece-totals.ts';
 import { PieceWriter } from './piece-writer.ts';
@@ -44,7 +45,8 @@ interface OpenPiece {
 export class PieceFiles {
   readonly #options: PieceFilesOptions & { readonly kernel: PagesKernel };
   readonly #open = new Map<number, OpenPiece>();
-  #writing: Promise<unknown> = Promise.resolve();
+  /** Ends with the last work that waits for its turn. */
+  #turns: Promise<unknown> = Promise.resolve();
   #roomCheckDueMs = 0;
 
   constructor(options: PieceFilesOptions) {
@@ -65,20 +67,32 @@ export class PieceFiles {
   ): Promise<number[]> {
     const piece: OpenPiece = { directories: [], promisedBytes: 0 };
     this.#open.set(pieceId, piece);
-    const made = this.#writing.then(async () => {
-      refuseReleased(piece);
+    return this.#inTurn(piece, async () => {
       piece.catalog = await this.#options.reader.enterCatalog(catalogVersionMin);
       const writer = new PieceWriter(this.#options, piece.catalog, extent);
       this.#promiseRoom(piece, await this.#run(writer.choose(isMerged, unreadableIds)));
       await this.#run(writer.write(pieceId, () => this.#refuseGoingOn(piece)));
-      piece.promisedBytes = 0;
-      piece.directories = writer.directories;
-      return piece.directories
-        .flatMap(filesOfPart)
-        .map((path) => this.#withFile(path, 'read', (file) => file.sizeBytes()));
+      return this.#complete(piece, writer.directories);
     });
-    this.#writing = piece.work = made.catch(() => undefined);
-    return made;
+  }
+
+  /** Like `make`, of some partitions of a piece that has arrived, and that must stay until this one has been read. */
+  makeShare(pieceId: number, arrivedId: number, partitions: Uint32Array): Promise<number[]> {
+    const arrived = this.#piece(arrivedId);
+    const piece: OpenPiece = { directories: [], promisedBytes: 0 };
+    this.#open.set(pieceId, piece);
+    const check = (): void => [arrived, piece].forEach((each) => this.#refuseGoingOn(each));
+    const host = { ...this.#hostOf(pieceId), check, directories: [], tombstoneSeq: 0 };
+    return this.#inTurn(piece, async () =>
+      this.#complete(piece, await this.#run(shareOf(this.#options, arrived.directories, partitions, host))),
+    );
+  }
+
+  /** Returns the sizes of its files. */
+  #complete(piece: OpenPiece, directories: readonly string[]): number[] {
+    piece.promisedBytes = 0;
+    piece.directories = directories;
+    return directories.flatMap(filesOfPart).map((path) => this.#withFile(path, 'read', (file) => file.sizeBytes()));
   }
 
   /** The totals of a piece that was made with `isMerged`. */
@@ -131,26 +145,36 @@ export class PieceFiles {
   check(pieceId: number, extent: PieceExtent, tombstoneSeq: number): Promise<CheckedPiece> {
     const piece = this.#piece(pieceId);
     const { directories } = piece;
-    return this.#workOn(
-      piece,
-      this.#sync(directories).then(() => this.#run(checkPiece(this.#options, { directories, extent, tombstoneSeq }))),
-    );
+    return this.#whenSynced(piece, checkPiece(this.#options, { directories, extent, tombstoneSeq }));
   }
 
   /** Like `check`, for a piece of a restore: the result has only the chosen samples of the extent. See `siftPiece`. */
   sift(pieceId: number, extent: PieceExtent, tombstoneSeq: number, sieve: PieceSieve): Promise<SiftedPiece> {
     const piece = this.#piece(pieceId);
-    const { directories } = piece;
-    const host = {
+    const arrived = { directories: piece.directories, extent, tombstoneSeq };
+    return this.#whenSynced(piece, siftPiece(this.#options, arrived, sieve, this.#hostOf(pieceId)));
+  }
+
+  #hostOf(pieceId: number): PieceHost {
+    const piece = this.#piece(pieceId);
+    return {
       pieceId,
-      reserve: (sizeBytes: number) => this.#promiseRoom(piece, sizeBytes),
+      reserve: (sizeBytes) => this.#promiseRoom(piece, sizeBytes),
       check: () => this.#refuseGoingOn(piece),
     };
-    const sifted = this.#writing
-      .then(() => this.#sync(directories))
-      .then(() => this.#run(siftPiece(this.#options, { directories, extent, tombstoneSeq }, sieve, host)));
-    this.#writing = sifted.catch(() => undefined);
-    return this.#workOn(piece, sifted);
+  }
+
+  /** Other pieces have their turns while this one waits for the disk. */
+  #whenSynced<Result>(piece: OpenPiece, steps: Steps<Result>): Promise<Result> {
+    const synced = this.#sync(piece.directories);
+    const done = synced.then(() => this.#inTurn(piece, () => this.#run(steps)));
+    return this.#workOn(piece, done);
+  }
+
+  #inTurn<Result>(piece: OpenPiece, work: () => Promise<Result>): Promise<Result> {
+    const done = this.#turns.then(() => refuseReleased(piece)).then(work);
+    this.#turns = done.catch(() => undefined);
+    return this.#workOn(piece, done);
   }
 
   #workOn<Result>(piece: OpenPiece, work: Promise<Result>): Promise<Result> {

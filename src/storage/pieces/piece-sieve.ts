@@ -1,6 +1,6 @@
-// Prepares the pieces of a restore for their commit. Every member gets all of them, and keeps the chosen samples of its own partitions.
-// If that is everything, the parts are only checked. Otherwise they are merged into new ones.
-import { partitionsCount, type Steps } from '../../base/index.ts';
+// Prepares the pieces of a restore for their commit. A member keeps the chosen samples of its own partitions. If all samples are chosen,
+// it takes its share, which may be all that it has got, and checks that. Otherwise it merges the parts into new ones.
+import type { Steps } from '../../base/index.ts';
 import {
   type CheckedPiece,
   isOwnMetric,
@@ -13,6 +13,7 @@ import { mergeParts, openPart, type Part, PartCaches, partitionOf, type TimeInte
 import { decodeSelectors, isSelected } from '../selectors.ts';
 import { type ArrivedPiece, checkPiece, type PieceCheckOptions, refuseOtherTime } from './piece-check.ts';
 import { type PiecePartsOptions, writePieceParts } from './piece-parts.ts';
+import { type PieceHost, shareOf } from './piece-share.ts';
 
 /** Selectors are encoded (selectors.ts). */
 export interface PieceSieve extends TimeInterval {
@@ -27,14 +28,6 @@ export interface SiftedPiece extends CheckedPiece {
   readonly hasTenants: boolean;
 }
 
-export interface SieveHost {
-  readonly pieceId: number;
-  /** Throws if there is no room for this many bytes. */
-  reserve(sizeBytes: number): void;
-  /** Called before each series. May throw. */
-  check(): void;
-}
-
 type Options = PieceCheckOptions & PiecePartsOptions;
 
 /** Throws PART_CORRUPT, PART_VERSION, PIECE_INVALID and the disk's errors. */
@@ -42,7 +35,7 @@ export function* siftPiece(
   options: Options,
   arrived: ArrivedPiece,
   sieve: PieceSieve,
-  host: SieveHost,
+  host: PieceHost,
 ): Steps<SiftedPiece> {
   const { extent } = arrived;
   const caches = new PartCaches({ bytesMax: options.cacheBytesMax });
@@ -50,11 +43,13 @@ export function* siftPiece(
   const open = (directory: string): Part => opened.use(openPart(options.disk, directory, options.kernel, caches));
   const inputs = arrived.directories.map(open);
   for (const { meta } of inputs) refuseOtherTime(meta, extent);
-  const isAll = extent.partitions.length === partitionsCount && inputs.every((part) => passesWhole(part, sieve));
-  if (isAll) return { ...(yield* checkPiece(options, arrived)), ...reservedIn(inputs) };
-  host.reserve(inputs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
   const directories = [...arrived.directories];
   const target = { ...host, directories, tombstoneSeq: arrived.tombstoneSeq };
+  if (inputs.every((part) => passesWhole(part, sieve))) {
+    const share = yield* shareOf(options, arrived.directories, extent.partitions, target);
+    return { ...(yield* checkPiece(options, { ...arrived, directories: share })), ...reservedIn(share.map(open)) };
+  }
+  host.reserve(inputs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
   const samplesCount = yield* writePieceParts(
     options,
     target,
