@@ -11,6 +11,7 @@ import {
   deleted,
   diskFull,
   type Fault,
+  filledByPieces,
   inTurn,
   isolated,
   killed,
@@ -23,7 +24,7 @@ import {
   wiped,
 } from './faults.ts';
 import type { MachineRoom } from './machines.ts';
-import { lastingAlerts, rulesEvaluated, rulesRefused, rulesSet } from './rule-steps.ts';
+import { lastingAlerts, rulesEvaluated, rulesRefused, rulesRemoved, rulesSet } from './rule-steps.ts';
 import { type Cast, type Load, Stage } from './stage.ts';
 
 const smallDisk = 2;
@@ -48,12 +49,14 @@ function formatsOf(version: ReleaseVersion): Record<string, number> {
   return Object.fromEntries(added.flatMap((names) => names.split(' ')).map((name) => [name, 1]));
 }
 
-/** A release and this version in one cluster, upgraded and set back node by node. */
+/** A release and this version in one cluster, upgraded and set back node by node. Then each fills the other. */
 function upgradeFrom(version: ReleaseVersion): Course {
   const formats = formatsOf(version);
   const hasRules = 'documents' in formats;
   const alerts = lastingAlerts();
   const alertsGoOn = hasRules ? [alerts.goOn(0)] : [];
+  // Each time, all senders are of the other version. Repair first compares what queries have read, so rules would delay the handovers.
+  const fills = [rulesRemoved(0), filledByPieces(), ...[0, 1, 2].map(upgraded), filledByPieces(version)];
   return {
     nodesCount: 3,
     load: lightLoad,
@@ -79,6 +82,7 @@ function upgradeFrom(version: ReleaseVersion): Course {
       rulesEvaluated(0),
       setBack(0, version),
       ...alertsGoOn,
+      ...('pieces' in formats ? fills : []),
     ],
   };
 }

@@ -217,6 +217,24 @@ export function added(count: number): Fault {
   };
 }
 
+/** A further node, of a release or of this version, must take the pieces that the members pick out of their parts. */
+export function filledByPieces(version?: ReleaseVersion): Fault {
+  return {
+    name: `a node of ${version ?? 'this version'} is added and filled`,
+    afterMs: restMs,
+    async happen({ fleet, journal }) {
+      await Promise.all(fleet.members.map((member) => member.flush()));
+      const node = fleet.add();
+      if (version) node.program = release(version);
+      await node.start();
+      await fleet.filled(node, wholeTimeoutMs);
+      const refused = /^.*(?:PART_CORRUPT|PART_VERSION|PIECE_INVALID).*$/m.exec(node.process.logTail(100_000));
+      if (refused) journal.violated(`${node.name} says ${refused[0]}`);
+      await fleet.whole('members', wholeTimeoutMs);
+    },
+  };
+}
+
 export function decommissioned(index: number): Fault {
   return {
     name: `node ${index} is decommissioned`,

@@ -296,6 +296,15 @@ export class Fleet {
     node.condition = 'serving';
   }
 
+  /** Waits until a new node has stored pieces, and lacks no more. */
+  async filled(node: FleetNode, timeoutMs: number): Promise<void> {
+    await this.#until(
+      timeoutMs,
+      `${node.name} was not filled with pieces`,
+      async () => node.process.logTail(100_000).includes('"window-filled"') && !(await node.status()).fill,
+    );
+  }
+
   /** Waits until a node that was decommissioned holds nothing any more; resolves with the milliseconds that it took. */
   async left(node: FleetNode, timeoutMs: number): Promise<number> {
     const startedMs = performance.now();
