@@ -68,6 +68,7 @@ const typeByCode: Readonly<Partial<Record<ErrorCode, ErrorType>>> = {
   READ_UNSETTLED: 'unavailable',
   DELETE_UNAVAILABLE: 'unavailable',
   DELETE_TOO_MANY: 'execution',
+  DELETE_TOO_OLD: 'execution',
   DELETES_TOO_FREQUENT: 'execution',
   TENANTS_UNAVAILABLE: 'unavailable',
   BACKUP_CALL_INVALID: 'bad_data',

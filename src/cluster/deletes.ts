@@ -51,7 +51,7 @@ export class Deleter {
   /**
    * Resolves when two active members have the delete on disk, and all others that respond. Samples that clients write
    * afterwards are newer for all of them. Returns the members that it missed. Throws DELETE_UNAVAILABLE (the delete may still
-   * take effect) and DELETE_TOO_MANY.
+   * take effect), DELETE_TOO_MANY and DELETE_TOO_OLD.
    */
   async delete(asked: DeleteRequest): Promise<readonly NodeName[]> {
     const state = this.#state;
@@ -86,7 +86,16 @@ export class Deleter {
   }
 
   #proposed(clusterState: ClusterState, self: Member, request: DeleteRequest): ClusterState {
-    const { deletes, members } = clusterState;
+    const { deletes, members, prunedBeforeMs } = clusterState;
+    // The cluster state would forget it at once. That only matters if the retention has grown since.
+    if (request.toMs < prunedBeforeMs && request.toMs >= this.#state.takenFromMs) {
+      const time = new Date(prunedBeforeMs).toISOString();
+      throw new TimbalaError(
+        'DELETE_TOO_OLD',
+        `this cluster can't keep a delete that ends before ${time}, where its retention once ended; nothing was deleted. ` +
+          'Delete up to that time, and write again what should stay',
+      );
+    }
     const pending = members.flatMap((member) => pendingProposals(clusterState, member).map((each) => each.request));
     const bytesCount = [...deletes, ...pending, request].reduce((sum, { matchers }) => sum + matchers.length, 0);
     if (bytesCount > deletesBytesMax) {

@@ -198,6 +198,10 @@ export class ClusterState {
     return writer.view();
   }
 
+  get prunedBeforeMs(): number {
+    return this.#fields.prunedBeforeMs;
+  }
+
   get deletes(): readonly DeleteRequest[] {
     return this.#fields.deletes;
   }
