@@ -2,6 +2,7 @@
 // of three. Then a fourth joins, for which the others must pick three quarters of the series out of their parts.
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { dayMs, hourMs, minuteMs, secondMs } from '../src/base/index.ts';
 import type { ClusterStatus } from '../src/cluster/index.ts';
 import { catalogWindow, windowSettleMs } from '../src/storage/windows.ts';
@@ -20,7 +21,7 @@ const seriesCount = 1000;
 const historyDays = 32;
 const samplesPerBody = 20_000;
 const timeoutMs = 60 * minuteMs;
-const pollMs = 500;
+const pollMs = 1000;
 const together = 'CPU time of senders and receiver together';
 const [megabyte, terabyte] = [1e6, 1e12];
 
@@ -92,7 +93,14 @@ export async function writeParts(url: string): Promise<void> {
 export async function untilFilled(cluster: LocalCluster): Promise<void> {
   const isFilled = ({ marks, members }: ClusterStatus): boolean =>
     marks.partitionsCount === 0 && members.filter(({ state }) => state === 'active').length === cluster.nodes.length;
-  if (!(await cluster.until(timeoutMs, (statuses) => statuses.every(isFilled), pollMs))) {
+  // An answer costs a node more than all else that it does while it waits. So one is asked at a time, the newest first.
+  const deadlineMs = performance.now() + timeoutMs;
+  for (const node of cluster.nodes.toReversed()) {
+    const isDone = (status: ClusterStatus | undefined): boolean =>
+      status !== undefined && !status.fill && isFilled(status);
+    while (!isDone(await node.status()) && performance.now() < deadlineMs) await sleep(pollMs);
+  }
+  if (!(await cluster.until(deadlineMs - performance.now(), (statuses) => statuses.every(isFilled), pollMs))) {
     throw new Error('the node was not filled within an hour');
   }
 }

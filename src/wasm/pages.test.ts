@@ -165,6 +165,18 @@ test('the difference from a similar page is smaller, and survives a round trip',
   );
 });
 
+test('a slot is known to have the mantissas of a page only if all of them are equal', () => {
+  const values = numbers(Array.from({ length: 100 }, (_, i) => (i * i) % 31));
+  const isKept = (these: Float64Array): boolean => {
+    kernel.setValues(these, 0, 100);
+    kernel.encodeValues(100, undefined);
+    return kernel.isKept(7, 100);
+  };
+  isKept(values);
+  kernel.keepBase(7, 100, {});
+  assert.deepEqual([isKept(values.with(99, 77)), isKept(values)], [false, true]);
+});
+
 test('timestamps survive a round trip, and regular ones take a few bytes', () => {
   const trip = (times: number[], slotStartMs: number) => {
     kernel.setTimes(numbers(times), 0, times.length);

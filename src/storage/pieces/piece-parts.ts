@@ -33,6 +33,9 @@ export interface PieceTarget {
   readonly check: () => void;
 }
 
+/** At the level of merges, zstd would take half the time of a copy, for about 1 % of its size. */
+const copyCompressionLevel = 4;
+
 /** The copy keeps the window and the range of labels, so that the receiver need not merge what the sender has merged. */
 export function copyIntoPiece(
   options: PiecePartsOptions,
@@ -41,7 +44,7 @@ export function copyIntoPiece(
   choice: PartCopyOptions,
 ): Steps<number> {
   const { startMs, endMs } = part.meta;
-  const place = { startMs, endMs, labelRange: labelRangeOf(part.meta) };
+  const place = { startMs, endMs, labelRange: labelRangeOf(part.meta), compressionLevel: copyCompressionLevel };
   return writePieceParts({ ...options, kernel: part.kernel }, target, place, new PartCopy(part, choice));
 }
 
@@ -49,7 +52,12 @@ export function copyIntoPiece(
 export function* writePieceParts(
   { disk, random, kernel, indexMemoryBytesMax }: PiecePartsOptions,
   { pieceId, directories, tombstoneSeq, check }: PieceTarget,
-  { startMs, endMs, labelRange }: Pick<PartOptions, 'startMs' | 'endMs' | 'labelRange'>,
+  {
+    startMs,
+    endMs,
+    labelRange,
+    compressionLevel,
+  }: Pick<PartOptions, 'startMs' | 'endMs' | 'labelRange' | 'compressionLevel'>,
   source: SeriesSource | CopySource,
 ): Steps<number> {
   const level = levelOfWindow({ startMs, endMs });
@@ -59,7 +67,7 @@ export function* writePieceParts(
     const directory = unfinishedDirectory(pieceId, directories.length);
     const contentHashKey = new Uint8Array(16);
     random.fill(contentHashKey);
-    const options = { ...fixed, contentHashKey, compressionLevel: compressionLevelOf(level) };
+    const options = { ...fixed, contentHashKey, compressionLevel: compressionLevel ?? compressionLevelOf(level) };
     const writer = new PartWriter(disk, directory, { ...options, ...(left && { labelRange: left }) }, kernel);
     const summary = yield* writer.writeAll(source, check);
     if (!summary) break;
