@@ -11,7 +11,7 @@ import { openBrowser, WatchedPage } from './watched-page.ts';
 const grafana = { 'user-agent': 'Grafana/12.0', 'x-dashboard-uid': 'shop-latency', 'x-panel-id': '4' };
 const hostile = '<img src=x onerror="document.title=1">';
 /** Many seconds of work, a series at a time. */
-const heavy = 'quantile_over_time(0.99, (http_request_duration_seconds * time())[100s:10ms])';
+const heavy = 'mad_over_time((http_request_duration_seconds * time())[100s:10ms])';
 
 test('a heavy query is found, and ended without a mouse', async (t) => {
   const browser = await openBrowser();
@@ -43,7 +43,7 @@ test('a heavy query is found, and ended without a mouse', async (t) => {
     await site.takeScreenshot('queries-quiet');
 
     const asked = ask('query_range', { query: heavy, start: `${endS}`, end: `${endS + 250}`, step: '0.05' });
-    const row = page.getByRole('table', { name: 'Running queries' }).getByRole('row', { name: 'quantile_over_time' });
+    const row = page.getByRole('table', { name: 'Running queries' }).getByRole('row', { name: 'mad_over_time' });
     await row.getByText('Grafana dashboard shop-latency, panel 4').waitFor();
     for (const width of [1280, 360]) {
       await page.setViewportSize({ width, height: 800 });
@@ -75,7 +75,7 @@ test('a heavy query is found, and ended without a mouse', async (t) => {
     await page.clock.install();
     await page.reload();
     const slowest = page.getByRole('table', { name: 'Slowest queries' }).getByRole('row');
-    await slowest.nth(1).getByText('quantile_over_time').waitFor();
+    await slowest.nth(1).getByText('mad_over_time').waitFor();
     assert.equal(await page.locator('main img').count(), 0);
     await slowest.filter({ hasText: 'sum by (handler)' }).getByTitle('Where the time went').click();
     await page.getByRole('dialog').getByText('Evaluated by worker').waitFor();
@@ -90,7 +90,7 @@ test('a heavy query is found, and ended without a mouse', async (t) => {
       await route.fulfill({ response, json: { ...rest, data: { ...data, queries: data.queries.toReversed() } } });
     });
     await page.clock.fastForward(60_000);
-    await slowest.last().getByText('quantile_over_time').waitFor();
+    await slowest.last().getByText('mad_over_time').waitFor();
     assert.ok(await link.evaluate((element) => element === document.activeElement));
     await page.keyboard.press('Enter');
     await page.getByRole('heading', { name: 'Query', exact: true }).waitFor();

@@ -191,7 +191,7 @@ test('a disconnected client, an operator and a timeout each stop a query, and ot
   const series = Array.from({ length: 500 }, (_, i) => oneSample({ __name__: 'many', i: String(i) }, Date.now(), i));
   assert.equal((await postWrite(running.url, writeBody(series))).status, 204);
   // A query of many seconds, which works on one series at a time.
-  const heavyQuery = encodeURIComponent('quantile_over_time(0.5, (many * time())[100s:10ms])');
+  const heavyQuery = encodeURIComponent('mad_over_time((many * time())[100s:10ms])');
   const heavy = `${running.url}/api/v1/query_range?query=${heavyQuery}&start=${nowSeconds}&end=${nowSeconds + 250}&step=0.05`;
   const leaving = new AbortController();
   const aborted = fetch(heavy, { signal: leaving.signal }).catch(() => 'gone');
