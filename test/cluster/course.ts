@@ -24,7 +24,7 @@ import {
   wiped,
 } from './faults.ts';
 import type { MachineRoom } from './machines.ts';
-import { lastingAlerts, rulesEvaluated, rulesRefused, rulesRemoved, rulesSet } from './rule-steps.ts';
+import { lastingAlerts, rulesEvaluated, rulesRefused, rulesSet } from './rule-steps.ts';
 import { type Cast, type Load, Stage } from './stage.ts';
 
 const smallDisk = 2;
@@ -55,8 +55,8 @@ function upgradeFrom(version: ReleaseVersion): Course {
   const hasRules = 'documents' in formats;
   const alerts = lastingAlerts();
   const alertsGoOn = hasRules ? [alerts.goOn(0)] : [];
-  // Each time, all senders are of the other version. Repair first compares what queries have read, so rules would delay the handovers.
-  const fills = [rulesRemoved(0), filledByPieces(), ...[0, 1, 2].map(upgraded), filledByPieces(version)];
+  // Each time, all senders are of the other version.
+  const fills = [filledByPieces(), ...[0, 1, 2].map(upgraded), filledByPieces(version)];
   return {
     nodesCount: 3,
     load: lightLoad,

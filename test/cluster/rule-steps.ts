@@ -38,14 +38,6 @@ export const rulesRefused = (index: number): Fault =>
 export const rulesSet = (index: number): Fault =>
   step('rules are set', index, async (node) => assert.match(await setRules(node), /^200 /));
 
-export const rulesRemoved = (index: number): Fault =>
-  step('rules are removed', index, async ({ url }) => {
-    for (const namespace of ['n', 'alerts']) {
-      const response = await fetch(`${url}/prometheus/config/v1/rules/${namespace}`, { method: 'DELETE' });
-      assert.ok(response.ok, await response.text());
-    }
-  });
-
 /** Every slot until now gets its result, whichever nodes have gone back. */
 export const rulesEvaluated = (index: number): Fault =>
   step('rules have missed no slot', index, async ({ url }) => {

@@ -1,5 +1,5 @@
-// Chooses the marks for the next batch: first those that a query met, then layer by layer (whole partitions, then windows), so
-// that a batch covers one range of time. Open windows are skipped without a look at each of their many marks.
+// Chooses the marks for the next batch: in turns those that a query met, and the others layer by layer (whole partitions, then
+// windows), so that a batch covers one range of time. Open windows are skipped without a look at each of their many marks.
 import { windowMs } from '../../base/index.ts';
 import { digestsMax, type NodeName, type Scope } from '../contracts.ts';
 import type { Mark, MarkFilter, ScopedMark } from '../marks/index.ts';
@@ -46,6 +46,7 @@ export class BatchPicker {
   readonly #leases: Leases;
   readonly #mayAsk: (owner: NodeName) => boolean;
   #urgent: Scope[] = [];
+  #wasHurried = false;
   /** Where the next search begins. */
   #windowStartMs: number | undefined;
   #partition = 0;
@@ -82,8 +83,11 @@ export class BatchPicker {
 
   /** Marks of one layer that are due and have an owner to ask, by partition; at most `sizeMax`. */
   next(sizeMax: number): ScopedMark[] {
-    const hurried = this.#nextUrgent(sizeMax);
-    return hurried.length > 0 ? hurried : this.#nextInTurn(sizeMax);
+    // Rules meet a few marks all the time. If those always came first, a handover would go on in tiny batches only.
+    const inTurn = this.#wasHurried ? this.#nextInTurn(sizeMax) : undefined;
+    const hurried = inTurn?.length ? [] : this.#nextUrgent(sizeMax);
+    this.#wasHurried = hurried.length > 0;
+    return this.#wasHurried ? hurried : (inTurn ?? this.#nextInTurn(sizeMax));
   }
 
   #nextUrgent(sizeMax: number): ScopedMark[] {

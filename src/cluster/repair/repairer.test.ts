@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { partitionOf, partitionsCount, type Sample, seriesCount } from '../../../sim/cluster/data.ts';
 import { mib, minuteMs, secondMs, TimbalaError, windowMs } from '../../base/index.ts';
 import { allOf, type NodeName, windowStartOf } from '../contracts.ts';
+import { BatchPicker } from './batch.ts';
 import { type TestOwner, TestOwners } from './test-owners.ts';
 
 const copyDeadlineMs = 30 * secondMs;
@@ -214,6 +215,19 @@ test('marks that a query met are compared before the rest', async () => {
   assert.ok(await owners.world.runSettledUntil(() => a.state.marks.count === 0, minuteMs));
   assert.equal(a.repairer.dueCount(), 0);
   a.repairer.stop();
+});
+
+test('queries that keep meeting marks do not hold up the others', async () => {
+  const owners = await TestOwners.start(['a', 'b', 'c'], timing);
+  const a = owners.get('a');
+  const samples = samplesOf(owners);
+  a.write(samples);
+  const picker = new BatchPicker(a.context, a.leases, () => true);
+  const sizes = Array.from({ length: 4 }, () => {
+    picker.hurry({ partition: 1, windowStartMs: samples[0]?.timestampMs });
+    return picker.next(partitionsCount).length;
+  });
+  assert.deepEqual(sizes, [1, partitionsCount, 1, partitionsCount]);
 });
 
 test('a window that is written after its end is compared when nothing comes any more, or once in so long', async () => {
