@@ -1,5 +1,5 @@
 // Steps that write, delete and correct samples.
-import { dayMs, hourMs, minuteMs, secondMs } from '../../../src/base/index.ts';
+import { dayMs, errorMessage, hourMs, minuteMs, secondMs } from '../../../src/base/index.ts';
 import { pick } from '../life.ts';
 import { absent, type Deletion, Holding, matching } from '../model.ts';
 import { ledger, samplesOf, type Series, seriesNamed } from '../series.ts';
@@ -19,7 +19,17 @@ export const writeLate: Step = async ({ life, site, random }) => {
   return `write late, on ${dayText(startMs)}`;
 };
 
-async function remove(
+/** If a cluster can't keep so old a delete, the operator lets it end where the error says. */
+function remove(scene: Scene, series: Series, startMs: number, endMs: number): Promise<Deletion> {
+  return removeExactly(scene, series, startMs, endMs).catch((error: unknown) => {
+    const [, laterEnd] = /DELETE_TOO_OLD: .*? ends before ([^,]+),/.exec(errorMessage(error)) ?? [];
+    if (laterEnd === undefined) throw error;
+    scene.life.deletions.pop();
+    return removeExactly(scene, series, startMs, Date.parse(laterEnd));
+  });
+}
+
+async function removeExactly(
   { life, site, random }: Scene,
   series: Series,
   startMs: number,

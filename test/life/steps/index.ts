@@ -61,6 +61,7 @@ export const themes: readonly (readonly StepName[])[] = [
     'removeLostStores',
     'correct',
     'setEntry',
+    'mistypeTime',
     'passDays',
   ],
 ];
