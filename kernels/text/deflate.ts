@@ -6,25 +6,25 @@
 import { codesAt, distanceCodesAt, farAt, inputAt, lengthCodesAt, nearAt, outputAt, tableBits } from './layout.ts';
 
 const quote: u8 = 34;
-const lengthMin: usize = 4;
-const lengthMax: usize = 258;
-const distanceMax: usize = 32768;
+const repeatBytesMin: usize = 4;
+const repeatBytesMax: usize = 258;
+const distanceBytesMax: usize = 32768;
 /** A distance to the series before takes more bits, so its repeat must be longer by this much. */
-const farLead: usize = 2;
+const farLeadBytes: usize = 2;
 
 /** Where the next byte goes, and the bits that fill none yet. */
 let written: usize = 0;
 let pending: u64 = 0;
-let pendingCount: u32 = 0;
+let pendingBitsCount: u32 = 0;
 
 /** Up to 56 bits. */
 function put(bits: u64, count: u32): void {
-  const all = pending | (bits << pendingCount);
-  const allCount = pendingCount + count;
+  const all = pending | (bits << pendingBitsCount);
+  const allCount = pendingBitsCount + count;
   store<u64>(written, all);
   written += allCount >> 3;
   pending = all >> (allCount & ~7);
-  pendingCount = allCount & 7;
+  pendingBitsCount = allCount & 7;
 }
 
 /** A code has its bits above the lowest byte, and their number in it. */
@@ -70,7 +70,7 @@ function exchange(tableAt: usize, key: u64, at: usize): usize {
 
 /** Tables keep places of earlier calls, which may lie ahead. The distance is then very large. */
 function repeatLength(earlier: usize, at: usize, limit: usize): usize {
-  if (at - earlier - 1 >= distanceMax) return 0;
+  if (at - earlier - 1 >= distanceBytesMax) return 0;
   let length: usize = 0;
   for (; length < limit; length += 16) {
     const differing = i8x16.bitmask(i8x16.ne(v128.load(earlier + length), v128.load(at + length)));
@@ -81,29 +81,30 @@ function repeatLength(earlier: usize, at: usize, limit: usize): usize {
 
 /**
  * Writes a block for `count` bytes of input, after its header of `headerBits` bits, which is in the output already. An empty stored block
- * follows, so that the output ends with a whole byte. Returns its length.
+ * follows, so that the output ends with a whole byte. Returns its length in bytes.
  */
 export function deflate(count: usize, headerBits: u32): usize {
   written = outputAt + (headerBits >> 3);
-  pendingCount = headerBits & 7;
-  pending = load<u8>(written) & ((1 << <u8>pendingCount) - 1);
+  pendingBitsCount = headerBits & 7;
+  pending = load<u8>(written) & ((1 << <u8>pendingBitsCount) - 1);
   const end = inputAt + count;
   let done = inputAt;
   for (let at = nextQuote(done, end); at < end; ) {
-    const limit = min(lengthMax, end - at);
+    const limit = min(repeatBytesMax, end - at);
     const near = exchange(nearAt, load<u32>(at), at);
     const far = exchange(farAt, load<u64>(at) ^ rotl(load<u64>(at, 8), 5), at);
     const nearLength = repeatLength(near, at, limit);
     const farLength = repeatLength(far, at, limit);
-    const isFar = farLength > nearLength + farLead;
+    const isFar = farLength > nearLength + farLeadBytes;
     const earlier = isFar ? far : near;
     const length = isFar ? farLength : nearLength;
-    if (length < lengthMin) {
+    if (length < repeatBytesMin) {
       at = nextQuote(at + 1, end);
       continue;
     }
-    // The comma before a value.
-    const back = <usize>(at > done && earlier > inputAt && length < lengthMax && load<u8>(at - 1) == load<u8>(earlier - 1));
+    // The comma before a value would cost more as a literal.
+    const hasRoom = at > done && earlier > inputAt && length < repeatBytesMax;
+    const back = <usize>(hasRoom && load<u8>(at - 1) == load<u8>(earlier - 1));
     putLiterals(done, at - back);
     putRepeat(length + back, at - earlier);
     done = at + length;
@@ -111,7 +112,7 @@ export function deflate(count: usize, headerBits: u32): usize {
   }
   putLiterals(done, end);
   putCode(load<u32>(256 << 2, codesAt));
-  put(0, 3 + (-(pendingCount + 3) & 7));
+  put(0, 3 + (-(pendingBitsCount + 3) & 7));
   put(0xffff0000, 32);
   return written - outputAt;
 }

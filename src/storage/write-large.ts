@@ -5,7 +5,7 @@ import type { DiskFile } from '../ports/index.ts';
 
 const syncStepBytes = 8 * mib;
 
-/** The file must still be synced when it is complete. */
+/** The file must still be synced when it is complete. Throws the disk's errors, also those of a sync. */
 export function writeLarge(file: DiskFile, bytes: Uint8Array, offset: number): void {
   file.write(bytes, offset);
   if ((offset % syncStepBytes) + bytes.length >= syncStepBytes) file.sync();

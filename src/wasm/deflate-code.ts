@@ -66,10 +66,17 @@ function blockHeader(symbols: readonly number[], distances: readonly number[]) {
   return { header, headerBits: bits.length };
 }
 
-export function deflateCode() {
+export interface DeflateCode {
+  /** In the order of the kernel's layout: bytes and the end of a block, lengths from 0, distances. */
+  readonly tables: readonly number[];
+  /** The start of each block. Its last byte may be only partly used. */
+  readonly header: Uint8Array;
+  readonly headerBits: number;
+}
+
+export function deflateCode(): DeflateCode {
   const [symbols, distances] = [symbolLengths(), distanceLengths()];
   const codes = codesOf(symbols);
-  /** In the order of the kernel's layout: bytes and the end of a block, lengths from 0, distances. */
   const tables = [
     ...codes.slice(0, 257),
     ...range(0, 259).map((length) => lengthCode(length, codes)),

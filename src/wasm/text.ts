@@ -1,7 +1,7 @@
 // The binding of the text kernel, which formats samples as JSON, and compresses that. An instance belongs to one thread. The returned
 // bytes are views of the kernel's memory, valid until the next call.
 import { assert, kib } from '../base/index.ts';
-import { deflateCode } from './deflate-code.ts';
+import { type DeflateCode, deflateCode } from './deflate-code.ts';
 
 /** These must equal the values in the kernel's layout. */
 const samplesMax = 512;
@@ -44,7 +44,7 @@ export class TextKernel {
   readonly #values: Float64Array;
   readonly #text: Uint8Array;
   /** Undefined until the first text is compressed. */
-  #code: ReturnType<typeof deflateCode> | undefined;
+  #code: DeflateCode | undefined;
 
   constructor(module: WebAssembly.Module) {
     const memory = new WebAssembly.Memory({ initial: 12 });

@@ -126,10 +126,10 @@ class BlockCache {
     this.#all.set(key, block);
   }
 
-  resize(key: number, block: Cached, size: number): void {
+  resize(key: number, block: Cached, sizeBytes: number): void {
     if (this.#all.peek(key) !== block) return;
     this.#all.delete(key);
-    this.#all.set(key, block, { size });
+    this.#all.set(key, block, { size: sizeBytes });
   }
 
   forget(serials: ReadonlySet<number>): void {

@@ -8,19 +8,19 @@ import type { TimelinePages, TimelinesLeaf } from './timeline-leaves.ts';
 
 const unnamed = -(2 ** 31);
 
-/** The time from which each borrowed column counts, by its number. Nearly always empty. */
+/** The time in ms from which each borrowed column counts, by its number. Nearly always empty. Throws DISK_UNAVAILABLE. */
 export function findBorrowedColumns(timelines: BlockTree<TimelinesLeaf>, footer: Footer): Map<number, number> {
   const borrowed = new Map<number, number>();
   // Slots begin at whole seconds. Counted from the window, these fit into half the memory.
   const originSeconds = Math.floor(footer.startMs / secondMs);
-  const firstStarts = new Int32Array(footer.trees.columns.entriesCount).fill(unnamed);
+  const firstStartsSeconds = new Int32Array(footer.trees.columns.entriesCount).fill(unnamed);
   for (const { columnIds, slotStartsMs } of readable(timelines, footer.trees.timelines.entriesCount)) {
     for (let page = 0; page < columnIds.length; page++) {
       const id = columnIds[page] as number;
-      const start = (slotStartsMs[page] as number) / secondMs - originSeconds;
-      const firstStart = firstStarts[id] as number;
-      if (firstStart === unnamed) firstStarts[id] = start;
-      else if (firstStart !== start) borrowed.set(id, (originSeconds + firstStart) * secondMs);
+      const startSeconds = (slotStartsMs[page] as number) / secondMs - originSeconds;
+      const firstSeconds = firstStartsSeconds[id] as number;
+      if (firstSeconds === unnamed) firstStartsSeconds[id] = startSeconds;
+      else if (firstSeconds !== startSeconds) borrowed.set(id, (originSeconds + firstSeconds) * secondMs);
     }
   }
   return borrowed;

@@ -45,6 +45,7 @@ export class TimelinesLeaf implements Leaf {
   readonly #grow: Grow;
   readonly #kept = new Map<number, TimelinePages>();
 
+  /** Throws a DECODE_… error if any entry is damaged. */
   constructor(payload: Uint8Array, firstOrdinal: number, grow: Grow, stripes: Stripes) {
     this.#payload = payload;
     this.#starts = entryStarts(payload, skipTimeline);
@@ -55,6 +56,7 @@ export class TimelinesLeaf implements Leaf {
     this.sizeBytes = payload.length + this.#starts.byteLength + 512;
   }
 
+  /** Ids are those of the whole part. */
   kept(id: number): TimelinePages | undefined {
     return this.#kept.get(id);
   }
