@@ -218,7 +218,7 @@ test('marks that a query met are compared before the rest', async () => {
 });
 
 test('queries that keep meeting marks do not hold up the others', async () => {
-  const owners = await TestOwners.start(['a', 'b', 'c'], timing);
+  const owners = await TestOwners.start(['a', 'b', 'c'], { ...timing, lateWritePauseMs: 0 });
   const a = owners.get('a');
   const samples = samplesOf(owners);
   a.write(samples);
