@@ -6,7 +6,7 @@ import type { DigestOfPartition } from '../../src/model/index.ts';
 import { digestTotals } from '../../src/storage/partitions/digest-totals.ts';
 import { bucketFaults } from '../../sim/bucket.ts';
 import { SimDisk } from '../../sim/disk.ts';
-import { startMs } from '../crash/world.ts';
+import { quietLog, startMs } from '../crash/world.ts';
 import { BucketStore, type Filling, oldMs } from './store.ts';
 
 /** A store outside a cluster has no id there. */
@@ -125,6 +125,15 @@ test('an heir writes nothing to a bucket that has none of its objects', async ()
   const moved = await (await heir.startFrom(heir.world.disk.afterCrash(undefined), new Map())).configure();
   assert.match(moved.moves.failure, /the bucket was emptied, or is not the bucket/);
   assert.equal(moved.bucket.stored.size, 0);
+});
+
+test('an heir warns if the bucket has nothing of the lost store', async (t) => {
+  const heir = await heirOf(await lostStore());
+  const warn = t.mock.method(quietLog, 'warn');
+  await heir.run(heir.compactor.takeover.claim(lostStores));
+  assert.deepEqual(await heir.run(heir.compactor.takeover.claim(['another'])), []);
+  const warnings = warn.mock.calls.map((call) => call.arguments);
+  assert.deepEqual(warnings, [['lost-store-not-in-bucket', { lostStores: ['another'] }]]);
 });
 
 test('nothing is committed if an object is missing, cut or damaged where it is read, or goes meanwhile', async () => {

@@ -97,6 +97,8 @@ export class TakeoverWork implements TakeoverStore {
 
   async claim(lostStores: readonly string[]): Promise<LeftWindow[]> {
     const registrations = await registrationsOf(this.#bucket, lostStores);
+    // A share that is not mounted looks like this, and the operator would only wonder why the fill takes so long.
+    if (registrations.size === 0) this.#options.log.warn('lost-store-not-in-bucket', { lostStores });
     const left = await findLeftParts(this.#bucket, registrations);
     const untilMs = await this.movedUntilMs();
     const level = windowWidthsMs.length - 1;
