@@ -25,6 +25,7 @@ import { benchMerges } from './merges.ts';
 import { machine, ratioTable, type Row } from './report.ts';
 import { benchRules } from './rules.ts';
 import type { BenchOptions } from './run.ts';
+import { benchScrape } from './scrape.ts';
 import { benchStorage } from './storage.ts';
 import { findStores } from './stores.ts';
 import { benchTakeover } from './takeover.ts';
@@ -32,7 +33,7 @@ import { targetsTable } from './targets.ts';
 import { benchTenants, tenantServers } from './tenants.ts';
 import { benchYears } from './years.ts';
 
-const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|growth|long|years|storage|replay|all [options]
+const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape|growth|long|years|storage|replay|all [options]
        npm run bench -- cluster|cluster-growth|fill|import|backup|merges|cores|tenants [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- chores [--series=N] [--scenario=STEPS] [--node-option=OPTION]…
@@ -45,7 +46,7 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|growth
   --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too
   --twice                    measures this version twice, to show how much it differs from itself
   --only=NAME[,NAME]         timbala, prometheus, victoriametrics, mimir, thanos
-  --scenario=PATTERN         of ingest, query, histograms, long, years, cluster, chores, backup and fill: only those whose
+  --scenario=PATTERN         of ingest, query, scrape, histograms, long, years, cluster, chores, backup and fill: only those whose
                              name matches this regular expression, such as 'second load', 'head' or 'Q4'; backup has
                              'one node' and 'five nodes', fill has 'join' and 'lost'
   --scale=FACTOR             0.1: a tenth of the load (default 1)
@@ -110,6 +111,7 @@ const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Ro
   query: (options) => benchQueryLatency(options, new RegExp(flags.scenario, 'i')),
   busy: async (options) => (await benchBusyServer(options)).rows(),
   rules: async (options) => (await benchRules(options)).rows(),
+  scrape: (options) => benchScrape(options, new RegExp(flags.scenario, 'i')),
   histograms: async (options) => (await benchHistograms(options, new RegExp(flags.scenario, 'i'))).rows(),
   growth: async (options) => (await benchGrowth(options)).rows(),
   long: (options) => benchLongRanges(options, new RegExp(flags.scenario, 'i')),

@@ -80,6 +80,9 @@ const targets = [
   target('F1', /^F1 /, ['≤', 0.5, before]),
   target('F2', /^F2 /, ['≤', 0.1]),
   target('F3', /^F3 /, ['≤', 3.5]),
+  target('P1', /^P1 /, ['≤', 0.6, vm], ['≤', 0.7, prometheus]),
+  target('P2', /^P2 a million/, ['≤', 0.5, prometheus]),
+  target('P3', /^P3 /, ['≤', 1.1]),
   target('B1', /^B1 /, ['≤', 0.333]),
   target('B2', /^B2 /, ['≤', 1.3]),
 ];

@@ -65,6 +65,7 @@ const kernelFlags = {
   pages: ['--initialMemory', '64'],
   histograms: ['--initialMemory', '7'],
   text: ['--initialMemory', '12'],
+  scrape: ['--initialMemory', '32'],
 };
 
 export function buildKernels() {

@@ -21,6 +21,7 @@ const all = [
   'relabel',
   'targets',
   'rules',
+  'scrape',
   'cluster',
   'backup',
   'distributed',
@@ -48,6 +49,10 @@ export const importTable = {
   relabel: { modules: ['base', 'model', 'documents'], types: ['ports'] },
   targets: { modules: ['base', 'model', 'documents'], types: ['ports'] },
   rules: { modules: ['base', 'ports', 'model', 'promql', 'documents', 'relabel', 'targets'], types: ['api'] },
+  scrape: {
+    modules: ['base', 'ports', 'model', 'wasm', 'wire', 'promql', 'documents', 'relabel', 'targets'],
+    types: ['api'],
+  },
   cluster: { modules: ['base', 'ports', 'model', 'wire', 'documents'], types: ['promql'] },
   backup: { modules: ['base', 'ports', 'model', 'storage'], types: ['wasm'] },
   distributed: { modules: ['base', 'ports', 'model', 'storage', 'promql'], types: ['cluster'] },
@@ -63,7 +68,11 @@ export const importTable = {
     files: ['src/server/roles.ts'],
   },
   sim: { modules: except('node', 'cli'), types: [] },
-  ui: { modules: [], types: [], files: ['src/wire/csv-cells.ts', 'src/api/status-pages.ts', 'src/api/rule-pages.ts'] },
+  ui: {
+    modules: [],
+    types: [],
+    files: ['src/wire/csv-cells.ts', 'src/api/status-pages.ts', 'src/api/rule-pages.ts', 'src/api/target-pages.ts'],
+  },
 };
 
 const linesMax = 600;

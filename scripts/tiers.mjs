@@ -30,11 +30,13 @@ export const nightlyStages = (seed) => [
     `life ${seed} 10`,
     `cluster-test oldest-version ${seed}`,
     `sim rules ${seed} 200`,
+    `sim scrape ${seed} 300`,
     `cluster-test growth ${seed}`,
     `edit-test ${seed}`,
     'flood-test',
   ],
   // These judge by the clock, and need the machine for themselves.
+  ['scrape-test'],
   ['neighbour-test'],
   ['crowd-test'],
   ['typing-test'],

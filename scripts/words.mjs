@@ -47,6 +47,7 @@ const checkedModules = [
   'promql',
   'relabel',
   'rules',
+  'scrape',
   'server',
   'storage',
   'targets',

@@ -5,6 +5,7 @@
 //   npm run sim -- bucket FIRST COUNT  the same, while wiped nodes take over their objects in a bucket
 //   npm run sim -- mutants [WORDS]    planted bugs, or those with these words in their names, and what shows each of them
 //   npm run sim -- rules FIRST COUNT  rules under faults, and changes of their documents
+//   npm run sim -- scrape FIRST COUNT  members that share targets, under faults
 //   npm run sim -- membership [SIZE…] gossip: how fast a death is found, and what it costs, by the size of the cluster
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
@@ -16,6 +17,8 @@ import type { ScenarioOptions } from './cluster/scenario.ts';
 import { printMeasurements } from './membership.ts';
 import { catchRuleMutant, ruleMutants } from './rules/mutants.ts';
 import { runRuleScenario } from './rules/scenario.ts';
+import { catchScrapeMutant, scrapeMutants } from './scrape/mutants.ts';
+import { runScrapeScenario } from './scrape/scenario.ts';
 
 const print = (line: string): boolean => process.stdout.write(`${line}\n`);
 
@@ -74,6 +77,7 @@ async function runMutants(words: string): Promise<boolean> {
   const searches = [
     ...Object.entries(mutants).map(([name, mutant]) => ({ name, search: () => catchMutant(mutant, 80) })),
     ...Object.entries(ruleMutants).map(([name, mutant]) => ({ name, search: () => catchRuleMutant(mutant, 200) })),
+    ...Object.entries(scrapeMutants).map(([name, mutant]) => ({ name, search: () => catchScrapeMutant(mutant, 200) })),
   ];
   for (const { name, search } of searches) {
     if (!name.includes(words)) continue;
@@ -84,14 +88,23 @@ async function runMutants(words: string): Promise<boolean> {
   return isEachCaught;
 }
 
-async function runRules(first: number, count: number): Promise<boolean> {
+interface Verdict {
+  readonly violations: readonly string[];
+  readonly counts: Readonly<Totals>;
+}
+
+async function runRules(seed: number): Promise<Verdict> {
+  const { violations, counts } = await runRuleScenario(seed);
+  // These run whole cluster nodes, and take much longer.
+  const ofDocuments = seed % 10 === 0 ? await changedUnderFaults(seed) : [];
+  return { violations: [...violations, ...ofDocuments.map(({ what }) => what)], counts };
+}
+
+async function runEach(run: (seed: number) => Promise<Verdict>, first = 1, count = 100): Promise<boolean> {
   const totals: Totals = {};
   let violatedCount = 0;
   for (let seed = first; seed < first + count; seed++) {
-    const { violations, counts } = await runRuleScenario(seed);
-    // These run whole cluster nodes, and take much longer.
-    const ofDocuments = seed % 10 === 0 ? await changedUnderFaults(seed) : [];
-    const all = [...violations, ...ofDocuments.map(({ what }) => what)];
+    const { violations: all, counts } = await run(seed);
     for (const [name, each] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + each;
     for (const what of all.slice(0, 2)) print(`seed ${seed}: ${what}`);
     violatedCount += Number(all.length > 0);
@@ -108,7 +121,8 @@ async function main([what = 'seeds', ...rest]: readonly string[]): Promise<boole
     await printMeasurements(numbers);
     return true;
   }
-  if (what === 'rules') return runRules(numbers[0] ?? 1, numbers[1] ?? 100);
+  if (what === 'rules') return runEach(runRules, ...numbers);
+  if (what === 'scrape') return runEach(runScrapeScenario, ...numbers);
   if (what === 'seeds') return runSeeds(numbers[0] ?? 1, numbers[1] ?? 100);
   if (what === 'retention')
     return runSeeds(numbers[0] ?? 1, numbers[1] ?? 100, { changesEntries: true, durationMs: 20_000 });

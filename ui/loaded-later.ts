@@ -11,3 +11,4 @@ export { default as Rules } from './pages/rules/index.tsx';
 export { default as Status } from './pages/status/index.tsx';
 export { default as Storage } from './pages/storage/index.tsx';
 export { default as Table } from './pages/query/table-view.tsx';
+export { default as Targets } from './pages/targets/index.tsx';

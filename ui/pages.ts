@@ -16,6 +16,7 @@ export const pages: readonly Page[] = [
   { path: 'query', title: 'Query', load: () => import('./pages/query/index.tsx') },
   { path: 'metrics-explorer', title: 'Metrics', load: async () => ({ default: (await later()).Metrics }) },
   { path: 'cardinality', title: 'Cardinality', load: async () => ({ default: (await later()).Cardinality }) },
+  { path: 'targets', title: 'Targets', load: async () => ({ default: (await later()).Targets }) },
   { path: 'rules', title: 'Rules', load: async () => ({ default: (await later()).Rules }) },
   { path: 'cluster', title: 'Cluster', isOfNode: true, load: async () => ({ default: (await later()).Cluster }) },
   { path: 'storage', title: 'Storage', isOfNode: true, load: async () => ({ default: (await later()).Storage }) },

@@ -10,7 +10,7 @@ import {
   samplesCountMax, samplesEndAddress, startBytes, startsAddress, startsCountMax, timestampsAddress, valuesAddress,
 } from './layout.ts';
 import { fieldContent, fieldNumber, fieldWireType, readField, readVarint, wireFixed64, wireVarint } from './protobuf.ts';
-import { hashHigh, hashLow } from './raw-hash.ts';
+import { hashHigh, hashLow } from '../common/raw-hash.ts';
 import { outOfBoundsFuture, outOfBoundsOld, reject } from './rejections.ts';
 import { statusOk, statusProtobufCorrupt, statusSamplesTooMany } from './status.ts';
 import { saltHigh, saltLow } from './tenant.ts';

@@ -1,6 +1,7 @@
 // The memory map of the wire kernel, and its limits. The fixed part comes first. `initializeLayout` then places the buffers, large enough
 // for the longest allowed request. The raw-hash cache comes last, because it grows. Memory that no request touches takes no physical
 // memory, so generous limits cost nothing.
+import { rawHashKeyBytes } from '../common/raw-hash.ts';
 
 // Header, read by src/wasm/wire.ts: words of 32 bits.
 export const headerRowsCount: usize = 1024;
@@ -42,9 +43,8 @@ export const maskTableAddress: usize = 2560;
 export const tenantAddress: usize = 3072;
 export const tenantSaltAddress: usize = 3136;
 export const tenantLabelAddress: usize = 3152;
-/** Independent keys of the raw hash (raw-hash.ts): one for label bytes and symbols, one for references to symbols. */
+/** Independent keys of the raw hash (../common/raw-hash.ts): one for label bytes and symbols, one for references to symbols. */
 export const hashKeyAddress: usize = 4096;
-const rawHashKeyBytes: u32 = 4448;
 export const referencesKeyAddress: usize = hashKeyAddress + rawHashKeyBytes;
 /** Two words, the SipHash key for longer symbols (symbols.ts). */
 export const longSymbolKeyAddress: usize = referencesKeyAddress + rawHashKeyBytes;

@@ -4,7 +4,7 @@
 //
 // A record of the table has one word with name (21 bits), value (21), place (7) and request number (15), followed by the three terms.
 import { labelTermsAddress, labelTermsBytes, labelTermsCount, referencesKeyAddress } from './layout.ts';
-import { finishHash, hashedBytesMax, writeTerms } from './raw-hash.ts';
+import { finishHash, hashedBytesMax, writeTerms } from '../common/raw-hash.ts';
 import { symbolHashAt, symbolsCount } from './symbols.ts';
 
 /** Length of the hashes of a label's name and value. */

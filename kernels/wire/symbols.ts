@@ -9,7 +9,7 @@ import { isUtf8 } from '../common/utf8.ts';
 import {
   hashKeyAddress, headerSymbolsCount, longSymbolKeyAddress, maskTableAddress, symbolHashesAddress, symbolsAddress, symbolsCountMax,
 } from './layout.ts';
-import { hashedBytesMax, hashHigh, hashLow, hashRaw } from './raw-hash.ts';
+import { hashedBytesMax, hashHigh, hashLow, hashRaw } from '../common/raw-hash.ts';
 import { metricNameWord } from './series-labels.ts';
 
 /** A reference that no request can have. */

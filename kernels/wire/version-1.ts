@@ -16,7 +16,7 @@ import {
 } from './columns.ts';
 import { hashKeyAddress, rawAddress, rowsCountMax } from './layout.ts';
 import { fieldContent, fieldNumber, fieldWireType, readField, wireBytes } from './protobuf.ts';
-import { hashedBytesMax, hashRaw } from './raw-hash.ts';
+import { hashedBytesMax, hashRaw } from '../common/raw-hash.ts';
 import { addLabel } from './series-labels.ts';
 import { statusOk } from './status.ts';
 

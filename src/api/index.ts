@@ -74,3 +74,5 @@ export {
 } from './documents.ts';
 export { rulerHandlers } from './ruler.ts';
 export { overseenBy, tenantsOf } from './tenants.ts';
+export type * from './target-pages.ts';
+export { type AskMembers, targetHandlers, type TargetQuestion, type TargetReport, type TargetRow } from './targets.ts';

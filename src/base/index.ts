@@ -6,6 +6,7 @@ export type { ErrorCode, SystemCode } from './error-codes.ts';
 export { codeOf, errorMessage, errorText, hasCode, receivedCode, TimbalaError } from './errors.ts';
 export { hashBytes, hashText } from './hash.ts';
 export { addPartition, holdsPartition, partitionsBytes, partitionsCount, windowMs } from './partitions.ts';
+export { beside } from './paths.ts';
 export { type Handlers, RpcPeer, type Served, Transferred } from './rpc.ts';
 export { SeededRandom } from './random.ts';
 export { runWithoutPause, type Steps } from './steps.ts';

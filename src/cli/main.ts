@@ -83,7 +83,13 @@ const processorsOf = (config: NodeConfig): number => config.processorsCount ?? p
 /** Ends the process if the options do not fit into the memory. */
 function heapsOf(config: NodeConfig): ReturnType<typeof planMemory>['heaps'] {
   try {
-    return planMemory(memoryOf(config), processorsOf(config), config.cluster !== undefined, config.lanesCount).heaps;
+    return planMemory(
+      memoryOf(config),
+      processorsOf(config),
+      config.cluster !== undefined,
+      config.lanesCount,
+      config.isScraping,
+    ).heaps;
   } catch (error) {
     fail(error, 2);
   }
@@ -100,7 +106,7 @@ async function start(
   const { security, doubts = [] } = peerTls ? readStreamSecurity(peerTls, clock.nowMs()) : {};
   for (const reason of doubts) log.warn('peer-certificate-doubtful', { reason });
   const network = security ? await NodeNetwork.secured(security) : new NodeNetwork();
-  const modules = await loadKernels(kernelDirectory, ['wire', 'head', 'pages', 'histograms', 'text']);
+  const modules = await loadKernels(kernelDirectory, ['wire', 'head', 'pages', 'histograms', 'text', 'scrape']);
   const facts = {
     version: packageVersion(packageFile),
     runtimeVersion: process.version,

@@ -64,7 +64,7 @@ const actions = {
     words: 'FILE',
     summary: 'finds mistakes in a file for --config-file, and in its rule files',
     about: 'Needs no node.',
-    options: {},
+    options: { scrape: ['on|off', 'on: also checks scrape_configs, as a node with --scrape=on does'] },
   },
   'config list': { words: '', summary: 'lists the documents', about: '', options: asking },
   'config get': { words: 'NAME', summary: 'prints a document', about: documentNames, options: asking },

@@ -4,10 +4,10 @@ import { text as textOf } from 'node:stream/consumers';
 import { errorMessage, TimbalaError } from '../base/index.ts';
 import { type DocumentChange, groupOfName, limitsName } from '../documents/index.ts';
 import { compileRegex, defaultTenant } from '../model/index.ts';
-import { findFiles, readText, settingChecks } from '../node/index.ts';
+import { findFiles, operatorFiles, readText, settingChecks } from '../node/index.ts';
 import { changeOf, documentsOfFiles, groupsOfFile, parseRuleFile } from '../rules/index.ts';
 import { runUnitTests } from '../rules/unit/index.ts';
-import { loadNodeFile } from '../server/index.ts';
+import { loadNodeFile, loadScrapingReader } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
 import { changeDocuments } from './change-documents.ts';
 import type { ConfirmPorts } from './confirm.ts';
@@ -41,17 +41,20 @@ async function check({ words }: RuleCommand, { print, tell }: Ports): Promise<vo
     throw new TimbalaError('RULES_INVALID', `${wrongCount} of ${count(words.length, 'file')} can't be used`);
 }
 
-async function checkConfig({ words: [path = ''] }: RuleCommand, ports: Ports): Promise<void> {
+async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: Ports): Promise<void> {
   const { parseNodeFile, checkNodeFile } = await loadNodeFile();
-  const file = parseNodeFile(path, { readText: read, findFiles, variable: (name) => process.env[name] });
+  const readScraping =
+    options.choice('scrape', ['on', 'off']) === 'on' ? await loadScrapingReader(settingChecks) : undefined;
+  const file = parseNodeFile(path, { ...operatorFiles, readText: read }, readScraping);
   const { mistake, warnings } = await checkNodeFile(file, {
     settingChecks,
     readRuleFiles: async (files) => documentsOfFiles(files),
   });
   if (mistake) throw mistake;
-  const { ruleFiles = [], ignored } = file;
+  const { ruleFiles = [], ignored, scraping } = file;
+  const jobs = scraping ? `${count(scraping.jobs.length, 'job')}, ` : '';
   ports.print(
-    `${path}: ${count(ruleFiles.length, 'rule file')}${ignored.length > 0 ? `; ignored: ${ignored.join(', ')}` : ''}\n`,
+    `${path}: ${jobs}${count(ruleFiles.length, 'rule file')}${ignored.length > 0 ? `; ignored: ${ignored.join(', ')}` : ''}\n`,
   );
   for (const each of ruleFiles) {
     ports.print(summaryOf(each.path, groupsOfFile(each)));
@@ -60,7 +63,7 @@ async function checkConfig({ words: [path = ''] }: RuleCommand, ports: Ports): P
         `${each.path} is empty. A node that has rules from it refuses that; to remove them, write groups: [] into it.\n`,
       );
   }
-  for (const warning of warnings) ports.tell(`A setting has no effect: ${warning}.\n`);
+  for (const warning of [...warnings, ...(scraping?.idle ?? [])]) ports.tell(`A setting has no effect: ${warning}.\n`);
 }
 
 async function test({ words, options }: RuleCommand, { print, clock }: Ports): Promise<void> {

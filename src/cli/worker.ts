@@ -10,6 +10,7 @@ import {
   NodeHashes,
   NodeHttpClient,
   NodeNetwork,
+  operatorFiles,
   PinoLog,
   SystemClock,
   SystemRandom,
@@ -30,6 +31,7 @@ const ports: ThreadPorts = {
   lowerThreadPriority,
   waitWhileZero,
   client: new NodeHttpClient(),
+  files: operatorFiles,
   hashes: new NodeHashes(),
 };
 const fail = (error: unknown): void => {

@@ -23,7 +23,7 @@ export type Formats = ReadonlyMap<string, number>;
  * represent histograms; `metadata`: type, help and unit of metrics; `pieces`: finished parts that fill a node;
  * `census`: aggregations of pairs and histograms at their owners; `early`: reads that are sent before the marks are confirmed;
  * `documents`: cluster documents, and reports of rules; `horizons`: retention by selector; `limits`: questions about active series.
- * `tenants`: series of tenants, and fragments of them.
+ * `tenants`: series of tenants, and fragments of them; `scraping`: notes and reports about targets.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -40,6 +40,7 @@ const additions: readonly (readonly string[])[] = [
   ['horizons'],
   ['limits'],
   ['tenants'],
+  ['scraping'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

@@ -44,3 +44,5 @@ export { type ClusterTiming } from './timing.ts';
 export type { Place } from './topology.ts';
 export type { MemberForBackups } from './backups.ts';
 export type { MemberForLimits } from './active-series.ts';
+export { Clocks } from './clocks.ts';
+export { aheadOfMedianMs, type ScrapeAnswerer } from './scraping.ts';

@@ -54,6 +54,7 @@ import {
 import { type WriteCounters, Writer } from './replicate/index.ts';
 import { applyRetention } from './retention.ts';
 import { MemberForRules } from './rules.ts';
+import { MemberForScraping } from './scraping.ts';
 import { NodeState } from './node-state.ts';
 import { clusterStatus, type ClusterStatus, notesOf } from './status.ts';
 import type { ClusterTiming } from './timing.ts';
@@ -71,6 +72,7 @@ export class ClusterNode {
   readonly documents: DocumentExchange | undefined;
   readonly horizons: HorizonMover | undefined;
   readonly rules: MemberForRules;
+  readonly scraping: MemberForScraping;
   readonly limits: MemberForLimits | undefined;
   readonly repairer: Repairer;
   readonly dropper: Dropper;
@@ -149,6 +151,7 @@ export class ClusterNode {
     const { wantedRetention } = ports;
     this.horizons = this.documents && wantedRetention && new HorizonMover(spread, this.documents, wantedRetention);
     this.rules = new MemberForRules(spread);
+    this.scraping = new MemberForScraping(spread);
     this.limits = ports.activeSeries && new MemberForLimits(spread, ports.activeSeries);
     this.#vitals = ports.vitals ?? (() => undefined);
     this.#reports = new Reports(this.state, this.#exchange, this.#toldFormats, timing.askDeadlineMs, () =>

@@ -95,9 +95,11 @@ export class Labels {
 
   /** These labels with one changed. An empty value removes it. */
   with(name: string, value: string): Labels {
-    const entries = this.entries().filter(([other]) => other !== name);
-    entries.push([name, value]);
-    return Labels.of(entries);
+    if (value === '') return this.without(name);
+    const { pairs } = this;
+    let at = 0;
+    while (at < pairs.length && compareUtf8(pairs[at] as string, name) < 0) at += 2;
+    return new Labels(pairs.toSpliced(at, pairs[at] === name ? 2 : 0, name, value));
   }
 
   entries(): [string, string][] {

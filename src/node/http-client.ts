@@ -1,6 +1,6 @@
 // HTTP requests that a node sends itself. It does not follow redirects, so that data go only to the address that an operator has named.
 import { errorText, kib, TimbalaError, withoutPassword } from '../base/index.ts';
-import type { ClientOptions, DnsAddress, HttpClient, HttpClientAnswer } from '../ports/index.ts';
+import type { ClientOptions, DnsAddress, HttpClient, HttpClientAnswer, StreamingClient } from '../ports/index.ts';
 import { readTlsFiles } from './outgoing/tls.ts';
 
 const bodyLengthMax = 64 * kib;
@@ -12,7 +12,14 @@ const loadRequests = () => import('./http-request.ts');
 export const requestHttp: Awaited<ReturnType<typeof loadRequests>>['requestHttp'] = async (...all) =>
   (await loadRequests()).requestHttp(...all);
 
-export class NodeHttpClient implements HttpClient {
+export class NodeHttpClient implements HttpClient, StreamingClient {
+  #get: StreamingClient['get'] | undefined;
+
+  async get(...all: Parameters<StreamingClient['get']>): Promise<void> {
+    this.#get ??= (await import('./outgoing/streamed-get.ts')).streamedGet;
+    return this.#get(...all);
+  }
+
   async post(
     url: string,
     contentType: string,

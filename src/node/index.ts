@@ -33,3 +33,4 @@ export { openObjectStore } from './objects.ts';
 export { collectStartGarbage } from './start-garbage.ts';
 export { scratchDisk } from './scratch.ts';
 export { settingChecks } from './setting-checks.ts';
+export { operatorFiles } from './operator-files.ts';

@@ -1,4 +1,4 @@
-// An HTTP client for the few requests that a node sends itself.
+// An HTTP client for the requests that a node sends itself.
 import type { HttpTls } from './http.ts';
 
 export interface HttpClientAnswer {
@@ -54,6 +54,21 @@ export interface DnsAddress {
   readonly port?: number;
 }
 
+/** If one of these throws, the request ends with that error. */
+export interface AnswerListener {
+  /** There is a connection, and the request is on it. */
+  onSent?(): void;
+  /** Returns whether the body is wanted. Names of headers are in lower case. */
+  onHead(status: number, header: (name: string) => string): boolean;
+  onData(piece: Uint8Array): void;
+}
+
+/** For requests that are repeated: their connections stay open for minutes. */
+export interface StreamingClient {
+  /** Follows no redirect. Resolves at the end of the answer. Throws the reason of the signal, or HTTP_NOT_SENT without the URL. */
+  get(url: URL, options: Omit<ClientOptions, 'tlsFiles'>, signal: AbortSignal, listener: AnswerListener): Promise<void>;
+}
+
 export interface HttpClient {
   /** Follows no redirect. Throws HTTP_NOT_SENT if there was no answer in time, and HTTP_TLS if one of `tlsFiles` is unfit. */
   post(
@@ -63,6 +78,6 @@ export interface HttpClient {
     timeoutMs: number,
     options?: ClientOptions,
   ): Promise<HttpClientAnswer>;
-  /** Throws DNS_FAILED. */
+  /** Throws DNS_FAILED. If the name has no such records, its cause has the code ENOTFOUND. */
   lookUp(name: string, type: 'SRV' | 'A' | 'AAAA'): Promise<DnsAddress[]>;
 }

@@ -7,7 +7,9 @@ export type {
   ClientProxy,
   ClientTls,
   DnsAddress,
+  AnswerListener,
   HttpClient,
+  StreamingClient,
   HttpClientAnswer,
   TlsFiles,
 } from './http-client.ts';
@@ -47,3 +49,4 @@ export type { ProfileCall, ProfileKind, ThreadName, ThreadProfile, Threads, Thre
 export type { Channel, WorkerHandle, Workers } from './workers.ts';
 export { createInlineChannel } from './inline-channel.ts';
 export type { IdleSettings, SettingChecks } from './setting-checks.ts';
+export type { OperatorFiles } from './operator-files.ts';

@@ -1,2 +1,2 @@
-export { type Relabeling, relabelingOf } from './relabeling.ts';
+export { type Relabeling, relabelingOf, relabelingOfStep } from './relabeling.ts';
 export { type RelabelStep, relabelStep } from './steps.ts';

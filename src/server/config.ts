@@ -50,6 +50,7 @@ export interface NodeConfig {
   /** Undefined: HTTP without TLS and without a log-in. */
   readonly webConfigFile: string | undefined;
   readonly configFile: string | undefined;
+  readonly isScraping: boolean;
   /** Regular expression of the origins whose web pages may read. */
   readonly httpCorsOrigin: string;
   /** Further host names of this node. Web pages under them may send requests that change something. */
@@ -112,6 +113,7 @@ export function parseConfig(
     httpAdvertise: parse('http-advertise-addr') ?? { host: httpBind.host || hostName, port: httpBind.port },
     externalUrl: parse('web-external-url'),
     configFile: parse('config-file'),
+    isScraping: parse('scrape'),
     webConfigFile: parse('web-config-file'),
     httpCorsOrigin: parse('http-cors-origin'),
     httpHostNames: parse('http-host-names'),

@@ -9,7 +9,6 @@ import type { HttpFront } from './http/front.ts';
 import { optionFlags } from './options.ts';
 import { nodeRoutes } from './routes.ts';
 import { DeleteAllowance } from './tenants/delete-allowance.ts';
-import { WriteReport } from './write/write-report.ts';
 import type { NodeRoute } from './route.ts';
 import type { NodePorts, NodeServices } from './services.ts';
 
@@ -27,7 +26,7 @@ const diskFullText = 'The disk is full: writes are refused until there is room.'
 
 export function connectedRoutes(node: RoutedNode): NodeRoute[] {
   const { config, ports, facts, services, front, reload } = node;
-  const { clock, log } = ports;
+  const { clock } = ports;
   const deletes = new DeleteAllowance(clock);
   return nodeRoutes({
     ...front.dependencies,
@@ -35,7 +34,7 @@ export function connectedRoutes(node: RoutedNode): NodeRoute[] {
     otlp: services.otlp,
     queries: services.queries,
     queryActivity: services.queries.watched,
-    writeReport: new WriteReport(clock, log, services.reporter.metrics),
+    writeReport: services.writeReport,
     version: facts.version,
     runtimeVersion: facts.runtimeVersion,
     flags: optionFlags(config.given),
@@ -54,6 +53,7 @@ export function connectedRoutes(node: RoutedNode): NodeRoute[] {
     reload,
     allowDelete: (tenant) => deletes.take(tenant),
     backfill: (call) => services.rules.backfill(call),
+    askAboutTargets: (question) => services.scraping.ask(question),
     cluster: {
       status: () => clusterStatus(node),
       decommission: async (isForced) => services.joinedMember().decommission(isForced),

@@ -23,6 +23,7 @@ export type HeapRole =
   | 'query'
   | 'otlp'
   | 'rules'
+  | 'scrape'
   | 'passwords';
 
 export interface MemoryPlan {
@@ -61,6 +62,8 @@ export interface MemoryPlan {
   readonly queryMemoryBytesMax: number;
   /** Definitions, results and alerts of all rules. It is a part of the heap of their worker. */
   readonly rulesBytesMax: number;
+  /** Answers of targets, their layouts, and samples that wait for storage. 0 if the node does not scrape. */
+  readonly scrapeBytesMax: number;
   readonly heaps: Readonly<Record<HeapRole, HeapLimits>>;
 }
 
@@ -75,6 +78,10 @@ const fixedBytes = 256 * mib;
 const clusterBytes = 160 * mib;
 /** The node needs at least this much for data, however low the limit is. */
 const spareBytesMin = 96 * mib;
+
+/** A node that scrapes sets this share aside first, and the memory of one more thread. */
+const scrapeShare = 0.2;
+const scrapeWorkerBytes = 32 * mib;
 
 /** Shares of the remaining memory. They add up to less than 1, which covers estimates that are too low. */
 const shares = {
@@ -183,8 +190,11 @@ export function planMemory(
   processorsCount: number,
   isClustered = false,
   lanesCount?: number,
+  isScraping = false,
 ): MemoryPlan {
-  const spareBytes = Math.max(spareBytesMin, memoryBytes - fixedBytes - (isClustered ? clusterBytes : 0));
+  const dataBytes = Math.max(spareBytesMin, memoryBytes - fixedBytes - (isClustered ? clusterBytes : 0));
+  const scrapeBytesMax = isScraping ? Math.floor(Math.min(8 * gib, scrapeShare * dataBytes)) : 0;
+  const spareBytes = Math.max(spareBytesMin, dataBytes - scrapeBytesMax - (isScraping ? scrapeWorkerBytes : 0));
   const part = (share: number, bytesMax: number): number => Math.floor(Math.min(bytesMax, share * spareBytes));
   const aboveBytes = Math.max(0, spareBytes - largeBytes);
   const growing = (name: keyof typeof largeShares): number =>
@@ -227,6 +237,7 @@ export function planMemory(
     queryCacheBytesMax,
     queryMemoryBytesMax,
     rulesBytesMax: rulesShareOfHeap * rules.maxOldGenerationSizeMb * mib,
+    scrapeBytesMax,
     heaps: {
       ingester: heap(512, 6, decoderBytes),
       front: heap(128, 6, decoderBytes),
@@ -240,6 +251,7 @@ export function planMemory(
       query: heap(2048, 24),
       otlp: heap(512, 16),
       rules,
+      scrape: heap(4096, 8, scrapeBytesMax),
       passwords: heap(128, 4),
     },
   };

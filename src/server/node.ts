@@ -210,7 +210,9 @@ class Node implements StartedNode, NodeProgress {
     void Promise.all([this.ready, active]).then(
       () => {
         log.info('node-ready', { durationMs: Math.round(clock.nowMs() - this.startMs), open: here });
-        return services.rules.start(elsewhere.replace(/\/$/, ''), services.documents.start());
+        const fetched = services.documents.start();
+        void fetched.then(() => services.scraping.start());
+        return services.rules.start(elsewhere.replace(/\/$/, ''), fetched);
       },
       () => undefined,
     );

@@ -305,7 +305,14 @@ export const options = {
     schema: optionalPath,
     placeholder: 'FILE',
     defaultText: '',
-    help: 'a prometheus.yml with rule_files and alerting, and the schedule of backups in timbala.backup; read again when it changes',
+    help: 'a prometheus.yml with jobs, rules and Alertmanagers; its section timbala has backups, bucket, limits and retention by selector',
+  },
+  scrape: {
+    group: 'usual',
+    schema: onOff,
+    placeholder: 'on|off',
+    defaultText: 'off',
+    help: 'on: scrape the targets in scrape_configs of --config-file; the members of a cluster share them',
   },
   'http-cors-origin': {
     group: 'http',

@@ -8,7 +8,9 @@ import {
   type HttpClient,
   type Log,
   type Network,
+  type OperatorFiles,
   type Random,
+  type StreamingClient,
 } from '../ports/index.ts';
 import type { MemoryPlan } from './memory-plan.ts';
 import type { KernelModules, Retention, StoragePorts } from '../storage/index.ts';
@@ -20,7 +22,8 @@ export interface ThreadPorts {
   readonly log: Log;
   readonly network: Network;
   readonly cipher: AesGcm;
-  readonly client: HttpClient;
+  readonly client: HttpClient & StreamingClient;
+  readonly files: OperatorFiles;
   readonly hashes: Hashes;
   /** Opens the disk of a data directory. */
   openDisk(directory: string): Disk;
@@ -48,6 +51,7 @@ export interface RoleContext {
 export interface NodeModules extends KernelModules {
   readonly histograms: WebAssembly.Module;
   readonly text: WebAssembly.Module;
+  readonly scrape: WebAssembly.Module;
 }
 
 /** Start data of every role that uses storage; must survive a structured clone. */

@@ -17,5 +17,6 @@ export async function startRole(name: string, context: RoleContext): Promise<voi
   if (name === 'otlp') return (await import('./write/otlp-role.ts')).startOtlpRole(context);
   if (name === 'passwords') return (await import('./access/passwords-role.ts')).startPasswordRole(context);
   if (name === 'rules') return (await import('./rules/rules-role.ts')).startRulesRole(context);
+  if (name === 'scrape') return (await import('./scrape/scrape-role.ts')).startScrapeRole(context);
   throw new TimbalaError('ROLE_UNKNOWN', name);
 }

@@ -11,6 +11,7 @@ import { type ProfileRouteDependencies, profileRoutes } from './profiles/routes.
 import { type QueryRouteDependencies, queryRoutes } from './query/routes.ts';
 import { type NodeRoute, route } from './route.ts';
 import { type RuleRouteDependencies, ruleRoutes } from './rules/routes.ts';
+import { type ScrapeRouteDependencies, scrapeRoutes } from './scrape/routes.ts';
 import { type StatusRouteDependencies, statusRoutes } from './status/routes.ts';
 import { type StorageRouteDependencies, storageRoutes } from './storage/routes.ts';
 import { type WriteRouteDependencies, writeRoutes } from './write/routes.ts';
@@ -25,6 +26,7 @@ export type RouteDependencies = BackupRouteDependencies &
   QueryRouteDependencies &
   ReloadRouteDependencies &
   RuleRouteDependencies &
+  ScrapeRouteDependencies &
   StatusRouteDependencies &
   StorageRouteDependencies &
   WriteRouteDependencies & { readonly externalUrl: URL | undefined };
@@ -34,6 +36,7 @@ const subjects = [
   queryRoutes,
   documentRoutes,
   ruleRoutes,
+  scrapeRoutes,
   reloadRoutes,
   statusRoutes,
   limitRoutes,

@@ -25,6 +25,8 @@ import { OtlpWorker } from './write/otlp-worker.ts';
 import { RetentionService } from './limits/retention-service.ts';
 import { DocumentService } from './documents/document-service.ts';
 import { RuleService } from './rules/service.ts';
+import { scrapeSender, ScrapeService } from './scrape/service.ts';
+import { WriteReport } from './write/write-report.ts';
 import { SelfScrape } from './write/self-scrape.ts';
 import { NodeReporter } from './status/reporter.ts';
 import { TenantSwitch } from './tenants/switch.ts';
@@ -64,6 +66,8 @@ export class NodeServices {
   readonly documents: DocumentService;
   readonly configuration: NodeConfiguration;
   readonly rules: RuleService;
+  readonly scraping: ScrapeService;
+  readonly writeReport: WriteReport;
   readonly retention: RetentionService;
   readonly series: SeriesService;
   readonly tenantSwitch: TenantSwitch;
@@ -98,6 +102,7 @@ export class NodeServices {
       facts.processorsCount,
       config.cluster !== undefined,
       config.lanesCount,
+      config.isScraping,
     );
     const start: StorageStart = {
       dataDirectory,
@@ -119,6 +124,7 @@ export class NodeServices {
       logLevel,
       requestBytesMax: memory.requestBytesMax,
       settings: config.otlp,
+      scrapeModule: modules.scrape,
     });
     this.queries = new QueryPool({
       workers,
@@ -162,6 +168,24 @@ export class NodeServices {
       keptOf: (tenant) => this.retention.keptOf(tenant),
       member: config.cluster && (() => this.joinedMember()),
     });
+    this.scraping = new ScrapeService({
+      ...ports,
+      tenantSwitch,
+      documents,
+      start: {
+        logLevel,
+        replicaLabels,
+        kernel: modules.scrape,
+        memoryBytes: memory.scrapeBytesMax,
+        userAgent: `Timbala/${facts.version}`,
+      },
+      queries: this.queries,
+      queue: this.queue,
+      members: () => this.#member?.forScraping,
+      onSkipped: (rejections) =>
+        this.writeReport.skipped({ clientAddress: scrapeSender.address, header: () => undefined }, rejections),
+      limitPresent: (timeMs) => compactor.notify('limitPresent', timeMs),
+    });
     this.documents = new DocumentService({
       clock,
       log,
@@ -172,6 +196,7 @@ export class NodeServices {
     });
     this.configuration = new NodeConfiguration(ports, {
       path: config.configFile,
+      isScraping: config.isScraping,
       documents: this.documents,
       readRuleFiles: (files) => this.rules.readFiles(files),
       apply: (file) => this.#applyFile(file),
@@ -180,6 +205,7 @@ export class NodeServices {
     this.reporter = new NodeReporter({
       configuration: this.configuration,
       rules: this.rules,
+      scraping: this.scraping,
       series: this.series,
       retention: this.retention,
       config,
@@ -202,6 +228,7 @@ export class NodeServices {
         openPort: progress.front?.openPort,
       }),
     });
+    this.writeReport = new WriteReport(clock, log, this.reporter.metrics);
     this.selfScrape = new SelfScrape({
       queue: this.queue,
       clock,
@@ -260,19 +287,21 @@ export class NodeServices {
         wantedRetention: () => this.retention.wanted,
         onTenants: () => this.tenantSwitch.noteHeard(),
         reportRules: () => this.rules.reportForPeer(),
+        scraping: this.scraping,
       },
       this.#ports,
     );
   }
 
   /** The sections that stay on this node. The bucket comes first, because only it can still fail, as for keys of the environment. */
-  async #applyFile({ bucket, alerting, backup }: CheckedFile): Promise<void> {
+  async #applyFile({ bucket, alerting, scraping, backup }: CheckedFile): Promise<void> {
     if (backup && !this.#ownBackups) {
       const { OwnBackups: Backups } = await import('./backups/own-backups.ts');
       this.#ownBackups = new Backups(this.#ports, this.backups, () => this.isReady);
     }
     await this.bucket.apply(bucket);
     this.rules.setAlerting(alerting);
+    this.scraping.setJobs(scraping?.jobs ?? []);
     if (!this.#progress.isClosing) this.#ownBackups?.apply(backup);
   }
 
@@ -282,7 +311,7 @@ export class NodeServices {
     this.configuration.close();
     this.documents.close();
     this.#ownBackups?.apply(undefined);
-    await this.rules.close();
+    await Promise.all([this.rules.close(), this.scraping.close()]);
   }
 
   /** To be called when no further request can arrive. */

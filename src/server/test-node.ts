@@ -9,6 +9,7 @@ import {
   NodeHashes,
   NodeNetwork,
   openObjectStore,
+  operatorFiles,
   readText,
   settingChecks,
   SystemClock,
@@ -91,6 +92,7 @@ export async function startTestNode(
     openDisk: () => disk,
     lowerThreadPriority: () => {},
     client: new NodeHttpClient(),
+    files: operatorFiles,
     hashes: new NodeHashes(),
   };
   const config = parseConfig(

@@ -119,8 +119,3 @@ class Watcher<Config> implements WatchedFile<Config> {
     return done;
   }
 }
-
-/** A path that the file at `path` names. */
-export function beside(path: string, named: string): string {
-  return /^(?:\/|[A-Za-z]:[\\/])/.test(named) ? named : path.replace(/[^\\/]*$/, '') + named;
-}

@@ -37,8 +37,9 @@ export const clientKeys = {
   no_proxy: optionalText,
   proxy_from_environment: flag.default(false),
   proxy_connect_header: mapOf(anyText, list(anyText)),
-  /** Without effect: no redirect is followed, and requests use HTTP/1.1. */
+  /** Alerts follow none. */
   follow_redirects: flag.optional(),
+  /** Without effect: requests use HTTP/1.1. */
   enable_http2: flag.optional(),
 };
 

@@ -68,8 +68,15 @@ export class TargetDiscovery {
     } catch (error) {
       this.#ports.onFailure({ name, type, reason: errorMessage(error) });
     }
-    return (this.#found.get(key) ?? []).map(({ host, port = usualPort }) =>
-      Labels.of({ __address__: `${type === 'AAAA' ? `[${host}]` : host}:${port}`, __meta_dns_name: name }),
-    );
+    return (this.#found.get(key) ?? []).map((found) => dnsTarget(name, found, usualPort));
   }
 }
+
+export const hostAndPort = (host: string, port: number): string => `${host.includes(':') ? `[${host}]` : host}:${port}`;
+
+export const dnsTarget = (name: string, { host, port }: DnsAddress, usualPort: number): Labels =>
+  Labels.of({
+    __address__: hostAndPort(host, port ?? usualPort),
+    __meta_dns_name: name,
+    ...(port !== undefined && { __meta_dns_srv_record_target: `${host}.`, __meta_dns_srv_record_port: String(port) }),
+  });

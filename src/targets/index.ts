@@ -1,2 +1,2 @@
 export { clientKeys, type ClientSettings, clientSettingsOf } from './client-settings.ts';
-export { discoveryKeys, type DiscoverySettings, TargetDiscovery } from './discovery.ts';
+export { discoveryKeys, type DiscoverySettings, dnsTarget, hostAndPort, TargetDiscovery } from './discovery.ts';

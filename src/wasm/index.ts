@@ -18,6 +18,14 @@ export type { HeadFrame } from './head-chunks.ts';
 export { HeadReader } from './head-reader.ts';
 export { HistogramsKernel } from './histograms.ts';
 export type { GroupedBatch, SampleBatch } from './sample-batch.ts';
+export {
+  type LayoutEntry,
+  layoutEntries,
+  type OwnTimes,
+  type ScannedLine,
+  ScrapeKernel,
+  scrapeKeyBytes,
+} from './scrape.ts';
 export { TextKernel } from './text.ts';
 export { type RefSet } from './head-ref-set.ts';
 export { WireKernel, type WireLimits } from './wire.ts';

@@ -1,7 +1,7 @@
 // Compiled kernels for tests and benchmarks. In production, src/node loads them. Test-only, because it reads files.
 import { readFileSync } from 'node:fs';
 
-type KernelName = 'wire' | 'head' | 'pages' | 'histograms' | 'text';
+type KernelName = 'wire' | 'head' | 'pages' | 'histograms' | 'text' | 'scrape';
 
 const modules = new Map<string, WebAssembly.Module>();
 
@@ -23,5 +23,6 @@ export function loadTestModules(): Record<KernelName, WebAssembly.Module> {
     pages: loadTestModule('pages'),
     histograms: loadTestModule('histograms'),
     text: loadTestModule('text'),
+    scrape: loadTestModule('scrape'),
   };
 }

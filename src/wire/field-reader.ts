@@ -50,6 +50,10 @@ export class FieldReader {
     return true;
   }
 
+  get remainingBytes(): number {
+    return this.#end - this.#at;
+  }
+
   /** Returns another reader for the rest of this message. */
   again(): FieldReader {
     return new FieldReader(this.#source, this.#at, this.#end);
@@ -89,10 +93,10 @@ export class FieldReader {
     return this.#source.bytes.subarray(start, this.#at);
   }
 
-  /** Invalid UTF-8 becomes U+FFFD. */
-  text(): string {
+  /** Invalid UTF-8 becomes U+FFFD. What is over `bytesMax` is left out. */
+  text(bytesMax = Infinity): string {
     const start = this.#bytes();
-    return this.#source.bytes.toString('utf8', start, this.#at);
+    return this.#source.bytes.toString('utf8', start, Math.min(this.#at, start + bytesMax));
   }
 
   /** Exact below 2⁵³, and rounded above. */

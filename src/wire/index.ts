@@ -64,4 +64,5 @@ export {
   unguardFormula,
 } from './csv-cells.ts';
 export { nanText, type ValueBits } from './special-values.ts';
+export { FieldReader } from './field-reader.ts';
 export { writeBytes, writeInteger } from './field-writer.ts';

@@ -9,12 +9,20 @@ const shortLiteralBytesMax = 60;
 /** Tag of a literal with its length minus one in the next two bytes. */
 const literalTag = 61 << 2;
 
-/** Returns `bytes` as a snappy block. */
-export function wrapSnappy(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
-  const block = new ByteWriter(bytes.length + 16 + 3 * Math.ceil(bytes.length / literalBytesMax));
-  block.uvarint(bytes.length);
-  for (let start = 0; start < bytes.length; start += literalBytesMax) {
-    const literal = bytes.subarray(start, start + literalBytesMax);
+/** Returns the bytes as a snappy block, in a buffer of its own. They may be given in pieces. */
+export function wrapSnappy(bytes: Uint8Array | readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
+  const literals: Uint8Array[] = [];
+  for (const piece of bytes instanceof Uint8Array ? [bytes] : bytes) {
+    for (let start = 0; start < piece.length; start += literalBytesMax)
+      literals.push(piece.subarray(start, start + literalBytesMax));
+  }
+  const head = new ByteWriter(8);
+  head.uvarint(literals.reduce((sum, { length }) => sum + length, 0));
+  const block = new ByteWriter(
+    literals.reduce((sum, { length }) => sum + length + (length <= shortLiteralBytesMax ? 1 : 3), head.length),
+  );
+  block.bytes(head.view());
+  for (const literal of literals) {
     if (literal.length <= shortLiteralBytesMax) {
       block.u8((literal.length - 1) << 2);
     } else {
@@ -23,7 +31,7 @@ export function wrapSnappy(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
     }
     block.bytes(literal);
   }
-  return block.copy();
+  return block.view();
 }
 
 /** Decompresses a snappy block. Throws WIRE_CORRUPT, also if the content is larger than `bytesMax`. */

@@ -41,12 +41,14 @@ function writeVarint(out: Uint8Array, start: number, value: number): number {
   return at;
 }
 
+/** Reused, because a buffer of their own would cost more than the labels of a series. */
+const [fields, label] = [new ByteWriter(), new ByteWriter()];
+
 /** Encodes the Label fields of a TimeSeries. `labels`: pairs of name and value, sorted by name. */
 export function encodeLabelFields(
   labels: Iterable<readonly [string | Uint8Array, string | Uint8Array]>,
 ): Uint8Array<ArrayBuffer> {
-  const fields = new ByteWriter();
-  const label = new ByteWriter();
+  fields.clear();
   for (const [name, value] of labels) {
     label.clear();
     writeBytes(label, pairFields.name, name);
@@ -78,7 +80,7 @@ const sampleBytesOf = (timestampMs: number, halves: Uint32Array, index: number):
 /** Collects samples for a request. It can be reused for any number of requests. */
 export class WriteRequestBuilder {
   samplesCount = 0;
-  #bytes = new Uint8Array(1 << 20);
+  #bytes = new Uint8Array(1 << 14);
   #view = new DataView(this.#bytes.buffer);
   #length = 0;
 

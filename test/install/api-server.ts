@@ -26,6 +26,30 @@ export class ApiServer {
   /** For Helm and other clients. */
   readonly variables = { KUBECONFIG: join(this.#folder, 'kubeconfig'), KUBECACHEDIR: join(this.#folder, 'cache') };
   #url = '';
+  #serverArguments: string[] = [];
+
+  /** For `kubernetes_sd_configs`. */
+  get clientSettings() {
+    return {
+      api_server: this.#url,
+      authorization: { credentials: this.#token },
+      tls_config: { ca_file: this.#certificate },
+    };
+  }
+
+  /** It then has forgotten the changes before, so a watch from an earlier version has expired. */
+  async restart(): Promise<void> {
+    await this.#processes.pop()?.kill();
+    await this.#startServer();
+  }
+
+  async #startServer(): Promise<void> {
+    const server = await this.#spawn('kube-apiserver', this.#url, this.#serverArguments);
+    while (!(await this.ask('/readyz').catch(() => false))) {
+      assert.ok(!server.exited && performance.now() - server.startedAtMs < startMsMax, server.logTail());
+      await sleep(200);
+    }
+  }
 
   async start(): Promise<void> {
     const etcd = await this.#startEtcd();
@@ -33,7 +57,7 @@ export class ApiServer {
     this.#url = `https://127.0.0.1:${port}`;
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
     const key = this.#write('accounts.key', privateKey.export({ type: 'sec1', format: 'pem' }));
-    const server = await this.#spawn('kube-apiserver', this.#url, [
+    this.#serverArguments = [
       `--etcd-servers=${etcd}`,
       `--cert-dir=${this.#folder}`,
       `--secure-port=${port}`,
@@ -46,11 +70,8 @@ export class ApiServer {
       `--service-account-issuer=${this.#url}`,
       `--service-account-key-file=${key}`,
       `--service-account-signing-key-file=${key}`,
-    ]);
-    while (!(await this.ask('/readyz').catch(() => false))) {
-      assert.ok(!server.exited && performance.now() - server.startedAtMs < startMsMax, server.logTail());
-      await sleep(200);
-    }
+    ];
+    await this.#startServer();
     const settings = {
       clusters: [{ name: 'test', cluster: { server: this.#url, 'certificate-authority': this.#certificate } }],
       users: [{ name: 'test', user: { token: this.#token } }],
@@ -88,11 +109,14 @@ export class ApiServer {
     return path;
   }
 
-  /** Reads `path`, or creates an object there. Rejects with the server's refusal. */
-  async ask(path: string, created?: object): Promise<string> {
+  /** Reads `path`, or sends an object there. Rejects with the server's refusal. */
+  async ask(path: string, sent?: object, method = 'POST'): Promise<string> {
     const { statusCode, body } = await request(this.#url + path, {
-      ...(created && { method: 'POST', body: JSON.stringify(created) }),
-      headers: { authorization: `Bearer ${this.#token}`, 'content-type': 'application/json' },
+      ...(sent && { method, body: JSON.stringify(sent) }),
+      headers: {
+        authorization: `Bearer ${this.#token}`,
+        'content-type': `application/${method === 'PATCH' ? 'merge-patch+' : ''}json`,
+      },
       dispatcher: new Agent({ connect: { ca: readFileSync(this.#certificate) }, pipelining: 0 }),
     });
     const text = await body.text();

@@ -1,7 +1,7 @@
 // A machine with a whole node: the product's own code from `startNode` down, over a simulated disk, clock, network and bucket.
 import { errorMessage, gib, SeededRandom, TimbalaError } from '../../src/base/index.ts';
-import { NodeAesGcm, NodeHashes, settingChecks } from '../../src/node/index.ts';
-import type { HttpClient, Log } from '../../src/ports/index.ts';
+import { NodeAesGcm, NodeHashes, operatorFiles, settingChecks } from '../../src/node/index.ts';
+import type { HttpClient, Log, StreamingClient } from '../../src/ports/index.ts';
 import { type NodeConfig, type StartedNode, startNode } from '../../src/server/index.ts';
 import { loadTestModules } from '../../src/wasm/test-modules.ts';
 import { SimDisk } from '../../sim/disk.ts';
@@ -11,8 +11,10 @@ import type { Surroundings } from './surroundings.ts';
 import { BlockingWorkers } from './workers.ts';
 
 const never = new Promise<never>(() => undefined);
-const noClient: HttpClient = {
-  post: () => Promise.reject(new TimbalaError('HTTP_NOT_SENT', 'a life has no other servers')),
+const notSent = () => Promise.reject(new TimbalaError('HTTP_NOT_SENT', 'a life has no other servers'));
+const noClient: HttpClient & StreamingClient = {
+  get: notSent,
+  post: notSent,
   lookUp: () => Promise.reject(new TimbalaError('DNS_FAILED', 'a life has no names')),
 };
 
@@ -64,7 +66,13 @@ export class Machine {
       return isAlive() ? undefined : never;
     };
     const objects = new ObjectsClient({ places: around.places, clock: around.world.clock, writer, onRequest });
-    const threadPorts = { ...shared, cipher: new NodeAesGcm(), openDisk: () => disk, lowerThreadPriority: () => {} };
+    const threadPorts = {
+      ...shared,
+      files: operatorFiles,
+      cipher: new NodeAesGcm(),
+      openDisk: () => disk,
+      lowerThreadPriority: () => {},
+    };
     const starting = startNode(
       config,
       loadTestModules(),

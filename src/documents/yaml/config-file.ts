@@ -91,6 +91,15 @@ export class ConfigFile {
 
   /** An error with the line of the innermost of these entries that is in the file. `subject`: what the error calls the entry. */
   mistake(at: readonly string[], what: string, subject = at.join('.')): TimbalaError {
+    return this.#error(this.#offsetOf(at), subject === '' ? what : `${subject}: ${what}`);
+  }
+
+  /** The file and that line, as in an error. */
+  placeOf(at: readonly string[]): string {
+    return this.#placeAt(this.#offsetOf(at));
+  }
+
+  #offsetOf(at: readonly string[]): number | undefined {
     let node: unknown = this.#document.contents;
     let offset: number | undefined;
     for (const name of at) {
@@ -100,7 +109,7 @@ export class ConfigFile {
       offset = start.range?.[0];
       node = pair ? pair.value : start;
     }
-    return this.#error(offset, subject === '' ? what : `${subject}: ${what}`);
+    return offset;
   }
 
   /** Throws the first mistake. `subjectOf` says what an error calls the entry that these names lead to. */
@@ -140,9 +149,12 @@ export class ConfigFile {
     throw this.mistake([...names, ...unknown], issue?.message ?? 'invalid', subjectOf(names));
   }
 
+  #placeAt(offset: number | undefined): string {
+    return offset === undefined ? this.#path : `${this.#path}, line ${this.#lines.linePos(offset).line}`;
+  }
+
   #error(offset: number | undefined, what: string): TimbalaError {
-    const line = offset === undefined ? '' : `, line ${this.#lines.linePos(offset).line}`;
-    return new TimbalaError(this.#code, `${this.#path}${line}: ${what}`);
+    return new TimbalaError(this.#code, `${this.#placeAt(offset)}: ${what}`);
   }
 }
 

@@ -31,7 +31,8 @@ export async function findService(name: string, settings: string, resolver: Reso
       if (!hasCode(error, 'ENOTFOUND', 'ENODATA')) failure ??= error;
     }
   }
-  throw failure ?? new Error(`there is no SRV record for ${names.join(', ')}; check the name`);
+  const missing = new Error(`there is no SRV record for ${names.join(', ')}; check the name`);
+  throw failure ?? Object.assign(missing, { code: 'ENOTFOUND' });
 }
 
 /** In the order of resolv.conf(5): a name with fewer than `ndots` dots is tried by itself last. */

@@ -1,4 +1,4 @@
-// The one way in which HTTP requests leave the program: to buckets, Alertmanagers, collectors of traces, and from commands to a node.
+// The one way in which HTTP requests leave the program: to targets, buckets, Alertmanagers, collectors, and from commands to a node.
 // It never uses Node's global agents, so NODE_USE_ENV_PROXY has no effect: a request takes a proxy only if its route has one.
 // docs/operating/network.md tells operators what follows from it.
 import { Agent, type ClientRequest, type OutgoingHttpHeaders, request, STATUS_CODES } from 'node:http';
@@ -15,6 +15,8 @@ export interface Route {
   /** Also for a proxy with HTTPS, as in Go programs. Only `servername` is for the server alone. */
   readonly tls?: Partial<ClientTls> | undefined;
   readonly proxy?: ChosenProxy | undefined;
+  /** The connection stays open for the next scrape. */
+  readonly isKept?: boolean | undefined;
 }
 
 export interface RequestHead {
@@ -43,25 +45,27 @@ interface ConnectionOptions extends RequestOptions {
 
 /** Node's own choice: most servers keep an idle connection for longer. */
 const pooling = { keepAlive: true, timeout: 5 * secondMs };
+const keeping = { keepAlive: true, keepAliveMsecs: minuteMs, timeout: 5 * minuteMs };
 /** Certificates are renewed, and an agent with the authorities of the system holds some megabytes. */
 const unusedAgentMsMax = 10 * minuteMs;
 
 export const plainAgent = new Agent(pooling);
+const keepingAgent = new Agent(keeping);
 /** A connection is used again only with the trust, the certificate and the proxy with which it was made. */
 const secureAgents = new Map<string, { readonly agent: Agent; readonly expiry: NodeJS.Timeout }>();
 
 /** The caller listens for `error`, and ends the request. A user and a password in the URL become the log-in. */
-export function startRequest(url: URL, head: RequestHead, { tls, proxy }: Route): ClientRequest {
+export function startRequest(url: URL, head: RequestHead, { tls, proxy, isKept }: Route): ClientRequest {
   const target = urlToHttpOptions(url);
   if (url.protocol === 'https:') {
     return open(head, {
       ...target,
-      agent: secureAgent({ tls, proxy }),
+      agent: secureAgent({ tls, proxy, isKept }),
       servername: tls?.servername,
       openTunnel: proxy && (() => openTunnel(url, head, proxy, tls)),
     });
   }
-  if (!proxy) return open(head, { ...target, agent: plainAgent });
+  if (!proxy) return open(head, { ...target, agent: isKept ? keepingAgent : plainAgent });
   // Many proxies open tunnels only to port 443, so they get plain requests as such.
   const headers = { ...head.headers, host: url.host, ...proxy.logIn };
   return open({ ...head, headers }, { ...target, ...toProxy(proxy, tls), path: `${url.origin}${target.path}` });
@@ -95,10 +99,10 @@ function openTunnel(url: URL, head: RequestHead, proxy: ChosenProxy, tls: Route[
   });
 }
 
-function secureAgent({ tls = {}, proxy }: Route): Agent {
-  const key = JSON.stringify([tls, proxy]);
+function secureAgent({ tls = {}, proxy, isKept }: Route): Agent {
+  const key = JSON.stringify([tls, proxy, isKept]);
   const known = secureAgents.get(key) ?? {
-    agent: newSecureAgent(tls),
+    agent: newSecureAgent(tls, isKept ? keeping : pooling),
     expiry: setTimeout(() => secureAgents.delete(key), unusedAgentMsMax).unref(),
   };
   secureAgents.set(key, known);
@@ -106,10 +110,10 @@ function secureAgent({ tls = {}, proxy }: Route): Agent {
   return known.agent;
 }
 
-function newSecureAgent(tls: Partial<ClientTls>): Agent {
+function newSecureAgent(tls: Partial<ClientTls>, pool: typeof pooling): Agent {
   // A thread that sends only plain requests does not need the memory of TLS.
   const agent = new (process.getBuiltinModule('node:https').Agent)({
-    ...pooling,
+    ...pool,
     secureContext: secureContextOf(tls),
     ...(tls.rejectUnauthorized !== undefined && { rejectUnauthorized: tls.rejectUnauthorized }),
   });

@@ -2,7 +2,8 @@
 // cut off, or have come from a template that failed.
 import { TimbalaError } from '../../base/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
-import { beside, openWatchedFile, type WatchedFile } from '../watched-file.ts';
+import { beside } from '../../base/index.ts';
+import { openWatchedFile, type WatchedFile } from '../watched-file.ts';
 import { hasLogIn, parseWebConfig, type WebConfig } from './web-config.ts';
 
 export interface WatchedWebConfig extends Pick<WatchedFile<WebConfig>, 'config' | 'reload' | 'close'> {

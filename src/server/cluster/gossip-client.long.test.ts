@@ -5,7 +5,15 @@ import { once } from 'node:events';
 import { afterEach, test } from 'node:test';
 import { RpcPeer } from '../../base/index.ts';
 import type { GossipPeer, MemberChange, MemberView, NodeMetadata } from '../../cluster/index.ts';
-import { NodeAesGcm, NodeHashes, NodeHttpClient, NodeNetwork, SystemClock, SystemRandom } from '../../node/index.ts';
+import {
+  NodeAesGcm,
+  NodeHashes,
+  NodeHttpClient,
+  NodeNetwork,
+  operatorFiles,
+  SystemClock,
+  SystemRandom,
+} from '../../node/index.ts';
 import { GossipClient, type GossipClientOptions, type GossipMember, goneShownMax } from './gossip-client.ts';
 import type { GossipListener } from './gossip-protocol.ts';
 import { InlineWorkers } from '../inline-workers.ts';
@@ -39,6 +47,7 @@ const portsOf = (log: TestLog): ThreadPorts => ({
   openDisk: () => assert.fail('gossip has no disk'),
   lowerThreadPriority: () => {},
   client: new NodeHttpClient(),
+  files: operatorFiles,
   hashes: new NodeHashes(),
 });
 const nowhere = { host: '127.0.0.1', port: 0 };

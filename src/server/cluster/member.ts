@@ -22,6 +22,7 @@ import {
   type MemberForLimits,
   type MemberVitals,
   whyAlone,
+  type ScrapeAnswerer,
 } from '../../cluster/index.ts';
 import type { Clock, Log, Network, Random, Timer, Workers } from '../../ports/index.ts';
 import type { WriteOutcome } from '../../storage/index.ts';
@@ -60,6 +61,7 @@ export interface ClusterMemberOptions {
   readonly onTenants: () => void;
   /** What this node tells others about its rules. */
   readonly reportRules: () => Promise<Uint8Array>;
+  readonly scraping: ScrapeAnswerer;
   /** Answers what the node that serves a backup or a restore asks of this one. */
   readonly answerShareCall: (message: Uint8Array) => Promise<Uint8Array>;
 }
@@ -242,6 +244,7 @@ export class ClusterMember {
         this.#node = node;
         node.backups.answerWith(this.#options.answerShareCall);
         node.rules.answerWith(this.#options.reportRules);
+        node.scraping.answerWith(this.#options.scraping);
         this.#ports.log.info('cluster-joined', { clusterId: node.state.clusterState.clusterId, node: this.#name });
         this.#noteActive();
         this.#noteFixed(node);
@@ -410,6 +413,11 @@ export class ClusterMember {
   /** Undefined until the cluster has been found. */
   get forLimits(): MemberForLimits | undefined {
     return this.#node?.limits;
+  }
+
+  /** Undefined until the cluster has been found. */
+  get forScraping(): ClusterNode['scraping'] | undefined {
+    return this.#node?.scraping;
   }
 
   /** Name of this node in the cluster. */

@@ -12,7 +12,7 @@ export interface FileChecks {
   readRuleFiles(files: readonly RuleFileText[]): Promise<DocumentChange[]>;
 }
 
-export interface CheckedFile extends Pick<NodeFile, 'alerting' | 'backup' | 'bucket' | 'declined'> {
+export interface CheckedFile extends Pick<NodeFile, 'alerting' | 'scraping' | 'backup' | 'bucket' | 'declined'> {
   /** Each is undefined if the file lacks the section. */
   readonly documents: Readonly<Record<'global' | 'limits' | 'rules', readonly DocumentChange[] | undefined>>;
   /** It refuses the file, except at a start: a node that takes no writes loses more than one that lacks a setting. */
@@ -31,7 +31,7 @@ export async function checkNodeFile(
   file: NodeFile,
   { settingChecks, readRuleFiles }: FileChecks,
 ): Promise<CheckedFile> {
-  const { source, ruleFiles, alerting, backup, bucket, declined } = file;
+  const { source, ruleFiles, alerting, scraping, backup, bucket, declined } = file;
   const documents = {
     global: documentsOf(globalName, file.global),
     limits: documentsOf(limitsName, file.limits),
@@ -60,5 +60,5 @@ export async function checkNodeFile(
     if (tls) await attempt(['alerting', 'alertmanagers', `${index}`, 'tls_config'], () => settingChecks.checkTls(tls));
   }
   await attempt(['rule_files'], () => demandRoomFor(Object.values(documents).flatMap((each) => each ?? [])));
-  return { documents, alerting, backup, bucket, declined, mistake, warnings };
+  return { documents, alerting, scraping, backup, bucket, declined, mistake, warnings };
 }

@@ -5,15 +5,15 @@
 // It then removes no limits, and reports the mistake like a reload.
 import type { Problem } from '../../api/index.ts';
 import { type ErrorCode, hasCode, secondMs } from '../../base/index.ts';
-import type { Clock, Log, SettingChecks } from '../../ports/index.ts';
+import type { Clock, Log, OperatorFiles, SettingChecks } from '../../ports/index.ts';
 import type { DocumentService } from '../documents/document-service.ts';
 import { type MetricFamily, single } from '../metrics/registry.ts';
 import type { CheckedFile, FileChecks } from './checked-file.ts';
 import { EndedSections } from './ended-sections.ts';
-import type { FileSurroundings, NodeFile } from './node-file.ts';
+import type { NodeFile, ScrapingReader } from './node-file.ts';
 import { openWatchedFile, type WatchedFile } from '../watched-file.ts';
 
-export interface ConfigurationPorts extends Omit<FileSurroundings, 'readText'> {
+export interface ConfigurationPorts extends Omit<OperatorFiles, 'readText'> {
   readonly clock: Clock;
   readonly log: Log;
   readonly readText: (path: string, code: ErrorCode) => string;
@@ -23,6 +23,7 @@ export interface ConfigurationPorts extends Omit<FileSurroundings, 'readText'> {
 export interface ConfigurationOptions extends Pick<FileChecks, 'readRuleFiles'> {
   /** Undefined: the node has no file, which counts as a file without sections. */
   readonly path: string | undefined;
+  readonly isScraping?: boolean;
   readonly documents: DocumentService;
   /** Applies the sections that stay on this node. If it rejects, it must have changed nothing. */
   apply(file: CheckedFile): Promise<void>;
@@ -36,6 +37,7 @@ export const awayMsMax = 20 * secondMs;
 const noFile: CheckedFile = {
   documents: { global: undefined, limits: undefined, rules: undefined },
   alerting: undefined,
+  scraping: undefined,
   backup: undefined,
   bucket: undefined,
   declined: [],
@@ -51,6 +53,12 @@ export const loadNodeFile = async () => ({
   ...(await import('./checked-file.ts')),
   ...(await import('./vanished-rules.ts')),
 });
+
+/** Nor does a node that does not scrape load this. */
+export async function loadScrapingReader({ checkTls }: SettingChecks): Promise<ScrapingReader> {
+  const { scrapingAt } = await import('../../scrape/settings/index.ts');
+  return (file, path, files) => scrapingAt(file, path, { ...files, checkTls });
+}
 
 export class NodeConfiguration {
   readonly #ports: ConfigurationPorts;
@@ -77,15 +85,20 @@ export class NodeConfiguration {
     const { path, followLimits } = this.#options;
     if (path === undefined) return this.#apply(noFile);
     const { parseNodeFile } = await loadNodeFile();
+    const readScraping = this.#options.isScraping ? await loadScrapingReader(this.#ports.settingChecks) : undefined;
     const watched = openWatchedFile({
       clock,
       parse: (watch) =>
-        parseNodeFile(path, {
-          variable,
-          readText: (named) => watch(() => readText(named, 'CONFIG_FILE')),
-          findFiles: (pattern, folder) =>
-            JSON.parse(watch(() => JSON.stringify(findFiles(pattern, folder)))) as string[],
-        }),
+        parseNodeFile(
+          path,
+          {
+            variable,
+            readText: (named) => watch(() => readText(named, 'CONFIG_FILE')),
+            findFiles: (pattern, folder) =>
+              JSON.parse(watch(() => JSON.stringify(findFiles(pattern, folder)))) as string[],
+          },
+          readScraping,
+        ),
       isLasting: (error) => hasCode(error, 'RULES_INVALID', 'CONFIG_FILE'),
       onMistake: (fields) => {
         this.#refusal = fields.reason;
@@ -188,6 +201,10 @@ export class NodeConfiguration {
     }
     for (const warning of warnings)
       problems.push({ level: 'warning', what: `A setting has no effect: ${warning}.`, remedy: 'Correct the file.' });
+    if (this.#options.isScraping && this.#inForce && !this.#inForce.scraping?.jobs.length) {
+      const remedy = `Add scrape_configs to ${this.#options.path ?? 'a file, and name it in --config-file'}.`;
+      problems.push({ level: 'warning', what: 'This node has --scrape=on, but no job.', remedy });
+    }
     if (!given.rules && documents.hasRulesFromOwnFiles(given.global === undefined)) {
       problems.push({
         level: 'warning',

@@ -1,16 +1,16 @@
 // Reads the file of --config-file, and the files that it names. It may be the file of a Prometheus, with a further section `timbala`.
 import * as z from 'zod';
 import { type BackupSettings, usualKeepRule } from '../../backup/index.ts';
-import { dayMs, errorText, hourMs, minuteMs, type TimbalaError } from '../../base/index.ts';
+import { beside, dayMs, errorText, hourMs, minuteMs, type TimbalaError } from '../../base/index.ts';
 import { limitsAt } from '../../limits/index.ts';
-import type { ObjectPlace } from '../../ports/index.ts';
+import type { ObjectPlace, OperatorFiles } from '../../ports/index.ts';
 import type { RuleFileText } from '../../rules/index.ts';
 import { type AlertingSettings, alertingAt, globalAt } from '../../rules/settings/index.ts';
+import type { ScrapeSettings } from '../../scrape/settings/index.ts';
 import type { BucketSection } from '../bucket/service.ts';
 import { parseDurationMs } from '../options.ts';
 import { ConfigFile, list, section } from '../../documents/yaml/index.ts';
-import { misnamedSectionIn, ownSections, readSections } from './section-names.ts';
-import { beside } from '../watched-file.ts';
+import { misnamedSectionIn, ownSections, readSections, scrapeSections } from './section-names.ts';
 
 export interface NodeFile {
   /** The document `global`; empty if nothing is set. Each of these four is undefined if the file lacks its section. */
@@ -19,6 +19,8 @@ export interface NodeFile {
   readonly limits: string | undefined;
   readonly ruleFiles: readonly RuleFileText[] | undefined;
   readonly alerting: AlertingSettings | undefined;
+  /** Undefined: this node does not scrape. */
+  readonly scraping: ScrapeSettings | undefined;
   /** Undefined: this node makes no backups. */
   readonly backup: BackupSettings | undefined;
   /** Undefined: all parts stay on the disk. */
@@ -87,15 +89,13 @@ const fileSchema = z.looseObject(
 
 const unread = 'only the first YAML document of the file is read; remove the --- above this section';
 
-/** What a configuration file may refer to. */
-export interface FileSurroundings {
-  readText(path: string): string;
-  findFiles(pattern: string, folder: string): string[];
-  variable(name: string): string | undefined;
-}
+/** Reads the jobs, which count only with --scrape=on. */
+export type ScrapingReader = (file: ConfigFile, path: string, files: OperatorFiles) => ScrapeSettings;
 
 /** Throws CONFIG_FILE, which names the line. The rule files are read, but not parsed. */
-export function parseNodeFile(path: string, { readText, findFiles, variable }: FileSurroundings): NodeFile {
+export function parseNodeFile(path: string, files: OperatorFiles, readScraping?: ScrapingReader): NodeFile {
+  const { readText, findFiles, variable } = files;
+  const known = readScraping ? [...readSections, ...scrapeSections] : readSections;
   const [file, ...later] = ConfigFile.each(readText(path), path, 'CONFIG_FILE');
   const parsed = fileSchema.safeParse(file.content || {});
   if (!parsed.success) {
@@ -131,16 +131,17 @@ export function parseNodeFile(path: string, { readText, findFiles, variable }: F
     limits: timbala?.limits === undefined ? undefined : limitsAt(file, ['timbala', 'limits']),
     ruleFiles: patterns === undefined ? undefined : ruleFiles,
     alerting: alerting === undefined ? undefined : alertingAt(file, (other) => readText(beside(path, other))),
+    scraping: readScraping?.(file, path, files),
     backup: backup ? settingsOf(backup, path) : undefined,
     bucket: bucket ? { place: placeOf(bucket, path), afterMs: bucket.after ?? 64 * dayMs } : undefined,
-    ignored: Object.keys(others),
+    ignored: Object.keys(others).filter((name) => !known.includes(name)),
     declined: ['timbala.backup', 'timbala.bucket', 'alerting'].filter((name) => file.saysNull(name.split('.'))),
     rulePatterns: named,
     mistake: file.content
-      ? misnamedSectionIn(file)
+      ? misnamedSectionIn(file, known)
       : file.mistake([], 'the file is empty; if it should have no settings, write {} into it'),
     warnings: later.flatMap((other) =>
-      readSections
+      known
         .filter((name) => other.valueAt([name]) !== undefined)
         .map((name) => errorText(other.mistake([name], unread))),
     ),

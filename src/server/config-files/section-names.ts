@@ -4,22 +4,23 @@ import { editDistance, type TimbalaError } from '../../base/index.ts';
 import type { ConfigFile } from '../../documents/yaml/index.ts';
 
 export const readSections = ['timbala', 'global', 'rule_files', 'alerting'];
+export const scrapeSections = ['scrape_configs', 'scrape_config_files'];
 /** Those below `timbala`. */
 export const ownSections = ['backup', 'bucket', 'limits'];
 
 const keysOf = (value: unknown): string[] => (typeof value === 'object' && value !== null ? Object.keys(value) : []);
 
-/** The first such section. */
-export function misnamedSectionIn(file: ConfigFile): TimbalaError | undefined {
+/** The first such section. `read`: those that this node reads. */
+export function misnamedSectionIn(file: ConfigFile, read: readonly string[]): TimbalaError | undefined {
   const names = keysOf(file.content);
   for (const name of names) {
     const inner = keysOf(file.valueAt([name]));
     if (inner.includes('timbala')) return file.mistake([name, 'timbala'], 'belongs at the top; remove its indentation');
-    if (readSections.includes(name)) continue;
+    if (read.includes(name)) continue;
     // Two is the distance of swapped letters. Sections such as x-timbala hold anchors for the real one.
     const isNear = (known: string): boolean =>
       !/^(?:x-|[._])/.test(name) && editDistance(name.toLowerCase(), known) <= 2;
-    const near = [...readSections, ...ownSections].find(isNear);
+    const near = [...read, ...ownSections].find(isNear);
     const hasOwnSections = !names.includes('timbala') && inner.some((each) => ownSections.includes(each));
     const meant = near ?? (hasOwnSections ? 'timbala' : undefined);
     if (meant === undefined) continue;

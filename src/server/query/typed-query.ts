@@ -7,6 +7,12 @@ import { labelsBytes, tooLarge } from '../../rules/size/index.ts';
 
 export type TypedQuery = Omit<RuleQuery, 'admit'>;
 
+/** For a closed range. A selector that names a replica label gets each series as it is stored, and not those of several servers as one. */
+export function storedSamplesQuery(labels: Labels, fromMs: number, toMs: number): TypedQuery {
+  const matchers = labels.entries().map(([name, value]) => `${JSON.stringify(name)}=${JSON.stringify(value)}`);
+  return { text: `{${[...matchers, '__replica__=~".*"'].join()}}[${Math.max(1, toMs - fromMs + 1)}ms]`, timeMs: toMs };
+}
+
 /** Samples in a form that crosses threads quickly. */
 export interface PackedSamples {
   readonly kind: QueryValue['kind'];

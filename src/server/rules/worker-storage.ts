@@ -1,6 +1,5 @@
 // A tenant's storage as the rules worker reaches it: through the main thread's query workers and its queue of writes.
 import { type RpcPeer, TimbalaError } from '../../base/index.ts';
-import type { Labels } from '../../model/index.ts';
 import {
   notAVector,
   type RuleQuery,
@@ -9,15 +8,9 @@ import {
   type RuleStorage,
   type SampleSearch,
 } from '../../rules/index.ts';
-import { type TypedResult, unpackSamples } from '../query/typed-query.ts';
+import { storedSamplesQuery, type TypedResult, unpackSamples } from '../query/typed-query.ts';
 import type { BodyEncoder } from '../write/typed-append.ts';
 import type { RulesListener } from './protocol.ts';
-
-/** A selector that names a replica label gets each series as it is stored, and not those of several servers as one. */
-const selectorOf = (labels: Labels): string => {
-  const matchers = labels.entries().map(([name, value]) => `${JSON.stringify(name)}=${JSON.stringify(value)}`);
-  return `{${[...matchers, '__replica__=~".*"'].join()}}`;
-};
 
 export class WorkerStorage implements RuleStorage {
   readonly #main: RpcPeer<RulesListener>;
@@ -54,8 +47,7 @@ export class WorkerStorage implements RuleStorage {
 
   async read(searches: readonly SampleSearch[]): Promise<RuleSample[][]> {
     const queries = searches.map(({ labels, fromMs, toMs, admit }) => ({
-      text: `${selectorOf(labels)}[${Math.max(1, toMs - fromMs + 1)}ms]`,
-      timeMs: toMs,
+      ...storedSamplesQuery(labels, fromMs, toMs),
       admit,
     }));
     return (await this.#results(queries)).map((result, index) => {

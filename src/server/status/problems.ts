@@ -26,6 +26,7 @@ export interface ProblemSources {
   readonly openPort: OpenPort | undefined;
   readonly configProblems?: readonly Problem[];
   readonly ruleProblems?: readonly Problem[];
+  readonly scrapeProblems?: readonly Problem[];
   readonly limitProblems?: readonly Problem[];
 }
 
@@ -50,6 +51,7 @@ export function problemsOf(sources: ProblemSources): Problem[] {
     ),
     ...(sources.configProblems ?? []),
     ...(sources.ruleProblems ?? []),
+    ...(sources.scrapeProblems ?? []),
     ...access(sources),
     ...pairs(sources),
   ];

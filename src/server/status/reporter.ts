@@ -21,6 +21,7 @@ import { threadFamilies } from '../metrics/thread-metrics.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { RetentionService } from '../limits/retention-service.ts';
 import type { RuleService } from '../rules/service.ts';
+import type { ScrapeService } from '../scrape/service.ts';
 import type { CompactorReports } from '../storage/compactor-reports.ts';
 import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
 import { nodeStatusPage } from './node-status.ts';
@@ -49,6 +50,7 @@ export interface ReporterSources {
   readonly queries: QueryPool;
   readonly configuration: NodeConfiguration;
   readonly rules: RuleService;
+  readonly scraping: ScrapeService;
   readonly retention: RetentionService;
   readonly series: SeriesService;
   readonly writeRoom: BodyRoom;
@@ -72,11 +74,12 @@ export class NodeReporter {
   /** Leaves out threads that do not answer: metrics must be available especially when something is wrong. */
   async collect(): Promise<MetricFamily[]> {
     const { clock, compactorReports, queries, writeRoom, usage, condition } = this.#sources;
-    const [cluster, ingester, compactor, ofRules, ofSeries, threads] = await Promise.all([
+    const [cluster, ingester, compactor, ofRules, ofScraping, ofSeries, threads] = await Promise.all([
       condition().member?.collect(),
       this.#ingesterStatus().catch(() => undefined),
       compactorReports.latest().catch((): CompactorReport | undefined => undefined),
       this.#sources.rules.metrics().catch(() => []),
+      this.#sources.scraping.metrics().catch(() => []),
       this.#sources.series.metrics().catch(() => []),
       this.#sources.threads.usage(),
     ]);
@@ -106,6 +109,7 @@ export class NodeReporter {
       ...ofBucket,
       ...this.#sources.configuration.metrics(),
       ...ofRules,
+      ...ofScraping,
     ];
   }
 
@@ -150,11 +154,12 @@ export class NodeReporter {
   /** If a thread does not answer, the page shows this as a problem. `tenants`: those whose metrics it may name. */
   async nodeStatus(tenants: Tenants): Promise<NodeStatusPage> {
     const { config, facts, plan, startMs, clock, queries, writeRoom, usage, condition } = this.#sources;
-    const [storage, ingester, cluster, ruleProblems, limitProblems] = await Promise.all([
+    const [storage, ingester, cluster, ruleProblems, scrapeProblems, limitProblems] = await Promise.all([
       this.storageStatus().catch(() => undefined),
       this.#ingesterStatus().catch(() => undefined),
       condition().member?.status(),
       this.#sources.rules.problems(tenants === 'all'),
+      tenants === 'all' ? this.#sources.scraping.problems().catch(() => []) : [],
       this.#sources.series.problems(tenants).catch(() => []),
     ]);
     const { isReady, member, replay, openPort } = condition();
@@ -183,6 +188,7 @@ export class NodeReporter {
         openPort,
         configProblems: this.#sources.configuration.problems(),
         ruleProblems,
+        scrapeProblems,
         limitProblems: [...limitProblems, ...this.#sources.retention.problems()],
       }),
       plan,

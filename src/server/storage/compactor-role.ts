@@ -21,6 +21,7 @@ export async function startCompactorRole(role: RoleContext): Promise<void> {
       const saved = new StateFiles(ports.disk, role.fail, '.').load(documentsStateName);
       return saved ? writtenNamesIn(saved) : [];
     },
+    isScraping: start.memory.scrapeBytesMax > 0,
     retention: start.retention,
     memory: start.memory,
     ingesters: [present(role.channels['ingester'], 'channel to the ingester')],
@@ -39,6 +40,7 @@ export async function startCompactorRole(role: RoleContext): Promise<void> {
     wantRetention: (wanted) => compactor.wantRetention(wanted),
     cleanDeleted: () => compactor.cleanDeleted(),
     allowTenants: () => compactor.allowTenants(),
+    limitPresent: (timeMs) => compactor.limitPresent(timeMs),
     setBucket: (settings) => compactor.moves.configure(settings),
     bucketStores: () => compactor.moves.stores(),
     giveUpStore: ({ store, members }) => compactor.moves.giveUp(store, members),

@@ -85,6 +85,8 @@ export type CompactorHandlers = {
   readonly cleanDeleted: (argument: undefined) => Promise<void>;
   /** Resolves when earlier releases refuse the directory. */
   readonly allowTenants: (argument: undefined) => Promise<void>;
+  /** See Expiry.limitPresent. */
+  readonly limitPresent: (timeMs: number) => void;
   /** This and the next two: see MoveWork. */
   readonly setBucket: (settings: BucketSettings | undefined) => void;
   readonly bucketStores: (argument: undefined) => Promise<StoreInBucket[]>;

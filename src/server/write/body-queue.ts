@@ -3,6 +3,7 @@
 import type { WriteBody, WriteQueue, WriteResult } from '../../api/index.ts';
 import { type Span, TimbalaError } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
+import type { WriteRejection } from '../../storage/index.ts';
 import { BodyBuffers } from './body-buffers.ts';
 import { BodyRoom } from '../body-room.ts';
 import { writeQueueBytesMax } from '../bounds.ts';
@@ -25,16 +26,21 @@ export abstract class BodyQueue implements WriteQueue {
 
   /** Stores a body of remote write that the node has made itself. Resolves to the reason if samples were refused. */
   async append(body: Uint8Array, tenant?: string): Promise<string | undefined> {
+    const first = (await this.appendFor(undefined, body, tenant)).find(({ reason }) => reason !== 'DROPPED');
+    return first && `${first.reason}: ${first.text}`;
+  }
+
+  /** The same for samples that came from outside, with all rejections. */
+  async appendFor(sender: WriteBody['sender'], body: Uint8Array, tenant?: string): Promise<readonly WriteRejection[]> {
     const held = this.room.enter(body.length);
     const buffer = this.takeBuffer(body.length);
     try {
       held.take(body.length);
       new Uint8Array(buffer).set(body);
-      const result = await this.write({ buffer, lengthBytes: body.length, tenant });
+      const result = await this.write({ buffer, lengthBytes: body.length, tenant, sender });
       if ('errorCode' in result)
         throw new TimbalaError(result.errorCode, result.errorMessage.replace(`${result.errorCode}: `, ''));
-      const first = result.outcome.rejections.find(({ reason }) => reason !== 'DROPPED');
-      return first && `${first.reason}: ${first.text}`;
+      return result.outcome.rejections;
     } finally {
       this.giveBuffer(buffer);
       held.release();

@@ -4,9 +4,10 @@
 import { gunzipSync } from 'node:zlib';
 import type { OtlpBody, TextBody, TranslatedWrites, WriteBody } from '../../api/index.ts';
 import { hasCode, mib, RpcPeer, TimbalaError } from '../../base/index.ts';
+import { scrapeKeyBytes } from '../../wasm/index.ts';
 import { LabelCache, protobufOfJson, translateOtlp } from '../../wire/otlp/index.ts';
 import type { OtlpSettings, WriteVersion } from '../../wire/index.ts';
-import { translateText } from '../../wire/text/index.ts';
+import { KnownTexts, translateText } from '../../wire/text/index.ts';
 import type { RoleContext } from '../role.ts';
 
 export interface OtlpStart {
@@ -16,6 +17,7 @@ export interface OtlpStart {
   /** Limit for its translation. */
   readonly translationBytesMax: number;
   readonly settings: OtlpSettings;
+  readonly scrapeModule: WebAssembly.Module;
 }
 
 export type UntranslatedBody = OtlpBody | TextBody;
@@ -24,8 +26,11 @@ export type OtlpHandlers = {
   readonly translate: (body: UntranslatedBody) => Promise<TranslatedWrites>;
 };
 
-export async function startOtlpRole({ start, channel }: RoleContext): Promise<void> {
-  const { requestBytesMax, translationBytesMax, settings } = start as OtlpStart;
+export async function startOtlpRole({ start, channel, ports }: RoleContext): Promise<void> {
+  const { requestBytesMax, translationBytesMax, settings, scrapeModule } = start as OtlpStart;
+  const key = new Uint8Array(scrapeKeyBytes);
+  ports.random.fill(key);
+  const texts = new KnownTexts(scrapeModule, key, requestBytesMax);
   const labels = new LabelCache(requestBytesMax, settings);
   const translate = async (body: UntranslatedBody): Promise<TranslatedWrites> => {
     const { buffer, lengthBytes, encoding, isCompressed } = body;
@@ -33,7 +38,8 @@ export async function startOtlpRole({ start, channel }: RoleContext): Promise<vo
     if (lengthBytes > requestBytesMax) throw tooLarge(requestBytesMax);
     const request = isCompressed ? decompress(sent, requestBytesMax) : sent;
     if (body.encoding === 'text') {
-      const { bodies, samplesCount } = await translateText(request, body.terms, translationBytesMax);
+      const { bodies, samplesCount } =
+        texts.translate(request, body.terms) ?? (await translateText(request, body.terms, translationBytesMax));
       return { bodies: bodies.map((each) => share(each, 1)), pointsCount: samplesCount, refusals: [] };
     }
     const message = encoding === 'json' ? protobufOfJson(request) : request;

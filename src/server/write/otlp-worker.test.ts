@@ -3,17 +3,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as tick } from 'node:timers/promises';
 import { SimClock } from '../../../sim/clock.ts';
+import { SimRandom } from '../../../sim/random.ts';
 import type { OtlpBody, TranslatedWrites } from '../../api/index.ts';
 import { hourMs, kib, minuteMs } from '../../base/index.ts';
 import type { WorkerHandle, Workers } from '../../ports/index.ts';
+import { loadTestModule } from '../../wasm/test-modules.ts';
 import { usualOtlpSettings } from '../../wire/index.ts';
 import { atMs, attributesOf, otlpJson } from '../../wire/otlp/test-requests.ts';
 import { InlineWorkers } from '../inline-workers.ts';
 import { OtlpWorker } from './otlp-worker.ts';
 import type { ThreadPorts } from '../role.ts';
 
-/** The role uses none of the ports. */
-const inline = new InlineWorkers({} as ThreadPorts);
+/** The role uses no other port. */
+const inline = new InlineWorkers({ random: new SimRandom(1) } as unknown as ThreadPorts);
 const clock = new SimClock(0);
 const started: WorkerHandle[] = [];
 const workers: Workers = {
@@ -39,6 +41,7 @@ test('requests wait while earlier translations use too much memory', async () =>
     logLevel: 'warn',
     requestBytesMax: 64 * kib,
     settings: usualOtlpSettings,
+    scrapeModule: loadTestModule('scrape'),
   });
   const writing: (() => void)[] = [];
   const write = ({ pointsCount }: TranslatedWrites): Promise<number> =>
@@ -63,6 +66,7 @@ test('a request over the limit is refused, whether compressed or not', async () 
     logLevel: 'warn',
     requestBytesMax: 64 * kib,
     settings: usualOtlpSettings,
+    scrapeModule: loadTestModule('scrape'),
   });
   await assert.rejects(
     otlp.translate(bodyOf(65 * kib), async () => undefined),
@@ -76,6 +80,7 @@ test('if the worker dies, its request fails and the next request starts another 
     logLevel: 'warn',
     requestBytesMax: 64 * kib,
     settings: usualOtlpSettings,
+    scrapeModule: loadTestModule('scrape'),
   });
   const countPoints = async ({ pointsCount }: TranslatedWrites): Promise<number> => pointsCount;
   started.length = 0;
@@ -93,6 +98,7 @@ test('the worker ends after an hour without a request', async () => {
     logLevel: 'warn',
     requestBytesMax: 64 * kib,
     settings: usualOtlpSettings,
+    scrapeModule: loadTestModule('scrape'),
   });
   started.length = 0;
   const startedCounts: number[] = [];

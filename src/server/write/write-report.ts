@@ -32,7 +32,7 @@ export class WriteReport implements WriteObserver {
     this.#metrics = metrics;
   }
 
-  skipped(request: HttpRequest, rejections: readonly WriteRejection[]): void {
+  skipped(request: Parameters<typeof summarizeSender>[0], rejections: readonly WriteRejection[]): void {
     for (const { reason, cause, text, samplesCount } of rejections) {
       this.#metrics.countRejectedSamples(reason, samplesCount);
       // The operator has asked for that.

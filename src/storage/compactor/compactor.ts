@@ -72,6 +72,8 @@ export interface CompactorOptions extends StoragePorts {
   readonly isReplica?: boolean;
   /** The metrics that rules write or have written. Their samples do not show that time has passed. */
   readonly ruleNames?: () => readonly string[];
+  /** Nor do scraped samples, until `limitPresent` is called. */
+  readonly isScraping?: boolean;
   readonly memory?: Partial<CompactorMemory>;
   /** Leads to a `WriterPool`. Without one, the compactor writes all parts itself. */
   readonly pool?: PoolConnection | undefined;
@@ -220,6 +222,12 @@ export class Compactor {
     return this.#whileOpen(() => withReserve(this.#options.disk, () => this.#manifest.allowTenants()));
   }
 
+  limitPresent(timeMs: number): void {
+    if (!this.#expiry.limitPresent(timeMs)) return;
+    this.#catalog.publish(this.#catalogContent(), []);
+    this.#tellPolicy();
+  }
+
   serve(reader: Channel): () => void {
     return this.#catalog.serve(reader, (partId) => this.#checks.suspect(partId));
   }
@@ -254,10 +262,12 @@ export class Compactor {
     this.#expiry.lookAt(edit.add ?? []);
     this.#catalog.publish(this.#catalogContent(), edit.remove ?? []);
     const hasOtherLimit = edit.sizeHorizonMs !== undefined || storedUntilMs !== this.#expiry.limit.storedUntilMs;
-    if (edit.addTombstones || edit.removeTombstones || hasOtherLimit) {
-      const policy: Policy = this.#catalog.current;
-      for (const ingester of this.#ingesters) ingester.notify('policy', policy);
-    }
+    if (edit.addTombstones || edit.removeTombstones || hasOtherLimit) this.#tellPolicy();
+  }
+
+  #tellPolicy(): void {
+    const policy: Policy = this.#catalog.current;
+    for (const ingester of this.#ingesters) ingester.notify('policy', policy);
   }
 
   // ---- flush ----

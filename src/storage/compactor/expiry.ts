@@ -44,6 +44,7 @@ export interface ExpiryOptions {
   /** True in a cluster, which decides about retention. The size limit is then only a request. */
   readonly isReplica?: boolean;
   readonly ruleNames?: () => readonly string[];
+  readonly isScraping?: boolean;
   /** Monotonic time at which this process wrote a part; undefined for parts of earlier runs. */
   readonly installedMs: (partId: number) => number | undefined;
   /** The directory was empty at this start. */
@@ -82,12 +83,15 @@ export class Expiry {
   #told: PastRetention | undefined;
   /** Ids of the cluster's deletes. They are kept, however old their range is. */
   #inForce: ReadonlySet<string> = new Set();
+  /** Undefined while a node that scrapes has not heard the time from its targets. */
+  #presentMsMax: number | undefined;
   #wishMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ExpiryOptions, state: ManifestState, kernel: PagesKernel) {
     const { disk, clock, log, onFatal } = options;
     this.#options = options;
     this.#state = state;
+    this.#presentMsMax = options.isScraping ? undefined : Infinity;
     this.#senders = new SendersTime(disk, kernel, log, options.ruleNames);
     this.#files = new StateFiles(disk, onFatal, '.');
     this.#resting = this.#load();
@@ -166,6 +170,13 @@ export class Expiry {
     this.#senders.look(parts, partPath);
   }
 
+  /** Scraped samples have the node's own time. So they count only up to the time of their targets. Returns whether `limit` has changed. */
+  limitPresent(timeMs: number): boolean {
+    const beforeMs = this.#storedUntilMs;
+    this.#presentMsMax = timeMs;
+    return beforeMs !== this.#storedUntilMs;
+  }
+
   /** The limit that the ingester and the readers apply. */
   get limit(): AgeLimit {
     const { retention, isReplica } = this.#options;
@@ -176,7 +187,7 @@ export class Expiry {
 
   get #storedUntilMs(): number | undefined {
     const { newestMs } = this.#senders;
-    return newestMs === undefined ? undefined : newestMs + headLagMs;
+    return newestMs === undefined ? undefined : Math.min(newestMs, this.#presentMsMax ?? Infinity) + headLagMs;
   }
 
   /** Samples before this are past retention. */
@@ -272,7 +283,9 @@ export class Expiry {
       const followedMs = Math.min(this.#wishMs, this.#told.bySizeMs);
       this.#wishMs = Math.max(followedMs, sizeFloorMs(this.#input(), this.#state.sizeHorizonMs));
     }
-    return { sizeFloorMs: this.#wishMs, storedUntilMs: this.#storedUntilMs, removableMs: this.removableMs };
+    // The cluster never takes this time back.
+    const storedUntilMs = this.#presentMsMax === undefined ? undefined : this.#storedUntilMs;
+    return { sizeFloorMs: this.#wishMs, storedUntilMs, removableMs: this.removableMs };
   }
 
   #input(): RetentionInput {

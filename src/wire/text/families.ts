@@ -17,13 +17,13 @@ const namesCharactersMax = 4096 * kib;
 export class Families {
   /** True if the text has described a metric, as programs do. */
   hasAny = false;
-  readonly #samples: SampleSender;
+  readonly #samples: Pick<SampleSender, 'describe'>;
   #last: MetricMetadata | undefined;
   /** `le` or `quantile`, by the name of the series that have this label. */
   readonly #boundLabels = new Map<string, string>();
   #namesCharacters = 0;
 
-  constructor(samples: SampleSender) {
+  constructor(samples: Pick<SampleSender, 'describe'>) {
     this.#samples = samples;
   }
 
@@ -69,7 +69,7 @@ export class Families {
 }
 
 /** As Go's %g, with ".0" after a whole number. Any text that is not a number stays. */
-function boundText(text: string): string {
+export function boundText(text: string): string {
   const value = /\s/.test(text) ? Number.NaN : numberOf(text);
   if (Number.isNaN(value)) {
     if (/^nan$/i.test(text)) return 'NaN';

@@ -114,7 +114,7 @@ export class SampleSender {
 
   /** A series that the caller keeps itself. Throws TextProblem. */
   newSeries(read: TextLabels): ImportedSeries {
-    const labels = this.#checkedLabels(read);
+    const labels = checkedLabels(read, this.#options);
     return new ImportedSeries(
       encodeLabelFields(labels.entries()),
       this.#seriesCount++ < namedMax ? labels.toString() : '',
@@ -126,30 +126,6 @@ export class SampleSender {
     this.#known.clear();
     this.#knownBytes = 0;
     this.#last = undefined;
-  }
-
-  #checkedLabels(read: TextLabels): Labels {
-    const names = new Set(read.map(([name]) => name));
-    if (names.size < read.length) throw new TextProblem('a label is there twice');
-    if (names.has('')) throw new TextProblem('a label has no name');
-    const { labels: added, replacesLabels } = this.#options;
-    const labels = Labels.of(replacesLabels ? [...read, ...added] : [...added, ...read]);
-    if (labels.metricName === '') {
-      throw new TextProblem('a series has no metric name', `name it: --label=${metricNameLabel}=METRIC`);
-    }
-    const refuse = (what: string): TextProblem => new TextProblem(`${what}, more than a node stores`);
-    if (labels.size > limits.labels) throw refuse(`a series has ${labels.size} labels`);
-    let allBytes = 0;
-    for (const [name, value] of labels.entries()) {
-      if (!name.isWellFormed() || !value.isWellFormed())
-        throw new TextProblem(`the label ${shortened(name)} is not valid Unicode`);
-      const [nameBytes, valueBytes] = [Buffer.byteLength(name), Buffer.byteLength(value)];
-      if (nameBytes > limits.nameBytes) throw refuse(`the name of a label has ${nameBytes} bytes`);
-      if (valueBytes > limits.valueBytes) throw refuse(`the label ${shortened(name)} has ${valueBytes} bytes`);
-      allBytes += nameBytes + valueBytes + limits.bytesPerLabel;
-    }
-    if (allBytes > limits.allBytes) throw refuse(`the labels of a series have ${allBytes} bytes`);
-    return labels;
   }
 
   /** `value` must not be a NaN, because a number may lose its bits. */
@@ -268,4 +244,31 @@ export class SampleSender {
     this.#metadata.clear();
     await this.#options.send(wrapSnappy(message));
   }
+}
+
+/** Throws TextProblem. */
+export function checkedLabels(
+  read: TextLabels,
+  { labels: added, replacesLabels }: Pick<SendingOptions, 'labels' | 'replacesLabels'>,
+): Labels {
+  const names = new Set(read.map(([name]) => name));
+  if (names.size < read.length) throw new TextProblem('a label is there twice');
+  if (names.has('')) throw new TextProblem('a label has no name');
+  const labels = Labels.of(replacesLabels ? [...read, ...added] : [...added, ...read]);
+  if (labels.metricName === '') {
+    throw new TextProblem('a series has no metric name', `name it: --label=${metricNameLabel}=METRIC`);
+  }
+  const refuse = (what: string): TextProblem => new TextProblem(`${what}, more than a node stores`);
+  if (labels.size > limits.labels) throw refuse(`a series has ${labels.size} labels`);
+  let allBytes = 0;
+  for (const [name, value] of labels.entries()) {
+    if (!name.isWellFormed() || !value.isWellFormed())
+      throw new TextProblem(`the label ${shortened(name)} is not valid Unicode`);
+    const [nameBytes, valueBytes] = [Buffer.byteLength(name), Buffer.byteLength(value)];
+    if (nameBytes > limits.nameBytes) throw refuse(`the name of a label has ${nameBytes} bytes`);
+    if (valueBytes > limits.valueBytes) throw refuse(`the label ${shortened(name)} has ${valueBytes} bytes`);
+    allBytes += nameBytes + valueBytes + limits.bytesPerLabel;
+  }
+  if (allBytes > limits.allBytes) throw refuse(`the labels of a series have ${allBytes} bytes`);
+  return labels;
 }

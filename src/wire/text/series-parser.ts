@@ -18,7 +18,6 @@ const seriesCharactersMax = mib;
 
 const metricName = /[a-zA-Z_:][\w:]*/y;
 const labelName = /[a-zA-Z_]\w*/y;
-const spaces = /[ \t]*/y;
 
 /** The end of the series at the begin of a line. -1 if its braces are not closed. */
 export function seriesEnd(line: string): number {
@@ -49,30 +48,39 @@ export function quoteEnd(line: string, start: number): number {
   return -1;
 }
 
-/** Without `style`, an escape that only Go knows is refused. Throws TextProblem. */
-export function parseSeries(text: string, style: EscapeStyle | undefined): TextLabels {
+/**
+ * Without `style`, an escape that only Go knows is refused. With `scraped`, the grammar is that of Prometheus for this format: `text` needs
+ * no commas, `openmetrics` has no spaces, and neither has the name as a label. Throws TextProblem.
+ */
+export function parseSeries(
+  text: string,
+  style: EscapeStyle | undefined,
+  scraped?: 'text' | 'openmetrics',
+): TextLabels {
   if (text.length > seriesCharactersMax) {
     throw new TextProblem(`a series has ${text.length} characters, more than a node stores`);
   }
   let at = 0;
   const take = (pattern: RegExp): string | undefined => {
     pattern.lastIndex = at;
-    const match = pattern.exec(text)?.[0];
-    at += match?.length ?? 0;
-    return match;
+    return pattern.test(text) ? text.slice(at, (at = pattern.lastIndex)) : undefined;
+  };
+  const skipSpaces = (): void => {
+    if (scraped !== 'openmetrics') while (text[at] === ' ' || text[at] === '\t') at++;
   };
   const takeQuoted = (): string | undefined => {
     const end = text[at] === '"' ? quoteEnd(text, at + 1) : -1;
     if (end < 0) return undefined;
     const inside = text.slice(at + 1, end - 1);
+    if (scraped === 'openmetrics' && inside.includes('\n')) return undefined;
     at = end;
     return unescaped(inside, style);
   };
   const takeSign = (sign: string): boolean => {
-    take(spaces);
+    skipSpaces();
     const isThere = text[at] === sign;
     if (isThere) at++;
-    take(spaces);
+    skipSpaces();
     return isThere;
   };
   const refuse = (expected: string): TextProblem => {
@@ -92,13 +100,15 @@ export function parseSeries(text: string, style: EscapeStyle | undefined): TextL
     const quotedName = takeQuoted();
     const label = quotedName ?? take(labelName);
     if (label === undefined) throw refuse('a label');
-    if (takeSign('=')) {
+    const hasValue = takeSign('=');
+    if (hasValue) {
+      if (scraped && label === metricNameLabel) throw refuse('another label');
       const value = takeQuoted();
       if (value === undefined) throw refuse('a value in quotes');
       pairs.push([label, value]);
     } else if (quotedName !== undefined) pairs.push([metricNameLabel, label]);
     else throw refuse('=');
-    if (!takeSign(',') && text[at] !== '}') throw refuse('a comma or }');
+    if (!takeSign(',') && text[at] !== '}' && !(scraped === 'text' && hasValue)) throw refuse('a comma or }');
   }
   if (at < text.length) throw refuse('the end');
   return pairs;

@@ -1,4 +1,4 @@
-// The hash of a series' raw label bytes. With it, the raw-hash cache recognizes a series without reading its labels. The cache is trusted,
+// The hash of a series' raw label bytes. With it, a cache or a layout recognizes a series without reading its labels. They are trusted,
 // so no sender must be able to construct a collision, whatever it learns from earlier requests. The hash is therefore universal, with a key
 // that is drawn when the process starts.
 //   1. NH (Black, Halevi, Krawczyk, Krovetz and Rogaway, "UMAC", 1999) on words of 32 bits. Words that are four apart are
@@ -7,13 +7,13 @@
 //   2. Multilinear-HM (Lemire and Kaser, "Strongly universal string hashing is fast", 2014) of the sums and the length,
 //      four times with independent keys: 128 bits, each half word strongly universal.
 // The key does not cover inputs longer than hashedBytesMax, so their series are not cached.
-import { maskTableAddress } from './layout.ts';
 
 export const hashedBytesMax: u32 = 4096;
 
 // A key has 4096 + 64 bytes for NH, then nine words of 64 bits for each quarter of the result.
 const outerKeyOffset: usize = 4096 + 64;
 const outerKeyBytes: usize = 72;
+export const rawHashKeyBytes: u32 = <u32>(outerKeyOffset + 4 * outerKeyBytes);
 
 export let hashLow: u64 = 0;
 export let hashHigh: u64 = 0;
@@ -37,8 +37,9 @@ export function hashRaw(source: usize, bytesCount: u32, keyAddress: usize): void
     let left = v128.load(at);
     let right = v128.load(at, 16);
     if (isRest) {
-      left = v128.and(left, v128.load(maskTableAddress + 32 - rest));
-      right = v128.and(right, v128.load(maskTableAddress + 48 - rest));
+      const places = i8x16(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15);
+      left = v128.and(left, i8x16.lt_s(places, i8x16.splat(<i8>rest)));
+      right = v128.and(right, i8x16.lt_s(places, i8x16.splat(<i8>rest - 16)));
     }
     sum0 = i64x2.add(sum0, hashTerm(left, right, key));
     sum1 = i64x2.add(sum1, hashTerm(left, right, key + 32));

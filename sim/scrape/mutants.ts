@@ -1,0 +1,44 @@
+// Planted bugs in scraping. The simulator must catch each, by the promise that it breaks.
+import { runScrapeScenario } from './scenario.ts';
+import type { ScrapePlant } from './site.ts';
+
+export interface ScrapeMutant extends ScrapePlant {
+  readonly sign: RegExp;
+}
+
+export const scrapeMutants: Readonly<Record<string, ScrapeMutant>> = {
+  'the real time as the time of a scrape': {
+    sign: /between slots/,
+    stored: (samples, timeMs) => samples.map((sample) => ({ ...sample, timeMs })),
+  },
+  'a late answer that is kept': {
+    sign: /counter falls/,
+    meddle({ runs }) {
+      for (const { slots } of runs.values()) slots.endOf = () => Infinity;
+    },
+  },
+  'stale markers at a handover': {
+    sign: /handover writes a marker/,
+    meddle({ runs, context: { team, outbox, reader } }) {
+      for (const { target, layout, slots } of runs.values().filter((run) => run.last && team.rankOf(run.target) !== 0))
+        outbox.send(target.tenant, reader.markAll(target, layout, slots.timeOf(slots.from(team.clock.nowMs()))).chunks);
+    },
+  },
+  'a takeover that does not ask storage': {
+    sign: /has no marker/,
+    meddle: ({ context }) => void (context.stored.markersFor = async () => []),
+  },
+  'slots by the own clock of a member': {
+    sign: /counter falls|a slot has/,
+    meddle: ({ context }) => context.team.clock.set(0),
+  },
+};
+
+/** Returns the first violation as text, or undefined if no seed has one. */
+export async function catchScrapeMutant(mutant: ScrapeMutant, seedsMax: number): Promise<string | undefined> {
+  for (let seed = 1; seed <= seedsMax; seed++) {
+    const first = (await runScrapeScenario(seed, mutant)).violations.find((what) => mutant.sign.test(what));
+    if (first) return `seed ${seed}: ${first}`;
+  }
+  return undefined;
+}

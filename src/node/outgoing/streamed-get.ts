@@ -1,0 +1,62 @@
+// StreamingClient.get. It listens to events, because a stream with an iterator would cost more than reading a usual scrape.
+import { errorText, hasCode, hourMs, TimbalaError } from '../../base/index.ts';
+import type { StreamingClient } from '../../ports/index.ts';
+import { proxyFor, through } from './proxies.ts';
+import { startRequest } from './request.ts';
+
+export const streamedGet: StreamingClient['get'] = (url, options, signal, listener) =>
+  new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    const proxy = options.proxy && proxyFor(url, options.proxy, process.env, 'HTTP_NOT_SENT');
+    const sent = startRequest(
+      url,
+      { headers: options.headers, idleMs: hourMs },
+      { tls: options.tls, proxy, isKept: true },
+    );
+    let isAnswered = false;
+    const end = (error: unknown): void => {
+      reject(error);
+      sent.destroy();
+    };
+    const fail = (cause: unknown): void => {
+      // A name with several addresses fails once for each.
+      const reason: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
+      const text = isAnswered ? `the answer broke off: ${errorText(reason)}` : errorText(reason);
+      end(new TimbalaError('HTTP_NOT_SENT', `${text}${through(proxy)}`, { cause }));
+    };
+    const guarded =
+      <Argument>(listen: (argument: Argument) => unknown) =>
+      (argument: Argument): void => {
+        try {
+          listen(argument);
+        } catch (error) {
+          end(error);
+        }
+      };
+    const abort = (): void => end(signal.reason);
+    signal.addEventListener('abort', abort);
+    sent.on('close', () => {
+      signal.removeEventListener('abort', abort);
+      // Node reports no error for an answer that changes the protocol.
+      if (!isAnswered) fail('the connection was closed without an answer');
+    });
+    sent.on('finish', () => !sent.socket?.destroyed && listener.onSent?.());
+    sent.on('error', (error) => {
+      // The server may close an idle connection at the moment in which it is used again.
+      const isRepeated = sent.reusedSocket && !isAnswered && !signal.aborted && hasCode(error, 'ECONNRESET');
+      if (isRepeated) resolve(streamedGet(url, options, signal, listener));
+      else fail(error);
+    });
+    sent.on(
+      'response',
+      guarded((answer) => {
+        isAnswered = true;
+        answer.on('error', fail).on('end', resolve);
+        if (listener.onHead(answer.statusCode ?? 0, (name) => String(answer.headers[name] ?? '')))
+          return answer.on('data', guarded(listener.onData));
+        resolve();
+        return sent.destroy();
+      }),
+    );
+    sent.end();
+  });

@@ -1,0 +1,177 @@
+// What this node tells about its jobs and targets (api/targets.ts). Secrets are masked here, before they leave it. No question causes a
+// scrape.
+import type {
+  MetricFate,
+  ShownDroppedTarget,
+  ShownJob,
+  ShownRelabelStep,
+  ShownTarget,
+  TargetQuestion,
+  TargetReport,
+  TargetRow,
+} from '../api/index.ts';
+import { mib, secondMs } from '../base/index.ts';
+import { defaultTenant, hasTenant, Labels } from '../model/index.ts';
+import { sleep } from '../ports/index.ts';
+import type { ScrapePool } from './pool.ts';
+import { seriesOfMetric } from './reading/series-labels.ts';
+import type { Scraper } from './scraper.ts';
+import { maskedLabels, maskedSettings, maskedUrl } from './settings/index.ts';
+import type { LastScrape, RunContext, TargetRun } from './target-run.ts';
+import type { ScrapeWatch } from './watch.ts';
+
+/** A member sends its report as one message. */
+const charactersMax = 16 * mib;
+const rowsPerPause = 200;
+
+export async function answerQuestion(state: Scraper, question: TargetQuestion): Promise<TargetReport> {
+  const rows: TargetRow[] = [];
+  let characters = 0;
+  for await (const row of rowsOf(state, question)) {
+    if ((characters += row[2].length) > charactersMax)
+      return { rows, warnings: ['the list is cut off; ask for one job or one metric'] };
+    if (rows.push(row) % rowsPerPause === 0) await sleep(state.context.clock, 0);
+  }
+  return { rows, warnings: [] };
+}
+
+async function* rowsOf({ pools, runs, context, watch }: Scraper, question: TargetQuestion): AsyncGenerator<TargetRow> {
+  const { kind, tenants, isOperator, match } = question;
+  const matchers = match ? (await import('../promql/parse/index.ts')).parseSelector(match) : [];
+  for (const [name, pool] of [...pools].filter(([each]) => each === (question.pool || each))) {
+    const isKnown = question.knownPools?.includes(name) ?? false;
+    const visible = [...pool.targets.values()].filter(({ tenant }) => hasTenant(tenants, tenant));
+    if (!isOperator && visible.length === 0) continue;
+    if (kind === 'jobs' || kind === 'dropped' || kind === 'config' || kind === 'steps') {
+      const shown = isKnown ? [] : aboutPool(pool, watch, question);
+      let index = 0;
+      for (const each of shown) yield [`${name}\0${String(index++).padStart(9)}`, 0, JSON.stringify(each)];
+      continue;
+    }
+    for (const { id, labels, isLocal } of visible) {
+      const run = runs.get(id);
+      if (!run || (isKnown && !run.last && !isLocal) || !matchers.every((matcher) => matcher.matchesLabels(labels)))
+        continue;
+      const json = (await aboutTarget(run, context, question)).map((each) => JSON.stringify(each)).join();
+      if (json) yield [`${name}\0${labels.get('instance')}\0${id}`, run.last?.slotMs ?? 0, json];
+    }
+  }
+}
+
+function* aboutPool(
+  pool: ScrapePool,
+  watch: ScrapeWatch,
+  { kind, isOperator, labels = {} }: TargetQuestion,
+): Generator<unknown> {
+  const { job, dropped } = pool;
+  const { name, settings } = job;
+  if (kind === 'jobs') {
+    const forOperator = isOperator && {
+      droppedCount: dropped.length,
+      place: settings.places.job,
+      problems: watch.problemsOf(pool),
+    };
+    yield { name, upCount: 0, downCount: 0, unknownCount: 0, ...forOperator } satisfies ShownJob;
+  } else if (kind === 'dropped') {
+    for (const { found, reason } of isOperator ? dropped.slice(0, settings.keep_dropped_targets || Infinity) : [])
+      yield {
+        discoveredLabels: maskedLabels(job.discoveredLabels(found)),
+        scrapePool: name,
+        reason,
+      } satisfies ShownDroppedTarget;
+  } else if (!isOperator) yield {};
+  else if (kind === 'config') yield { yaml: settings.shownYaml };
+  else {
+    let output: Labels | undefined = Labels.of(labels);
+    const steps = settings.relabel_configs.map((rule, index): ShownRelabelStep => {
+      output &&= job.targetSteps[index]?.(output);
+      const shown = Object.entries(maskedSettings(rule) as object).filter(
+        ([, value]) => value !== 0 && value.length !== 0,
+      );
+      const place = settings.places.relabel_configs[index] ?? '';
+      return {
+        rule: Object.fromEntries(shown),
+        output: maskedLabels(output ?? Labels.empty),
+        keep: output !== undefined,
+        place,
+      };
+    });
+    yield { steps };
+  }
+}
+
+const healthOf = (last: LastScrape | undefined): ShownTarget['health'] =>
+  last ? (last.failure ? 'down' : 'up') : 'unknown';
+
+async function aboutTarget(run: TargetRun, context: RunContext, question: TargetQuestion): Promise<unknown[]> {
+  const { target, last } = run;
+  const { kind, metric = '' } = question;
+  if (kind === 'health') return [[target.job.name, healthOf(last)]];
+  if (kind === 'active') return [shownTarget(run, context)];
+  if (!last) return [];
+  const labels = target.labels.toObject();
+  if (kind === 'metric')
+    return [
+      { scrapePool: target.job.name, labels, ...(await fateOf(run, last, context, question)) } satisfies MetricFate,
+    ];
+  return context.reader.descriptions
+    .metadataOf(last.descriptionKey)
+    .filter((family) => family.metric === (metric || family.metric))
+    .map((family) => ({ target: labels, ...family, ...(metric && { metric: undefined }) }));
+}
+
+function shownTarget({ target, last, slots }: TargetRun, { team }: RunContext): ShownTarget {
+  const { job, tenant } = target;
+  const url = maskedUrl(target.url.href);
+  return {
+    discoveredLabels: maskedLabels(job.discoveredLabels(target.found)),
+    labels: target.labels.toObject(),
+    scrapePool: job.name,
+    scrapeUrl: url,
+    globalUrl: url,
+    lastError: last?.failure ?? '',
+    lastScrape: last ? new Date(slots.timeOf(last.slotMs)).toISOString() : '0001-01-01T00:00:00Z',
+    lastScrapeDuration: (last?.durationMs ?? 0) / secondMs,
+    health: healthOf(last),
+    ...target.times,
+    samplesCount: last?.samplesCount ?? 0,
+    ...(tenant !== defaultTenant && { tenant }),
+    ...(team.self !== '' && { owners: team.ownersOf(target), ...(last && { node: team.self }) }),
+  };
+}
+
+async function fateOf(
+  { target, layout }: TargetRun,
+  { failure, refused }: LastScrape,
+  { outbox, stored }: RunContext,
+  { metric = '', isOperator }: TargetQuestion,
+): Promise<Pick<MetricFate, 'fate' | 'reason'>> {
+  if (failure) return { fate: 'failed', reason: `the scrape has failed: ${failure}` };
+  const { job, tenant } = target;
+  const { keptCount, dropped } = seriesOfMetric(layout, metric);
+  const drops = Array.from(
+    dropped,
+    ([step, count]) =>
+      `${count} series ${isOperator ? job.droppedBy('metric_relabel_configs', step) : 'dropped by metric_relabel_configs'}`,
+  );
+  if (keptCount === 0) {
+    const name = job.renamed.get(metric);
+    if (name && seriesOfMetric(layout, name).keptCount > 0)
+      return { fate: 'renamed', reason: `metric_relabel_configs rename it to ${name}` };
+    return drops.length > 0
+      ? { fate: 'dropped', reason: drops.join('; ') }
+      : { fate: 'absent', reason: 'not in the answer' };
+  }
+  if (outbox.failureOf(tenant))
+    return { fate: 'refused', reason: `its samples wait for storage: ${outbox.failureOf(tenant)}` };
+  // Targets share a write, so its refusals may concern another one.
+  const lackedCount = refused ? keptCount - (await stored.countAt(target, metric, refused.slotMs)) : 0;
+  if (refused && lackedCount > 0) {
+    const example = refused.reasons.find((text) => text.includes(metric)) ?? refused.reasons.join('; ');
+    return {
+      fate: 'refused',
+      reason: `${lackedCount} of ${keptCount} series refused by storage, like this one: ${example}`,
+    };
+  }
+  return { fate: 'stored', reason: [`${keptCount} series stored`, ...drops].join('; ') };
+}

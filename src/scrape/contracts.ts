@@ -1,0 +1,53 @@
+// What scraping needs from its node. The simulator gives it the same.
+import type { Labels } from '../model/index.ts';
+import type { Clock, Hashes, HttpClient, Log, OperatorFiles, Random, StreamingClient } from '../ports/index.ts';
+
+export interface ScrapeStorage {
+  /** Stores a body of remote write. Resolves to an example for each reason for which samples were refused. */
+  append(tenant: string, body: Uint8Array): Promise<readonly string[]>;
+  /** The samples of all series that have these labels, in a closed range, without stale markers. Throws if it should be tried again. */
+  read(
+    tenant: string,
+    labels: Labels,
+    fromMs: number,
+    toMs: number,
+  ): Promise<readonly { labels: Labels; timeMs: number }[]>;
+}
+
+/** A single node is a cluster of one. */
+export interface ScrapeTopology {
+  readonly hash: string;
+  readonly self: string;
+  /** For each of some partitions, all active members in its order. */
+  readonly orders: readonly (readonly string[])[];
+}
+
+export interface ClusterView {
+  /** Undefined if it has the hash that the caller knows. */
+  readonly topology: ScrapeTopology | undefined;
+  /** How far this node's clock is ahead of the members' median. Undefined while it can't tell, and must not scrape. */
+  readonly aheadMs: number | undefined;
+}
+
+export interface ScrapeMembers {
+  view(knownHash: string): Promise<ClusterView>;
+  /** Passes each message to `Scraper.hear` of its member. Any may be lost. */
+  tell(messages: ReadonlyMap<string, string>): void;
+}
+
+export interface ScrapePorts {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly random: Random;
+  readonly hashes: Hashes;
+  readonly files: OperatorFiles;
+  readonly client: HttpClient & StreamingClient;
+  readonly storage: ScrapeStorage;
+  readonly members: ScrapeMembers;
+  readonly kernel: WebAssembly.Module;
+  readonly userAgent: string;
+  /** For layouts, answers, and samples that wait for storage. */
+  readonly memoryBytes: number;
+  /** Retention must not take the present for later than this. Infinite if the targets agree with the clock. */
+  limitPresent(timeMs: number): void;
+}

@@ -1,0 +1,2 @@
+export { Discoveries } from './discoveries.ts';
+export type { TargetSource } from './source.ts';

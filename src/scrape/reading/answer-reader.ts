@@ -1,0 +1,225 @@
+// Makes the samples of one scrape: those of the answer, stale markers, and `up` with its siblings. A scrape is stored whole or not at all.
+import { discardIfLarge, errorText, hashText, mib, secondMs, type Steps } from '../../base/index.ts';
+import { metricNameLabel, schemaMax, schemaMin } from '../../model/index.ts';
+import { ScrapeKernel, scrapeKeyBytes } from '../../wasm/index.ts';
+import { ExposedSamples, readComments, readProtobuf, readTextLines } from '../../wire/exposition/index.ts';
+import { encodeLabelFields } from '../../wire/index.ts';
+import { inQuotes } from '../../wire/text/index.ts';
+import type { ScrapePorts } from '../contracts.ts';
+import type { WorkPacer } from '../pacer.ts';
+import { protocolTypes } from '../settings/index.ts';
+import type { ScrapeTarget } from '../target.ts';
+import { type Description, Descriptions } from './descriptions.ts';
+import type { ScrapeRequest } from './request.ts';
+import { entryOfExposed } from './series-labels.ts';
+
+/** Of an answer before relabeling, unless `sample_limit` is higher. */
+const samplesMaxUsual = 1_000_000;
+/** A kernel's memory never shrinks, so a larger one is not used again. */
+const keptKernelBytesMax = 16 * mib;
+export const noLayout: Uint8Array = new Uint8Array();
+
+export interface ScrapeResult extends ReturnType<ScrapeKernel['finish']> {
+  /** Empty if the target is up. */
+  readonly failure: string;
+  readonly samplesCount: number;
+  readonly descriptionKey: string;
+}
+
+export interface ReadingOrder {
+  readonly request: ScrapeRequest;
+  readonly timeMs: number;
+  readonly layout: Uint8Array;
+  /** Throws if there is no room for the next layout. */
+  admit(layout: Uint8Array): void;
+}
+
+interface Figures {
+  samplesCount: number;
+  keptCount: number;
+  newCount: number;
+  bodyBytes: number;
+}
+
+export class AnswerReader {
+  readonly descriptions: Descriptions;
+  readonly #module: WebAssembly.Module;
+  readonly #pacer: WorkPacer;
+  readonly #key = new Uint8Array(scrapeKeyBytes);
+  /** A second one is needed only while a long answer pauses. */
+  readonly #idle: ScrapeKernel[] = [];
+
+  constructor(
+    { kernel, random, clock }: Pick<ScrapePorts, 'kernel' | 'random' | 'clock'>,
+    pacer: WorkPacer,
+    metadataBytesMax: number,
+  ) {
+    this.#module = kernel;
+    this.#pacer = pacer;
+    this.descriptions = new Descriptions(clock, metadataBytesMax);
+    random.fill(this.#key);
+  }
+
+  #takeKernel(): ScrapeKernel {
+    return this.#idle.pop() ?? new ScrapeKernel(this.#module, this.#key);
+  }
+
+  #giveKernel(kernel: ScrapeKernel): void {
+    if (kernel.memoryBytes <= keptKernelBytesMax && this.#idle.length < 2) this.#idle.push(kernel);
+  }
+
+  /** Never rejects. */
+  async read(order: ReadingOrder): Promise<ScrapeResult> {
+    const { request, timeMs, layout } = order;
+    const figures = { samplesCount: 0, keptCount: 0, newCount: 0, bodyBytes: 0 };
+    try {
+      return await this.#pacer.run(this.#readBody(order, await request.body(), figures), request.signal);
+    } catch (error) {
+      const marked = this.markAll(request.target, layout, timeMs, (kernel) => addReport(kernel, request, 0, figures));
+      return { ...marked, failure: errorText(error), samplesCount: figures.samplesCount, descriptionKey: '' };
+    }
+  }
+
+  /** Stale markers for all series of a layout that `add` gives no sample. */
+  markAll(target: ScrapeTarget, layout: Uint8Array, timeMs: number, add?: (kernel: ScrapeKernel) => void) {
+    const kernel = this.#takeKernel();
+    kernel.load(noLayout, false, () => {});
+    begin(kernel, target, layout, timeMs);
+    add?.(kernel);
+    const result = kernel.finish('kept');
+    this.#giveKernel(kernel);
+    return result;
+  }
+
+  *#readBody({ request, timeMs, layout, admit }: ReadingOrder, body: Buffer, figures: Figures): Steps<ScrapeResult> {
+    const { target } = request;
+    const { sample_limit: sampleLimit, native_histogram_bucket_limit: bucketLimit } = target.job.settings;
+    figures.bodyBytes = body.length;
+    const format = body.length === 0 ? 'text' : formatOf(request);
+    const kernel = this.#takeKernel();
+    try {
+      kernel.load(format === 'protobuf' ? noLayout : body, format === 'openmetrics', request.demand);
+      begin(kernel, target, layout, timeMs);
+      const samples = samplesOf(kernel, target, timeMs);
+      const description = yield* this.#addSamples(samples, body, format, target, figures);
+      if (figures.keptCount - kernel.counts.repeatsCount > (sampleLimit || Infinity))
+        throw new Error(`${figures.keptCount} samples are over the sample_limit of ${sampleLimit}`);
+      if (samples.hasTooManyBuckets)
+        throw new Error(`a histogram is over the native_histogram_bucket_limit of ${bucketLimit}`);
+      addReport(kernel, request, 1, figures);
+      const result = kernel.finish('marked');
+      admit(result.layout);
+      result.chunks.push(...this.descriptions.toStore(description, target.tenant));
+      return { ...result, failure: '', samplesCount: figures.samplesCount, descriptionKey: description.key };
+    } finally {
+      this.#giveKernel(kernel);
+      discardIfLarge(body);
+    }
+  }
+
+  *#addSamples(
+    samples: ExposedSamples,
+    body: Buffer,
+    format: Format,
+    target: ScrapeTarget,
+    figures: Figures,
+  ): Steps<Description> {
+    const { kernel } = samples;
+    const { descriptions } = this;
+    try {
+      if (format === 'protobuf') {
+        const metadata = yield* readProtobuf(body, samples);
+        const key = hashText(JSON.stringify([...metadata.byName.values()]));
+        return descriptions.get(key) ?? descriptions.add(key, { metadata, types: noLayout });
+      }
+      const commentsMax = 3 * samplesMaxUsual;
+      const { commentsKey: key, commentsCount, samplesCount } = kernel.survey(commentsMax);
+      checkCount(target, samplesCount);
+      if (commentsCount > commentsMax) throw new Error(`the answer has more than ${commentsMax} comments`);
+      const isOpenMetrics = format === 'openmetrics';
+      const description =
+        descriptions.get(key) ?? descriptions.add(key, yield* readComments(kernel, body, isOpenMetrics, commentsCount));
+      yield* readTextLines(body, isOpenMetrics, description, samples);
+      return description;
+    } finally {
+      Object.assign(figures, kernel.counts, { newCount: samples.newCount });
+    }
+  }
+}
+
+function checkCount({ job }: ScrapeTarget, samplesCount: number): void {
+  const samplesMax = Math.max(samplesMaxUsual, job.settings.sample_limit);
+  if (samplesCount > samplesMax)
+    throw new Error(`the answer has more than ${samplesMax} samples; to allow that, set a higher sample_limit`);
+}
+
+function begin(kernel: ScrapeKernel, { job, storedLabels }: ScrapeTarget, layout: Uint8Array, timeMs: number): void {
+  const { honor_timestamps: honors, track_timestamps_staleness: tracks } = job.settings;
+  const ownTimes = honors ? (tracks ? 'tracked' : 'honored') : 'ignored';
+  kernel.begin({
+    layout,
+    timeMs,
+    ownTimes,
+    edition: job.edition,
+    commonFields: encodeLabelFields(storedLabels.entries()),
+  });
+}
+
+function samplesOf(kernel: ScrapeKernel, target: ScrapeTarget, timeMs: number): ExposedSamples {
+  const { settings } = target.job;
+  const finestSchema = Math.floor(-Math.log2(Math.log2(Math.max(1, settings.native_histogram_min_bucket_factor))));
+  let newCount = 0;
+  return new ExposedSamples(kernel, {
+    ...target.histograms,
+    timeMs,
+    honorsTimes: settings.honor_timestamps,
+    bucketsMax: settings.native_histogram_bucket_limit || Infinity,
+    schemaMax: Math.max(schemaMin, Math.min(schemaMax, finestSchema)),
+    entryOf(labels) {
+      // Protobuf can't be counted before it is read.
+      checkCount(target, ++newCount);
+      return entryOfExposed(target, labels);
+    },
+  });
+}
+
+type Format = 'text' | 'openmetrics' | 'protobuf';
+
+const formatsByType = new Map<string, Format>([
+  ['text/plain', 'text'],
+  ['application/openmetrics-text', 'openmetrics'],
+  ['application/vnd.google.protobuf', 'protobuf'],
+]);
+
+function formatOf({ contentType, target }: ScrapeRequest): Format {
+  const ofType = (type: string): Format | undefined =>
+    /version="?2\./.test(type) ? undefined : formatsByType.get(type.replace(/;.*/s, '').trim().toLowerCase());
+  const fallback = target.job.settings.fallback_scrape_protocol;
+  const format = ofType(contentType) ?? (fallback && ofType(protocolTypes[fallback]));
+  if (format) return format;
+  const remedy = 'check metrics_path, or set fallback_scrape_protocol: PrometheusText0.0.4';
+  throw new Error(`the answer has the Content-Type ${inQuotes(contentType)}, which is no format of metrics; ${remedy}`);
+}
+
+function addReport(
+  kernel: ScrapeKernel,
+  { target, durationMs, isTooLarge }: ScrapeRequest,
+  up: 0 | 1,
+  figures: Figures,
+): void {
+  const add = (name: string, value: number): void => {
+    kernel.select(name);
+    if (!kernel.isKnown) kernel.define({ kind: 'own', bytes: encodeLabelFields([[metricNameLabel, name]]) });
+    kernel.addSample(value);
+  };
+  add('up', up);
+  // Whole microseconds take less disk than all digits would.
+  add('scrape_duration_seconds', Math.round(1000 * durationMs) / 1e6);
+  add('scrape_samples_scraped', figures.samplesCount);
+  add('scrape_samples_post_metric_relabeling', figures.keptCount);
+  add('scrape_series_added', figures.newCount);
+  if (!target.job.settings.extra_scrape_metrics) return;
+  add('scrape_timeout_seconds', target.timeoutMs / secondMs);
+  add('scrape_sample_limit', target.job.settings.sample_limit);
+  add('scrape_body_size_bytes', isTooLarge ? -1 : figures.bodyBytes);
+}

@@ -1,0 +1,99 @@
+// What becomes of a series that a target exposes: the target's labels, relabeling, limits, external labels. The result is an entry of the
+// layout. That of a dropped series notes the step and the metric, so that the page Targets can say why it is missing.
+import { utf8Text } from '../../base/index.ts';
+import { Labels, metricNameLabel, tenantLabel } from '../../model/index.ts';
+import { type LayoutEntry, layoutEntries } from '../../wasm/index.ts';
+import { encodeLabelFields, isClassicMetricName } from '../../wire/index.ts';
+import { inQuotes, shortened, type TextLabels, TextProblem } from '../../wire/text/index.ts';
+import type { ScrapeJob } from '../settings/index.ts';
+import type { ScrapeTarget } from '../target.ts';
+
+const renamedMax = 2000;
+
+/** Throws TextProblem. */
+export function entryOfExposed(target: ScrapeTarget, exposed: TextLabels): LayoutEntry {
+  const { metricSteps, settings, around, renamed } = target.job;
+  let labels: Labels | undefined = withTargetLabels(exposed, target);
+  const name = shortened(labels.metricName);
+  if (name === '') throw new TextProblem('a series has no metric name');
+  for (const [index, step] of metricSteps.entries()) {
+    labels = step(labels);
+    if (!labels?.size) return { kind: 'note', bytes: Buffer.from(`${index} ${name}`) };
+  }
+  checkLabels(labels, name, settings);
+  if (labels.metricName !== name && renamed.size < renamedMax && !renamed.has(name))
+    renamed.set(...structuredClone([name, shortened(labels.metricName)] as const));
+  for (const [label, value] of around.externalLabels.entries())
+    if (!labels.has(label)) labels = labels.with(label, value);
+  return entryOfStored(target, labels.without(tenantLabel));
+}
+
+/** Equal labels give equal entries. */
+export function entryOfStored({ storedLabels: common }: ScrapeTarget, labels: Labels): LayoutEntry {
+  const all = labels.entries();
+  const own = all.filter(([name, value]) => common.get(name) !== value);
+  const hasCommon = own.length + common.size === all.length;
+  return { kind: hasCommon ? 'own' : 'whole', bytes: encodeLabelFields(hasCommon ? own : all) };
+}
+
+function withTargetLabels(exposed: TextLabels, { labels, job }: ScrapeTarget): Labels {
+  const byName = new Map(exposed);
+  if (byName.size < exposed.length) throw new TextProblem('a series has a label twice');
+  const displaced: [string, string][] = [];
+  for (const [name, value] of labels.entries()) {
+    const own = byName.get(name);
+    // Also an empty value is honored: that is how a Pushgateway keeps its own instance off the series.
+    if (job.settings.honor_labels && own !== undefined) continue;
+    if (own) displaced.push([name, own]);
+    byName.set(name, value);
+  }
+  for (const [name, value] of displaced.sort(([a], [b]) => a.length - b.length)) {
+    let free = name;
+    while (byName.get(free)) free = `exported_${free}`;
+    byName.set(free, value);
+  }
+  return Labels.of(byName);
+}
+
+function checkLabels(labels: Labels, metric: string, settings: ScrapeJob): void {
+  const check = (key: keyof ScrapeJob & `label${string}`, count: number, what: string): void => {
+    if (count > (settings[key] || Infinity))
+      throw new TextProblem(`${metric} has ${count} ${what}, over the ${key} of ${settings[key]}`);
+  };
+  if (labels.metricName === '') throw new TextProblem(`metric_relabel_configs remove the name of ${metric}`);
+  if (labels.has('')) throw new TextProblem(`a label of ${metric} has no name`);
+  check('label_limit', labels.size, 'labels');
+  const isLegacy = settings.metric_name_validation_scheme === 'legacy';
+  if (!isLegacy && !settings.label_name_length_limit && !settings.label_value_length_limit) return;
+  for (const [name, value] of labels.entries()) {
+    if (isLegacy && !(name === metricNameLabel ? isClassicMetricName(value) : /^[a-z_]\w*$/i.test(name)))
+      throw new TextProblem(
+        `the name ${inQuotes(name === metricNameLabel ? value : name)} needs metric_name_validation_scheme: utf8`,
+      );
+    check('label_name_length_limit', Buffer.byteLength(name), `bytes in the name ${shortened(name)}`);
+    check('label_value_length_limit', Buffer.byteLength(value), `bytes in the label ${shortened(name)}`);
+  }
+}
+
+const asBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+
+export const keyOfEntry = ({ kind, bytes }: LayoutEntry): string => kind + asBuffer(bytes).toString('latin1');
+
+/** The series of a metric in a layout: how many are kept, and how many each step drops. */
+export function seriesOfMetric(
+  layout: Uint8Array,
+  metric: string,
+): { keptCount: number; dropped: Map<number, number> } {
+  const field = encodeLabelFields([[metricNameLabel, metric]]);
+  const found = { keptCount: 0, dropped: new Map<number, number>() };
+  if (!asBuffer(layout).includes(metric.slice(0, 50))) return found;
+  for (const { kind, bytes } of layoutEntries(layout)) {
+    if (kind !== 'note') found.keptCount += Number(asBuffer(bytes).includes(asBuffer(field)));
+    else {
+      const note = utf8Text(bytes);
+      const step = Number.parseInt(note);
+      if (note === `${step} ${shortened(metric)}`) found.dropped.set(step, (found.dropped.get(step) ?? 0) + 1);
+    }
+  }
+  return found;
+}

@@ -1,0 +1,209 @@
+// One scraper in virtual time: discovery that fails, changed jobs, storage that is away, wrong clocks. sim/scrape/ has the cluster.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimRandom } from '../../sim/random.ts';
+import { filesOf, jobsOf, type WrittenSample, writtenSamples } from '../../sim/scrape/written.ts';
+import { SimWorld } from '../../sim/world.ts';
+import { dayMs, mib, minuteMs, TimbalaError } from '../base/index.ts';
+import { Labels } from '../model/index.ts';
+import { NodeHashes } from '../node/index.ts';
+import type { DnsAddress } from '../ports/index.ts';
+import { TestLog } from '../server/test-node.ts';
+import { loadTestModule } from '../wasm/test-modules.ts';
+import { unwrapSnappy } from '../wire/index.ts';
+import { Scraper } from './scraper.ts';
+
+class Bench {
+  readonly world = new SimWorld(1);
+  readonly files: Record<string, string> = {};
+  readonly stored: WrittenSample[] = [];
+  readonly scraper: Scraper;
+  records: DnsAddress[] | 'ETIMEOUT' | 'ENOTFOUND' = [];
+  answerOf = (_host: string): string => 'm 1\n';
+  isStorageAway = false;
+  aheadMs = 0;
+  presentMs: number | undefined;
+
+  constructor(memoryBytes = 64 * mib, members = ['']) {
+    const { clock } = this.world;
+    this.scraper = new Scraper({
+      clock: { ...clock, nowMs: () => clock.nowMs() + this.aheadMs },
+      log: new TestLog(),
+      random: new SimRandom(1),
+      hashes: new NodeHashes(),
+      files: filesOf(this.files),
+      kernel: loadTestModule('scrape'),
+      userAgent: '',
+      memoryBytes,
+      limitPresent: (timeMs) => (this.presentMs = timeMs),
+      members: {
+        view: async (known) => ({
+          aheadMs: 0,
+          topology: known ? undefined : { hash: 'h', self: members[0] ?? '', orders: [members] },
+        }),
+        tell() {},
+      },
+      client: {
+        post: () => assert.fail(),
+        lookUp: async () =>
+          Array.isArray(this.records)
+            ? this.records
+            : Promise.reject(new Error('no answer', { cause: { code: this.records } })),
+        get: async ({ host }, _options, _signal, listener) => {
+          listener.onHead(
+            200,
+            (name) => ({ 'content-type': 'text/plain', date: new Date(clock.nowMs()).toUTCString() })[name] ?? '',
+          );
+          listener.onData(Buffer.from(this.answerOf(host)));
+        },
+      },
+      storage: {
+        read: async (_, wanted, fromMs, toMs) =>
+          this.stored.filter(({ labels, timeMs }) => labels.equals(wanted) && timeMs >= fromMs && timeMs <= toMs),
+        append: async (_, body) => {
+          if (this.isStorageAway) throw new TimbalaError('STORE_FULL', 'the disk is full');
+          this.stored.push(...writtenSamples(unwrapSnappy(body, mib)));
+          return [];
+        },
+      },
+    });
+  }
+
+  async run(durationMs: number, job?: object): Promise<void> {
+    if (job)
+      void this.scraper.follow(
+        jobsOf(JSON.stringify({ scrape_configs: [{ job_name: 'j', scrape_interval: '10s', ...job }] })),
+        Labels.empty,
+      );
+    await this.world.runSettledUntil(() => false, durationMs);
+  }
+
+  get instances(): string[] {
+    return [...(this.scraper.pools.get('j')?.targets.values() ?? [])].map(({ labels }) => labels.get('instance'));
+  }
+
+  get problems(): string {
+    return this.scraper.watch
+      .problems()
+      .map(({ what }) => what)
+      .join('\n');
+  }
+
+  up(instance = 'a'): WrittenSample[] {
+    return this.stored.filter(({ labels }) => labels.metricName === 'up' && labels.get('instance') === instance);
+  }
+}
+
+const fixed = (...targets: string[]) => ({ static_configs: [{ targets }] });
+
+test('a discovery that fails keeps its targets and says why; one that finds none ends them', async () => {
+  const bench = new Bench();
+  Object.assign(bench.files, { 'a.json': '[{"targets": ["a"]}]', 'b.yml': '- targets: [b]' });
+  bench.records = [{ host: 'c', port: 1 }];
+  await bench.run(minuteMs, {
+    file_sd_configs: [{ files: ['a.json', 'b.yml'] }],
+    dns_sd_configs: [{ names: ['service'] }],
+  });
+  Object.assign(bench.files, { 'a.json': '[{"targets": ', 'b.yml': '- targets: [b, d]' });
+  bench.records = 'ETIMEOUT';
+  await bench.run(minuteMs);
+  assert.deepEqual(bench.instances, ['a', 'b', 'd', 'c:1']);
+  assert.match(bench.problems, /a.json: it is not valid JSON.*\n.*service: no answer/);
+  Object.assign(bench.files, { 'a.json': '[]', 'b.yml': '' });
+  bench.records = 'ENOTFOUND';
+  await bench.run(minuteMs);
+  assert.deepEqual(
+    [bench.problems, bench.scraper.runs.size, bench.scraper.context.rooms.layouts.usedBytes],
+    ['', 0, 0],
+  );
+  const [last, marker] = bench.up().slice(-2);
+  assert.deepEqual([last?.value, marker?.value, marker?.timeMs], [1, 'stale', (last?.timeMs ?? 0) + 10_000]);
+});
+
+test('a changed interval writes no marker, and target_limit fails all targets', async () => {
+  const bench = new Bench();
+  await bench.run(minuteMs, fixed('a'));
+  await bench.run(minuteMs, { ...fixed('a'), scrape_interval: '7s' });
+  assert.ok(bench.up().length > 12 && bench.stored.every(({ value }) => value !== 'stale'));
+  assert.equal(bench.problems, '');
+  await bench.run(minuteMs, { ...fixed('a', 'b'), target_limit: 1 });
+  assert.equal(bench.up().at(-1)?.value, 0);
+  assert.match(bench.problems, /2 targets are over the target_limit of 1/);
+});
+
+test('scrapes wait for storage, and above their bound the oldest are dropped and counted', async () => {
+  const bench = new Bench(20_000);
+  const { outbox } = bench.scraper.context;
+  for (const [minutes, isDropping] of [
+    [1, false],
+    [3, true],
+  ] as const) {
+    bench.stored.length = 0;
+    bench.isStorageAway = true;
+    await bench.run(minutes * minuteMs, fixed('a'));
+    assert.match(bench.problems, /wait for storage: STORE_FULL/);
+    bench.isStorageAway = false;
+    await bench.run(minuteMs);
+    assert.deepEqual(
+      [bench.up().length + outbox.droppedCount, outbox.droppedCount > 0, bench.problems],
+      [6 * (minutes + 1), isDropping, ''],
+    );
+  }
+});
+
+test('if the memory for series runs out, the largest target fails, and not a small new one', async () => {
+  const bench = new Bench(4 * mib);
+  const series = (count: number): string =>
+    Array.from({ length: count }, (_, at) => `m{a="${String(at).padEnd(5000)}"} 1\n`).join('');
+  bench.answerOf = (host) => series(host === 'a' ? 70 : 20);
+  await bench.run(10_000, fixed('a'));
+  await bench.run(20_000, fixed(...'abcdefghijk'));
+  assert.deepEqual([...'abcdefghijk'].map((name) => bench.up(name).at(-1)?.value).join(''), '01111111111');
+  assert.equal(bench.up()[0]?.value, 1);
+});
+
+test('a clock that is far ahead of the targets holds retention, and scraping goes on when it is set right', async () => {
+  const bench = new Bench();
+  bench.aheadMs = 400 * dayMs;
+  await bench.run(minuteMs, fixed('a'));
+  assert.ok(Math.abs((bench.presentMs ?? 0) - bench.world.clock.nowMs()) < minuteMs);
+  assert.match(bench.problems, /over an hour behind/);
+  bench.aheadMs = 0;
+  await bench.run(minuteMs);
+  assert.deepEqual([bench.presentMs, bench.problems], [Infinity, '']);
+  bench.stored.length = 0;
+  const nowMs = bench.world.clock.nowMs();
+  bench.aheadMs = -minuteMs;
+  await bench.run(2 * minuteMs);
+  assert.ok(
+    bench.up().length >= 5 && bench.up().every(({ timeMs }) => timeMs > nowMs - 200),
+    'a small step back repeats no slot',
+  );
+});
+
+test('a second writer of a target is reported, and so is a member with other targets', async () => {
+  const bench = new Bench(undefined, ['one:1', 'two:1']);
+  await bench.run(minuteMs, fixed('a'));
+  bench.stored.push(...bench.up().map((sample) => ({ ...sample, timeMs: sample.timeMs + 1234 })));
+  await bench.run(20_000);
+  assert.match(bench.problems, /Something else also writes/);
+  for (let count = 0; count < 125; count++) {
+    bench.scraper.hear(
+      'two:1',
+      JSON.stringify({ jobs: [['j', 5]], dates: { count: 0, behindCount: 0, behindMs: 0 }, notes: [] }),
+    );
+    await bench.run(5000);
+  }
+  assert.equal(bench.problems, 'The job j has had other targets on two:1 for ten minutes.');
+});
+
+test('on members with different hosts, a target on loopback gets the name of its host', async () => {
+  for (const [other, expected] of [
+    ['two:1', 'one:9100'],
+    ['one:3', 'localhost:9100'],
+  ] as const) {
+    const bench = new Bench(undefined, ['one:1', other]);
+    await bench.run(1000, fixed('localhost:9100', 'localhost.example:1'));
+    assert.deepEqual(bench.instances, [expected, 'localhost.example:1']);
+  }
+});

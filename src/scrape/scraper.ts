@@ -1,0 +1,144 @@
+// Scraping on one node: follows the jobs and their discoveries, and keeps a run for each target.
+import { isDeepStrictEqual } from 'node:util';
+import { secondMs } from '../base/index.ts';
+import { Labels } from '../model/index.ts';
+import { sleep } from '../ports/index.ts';
+import type { ScrapePorts } from './contracts.ts';
+import { Discoveries } from './discovery/index.ts';
+import { ScrapeOutbox } from './outbox.ts';
+import { WorkPacer } from './pacer.ts';
+import { ScrapePool } from './pool.ts';
+import { AnswerReader } from './reading/answer-reader.ts';
+import { SharedRoom } from './reading/room.ts';
+import type { ScrapeJob } from './settings/index.ts';
+import { ScrapeTeam } from './sharing/team.ts';
+import { StoredSeries } from './stored-series.ts';
+import { type RunContext, TargetRun } from './target-run.ts';
+import { PreparedJob, type ScrapeTarget } from './target.ts';
+import { ScrapeWatch } from './watch.ts';
+
+/** Of `ScrapePorts.memoryBytes`. */
+const shares = { answers: 0.45, layouts: 0.3, outbox: 0.2, metadata: 0.05 };
+/** How long a node that stops waits for its scrapes: the usual scrape_timeout. */
+const stopMsMax = 10 * secondMs;
+
+const seriesKeyOf = ({ tenant, storedLabels }: ScrapeTarget): string => `${tenant} ${storedLabels.key()}`;
+
+export class Scraper {
+  /** By the name of the job. */
+  readonly pools = new Map<string, ScrapePool>();
+  /** By id; also those of targets that have just gone. */
+  readonly runs = new Map<string, TargetRun>();
+  readonly context: RunContext;
+  readonly watch: ScrapeWatch;
+  readonly #ports: ScrapePorts;
+  readonly #pacer: WorkPacer;
+  readonly #discoveries: Discoveries;
+  #jobs: readonly ScrapeJob[] = [];
+  #externalLabels = Labels.empty;
+  #bySeries = new Map<string, ScrapeTarget[]>();
+  #updated: Promise<void>;
+  #isUpdateDue = false;
+
+  constructor(ports: ScrapePorts) {
+    const { clock, memoryBytes } = ports;
+    this.#ports = ports;
+    this.#pacer = new WorkPacer(clock);
+    this.#discoveries = new Discoveries({ ...ports, pacer: this.#pacer, onChange: () => void this.#updateSoon() });
+    const team = new ScrapeTeam(ports, {
+      brief: () => ({
+        jobs: this.context.isStopping ? [] : Array.from(this.pools, ([name, { digest }]) => [name, digest]),
+        dates: this.watch.dates,
+      }),
+      onNote: (from, id, note) => this.runs.get(id)?.duty.hear(from, note),
+      onTopology: () => void this.#updateSoon(),
+    });
+    this.context = {
+      clock,
+      team,
+      reader: new AnswerReader(ports, this.#pacer, shares.metadata * memoryBytes),
+      outbox: new ScrapeOutbox(ports, shares.outbox * memoryBytes),
+      stored: new StoredSeries(ports, this.#pacer),
+      rooms: {
+        answers: new SharedRoom(shares.answers * memoryBytes, 'answers'),
+        layouts: new SharedRoom(shares.layouts * memoryBytes, 'the series of targets'),
+      },
+      counts: { up: 0, down: 0, missed: 0, takeovers: 0, samples: 0, underWay: 0 },
+      isStopping: false,
+      hasTwin: ({ target }) => this.#bySeries.get(seriesKeyOf(target))?.some(({ id }) => id !== target.id) ?? false,
+    };
+    this.watch = new ScrapeWatch(this, ports);
+    this.#updated = team.look();
+  }
+
+  /** Resolves when the fixed targets of these jobs have runs. Unchanged targets keep their slots and layouts. */
+  follow(jobs: readonly ScrapeJob[], externalLabels: Labels): Promise<void> {
+    this.#jobs = jobs;
+    this.#externalLabels = externalLabels;
+    return this.#updateSoon();
+  }
+
+  /** A message of another member. */
+  hear(from: string, text: string): void {
+    this.context.team.hear(from, text);
+  }
+
+  #updateSoon(): Promise<void> {
+    if (!this.#isUpdateDue) this.#updated = this.#updated.then(() => this.#update());
+    this.#isUpdateDue = true;
+    return this.#updated;
+  }
+
+  async #update(): Promise<void> {
+    this.#isUpdateDue = false;
+    if (this.context.isStopping) return;
+    const { team } = this.context;
+    const around = { externalLabels: this.#externalLabels, ownHost: team.ownHost };
+    const pools = this.#jobs.map((settings) => {
+      const before = this.pools.get(settings.job_name);
+      if (before && isDeepStrictEqual([before.job.settings, before.job.around], [settings, around])) return before;
+      return new ScrapePool(
+        new PreparedJob(settings, around, this.#ports),
+        this.#discoveries.sourcesOf(settings),
+        before,
+      );
+    });
+    this.#discoveries.keepOnly(pools.flatMap(({ sources }) => sources));
+    for (const pool of pools) await this.#pacer.run(pool.update());
+    if (this.context.isStopping) return;
+    this.pools.clear();
+    for (const run of this.runs.values()) run.isGone = true;
+    for (const pool of pools) {
+      this.pools.set(pool.job.name, pool);
+      const { refusal } = pool;
+      for (const target of pool.targets.values())
+        Object.assign(this.runs.get(target.id) ?? this.#start(target), { target, refusal, isGone: false });
+    }
+    const targets = pools.flatMap((pool) => [...pool.targets.values()]);
+    this.#bySeries = Map.groupBy(targets, seriesKeyOf);
+    team.beat(this.runs.values().reduce((shortest, { target }) => Math.min(shortest, target.intervalMs), Infinity));
+  }
+
+  #start(target: ScrapeTarget): TargetRun {
+    const run = new TargetRun(target, this.context);
+    this.runs.set(target.id, run);
+    void run.live().then(() => {
+      this.runs.delete(target.id);
+      // It may have come back in this very moment.
+      return run.isGone ? undefined : this.#updateSoon();
+    });
+    return run;
+  }
+
+  /** Hands all targets to the other members at once, and finishes the scrapes that are under way. */
+  async stop(): Promise<void> {
+    const { clock, team, counts, outbox } = this.context;
+    this.context.isStopping = true;
+    this.#discoveries.keepOnly([]);
+    this.watch.stop();
+    team.beat();
+    const endMs = clock.monotonicMs() + stopMsMax;
+    while ((counts.underWay > 0 || outbox.isBusy) && clock.monotonicMs() < endMs) await sleep(clock, 20);
+    team.stop();
+  }
+}

@@ -1,0 +1,97 @@
+// The sections of a job that say where its targets come from, with Prometheus's keys.
+import * as z from 'zod';
+import { anyText, duration, flag, list, oneOf, optionalText, section, textMap } from '../../documents/yaml/index.ts';
+import { discoveryKeys } from '../../targets/index.ts';
+import { httpUrl, logInKeys } from './log-in.ts';
+
+const off = flag.default(false);
+/** 0: the usual one of its kind. */
+const refreshInterval = duration.default(0);
+
+const role = oneOf('node', 'pod', 'service', 'endpoints', 'endpointslice', 'ingress');
+export type KubernetesRole = z.output<typeof role>;
+
+/** The further kinds of objects that a role reads, and may select. */
+const relatedRoles: Partial<Record<KubernetesRole, KubernetesRole[]>> = {
+  pod: ['node'],
+  endpoints: ['pod', 'service'],
+  endpointslice: ['pod', 'service'],
+};
+
+const kubernetes = section({
+  role,
+  api_server: anyText
+    .transform((given) => (given.includes('://') ? given : `http://${given}`))
+    .pipe(httpUrl)
+    .optional(),
+  kubeconfig_file: z
+    .literal(
+      '',
+      'is not supported; set api_server, tls_config and authorization, or use file_sd_configs or http_sd_configs',
+    )
+    .optional(),
+  namespaces: section({ own_namespace: off, names: list(anyText) }).optional(),
+  selectors: list(section({ role, label: optionalText, field: optionalText })),
+  attach_metadata: section({ node: off, namespace: off, deployment: off, job: off, cronjob: off }).optional(),
+  ...logInKeys,
+})
+  .refine(
+    ({ role: own, selectors }) =>
+      new Set(selectors.map((each) => each.role)).size === selectors.length &&
+      selectors.every((each) => each.role === own || relatedRoles[own]?.includes(each.role)),
+    { path: ['selectors'], message: 'expected at most one for each kind of object that this role reads' },
+  )
+  .refine(
+    (given) =>
+      given.api_server !== undefined ||
+      !(
+        given.tls_config ||
+        given.authorization ||
+        given.basic_auth ||
+        given.bearer_token ||
+        given.bearer_token_file ||
+        given.oauth2
+      ),
+    "a log-in and tls_config need api_server; without it, the pod's service account is used",
+  );
+export type KubernetesSettings = z.output<typeof kubernetes>;
+
+const consul = section({
+  server: anyText.default('localhost:8500'),
+  scheme: oneOf('http', 'https').default('http'),
+  path_prefix: optionalText,
+  token: optionalText,
+  username: optionalText,
+  password: optionalText,
+  datacenter: optionalText,
+  namespace: optionalText,
+  partition: optionalText,
+  services: list(anyText),
+  tags: list(anyText),
+  node_meta: textMap,
+  filter: optionalText,
+  health_filter: optionalText,
+  tag_separator: anyText.default(','),
+  allow_stale: flag.default(true),
+  refresh_interval: refreshInterval,
+  ...logInKeys,
+});
+export type ConsulSettings = z.output<typeof consul>;
+
+/** Also the form of the files, and of the answers over HTTP. */
+export const targetGroups = list(section({ targets: list(anyText), labels: textMap }));
+
+/** To be spread into a job. */
+export const discoveries = {
+  static_configs: targetGroups,
+  file_sd_configs: list(
+    section({
+      files: list(anyText.regex(/\.(?:json|ya?ml)$/i, 'expected a name that ends with .json, .yml or .yaml')),
+      refresh_interval: refreshInterval,
+    }),
+  ),
+  dns_sd_configs: discoveryKeys.dns_sd_configs,
+  http_sd_configs: list(section({ url: httpUrl, refresh_interval: refreshInterval, ...logInKeys })),
+  kubernetes_sd_configs: list(kubernetes),
+  consul_sd_configs: list(consul),
+};

@@ -1,0 +1,158 @@
+// Reads `scrape_configs` and `scrape_config_files`. Jobs have addresses and secrets, so they stay on their node and never become a
+// document. What is not supported is a mistake: a skipped job would have no `up`, so no alert would notice.
+import * as z from 'zod';
+import { beside, editDistance, errorText, minuteMs, secondMs } from '../../base/index.ts';
+import { anyText, ConfigFile, list, printYaml, section } from '../../documents/yaml/index.ts';
+import type { OperatorFiles, SettingChecks } from '../../ports/index.ts';
+import { clientSettingsOf } from '../../targets/index.ts';
+import { inheritedKeys, jobShape, protocolNames } from './job-shape.ts';
+import type { LogInSettings } from './log-in.ts';
+import { maskedSettings } from './secrets.ts';
+
+type Defaults = z.output<z.ZodObject<typeof inheritedKeys>>;
+type GivenJob = z.output<typeof jobShape>;
+type Surroundings = OperatorFiles & Pick<SettingChecks, 'checkTls'>;
+type Refuse = (keys: readonly string[], what: string) => never;
+
+/** Plain data with its defaults filled in, which a worker can receive. */
+export interface ScrapeJob extends GivenJob {
+  /** Of the file that has it. */
+  readonly path: string;
+  /** The file and the line of the job, and of each step. */
+  readonly places: { readonly job: string } & Record<'relabel_configs' | 'metric_relabel_configs', readonly string[]>;
+  /** As it is written, without secrets. */
+  readonly shownYaml: string;
+}
+
+export interface ScrapeSettings {
+  readonly jobs: readonly ScrapeJob[];
+  /** The keys that have no effect here, each with its line. */
+  readonly idle: readonly string[];
+}
+
+const jobLists = { scrape_configs: list(z.unknown()) };
+
+/** `path`: of `file`. Throws CONFIG_FILE. */
+export function scrapingAt(file: ConfigFile, path: string, around: Surroundings): ScrapeSettings {
+  const defaults = file.parseLaxly(z.object(inheritedKeys), ['global']);
+  if (defaults.scrape_timeout > (defaults.scrape_interval || minuteMs))
+    throw file.mistake(['global', 'scrape_timeout'], 'must not be longer than scrape_interval');
+  const own = file.parseLaxly(z.object({ ...jobLists, scrape_config_files: list(anyText) }));
+  const sources = [{ file, path }];
+  for (const found of new Set(
+    own.scrape_config_files.flatMap((pattern) => around.findFiles(pattern, beside(path, '.'))),
+  )) {
+    const other = new ConfigFile(around.readText(beside(path, found)), beside(path, found), 'CONFIG_FILE');
+    other.parseLaxly(section(jobLists));
+    sources.push({ file: other, path: beside(path, found) });
+  }
+  const jobs = new Map<string, ScrapeJob>();
+  const idle = idleAmong(file, [['remote_write'], ['global', 'scrape_failure_log_file']]);
+  for (const source of sources) {
+    for (const index of Object.keys(source.file.valueAt(['scrape_configs']) || [])) {
+      const at = ['scrape_configs', index];
+      const job = jobAt(source.file, source.path, at, defaults, around);
+      const twin = jobs.get(job.job_name);
+      if (twin) throw source.file.mistake(at, `the job in ${twin.places.job} has this name too`, `job ${job.job_name}`);
+      jobs.set(job.job_name, job);
+      idle.push(
+        ...idleAmong(source.file, [
+          [...at, 'enable_http2'],
+          [...at, 'scrape_failure_log_file'],
+        ]),
+      );
+    }
+  }
+  return { jobs: [...jobs.values()], idle };
+}
+
+const idleAmong = (file: ConfigFile, entries: readonly string[][]): string[] =>
+  entries.filter((at) => file.valueAt(at)).map((at) => `${file.placeOf(at)}: ${at.at(-1)}`);
+
+function jobAt(
+  file: ConfigFile,
+  path: string,
+  at: readonly string[],
+  defaults: Defaults,
+  around: Surroundings,
+): ScrapeJob {
+  const name = `job ${String(file.valueAt([...at, 'job_name']) || 'without a name')}`;
+  const subjectOf = (names: readonly string[]): string =>
+    [name, names.slice(at.length).join('.')].filter(Boolean).join(': ');
+  const refuse: Refuse = (keys, what) => {
+    throw file.mistake([...at, ...keys], what, subjectOf([...at, ...keys]));
+  };
+  const written = file.valueAt(at);
+  for (const key of typeof written === 'object' ? Object.keys(written ?? {}) : []) checkKey(key, refuse);
+  const job = withDefaults(file.parseLaxly(jobShape, at, subjectOf), defaults, refuse);
+  checkLogIn(job, path, around, refuse);
+  for (const kind of ['http_sd_configs', 'kubernetes_sd_configs', 'consul_sd_configs'] as const) {
+    for (const [index, each] of job[kind].entries())
+      checkLogIn(each, path, around, (keys, what) => refuse([kind, `${index}`, ...keys], what));
+  }
+  // With relabeling, a target may be anything, such as the URL for a probe.
+  const withPath = job.static_configs.findIndex(({ targets }) => targets.some((address) => address.includes('/')));
+  if (withPath >= 0 && job.relabel_configs.length === 0)
+    refuse(
+      ['static_configs', `${withPath}`, 'targets'],
+      'expected HOST:PORT; scheme and metrics_path give the rest of the URL',
+    );
+  const placesOf = (key: 'relabel_configs' | 'metric_relabel_configs'): string[] =>
+    job[key].map((_, index) => file.placeOf([...at, key, `${index}`]));
+  const places = {
+    job: file.placeOf(at),
+    relabel_configs: placesOf('relabel_configs'),
+    metric_relabel_configs: placesOf('metric_relabel_configs'),
+  };
+  return { ...job, path, places, shownYaml: printYaml(maskedSettings(written)) };
+}
+
+/** A job has too many keys to list them in an error. */
+function checkKey(key: string, refuse: Refuse): void {
+  const known = Object.keys(jobShape.shape);
+  if (known.includes(key)) return;
+  if (key.endsWith('_sd_configs')) {
+    const remedy =
+      'let a script write these targets into a file for file_sd_configs, or serve them for http_sd_configs';
+    refuse([key], `this discovery is not supported; ${remedy}`);
+  }
+  const near = known.find((each) => editDistance(key, each) <= 2);
+  refuse([key], `is unknown; ${near ? `write ${near}` : 'docs/operating/configuration.md lists the keys of a job'}`);
+}
+
+function withDefaults(given: GivenJob, defaults: Defaults, refuse: Refuse): GivenJob {
+  const inherited = Object.entries(defaults).filter(([key]) =>
+    [undefined, 0].some((unset) => given[key as keyof Defaults] === unset),
+  );
+  const job: GivenJob = { ...given, ...Object.fromEntries(inherited) };
+  job.scrape_interval ||= minuteMs;
+  if (given.scrape_timeout > job.scrape_interval) refuse(['scrape_timeout'], 'must not be longer than scrape_interval');
+  const usualTimeoutMs = Math.min(10 * secondMs, defaults.scrape_interval || minuteMs);
+  job.scrape_timeout = Math.min(job.scrape_timeout || usualTimeoutMs, job.scrape_interval);
+  job.scrape_protocols ??= protocolNames.slice(job.scrape_native_histograms ? 0 : 1);
+  const isLegacy = job.metric_name_validation_scheme === 'legacy';
+  // A job that chooses its names does not inherit how they are escaped.
+  const { metric_name_escaping_scheme: escaping } = given.metric_name_validation_scheme ? given : job;
+  if (isLegacy && escaping === 'allow-utf-8')
+    refuse(['metric_name_escaping_scheme'], 'needs metric_name_validation_scheme: utf8');
+  job.metric_name_escaping_scheme = escaping ?? (isLegacy ? 'underscores' : 'allow-utf-8');
+  return job;
+}
+
+function checkLogIn(given: LogInSettings, path: string, around: Surroundings, refuse: Refuse): void {
+  const attempt = <Result>(keys: readonly string[], work: () => Result): Result => {
+    try {
+      return work();
+    } catch (error) {
+      return refuse(keys, errorText(error));
+    }
+  };
+  const read = (named: string): string => attempt([], () => around.readText(beside(path, named)));
+  const { tls, headers } = clientSettingsOf(given, read, (key, what) => refuse([key], what));
+  if (tls) attempt(['tls_config'], () => around.checkTls(tls));
+  const { oauth2 } = given;
+  if (!oauth2) return;
+  if (headers['authorization']) refuse(['oauth2'], 'only one of basic_auth, authorization and oauth2 can be set');
+  if (oauth2.client_secret_file) read(oauth2.client_secret_file);
+  checkLogIn(oauth2, path, around, (keys, what) => refuse(['oauth2', ...keys], what));
+}

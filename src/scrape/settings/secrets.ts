@@ -1,0 +1,36 @@
+// Masks what must not leave a node: passwords, keys, headers, and the values of URL parameters, in which tokens are common.
+import { withoutPassword } from '../../base/index.ts';
+import type { Labels } from '../../model/index.ts';
+
+const hiddenText = '<secret>';
+
+const secretKeys =
+  /^(?:password|credentials|bearer_token|token|key|client_secret|params|endpoint_params|http_headers|proxy_connect_header|__param_.*)$/s;
+
+/** Other texts stay as they are. */
+export function maskedUrl(text: string): string {
+  const [, start = text, query = ''] = /^((?:https?:\/)?\/[^?]*)(\?.*)$/is.exec(withoutPassword(text)) ?? [];
+  return withoutPassword(start) + query.replaceAll(/=[^&]*/g, `=${hiddenText}`);
+}
+
+/** Labels that do not begin with __ are stored with each sample, and are no secrets. */
+export function maskedLabels(labels: Labels): Record<string, string> {
+  const masked = (name: string, value: string): string =>
+    name.startsWith('__param_') ? hiddenText : name.startsWith('__') ? maskedUrl(value) : value;
+  return Object.fromEntries(labels.entries().map(([name, value]) => [name, masked(name, value)]));
+}
+
+/** For a part of the file. */
+export function maskedSettings(value: unknown, isSecret = false): unknown {
+  if (typeof value === 'string') return isSecret ? hiddenText : maskedUrl(value);
+  if (Array.isArray(value)) return value.map((each) => maskedSettings(each, isSecret));
+  if (typeof value !== 'object' || value === null) return value;
+  const setsParameter = 'target_label' in value && String(value.target_label).startsWith('__param_');
+  const hides = (key: string, inner: unknown): boolean =>
+    secretKeys.test(key) ||
+    (key === 'replacement' && setsParameter && inner !== '$1') ||
+    (/^(?:proxy_url|server|api_server)$/.test(key) && String(inner).includes('@'));
+  return Object.fromEntries(
+    Object.entries(value).map(([key, inner]) => [key, maskedSettings(inner, isSecret || hides(key, inner))]),
+  );
+}

@@ -1,0 +1,189 @@
+// The life of one target on one node: slot after slot, until it is gone and its series are marked. Every member has a run for every
+// target, but only one that scrapes holds a layout.
+//
+// A stale marker says that a series was missing at a slot in which this node saw so itself. It lies at the time of that slot, so it loses
+// against the value of any member that saw otherwise. A handover and a shutdown write none.
+import { minuteMs } from '../base/index.ts';
+import type { Clock } from '../ports/index.ts';
+import type { ScrapeOutbox } from './outbox.ts';
+import { type AnswerReader, noLayout, type ScrapeResult } from './reading/answer-reader.ts';
+import { ScrapeRequest } from './reading/request.ts';
+import type { RoomHolder, SharedRoom } from './reading/room.ts';
+import { SlotDuty } from './sharing/duty.ts';
+import { TargetSlots } from './sharing/slots.ts';
+import type { ScrapeTeam } from './sharing/team.ts';
+import type { StoredSeries } from './stored-series.ts';
+import type { ScrapeTarget } from './target.ts';
+
+/** If the clock is set back by less, scraping waits for it: newer values at older times would make counters fall. */
+const setBackMsMax = 5 * minuteMs;
+
+export interface RunContext {
+  readonly clock: Clock;
+  readonly team: ScrapeTeam;
+  readonly reader: AnswerReader;
+  readonly outbox: ScrapeOutbox;
+  readonly stored: StoredSeries;
+  readonly rooms: Readonly<Record<'answers' | 'layouts', SharedRoom>>;
+  readonly counts: Record<'up' | 'down' | 'missed' | 'takeovers' | 'samples' | 'underWay', number>;
+  isStopping: boolean;
+  /** Whether another target that is not gone has the same labels. */
+  hasTwin(run: TargetRun): boolean;
+}
+
+export interface LastScrape extends Pick<ScrapeResult, 'failure' | 'samplesCount' | 'descriptionKey' | 'seriesHash'> {
+  readonly slotMs: number;
+  readonly durationMs: number;
+  /** How far the target's clock is behind; NaN if it does not tell. */
+  readonly behindMs: number;
+  /** Of the latest write that has ended, as in ScrapeReceipt. */
+  refused: { readonly slotMs: number; readonly reasons: readonly string[] } | undefined;
+}
+
+export class TargetRun {
+  /** Is replaced when the settings of its job change. */
+  target: ScrapeTarget;
+  /** Its discovery has lost it. It may still come back. */
+  isGone = false;
+  /** If it is set, each scrape fails with it, and sends no request. */
+  refusal = '';
+  /** Undefined unless this node has scraped it lately. */
+  last: LastScrape | undefined;
+  layout = noLayout;
+  readonly slots: TargetSlots;
+  readonly duty: SlotDuty;
+  readonly sinceMs: number;
+  readonly #context: RunContext;
+  readonly #layoutHolder: RoomHolder = { abort: () => (this.layout = noLayout) };
+  #wasCutShort = false;
+
+  constructor(target: ScrapeTarget, context: RunContext) {
+    this.target = target;
+    this.#context = context;
+    this.slots = new TargetSlots(target);
+    this.duty = new SlotDuty(context.team, this.slots);
+    this.sinceMs = context.team.clock.nowMs();
+  }
+
+  /** Resolves when the target is gone for good, or the node stops. */
+  async live(): Promise<void> {
+    const { team, counts } = this.#context;
+    const { slots } = this;
+    const { intervalMs } = slots;
+    // The members must first hear of each other.
+    let slotMs = slots.from(team.clock.nowMs() + (team.isAlone ? 0 : 1.5 * slots.turnMs));
+    let goneMs: number | undefined;
+    team.note(this.target, 'ready', slotMs);
+    for (; ; slotMs = Math.max(slotMs + intervalMs, slots.from(team.clock.nowMs() - intervalMs))) {
+      for (let nowMs = team.clock.nowMs(); nowMs < slotMs; nowMs = team.clock.nowMs()) {
+        if (slotMs - nowMs > 2 * intervalMs + setBackMsMax) slotMs = slots.from(nowMs);
+        await team.clock.until(slotMs);
+      }
+      if (this.#context.isStopping) return;
+      if (this.isGone) {
+        // Each member discovers for itself, so another may still have it.
+        goneMs = Math.min(slotMs, Math.max(goneMs ?? slotMs, this.duty.stored.slotMs + intervalMs));
+        if (slotMs > goneMs + (this.duty.rank ?? 0) * intervalMs) return this.#end(goneMs);
+        continue;
+      }
+      goneMs = undefined;
+      const verdict = await this.duty.decide(this.target, slotMs);
+      if (verdict === 'missed') counts.missed++;
+      else if (verdict === 'scrape' && !this.#context.isStopping) await this.#scrape(slotMs);
+      else if (this.last && slotMs > this.last.slotMs + intervalMs) this.#forget();
+    }
+  }
+
+  #forget(): void {
+    this.#context.rooms.layouts.release(this.#layoutHolder);
+    this.layout = noLayout;
+    this.last = undefined;
+  }
+
+  async #scrape(slotMs: number): Promise<void> {
+    const { rooms, counts, reader } = this.#context;
+    const request = new ScrapeRequest(this.target, rooms.answers);
+    counts.underWay++;
+    try {
+      if (!(await this.#request(request, slotMs))) return;
+      const { layout } = this;
+      const admit = (next: Uint8Array): void =>
+        rooms.layouts.take(this.#layoutHolder, next.length - this.layout.length);
+      this.#store(request, slotMs, await reader.read({ request, layout, admit, timeMs: this.slots.timeOf(slotMs) }));
+    } finally {
+      request.release();
+      counts.underWay--;
+    }
+  }
+
+  /** Resolves to whether its outcome is to be stored. */
+  async #request(request: ScrapeRequest, slotMs: number): Promise<boolean> {
+    const { clock, team, outbox, counts } = this.#context;
+    const { target } = request;
+    request.failure = this.refusal;
+    if (this.refusal) return true;
+    const leftMs = this.slots.endOf(slotMs) - team.clock.nowMs();
+    const { stalledMs } = team;
+    await request.send(clock, Math.min(target.timeoutMs, leftMs), () => {
+      this.duty.noteReached(slotMs);
+      if (!outbox.failureOf(target.tenant)) team.note(target, 'begun', slotMs);
+    });
+    // A target is not down because this node began late, or stood still. But the second time, the gap would hide one that is.
+    const isCutShort = request.isTimedOut && request.durationMs - (team.stalledMs - stalledMs) < 0.9 * target.timeoutMs;
+    const isVoid = request.isTimedOut ? isCutShort && !this.#wasCutShort : request.durationMs > leftMs;
+    this.#wasCutShort = isCutShort;
+    if (isVoid && this.duty.stored.slotMs !== slotMs) counts.missed++;
+    if (isVoid) return false;
+    return request.isSent || !request.failure || this.duty.confirmDown(target, slotMs, () => this.#context.isStopping);
+  }
+
+  #store(
+    { target, durationMs, dateMs }: ScrapeRequest,
+    slotMs: number,
+    { chunks, layout, ...outcome }: ScrapeResult,
+  ): void {
+    const { team, outbox, stored, counts } = this.#context;
+    if (!this.#knowsSlotBefore(slotMs, outcome.seriesHash))
+      void stored.markersFor(target, slotMs, layout).then((markers) => outbox.send(target.tenant, markers));
+    const last = { ...outcome, slotMs, durationMs, behindMs: slotMs - dateMs, refused: this.last?.refused };
+    this.layout = layout;
+    this.last = last;
+    counts[outcome.failure ? 'down' : 'up']++;
+    counts.samples += outcome.failure ? 0 : outcome.samplesCount;
+    counts.takeovers += Number(this.duty.rank !== 0);
+    outbox.send(target.tenant, chunks, {
+      onDelayed: () => team.note(target, 'failed', slotMs),
+      onStored: (reasons) => {
+        last.refused = reasons.length > 0 ? { slotMs, reasons } : undefined;
+        team.note(target, 'stored', slotMs, last.seriesHash);
+      },
+    });
+  }
+
+  /** Whether each series of the slot before is in the old layout, or in the new answer. */
+  #knowsSlotBefore(slotMs: number, seriesHash: number | undefined): boolean {
+    const { stored } = this.duty;
+    const own = this.layout === noLayout ? undefined : this.last;
+    const beforeMs = slotMs - this.slots.intervalMs;
+    if (stored.slotMs === beforeMs) return stored.seriesHash === seriesHash || stored.seriesHash === own?.seriesHash;
+    return own !== undefined && (own.slotMs === beforeMs || this.#context.team.isAlone);
+  }
+
+  #end(goneMs: number): void {
+    const isMarked = this.duty.endedMs > Math.max(this.duty.stored.slotMs, this.last?.slotMs ?? -Infinity);
+    // A twin has other slots, so markers would cut holes into its series.
+    if (this.duty.rank !== undefined && !isMarked && !this.#context.hasTwin(this))
+      void this.#markAll(goneMs, this.layout, this.#knowsSlotBefore(goneMs, undefined));
+    this.#forget();
+  }
+
+  async #markAll(goneMs: number, layout: Uint8Array, isLayoutEnough: boolean): Promise<void> {
+    const { team, outbox, reader, stored } = this.#context;
+    const { target } = this;
+    // A member that has lost the whole job gets no notes about it.
+    if (!team.isAlone && (await stored.lastSlot(target, team.clock.nowMs())) >= goneMs) return;
+    const found = isLayoutEnough ? [] : await stored.markersFor(target, goneMs, layout);
+    const { chunks } = reader.markAll(target, layout, this.slots.timeOf(goneMs));
+    outbox.send(target.tenant, [...chunks, ...found], { onStored: () => team.note(target, 'ended', goneMs) });
+  }
+}

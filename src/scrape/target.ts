@@ -1,0 +1,180 @@
+// Makes a target of discovered labels, as Prometheus does: the job's defaults, relabeling, checks.
+import { errorMessage, hashText } from '../base/index.ts';
+import { compareUtf8, defaultTenant, isTenantName, Labels, tenantLabel, tenantNameExpected } from '../model/index.ts';
+import { formatDuration, parseDuration } from '../promql/numbers/index.ts';
+import { type Relabeling, relabelingOfStep } from '../relabel/index.ts';
+import { type ClientPorts, JobClient } from './client.ts';
+import type { ScrapePorts } from './contracts.ts';
+import { intervalMsMin, maskedUrl, type ScrapeJob } from './settings/index.ts';
+
+export interface ScrapeTarget {
+  /** Equal on all members. Another URL or interval makes another target. */
+  readonly id: string;
+  readonly job: PreparedJob;
+  /** As its discovery has given them. */
+  readonly found: Labels;
+  readonly tenant: string;
+  readonly labels: Labels;
+  /** With the external labels: those of its `up`. */
+  readonly storedLabels: Labels;
+  readonly url: URL;
+  readonly intervalMs: number;
+  readonly timeoutMs: number;
+  /** As they were written. */
+  readonly times: { readonly scrapeInterval: string; readonly scrapeTimeout: string };
+  readonly histograms: Readonly<Record<keyof typeof histogramKeys, boolean>>;
+  /** It is on loopback, so only the members on this machine can mean it. */
+  readonly isLocal: boolean;
+}
+
+/** Why discovered labels make no target. */
+export interface NoTarget {
+  readonly reason: string;
+  readonly isMistake: boolean;
+}
+
+export interface JobSurroundings {
+  readonly externalLabels: Labels;
+  /** This member's host, if other members have other hosts. */
+  readonly ownHost: string | undefined;
+}
+
+const histogramKeys = {
+  takesNativeHistograms: 'scrape_native_histograms',
+  keepsClassicHistograms: 'always_scrape_classic_histograms',
+  convertsClassicHistograms: 'convert_classic_histograms_to_nhcb',
+} as const;
+const labelsBytesMax = 64 * 1024;
+const parameterPrefix = '__param_';
+
+/** Matches the host at the beginning of an address. */
+export const loopbackHost = /^(?:localhost|127(?:\.\d+){3}|\[::1\]|0\.0\.0\.0)(?=:\d+$|$)/i;
+
+export class PreparedJob {
+  readonly settings: ScrapeJob;
+  readonly around: JobSurroundings;
+  readonly client: JobClient;
+  readonly targetSteps: readonly Relabeling[];
+  readonly metricSteps: readonly Relabeling[];
+  /** Changes with all that decides what becomes of a line. */
+  readonly edition: number;
+  /** Some of the metrics to which relabeling gives another name. */
+  readonly renamed = new Map<string, string>();
+  readonly #defaults: readonly (readonly [string, string])[];
+
+  constructor(settings: ScrapeJob, around: JobSurroundings, ports: ClientPorts & Pick<ScrapePorts, 'hashes'>) {
+    this.settings = settings;
+    this.around = around;
+    this.client = new JobClient(settings, settings.path, ports);
+    this.targetSteps = settings.relabel_configs.map((step) => relabelingOfStep(step, ports.hashes));
+    this.metricSteps = settings.metric_relabel_configs.map((step) => relabelingOfStep(step, ports.hashes));
+    const ofLines = Object.entries(settings).filter(([key]) => /^(?:metric_|label_|honor_labels)/.test(key));
+    this.edition = Number.parseInt(hashText(JSON.stringify([ofLines, around.externalLabels.pairs])).slice(0, 8), 16);
+    this.#defaults = [
+      ['job', settings.job_name],
+      ['__scheme__', settings.scheme],
+      ['__metrics_path__', settings.metrics_path],
+      ['__scrape_interval__', formatDuration(settings.scrape_interval)],
+      ['__scrape_timeout__', formatDuration(settings.scrape_timeout)],
+      ...Object.values(histogramKeys).map((key) => [`__${key}__`, String(settings[key] ?? false)] as const),
+      ...Array.from(settings.params, ([name, [value = '']]) => [parameterPrefix + name, value] as const),
+    ];
+  }
+
+  get name(): string {
+    return this.settings.job_name;
+  }
+
+  /** What relabeling begins with. */
+  discoveredLabels(found: Labels): Labels {
+    return this.#defaults.reduce(
+      (labels, [name, value]) => (found.has(name) ? labels : labels.with(name, value)),
+      found,
+    );
+  }
+
+  targetOf(found: Labels): ScrapeTarget | NoTarget {
+    let labels: Labels | undefined = this.discoveredLabels(found);
+    for (const [index, step] of this.targetSteps.entries()) {
+      labels = step(labels);
+      if (!labels) return { reason: this.droppedBy('relabel_configs', index), isMistake: false };
+    }
+    try {
+      return this.#checked(labels, found);
+    } catch (error) {
+      return { reason: errorMessage(error), isMistake: true };
+    }
+  }
+
+  droppedBy(steps: 'relabel_configs' | 'metric_relabel_configs', index: number): string {
+    return `dropped by step ${index + 1} of ${steps} (${this.settings.places[steps][index]})`;
+  }
+
+  #checked(all: Labels, found: Labels): ScrapeTarget {
+    const { externalLabels, ownHost } = this.around;
+    const url = urlOf(all, this.settings.params);
+    const times = { scrapeInterval: all.get('__scrape_interval__'), scrapeTimeout: all.get('__scrape_timeout__') };
+    const [intervalMs, timeoutMs] = [parseDuration(times.scrapeInterval), parseDuration(times.scrapeTimeout)];
+    if (intervalMs < intervalMsMin) throw new Error(`__scrape_interval__ must be at least ${intervalMsMin}ms`);
+    if (timeoutMs === 0 || timeoutMs > intervalMs)
+      throw new Error('__scrape_timeout__ must be above 0, and at most __scrape_interval__');
+    const tenant = all.get(tenantLabel) || defaultTenant;
+    if (!isTenantName(tenant)) throw new Error(`${tenantLabel} is ${JSON.stringify(tenant)}; ${tenantNameExpected}`);
+    const instance = all.get('instance') || all.get('__address__');
+    const isLocal = ownHost !== undefined && loopbackHost.test(instance);
+    const labels = all
+      .filter((name) => !name.startsWith('__'))
+      .with('instance', isLocal ? instance.replace(loopbackHost, ownHost) : instance);
+    const storedLabels =
+      externalLabels.size === 0 ? labels : Labels.of([...externalLabels.entries(), ...labels.entries()]);
+    if (Buffer.byteLength(storedLabels.key()) > labelsBytesMax) throw new Error('its labels have more than 64 KiB');
+    const flags = Object.entries(histogramKeys).map(([name, key]) => [
+      name,
+      flagOf(all, `__${key}__`) ?? this.settings[key] ?? false,
+    ]);
+    const histograms = Object.fromEntries(flags) as ScrapeTarget['histograms'];
+    const id = hashText(JSON.stringify([this.name, tenant, storedLabels.pairs, url.href, intervalMs])).slice(0, 16);
+    return {
+      id,
+      job: this,
+      found,
+      tenant,
+      labels,
+      storedLabels,
+      url,
+      intervalMs,
+      timeoutMs,
+      times,
+      histograms,
+      isLocal,
+    };
+  }
+}
+
+function flagOf(labels: Labels, name: string): boolean | undefined {
+  const text = labels.get(name);
+  if (!/^(?:[01tf]|true|false|)$/i.test(text))
+    throw new Error(`${name} is ${JSON.stringify(text)}; expected true or false`);
+  return text === '' ? undefined : /^[1t]/i.test(text);
+}
+
+function urlOf(labels: Labels, given: ScrapeJob['params']): URL {
+  const [scheme, address] = [labels.get('__scheme__'), labels.get('__address__')];
+  if (labels.has('__unix_socket__'))
+    throw new Error('__unix_socket__ is not supported; let the exporter listen on a port');
+  if (!/^https?$/i.test(scheme)) throw new Error(`__scheme__ is ${JSON.stringify(scheme)}; expected http or https`);
+  const url = /^[^/\\@?#\s]+$/.test(address) && URL.parse(`${scheme}://${address.replace(/^:(?=\d+$)/, 'localhost:')}`);
+  if (!url)
+    throw new Error(
+      `__address__ is ${JSON.stringify(maskedUrl(address).replace(/^[^/]*@/, '…@'))}; expected HOST:PORT`,
+    );
+  url.pathname = labels.get('__metrics_path__').replaceAll(/[%\\]/g, encodeURIComponent);
+  const parameters = new Map(given);
+  for (const [label, value] of labels.filter((name) => name.startsWith(parameterPrefix)).entries()) {
+    const name = label.slice(parameterPrefix.length);
+    parameters.set(name, [value, ...(given.get(name)?.slice(1) ?? [])]);
+  }
+  for (const [name, values] of [...parameters].sort(([a], [b]) => compareUtf8(a, b)))
+    for (const value of values) url.searchParams.append(name, value);
+  return url;
+}

@@ -1,0 +1,35 @@
+// The messages between the main thread and the scrape worker.
+import type { Problem, TargetQuestion } from '../../api/index.ts';
+import type { ClusterView } from '../../scrape/index.ts';
+import type { ScrapeJob } from '../../scrape/settings/index.ts';
+import type { MetricFamily } from '../metrics/registry.ts';
+import type { TypedQuery, TypedResult } from '../query/typed-query.ts';
+import type { StorageStart } from '../role.ts';
+
+export interface ScrapeStart extends Pick<StorageStart, 'logLevel'> {
+  readonly kernel: WebAssembly.Module;
+  readonly memoryBytes: number;
+  readonly userAgent: string;
+  readonly replicaLabels: readonly string[];
+}
+
+/** Calls that the worker serves. */
+export type ScrapeHandlers = {
+  /** `global`: the text of that document. */
+  readonly follow: (state: { readonly jobs: readonly ScrapeJob[]; readonly global: string }) => Promise<void>;
+  readonly hear: (message: { readonly from: string; readonly notes: string }) => void;
+  /** A TargetReport as JSON. */
+  readonly report: (question: TargetQuestion) => Promise<string>;
+  readonly metrics: () => MetricFamily[];
+  readonly problems: () => Problem[];
+  readonly stop: () => Promise<void>;
+};
+
+/** Calls that the main thread serves for the worker. ScrapePorts describes them. */
+export type ScrapeListener = {
+  readonly append: (argument: { readonly tenant: string; readonly body: Uint8Array }) => Promise<string[]>;
+  readonly query: (argument: { readonly tenant: string; readonly query: TypedQuery }) => Promise<TypedResult[]>;
+  readonly view: (knownHash: string) => ClusterView;
+  readonly tell: (messages: ReadonlyMap<string, string>) => void;
+  readonly limitPresent: (timeMs: number) => void;
+};

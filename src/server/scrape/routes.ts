@@ -1,0 +1,33 @@
+// The routes for targets. Any node answers for the whole cluster, also one that does not scrape.
+import { type AskMembers, targetHandlers } from '../../api/index.ts';
+import { type NodeRoute, route, withTenancy } from '../route.ts';
+
+export interface ScrapeRouteDependencies {
+  readonly askAboutTargets: AskMembers;
+}
+
+export function scrapeRoutes({ askAboutTargets }: ScrapeRouteDependencies): NodeRoute[] {
+  const handlers = targetHandlers(askAboutTargets, async (text) =>
+    (await import('../../promql/parse/index.ts')).parseSelector(text),
+  );
+  const get = (path: string, text: string, name: keyof typeof handlers, parameters?: string): NodeRoute =>
+    route('read', `GET /api/v1/${path}`, text, handlers[name], parameters ? { parameters } : {});
+  return withTenancy('own', [
+    get('targets', 'Targets, and how their last scrape went', 'targets', 'state scrapePool'),
+    get(
+      'targets/metadata',
+      'Type, help and unit of the metrics of each target',
+      'metadata',
+      'match_target metric limit',
+    ),
+    // The labels of a pod may be too long for a URL.
+    {
+      ...get('targets/relabel_steps', 'Labels after each step of relabel_configs', 'steps', 'scrapePool labels'),
+      methods: ['GET', 'POST'],
+    },
+    get('targets/explain', 'What has become of a metric in the last scrapes', 'metric', 'metric scrapePool'),
+    get('scrape_pools', 'The names of the jobs', 'pools'),
+    get('scrape_pools/config', 'The settings of a job, without secrets', 'config', 'scrapePool'),
+    get('status/jobs', 'The jobs, with their numbers of targets', 'jobs'),
+  ]);
+}

@@ -1,0 +1,45 @@
+// The scrape worker: discovers targets, scrapes them, and makes bodies of remote write. The main thread stores these like any write.
+import { errorMessage, RpcPeer } from '../../base/index.ts';
+import { globalName } from '../../documents/index.ts';
+import { Labels } from '../../model/index.ts';
+import { parseGlobal } from '../../rules/settings/index.ts';
+import { answerQuestion, Scraper } from '../../scrape/index.ts';
+import { storedSamplesQuery, unpackSamples } from '../query/typed-query.ts';
+import type { RoleContext } from '../role.ts';
+import { scrapeFamilies } from './metrics.ts';
+import type { ScrapeHandlers, ScrapeListener, ScrapeStart } from './protocol.ts';
+
+export async function startScrapeRole({ ports, channel, start }: RoleContext): Promise<void> {
+  const { replicaLabels, ...given } = start as ScrapeStart;
+  let externalLabels = Labels.empty;
+  const handlers: ScrapeHandlers = {
+    follow({ jobs, global }) {
+      try {
+        externalLabels = parseGlobal(global, globalName).externalLabels.without('__replica__', ...replicaLabels);
+      } catch (error) {
+        ports.log.error('document-not-read', { reason: errorMessage(error) });
+      }
+      return scraper.follow(jobs, externalLabels);
+    },
+    hear: ({ from, notes }) => scraper.hear(from, notes),
+    report: async (question) => JSON.stringify(await answerQuestion(scraper, question)),
+    metrics: () => scrapeFamilies(scraper),
+    problems: () => scraper.watch.problems(),
+    stop: () => scraper.stop(),
+  };
+  const main = new RpcPeer<ScrapeListener>(channel, handlers);
+  const scraper = new Scraper({
+    ...ports,
+    ...given,
+    storage: {
+      append: (tenant, body) => main.call('append', { tenant, body }, [body.buffer]),
+      async read(tenant, labels, fromMs, toMs) {
+        const [result] = await main.call('query', { tenant, query: storedSamplesQuery(labels, fromMs, toMs) });
+        // Too many series for a query. They end without a marker.
+        return !result || 'error' in result ? [] : unpackSamples(result);
+      },
+    },
+    members: { view: (knownHash) => main.call('view', knownHash), tell: (messages) => main.notify('tell', messages) },
+    limitPresent: (timeMs) => main.notify('limitPresent', timeMs),
+  });
+}

@@ -1,0 +1,140 @@
+// The main thread's side of scraping. It gives the scrape worker its jobs, and serves its writes, its queries and its way to the other
+// members. The worker starts with the first job. If it dies, the other members step in, and another one starts.
+import type { Problem, TargetQuestion, TargetReport } from '../../api/index.ts';
+import { discardIfLarge, type RpcPeer, secondMs } from '../../base/index.ts';
+import { type DocumentSet, globalName } from '../../documents/index.ts';
+import { defaultTenant } from '../../model/index.ts';
+import { type Clock, type Log, waitAtMost, type Workers } from '../../ports/index.ts';
+import type { ScrapeJob } from '../../scrape/settings/index.ts';
+import type { WriteRejection } from '../../storage/index.ts';
+import type { ClusterMember } from '../cluster/member.ts';
+import type { MetricFamily } from '../metrics/registry.ts';
+import { OnDemandWorker } from '../on-demand-worker.ts';
+import type { QueryPool } from '../query/pool.ts';
+import type { TenantSwitch } from '../tenants/switch.ts';
+import type { BodyQueue } from '../write/body-queue.ts';
+import type { ScrapeHandlers, ScrapeListener, ScrapeStart } from './protocol.ts';
+
+export interface ScrapeServiceOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly workers: Workers;
+  readonly start: ScrapeStart;
+  readonly documents: DocumentSet;
+  readonly queries: QueryPool;
+  readonly queue: BodyQueue;
+  readonly tenantSwitch: TenantSwitch;
+  /** Undefined on a single node, and until the cluster has been found. */
+  members(): ClusterMember['forScraping'];
+  onSkipped(rejections: readonly WriteRejection[]): void;
+  limitPresent(timeMs: number): void;
+}
+
+/** Without a sender, a target could pass its series off as the node's own, which no limit refuses. */
+export const scrapeSender = { user: '', address: 'scraping' };
+const alone = { hash: 'alone', self: '', orders: [['']] };
+const noReport = '{"rows":[],"warnings":[]}';
+/** A little longer than the worker waits for its scrapes. */
+const stopMsMax = 12 * secondMs;
+
+export class ScrapeService {
+  readonly #options: ScrapeServiceOptions;
+  readonly #worker: OnDemandWorker<ScrapeHandlers>;
+  #peer: RpcPeer<ScrapeHandlers> | undefined;
+  #jobs: readonly ScrapeJob[] = [];
+  #state: 'starting' | 'started' | 'closed' = 'starting';
+  #followed: Promise<unknown> = Promise.resolve();
+
+  constructor(options: ScrapeServiceOptions) {
+    const { clock, log, workers, start, documents, queries, members, limitPresent } = options;
+    this.#options = options;
+    const listener: ScrapeListener = {
+      append: ({ tenant, body }) => this.#append(tenant, body),
+      query: ({ tenant, query }) => queries.evaluate([query], tenant),
+      view: (knownHash) =>
+        members()?.view(knownHash) ?? { topology: knownHash === alone.hash ? undefined : alone, aheadMs: 0 },
+      tell: (messages) => members()?.tell(messages),
+      limitPresent,
+    };
+    this.#worker = new OnDemandWorker({
+      name: 'scrape worker',
+      clock,
+      idleMsMax: Infinity,
+      start: () => ({ worker: workers.spawn('scrape', start), listener, disconnect: () => (this.#peer = undefined) }),
+      onDeath: (error) => {
+        log.error('scrape-worker-died', { error });
+        clock.setTimer(secondMs, () => this.#follow());
+      },
+    });
+    documents.onChange(() => this.#follow());
+  }
+
+  async #append(tenant: string, body: Uint8Array): Promise<string[]> {
+    const { tenantSwitch, queue, onSkipped } = this.#options;
+    if (tenant !== defaultTenant) await tenantSwitch.turnOn();
+    const rejections = await queue.appendFor(scrapeSender, body, tenant).finally(() => discardIfLarge(body));
+    onSkipped(rejections);
+    return rejections.map(({ reason, text }) => `${reason}: ${text}`);
+  }
+
+  /** To be called when the node takes writes, and has the documents of its cluster. */
+  start(): void {
+    if (this.#state === 'starting') this.#state = 'started';
+    this.#follow();
+  }
+
+  setJobs(jobs: readonly ScrapeJob[]): void {
+    this.#jobs = jobs;
+    this.#follow();
+  }
+
+  #follow(): void {
+    if (this.#state !== 'started') return;
+    if (this.#jobs.length === 0) this.#options.limitPresent(Infinity);
+    else this.#peer ??= this.#worker.peer();
+    const global = this.#options.documents.get(globalName)?.text ?? '';
+    // It fails only if the worker dies.
+    if (this.#peer) this.#followed = this.#peer.call('follow', { jobs: this.#jobs, global }).catch(() => undefined);
+  }
+
+  readonly hear = (from: string, notes: string): void => this.#peer?.notify('hear', { from, notes });
+
+  readonly report = async (question: string): Promise<string> => {
+    await this.#followed;
+    return (await this.#peer?.call('report', JSON.parse(question) as TargetQuestion)) ?? noReport;
+  };
+
+  async ask(question: TargetQuestion): Promise<TargetReport[]> {
+    const knownPools = this.#peer ? this.#jobs.map(({ job_name: name }) => name) : [];
+    const [own, others = []] = await Promise.all([
+      this.report(JSON.stringify(question)),
+      this.#options.members()?.gather(JSON.stringify({ ...question, knownPools })),
+    ]);
+    const reports = [own, ...others.flatMap(([, json]) => json ?? [])].map((json) => JSON.parse(json) as TargetReport);
+    const unheard = reports.some(({ rows }) => rows.length > 0) ? others.filter(([, json]) => !json) : [];
+    return [
+      ...reports,
+      { rows: [], warnings: unheard.map(([node]) => `not heard: ${node}; its latest scrapes may be missing`) },
+    ];
+  }
+
+  async metrics(): Promise<MetricFamily[]> {
+    return (await this.#peer?.call('metrics', undefined)) ?? [];
+  }
+
+  async problems(): Promise<Problem[]> {
+    return (await this.#peer?.call('problems', undefined)) ?? [];
+  }
+
+  /** Finishes the scrapes that are under way, so it needs storage and the cluster. */
+  async close(): Promise<void> {
+    this.#state = 'closed';
+    if (this.#peer)
+      await waitAtMost(
+        this.#options.clock,
+        stopMsMax,
+        this.#peer.call('stop', undefined).catch(() => undefined),
+      );
+    await this.#worker.close();
+  }
+}

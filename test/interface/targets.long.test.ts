@@ -1,0 +1,52 @@
+// The page Targets: errors, dropped targets with their steps, a missing metric, a failing discovery, and hostile labels.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { scratchFolder, serve, textType } from '../scrape/support.ts';
+import { freeAddress } from '../support/ports.ts';
+import { startTimbala } from '../support/servers.ts';
+import { openBrowser, WatchedPage } from './watched-page.ts';
+
+test('the page Targets says why a target or a metric is missing', async (t) => {
+  const browser = await openBrowser();
+  if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
+  t.after(() => browser.close());
+  const address = await serve(t, (_, response) =>
+    response.writeHead(200, textType).end('orders_total 1\ngo_threads 5\n'),
+  );
+  const directory = scratchFolder();
+  const node = await startTimbala({ directory, config: '{}', extraArguments: ['--scrape=on'] });
+  t.after(() => node.kill());
+  const site = await WatchedPage.open(browser, `${node.url}/targets`);
+  const { page } = site;
+  await page.getByText('Nothing is scraped').waitFor();
+
+  const config = `scrape_configs:
+  - job_name: shop
+    scrape_interval: 1s
+    static_configs:
+      - targets: ['${address}', '${await freeAddress()}', 'staging:80']
+        labels: {team: '<img src=x onerror=alert(1)>', note: ${'long'.repeat(5000)}}
+    relabel_configs:
+      - {source_labels: [__address__], regex: '(\\w+):80', target_label: stage}
+      - {source_labels: [stage], regex: staging, action: drop}
+    metric_relabel_configs:
+      - {source_labels: [__name__], regex: 'go_.*', action: drop}
+  - job_name: hosts
+    file_sd_configs: [{files: [hosts.json]}]
+`;
+  writeFileSync(join(directory, 'prometheus.yml'), config);
+  for (const text of ['1 of 2 up', 'ECONNREFUSED', 'onerror=alert', "The job hosts can't discover targets"])
+    await page.getByRole('main').getByText(text).first().waitFor();
+  await page.getByLabel('Name of a metric').fill('go_threads');
+  await page.keyboard.press('Enter');
+  await page.getByText(/1 series dropped by step 1 of metric_relabel_configs .*line 11/).waitFor();
+  await page.getByText('1 discovered, but not scraped').press('Enter');
+  await page.getByText(/dropped by step 2 of relabel_configs .*line 9/).waitFor();
+  await site.takeScreenshots('targets');
+  await page.getByRole('button', { name: 'Show the steps' }).press('Enter');
+  for (const text of ['stage="staging"', 'This step drops the target'])
+    await page.getByRole('dialog').getByText(text).waitFor();
+  await site.takeScreenshots('target-steps');
+  await site.close();
+});

@@ -1,0 +1,158 @@
+// A node and a real Prometheus scrape exporters that give both the same answers in the same order. What they store must agree scrape by
+// scrape. Three things are left out:
+// - scrape_duration_seconds;
+// - scrape_series_added from a target's first failed scrape on, which depends on what a cache has kept;
+// - when a series gets its marker, if an answer fails in its middle. Prometheus then forgets the markers for the lines before the
+//   mistake, or writes them later. A node marks all series at once, and that is demanded here.
+import assert from 'node:assert/strict';
+import { gzipSync } from 'node:zlib';
+import { hourMs } from '../../src/base/index.ts';
+import type { MetricMetadata } from '../../src/wire/index.ts';
+import { type StoredPoint, storedPoints } from './stored-scrapes.ts';
+import { dataAt, type Ending, eventually, sameTargets, serve, startBoth } from './support.ts';
+
+export interface ScriptedAnswer {
+  readonly status: number;
+  readonly contentType: string;
+  readonly body: Buffer;
+}
+
+/** The series of the target with the index N have the job tN, or a name that begins with tN_. */
+export interface TargetScript {
+  readonly job: object;
+  /** The last one is repeated. */
+  readonly answers: readonly ScriptedAnswer[];
+}
+
+type Side = 'ours' | 'theirs';
+const intervalMs = 1000;
+const isReport = ({ labels }: StoredPoint): boolean => /^(?:up$|scrape_)/.test(labels.metricName);
+const ownerOf = ({ labels }: StoredPoint): string => /^t\d+(?=_)/.exec(labels.metricName)?.[0] ?? labels.get('job');
+
+/** A line for each point. Undefined if the machine was so busy that a scrape has timed out. */
+function linesOf(
+  points: readonly StoredPoint[],
+  { answers }: TargetScript,
+  askedMs: readonly number[],
+  side: Side,
+): string[] | undefined {
+  const named = (name: string): StoredPoint[] =>
+    points.filter(({ labels }) => labels.metricName === name).sort((a, b) => a.timeMs - b.timeMs);
+  const ups = named('up');
+  const isSlow = named('scrape_duration_seconds').some(({ text }) => Number.parseFloat(text) > 0.85);
+  const isInStep = answers.every((_, index) => Math.abs((askedMs[index] ?? 0) - (ups[index]?.timeMs ?? 0) - 400) < 450);
+  if (isSlow || !isInStep) return undefined;
+  const byTime = Map.groupBy(points, ({ timeMs }) => timeMs);
+  const lines = points
+    .filter(({ timeMs }) => timeMs < (ups[0]?.timeMs ?? 0))
+    .map(({ labels, timeMs, text }) => `at ${timeMs}: ${labels} ${text}`);
+  const hasOwnTimes = lines.some((line) => !line.includes(' exemplar '));
+  let living = new Set<string>();
+  let [hasFailed, wasBroken] = [false, false];
+  for (const [index, up] of ups.slice(0, answers.length).entries()) {
+    const isBroken = up.text.startsWith('0') && answers[index]?.status === 200;
+    hasFailed ||= up.text.startsWith('0') || answers[index]?.body.length === 0;
+    const all = byTime.get(up.timeMs) ?? [];
+    const ignored = hasFailed ? /^scrape_(?:duration_seconds|series_added)$/ : /^scrape_duration_seconds$/;
+    const samples = all.filter(({ labels, text }) => text !== 'stale' && !ignored.test(labels.metricName));
+    let marked = all.filter(({ text }) => text === 'stale').map(({ labels }) => String(labels));
+    if (isBroken && side === 'theirs') marked = [...living];
+    else if (isBroken || wasBroken)
+      marked = marked.filter((series) => living.has(series) || (side === 'ours' && !hasOwnTimes));
+    lines.push(
+      ...samples.map(({ labels, text }) => `scrape ${index}: ${labels} ${text}`),
+      ...marked.map((series) => `scrape ${index}: ${series} stale`),
+    );
+    living = new Set(samples.filter((point) => !isReport(point)).map(({ labels }) => String(labels)));
+    wasBroken = isBroken;
+  }
+  return lines;
+}
+
+async function compareMetadata({ ours, theirs }: Record<Side, string>): Promise<number> {
+  const listOf = (url: string) => dataAt<(MetricMetadata & { target: object })[]>(url, 'targets/metadata');
+  const [own, expected] = [await listOf(ours), await listOf(theirs)];
+  const stored = await dataAt<Record<string, Omit<MetricMetadata, 'metric'>[]>>(ours, 'metadata');
+  // Prometheus also remembers those of earlier answers.
+  const byName = new Map(expected.map((each) => [JSON.stringify([each.target, each.metric]), each]));
+  for (const each of own) {
+    assert.deepEqual(each, byName.get(JSON.stringify([each.target, each.metric])));
+    assert.ok(
+      stored[each.metric]?.some(({ type }) => type === each.type),
+      `no metadata of ${each.metric} is stored`,
+    );
+  }
+  return own.length;
+}
+
+/** Resolves to what was compared. */
+export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]) {
+  const asked = scripts.map(() => ({ ours: [] as number[], theirs: [] as number[], headers: new Set<string>() }));
+  const address = await serve(t, ({ url = '', headers }, response) => {
+    const [script, log] = [scripts[Number(url.slice(1))], asked[Number(url.slice(1))]];
+    assert.ok(script && log);
+    const count = log[headers['user-agent']?.startsWith('Timbala') ? 'ours' : 'theirs'].push(Date.now());
+    const { status, contentType, body } = script.answers[Math.min(count, script.answers.length) - 1] as ScriptedAnswer;
+    const isPacked = headers['accept-encoding'] === 'gzip';
+    log.headers.add([headers.accept, isPacked, headers['x-prometheus-scrape-timeout-seconds']].join(' '));
+    response.writeHead(status, { 'content-type': contentType, ...(isPacked && { 'content-encoding': 'gzip' }) });
+    response.end(isPacked ? gzipSync(body) : body);
+  });
+  const both = await startBoth(t, {
+    global: { scrape_interval: `${intervalMs}ms` },
+    storage: { tsdb: { out_of_order_time_window: '1h' } },
+    scrape_configs: scripts.map(({ job }, index) => ({
+      job_name: `t${index}`,
+      metrics_path: `/${index}`,
+      static_configs: [{ targets: [address], labels: { zone: 'z' } }],
+      ...job,
+    })),
+  });
+  await eventually(() =>
+    assert.ok(
+      asked.every(
+        ({ ours, theirs }, at) => Math.min(ours.length, theirs.length) > (scripts[at]?.answers.length ?? 0) + 2,
+      ),
+    ),
+  );
+  await sameTargets(both, Boolean);
+  const read = async (side: Side) =>
+    Map.groupBy(await storedPoints(both[side], Date.now() - hourMs, Date.now()), ownerOf);
+  const points = { ours: await read('ours'), theirs: await read('theirs') };
+  const counts = { answers: 0, failed: 0, samples: 0, markers: 0, histograms: 0, exemplars: 0 };
+  const differences: string[] = [];
+  for (const [index, script] of scripts.entries()) {
+    assert.equal(asked[index]?.headers.size, 1, [...(asked[index]?.headers ?? [])].join('\n'));
+    const [ours, theirs] = (['ours', 'theirs'] as const).map((side) =>
+      linesOf(points[side].get(`t${index}`) ?? [], script, asked[index]?.[side] ?? [], side),
+    );
+    if (!ours || !theirs) continue;
+    const only = (a: string[], b: string[]): string[] => [...new Set(a).difference(new Set(b))].slice(0, 3);
+    const odd = [
+      ...only(ours, theirs).map((line) => `ours   ${line}`),
+      ...only(theirs, ours).map((line) => `theirs ${line}`),
+    ];
+    const answer = script.answers[Number(/scrape (\d+)/.exec(odd.join())?.[1] ?? 0)];
+    if (odd.length > 0)
+      differences.push(
+        [
+          JSON.stringify(script.job),
+          ...odd,
+          answer?.contentType,
+          JSON.stringify(String(answer?.body).slice(0, 2500)),
+        ].join('\n'),
+      );
+    counts.answers += script.answers.length;
+    const signs = {
+      failed: /: up\{.* 0 /,
+      samples: /\)$/,
+      markers: /stale$/,
+      histograms: /"schema"/,
+      exemplars: / exemplar /,
+    };
+    for (const [name, sign] of Object.entries(signs))
+      counts[name as keyof typeof signs] += ours.filter((line) => sign.test(line)).length;
+  }
+  assert.equal(differences.length, 0, `${differences.length} targets differ:\n${differences.slice(0, 5).join('\n\n')}`);
+  return { ...counts, metadata: await compareMetadata(both) };
+}
