@@ -1,9 +1,10 @@
 // Members that run the real scraper, with its kernel, its discovery and the cluster's clocks and placement, over a model of storage and of
 // the network. Storage works on the larger side of a split, and keeps one sample for a time by the merge order.
 import { gib, mib, TimbalaError } from '../../src/base/index.ts';
-import { aheadOfMedianMs, Clocks, Placement } from '../../src/cluster/index.ts';
+import { Clocks, Placement } from '../../src/cluster/index.ts';
+import { silentLog } from '../../src/cluster/peers/test-peers.ts';
 import { Labels } from '../../src/model/index.ts';
-import type { Clock, Log, StreamingClient } from '../../src/ports/index.ts';
+import type { Clock, StreamingClient } from '../../src/ports/index.ts';
 import { type ScrapePorts, Scraper, type ScrapeStorage } from '../../src/scrape/index.ts';
 import type { ScrapeJob } from '../../src/scrape/settings/index.ts';
 import { unwrapSnappy } from '../../src/wire/index.ts';
@@ -24,7 +25,6 @@ export interface ScrapePlant {
   meddle?(scraper: Scraper): void;
 }
 
-const silent: Log = { debug() {}, info() {}, warn() {}, error() {}, child: () => silent };
 const unused = (): never => {
   throw new Error('the simulated jobs do not need this');
 };
@@ -130,7 +130,7 @@ export class SimMember {
     const names = new Set(members.map(({ name }) => name));
     return {
       clock,
-      log: silent,
+      log: silentLog,
       random: new SimRandom(world.random.uint32()),
       hashes: { md5: unused, plain: unused, keyed: unused },
       files: filesOf(),
@@ -139,13 +139,15 @@ export class SimMember {
       members: {
         view: async (known) => ({
           topology: known ? undefined : { hash: 'only', self: this.name, orders },
-          aheadMs: aheadOfMedianMs(clocks, names),
+          aheadMs: clocks.aheadOfMedianMs(names),
         }),
         tell: (messages) => {
           for (const { name, process } of this.#reachable) {
-            const sentMs = clock.nowMs();
+            const [sentMs, askedMs] = [clock.nowMs(), world.nowMs];
             process?.clock.setTimer(1 + 20 * world.random.float(), () => {
               process.clocks.note(this.name, sentMs);
+              const answeredMs = process.clock.nowMs();
+              clock.setTimer(1 + 20 * world.random.float(), () => clocks.note(name, answeredMs, world.nowMs - askedMs));
               process.scraper?.hear(this.name, messages.get(name) ?? '');
               if (process.scraper) this.#setup.plant.meddle?.(process.scraper);
             });

@@ -89,3 +89,15 @@ test('a difference below a millisecond is 0, without a sign', () => {
     [0, 0, 0],
   );
 });
+
+test('messages that have waited through a pause do not set the median back, but one quick answer does', () => {
+  const { clock, clocks, members, hear } = stage('b', 'c');
+  assert.equal(clocks.aheadOfMedianMs(members), undefined);
+  hear();
+  clock.passMs += 50_000;
+  hear({}, 40_000);
+  for (const peer of ['b', 'c']) clocks.note(peer, startMs, 50_000);
+  assert.equal(clocks.aheadOfMedianMs(members), 0);
+  for (const peer of ['b', 'c']) clocks.note(peer, clock.nowMs() - 700, 2);
+  assert.equal(clocks.aheadOfMedianMs(members), 698);
+});

@@ -3,7 +3,8 @@
 //
 // A clock is stored as its distance from this node's monotonic clock, so that a step of the own wall clock is noticed at once.
 // Messages arrive late, never early. So the highest reading counts, until only lower ones have come for longer than a message
-// can wait.
+// can wait. That can be many seconds off after a pause or a step, which is too much for the slots of scrapes. They use a second
+// estimate, which goes back only as far as a round trip proves.
 import { minuteMs, secondMs } from '../base/index.ts';
 import type { Clock, Log } from '../ports/index.ts';
 import type { NodeName } from './contracts.ts';
@@ -36,6 +37,8 @@ export class Clocks {
   readonly #self: NodeName;
   readonly #clock: Clock;
   readonly #readings = new Map<NodeName, Reading>();
+  /** As `distanceMs` of a reading. */
+  readonly #provedMs = new Map<NodeName, number>();
   readonly #wrong = new Set<NodeName>();
 
   constructor(self: NodeName, clock: Clock) {
@@ -43,10 +46,14 @@ export class Clocks {
     this.#clock = clock;
   }
 
-  /** Notes what a peer's clock showed when it sent a message that is read now. */
-  note(peer: NodeName, sentMs: number): void {
+  /** Notes what a peer's clock showed when it sent a message that is read now. `roundTripMs`: if that is an answer. */
+  note(peer: NodeName, sentMs: number, roundTripMs = Infinity): void {
     const atMs = this.#clock.monotonicMs();
     const distanceMs = sentMs - atMs;
+    this.#provedMs.set(
+      peer,
+      Math.max(distanceMs, Math.min(this.#provedMs.get(peer) ?? distanceMs, distanceMs + roundTripMs)),
+    );
     const last = this.#readings.get(peer);
     const laterMs = last ? last.distanceMs - distanceMs : 0;
     if (last && laterMs > 0 && laterMs <= delayMsMax && atMs - last.atMs <= delayMsMax) last.heardMs = atMs;
@@ -94,6 +101,16 @@ export class Clocks {
       const offsetMs = Math.round(aheadMs - middleMs) || 0;
       return { node, offsetMs, isWrong: Math.abs(offsetMs) > (this.#wrong.has(node) ? rightMs : wrongMs) };
     });
+  }
+
+  /** How far the own clock is ahead of the median. Undefined unless most members were heard, or two clocks agree on the median. */
+  aheadOfMedianMs(members: ReadonlySet<NodeName>): number | undefined {
+    const ownMs = this.#clock.nowMs() - this.#clock.monotonicMs();
+    const heard = [...this.#provedMs].filter(([node]) => members.has(node) && (this.silentMs(node) ?? 0) <= heardMsMax);
+    const all = [ownMs, ...heard.map(([, distanceMs]) => distanceMs)];
+    const middleMs = middleOf(all);
+    const agreeing = all.filter((distanceMs) => Math.abs(distanceMs - middleMs) < secondMs);
+    return 2 * all.length > members.size || agreeing.length > 1 ? ownMs - middleMs : undefined;
   }
 
   /** Logs which clock has become wrong, or right again. */

@@ -158,7 +158,8 @@ export class Exchange {
     const { clock } = this.#state;
     const endMs = clock.monotonicMs() + deadlineMs;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const leftMs = endMs - clock.monotonicMs();
+      const askedMs = clock.monotonicMs();
+      const leftMs = endMs - askedMs;
       if (leftMs <= 0) break;
       if (samples) this.#state.refuseOlderThanDeletes(samples.takenUnder);
       const isTraced = span !== undefined && this.#links.toldFormats?.(to)?.has('spans') === true;
@@ -173,7 +174,7 @@ export class Exchange {
         if (header.code === 'STORE_ROLLED_BACK') await this.#state.abandonStore(`${to} says: ${header.reason}`);
         throw new TimbalaError(receivedCode(header.code), `${to}: ${header.reason}`);
       }
-      this.#state.clocks.note(to, header.sentMs);
+      this.#state.clocks.note(to, header.sentMs, clock.monotonicMs() - askedMs);
       if (header.status === 'done') {
         const body = question.reply.read(reader);
         span?.end();

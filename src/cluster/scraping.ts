@@ -1,6 +1,4 @@
 // What scraping needs from a member: the order of the members, their time, and a way to them. Notes and reports are opaque here.
-import { secondMs } from '../base/index.ts';
-import type { Clocks } from './clocks.ts';
 import { struct, text } from './codec.ts';
 import type { Liveness, NodeName } from './contracts.ts';
 import { defineQuestion } from './exchange.ts';
@@ -19,14 +17,6 @@ const ordersCount = 4096;
 export interface ScrapeAnswerer {
   hear(from: NodeName, notes: string): void;
   report(question: string): Promise<string>;
-}
-
-/** How far this node's clock is ahead of the median. Undefined unless it has heard most members, or two clocks agree on the median. */
-export function aheadOfMedianMs(clocks: Clocks, members: ReadonlySet<NodeName>): number | undefined {
-  if (members.size <= 1) return 0;
-  const offsets = clocks.offsets(members);
-  const agreeing = offsets.filter(({ offsetMs }) => Math.abs(offsetMs) < secondMs);
-  return 2 * offsets.length > members.size || agreeing.length > 1 ? offsets[0]?.offsetMs : undefined;
 }
 
 export class MemberForScraping {
@@ -54,7 +44,7 @@ export class MemberForScraping {
         hash === knownHash
           ? undefined
           : { hash, self, orders: Array.from({ length: ordersCount }, (_, at) => topology.order(at)) },
-      aheadMs: aheadOfMedianMs(clocks, new Set(clusterState.actives.map(({ name }) => name))),
+      aheadMs: clocks.aheadOfMedianMs(new Set(clusterState.actives.map(({ name }) => name))),
     };
   }
 
