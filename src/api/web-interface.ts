@@ -44,6 +44,7 @@ export function interfacePages(files: InterfaceFiles): readonly string[] {
 /** Pages of Prometheus's interface that bookmarks and runbooks link to, with the corresponding pages here. */
 export const prometheusPages: Readonly<Record<string, string>> = {
   '/alerts': 'rules',
+  '/service-discovery': 'targets',
   '/flags': 'status#options',
   '/config': 'status#options',
   '/tsdb-status': 'cardinality',

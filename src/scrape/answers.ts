@@ -86,7 +86,8 @@ function* aboutPool(
     const steps = settings.relabel_configs.map((rule, index): ShownRelabelStep => {
       output &&= job.targetSteps[index]?.(output);
       const shown = Object.entries(maskedSettings(rule) as object).filter(
-        ([, value]) => value !== 0 && value.length !== 0,
+        ([key, value]) =>
+          key === 'regex' || key === 'replacement' || key === 'separator' || (value !== 0 && value.length !== 0),
       );
       const place = settings.places.relabel_configs[index] ?? '';
       return {

@@ -8,11 +8,11 @@ import { Discoveries } from './discovery/index.ts';
 import { ScrapeOutbox } from './outbox.ts';
 import { WorkPacer } from './pacer.ts';
 import { ScrapePool } from './pool.ts';
-import { AnswerReader } from './reading/answer-reader.ts';
+import { ScrapeReader } from './reading/scrape-reader.ts';
 import { SharedRoom } from './reading/room.ts';
 import type { ScrapeJob } from './settings/index.ts';
 import { ScrapeTeam } from './sharing/team.ts';
-import { StoredSeries } from './stored-series.ts';
+import { StoredScrapes } from './stored-scrapes.ts';
 import { type RunContext, TargetRun } from './target-run.ts';
 import { PreparedJob, type ScrapeTarget } from './target.ts';
 import { ScrapeWatch } from './watch.ts';
@@ -56,9 +56,9 @@ export class Scraper {
     this.context = {
       clock,
       team,
-      reader: new AnswerReader(ports, this.#pacer, shares.metadata * memoryBytes),
+      reader: new ScrapeReader(ports, this.#pacer, shares.metadata * memoryBytes),
       outbox: new ScrapeOutbox(ports, shares.outbox * memoryBytes),
-      stored: new StoredSeries(ports, this.#pacer),
+      stored: new StoredScrapes(ports, this.#pacer),
       rooms: {
         answers: new SharedRoom(shares.answers * memoryBytes, 'answers'),
         layouts: new SharedRoom(shares.layouts * memoryBytes, 'the series of targets'),

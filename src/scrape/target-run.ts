@@ -1,18 +1,18 @@
 // The life of one target on one node: slot after slot, until it is gone and its series are marked. Every member has a run for every
 // target, but only one that scrapes holds a layout.
 //
-// A stale marker says that a series was missing at a slot in which this node saw so itself. It lies at the time of that slot, so it loses
-// against the value of any member that saw otherwise. A handover and a shutdown write none.
+// A stale marker says that a scrape has missed a series. It lies at the time of that slot, so it loses against the value of any member
+// that saw otherwise. A handover and a shutdown mark no living series.
 import { minuteMs } from '../base/index.ts';
 import type { Clock } from '../ports/index.ts';
 import type { ScrapeOutbox } from './outbox.ts';
-import { type AnswerReader, noLayout, type ScrapeResult } from './reading/answer-reader.ts';
+import { type ScrapeReader, noLayout, type ScrapeResult } from './reading/scrape-reader.ts';
 import { ScrapeRequest } from './reading/request.ts';
 import type { RoomHolder, SharedRoom } from './reading/room.ts';
 import { SlotDuty } from './sharing/duty.ts';
 import { TargetSlots } from './sharing/slots.ts';
 import type { ScrapeTeam } from './sharing/team.ts';
-import type { StoredSeries } from './stored-series.ts';
+import type { StoredScrapes } from './stored-scrapes.ts';
 import type { ScrapeTarget } from './target.ts';
 
 /** If the clock is set back by less, scraping waits for it: newer values at older times would make counters fall. */
@@ -21,9 +21,9 @@ const setBackMsMax = 5 * minuteMs;
 export interface RunContext {
   readonly clock: Clock;
   readonly team: ScrapeTeam;
-  readonly reader: AnswerReader;
+  readonly reader: ScrapeReader;
   readonly outbox: ScrapeOutbox;
-  readonly stored: StoredSeries;
+  readonly stored: StoredScrapes;
   readonly rooms: Readonly<Record<'answers' | 'layouts', SharedRoom>>;
   readonly counts: Record<'up' | 'down' | 'missed' | 'takeovers' | 'samples' | 'underWay', number>;
   isStopping: boolean;
@@ -56,6 +56,8 @@ export class TargetRun {
   readonly #context: RunContext;
   readonly #layoutHolder: RoomHolder = { abort: () => (this.layout = noLayout) };
   #wasCutShort = false;
+  /** Resolves when the last scrape is stored; never if it is dropped. */
+  #written = Promise.resolve();
 
   constructor(target: ScrapeTarget, context: RunContext) {
     this.target = target;
@@ -90,8 +92,17 @@ export class TargetRun {
       const verdict = await this.duty.decide(this.target, slotMs);
       if (verdict === 'missed') counts.missed++;
       else if (verdict === 'scrape' && !this.#context.isStopping) await this.#scrape(slotMs);
-      else if (this.last && slotMs > this.last.slotMs + intervalMs) this.#forget();
+      else if (this.last && slotMs > this.last.slotMs + intervalMs) void this.#handOver(this.last);
     }
+  }
+
+  /** The next scraper may never have heard of this node's last scrape, as in a split. It then can't mark what only this node has seen. */
+  async #handOver({ slotMs, seriesHash }: LastScrape): Promise<void> {
+    const { outbox, stored } = this.#context;
+    this.#forget();
+    if (this.duty.stored.slotMs > slotMs && this.duty.stored.seriesHash === seriesHash) return;
+    await this.#written;
+    outbox.send(this.target.tenant, await stored.markersAfter(this.target, slotMs));
   }
 
   #forget(): void {
@@ -151,11 +162,14 @@ export class TargetRun {
     counts[outcome.failure ? 'down' : 'up']++;
     counts.samples += outcome.failure ? 0 : outcome.samplesCount;
     counts.takeovers += Number(this.duty.rank !== 0);
+    const written = Promise.withResolvers<void>();
+    this.#written = written.promise;
     outbox.send(target.tenant, chunks, {
       onDelayed: () => team.note(target, 'failed', slotMs),
       onStored: (reasons) => {
         last.refused = reasons.length > 0 ? { slotMs, reasons } : undefined;
         team.note(target, 'stored', slotMs, last.seriesHash);
+        written.resolve();
       },
     });
   }
@@ -170,9 +184,11 @@ export class TargetRun {
   }
 
   #end(goneMs: number): void {
-    const isMarked = this.duty.endedMs > Math.max(this.duty.stored.slotMs, this.last?.slotMs ?? -Infinity);
+    const { rank, endedMs, stored } = this.duty;
+    // Another member's markers may lack series that only this one has seen.
+    const isOwed = this.last !== undefined || (rank !== undefined && endedMs <= stored.slotMs);
     // A twin has other slots, so markers would cut holes into its series.
-    if (this.duty.rank !== undefined && !isMarked && !this.#context.hasTwin(this))
+    if (isOwed && !this.#context.hasTwin(this))
       void this.#markAll(goneMs, this.layout, this.#knowsSlotBefore(goneMs, undefined));
     this.#forget();
   }

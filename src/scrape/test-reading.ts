@@ -8,25 +8,24 @@ import { NodeHashes, SystemClock } from '../node/index.ts';
 import type { StreamingClient } from '../ports/index.ts';
 import { loadTestModule } from '../wasm/test-modules.ts';
 import { WorkPacer } from './pacer.ts';
-import { AnswerReader, noLayout } from './reading/answer-reader.ts';
+import { ScrapeReader, noLayout } from './reading/scrape-reader.ts';
 import { ScrapeRequest } from './reading/request.ts';
 import { SharedRoom } from './reading/room.ts';
-import { PreparedJob } from './target.ts';
+import { PreparedJob, type ScrapeTarget } from './target.ts';
 
 const clock = new SystemClock();
-const reader = new AnswerReader(
+const reader = new ScrapeReader(
   { clock, kernel: loadTestModule('scrape'), random: new SimRandom(1) },
   new WorkPacer(clock),
   mib,
 );
 
-/** The result takes an answer and the layout before it. `lines` has its floats, with their time if it is not that of the scrape. */
-export function readingOf(job: object = {}, externalLabels = Labels.empty) {
-  let answer: { body: Uint8Array; type: string };
-  const get: StreamingClient['get'] = async (_url, _options, _signal, listener) => {
-    listener.onHead(200, (name) => (name === 'content-type' ? answer.type : ''));
-    listener.onData(answer.body);
-  };
+/** The target `i` of the job `j`. */
+export function targetOf(
+  job: object,
+  externalLabels = Labels.empty,
+  get: StreamingClient['get'] = () => assert.fail(),
+): ScrapeTarget {
   const ports = {
     clock,
     client: { get, post: () => assert.fail(), lookUp: () => assert.fail() },
@@ -40,6 +39,17 @@ export function readingOf(job: object = {}, externalLabels = Labels.empty) {
     Labels.of({ __address__: 'i' }),
   );
   assert.ok('id' in target);
+  return target;
+}
+
+/** The result takes an answer and the layout before it. `lines` has its floats, with their time if it is not that of the scrape. */
+export function readingOf(job: object = {}, externalLabels = Labels.empty) {
+  let answer: { body: Uint8Array; type: string };
+  const get: StreamingClient['get'] = async (_url, _options, _signal, listener) => {
+    listener.onHead(200, (name) => (name === 'content-type' ? answer.type : ''));
+    listener.onData(answer.body);
+  };
+  const target = targetOf(job, externalLabels, get);
   return async (body: string | Uint8Array, layout = noLayout, type = 'text/plain') => {
     answer = { body: Buffer.from(body), type };
     const request = new ScrapeRequest(target, new SharedRoom(256 * mib, 'answers'));

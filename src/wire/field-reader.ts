@@ -93,7 +93,7 @@ export class FieldReader {
     return this.#source.bytes.subarray(start, this.#at);
   }
 
-  /** Invalid UTF-8 becomes U+FFFD. What is over `bytesMax` is left out. */
+  /** Invalid UTF-8 becomes U+FFFD. The text is cut after `bytesMax`. */
   text(bytesMax = Infinity): string {
     const start = this.#bytes();
     return this.#source.bytes.toString('utf8', start, Math.min(this.#at, start + bytesMax));

@@ -161,7 +161,8 @@ test(
     );
 
     await addApplication(api, 'shop', 6);
-    for (const path of ['namespaces/shop/pods/app1', 'namespaces/bank/services/app3', 'nodes/n1', 'namespaces/bank'])
+    // Not n1: Prometheus misses the change of a node that only unready addresses name.
+    for (const path of ['namespaces/shop/pods/app1', 'namespaces/bank/services/app3', 'nodes/n0', 'namespaces/bank'])
       await api.ask(`/api/v1/${path}`, { metadata: { labels: { tier: 'db' } } }, 'PATCH');
     const removeEndpoints = async (namespace: string, name: string): Promise<void> => {
       await api.ask(`/api/v1/namespaces/${namespace}/endpoints/${name}`, {}, 'DELETE');

@@ -16,6 +16,7 @@ import { gib, mib, present } from '../../src/base/index.ts';
 import { TestCertificates } from '../../src/node/test-certificates.ts';
 import { run } from '../config/support.ts';
 import { valuesAt } from '../rules/support.ts';
+import { command, pages, Shell } from '../support/documented-commands.ts';
 import { LocalCluster } from '../support/local-cluster.ts';
 import { freeAddress } from '../support/ports.ts';
 import { startTimbala } from '../support/servers.ts';
@@ -49,6 +50,21 @@ const outcomesAre = (url: string, expected: Readonly<Record<string, RegExp>>): P
   );
 const valuesAre = (url: string, query: string, expected: number[]) =>
   eventually(async () => assert.deepEqual(await valuesAt(url, query), expected, query));
+
+test('the job and the commands of the manual work', async (t) => {
+  const address = await serve(t, (_, response) => response.writeHead(200, textType).end('m 7\n'));
+  const shell = new Shell();
+  t.after(() => shell.close());
+  const [, example = ''] =
+    /```yaml\n(.*?)```/s.exec(pages.find(({ file }) => file.endsWith('scraping.md'))?.text ?? '') ?? [];
+  const path = join(shell.directory, 'prometheus.yml');
+  writeFileSync(path, example.replace('localhost:9100', address).replace('15s', '1s'));
+  assert.match(await shell.run(command('timbala config check --scrape=on')), /job/);
+  for (const line of [command('timbala --scrape=on'), command('npm start -- --scrape=on')]) {
+    const url = await shell.start(line, { 'prometheus.yml': path }, { TIMBALA_DATA_DIRECTORY: scratchFolder() });
+    await valuesAre(url, 'm{job="node"}', [7]);
+  }
+});
 
 test('without --scrape=on, jobs and their mistakes are ignored', async (t) => {
   let requestsCount = 0;

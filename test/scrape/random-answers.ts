@@ -176,7 +176,7 @@ export class RandomExporter {
         writeBytes(
           metric,
           [3, 2, 4, 5, 7][typeValue] ?? 0,
-          message((content) => this.#writeContent(content, type, help === 'Plain.')),
+          message((content) => this.#writeContent(content, type, help === 'Plain.', pairs === series[0])),
         );
         if (this.hasTimes) writeInteger(metric, 6, this.#timeMs);
       });
@@ -190,7 +190,7 @@ export class RandomExporter {
     return message((writer) => writeBytes(writer, 1, family)).subarray(1);
   }
 
-  #writeContent(writer: ByteWriter, type: Family['type'], isOnlyClassic: boolean): void {
+  #writeContent(writer: ByteWriter, type: Family['type'], isOnlyClassic: boolean, isFirst: boolean): void {
     const random = this.#random;
     const value = Number(randomNumber(random)) || 0;
     const exemplar = message((inner) => {
@@ -218,7 +218,8 @@ export class RandomExporter {
         if (type === 'summary') return [bound, value].forEach((part, field) => writeDouble(inner, field + 1, part));
         writeInteger(inner, 1, counts[at] ?? 0);
         writeDouble(inner, 2, bound);
-        if (at === 1) writeBytes(inner, 3, exemplar);
+        // Of the native histograms of a family, Prometheus keeps these exemplars only for the first.
+        if (at === 1 && (isOnlyClassic || isFirst)) writeBytes(inner, 3, exemplar);
       };
       writeBytes(writer, 3, message(write));
     }

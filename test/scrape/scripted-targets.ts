@@ -139,7 +139,7 @@ export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]
           JSON.stringify(script.job),
           ...odd,
           answer?.contentType,
-          JSON.stringify(String(answer?.body).slice(0, 2500)),
+          JSON.stringify(String(answer?.body).slice(0, 5000)),
         ].join('\n'),
       );
     counts.answers += script.answers.length;
@@ -153,6 +153,10 @@ export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]
     for (const [name, sign] of Object.entries(signs))
       counts[name as keyof typeof signs] += ours.filter((line) => sign.test(line)).length;
   }
-  assert.equal(differences.length, 0, `${differences.length} targets differ:\n${differences.slice(0, 5).join('\n\n')}`);
+  assert.equal(
+    differences.length,
+    0,
+    `${differences.length} targets differ:\n${differences.slice(0, 10).join('\n\n')}`,
+  );
   return { ...counts, metadata: await compareMetadata(both) };
 }

@@ -1,5 +1,5 @@
 // Reads `scrape_configs` and `scrape_config_files`. Jobs have addresses and secrets, so they stay on their node and never become a
-// document. What is not supported is a mistake: a skipped job would have no `up`, so no alert would notice.
+// document. An unsupported key is a mistake: a skipped job would have no `up`, so no alert would notice.
 import * as z from 'zod';
 import { beside, editDistance, errorText, minuteMs, secondMs } from '../../base/index.ts';
 import { anyText, ConfigFile, list, printYaml, section } from '../../documents/yaml/index.ts';

@@ -62,7 +62,8 @@ function readComment(
     describing[isOpenMetrics ? 'openMetrics' : 'text'].exec(line) ?? [];
   if (keyword === undefined && !isOpenMetrics) return undefined;
   if (metric === undefined) throw new TextProblem('expected HELP, TYPE or UNIT, the name of a metric, and a text');
-  if (!isValid) throw new TextProblem('it is not UTF-8');
+  // As in Prometheus, only the text is checked. A damaged name describes no series.
+  if (!isValid && rest.includes('\ufffd')) throw new TextProblem('it is not UTF-8');
   if (keyword === 'TYPE') {
     const types = isOpenMetrics ? metadataTypes : textTypes;
     if (!types.includes(rest)) throw new TextProblem(`expected one of the types ${types.join(', ')}`);

@@ -1,4 +1,4 @@
-// Collects type, help and unit of the metrics of one answer, within a bound. What is over it is left out, and fails nothing.
+// Collects type, help and unit of the metrics of one answer, within a bound. Further ones are left out, and fail no scrape.
 import { kib, mib } from '../../base/index.ts';
 import type { MetricMetadata } from '../../wasm/index.ts';
 

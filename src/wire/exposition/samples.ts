@@ -32,6 +32,8 @@ export class ExposedSamples {
   newCount = 0;
   /** It fails the scrape only at the end, so that all samples are counted. */
   hasTooManyBuckets = false;
+  /** Its labels have failed the scrape. The kernel has not counted it, but Prometheus would. */
+  isLastRefused = false;
 
   constructor(kernel: ScrapeKernel, terms: ExpositionTerms) {
     this.kernel = kernel;
@@ -40,7 +42,10 @@ export class ExposedSamples {
 
   #define(labelsOf: () => TextLabels): void {
     if (this.kernel.isKnown) return;
-    const entry = this.terms.entryOf(labelsOf());
+    const labels = labelsOf();
+    this.isLastRefused = true;
+    const entry = this.terms.entryOf(labels);
+    this.isLastRefused = false;
     this.kernel.define(entry);
     if (entry.kind !== 'note') this.newCount++;
   }

@@ -3,7 +3,7 @@
 import { errorMessage, kib, minuteMs, secondMs, type Steps } from '../base/index.ts';
 import { type Labels, metricNameLabel, staleMarkerHigh, staleMarkerLow } from '../model/index.ts';
 import { sleep } from '../ports/index.ts';
-import { layoutEntries } from '../wasm/index.ts';
+import { type LayoutEntry, layoutEntries } from '../wasm/index.ts';
 import { encodeLabelFields, WriteRequestBuilder } from '../wire/index.ts';
 import type { ScrapePorts } from './contracts.ts';
 import type { WorkPacer } from './pacer.ts';
@@ -18,7 +18,7 @@ const staleMarker = new Float64Array(Uint32Array.of(staleMarkerLow, staleMarkerH
 
 type Ports = Pick<ScrapePorts, 'clock' | 'log' | 'storage'>;
 
-export class StoredSeries {
+export class StoredScrapes {
   readonly #ports: Ports;
   readonly #pacer: WorkPacer;
   /** After a start, every target has a question. One at a time leaves the query workers to clients and rules. */
@@ -72,20 +72,36 @@ export class StoredSeries {
   }
 
   async countAt(target: ScrapeTarget, metric: string, slotMs: number): Promise<number> {
+    return (await this.#seriesAt(target, slotMs, target.storedLabels.with(metricNameLabel, metric))).length;
+  }
+
+  async #seriesAt(target: ScrapeTarget, slotMs: number, wanted = target.storedLabels): Promise<Labels[]> {
     const timeMs = new TargetSlots(target).timeOf(slotMs);
-    return (
-      await this.#ports.storage.read(target.tenant, target.storedLabels.with(metricNameLabel, metric), timeMs, timeMs)
-    ).length;
+    return (await this.#ports.storage.read(target.tenant, wanted, timeMs, timeMs)).map(({ labels }) => labels);
   }
 
   /** WriteRequests with a stale marker at this slot for each series of the last one before it that `present` lacks. Never rejects. */
   async markersFor(target: ScrapeTarget, slotMs: number, present: Uint8Array): Promise<Uint8Array[]> {
-    const slots = new TargetSlots(target);
+    const timeMs = new TargetSlots(target).timeOf(slotMs);
     const markers = await this.#ask(async () => {
-      const lastMs = slots.timeOf(await this.#lastSlot(target, slots.timeOf(slotMs) - 1));
+      const lastMs = await this.#lastSlot(target, timeMs - 1);
       if (lastMs === -Infinity) return [];
-      const found = await this.#ports.storage.read(target.tenant, target.storedLabels, lastMs, lastMs);
-      return this.#pacer.run(markMissing(target, found, present, slots.timeOf(slotMs)));
+      const living = layoutEntries(present).filter(({ isLiving }) => isLiving);
+      return this.#pacer.run(markMissing(target, await this.#seriesAt(target, lastMs), living, timeMs));
+    });
+    return markers ?? [];
+  }
+
+  /** The same for the series of this slot that the next one lacks, if that is stored. */
+  async markersAfter(target: ScrapeTarget, slotMs: number): Promise<Uint8Array[]> {
+    const nextMs = slotMs + target.intervalMs;
+    const markers = await this.#ask(async () => {
+      const next = await this.#seriesAt(target, nextMs);
+      if (next.length === 0) return [];
+      const living = next.values().map((labels) => entryOfStored(target, labels));
+      return this.#pacer.run(
+        markMissing(target, await this.#seriesAt(target, slotMs), living, new TargetSlots(target).timeOf(nextMs)),
+      );
     });
     return markers ?? [];
   }
@@ -93,15 +109,15 @@ export class StoredSeries {
 
 function* markMissing(
   target: ScrapeTarget,
-  found: readonly { labels: Labels }[],
-  present: Uint8Array,
+  found: readonly Labels[],
+  living: Iterable<LayoutEntry>,
   timeMs: number,
 ): Steps<Uint8Array[]> {
   const keys = new Set<string>();
-  for (const entry of layoutEntries(present)) if (entry.isLiving) yield void keys.add(keyOfEntry(entry));
+  for (const entry of living) yield void keys.add(keyOfEntry(entry));
   const builder = new WriteRequestBuilder();
   const chunks: Uint8Array[] = [];
-  for (const { labels } of found) {
+  for (const labels of found) {
     if (!keys.has(keyOfEntry(entryOfStored(target, labels))))
       builder.addSeries(encodeLabelFields(labels.entries()), [timeMs], staleMarker);
     if (builder.sizeBytes > 256 * kib) chunks.push(builder.take().slice());

@@ -41,7 +41,7 @@ interface Figures {
   bodyBytes: number;
 }
 
-export class AnswerReader {
+export class ScrapeReader {
   readonly descriptions: Descriptions;
   readonly #module: WebAssembly.Module;
   readonly #pacer: WorkPacer;
@@ -98,7 +98,7 @@ export class AnswerReader {
     const format = body.length === 0 ? 'text' : formatOf(request);
     const kernel = this.#takeKernel();
     try {
-      kernel.load(format === 'protobuf' ? noLayout : body, format === 'openmetrics', request.demand);
+      kernel.load(linesOf(body, format), format === 'openmetrics', request.demand);
       begin(kernel, target, layout, timeMs);
       const samples = samplesOf(kernel, target, timeMs);
       const description = yield* this.#addSamples(samples, body, format, target, figures);
@@ -143,6 +143,7 @@ export class AnswerReader {
       return description;
     } finally {
       Object.assign(figures, kernel.counts, { newCount: samples.newCount });
+      if (samples.isLastRefused) figures.samplesCount++;
     }
   }
 }
@@ -184,6 +185,13 @@ function samplesOf(kernel: ScrapeKernel, target: ScrapeTarget, timeMs: number): 
 }
 
 type Format = 'text' | 'openmetrics' | 'protobuf';
+
+/** In OpenMetrics, only `# EOF` may lack its line feed. A sample without one is cut off, and does not count. */
+function linesOf(body: Buffer, format: Format): Uint8Array {
+  if (format !== 'openmetrics') return format === 'text' ? body : new Uint8Array();
+  const end = body.lastIndexOf('\n') + 1;
+  return body.toString('latin1', end, end + 1) === '#' ? body : body.subarray(0, end);
+}
 
 const formatsByType = new Map<string, Format>([
   ['text/plain', 'text'],
