@@ -40,6 +40,12 @@ const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: strin
       ['test/watch/profiles.long.test.ts', `command('${beginning}')`],
     ]),
   ),
+  ...Object.fromEntries(
+    ['timbala config check --scrape=on', 'timbala --scrape=on', 'npm start -- --scrape=on'].map((beginning) => [
+      beginning,
+      ['test/scrape/node.long.test.ts', `command('${beginning}')`],
+    ]),
+  ),
   'npm ci && npm test': ['.ci/run', '\nnpm ci\n', ' npm test\n'],
   'npm install timbala-VERSION.tgz': ['test/install/npm.ts', 'npm install ${releaseFile('],
   'helm upgrade --install': ['test/install/chart.ts', "command('helm upgrade --install')"],

@@ -37,8 +37,13 @@ security:
   keyFile: ''
   caFile: ''
 
-# The configuration file, as a map or as text: rules, Alertmanagers, backups, the bucket. Nodes read changes without a restart.
+# The configuration file, as a map or as text: jobs, rules, Alertmanagers, backups, the bucket. Nodes read changes without a restart.
 config:
+scrape:
+  # Scrapes the jobs in config.
+  enabled: false
+  # Lets the pods discover targets in all namespaces, and read the metrics of kubelets and of the API server. It needs serviceAccount.
+  clusterRole: true
 # Rule files by name, as maps or as text. `rule_files: [/etc/timbala-rules/*]` in config names them all.
 ruleFiles: {}
 # Further options of the nodes, without dashes in front, such as `replica-labels: prometheus_replica`.
@@ -86,7 +91,7 @@ serviceAccount:
   # Empty: the name of the release's objects with create, and otherwise the default account of the namespace.
   name: ''
   annotations: {}
-  # Pods get no token unless this is true.
+  # Pods get no token unless this is true, or they get scrape.clusterRole.
   automountToken:
 
 # annotations, labels, type, nodePort, externalTrafficPolicy, loadBalancerClass and loadBalancerSourceRanges of the Service for clients.

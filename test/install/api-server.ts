@@ -61,6 +61,7 @@ export class ApiServer {
       `--etcd-servers=${etcd}`,
       `--cert-dir=${this.#folder}`,
       `--secure-port=${port}`,
+      '--authorization-mode=RBAC',
       '--bind-address=127.0.0.1',
       '--advertise-address=127.0.0.1',
       // It would refuse to publish an address of loopback.

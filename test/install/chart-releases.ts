@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
+import { objectKinds } from '../../src/scrape/discovery/kubernetes/objects.ts';
+import { eventually } from '../scrape/support.ts';
 import { lastReleaseVersion, unpackRelease } from '../support/last-release.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { ApiServer, withoutApiServer } from './api-server.ts';
-import { chartPage, earlierValues, keylessIngress, laterValues, secured, zones } from './chart-values.ts';
+import { chartPage, earlierValues, keylessIngress, laterValues, scraping, secured, zones } from './chart-values.ts';
 import { helm, type Manifest, type PodSpec, withoutHelm } from './helm.ts';
 
 interface UpgradeOptions {
@@ -54,6 +56,14 @@ class Release {
 
   async sets(): Promise<Manifest[]> {
     return JSON.parse(await this.#server.ask(`/apis/apps/v1/namespaces/${this.#namespace}/statefulsets`)).items;
+  }
+
+  /** Whether the account of its pods may do this in all namespaces. */
+  async may(verb: string, group: string, resource: string, subresource = ''): Promise<boolean> {
+    const user = `system:serviceaccount:${this.#namespace}:${(await this.pod()).serviceAccountName}`;
+    const review = { spec: { user, resourceAttributes: { verb, group, resource, subresource } } };
+    return JSON.parse(await this.#server.ask('/apis/authorization.k8s.io/v1/subjectaccessreviews', review)).status
+      .allowed;
   }
 
   /** The first pod as the server would store it. Like the controller, this adds the claim. Rejects if it is not admitted. */
@@ -169,5 +179,28 @@ suite('releases in an API server', { skip: withoutHelm || withoutApiServer }, ()
       const fields = Object.keys((await fresh.pod()).securityContext);
       assert.deepEqual(fields.sort(), ['fsGroupChangePolicy', 'runAsNonRoot', 'seccompProfile'], step);
     }
+  });
+
+  test('pods that scrape may watch all that discovery reads, but no secret', async () => {
+    const release = await Release.prepare(server);
+    release.apply({}, { chart: earlierChart() });
+    release.apply(scraping, { isReusing: true });
+    assert.ok(await hasToken(release));
+    assert.match(JSON.stringify(await release.pod()), /"--scrape=on"/);
+    await eventually(async () => assert.ok(await release.may('get', '', 'nodes', 'metrics')));
+    for (const { api, plural } of Object.values(objectKinds)) {
+      for (const verb of ['list', 'watch'])
+        assert.ok(await release.may(verb, /^apis.(.*).v1$/.exec(api)?.[1] ?? '', plural), plural);
+    }
+    assert.deepEqual(
+      [await release.may('list', '', 'secrets'), await release.may('get', '', 'nodes', 'proxy')],
+      [false, false],
+    );
+    await release.assertRefuses({ ...scraping, serviceAccount: {} }, /Set serviceAccount.create/);
+    await release.assertRefuses({ ...scraping, config: {} }, /there is no job/);
+    release.apply({ ...scraping, scrape: { enabled: true, clusterRole: false } });
+    await eventually(async () =>
+      assert.deepEqual([await hasToken(release), await release.may('list', '', 'pods')], [false, false]),
+    );
   });
 });

@@ -4,7 +4,7 @@ import { pages } from '../support/documented-commands.ts';
 
 export const chartPage = pages.find(({ file }) => file.endsWith('kubernetes.md'))?.text ?? '';
 export const blocks = [...chartPage.matchAll(/^```yaml\n([^]*?)^```/gm)].map(([, text = '']) => text);
-export const [sizes, secured, rules, zones, demanded, watched] = blocks.map((text) => parse(text));
+export const [sizes, secured, rules, zones, demanded, watched, scraping] = blocks.map((text) => parse(text));
 export const certified = { ...secured, security: { ...secured.security, clientCertificates: true } };
 /** Text that YAML or Helm would take for something else. */
 export const awkward = 'a: "b" #c {{ .d }}\n---\n e';

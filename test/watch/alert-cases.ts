@@ -219,4 +219,19 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
     bad: { timbala_bucket_work_failures_total: '0 1x59 2x59 3x59' },
     good: { timbala_bucket_work_failures_total: '0 1x179' },
   },
+  TimbalaScrapesLost: {
+    labels: { instance },
+    bad: { 'timbala_scrapes_total{outcome="missed"}': '0+1x60' },
+    good: { 'timbala_scrapes_total{outcome="down"}': '0+1x60', timbala_scrapes_dropped_total: '0 1x60' },
+  },
+  TimbalaDiscoveryFails: {
+    labels: { instance, scrape_job: 'pods' },
+    bad: { 'timbala_scrape_discoveries_failing{scrape_job="pods"}': '1' },
+    good: { 'timbala_scrape_discoveries_failing{scrape_job="pods"}': '0' },
+  },
+  TimbalaTargetsDiffer: {
+    labels: { scrape_job: 'pods' },
+    bad: { 'timbala_scrape_members_differing{scrape_job="pods"}': '1' },
+    good: { 'timbala_scrape_members_differing{scrape_job="pods"}': '0' },
+  },
 };

@@ -9,6 +9,7 @@ import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { groupsAt, Scratch, valuesAt } from '../rules/support.ts';
 import { LocalCluster } from '../support/local-cluster.ts';
+import { freeAddress } from '../support/ports.ts';
 import { PrometheusApi, type VectorEntry } from '../support/prometheus-api.ts';
 import { repositoryRoot } from '../support/servers.ts';
 import { alertMetrics, alerts, alertsPath, dashboard } from './shipped.ts';
@@ -30,9 +31,10 @@ before(async () => {
   const config = scratch.write('timbala.yml', {
     global: { evaluation_interval: '5s' },
     rule_files: [alertsPath],
+    scrape_configs: [{ job_name: 'absent', static_configs: [{ targets: [await freeAddress()] }] }],
     timbala: { backup: { url: join(scratch.directory, 'backups') } },
   });
-  const extraArguments = [`--config-file=${config}`];
+  const extraArguments = [`--config-file=${config}`, '--scrape=on'];
   cluster = await LocalCluster.start({ directory: scratch.directory, nodesCount: 3, extraArguments });
   api = new PrometheusApi(cluster.nodes[0]?.url ?? '');
 });

@@ -379,3 +379,33 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} cannot move parts to its bucket, or remove objects.'
           runbook_url: docs/operating/alerts.md#timbalabucketworkfails
+
+      - alert: TimbalaScrapesLost
+        expr: |-
+          max by (instance) (
+            increase(timbala_scrapes_dropped_total[10m]) > 0 or increase(timbala_scrapes_total{outcome="missed"}[10m]) > 0
+          )
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} is too late for scrapes, or cannot store them.'
+          runbook_url: docs/operating/alerts.md#timbalascrapeslost
+
+      - alert: TimbalaDiscoveryFails
+        expr: max by (instance, scrape_job) (timbala_scrape_discoveries_failing > 0)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} cannot discover the targets of {{ $labels.scrape_job }}.'
+          runbook_url: docs/operating/alerts.md#timbaladiscoveryfails
+
+      - alert: TimbalaTargetsDiffer
+        expr: max by (scrape_job) (timbala_scrape_members_differing > 0)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Members have different targets for {{ $labels.scrape_job }}.
+          runbook_url: docs/operating/alerts.md#timbalatargetsdiffer

@@ -73,11 +73,17 @@
   {{- end }}
 {{- end }}
 
+{{- if and (.Values.scrape).enabled (not (toJson .Values.config | contains "scrape_config")) }}
+  {{- fail "scrape: there is no job. Add scrape_configs to config" }}
+{{- end }}
+{{- if and (include "timbala.hasRole" .) (not (include "timbala.plainFields" . | fromJson).serviceAccountName) }}
+  {{- fail "scrape.clusterRole: all pods of the namespace would get the role. Set serviceAccount.create, or turn it off if no job asks Kubernetes" }}
+{{- end }}
 {{- if and .Values.ruleFiles (not (toJson .Values.config | contains "rule_files")) }}
   {{- fail "ruleFiles: no node would read them. Add `rule_files: [/etc/timbala-rules/*]` to config" }}
 {{- end }}
 {{- range $option, $_ := .Values.options }}
-  {{- if regexMatch "^(peers|zone|retention|data-directory|http-bind-addr|(web-)?config-file|gossip-.*|peer-tls-.*)$" $option }}
+  {{- if regexMatch "^(peers|scrape|zone|retention|data-directory|http-bind-addr|(web-)?config-file|gossip-.*|peer-tls-.*)$" $option }}
     {{- fail (printf "options.%s: the chart sets this option from its other values. Remove it" $option) }}
   {{- end }}
 {{- end }}

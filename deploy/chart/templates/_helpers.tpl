@@ -51,6 +51,11 @@ app.kubernetes.io/name: {{ include "timbala.name" . }}
 {{- end }}
 {{- end }}
 
+{{/* Not empty if the pods may discover targets. With --reuse-values, an earlier release has no defaults for `scrape`. */}}
+{{- define "timbala.hasRole" -}}
+{{- if and (.Values.scrape).enabled (ne (toString (.Values.scrape).clusterRole) "false") }}true{{ end }}
+{{- end }}
+
 {{/* Not empty if a browser's log-in is valid at only one of several pods: nodes seal their cookies with the gossip key. */}}
 {{- define "timbala.lacksSessionKey" -}}
 {{- with .Values.security }}
@@ -71,6 +76,9 @@ app.kubernetes.io/name: {{ include "timbala.name" . }}
 - {{ include "timbala.retention" . | print "--retention=" | quote }}
 {{- if .Values.config }}
 - --config-file=/etc/timbala/timbala.yml
+{{- end }}
+{{- if (.Values.scrape).enabled }}
+- --scrape=on
 {{- end }}
 {{- with .Values.security }}
 {{- $files := dict "web-config-file" .webConfigFile "gossip-key-file" .gossipKeyFile }}

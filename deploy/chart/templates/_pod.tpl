@@ -90,8 +90,9 @@ imagePullPolicy: {{ . }}
 {{- range $field, $value := $given }}
   {{- if $value }}{{ $fields = dict $field $value | mergeOverwrite $fields }}{{ end }}
 {{- end }}
-{{- /* A node never asks Kubernetes. But an account that was named for 0.3.0 may be there for its token. */}}
+{{- /* A node asks Kubernetes only for targets. But an account that was named for 0.3.0 may be there for its token. */}}
 {{- $token := .Values.serviceAccount | default dict | dig "automountToken" nil }}
+{{- if and (include "timbala.hasRole" .) (not (kindIs "bool" $token)) }}{{ $token = true }}{{ end }}
 {{- if or (kindIs "bool" $token) (not (.Values.pod).serviceAccountName) }}
   {{- $_ := $token | default false | set $fields "automountServiceAccountToken" }}
 {{- end }}
