@@ -2,12 +2,12 @@
 // the network. Storage works on the larger side of a split, and keeps one sample for a time by the merge order.
 import { gib, mib, TimbalaError } from '../../src/base/index.ts';
 import { Clocks, Placement } from '../../src/cluster/index.ts';
-import { silentLog } from '../../src/cluster/peers/test-peers.ts';
 import { Labels } from '../../src/model/index.ts';
 import type { Clock, StreamingClient } from '../../src/ports/index.ts';
 import { type ScrapePorts, Scraper, type ScrapeStorage } from '../../src/scrape/index.ts';
 import type { ScrapeJob } from '../../src/scrape/settings/index.ts';
 import { unwrapSnappy } from '../../src/wire/index.ts';
+import { quietLog } from '../../test/crash/world.ts';
 import { SimRandom } from '../random.ts';
 import type { SimWorld } from '../world.ts';
 import { isWithin, type SimTarget } from './targets.ts';
@@ -130,7 +130,7 @@ export class SimMember {
     const names = new Set(members.map(({ name }) => name));
     return {
       clock,
-      log: silentLog,
+      log: quietLog,
       random: new SimRandom(world.random.uint32()),
       hashes: { md5: unused, plain: unused, keyed: unused },
       files: filesOf(),
@@ -197,7 +197,8 @@ export class SimMember {
     return (url, _, signal, listener) =>
       new Promise((resolve, reject) => {
         const target = targets.find(({ host }) => host === url.host);
-        signal.addEventListener('abort', () => reject(signal.reason));
+        const abort = (): void => reject(signal.reason);
+        signal.addEventListener('abort', abort, { once: true });
         if (target && this.blindness === 'lost') return;
         clock.setTimer(1, () => {
           const fromMs = world.clock.nowMs();
@@ -209,6 +210,8 @@ export class SimMember {
           // An exporter that streams reads its last value only when the client has taken the others.
           clock.setTimer(answerMs, () => {
             if (signal.aborted) return;
+            // Node keeps a combined signal while it has a listener, and with it the whole run.
+            signal.removeEventListener('abort', abort);
             listener.onHead(200, (name) => (name === 'content-type' ? 'text/plain' : ''));
             listener.onData(Buffer.from(target?.textAt(world.clock.nowMs()) ?? listAt(fromMs)));
             resolve();

@@ -17,6 +17,9 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
   public: { none: ['/-/healthy', '/-/may-stop', '/-/ready', '/login', '/logout'] },
   read: {
     own: [
+      ...v1(
+        'scrape_pools scrape_pools/config status/jobs targets targets/explain targets/metadata targets/relabel_steps',
+      ),
       ...v1('query query_range query_exemplars format_query parse_query read metadata'),
       ...v1('series series/nodes labels label/:name/values cardinality admin/tsdb/delete_series/preview'),
       ...v1('search/label_names search/label_values search/metric_names'),
@@ -26,9 +29,8 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
     ],
     one: ofMimir('', '/:namespace', '/:namespace/:group'),
     none: [
-      ...'/ /alerts /assets/:file /config /flags /graph /query /tsdb-status /version'.split(' '),
+      ...'/ /alerts /assets/:file /config /flags /graph /query /service-discovery /tsdb-status /version'.split(' '),
       ...v1('features openapi.yaml status/buildinfo status/user status/walreplay notifications notifications/live'),
-      ...v1('scrape_pools scrape_pools/config targets targets/metadata targets/relabel_steps'),
     ],
     node: [
       ...v1('status/cluster status/node status/storage status/tsdb/blocks'),

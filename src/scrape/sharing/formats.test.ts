@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '../../../sim/random.ts';
 import { SimWorld } from '../../../sim/world.ts';
-import { silentLog } from '../../cluster/peers/test-peers.ts';
+import { quietLog } from '../../../test/crash/world.ts';
 import { readingOf, targetOf } from '../test-reading.ts';
 import { TargetSlots } from './slots.ts';
 import { ScrapeTeam } from './team.ts';
@@ -29,7 +29,7 @@ test('a message with a note is read and written', async () => {
     tell: (messages: ReadonlyMap<string, string>) => void told.push(...messages.values()),
   };
   const team: ScrapeTeam = new ScrapeTeam(
-    { clock: world.clock, log: silentLog, random: new SimRandom(1), members },
+    { clock: world.clock, log: quietLog, random: new SimRandom(1), members },
     {
       brief: () => ({ jobs: [['j', 7]], dates }),
       onNote: (_from, _id, note) => team.note(target, ...note),
