@@ -2,20 +2,12 @@
 // the size of the cluster. `npm run sim -- membership [SIZE…]` prints the table of docs/decisions/0008-gossip.md.
 import { pathToFileURL } from 'node:url';
 import { type GossipCounters, Gossiper, type GossiperOptions, type MemberChange } from '../src/cluster/index.ts';
-import type { Log } from '../src/ports/index.ts';
 import { SimNetwork } from './network.ts';
 import { SimRandom } from './random.ts';
+import { silentLog } from './silent-log.ts';
 import { SimWorld } from './world.ts';
 
 const port = 7946;
-
-const silent: Log = {
-  debug: () => {},
-  info: () => {},
-  warn: () => {},
-  error: () => {},
-  child: () => silent,
-};
 
 /** A change of one member, as another node reported it. */
 export interface Sighting {
@@ -54,7 +46,7 @@ export class GossipCluster {
       clock: this.world.clock,
       network: this.network.at(host),
       random: new SimRandom(this.#seed * 100_003 + index + Math.floor(this.world.nowMs)),
-      log: silent,
+      log: silentLog,
     };
     const node = await Gossiper.start(ports, {
       name,

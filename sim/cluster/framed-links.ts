@@ -9,9 +9,10 @@ import {
   PeerConnections,
   type PeerLinks,
 } from '../../src/cluster/index.ts';
-import type { Clock, Log, Network, NetworkStream, StreamHandlers } from '../../src/ports/index.ts';
+import type { Clock, Network, NetworkStream, StreamHandlers } from '../../src/ports/index.ts';
 import { SimNetwork } from '../network.ts';
 import { SimRandom } from '../random.ts';
+import { silentLog } from '../silent-log.ts';
 import type { SimWorld } from '../world.ts';
 import type { ClusterNetwork, Endpoint } from './links.ts';
 import type { ModelStore } from './model-store.ts';
@@ -23,7 +24,6 @@ export type ClusterLinks = Pick<
 >;
 
 const port = 9_095;
-const silent: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {}, child: () => silent };
 
 export class FramedNetwork implements ClusterLinks {
   framesCount = 0;
@@ -73,7 +73,7 @@ export class FramedNetwork implements ClusterLinks {
     };
     const start = async (): Promise<PeerConnections> => {
       const peers = await PeerConnections.start(
-        { clock, network, random, log: silent },
+        { clock, network, random, log: silentLog },
         // The identity has no cluster id, because the exchange of cluster states finds out which nodes belong together.
         { bind: { host: name, port }, store: definitionsOf(store), identity: () => identity },
       );

@@ -15,8 +15,9 @@ import {
   type PlanInput,
 } from '../../src/cluster/index.ts';
 import type { WantedRetention } from '../../src/model/index.ts';
-import type { Clock, Log } from '../../src/ports/index.ts';
+import type { Clock } from '../../src/ports/index.ts';
 import { SimRandom } from '../random.ts';
+import { silentLog } from '../silent-log.ts';
 import type { SimWorld } from '../world.ts';
 import type { Attempt } from './checker.ts';
 import { partitionsCount } from './data.ts';
@@ -73,7 +74,6 @@ export const simTiming: Partial<ClusterTiming> = {
   horizonPatienceMs: 700,
 };
 
-const silent: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {}, child: () => silent };
 /** Placements by members. They are pure, so all nodes of all simulated clusters share them. */
 const placements = new Map<string, { owners: (p: number) => PlacedMember[]; order: (p: number) => PlacedMember[] }>();
 
@@ -169,7 +169,15 @@ export class Process {
       decisions: { ...decisions, ...plant.decisions },
       timing: { ...simTiming, ...plant.timing, ...launch.timing },
     };
-    const ports = { store, links, clock, random: new SimRandom(launch.seed), log: silent, onClusterState, toldFormats };
+    const ports = {
+      store,
+      links,
+      clock,
+      random: new SimRandom(launch.seed),
+      log: silentLog,
+      onClusterState,
+      toldFormats,
+    };
     const wantedRetention = (): WantedRetention => {
       const { version = 0, text = '' } = this.documents.get(limitsName) ?? {};
       return { documentVersion: version, entries: entriesOf(text) };

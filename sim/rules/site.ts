@@ -4,7 +4,6 @@
 import { hashText, secondMs } from '../../src/base/index.ts';
 import { decisions, type Decisions } from '../../src/cluster/index.ts';
 import type { Labels } from '../../src/model/index.ts';
-import type { Log } from '../../src/ports/index.ts';
 import {
   type AlertNotice,
   type DocumentText,
@@ -17,6 +16,7 @@ import {
   type SampleSearch,
 } from '../../src/rules/index.ts';
 import { SimWorld } from '../world.ts';
+import { silentLog } from '../silent-log.ts';
 
 /** A bug, planted between the rules and their node. */
 export interface RulePlant {
@@ -61,7 +61,6 @@ interface Copy {
   readonly holders: Set<Machine>;
 }
 
-const silent: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {}, child: () => silent };
 /** How long gossip takes to find a member dead. */
 const suspicionMs = 6 * secondMs;
 const unavailable = (): Error => new Error('too few members');
@@ -266,7 +265,7 @@ export class Site {
         nowMs: () => Math.floor(world.clock.nowMs()),
         setTimer: (ms, act) => world.schedule(ms, () => run(act)),
       },
-      log: silent,
+      log: silentLog,
       duty: async (partition) => {
         const owners = this.#ownersAt(partition);
         const isDead = ({ index }: Machine): boolean =>

@@ -7,8 +7,8 @@ import type { Clock, StreamingClient } from '../../src/ports/index.ts';
 import { type ScrapePorts, Scraper, type ScrapeStorage } from '../../src/scrape/index.ts';
 import type { ScrapeJob } from '../../src/scrape/settings/index.ts';
 import { unwrapSnappy } from '../../src/wire/index.ts';
-import { quietLog } from '../../test/crash/world.ts';
 import { SimRandom } from '../random.ts';
+import { silentLog } from '../silent-log.ts';
 import type { SimWorld } from '../world.ts';
 import { isWithin, type SimTarget } from './targets.ts';
 import { filesOf, type WrittenSample, writtenSamples } from './written.ts';
@@ -130,7 +130,7 @@ export class SimMember {
     const names = new Set(members.map(({ name }) => name));
     return {
       clock,
-      log: quietLog,
+      log: silentLog,
       random: new SimRandom(world.random.uint32()),
       hashes: { md5: unused, plain: unused, keyed: unused },
       files: filesOf(),
