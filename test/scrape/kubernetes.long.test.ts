@@ -4,8 +4,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ApiServer, withoutApiServer } from '../install/api-server.ts';
-import { type Ending, sameTargets, startBoth, withoutPrometheus } from './support.ts';
+import { dataAt, type Ending, eventually, sameTargets, startBoth, withoutPrometheus } from './support.ts';
 
 const ipOf = (index: number): string => `198.51.100.${index}`;
 const tagged = (name: string, more = {}) => ({
@@ -187,9 +188,20 @@ test(
     );
     await sameTargets(both, (text) => /pod_name":"app6/.test(text));
     gate.setOpen(true);
+    await eventually(async () =>
+      assert.match(JSON.stringify(await dataAt(both.ours, 'targets?scrapePool=endpoints2')), /pod_name":"app7/),
+    );
+    // If Prometheus lists endpoints before their pod, it joins them only at their next change. This one changes no label.
+    const touch = async (): Promise<void> => {
+      const change = { metadata: { generateName: `at${Date.now()}` } };
+      await api.ask('/api/v1/namespaces/shop/endpoints/app7', change, 'PATCH');
+      await api.ask('/apis/discovery.k8s.io/v1/namespaces/shop/endpointslices/app7', change, 'PATCH');
+      await sleep(1500);
+    };
     const lastCount = await sameTargets(
       both,
       (text) => /ingress_name":"app7/.test(text) && !/pod_name":"app6/.test(text),
+      touch,
     );
     t.diagnostic(`${firstCount} targets at first, ${lastCount} at last`);
   },

@@ -97,8 +97,10 @@ async function comparableTargets(url: string): Promise<string[]> {
 export function sameTargets(
   { ours, theirs }: { ours: string; theirs: string },
   holds: (text: string) => boolean,
+  beforeEach?: () => Promise<void>,
 ): Promise<number> {
   return eventually(async () => {
+    await beforeEach?.();
     const [own, expected] = await Promise.all([comparableTargets(ours), comparableTargets(theirs)]);
     assert.deepEqual(
       own.filter((each) => !expected.includes(each)).slice(0, 2),
