@@ -1,7 +1,7 @@
 // Reads and writes files of checksummed, compressed blocks. Both files of a part have this form (docs/formats/part.md, "Blocks"). Pointers
 // to the blocks are stored elsewhere. The checksum covers the block's offset, so that a block read from a wrong place is noticed.
 import { crc32, constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
-import { assert, discard, errorMessage, hasCode, mib, TimbalaError } from '../../base/index.ts';
+import { assert, discard, errorMessage, hasCode, kib, mib, TimbalaError } from '../../base/index.ts';
 import type { Disk, DiskFile } from '../../ports/index.ts';
 import { writeLarge } from '../write-large.ts';
 import type { LazyFile, PartCaches } from './block-cache.ts';
@@ -69,7 +69,9 @@ export class BlockFileWriter {
   /** Compresses a payload as `writeBlock` would. A caller can keep blocks back this way, and needs little memory for them. */
   compress(payload: Uint8Array): CompressedPayload {
     if (payload.length >= compressibleBytesMin) {
-      const compressed = zstdCompressSync(payload, this.#compression);
+      // With room for a whole frame, Node need not join pieces.
+      const chunkSize = Math.max(constants.Z_MIN_CHUNK, Math.min(payload.length, 64 * kib));
+      const compressed = zstdCompressSync(payload, { ...this.#compression, chunkSize });
       if (compressed.length < payload.length) {
         return { encoding: encodingZstd, bytes: compressed, rawBytesCount: payload.length };
       }
@@ -202,14 +204,24 @@ export class BlockFile implements LazyFile {
 
   /** Reads a block, and returns its payload. */
   readBlock(kind: number, pointer: BlockPointer): Uint8Array {
-    const { offset, bytesCount } = pointer;
+    const block = this.#readStored(pointer);
+    const payload = this.parseBlock(kind, block, pointer.offset);
+    if (payload.buffer !== block.buffer) discard(block);
+    return payload;
+  }
+
+  /** Compares the checksum of a block, without decompressing it. Throws PART_CORRUPT. */
+  checkBlock(kind: number, pointer: BlockPointer): void {
+    const block = this.#readStored(pointer);
+    if (!this.isWhole(block, pointer.offset)) this.parseBlock(kind, block, pointer.offset);
+    discard(block);
+  }
+
+  #readStored({ offset, bytesCount }: BlockPointer): Uint8Array {
     if (bytesCount < blockHeaderBytes || bytesCount > rawBytesMax + blockHeaderBytes) {
       throw this.corrupt(offset, `a block of ${bytesCount} bytes`);
     }
-    const block = this.readBytes(offset, bytesCount);
-    const payload = this.parseBlock(kind, block, offset);
-    if (payload.buffer !== block.buffer) discard(block);
-    return payload;
+    return this.readBytes(offset, bytesCount);
   }
 
   /** Whether the checksum of a block is right. Unlike `parseBlock`, this reports no damage. */

@@ -417,7 +417,9 @@ export class Part implements Holder, Disposable {
    */
   *verifying(): Generator<number, void, undefined> {
     for (const { file, kind, pointer } of this.#blocks()) {
-      file.readBlock(kind, pointer);
+      // Frames are decompressed below, when their pages are read.
+      if (kind === blockKind.frame && !this.#moved) file.checkBlock(kind, pointer);
+      else file.readBlock(kind, pointer);
       yield pointer.bytesCount;
     }
     const { digests, samplesCount } = yield* this.#recomputing();

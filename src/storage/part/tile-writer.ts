@@ -53,13 +53,14 @@ class FrameBuilder {
   readonly number: number;
   readonly firstOrdinal: number;
   readonly firstPage: number;
-  readonly pages = new ByteWriter(4096);
+  readonly pages: ByteWriter;
   readonly #ordinals = new ByteWriter(128);
   readonly #lengths = new ByteWriter(256);
   #previousOrdinal = 0;
   count = 0;
 
-  constructor(number: number, firstOrdinal: number, firstPage: number) {
+  constructor(number: number, firstOrdinal: number, firstPage: number, pages = new ByteWriter(4096)) {
+    this.pages = pages;
     this.number = number;
     this.firstOrdinal = firstOrdinal;
     this.firstPage = firstPage;
@@ -73,8 +74,9 @@ class FrameBuilder {
     this.count++;
   }
 
-  payload(): Uint8Array {
-    const payload = new ByteWriter(this.pages.length + 4 * this.count + 16);
+  /** Returns a view of `payload`. */
+  writeTo(payload: ByteWriter): Uint8Array {
+    payload.clear();
     payload.uvarint(this.count);
     payload.bytes(this.#ordinals.view());
     payload.bytes(this.#lengths.view());
@@ -105,6 +107,9 @@ export class TileWriter {
   #framesCount = 0;
   #open: (FrameBuilder | undefined)[] = [];
   #closed: ClosedFrame[] = [];
+  /** The buffers of closed frames. A frame outlives the collections of young objects, so new ones would add up to tens of megabytes. */
+  readonly #spare: ByteWriter[] = [];
+  readonly #payload = new ByteWriter(4096);
   /** By page number within a series. */
   #bases: (Base | undefined)[] = [];
   /** Within the present series: number of pages so far, page number in the present stripe, and that stripe. */
@@ -208,16 +213,15 @@ export class TileWriter {
     if (open && open.pages.length < frameBytesTarget) return open;
     if (open) this.#closeFrame(stripe, open);
     const ordinal = this.#position - this.#tileStart;
-    return (this.#open[stripe] = new FrameBuilder(this.#framesCount++, ordinal, this.#pageInStripe));
+    return (this.#open[stripe] = new FrameBuilder(this.#framesCount++, ordinal, this.#pageInStripe, this.#spare.pop()));
   }
 
   #closeFrame(stripe: number, frame: FrameBuilder): void {
     const { firstOrdinal, firstPage } = frame;
-    const payload = frame.payload();
+    const payload = frame.writeTo(this.#payload);
     this.#closed.push({ stripe, firstOrdinal, firstPage, payload: this.#file.compress(payload) });
-    // A frame lives too long for the collections of young objects, so these buffers would add up to tens of megabytes.
-    discard(payload);
-    discard(frame.pages.view());
+    frame.pages.clear();
+    this.#spare.push(frame.pages);
   }
 
   /** Adds a page that refers to an earlier series with the same values in the same slot, by its distance in positions. */
@@ -313,6 +317,7 @@ export class TileWriter {
   finish(target: BlockFileWriter): Uint8Array {
     if (this.#position >= this.#tileStart) this.#finishTile();
     if (!this.#leaf.isEmpty) this.#cutLeaf();
+    for (const buffer of [this.#payload, ...this.#spare]) discard(buffer.view());
     return this.#tree.finish(target);
   }
 }

@@ -33,8 +33,8 @@ export interface PieceTarget {
   readonly check: () => void;
 }
 
-/** At the level of merges, zstd would take half the time of a copy, for about 1 % of its size. */
-const copyCompressionLevel = 4;
+/** At the level of merges, zstd would take five times as long, to save about 1 % of a copy's size. */
+const copyCompressionLevel = 2;
 
 /** The copy keeps the window and the range of labels, so that the receiver need not merge what the sender has merged. */
 export function copyIntoPiece(
