@@ -13,7 +13,7 @@ const read = (file) => readFileSync(join(root, file), 'utf8');
 const commands = [...quickStages, ...ciStages, ...nightlyStages(1)].flat().map((command) => command.split(' '));
 
 test('every script of package.json is in a tier, or is no test', () => {
-  const noTests = ['prepare', 'start', 'release', 'format', 'bench', 'demo', 'folders'];
+  const noTests = ['prepare', 'start', 'release', 'format', 'schema', 'bench', 'demo', 'folders'];
   // `npm test` begins with the first, and the others run tiers.
   const around = ['check', 'test:ci', 'test:all'];
   assert.deepEqual(

@@ -44,7 +44,8 @@ async function packForLinux(processor, blob, release) {
   fs.mkdirSync(contents);
   await makeExecutable(join(contents, 'timbala'), processor, blob, release);
   fs.copyFileSync(join(output, 'licences.txt'), join(contents, 'licences.txt'));
-  fs.copyFileSync(join(root, 'deploy', 'timbala.service'), join(contents, 'timbala.service'));
+  for (const file of ['timbala.service', 'timbala.schema.json'])
+    fs.copyFileSync(join(root, 'deploy', file), join(contents, file));
   packFolder(contents, join(output, `${name}.tar.gz`), release);
   makeDeb(contents, architecture, release);
   if (processor !== process.arch) return `The executable and the .deb for ${architecture} were built, but not run.`;
@@ -81,7 +82,8 @@ async function makeFiles(release) {
   const { version, scratch, output, isTrial } = release;
   const notes = [changelogSection(version).trimEnd(), '### Packages'];
   packChart(release);
-  for (const name of ['alerts.yml', 'dashboard.json']) fs.copyFileSync(join(root, 'deploy', name), join(output, name));
+  for (const name of ['alerts.yml', 'dashboard.json', 'timbala.schema.json'])
+    fs.copyFileSync(join(root, 'deploy', name), join(output, name));
   console.error('Making the npm package');
   const program = join(scratch, 'program');
   await layOutProgram(join(output, npmPack(output).filename), program);

@@ -41,7 +41,14 @@ function allLicences(folder, awsInputs) {
 /** Fills the folder. Its licences.txt covers all that is in an executable. */
 export async function layOutProgram(npmPackage, folder) {
   mkdirSync(folder);
-  run('tar', ['--extract', `--file=${npmPackage}`, '--strip-components=1', `--directory=${folder}`]);
+  // Each start checks all files of an executable, and none needs the JSON Schema in deploy/.
+  run('tar', [
+    '--extract',
+    `--file=${npmPackage}`,
+    '--exclude=package/deploy',
+    '--strip-components=1',
+    `--directory=${folder}`,
+  ]);
   const awsInputs = await bundleAwsProviders(folder);
   writeFileSync(join(folder, 'licences.txt'), allLicences(folder, awsInputs));
   // The script of an executable can only `require` files, and `require` refuses a module that awaits at its top level.

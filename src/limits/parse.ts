@@ -44,7 +44,7 @@ const keep = parsedBy('expected a time such as 30d or 1y', parseDuration).refine
 const few = <Item>(item: z.ZodType<Item>): z.ZodType<Item[]> =>
   list(item).refine(({ length }) => length <= selectorsCountMax, `expected at most ${selectorsCountMax} entries`);
 
-const shape = {
+export const limitKeys = {
   series: count.optional(),
   series_per_metric: count.optional(),
   metrics: mapOf(z.string().min(1, 'the name of a metric is empty'), count),
@@ -52,20 +52,23 @@ const shape = {
   retention: few(section({ match: selector.optional(), keep })),
 };
 
-function tenantLimitsOf(given: z.output<z.ZodObject<typeof shape>>): TenantLimits {
+function tenantLimitsOf(given: z.output<z.ZodObject<typeof limitKeys>>): TenantLimits {
   const { series, series_per_metric: seriesPerMetric, metrics, drop } = given;
   const retention = given.retention.map(({ match = [], keep: keepMs }) => ({ match, keepMs }));
   return { series, seriesPerMetric, metrics, drop, retention };
 }
 
-const tenants = mapOf(z.string().refine(isTenantName, tenantNameExpected), section(shape).transform(tenantLimitsOf));
-const limits = section({ ...shape, tenants }).transform((given): Limits => ({
+const tenants = mapOf(
+  z.string().refine(isTenantName, tenantNameExpected),
+  section(limitKeys).transform(tenantLimitsOf),
+);
+export const limitsSection = section({ ...limitKeys, tenants }).transform((given): Limits => ({
   ...tenantLimitsOf(given),
   tenants: given.tenants,
 }));
 
 function limitsIn(file: ConfigFile, at: readonly string[]): Limits {
-  const parsed = file.parse(limits, at);
+  const parsed = file.parse(limitsSection, at);
   // Elsewhere null means "not set". Here a template that lacks its value would make all series expire.
   const sections = [
     [at, parsed] as const,

@@ -57,7 +57,7 @@ export class JobClient {
     if (!this.#settings || clock.monotonicMs() - this.#settings.readMs > settingsAgeMsMax)
       this.#settings = { ...this.#settingsOf(this.#given), readMs: clock.monotonicMs() };
     const { tls, proxy, headers: own } = this.#settings;
-    const { oauth2, follow_redirects: follows = true } = this.#given;
+    const { oauth2, follow_redirects: follows } = this.#given;
     const plain = { 'user-agent': userAgent, ...headers };
     const token = oauth2 && { authorization: await untilAborted(this.#tokenHeader(oauth2), signal) };
     let options = { tls, proxy, headers: { ...plain, ...own, ...token } };

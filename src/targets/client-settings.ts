@@ -4,7 +4,7 @@ import { proxyUrlForm, proxyUrlOf } from '../base/index.ts';
 import { anyText, flag, list, mapOf, oneOf, optionalText, section } from '../documents/yaml/index.ts';
 import type { ClientProxy, ClientTls } from '../ports/index.ts';
 
-const version = oneOf('TLS10', 'TLS11', 'TLS12', 'TLS13').optional();
+const version = oneOf('TLS10', 'TLS11', 'TLS12', 'TLS13');
 const tlsVersions = { TLS10: 'TLSv1', TLS11: 'TLSv1.1', TLS12: 'TLSv1.2', TLS13: 'TLSv1.3' } as const;
 
 /** To be spread into the section that has the targets. */
@@ -15,7 +15,11 @@ export const clientKeys = {
     password: optionalText,
     password_file: optionalText,
   }).optional(),
-  authorization: section({ type: optionalText, credentials: optionalText, credentials_file: optionalText }).optional(),
+  authorization: section({
+    type: anyText.transform((type) => type || 'Bearer').default('Bearer'),
+    credentials: optionalText,
+    credentials_file: optionalText,
+  }).optional(),
   bearer_token: optionalText,
   bearer_token_file: optionalText,
   http_headers: z
@@ -30,15 +34,15 @@ export const clientKeys = {
     key_file: optionalText,
     server_name: optionalText,
     insecure_skip_verify: flag.default(false),
-    min_version: version,
-    max_version: version,
+    min_version: version.default('TLS12'),
+    max_version: version.default('TLS13'),
   }).optional(),
   proxy_url: optionalText,
   no_proxy: optionalText,
   proxy_from_environment: flag.default(false),
   proxy_connect_header: mapOf(anyText, list(anyText)),
   /** Alerts follow none. */
-  follow_redirects: flag.optional(),
+  follow_redirects: flag.default(true),
   /** Without effect: requests use HTTP/1.1. */
   enable_http2: flag.optional(),
 };
@@ -72,8 +76,8 @@ export function clientSettingsOf(given: Given, readNamed: (path: string) => stri
       key: pem(tls.key, tls.key_file),
       servername: tls.server_name || undefined,
       rejectUnauthorized: !tls.insecure_skip_verify,
-      minVersion: tlsVersions[tls.min_version ?? 'TLS12'],
-      maxVersion: tlsVersions[tls.max_version ?? 'TLS13'],
+      minVersion: tlsVersions[tls.min_version],
+      maxVersion: tlsVersions[tls.max_version],
     },
   };
 }
@@ -88,8 +92,7 @@ function headersOf(
     basic && `${content(basic.username, basic.username_file)}:${content(basic.password, basic.password_file)}`;
   const logIns = [
     pair && `Basic ${Buffer.from(pair).toString('base64')}`,
-    authorization &&
-      `${authorization.type || 'Bearer'} ${content(authorization.credentials, authorization.credentials_file)}`,
+    authorization && `${authorization.type} ${content(authorization.credentials, authorization.credentials_file)}`,
     token && `Bearer ${token}`,
   ].flatMap((logIn) => logIn || []);
   if (logIns.length > 1) refuse('authorization', 'only one of basic_auth, authorization and bearer_token can be set');

@@ -1,11 +1,9 @@
 // Finds the targets of a client: fixed addresses, and those that DNS gives. A target is a set of labels with `__address__`.
 import * as z from 'zod';
 import { errorMessage, secondMs } from '../base/index.ts';
-import { anyText, duration, list, section, textMap, wholeNumber } from '../documents/yaml/index.ts';
+import { anyText, durationOr, list, section, textMap, wholeNumber } from '../documents/yaml/index.ts';
 import { Labels } from '../model/index.ts';
 import type { DnsAddress, HttpClient } from '../ports/index.ts';
-
-const refreshMsUsual = 30 * secondMs;
 
 const address = anyText.refine(
   (given) => /^[^/@?#\s]+$/.test(given) && URL.canParse(`http://${given}`),
@@ -18,7 +16,7 @@ const dnsNames = section({
     .pipe(z.enum(['SRV', 'A', 'AAAA'], 'expected SRV, A or AAAA'))
     .default('SRV'),
   port: wholeNumber.default(0),
-  refresh_interval: duration.default(0),
+  refresh_interval: durationOr(30 * secondMs),
 }).refine(({ type, port }) => type === 'SRV' || (port > 0 && port < 65_536), 'this type needs a port');
 
 /** To be spread into the section that has the targets. */
@@ -47,7 +45,7 @@ export class TargetDiscovery {
 
   /** The time after which `find` should be called again. Undefined if all addresses are fixed. */
   get refreshMs(): number | undefined {
-    const all = this.#settings.dns_sd_configs.map(({ refresh_interval: ms }) => ms || refreshMsUsual);
+    const all = this.#settings.dns_sd_configs.map((each) => each.refresh_interval);
     return all.length > 0 ? Math.min(...all) : undefined;
   }
 

@@ -1,4 +1,4 @@
-// The commands of README.md and docs/operating/, and a shell that runs them with other addresses and directories.
+// The commands of README.md and the manual, and a shell that runs them with other addresses and directories.
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,21 +11,29 @@ import { repositoryRoot } from './servers.ts';
 
 const startTimeoutMs = 60_000;
 
-export const pages = ['README.md', ...globSync('docs/operating/**/*.md', { cwd: repositoryRoot })].map((file) => ({
+const manual = globSync('docs/**/*.md', { cwd: repositoryRoot }).sort();
+const read = (file: string): { file: string; text: string } => ({
   file,
   text: readFileSync(join(repositoryRoot, file), 'utf8'),
-}));
+});
 
-/** Each command of the blocks `sh`, on one line. */
-export const documented = pages.flatMap(({ file, text }) =>
-  [...text.matchAll(/^```sh\n([^]*?)^```/gm)].flatMap(([, block = '']) =>
-    block
-      .replace(/\\\n\s*/g, '')
-      .split('\n')
-      .filter((line) => line !== '' && !line.startsWith('#'))
+/** README.md, and the pages for operators. */
+export const pages = ['README.md', ...manual.filter((file) => /^docs.operating/.test(file))].map(read);
+
+export const blocksOf = (text: string, language: string): string[] =>
+  [...text.matchAll(new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\``, 'gm'))].map(([, block = '']) => block);
+
+/** Its test pastes every block, and fails if it leaves one out. */
+export const walkedPage = join('docs', 'operating', 'small-team.md');
+
+/** Each command of the blocks `sh` of all other pages: one line, or a line with its here-document. */
+export const documented = [...pages, ...manual.filter((file) => !/^docs.operating/.test(file)).map(read)]
+  .filter(({ file }) => file !== walkedPage)
+  .flatMap(({ file, text }) =>
+    blocksOf(text, 'sh')
+      .flatMap((block) => block.replace(/\\\n\s*/g, '').match(/^.*<<'?EOF'?\n[^]*?^EOF$|^[^#\n].*/gm) ?? [])
       .map((command) => ({ file, command })),
-  ),
-);
+  );
 
 /** The documented command that begins with this text. */
 export function command(beginning: string): string {

@@ -2,6 +2,7 @@ export { ConfigFile, portableText, printYaml } from './config-file.ts';
 export {
   anyText,
   duration,
+  durationOr,
   flag,
   integer,
   list,

@@ -60,3 +60,7 @@ export const duration = z.string('expected a time such as 30s or 5m').transform(
     return z.NEVER;
   }
 });
+
+/** As in Prometheus, 0 counts as not set. */
+export const durationOr = (usualMs: number): z.ZodType<number> =>
+  duration.transform((ms) => ms || usualMs).default(usualMs);

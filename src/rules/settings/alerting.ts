@@ -2,7 +2,7 @@
 // becomes a document. The result is plain data, which a worker can receive.
 import type * as z from 'zod';
 import { secondMs } from '../../base/index.ts';
-import { type ConfigFile, duration, list, oneOf, optionalText, section } from '../../documents/yaml/index.ts';
+import { type ConfigFile, durationOr, list, oneOf, optionalText, section } from '../../documents/yaml/index.ts';
 import { type RelabelStep, relabelStep } from '../../relabel/index.ts';
 import {
   clientKeys,
@@ -16,11 +16,15 @@ const alertmanagerShape = section({
   ...discoveryKeys,
   scheme: oneOf('http', 'https').default('http'),
   path_prefix: optionalText,
-  timeout: duration.default(0),
+  timeout: durationOr(10 * secondMs),
   api_version: oneOf('v2').optional(),
   ...clientKeys,
   relabel_configs: list(relabelStep),
   alert_relabel_configs: list(relabelStep),
+});
+export const alertingSection = section({
+  alert_relabel_configs: list(relabelStep),
+  alertmanagers: list(alertmanagerShape),
 });
 
 type Given = z.output<typeof alertmanagerShape>;
@@ -38,8 +42,7 @@ export interface AlertingSettings {
 
 /** `readNamed` reads a file that the section names. Throws the errors of both files. */
 export function alertingAt(file: ConfigFile, readNamed: (path: string) => string): AlertingSettings {
-  const shape = section({ alert_relabel_configs: list(relabelStep), alertmanagers: list(alertmanagerShape) });
-  const { alert_relabel_configs: relabeling, alertmanagers } = file.parseLaxly(shape, ['alerting']);
+  const { alert_relabel_configs: relabeling, alertmanagers } = file.parseLaxly(alertingSection, ['alerting']);
   const settingsOf = (given: Given, index: number): AlertmanagerSettings => {
     const refuse = (key: string, what: string): never => {
       throw file.mistake(['alerting', 'alertmanagers', String(index), key], what);
@@ -52,7 +55,7 @@ export function alertingAt(file: ConfigFile, readNamed: (path: string) => string
       relabel_configs,
       alert_relabel_configs,
       path: `/${given.path_prefix}/api/v2/alerts`.replaceAll(/\/+/g, '/'),
-      timeoutMs: given.timeout || 10 * secondMs,
+      timeoutMs: given.timeout,
       ...clientSettingsOf(given, readNamed, refuse),
     };
   };

@@ -11,7 +11,11 @@ import type { GlobalSettings } from '../definitions.ts';
 export const interval = duration.refine((ms) => ms === 0 || ms >= secondMs, 'expected at least 1s').default(0);
 export const namedTexts = textMap.refine((pairs) => pairs.every(([name]) => name !== ''), 'a name is empty');
 
-const shape = { evaluation_interval: interval, rule_query_offset: duration.optional(), external_labels: namedTexts };
+export const globalKeys = {
+  evaluation_interval: interval,
+  rule_query_offset: duration.optional(),
+  external_labels: namedTexts,
+};
 
 /** The offset is for remote write, which arrives late. */
 export const usualGlobal: GlobalSettings = {
@@ -22,7 +26,7 @@ export const usualGlobal: GlobalSettings = {
 
 /** Reads the document. `place`: what errors call it. Throws RULES_INVALID. */
 export function parseGlobal(yaml: string, place: string): GlobalSettings {
-  const given = new ConfigFile(yaml, place, 'RULES_INVALID').parse(section(shape));
+  const given = new ConfigFile(yaml, place, 'RULES_INVALID').parse(section(globalKeys));
   return {
     intervalMs: given.evaluation_interval || usualGlobal.intervalMs,
     queryOffsetMs: given.rule_query_offset ?? usualGlobal.queryOffsetMs,
@@ -35,7 +39,7 @@ export function parseGlobal(yaml: string, place: string): GlobalSettings {
  * external labels may name environment variables.
  */
 export function globalAt(file: ConfigFile, variable: (name: string) => string | undefined): string {
-  const given = file.parse(z.looseObject(shape, 'expected settings such as evaluation_interval'), ['global']);
+  const given = file.parse(z.looseObject(globalKeys, 'expected settings such as evaluation_interval'), ['global']);
   const expanded = (value: string): string =>
     value.replaceAll(/\$(?:\$|\{(\w+)\}|(\w+))/g, (_all, braced?: string, bare?: string) => {
       const name = braced ?? bare;

@@ -1,5 +1,4 @@
 // Discovery by Consul's catalog, with Prometheus's labels. It asks once in each `refresh_interval`.
-import { secondMs } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import { hostAndPort } from '../../targets/index.ts';
 import { JobClient } from '../client.ts';
@@ -70,7 +69,7 @@ export function consulSource(given: ConsulSettings, jobPath: string, ports: Sour
     while (names.length > 0) found.push(...(await Promise.all(names.splice(0, requestsMax).map(targetsOf))));
     return found.flat();
   };
-  return new PolledSource(`Consul at ${maskedUrl(server)}`, given.refresh_interval || 30 * secondMs, poll, ports);
+  return new PolledSource(`Consul at ${maskedUrl(server)}`, given.refresh_interval, poll, ports);
 }
 
 function labelsOf(name: string, { Node: node, Service: service, Checks: checks }: Instance, separator: string): Labels {

@@ -1,5 +1,5 @@
 // Discovery by files, HTTP and DNS.
-import { beside, errorText, hasCode, minuteMs, secondMs } from '../../base/index.ts';
+import { beside, errorText, hasCode, secondMs } from '../../base/index.ts';
 import { ConfigFile } from '../../documents/yaml/index.ts';
 import type { Labels } from '../../model/index.ts';
 import { dnsTarget } from '../../targets/index.ts';
@@ -74,7 +74,7 @@ export function httpSource(
   ports: SourcePorts,
 ): TargetSource {
   const client = new JobClient(given, jobPath, ports);
-  const everyMs = given.refresh_interval || minuteMs;
+  const everyMs = given.refresh_interval;
   const headers = { 'x-prometheus-refresh-interval-seconds': String(everyMs / secondMs) };
   const poll: Poll = async (stop) =>
     targetsOfGroups(groupsOfJson(await client.getJson(new URL(given.url), stop, headers)), { __meta_url: given.url });
@@ -103,5 +103,5 @@ export function dnsSource(
     await Promise.all(given.names.map(lookUp));
     return given.names.flatMap((name) => known.get(name) ?? []);
   };
-  return new PolledSource('dns_sd_configs', given.refresh_interval || 30 * secondMs, poll, ports);
+  return new PolledSource('dns_sd_configs', given.refresh_interval, poll, ports);
 }

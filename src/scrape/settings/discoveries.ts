@@ -1,12 +1,21 @@
 // The sections of a job that say where its targets come from, with Prometheus's keys.
 import * as z from 'zod';
-import { anyText, duration, flag, list, oneOf, optionalText, section, textMap } from '../../documents/yaml/index.ts';
+import { minuteMs, secondMs } from '../../base/index.ts';
+import {
+  anyText,
+  duration,
+  durationOr,
+  flag,
+  list,
+  oneOf,
+  optionalText,
+  section,
+  textMap,
+} from '../../documents/yaml/index.ts';
 import { discoveryKeys } from '../../targets/index.ts';
 import { httpUrl, logInKeys } from './log-in.ts';
 
 const off = flag.default(false);
-/** 0: the usual one of its kind. */
-const refreshInterval = duration.default(0);
 
 const role = oneOf('node', 'pod', 'service', 'endpoints', 'endpointslice', 'ingress');
 export type KubernetesRole = z.output<typeof role>;
@@ -73,7 +82,7 @@ const consul = section({
   health_filter: optionalText,
   tag_separator: anyText.default(','),
   allow_stale: flag.default(true),
-  refresh_interval: refreshInterval,
+  refresh_interval: durationOr(30 * secondMs),
   ...logInKeys,
 });
 export type ConsulSettings = z.output<typeof consul>;
@@ -87,11 +96,12 @@ export const discoveries = {
   file_sd_configs: list(
     section({
       files: list(anyText.regex(/\.(?:json|ya?ml)$/i, 'expected a name that ends with .json, .yml or .yaml')),
-      refresh_interval: refreshInterval,
+      /** Without effect: files are read every two seconds. */
+      refresh_interval: duration.optional(),
     }),
   ),
   dns_sd_configs: discoveryKeys.dns_sd_configs,
-  http_sd_configs: list(section({ url: httpUrl, refresh_interval: refreshInterval, ...logInKeys })),
+  http_sd_configs: list(section({ url: httpUrl, refresh_interval: durationOr(minuteMs), ...logInKeys })),
   kubernetes_sd_configs: list(kubernetes),
   consul_sd_configs: list(consul),
 };

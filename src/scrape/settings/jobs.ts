@@ -31,13 +31,14 @@ export interface ScrapeSettings {
 }
 
 const jobLists = { scrape_configs: list(z.unknown()) };
+export const scrapeFileKeys = { scrape_config_files: list(anyText) };
 
 /** `path`: of `file`. Throws CONFIG_FILE. */
 export function scrapingAt(file: ConfigFile, path: string, around: Surroundings): ScrapeSettings {
   const defaults = file.parseLaxly(z.object(inheritedKeys), ['global']);
   if (defaults.scrape_timeout > (defaults.scrape_interval || minuteMs))
     throw file.mistake(['global', 'scrape_timeout'], 'must not be longer than scrape_interval');
-  const own = file.parseLaxly(z.object({ ...jobLists, scrape_config_files: list(anyText) }));
+  const own = file.parseLaxly(z.object({ ...jobLists, ...scrapeFileKeys }));
   const sources = [{ file, path }];
   for (const found of new Set(
     own.scrape_config_files.flatMap((pattern) => around.findFiles(pattern, beside(path, '.'))),
@@ -130,6 +131,7 @@ function withDefaults(given: GivenJob, defaults: Defaults, refuse: Refuse): Give
   const usualTimeoutMs = Math.min(10 * secondMs, defaults.scrape_interval || minuteMs);
   job.scrape_timeout = Math.min(job.scrape_timeout || usualTimeoutMs, job.scrape_interval);
   job.scrape_protocols ??= protocolNames.slice(job.scrape_native_histograms ? 0 : 1);
+  job.metric_name_validation_scheme ??= 'utf8';
   const isLegacy = job.metric_name_validation_scheme === 'legacy';
   // A job that chooses its names does not inherit how they are escaped.
   const { metric_name_escaping_scheme: escaping } = given.metric_name_validation_scheme ? given : job;

@@ -13,7 +13,7 @@ const oauth2 = section({
   client_id: anyText,
   client_secret: optionalText,
   client_secret_file: optionalText,
-  grant_type: oneOf('client_credentials').optional(),
+  grant_type: oneOf('client_credentials').default('client_credentials'),
   token_url: httpUrl,
   scopes: list(anyText),
   endpoint_params: textMap,

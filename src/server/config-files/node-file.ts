@@ -45,7 +45,7 @@ const duration = z
   .transform((given) => (given === '0' ? 0 : parseDurationMs(given)))
   .pipe(z.number(durationExpected));
 
-const placeKeys = {
+export const placeKeys = {
   url: z.string('expected s3://BUCKET/PREFIX, or a directory').pipe(text),
   endpoint: text.optional(),
   region: text.optional(),
@@ -60,7 +60,7 @@ const bucketSection = section({
     .string(afterExpected)
     .transform((given) => (given === 'never' ? Infinity : (parseDurationMs(given) ?? 0)))
     .refine((afterMs) => afterMs >= dayMs, afterExpected)
-    .optional(),
+    .default(64 * dayMs),
 });
 const atExpected = 'expected a time of day in UTC, such as 03:30';
 const timeOfDay = z
@@ -71,21 +71,22 @@ const backupSection = section({
   ...placeKeys,
   every: duration.refine((everyMs) => everyMs >= minuteMs, 'expected at least 1m').optional(),
   at: timeOfDay.optional(),
-  keep: section({ all: duration.optional(), daily: duration.optional(), monthly: duration.optional() }).optional(),
+  keep: section({
+    all: duration.default(usualKeepRule.allMs),
+    daily: duration.default(usualKeepRule.dailyMs),
+    monthly: duration.default(usualKeepRule.monthlyMs),
+  }).prefault({}),
 }).refine(({ every = dayMs, at }) => at === undefined || dayMs % every === 0 || every % dayMs === 0, {
   path: ['at'],
   message: 'needs an every that divides a day or is a number of days, such as 6h or 7d',
 });
-const fileSchema = z.looseObject(
-  {
-    timbala: section({
-      backup: backupSection.nullish(),
-      bucket: bucketSection.nullish(),
-      limits: z.unknown().optional(),
-    }).nullish(),
-  },
-  'expected sections such as timbala:',
-);
+export const timbalaKeys = {
+  backup: backupSection.nullish(),
+  bucket: bucketSection.nullish(),
+  limits: z.unknown().optional(),
+};
+export const ruleFileKeys = { rule_files: list(text) };
+const fileSchema = z.looseObject({ timbala: section(timbalaKeys).nullish() }, 'expected sections such as timbala:');
 
 const unread = 'only the first YAML document of the file is read; remove the --- above this section';
 
@@ -120,7 +121,7 @@ export function parseNodeFile(path: string, files: OperatorFiles, readScraping?:
       // The check reports this. Reading only makes a change of the file count as one of the configuration.
     }
   }
-  const named = file.parseLaxly(z.looseObject({ rule_files: list(text) })).rule_files;
+  const named = file.parseLaxly(z.looseObject(ruleFileKeys)).rule_files;
   const namespaces = new Set(named.flatMap((pattern) => findFiles(pattern, beside(path, '.'))));
   const ruleFiles = [...namespaces].map((namespace) => {
     const found = beside(path, namespace);
@@ -133,7 +134,7 @@ export function parseNodeFile(path: string, files: OperatorFiles, readScraping?:
     alerting: alerting === undefined ? undefined : alertingAt(file, (other) => readText(beside(path, other))),
     scraping: readScraping?.(file, path, files),
     backup: backup ? settingsOf(backup, path) : undefined,
-    bucket: bucket ? { place: placeOf(bucket, path), afterMs: bucket.after ?? 64 * dayMs } : undefined,
+    bucket: bucket ? { place: placeOf(bucket, path), afterMs: bucket.after } : undefined,
     ignored: Object.keys(others).filter((name) => !known.includes(name)),
     declined: ['timbala.backup', 'timbala.bucket', 'alerting'].filter((name) => file.saysNull(name.split('.'))),
     rulePatterns: named,
@@ -163,8 +164,7 @@ function placeOf(given: z.output<z.ZodObject<typeof placeKeys>>, path: string): 
 }
 
 function settingsOf(given: z.output<typeof backupSection>, path: string): BackupSettings {
-  const { at, every = at === undefined ? 6 * hourMs : dayMs, keep = {} } = given;
-  const { all = usualKeepRule.allMs, daily = usualKeepRule.dailyMs, monthly = usualKeepRule.monthlyMs } = keep;
-  const rule = { allMs: all, dailyMs: daily, monthlyMs: monthly };
+  const { at, every = at === undefined ? 6 * hourMs : dayMs, keep } = given;
+  const rule = { allMs: keep.all, dailyMs: keep.daily, monthlyMs: keep.monthly };
   return { place: placeOf(given, path), everyMs: every, atMs: at ?? 0, keep: rule };
 }

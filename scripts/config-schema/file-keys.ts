@@ -1,0 +1,98 @@
+// All keys of the configuration file, from the zod schemas with which a node reads it, each with the table of the reference that must
+// describe it. A node reads the sections one by one, so only this file puts them together.
+import * as z from 'zod';
+import { list, section } from '../../src/documents/yaml/index.ts';
+import { limitKeys, limitsSection } from '../../src/limits/parse.ts';
+import { relabelStep } from '../../src/relabel/index.ts';
+import { alertingSection } from '../../src/rules/settings/alerting.ts';
+import { globalKeys } from '../../src/rules/settings/global.ts';
+import { discoveries } from '../../src/scrape/settings/discoveries.ts';
+import { inheritedKeys, jobShape } from '../../src/scrape/settings/job-shape.ts';
+import { scrapeFileKeys } from '../../src/scrape/settings/jobs.ts';
+import { logInKeys } from '../../src/scrape/settings/log-in.ts';
+import { placeKeys, ruleFileKeys, timbalaKeys } from '../../src/server/config-files/node-file.ts';
+import { clientKeys } from '../../src/targets/index.ts';
+
+type Keys = Readonly<Record<string, z.core.$ZodType>>;
+
+/** Keys of Prometheus that a node ignores. An editor must not mark them. */
+const ignored = (...names: string[]): Keys => Object.fromEntries(names.map((name) => [name, z.unknown().optional()]));
+
+export const fileShape = section({
+  global: section({ ...globalKeys, ...inheritedKeys, ...ignored('query_log_file') }).optional(),
+  ...ruleFileKeys,
+  alerting: alertingSection.optional(),
+  scrape_configs: list(jobShape),
+  ...scrapeFileKeys,
+  timbala: section({ ...timbalaKeys, limits: limitsSection.optional() }).optional(),
+  ...ignored('remote_write', 'remote_read', 'storage', 'otlp', 'tracing', 'runtime'),
+});
+
+/** The schemas that a value passes one after the other, without defaults and transformations. */
+export function stagesOf(schema: z.core.$ZodType): z.core.$ZodType[] {
+  if (schema instanceof z.ZodPipe) return [...stagesOf(schema.in), ...stagesOf(schema.out)];
+  if (schema instanceof z.ZodTransform) return [];
+  const { innerType } = (schema as z.ZodOptional).def;
+  return innerType ? stagesOf(innerType) : [schema];
+}
+
+/** The schema of the items of a list, or of the values of a map. */
+export function entryOf(schema: z.core.$ZodType): z.core.$ZodType | undefined {
+  const [first] = stagesOf(schema);
+  if (first instanceof z.ZodArray) return first.element;
+  return first instanceof z.ZodMap || first instanceof z.ZodRecord ? first.valueType : undefined;
+}
+
+/** Those of a section, or of each entry of a list or a map. */
+export function keysOf(schema: z.core.$ZodType): Keys {
+  const [[first], entry] = [stagesOf(schema), entryOf(schema)];
+  if (entry) return keysOf(entry);
+  return first instanceof z.ZodObject ? first.shape : {};
+}
+
+/** Under which heading the reference has which keys. Other keys are in the table of the key above them, as `tls_config.ca_file`. */
+const tables: readonly (readonly [heading: string, keys: Keys])[] = [
+  ['Sections', fileShape.shape],
+  ['global', keysOf(fileShape.shape.global)],
+  ['Defaults for jobs', inheritedKeys],
+  ['scrape_configs', jobShape.shape],
+  ['Discovery', discoveries],
+  ['dns_sd_configs', keysOf(discoveries.dns_sd_configs)],
+  ['kubernetes_sd_configs', keysOf(discoveries.kubernetes_sd_configs)],
+  ['consul_sd_configs', keysOf(discoveries.consul_sd_configs)],
+  ['alerting', alertingSection.shape],
+  ['An Alertmanager', keysOf(alertingSection.shape.alertmanagers)],
+  ['timbala.backup', keysOf(timbalaKeys.backup)],
+  ['timbala.bucket', keysOf(timbalaKeys.bucket)],
+  ['Locations', placeKeys],
+  ['timbala.limits', keysOf(limitsSection)],
+  ['timbala.limits', limitKeys],
+  ['Relabeling', relabelStep.shape],
+  ['Client settings', clientKeys],
+  ['OAuth 2', logInKeys],
+];
+
+export interface FileKey {
+  readonly name: string;
+  readonly schema: z.core.$ZodType;
+  /** The heading of its table and its name there, such as `Client settings: tls_config.ca_file`. Keys that sections share have one row. */
+  readonly row: string;
+  readonly isRequired: boolean;
+  readonly below: readonly FileKey[];
+}
+
+function keysBelow(parent: z.core.$ZodType, rowPrefix: string): FileKey[] {
+  const keys = keysOf(parent);
+  // Shared keys are spread into their sections, so they are the same objects there. The smallest group is the most specific one.
+  const groups = tables
+    .filter(([, group]) => Object.entries(group).every(([name, schema]) => keys[name] === schema))
+    .sort(([, a], [, b]) => Object.keys(a).length - Object.keys(b).length);
+  return Object.entries(keys).map(([name, schema]) => {
+    const [heading] = groups.find(([, group]) => name in group) ?? [];
+    const row = heading ? `${heading}: ${name}` : `${rowPrefix}${name}`;
+    const isRequired = !z.safeParse(schema, undefined).success;
+    return { name, schema, row, isRequired, below: keysBelow(schema, `${row}.`) };
+  });
+}
+
+export const fileKeys: readonly FileKey[] = keysBelow(fileShape, '');

@@ -1,0 +1,95 @@
+// The JSON Schema of the configuration file, in draft 7, which all editors know. zod's own converter does not fit: a node reads every scalar
+// as a text, while an editor sees numbers and booleans. The schema checks keys and the form of values, and leaves the rest to the node.
+import { parse } from 'yaml';
+import * as z from 'zod';
+import { entryOf, type FileKey, fileKeys, stagesOf } from './file-keys.ts';
+import { referenceRows } from './reference.ts';
+
+type JsonSchema = Record<string, unknown>;
+
+export const schemaFile = new URL('../../deploy/timbala.schema.json', import.meta.url);
+
+const anyCase = (words: readonly string[]): string =>
+  `^(${words.map((word) => word.replaceAll(/[a-z]/gi, (each) => `[${each.toLowerCase()}${each.toUpperCase()}]`)).join('|')})$`;
+
+/** Transformations are opaque, so samples show what a scalar takes. */
+function scalarOf(schema: z.core.$ZodType): JsonSchema {
+  const takes = (text: string): boolean => z.safeParse(schema, text).success;
+  const stages = stagesOf(schema);
+  const words = stages.find((stage) => stage instanceof z.ZodEnum)?.options.map(String);
+  if (words) {
+    const exact = { enum: [...words, null] };
+    const takesAnyCase = words.every((word) => takes(word.toLowerCase()) && takes(word.toUpperCase()));
+    return takesAnyCase ? { anyOf: [exact, { type: 'string', pattern: anyCase(words) }] } : exact;
+  }
+  const literal = stages.find((stage) => stage instanceof z.ZodLiteral);
+  if (literal) return { enum: [...literal.values, null] };
+  if (stages.some((stage) => stage instanceof z.ZodBoolean)) {
+    const spellings = ['true', 'false', 'yes', 'no', 'y', 'n', 'on', 'off', 'enabled', 'disabled', '1', '0'];
+    return { type: ['boolean', 'string', 'integer', 'null'], pattern: anyCase(spellings), minimum: 0, maximum: 1 };
+  }
+  if (takes('true')) return { type: ['string', 'number', 'boolean', 'null'] };
+
+  const [format] = stages.flatMap((stage) => (stage instanceof z.ZodString ? (stage.def.checks ?? []) : []));
+  const regex = (format?._zod.def as Partial<z.core.$ZodCheckRegexDef> | undefined)?.pattern;
+  let pattern = regex?.ignoreCase ? undefined : regex?.source;
+  if (takes('2d')) {
+    const time = takes('2 D') ? String.raw`( *\d+ *(ms|MS|[smhdwySHDWY]))+` : String.raw`(\d+(ms|[smhdwy]))+`;
+    pattern = `^(${[time, ...['0', 'never'].filter(takes)].join('|')})$`;
+  } else if (takes('1_000')) pattern = String.raw`^[-+]?[\d_.]+$`;
+  if (!takes('0') && !takes('1')) return { type: ['string', 'null'], pattern };
+  return {
+    type: ['string', takes('1.5') ? 'number' : 'integer', 'null'],
+    pattern,
+    minimum: takes('-1') ? undefined : Number(!takes('0')),
+    maximum: takes('1') ? undefined : 0,
+  };
+}
+
+/** Throws if the reference lacks a key. */
+export function jsonSchemaText(): string {
+  const definitions: Record<string, JsonSchema> = {};
+
+  function define({ row, schema, below }: FileKey): JsonSchema {
+    const { usual, usualYaml, description } = referenceRows.get(row) ?? {};
+    if (description === undefined)
+      throw new Error(`SCHEMA_ROW_MISSING: add "${row}" to docs/operating/configuration.md`);
+    const text = usual && usual !== 'required' ? `${description}. Default: ${usual}` : description;
+    const name = row.replaceAll(/[: ]+/g, '-');
+    const value = valueOf(schema, below);
+    definitions[name] = { description: text, default: usualYaml && parse(usualYaml), ...value };
+    return { $ref: `#/definitions/${name}` };
+  }
+
+  function sectionOf(keys: readonly FileKey[]): JsonSchema {
+    const required = keys.filter((key) => key.isRequired).map((key) => key.name);
+    return {
+      type: ['object', 'null'],
+      properties: Object.fromEntries(keys.map((key) => [key.name, define(key)])),
+      required: required.length > 0 ? required : undefined,
+      additionalProperties: false,
+    };
+  }
+
+  function valueOf(schema: z.core.$ZodType, keys: readonly FileKey[]): JsonSchema {
+    const [[first], entry] = [stagesOf(schema), entryOf(schema)];
+    if (first instanceof z.ZodUnknown) return {};
+    if (first instanceof z.ZodObject) return sectionOf(keys);
+    if (!entry) return scalarOf(schema);
+    return first instanceof z.ZodArray
+      ? { type: ['array', 'null'], items: valueOf(entry, keys) }
+      : { type: ['object', 'null'], additionalProperties: valueOf(entry, keys) };
+  }
+
+  const whole = {
+    $schema: 'http://json-schema.org/draft-07/schema#',
+    $comment: 'Made by `npm run schema`. Do not edit.',
+    title: 'The configuration file of Timbala',
+    ...sectionOf(fileKeys),
+    type: 'object',
+    // Such sections hold anchors.
+    patternProperties: { '^(x-|[._])': {} },
+    definitions,
+  };
+  return `${JSON.stringify(whole, undefined, 2)}\n`;
+}
