@@ -1,15 +1,15 @@
-// Every command in README.md and docs/operating/ is true: it runs here, with only addresses and directories replaced,
-// or `elsewhere` names the test that runs it, or `unproved` says why no test can. A new command without any of these
-// fails the last test.
+// Every command in README.md and the manual is true: it runs here, with only addresses and directories replaced, or `elsewhere` names the
+// test that runs it, or `unproved` says why no test can. A new command without any of these fails the last test. The page for a small team
+// is walked as a whole, by test/e2e/small-team.long.test.ts.
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { gunzipSync } from 'node:zlib';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { hashSync } from 'bcryptjs';
 import { parseArguments } from '../src/cli/arguments.ts';
-import { command, documented, pages, type Replacements, Shell } from './support/documented-commands.ts';
-import { freePort } from './support/ports.ts';
+import { blocksOf, command, documented, pages, type Replacements, Shell } from './support/documented-commands.ts';
+import { freeAddress, freeAddresses, freePort } from './support/ports.ts';
 import { ServerProcess } from './support/processes.ts';
 import { oneSample, postWrite, writeBody } from '../src/server/test-node.ts';
 import { PrometheusApi } from './support/prometheus-api.ts';
@@ -20,99 +20,81 @@ import {
   startPrometheus,
   victoriaMetricsLaunch,
 } from './support/servers.ts';
+import { Terminal } from './support/terminal.ts';
 
-/** Commands that another test runs: its file, and what shows there that it does. */
-const elsewhere: Readonly<Record<string, readonly [file: string, ...texts: string[]]>> = {
-  'npm ci && npm start': ['test/install/checkout.ts', "'npm ci'", "'npm', 'start'"],
-  'npm ci && npm run demo': ['demo/demo.long.test.ts', "from './demo.ts'"],
-  'timbala config set limits limits.yml': ['test/e2e/flood.ts', "command('timbala config set limits limits.yml')"],
-  'timbala bucket list': ['test/bucket/cluster.ts', "command('timbala bucket list')"],
-  'timbala lost list': ['test/bucket/emptied.long.test.ts', "command('timbala lost list')"],
-  'timbala lost give-up': ['test/bucket/emptied.long.test.ts', "command('timbala lost give-up')"],
-  'timbala restore --from=s3://backups/': [
-    'test/bucket/emptied.long.test.ts',
-    "command('timbala restore --from=s3://backups/')",
+/** The beginnings with which other tests take a command from its page, by `command`. Each stands for one command. */
+const elsewhere: Readonly<Record<string, readonly string[]>> = {
+  'test/bucket/cluster.ts': ['timbala bucket list', 'timbala bucket remove'],
+  'test/bucket/emptied.long.test.ts': [
+    'timbala lost list',
+    'timbala lost give-up',
+    'timbala restore --from=s3://backups/',
   ],
-  'timbala bucket remove': ['test/bucket/cluster.ts', "command('timbala bucket remove')"],
-  ...Object.fromEntries(
-    ['curl -fo cpu.pb.gz', 'go tool pprof -top', 'timbala report'].map((beginning) => [
-      beginning,
-      ['test/watch/profiles.long.test.ts', `command('${beginning}')`],
-    ]),
-  ),
-  ...Object.fromEntries(
-    ['timbala config check --scrape=on', 'timbala --scrape=on', 'npm start -- --scrape=on'].map((beginning) => [
-      beginning,
-      ['test/scrape/node.long.test.ts', `command('${beginning}')`],
-    ]),
-  ),
+  'test/commands-of-backups.long.test.ts': [
+    'timbala backup --to=/mnt/backups/timbala --http-addr',
+    'timbala backup list ',
+    'timbala backup prune ',
+    'timbala backup verify ',
+    'timbala restore --from=/mnt/backups/timbala --http-addr',
+    'timbala compare /mnt/',
+    "timbala restore --from=/mnt/backups/timbala 'node_load1",
+    'timbala sync ',
+    'timbala compare site-a',
+    'timbala backup --to=/mnt/backups/timbala --take-over',
+  ],
+  'test/e2e/backups.long.test.ts': ['timbala backup --to=s3:'],
+  'test/e2e/copies.long.test.ts': [
+    'cp -a /mnt/backup/node-1 ',
+    'timbala --data-directory=/var/tmp/timbala-copy',
+    'timbala export orders_total ',
+    'timbala import orders.jsonl.gz ',
+    'cp -a /mnt/backup/node-2/',
+    'timbala --data-directory=/var/lib/timbala --peers=10.1.0.1',
+  ],
+  'test/e2e/flood.ts': ['timbala config set limits limits.yml'],
+  'test/e2e/import-bucket.long.test.ts': ['timbala import s3://'],
+  'test/e2e/production.long.test.ts': [
+    'openssl rand -base64 32 > gossip.key',
+    'install -d -m 750',
+    'install -m 640',
+    'export NODE_EXTRA_CA_CERTS',
+    'timbala cluster status',
+    'timbala backup verify --from=s3:',
+  ],
+  'test/install/chart.ts': ['helm upgrade --install'],
+  'test/install/deb.ts': [
+    'dpkg --install',
+    'useradd ',
+    'install timbala ',
+    'cp timbala.service ',
+    'systemctl enable --now timbala',
+  ],
+  'test/install/executable.ts': ['tar -xzf', './timbala --data-directory='],
+  'test/install/npm.ts': ['npm install timbala-', 'npx timbala '],
+  'test/install/release.ts': ['sha256sum --check'],
+  'test/node/selector-retention.test.ts': ['timbala config set limits limits.yml --yes'],
+  'test/rules/manual.long.test.ts': [
+    'timbala config check',
+    'timbala --config-file=prometheus.yml',
+    'timbala rules sync',
+    'timbala config list',
+    'timbala config get',
+    'timbala rules check',
+    'timbala rules test',
+    'timbala rules backfill',
+  ],
+  'test/scrape/node.long.test.ts': ['timbala config check --scrape=on', 'timbala --scrape=on'],
+  'test/tenants/commands.long.test.ts': [
+    'timbala import orders.om --tenant',
+    'timbala rules sync shop.yml --tenant',
+    'timbala restore --from=/mnt/backups/timbala --tenant',
+  ],
+  'test/watch/profiles.long.test.ts': ['curl -fo cpu.pb.gz', 'go tool pprof -top', 'timbala report'],
+};
+
+/** Commands that run in another way: the file, and what shows there that it runs them. */
+const otherwise: Readonly<Record<string, readonly [file: string, ...texts: string[]]>> = {
   'npm ci && npm test': ['.ci/run', '\nnpm ci\n', ' npm test\n'],
-  'npm install timbala-VERSION.tgz': ['test/install/npm.ts', 'npm install ${releaseFile('],
-  'helm upgrade --install': ['test/install/chart.ts', "command('helm upgrade --install')"],
-  'sha256sum --check': ['test/install/release.ts', 'sha256sum --check'],
-  'dpkg --install timbala_': ['test/install/deb.ts', 'dpkg --install'],
-  ...Object.fromEntries(
-    ['useradd ', 'install timbala ', 'cp timbala.service ', 'systemctl enable --now timbala'].map((beginning) => [
-      beginning,
-      ['test/install/deb.ts', `'${beginning}'`],
-    ]),
-  ),
-  'tar -xzf timbala-VERSION-linux': ['test/install/executable.ts', 'tar -xzf'],
-  './timbala --data-directory=': ['test/install/executable.ts', "'./timbala', '--data-directory="],
-  'npx timbala --data-directory=/var/lib/timbala': ['test/install/npm.ts', "'npx', 'timbala', '--data-directory"],
-  ...Object.fromEntries(
-    [
-      'timbala import orders.om --tenant',
-      'timbala rules sync shop.yml --tenant',
-      'timbala restore --from=/mnt/backups/timbala --tenant',
-    ].map((beginning) => [beginning, ['test/tenants/commands.long.test.ts', `command('${beginning}')`]]),
-  ),
-  ...Object.fromEntries(
-    [
-      'cp -a /mnt/backup/node-1 ',
-      'timbala --data-directory=/var/tmp/timbala-copy',
-      'timbala export orders_total ',
-      'timbala import orders.jsonl.gz ',
-      'cp -a /mnt/backup/node-2/',
-      'timbala --data-directory=/var/lib/timbala --peers=10.1.0.1',
-    ].map((beginning) => [beginning, ['test/e2e/copies.long.test.ts', `command('${beginning}')`]]),
-  ),
-  ...Object.fromEntries(
-    [
-      'timbala backup --to=/mnt/backups/timbala --http-addr',
-      'timbala backup list ',
-      'timbala backup prune ',
-      'timbala backup verify ',
-      'timbala restore --from=/mnt/backups/timbala --http-addr',
-      'timbala compare /mnt/',
-      "timbala restore --from=/mnt/backups/timbala 'node_load1",
-      'timbala sync ',
-      'timbala compare site-a',
-      'timbala backup --to=/mnt/backups/timbala --take-over',
-    ].map((beginning) => [beginning, ['test/commands-of-backups.long.test.ts', beginning]]),
-  ),
-  ...Object.fromEntries(
-    ['timbala rules ', 'timbala config ', 'timbala --config-file=prometheus.yml'].map((beginning) => [
-      beginning,
-      ['test/rules/manual.long.test.ts', `command('${beginning}`],
-    ]),
-  ),
-  'timbala config set limits limits.yml --yes': [
-    'test/node/selector-retention.test.ts',
-    "command('timbala config set limits limits.yml --yes",
-  ],
-  ...Object.fromEntries(
-    [
-      'openssl rand -base64 32 > gossip.key',
-      'install -d -m 750',
-      'install -m 640',
-      'export NODE_EXTRA_CA_CERTS',
-      'timbala cluster status',
-      'timbala backup verify --from=s3:',
-    ].map((beginning) => [beginning, ['test/e2e/production.long.test.ts', `'${beginning}'`]]),
-  ),
-  'timbala backup --to=s3:': ['test/e2e/backups.long.test.ts', "command('timbala backup --to=s3:')"],
-  'timbala import s3://': ['test/e2e/import-bucket.long.test.ts', "command('timbala import s3://')"],
   'vmagent -promscrape.config=vmagent.yaml': ['test/e2e/senders.test.ts', "page: 'vmagent.md'"],
 };
 
@@ -126,8 +108,13 @@ const unproved: Readonly<Record<string, string>> = {
 
 /** Commands that the tests of this file run. */
 const here = {
-  startNode: command('npm start -- --data-directory=/var/lib/timbala --retention='),
-  query: command("curl 'http://localhost:9080/api/v1/query?query=up'"),
+  startNode: command('npm ci && npm start'),
+  query: command("curl 'http://localhost:9080/api/v1/query?query=backup_seconds'"),
+  writeJob: command('cat > prometheus.yml'),
+  scrape: command('npm start -- --scrape=on'),
+  demo: command('npm run demo'),
+  nameProgram: command('alias timbala='),
+  writePackedText: command('curl --data-binary @page.prom.gz'),
   writeText: command(`curl -d 'backup_seconds`),
   importPage: command('curl http://localhost:9100/metrics | timbala import'),
   importAnswer: command('curl -G http://localhost:9090/api/v1/query'),
@@ -153,22 +140,27 @@ const here = {
   makeCertificate: command(
     'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 365 -CA ca.crt',
   ),
-  startMemberByNpm: command('npm start -- --data-directory=/var/lib/timbala --peers='),
   startMember: command('timbala --data-directory=/var/lib/timbala --peers=10.0.0.1'),
   showCluster: command('TIMBALA_HTTP_ADDR=https://alice:PASSWORD@node-1:9080 timbala cluster status'),
 };
+const readme = pages[0]?.text ?? '';
+const clusterBlock = blocksOf(readme, 'sh').find((block) => block.includes('--peers=')) ?? '';
 
 const shell = new Shell();
 const { directory } = shell;
 /** The URL of the node that the commands use. */
 let nodeUrl = '';
 
+/** `npm ci` has run before this test. The samples of the pages are from 2024, and must stay. */
+const startNode = (dataDirectory: string): Promise<string> =>
+  shell.start(
+    here.startNode,
+    { 'npm ci && ': '' },
+    { TIMBALA_DATA_DIRECTORY: dataDirectory, TIMBALA_RETENTION: '100y' },
+  );
+
 before(async () => {
-  nodeUrl = await shell.start(here.startNode, {
-    '/var/lib/timbala': join(directory, 'node'),
-    // The samples of the pages are from 2024.
-    '=5y': '=100y',
-  });
+  nodeUrl = await startNode(join(directory, 'node'));
 });
 after(() => shell.close());
 
@@ -183,17 +175,61 @@ async function countSeries(selector: string): Promise<number> {
 const withoutCurl = findProgram('curl') === undefined && 'SKIPPED, NOT PROVED: curl is not on the PATH';
 
 test('a node answers as README.md says', { skip: withoutCurl }, async () => {
-  const answer = await run(here.query, {
-    'http://localhost:9080': nodeUrl,
-  });
-  assert.match(answer, /"status":"success".*"job":"timbala"/);
+  const ofNode = { 'http://localhost:9080': nodeUrl };
+  assert.match(await run(here.query, { ...ofNode, backup_seconds: 'up' }), /"status":"success".*"job":"timbala"/);
+  await run(here.writeText, ofNode);
+  assert.match(await run(here.query, ofNode), /"job":"db".*"42"/);
 });
 
-test('curl writes a sample, and a page of metrics and an answer are imported', { skip: withoutCurl }, async () => {
+test('the job of README.md is scraped', { skip: withoutCurl }, async (t) => {
+  const address = await freeAddress();
+  await run(here.writeJob, { 'localhost:9080': address });
+  const environment = { TIMBALA_HTTP_BIND_ADDR: address, TIMBALA_DATA_DIRECTORY: join(directory, 'scraper') };
+  const url = await shell.start(here.scrape, { 'prometheus.yml': join(directory, 'prometheus.yml') }, environment);
+  const terminal = new Terminal(directory, {}, {});
+  t.after(() => terminal.close());
+  await terminal.pasteUntil(`curl -s ${url}/api/v1/targets`, /"job":"first".*"health":"up"/);
+  await terminal.paste(`curl -fs ${url}/targets`);
+});
+
+test('the cluster of README.md forms, outlasts one node, and stops', { skip: withoutCurl }, async (t) => {
+  const addresses = await freeAddresses(6);
+  const written = [':9081', ':9082', ':9083', '127.0.0.1:7910', '127.0.0.1:7920', '127.0.0.1:7930'];
+  const replacements = Object.fromEntries(written.map((each, index) => [each, addresses[index] ?? '']));
+  const terminal = new Terminal(repositoryRoot, {}, { '=/tmp/timbala-': `=${directory}/trial-`, ...replacements });
+  t.after(() => terminal.close());
+  const [first, second] = addresses;
+  const [stopOne = '', stopOthers = ''] = readme.match(/(?<=`)kill %[^`]+/g) ?? [];
+  /** Exit status 7: nothing listens. */
+  const untilStopped = (address = ''): Promise<string> =>
+    terminal.pasteUntil(`curl -s ${address}/-/healthy || echo "status $?"`, /status 7/);
+  await terminal.paste(clusterBlock);
+  for (const address of addresses.slice(0, 3))
+    await terminal.pasteUntil(`curl -fs ${address}/-/may-stop && echo 'has its copies' || true`, /has its copies/);
+  await terminal.paste(`curl -fs ${first}/cluster\n${stopOne}`);
+  await untilStopped(addresses[2]);
+  await run(here.writeText, { 'localhost:9080': first ?? '' });
+  assert.match(await run(here.query, { 'localhost:9080': second ?? '' }), /"42"/);
+  await terminal.paste(stopOthers);
+  for (const address of [first, second]) await untilStopped(address);
+});
+
+test('the demo runs, and ends with success', async () => {
+  await shell.run(`cd '${repositoryRoot}' && ${here.demo} -- --short`);
+});
+
+test('a checkout gets the command timbala, in any folder', async (t) => {
+  const terminal = new Terminal(repositoryRoot, {}, {});
+  t.after(() => terminal.close());
+  assert.match(await terminal.paste(`${here.nameProgram}\ncd /\ntimbala --version`), /^timbala \d/m);
+});
+
+test('curl writes a packed file, and a page of metrics and an answer are imported', { skip: withoutCurl }, async () => {
   const valuesOf = async (query: string): Promise<string> =>
     JSON.stringify((await new PrometheusApi(nodeUrl).query({ query, timeMs: Date.now() })).data?.result);
-  await run(here.writeText, { 'http://localhost:9080': nodeUrl });
-  assert.match(await valuesOf('backup_seconds{job="db"}'), /"42"/);
+  writeFileSync(join(directory, 'page.prom.gz'), gzipSync('packed 1\npacked_too 2\n'));
+  await run(here.writePackedText, { 'http://localhost:9080': nodeUrl });
+  assert.match(await valuesOf('packed_too{job="db"}'), /"2"/);
   await run(here.importPage, { 'http://localhost:9100': nodeUrl });
   assert.match(await valuesOf('timbala_head_series{instance="web-1"}'), /"value"/);
   const told = await run(here.importAnswer, { 'http://localhost:9090': nodeUrl, node_load1: 'backup_seconds' });
@@ -244,7 +280,7 @@ test('a snapshot is taken, saved and restored', { skip: withoutCurl }, async () 
   await run(here.setAside, restored);
   await run(here.restore, { ...restored, '/mnt/backup': join(directory, 'backup') });
   await run(here.markAsCopy, restored);
-  const url = await shell.start(here.startNode, restored);
+  const url = await startNode(join(directory, 'stopped'));
   const answer = await new PrometheusApi(url).query({ query: 'saved', timeMs });
   assert.equal(answer.data?.result.length, 1);
 });
@@ -296,11 +332,10 @@ test('three nodes become a cluster with a log-in, and report its status', async 
 
   const gossip = new Set<string>();
   while (gossip.size < 3) gossip.add(`${ownAddress}:${await freePort()}`);
-  const lines = [here.startMemberByNpm, here.startMember, here.startMember];
   const urls = await Promise.all(
     [...gossip].map((address, index) =>
       shell.start(
-        lines[index] ?? '',
+        here.startMember,
         { '/var/lib/timbala': join(directory, `member-${index}`), '10.0.0.1,10.0.0.2,10.0.0.3': [...gossip].join(',') },
         {
           TIMBALA_GOSSIP_BIND_ADDR: address,
@@ -327,18 +362,25 @@ test('every command in the text of a page is one that the program understands', 
 
 test('every command of a block is proved, or has a reason why not', () => {
   assert.ok(documented.length > 25);
-  for (const [beginning, [file, ...texts]] of Object.entries(elsewhere)) {
-    command(beginning);
-    const path = join(repositoryRoot, file);
-    assert.ok(existsSync(path) && statSync(path).isFile(), `${file}, which should run ${beginning}, is missing`);
-    const content = readFileSync(path, 'utf8');
-    for (const text of texts) assert.ok(content.includes(text), `${file} does not run ${beginning}: it lacks ${text}`);
+  const read = (file: string): string => readFileSync(join(repositoryRoot, file), 'utf8');
+  for (const [file, beginnings] of Object.entries(elsewhere)) {
+    const takes = (beginning: string): boolean =>
+      [`'${beginning}'`, `"${beginning}"`].some((each) => read(file).includes(each));
+    for (const beginning of beginnings) assert.ok(takes(beginning), `${file} does not run ${beginning}`);
+  }
+  for (const [beginning, [file, ...texts]] of Object.entries(otherwise)) {
+    for (const text of texts)
+      assert.ok(read(file).includes(text), `${file} does not run ${beginning}: it lacks ${text}`);
   }
   for (const beginning of Object.keys(unproved)) command(beginning);
-  const provedHere: readonly string[] = Object.values(here);
-  const known = [...Object.keys(elsewhere), ...Object.keys(unproved)];
+  const proved = [
+    ...Object.values(here),
+    ...clusterBlock.split('\n'),
+    ...[...Object.values(elsewhere).flat(), ...Object.keys(otherwise)].map(command),
+  ];
   const missing = documented.filter(
-    ({ command: line }) => !provedHere.includes(line) && !known.some((beginning) => line.startsWith(beginning)),
+    ({ command: line }) =>
+      !proved.includes(line) && !Object.keys(unproved).some((beginning) => line.startsWith(beginning)),
   );
   assert.deepEqual(missing, [], 'run these commands in a test of this file, or name their test or the reason above');
 });

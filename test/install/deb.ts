@@ -69,7 +69,9 @@ function assertNeedsDisk(machine: Machine, place: string): void {
 test('the .deb is installed on a data disk, upgraded and removed, and the data stays', { skip }, async (context) => {
   const machine = await boot(context);
   addDisk(machine, '/var/lib/timbala');
-  assert.match(machine.shell('dpkg --install /new.deb'), /installed, and not started/);
+  const install = command('dpkg --install').replace(/timbala_\S+/, '/new.deb');
+  assert.match(machine.shell(install), /installed, and not started/);
+  machine.shell('test -s /usr/share/timbala/timbala.schema.json');
   assert.equal(processOf(machine), '0');
   machine.shell(command('systemctl enable --now timbala'));
   await write(machine, 'first');

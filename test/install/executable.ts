@@ -7,6 +7,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
 import { promisify } from 'node:util';
+import { command } from '../support/documented-commands.ts';
 import { freeAddress, freePort } from '../support/ports.ts';
 import { findProgram } from '../support/servers.ts';
 import { findSample, newFolder, releaseFile, run, start, startWriteQueryStop, writeSample } from './shell.ts';
@@ -22,16 +23,18 @@ const user = (home: string, more = {}): NodeJS.ProcessEnv => ({ PATH: path, HOME
 
 before(() => {
   symlinkSync(findProgram('flock') ?? assert.fail('flock is not on the PATH'), join(path, 'flock'));
-  run(folder, `tar -xzf ${releaseFile(/-linux-.*\.tar\.gz$/)} --strip-components=1 --wildcards */timbala`);
+  run(folder, command('tar -xzf').replace(/timbala-VERSION\S+/, releaseFile(/-linux-.*\.tar\.gz$/)));
+  for (const name of ['licences.txt', 'timbala.schema.json', 'timbala.service']) rmSync(join(folder, name));
   assert.deepEqual(readdirSync(folder), ['timbala']);
 });
 
 test('the executable runs without Node, also after its unpacked files were damaged', async () => {
   const home = newFolder('home');
-  const launch = [folder, ['./timbala', '--data-directory=data'], user(home)] as const;
+  const launch = [folder, command('./timbala --data-directory=').split(' '), user(home)] as const;
   await startWriteQueryStop(...launch);
 
   const [unpacked = ''] = globSync(join(home, '.cache/timbala/*'));
+  assert.ok(!readdirSync(unpacked).includes('deploy'), 'a start checks files that a node does not need');
   writeFileSync(join(unpacked, 'dist/cli/main.js'), '');
   rmSync(join(unpacked, 'build/kernels'), { recursive: true });
   const node = await start(...launch);

@@ -4,13 +4,14 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { command } from '../support/documented-commands.ts';
 import { findProgram, repositoryRoot } from '../support/servers.ts';
 import { newFolder, releaseFile, releaseFolder, run, shellEnvironment } from './shell.ts';
 
-test('a release has the alerts and the dashboard, and SHA256SUMS has all others', () => {
+test('a release has the alerts, the dashboard and the schema, and SHA256SUMS has all others', () => {
   const others = readdirSync(releaseFolder()).filter((name) => name !== 'SHA256SUMS');
-  assert.ok(others.includes('alerts.yml') && others.includes('dashboard.json'));
-  const checked = run(releaseFolder(), 'sha256sum --check --strict SHA256SUMS').match(/^[^:\n]+/gm);
+  for (const name of ['alerts.yml', 'dashboard.json', 'timbala.schema.json']) assert.ok(others.includes(name), name);
+  const checked = run(releaseFolder(), `${command('sha256sum --check')} --strict`).match(/^[^:\n]+/gm);
   assert.deepEqual(checked, others.sort());
 });
 

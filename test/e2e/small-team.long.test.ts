@@ -1,0 +1,195 @@
+// Walks docs/operating/small-team.md: pastes each of its blocks into bash, with other ports and another home, and checks what the page says
+// after it. The node exporter, Alertmanager and Prometheus are real. Each test continues where the one before it has ended.
+import assert from 'node:assert/strict';
+import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, suite, test } from 'node:test';
+import { dayMs } from '../../src/base/index.ts';
+import { blocksOf, pages, walkedPage } from '../support/documented-commands.ts';
+import { freeAddress, freeAddresses } from '../support/ports.ts';
+import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/processes.ts';
+import { findPrometheus, findProgram, repositoryRoot, startPrometheus } from '../support/servers.ts';
+import { replaced, Terminal } from '../support/terminal.ts';
+
+const page = pages.find(({ file }) => file === walkedPage)?.text ?? '';
+const missing = ['curl', 'openssl', 'htpasswd', 'prometheus-node-exporter', 'prometheus-alertmanager'].filter(
+  (program) => !findProgram(program),
+);
+const skip = missing.length > 0 && `SKIPPED, NOT PROVED: ${missing.join(', ')} must be on the PATH`;
+const prometheus = findPrometheus(2);
+
+const directory = temporaryDirectory('small-team');
+const [exporter = '', alertmanager = '', ...gossip] = await freeAddresses(5);
+const servers: ServerProcess[] = [];
+
+const unread = blocksOf(page, 'sh');
+/** The next block of the page. It must contain this text. */
+function next(text: string): string {
+  const block = unread.shift() ?? '';
+  assert.ok(block.includes(text), `expected a block with ${text}, and the next one is:\n${block}`);
+  return block;
+}
+
+async function newMachine(index: number) {
+  const [home, address] = [join(directory, `home-${index}`), await freeAddress()];
+  mkdirSync(home);
+  const addresses = {
+    'localhost:9080': address,
+    'localhost:9100': exporter,
+    'localhost:9093': alertmanager,
+    '10.0.0.1,10.0.0.2,10.0.0.3': gossip.join(),
+    // A machine has the usual port for itself.
+    '--peers=': `--gossip-bind-addr=${gossip[index]} --peers=`,
+  };
+  const terminal = new Terminal(repositoryRoot, { HOME: home, TIMBALA_HTTP_BIND_ADDR: address }, addresses);
+  return { terminal, address, addresses, folder: join(home, 'timbala-team') };
+}
+const machines = await Promise.all([newMachine(0), newMachine(1), newMachine(2)]);
+const [first, ...others] = machines;
+const { terminal } = first;
+
+/** What the page does not ask for, but promises. */
+const ask = (path: string, user = 'alice', address = first.address): string =>
+  `curl -s -u "${user}:$(cat ${user}.password)" 'http://${address}/api/v1/${path}'`;
+const query = (text: string, user?: string, address?: string): string =>
+  ask(`query?query=${encodeURIComponent(text)}`, user, address);
+const dataOf = async (line: string) => JSON.parse(await terminal.paste(line)).data;
+
+function startServer(command: string, address: string, ...options: string[]): Promise<ServerProcess> {
+  return ServerProcess.start({
+    name: command,
+    command,
+    commandArguments: [`--web.listen-address=${address}`, ...options],
+    url: `http://${address}`,
+    readyPath: '/metrics',
+    logFile: join(directory, `${command}.log`),
+  });
+}
+
+after(async () => {
+  for (const machine of machines) machine.terminal.close();
+  await Promise.all(servers.map((server) => server.kill()));
+  removeDirectory(directory);
+});
+
+suite('one node for a small team', { skip }, () => {
+  let firstStep = '';
+
+  before(async () => {
+    const config = join(directory, 'alertmanager.yml');
+    writeFileSync(config, 'route: {receiver: nobody}\nreceivers: [{name: nobody}]\n');
+    const options = [`--config.file=${config}`, `--storage.path=${directory}`, '--cluster.listen-address='];
+    servers.push(await startServer('prometheus-alertmanager', alertmanager, ...options));
+    servers.push(
+      await startServer('prometheus-node-exporter', exporter, '--collector.disable-defaults', '--collector.cpu'),
+    );
+  });
+
+  test('the files are written and checked, and the node starts', async () => {
+    firstStep = next('alias timbala') + next('mkdir');
+    assert.match(await terminal.paste(firstStep), /^timbala \d/m);
+    assert.equal((await terminal.paste(next('> web.yml'))).match(/: \$2y\$10\$\S{53}$/gm)?.length, 3);
+    const checked = await terminal.paste(next('> timbala.yml'));
+    for (const count of [/\b1 job\b/, /\b3 rules\b/]) assert.match(checked, count);
+    assert.match(await terminal.paste(next('/-/ready')), /ready/i);
+    assert.match(await terminal.paste(next('export TIMBALA_HTTP_ADDR')), /^\w{24}\n$/);
+  });
+
+  test('each user may do what the role says, and nobody else gets in', async () => {
+    assert.equal((await fetch(`http://${first.address}/api/v1/query?query=up`)).status, 401);
+    assert.match(await terminal.paste(query('up', 'grafana')), /"status":"success"/);
+    assert.match(await terminal.paste(query('up', 'sender')), /ROLE_MISSING/);
+    assert.match(await terminal.paste(`${ask('import/prometheus', 'grafana')} -d 'a 1'`), /ROLE_MISSING/);
+  });
+
+  test('it scrapes, and receives from a script', async () => {
+    await terminal.pasteUntil(next('query=up'), /"job":"node".*,"1"\]/);
+    assert.match(await terminal.paste(next('task_success')), /"task":"trial".*,"0"\]/);
+  });
+
+  test('it receives from Prometheus', { skip: !prometheus && 'SKIPPED, NOT PROVED: no prometheus' }, async (t) => {
+    const folder = join(directory, 'prometheus');
+    mkdirSync(folder);
+    copyFileSync(join(first.folder, 'sender.password'), join(folder, 'sender.password'));
+    const job = `scrape_configs: [{job_name: sent, scrape_interval: 1s, static_configs: [{targets: ['${exporter}']}]}]\n`;
+    const config = job + replaced(blocksOf(page, 'yaml').join(''), first.addresses);
+    const sender = await startPrometheus({ binary: prometheus?.path ?? '', directory: folder, config });
+    t.after(() => sender.kill());
+    await terminal.pasteUntil(query('up{job="sent"}'), /,"1"\]/);
+  });
+
+  test('the alert reaches Alertmanager, and the rule records', async () => {
+    const both = /The task trial has failed.*"alertname":"TaskFailed"[^]*"instance:cpu_busy:ratio"/;
+    await terminal.pasteUntil(next('/api/v2/alerts'), both);
+    assert.deepEqual((await dataOf(ask('status/node'))).problems, []);
+  });
+
+  test('the limits and the retention are in force', async () => {
+    const limits = await terminal.paste(next('config get limits'));
+    assert.match(limits, /series: 500000\n[^]*series_per_metric: 20000\n[^]*keep: 1y/);
+    assert.equal((await dataOf(ask('status/storage'))).retention.entries[0].keepMs, 365 * dayMs);
+  });
+
+  test('a backup is made at the start and by hand, and the next is due at night', async () => {
+    assert.match(await terminal.paste(next('backup verify')), /(?:^\S+ +complete .*\n){2}/m);
+    const { everyMs, nextMs } = (await dataOf(ask('status/storage'))).backups;
+    assert.equal(everyMs, dayMs);
+    assert.match(new Date(nextMs).toISOString(), /T03:30:00/);
+  });
+
+  test('a wrong retention hides a sample, and its correction brings it back', async () => {
+    const [write = '', mistype = ''] = next('keep: 1y/keep: 1d').split('\n');
+    const search = next('query=rehearsal');
+    await terminal.paste(write);
+    assert.match(await terminal.paste(search), /"rehearsal"/);
+    await terminal.paste(mistype);
+    await terminal.pasteUntil(search, /"result":\[\]/);
+    await terminal.paste(next('keep: 1d/keep: 1y'));
+    await terminal.pasteUntil(search, /"rehearsal"/);
+  });
+
+  test('a lost disk is restored, and backups go on', async () => {
+    await terminal.paste(next('mv data'));
+    assert.match(await terminal.paste(next('timbala restore')), /"task":"trial".*,"0"\]/);
+    // It came after the last backup.
+    assert.match(await terminal.paste(query('rehearsal[30d]')), /"result":\[\]/);
+    await terminal.paste('timbala backup --to=backups');
+    await terminal.pasteUntil(ask('status/node'), /"problems":\[\]/);
+  });
+
+  test('the node grows into a cluster, which has its samples and continues its backups', async () => {
+    await terminal.paste(next('> gossip.key'));
+    const startMember = next('--peers=');
+    for (const { terminal: other, folder } of others) {
+      await other.paste(firstStep);
+      for (const name of ['timbala.yml', 'rules.yml', 'web.yml', 'gossip.key'])
+        copyFileSync(join(first.folder, name), join(folder, name));
+      symlinkSync(join(first.folder, 'backups'), join(folder, 'backups'));
+      await other.paste(startMember);
+    }
+    await terminal.paste(next('kill $!'));
+    const status = await terminal.paste(next('may-stop'));
+    for (const address of gossip) assert.match(status, new RegExp(`${address} .*active`));
+    assert.match(status, /any one node may fail/i);
+    await terminal.paste('timbala backup --to=backups');
+    for (const { address } of machines)
+      await terminal.pasteUntil(ask('status/node', 'alice', address), /"problems":\[\]/);
+
+    await terminal.paste('kill $! && wait $!\nrm -r data');
+    const trial = /"task":"trial".*,"0"\]/;
+    for (const { address } of others)
+      assert.match(await terminal.paste(query('task_success[30d]', 'alice', address)), trial);
+    await terminal.paste(startMember);
+    await terminal.pasteUntil(`${query('task_success[30d]')} || true`, trial);
+    await terminal.paste('timbala cluster may-stop --wait=5m');
+  });
+
+  test('a cardinality spike is stopped at the limit, and other metrics go on', async () => {
+    const write = `${ask('import/prometheus', 'sender')} --data-binary @-`;
+    assert.match(await terminal.paste(`seq 21000 | sed 's/.*/spike{id="&"} 1/' | ${write}`), /SAMPLES_SKIPPED\D+1000 /);
+    await terminal.paste(`echo 'calm 1' | ${write}`);
+    assert.match(await terminal.paste(query('count(spike) + count(calm)')), /,"20001"\]/);
+  });
+
+  test('no block of the page was left out', () => assert.deepEqual(unread, []));
+});
