@@ -1,6 +1,5 @@
 // The JSON Schema of the configuration file, in draft 7, which all editors know. zod's own converter does not fit: a node reads every scalar
 // as a text, while an editor sees numbers and booleans. The schema checks keys and the form of values, and leaves the rest to the node.
-import { parse } from 'yaml';
 import * as z from 'zod';
 import { entryOf, type FileKey, fileKeys, stagesOf } from './file-keys.ts';
 import { referenceRows } from './reference.ts';
@@ -11,6 +10,8 @@ export const schemaFile = new URL('../../deploy/timbala.schema.json', import.met
 
 const anyCase = (words: readonly string[]): string =>
   `^(${words.map((word) => word.replaceAll(/[a-z]/gi, (each) => `[${each.toLowerCase()}${each.toUpperCase()}]`)).join('|')})$`;
+
+const plain = (markdown: string): string => markdown.replaceAll(/\[([^\]]+)\]\([^)]+\)/g, '$1').replaceAll('`', '');
 
 /** Transformations are opaque, so samples show what a scalar takes. */
 function scalarOf(schema: z.core.$ZodType): JsonSchema {
@@ -37,12 +38,12 @@ function scalarOf(schema: z.core.$ZodType): JsonSchema {
     const time = takes('2 D') ? String.raw`( *\d+ *(ms|MS|[smhdwySHDWY]))+` : String.raw`(\d+(ms|[smhdwy]))+`;
     pattern = `^(${[time, ...['0', 'never'].filter(takes)].join('|')})$`;
   } else if (takes('1_000')) pattern = String.raw`^[-+]?[\d_.]+$`;
-  if (!takes('0') && !takes('1')) return { type: ['string', 'null'], pattern };
+  const text = { type: ['string', 'null'], pattern };
+  if (!takes('1')) return takes('0') ? { anyOf: [text, { const: 0 }] } : text;
   return {
     type: ['string', takes('1.5') ? 'number' : 'integer', 'null'],
     pattern,
     minimum: takes('-1') ? undefined : Number(!takes('0')),
-    maximum: takes('1') ? undefined : 0,
   };
 }
 
@@ -51,13 +52,13 @@ export function jsonSchemaText(): string {
   const definitions: Record<string, JsonSchema> = {};
 
   function define({ row, schema, below }: FileKey): JsonSchema {
-    const { usual, usualYaml, description } = referenceRows.get(row) ?? {};
+    const { usual, description } = referenceRows.get(row) ?? {};
     if (description === undefined)
       throw new Error(`SCHEMA_ROW_MISSING: add "${row}" to docs/operating/configuration.md`);
+    // No keyword `default`: an editor would write all defaults into a section that it completes, where they override `global`.
     const text = usual && usual !== 'required' ? `${description}. Default: ${usual}` : description;
     const name = row.replaceAll(/[: ]+/g, '-');
-    const value = valueOf(schema, below);
-    definitions[name] = { description: text, default: usualYaml && parse(usualYaml), ...value };
+    definitions[name] = { description: plain(text), ...valueOf(schema, below) };
     return { $ref: `#/definitions/${name}` };
   }
 

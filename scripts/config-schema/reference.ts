@@ -8,7 +8,7 @@ export interface ReferenceRow {
   readonly usual: string;
   /** The default as YAML, if that cell begins with code. */
   readonly usualYaml: string | undefined;
-  /** Markdown without links. */
+  /** Markdown. */
   readonly description: string;
 }
 
@@ -16,8 +16,7 @@ function* rowsOf(text: string): Generator<[string, ReferenceRow]> {
   for (const [, heading, body = ''] of text.matchAll(/^#+ (.*)\n((?:(?!#+ ).*\n)*)/gm)) {
     for (const [table] of body.matchAll(/(?<=^\| key \| default \|.*\n.*\n)(?:\|.*\n)+/gm)) {
       for (const line of table.trim().split('\n')) {
-        const [, names = '', usual = '', meaning = ''] = line.split('|').map((cell) => cell.trim());
-        const description = meaning.replaceAll(/\[([^\]]+)\]\([^)]+\)/g, '$1');
+        const [, names = '', usual = '', description = ''] = line.split('|').map((cell) => cell.trim());
         const row = { usual, usualYaml: /^`([^`]+)`/.exec(usual)?.[1], description };
         for (const [, name] of names.matchAll(/`([^`]+)`/g)) yield [`${heading}: ${name}`, row];
       }
