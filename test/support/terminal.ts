@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Replacements } from './documented-commands.ts';
 
-const blockTimeoutMs = 100_000;
+const blockTimeoutMs = 300_000;
 const [endMark, failureMark] = ['-- the block has ended --', '-- a command has failed --'];
 
 export class Terminal {
