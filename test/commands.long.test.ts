@@ -205,7 +205,7 @@ test('the cluster of README.md forms, outlasts one node, and stops', { skip: wit
     terminal.pasteUntil(`curl -s ${address}/-/healthy || echo "status $?"`, /status 7/);
   await terminal.paste(clusterBlock);
   for (const address of addresses.slice(0, 3))
-    await terminal.pasteUntil(`curl -fs ${address}/-/may-stop && echo 'has its copies' || true`, /has its copies/);
+    await terminal.pasteUntil(`curl -s ${address}/api/v1/status/cluster || true`, /"tolerance":\{"level":"full"/);
   await terminal.paste(`curl -fs ${first}/cluster\n${stopOne}`);
   await untilStopped(addresses[2]);
   await run(here.writeText, { 'localhost:9080': first ?? '' });

@@ -157,7 +157,7 @@ suite('one node for a small team', { skip }, () => {
     await terminal.pasteUntil(ask('status/node'), /"problems":\[\]/);
   });
 
-  test('the node grows into a cluster, which has its samples and continues its backups', async () => {
+  test('the node grows into a cluster, which outlasts the loss of its disk and continues its backups', async () => {
     await terminal.paste(next('> gossip.key'));
     const startMember = next('--peers=');
     for (const { terminal: other, folder } of others) {
@@ -171,9 +171,6 @@ suite('one node for a small team', { skip }, () => {
     const status = await terminal.paste(next('may-stop'));
     for (const address of gossip) assert.match(status, new RegExp(`${address} .*active`));
     assert.match(status, /any one node may fail/i);
-    await terminal.paste('timbala backup --to=backups');
-    for (const { address } of machines)
-      await terminal.pasteUntil(ask('status/node', 'alice', address), /"problems":\[\]/);
 
     await terminal.paste('kill $! && wait $!\nrm -r data');
     const trial = /"task":"trial".*,"0"\]/;
@@ -182,6 +179,9 @@ suite('one node for a small team', { skip }, () => {
     await terminal.paste(startMember);
     await terminal.pasteUntil(`${query('task_success[30d]')} || true`, trial);
     await terminal.paste('timbala cluster may-stop --wait=5m');
+    await terminal.paste('timbala backup --to=backups');
+    for (const { address } of machines)
+      await terminal.pasteUntil(ask('status/node', 'alice', address), /"problems":\[\]/);
   });
 
   test('a cardinality spike is stopped at the limit, and other metrics go on', async () => {
