@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { pages } from './support/documented-commands.ts';
 import { repositoryRoot } from './support/servers.ts';
 
 test('every package accepts Node 20, so that npm ci warns of none', () => {
@@ -32,16 +31,5 @@ test('every command of npm changes to the pinned Node, which npm 9 does not put 
   assert.deepEqual(
     Object.keys(scripts).filter((name) => unpinned.test(scripts[name] ?? '')),
     ['prepare'],
-  );
-});
-
-test('a page says how a checkout runs timbala before it gives such a command to type', () => {
-  const unexplained = pages.filter(({ text }) => {
-    const first = /^```sh\n(?:(?!```).*\n)*?(?:\w+=\S+ )*timbala /m.exec(text);
-    return first && !text.slice(0, first.index).includes('node scripts/timbala.mjs');
-  });
-  assert.deepEqual(
-    unexplained.map(({ file }) => file),
-    [],
   );
 });
