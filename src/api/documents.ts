@@ -31,6 +31,8 @@ export interface DocumentsChanged {
 export interface DocumentControl {
   /** Those that are not removed, sorted by name. */
   present(): readonly ClusterDocument[];
+  /** The file and line of a document that comes from a configuration file, if they are known and the user may see them. */
+  placeOf(name: string): string | undefined;
   /** Resolves when the change is durable. */
   change(wish: DocumentsWish): Promise<DocumentsChanged>;
 }
@@ -45,6 +47,7 @@ export function documentsHandler(control: DocumentControl): HttpHandler {
     name,
     version,
     isFromFile,
+    place: control.placeOf(name),
     sizeBytes: Buffer.byteLength(text),
   });
   return ({ queryText }) => {

@@ -215,7 +215,8 @@ export class BackupSchedule {
   #problems(): ScheduleStatus['problems'] {
     const warnings = (this.#history && newestComplete(this.#history)?.warnings) ?? [];
     const mend = 'Remove the cause, or restore these days from this backup. The next run then saves them again.';
-    const allow = 'Let the keys remove objects. If the bucket has a lock, set keep.all to its time at least.';
+    const allow =
+      'Allow the keys to remove objects. If the bucket has a lock, make timbala.backup.keep.all at least as long.';
     return [
       ...this.#held.map((held) => heldProblem(held, this.#objects?.place ?? '')),
       ...warnings.map((warning) => ({ what: `The last backup has a warning: ${warning}.`, remedy: mend })),

@@ -11,6 +11,7 @@ test('options come from the command line, with = or a space, before the environm
   assert.deepEqual(command, {
     kind: 'serve',
     given: { retention: '5y', zone: 'a=b', 'data-directory': '/d' },
+    variableOptions: ['data-directory'],
     doubtfulVariables: [],
   });
 });

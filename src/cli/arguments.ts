@@ -34,6 +34,8 @@ export type Command =
   | {
       readonly kind: 'serve';
       readonly given: Readonly<Partial<Record<OptionName, string>>>;
+      /** Those of the given options that came from the environment. */
+      readonly variableOptions: readonly OptionName[];
       /** Variables that look like misspelt options. */
       readonly doubtfulVariables: readonly string[];
     };
@@ -119,6 +121,7 @@ export function parseArguments(argv: readonly string[], environment: Environment
     const value = environment[environmentName(name)];
     if (value !== undefined) given[name] = value;
   }
+  const ofVariables = new Set(optionNames.filter((name) => name in given));
   // parseArgs would take `-peers=a`, the spelling of Go's programs, for several short options.
   const rest = [...argv];
   for (let argument = rest.shift(); argument !== undefined; argument = rest.shift()) {
@@ -136,8 +139,9 @@ export function parseArguments(argv: readonly string[], environment: Environment
       throw new TimbalaError('OPTION_INCOMPLETE', `--${name} needs a value: --${name}=${options[name].placeholder}`);
     }
     given[name] = value;
+    ofVariables.delete(name);
   }
-  return { kind: 'serve', given, doubtfulVariables: doubtfulVariables(environment) };
+  return { kind: 'serve', given, variableOptions: [...ofVariables], doubtfulVariables: doubtfulVariables(environment) };
 }
 
 /** `timbala help` with something else than a command. Throws COMMAND_INVALID. */

@@ -80,10 +80,14 @@ export function connectionFailure(error: unknown): RequestFailure {
   return { reason, remedy: tlsRemedies.find(([pattern]) => pattern.test(cause))?.[1] };
 }
 
+/** What to set for a log-in at this node. */
+export const logInOf = ({ url }: AskedNode): string =>
+  `${httpAddressVariable}=${url.replace('://', '://NAME:PASSWORD@')}`;
+
 /** Explains an answer with an error. `role`: the one that the request needs. */
 export function answerFailure(node: AskedNode, status: number, body: string, role: string): RequestFailure {
   const reason = `${status} ${errorIn(body)}`.trim();
-  const logIn = `${httpAddressVariable}=${node.url.replace('://', '://NAME:PASSWORD@')}`;
+  const logIn = logInOf(node);
   if (status === 401) {
     const what = 'authorization' in node.headers ? 'correct the name and the password in' : 'to log in, set';
     return { reason, remedy: `${what} ${logIn}, and leave out --http-addr` };

@@ -4,7 +4,15 @@ import { retentionText, secondMs, TimbalaError } from '../base/index.ts';
 import { SystemClock } from '../node/index.ts';
 import { type ClusterStatusPage, mayStop } from '../server/index.ts';
 import type { ClusterCommand } from './arguments.ts';
-import { type AskedNode, connectionFailure, failureText, nodeAt, requestNode } from './asked-node.ts';
+import {
+  answerFailure,
+  type AskedNode,
+  connectionFailure,
+  failureText,
+  logInOf,
+  nodeAt,
+  requestNode,
+} from './asked-node.ts';
 import { tableRows } from './table.ts';
 
 /** Returns the text to print. Throws CLUSTER_NOT_REACHED, CLUSTER_REFUSED, CLUSTER_NEEDS_NODE. */
@@ -20,8 +28,10 @@ export async function runClusterCommand(
     return `The node at ${node.host} sends its samples to the other nodes. Stop it when its state is "left": timbala cluster status.\n`;
   }
   if (action === 'recommission') {
+    const { state } = await statusOf(node, timeoutMs);
     await ask(node, 'admin/cluster/recommission', 'POST', timeoutMs);
-    return `The node at ${node.host} is active. The other nodes send it what it has given up.\n`;
+    if (state === 'active') return `The node at ${node.host} was not leaving; nothing was changed.\n`;
+    return `The node at ${node.host} is active again. The other nodes send back the samples that it had handed over.\n`;
   }
   await ask(node, `admin/cluster/remove?node=${encodeURIComponent(other)}`, 'POST', timeoutMs);
   return `${other} is removed. The other nodes make new copies of its samples; timbala cluster status shows when they are done.\n`;
@@ -41,7 +51,8 @@ async function awaitMayStop(node: AskedNode, waitMs: number, timeoutMs: number):
     if (clock.monotonicMs() >= endMs) {
       // The reason needs a log-in, which the answer itself does not.
       const page = await statusOf(node, timeoutMs).catch(() => undefined);
-      const reason = page?.tolerance?.text ?? 'The page Cluster says why; so does this command, with a log-in.';
+      const reason =
+        page?.tolerance?.text ?? `The page Cluster says why. So does this command with a log-in: ${logInOf(node)}`;
       throw new TimbalaError('CLUSTER_NEEDS_NODE', `do not stop the node at ${node.host} now. ${reason}`);
     }
     await sleep(mayStopPauseMs);
@@ -63,6 +74,9 @@ async function statusOf(node: AskedNode, timeoutMs: number): Promise<ClusterStat
 async function ask(node: AskedNode, path: string, method: string, timeoutMs: number): Promise<string> {
   const { url, response, body } = await request(node, `api/v1/${path}`, method, timeoutMs);
   if (response.ok) return body;
+  const failure = answerFailure(node, response.status, body, method === 'GET' ? 'read' : 'admin');
+  if (response.status === 401 || failure.reason.startsWith('403 ROLE_MISSING'))
+    throw new TimbalaError('CLUSTER_REFUSED', `${node.url}: ${failureText(node, failure)}`);
   throw new TimbalaError('CLUSTER_REFUSED', jsonErrorIn(body) ?? `${url} answered ${response.status}`);
 }
 

@@ -39,7 +39,14 @@ import {
   ThreadWorkers,
   writeTextFile,
 } from '../node/index.ts';
-import { type NodeConfig, parseConfig, planMemory, type StartedNode, startNode } from '../server/index.ts';
+import {
+  type NodeConfig,
+  parseConfig,
+  planMemory,
+  type StartedNode,
+  startNode,
+  withSettingNotes,
+} from '../server/index.ts';
 import { type Command, parseArguments } from './arguments.ts';
 import { type BackupCommand, placesOf } from './backup-arguments.ts';
 import type { ConfirmPorts } from './confirm.ts';
@@ -59,20 +66,20 @@ function print(text: string): void {
 }
 
 /** Prints the error to stderr and ends the process. */
-function fail(error: unknown, status: number): never {
-  process.stderr.write(`${errorMessage(error)}\n`);
+function fail(error: unknown, status: number, variableOptions: NodeConfig['variableOptions'] = []): never {
+  process.stderr.write(`${withSettingNotes(errorMessage(error), { variableOptions })}\n`);
   process.exit(status);
 }
 
 function readCommand(): { command: Command; config: NodeConfig | undefined } {
+  let variableOptions: NodeConfig['variableOptions'] = [];
   try {
     const command = parseArguments(process.argv.slice(2), process.env);
-    return {
-      command,
-      config: command.kind === 'serve' ? parseConfig(command.given, hostName(), ownAddresses()) : undefined,
-    };
+    if (command.kind !== 'serve') return { command, config: undefined };
+    ({ variableOptions } = command);
+    return { command, config: parseConfig(command.given, hostName(), ownAddresses(), variableOptions) };
   } catch (error) {
-    fail(error, 2);
+    fail(error, 2, variableOptions);
   }
 }
 
@@ -91,7 +98,7 @@ function heapsOf(config: NodeConfig): ReturnType<typeof planMemory>['heaps'] {
       config.isScraping,
     ).heaps;
   } catch (error) {
-    fail(error, 2);
+    fail(error, 2, config.variableOptions);
   }
 }
 
@@ -177,7 +184,7 @@ async function serve(config: NodeConfig, doubtfulVariables: readonly string[]): 
     node = await start(config, log, workers, threads);
   } catch (error) {
     log.error('node-not-started', { error });
-    process.stderr.write(`${errorMessage(error)}\n`);
+    process.stderr.write(`${withSettingNotes(errorMessage(error), config)}\n`);
     return exit(1);
   }
   const endFailed = (error: unknown): void => {

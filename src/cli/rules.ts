@@ -123,14 +123,14 @@ const actions: Readonly<Record<RuleAction, (command: RuleCommand, ports: Ports) 
   'rules backfill': backfill,
   'config check': checkConfig,
   async 'config list'(command, { print }) {
-    const all = await askApi<{ name: string; version: number; isFromFile: boolean }[]>(
+    const all = await askApi<{ name: string; version: number; isFromFile: boolean; place?: string }[]>(
       await tenantNode(command),
       'documents',
     );
     const rows = tableRows(
-      all.map(({ name, version, isFromFile }) => [
+      all.map(({ name, version, isFromFile, place }) => [
         name,
-        `version ${version}${isFromFile ? ', from --config-file' : ''}`,
+        `version ${version}${isFromFile ? ', from --config-file' : ''}${place ? ` (${place})` : ''}`,
       ]),
     );
     print(`${rows.join('\n') || 'There are no documents.'}\n`);

@@ -74,7 +74,10 @@ export class Departures {
     const now = state.self?.state;
     if (now !== 'active') {
       const remedy = now === 'joining' ? '' : '; to use the machine again, start it with an empty data directory';
-      throw new TimbalaError('CLUSTER_NOT_LEAVING', `${state.name} is ${now ?? 'no member'}${remedy}`);
+      throw new TimbalaError(
+        'CLUSTER_NOT_LEAVING',
+        `${state.name} is not leaving: ${now ? `its state is "${now}"` : 'it is not a member'}${remedy}`,
+      );
     }
     await this.#greeter.greetAll();
   }

@@ -105,3 +105,11 @@ export {
   type WantedRetention,
 } from './selector-retention.ts';
 export { concernsExemplars, concernsSamples, samplesIn, summedByCause } from './rejections.ts';
+export {
+  type FileLines,
+  hasEntry,
+  limitsSection,
+  placeIn,
+  type SettingSource,
+  whereLimitsChange,
+} from './setting-places.ts';

@@ -30,7 +30,7 @@ export class ScrapePool {
   get refusal(): string {
     const { target_limit: limit } = this.job.settings;
     return limit > 0 && this.targets.size > limit
-      ? `${this.targets.size} targets are over the target_limit of ${limit}`
+      ? `${this.targets.size} targets are over the target_limit of ${limit} in ${this.job.settings.places.limits['target_limit']}`
       : '';
   }
 

@@ -178,3 +178,9 @@ function urlOf(labels: Labels, given: ScrapeJob['params']): URL {
     for (const value of values) url.searchParams.append(name, value);
   return url;
 }
+
+/** Ends the error of a target that is over a limit. The users of other tenants read it too, and do not learn the paths of the node. */
+export function limitRemedy({ job, tenant }: ScrapeTarget, key: keyof ScrapeJob & `${string}_limit`): string {
+  const { limits, job: ofJob } = job.settings.places;
+  return tenant === defaultTenant ? `raise it in ${limits[key] ?? ofJob}` : 'ask an operator to raise it';
+}

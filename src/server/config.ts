@@ -76,6 +76,8 @@ export interface NodeConfig {
   readonly cluster: ClusterConfig | undefined;
   /** The options that were set, with their original texts, for /api/v1/status/flags. */
   readonly given: Readonly<Partial<Record<OptionName, string>>>;
+  /** Those of them that came from the environment. */
+  readonly variableOptions: readonly OptionName[];
 }
 
 /**
@@ -87,6 +89,7 @@ export function parseConfig(
   given: Readonly<Partial<Record<OptionName, string>>>,
   hostName: string,
   ownAddresses: readonly string[] = [],
+  variableOptions: readonly OptionName[] = [],
 ): NodeConfig {
   const parse = <Name extends OptionName>(name: Name): z.output<(typeof options)[Name]['schema']> => {
     const { schema, defaultText } = options[name];
@@ -146,6 +149,7 @@ export function parseConfig(
         }
       : undefined,
     given,
+    variableOptions,
   };
 }
 

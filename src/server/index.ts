@@ -27,3 +27,4 @@ export { loadNodeFile, loadScrapingReader } from './config-files/configuration.t
 export type { ListedStore } from './bucket/routes.ts';
 export type { RemovedStore, WriteRejection } from '../storage/index.ts';
 export { profileSecondsMax } from './bounds.ts';
+export { withSettingNotes } from './setting-notes.ts';

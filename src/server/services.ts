@@ -24,6 +24,7 @@ import type { NodeModules, StorageStart } from './role.ts';
 import { OtlpWorker } from './write/otlp-worker.ts';
 import { RetentionService } from './limits/retention-service.ts';
 import { DocumentService } from './documents/document-service.ts';
+import { SettingSources } from './documents/setting-sources.ts';
 import { RuleService } from './rules/service.ts';
 import { scrapeSender, ScrapeService } from './scrape/service.ts';
 import { WriteReport } from './write/write-report.ts';
@@ -141,12 +142,14 @@ export class NodeServices {
       },
     });
     const limits = new FollowedLimits(documents, log);
-    this.series = new SeriesService(ingester, limits, () => this.#member?.forLimits);
+    const sources = new SettingSources(clock, documents);
+    this.series = new SeriesService(ingester, limits, sources, () => this.#member?.forLimits);
     this.retention = new RetentionService({
       clock,
       log,
       documents,
       limits,
+      sources,
       compactor,
       isConfirmed: () => this.configuration.confirmsLimits,
       timeMs: config.retention.timeMs,
@@ -190,6 +193,7 @@ export class NodeServices {
       clock,
       log,
       documents,
+      sources,
       others: config.cluster && (() => present(this.joinedMember().forRules.documents, 'the exchange of documents')),
       checkRules: (all) => this.rules.check(all),
       reviewLimits: (text) => this.retention.review(text),

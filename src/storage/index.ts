@@ -76,3 +76,4 @@ export { metadataOfTenant } from './ingester/metadata-entries.ts';
 export { matchersOfEntry } from './retention/horizons.ts';
 export { type BucketPort, type KeyedRange, rangesBytesMax } from './bucket/layout.ts';
 export type { RemovedStore, StoreInBucket } from './bucket/own-objects.ts';
+export { limitEntryOf } from './active-series/limit-remedies.ts';

@@ -162,7 +162,7 @@ suite('rules in five nodes', { skip: withoutAlertmanager }, () => {
     after(() => single.kill());
     await timbala(['restore', `--from=${place}`, `--http-addr=${single.url}`]);
     // The files have stayed behind.
-    const listed = (await run('config', 'list')).replaceAll(', from --config-file', '');
+    const listed = (await run('config', 'list')).replaceAll(/, from --config-file.*/g, '');
     assert.equal(await timbala(['config', 'list', `--http-addr=${single.url}`]), listed);
     await until(
       async () => (await groupsAt(single.url)).filter(({ rules }) => rules[0]?.health === 'ok').length === 2,

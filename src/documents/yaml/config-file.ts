@@ -14,6 +14,7 @@ import {
 } from 'yaml';
 import type * as z from 'zod';
 import { type ErrorCode, errorMessage, mib, present, TimbalaError } from '../../base/index.ts';
+import type { FileLines } from '../../model/index.ts';
 import { type AliasBudget, resolveAliases } from './aliases.ts';
 import { parseDialect, readingOptions } from './dialect.ts';
 
@@ -97,6 +98,23 @@ export class ConfigFile {
   /** The file and that line, as in an error. */
   placeOf(at: readonly string[]): string {
     return this.#placeAt(this.#offsetOf(at));
+  }
+
+  /** The lines of these sections and of all entries within them. */
+  linesOf(sections: readonly string[]): FileLines {
+    const lines: Record<string, number> = {};
+    const walk = (node: unknown, above: readonly string[]): void => {
+      const entries = isMap(node) ? node.items.map(({ key, value }) => [String(key), key, value] as const) : [];
+      const items = isSeq(node) ? node.items.map((item, index) => [`${index}`, item, item] as const) : [];
+      for (const [name, start, value] of [...entries, ...items]) {
+        const at = [...above, name];
+        if (!sections.includes(above[0] ?? name) || !isNode(start) || !start.range) continue;
+        lines[JSON.stringify(at)] = this.#lines.linePos(start.range[0]).line;
+        walk(value, at);
+      }
+    };
+    walk(this.#document.contents, []);
+    return { path: this.#path, lines };
   }
 
   #offsetOf(at: readonly string[]): number | undefined {

@@ -3,7 +3,7 @@ import { createGunzip, gunzipSync } from 'node:zlib';
 import { discardIfLarge, errorText, kib, mib, secondMs } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import { protocolTypes } from '../settings/index.ts';
-import type { ScrapeTarget } from '../target.ts';
+import { limitRemedy, type ScrapeTarget } from '../target.ts';
 import type { SharedRoom } from './room.ts';
 
 const bodyBytesUsual = 64 * mib;
@@ -98,7 +98,10 @@ export class ScrapeRequest {
   #checkSize(sizeBytes: number): void {
     const bytesMax = this.target.job.settings.body_size_limit || bodyBytesUsual;
     this.isTooLarge = sizeBytes >= bytesMax;
-    if (this.isTooLarge) throw new Error(`the answer is over the body_size_limit of ${bytesMax} bytes`);
+    if (this.isTooLarge)
+      throw new Error(
+        `the answer is over the body_size_limit of ${bytesMax} bytes; ${limitRemedy(this.target, 'body_size_limit')}`,
+      );
   }
 
   #takePieces(): Buffer {

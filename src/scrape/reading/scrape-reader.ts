@@ -8,7 +8,7 @@ import { inQuotes } from '../../wire/text/index.ts';
 import type { ScrapePorts } from '../contracts.ts';
 import type { WorkPacer } from '../pacer.ts';
 import { protocolTypes } from '../settings/index.ts';
-import type { ScrapeTarget } from '../target.ts';
+import { limitRemedy, type ScrapeTarget } from '../target.ts';
 import { type Description, Descriptions } from './descriptions.ts';
 import type { ScrapeRequest } from './request.ts';
 import { entryOfExposed } from './series-labels.ts';
@@ -109,9 +109,13 @@ export class ScrapeReader {
       const samples = samplesOf(kernel, target, timeMs);
       const description = yield* this.#addSamples(samples, body, format, target, figures);
       if (figures.keptCount - kernel.counts.repeatsCount > (sampleLimit || Infinity))
-        throw new Error(`${figures.keptCount} samples are over the sample_limit of ${sampleLimit}`);
+        throw new Error(
+          `${figures.keptCount} samples are over the sample_limit of ${sampleLimit}; ${limitRemedy(target, 'sample_limit')}`,
+        );
       if (samples.hasTooManyBuckets)
-        throw new Error(`a histogram is over the native_histogram_bucket_limit of ${bucketLimit}`);
+        throw new Error(
+          `a histogram is over the native_histogram_bucket_limit of ${bucketLimit}; ${limitRemedy(target, 'native_histogram_bucket_limit')}`,
+        );
       addReport(kernel, request, 1, figures);
       const result = kernel.finish('marked');
       admit(result.layout);
@@ -155,10 +159,12 @@ export class ScrapeReader {
   }
 }
 
-function checkCount({ job }: ScrapeTarget, samplesCount: number): void {
-  const samplesMax = Math.max(samplesMaxUsual, job.settings.sample_limit);
+function checkCount(target: ScrapeTarget, samplesCount: number): void {
+  const samplesMax = Math.max(samplesMaxUsual, target.job.settings.sample_limit);
   if (samplesCount > samplesMax)
-    throw new Error(`the answer has more than ${samplesMax} samples; to allow that, set a higher sample_limit`);
+    throw new Error(
+      `the answer has more than ${samplesMax} samples, the most without a higher sample_limit; ${limitRemedy(target, 'sample_limit')}`,
+    );
 }
 
 function begin(kernel: ScrapeKernel, { job, storedLabels }: ScrapeTarget, layout: Uint8Array, timeMs: number): void {

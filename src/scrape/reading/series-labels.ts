@@ -6,13 +6,13 @@ import { type LayoutEntry, layoutEntries } from '../../wasm/index.ts';
 import { encodeLabelFields, isClassicMetricName } from '../../wire/index.ts';
 import { inQuotes, shortened, type TextLabels, TextProblem } from '../../wire/text/index.ts';
 import type { ScrapeJob } from '../settings/index.ts';
-import type { ScrapeTarget } from '../target.ts';
+import { limitRemedy, type ScrapeTarget } from '../target.ts';
 
 const renamedMax = 2000;
 
 /** Throws TextProblem. */
 export function entryOfExposed(target: ScrapeTarget, exposed: TextLabels): LayoutEntry {
-  const { metricSteps, settings, around, renamed } = target.job;
+  const { metricSteps, around, renamed } = target.job;
   let labels: Labels | undefined = withTargetLabels(exposed, target);
   const name = shortened(labels.metricName);
   if (name === '') throw new TextProblem('a series has no metric name');
@@ -20,7 +20,7 @@ export function entryOfExposed(target: ScrapeTarget, exposed: TextLabels): Layou
     labels = step(labels);
     if (!labels?.size) return { kind: 'note', bytes: Buffer.from(`${index} ${name}`) };
   }
-  checkLabels(labels, name, settings);
+  checkLabels(labels, name, target);
   if (labels.metricName !== name && renamed.size < renamedMax && !renamed.has(name))
     renamed.set(...structuredClone([name, shortened(labels.metricName)] as const));
   for (const [label, value] of around.externalLabels.entries())
@@ -55,10 +55,13 @@ function withTargetLabels(exposed: TextLabels, { labels, job }: ScrapeTarget): L
   return Labels.of(byName);
 }
 
-function checkLabels(labels: Labels, metric: string, settings: ScrapeJob): void {
-  const check = (key: keyof ScrapeJob & `label${string}`, count: number, what: string): void => {
+function checkLabels(labels: Labels, metric: string, target: ScrapeTarget): void {
+  const { settings } = target.job;
+  const check = (key: keyof ScrapeJob & `label${string}_limit`, count: number, what: string): void => {
     if (count > (settings[key] || Infinity))
-      throw new TextProblem(`${metric} has ${count} ${what}, over the ${key} of ${settings[key]}`);
+      throw new TextProblem(
+        `${metric} has ${count} ${what}, over the ${key} of ${settings[key]}; ${limitRemedy(target, key)}`,
+      );
   };
   if (labels.metricName === '') throw new TextProblem(`metric_relabel_configs remove the name of ${metric}`);
   if (labels.has('')) throw new TextProblem(`a label of ${metric} has no name`);

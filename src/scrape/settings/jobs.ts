@@ -18,8 +18,11 @@ type Refuse = (keys: readonly string[], what: string) => never;
 export interface ScrapeJob extends GivenJob {
   /** Of the file that has it. */
   readonly path: string;
-  /** The file and the line of the job, and of each step. */
-  readonly places: { readonly job: string } & Record<'relabel_configs' | 'metric_relabel_configs', readonly string[]>;
+  /** The file and the line of the job, of each step, and of each limit. One that is not set has the line of the job. */
+  readonly places: { readonly job: string; readonly limits: Readonly<Record<string, string>> } & Record<
+    'relabel_configs' | 'metric_relabel_configs',
+    readonly string[]
+  >;
   /** As it is written, without secrets. */
   readonly shownYaml: string;
 }
@@ -51,7 +54,7 @@ export function scrapingAt(file: ConfigFile, path: string, around: Surroundings)
   for (const source of sources) {
     for (const index of Object.keys(source.file.valueAt(['scrape_configs']) || [])) {
       const at = ['scrape_configs', index];
-      const job = jobAt(source.file, source.path, at, defaults, around);
+      const job = jobAt(source.file, source.path, at, { file, defaults }, around);
       const twin = jobs.get(job.job_name);
       if (twin) throw source.file.mistake(at, `the job in ${twin.places.job} has this name too`, `job ${job.job_name}`);
       jobs.set(job.job_name, job);
@@ -73,7 +76,7 @@ function jobAt(
   file: ConfigFile,
   path: string,
   at: readonly string[],
-  defaults: Defaults,
+  { file: mainFile, defaults }: { readonly file: ConfigFile; readonly defaults: Defaults },
   around: Surroundings,
 ): ScrapeJob {
   const name = `job ${String(file.valueAt([...at, 'job_name']) || 'without a name')}`;
@@ -84,7 +87,8 @@ function jobAt(
   };
   const written = file.valueAt(at);
   for (const key of typeof written === 'object' ? Object.keys(written ?? {}) : []) checkKey(key, refuse);
-  const job = withDefaults(file.parseLaxly(jobShape, at, subjectOf), defaults, refuse);
+  const given = file.parseLaxly(jobShape, at, subjectOf);
+  const job = withDefaults(given, defaults, refuse);
   checkLogIn(job, path, around, refuse);
   for (const kind of ['http_sd_configs', 'kubernetes_sd_configs', 'consul_sd_configs'] as const) {
     for (const [index, each] of job[kind].entries())
@@ -99,8 +103,15 @@ function jobAt(
     );
   const placesOf = (key: 'relabel_configs' | 'metric_relabel_configs'): string[] =>
     job[key].map((_, index) => file.placeOf([...at, key, `${index}`]));
+  const limits = Object.entries(given)
+    .filter(([key]) => key.endsWith('_limit'))
+    .map(([key, own]) => {
+      const isInherited = !own && defaults[key as keyof Defaults];
+      return [key, isInherited ? mainFile.placeOf(['global', key]) : file.placeOf([...at, key])] as const;
+    });
   const places = {
     job: file.placeOf(at),
+    limits: Object.fromEntries(limits),
     relabel_configs: placesOf('relabel_configs'),
     metric_relabel_configs: placesOf('metric_relabel_configs'),
   };

@@ -90,10 +90,15 @@ export class Gate {
     const { name: user, roles } = who;
     if (roles.includes(needed) || roles.includes('admin')) return { who };
     const what = `ROLE_MISSING: ${JSON.stringify(user)} may not ${needed === 'rules' ? 'change rules' : needed} here`;
-    return {
-      who,
-      refusal: errorAnswer(new ApiError('forbidden', `${what}; see timbala.roles in the web configuration file`)),
-    };
+    return { who, refusal: errorAnswer(new ApiError('forbidden', `${what}; ${this.#remedyFor(who, needed)}`)) };
+  }
+
+  /** The user of a tenant does not learn the paths of the node. */
+  #remedyFor(who: Identity, needed: Role): string {
+    if (who.tenants !== undefined && who.tenants !== 'all') return `ask an operator for the role ${needed}`;
+    const index = this.#config.tokens.findIndex((token) => token === who);
+    const at = index < 0 ? ['roles', who.name] : ['tokens', `${index}`, 'roles'];
+    return `add the role ${needed} to timbala.${at[0]} in ${this.#config.placeOf(['timbala', ...at])}`;
   }
 
   /**

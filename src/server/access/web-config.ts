@@ -40,6 +40,8 @@ export interface WebConfig {
   readonly tenants: ReadonlyMap<string, Tenants>;
   readonly tokens: readonly ApiToken[];
   readonly rateLimit: RateLimit | undefined;
+  /** The file, and the line of an entry. */
+  placeOf(at: readonly string[]): string;
 }
 
 /** False: everyone may do everything. */
@@ -209,6 +211,7 @@ export function parseWebConfig(yaml: string, path: string, readNamed: (path: str
     tenants: new Map(Object.entries(sections.timbala?.tenants ?? {})),
     tokens: sections.timbala?.tokens ?? [],
     rateLimit: interval > 0 ? { intervalMs: interval, burst } : undefined,
+    placeOf: (at) => file.placeOf(at),
   };
   checkLogIn(config, file);
   return config;
@@ -259,7 +262,7 @@ function checkLogIn(config: WebConfig, file: ConfigFile): void {
   if (users.size === 0) return;
   refuseEmpty(file, [], ['timbala'], 'every user would be admin');
   refuseEmpty(file, ['timbala'], ['roles'], 'every user would be admin');
-  refuseEmpty(file, ['timbala'], ['tenants'], 'no user would be bound to a tenant');
+  refuseEmpty(file, ['timbala'], ['tenants'], 'no user would be limited to its tenants');
 }
 
 function tlsOf(

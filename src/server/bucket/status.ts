@@ -30,12 +30,12 @@ export function bucketProblems(bucket: ShownBucket | null | undefined): Problem[
         what: `Old samples in the bucket can't be read: ${bucket.reason}.`,
         remedy:
           bucket.place === null
-            ? 'Put the section timbala.bucket back. To give a bucket up, set its after to never.'
-            : 'Remove the cause, and the node goes on by itself. If the bucket is gone for good, make a new one and run timbala restore.',
+            ? 'Put the section timbala.bucket back into the file of --config-file. To stop using a bucket, set after: never in it.'
+            : 'Remove the cause, or correct timbala.bucket. The node goes on by itself. If the bucket is gone for good, make a new one and run timbala restore.',
       },
     ];
   }
   if (bucket?.state !== 'failing') return [];
-  const remedy = 'Remove the cause. The node tries again by itself.';
+  const remedy = 'Remove the cause, or correct timbala.bucket. The node tries again by itself.';
   return [{ level: 'warning', what: `Work on the bucket has failed: ${bucket.reason}.`, remedy }];
 }

@@ -2,9 +2,11 @@
 // reload call this, so they find the same mistakes. It changes nothing, and sends no request.
 import { errorText, type TimbalaError } from '../../base/index.ts';
 import { type DocumentChange, demandRoomFor, globalName, limitsName } from '../../documents/index.ts';
+import type { FileLines } from '../../model/index.ts';
 import type { SettingChecks } from '../../ports/index.ts';
 import type { RuleFileText } from '../../rules/index.ts';
 import type { NodeFile } from './node-file.ts';
+import { readSections } from './section-names.ts';
 
 export interface FileChecks {
   readonly settingChecks: SettingChecks;
@@ -19,6 +21,8 @@ export interface CheckedFile extends Pick<NodeFile, 'alerting' | 'scraping' | 'b
   readonly mistake: TimbalaError | undefined;
   /** What has no effect, and does no harm. */
   readonly warnings: readonly string[];
+  /** Undefined: the node has no file. */
+  readonly lines: FileLines | undefined;
 }
 
 function documentsOf(name: string, text: string | undefined): DocumentChange[] | undefined {
@@ -60,5 +64,15 @@ export async function checkNodeFile(
     if (tls) await attempt(['alerting', 'alertmanagers', `${index}`, 'tls_config'], () => settingChecks.checkTls(tls));
   }
   await attempt(['rule_files'], () => demandRoomFor(Object.values(documents).flatMap((each) => each ?? [])));
-  return { documents, alerting, scraping, backup, bucket, declined, mistake, warnings };
+  return {
+    documents,
+    alerting,
+    scraping,
+    backup,
+    bucket,
+    declined,
+    mistake,
+    warnings,
+    lines: source.linesOf(readSections),
+  };
 }

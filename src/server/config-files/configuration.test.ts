@@ -9,6 +9,7 @@ import { DocumentSet, groupOfName } from '../../documents/index.ts';
 import { settingChecks } from '../../node/index.ts';
 import { documentsOfFiles } from '../../rules/index.ts';
 import { DocumentService } from '../documents/document-service.ts';
+import { SettingSources } from '../documents/setting-sources.ts';
 import { TestLog } from '../test-node.ts';
 import type { CheckedFile } from './checked-file.ts';
 import { awayMsMax, NodeConfiguration } from './configuration.ts';
@@ -50,9 +51,17 @@ class Host {
       if (this.isCutOff) throw new TimbalaError('DOCUMENTS_UNAVAILABLE', 'no other member responds');
       await levelAll().then(change).then(levelAll);
     };
-    const others = this.#cluster && (() => ({ levelAll, spread }));
+    const others =
+      this.#cluster && (() => ({ levelAll, spread, answerWith: () => undefined, gatherFiles: async () => [] }));
     const checks = { checkRules: async () => [], reviewLimits: async () => [] };
-    this.documents = new DocumentService({ clock, log, documents: own, others, ...checks });
+    this.documents = new DocumentService({
+      clock,
+      log,
+      documents: own,
+      sources: new SettingSources(clock, own),
+      others,
+      ...checks,
+    });
     const readText = (path: string): string => files.get(path) ?? assert.fail(`${path} is missing`);
     const findFiles = (pattern: string): string[] =>
       [...files.keys()].filter((path) => posix.matchesGlob(path, posix.normalize(pattern)));

@@ -43,6 +43,7 @@ const noFile: CheckedFile = {
   declined: [],
   mistake: undefined,
   warnings: [],
+  lines: undefined,
 };
 const validHelp = '0 while the configuration file or a rule file has a mistake, so that older settings are in force.';
 const endedHelp = 'How many of the sections backup, bucket and alerting have left the configuration file.';
@@ -160,6 +161,7 @@ export class NodeConfiguration {
     for (const reason of file.warnings)
       if (!this.#inForce?.warnings.includes(reason)) this.#ports.log.warn('config-doubtful', { reason });
     [this.#inForce, this.#refusal] = [file, ''];
+    documents.sources.setOwn(file.lines);
     await this.#sections.follow(file);
     await documents.setFiles({
       global,
@@ -167,6 +169,11 @@ export class NodeConfiguration {
       rules: keepsRules ? undefined : rules,
     });
     await followLimits();
+  }
+
+  /** Of the file that is in force. */
+  get lines(): CheckedFile['lines'] {
+    return this.#inForce?.lines;
   }
 
   get #mistake(): string {
@@ -192,6 +199,7 @@ export class NodeConfiguration {
     const { documents } = this.#options;
     const { documents: given, warnings } = this.#inForce ?? noFile;
     const problems: Problem[] = [];
+    const fileName = this.#options.path ?? 'a file for --config-file';
     if (this.#mistake !== '') {
       const meanwhile = this.#refusal
         ? 'the previous configuration stays in force, and this node may not start again'
@@ -209,10 +217,10 @@ export class NodeConfiguration {
       problems.push({
         level: 'warning',
         what: 'Rules, or their settings in global, came from --config-file and go on, but no file of this node has them.',
-        remedy: 'Put rule_files back into the configuration file. To remove them, write there:',
+        remedy: `Put rule_files back into ${fileName}. To remove them, write there:`,
         line: 'rule_files: []',
       });
     }
-    return [...problems, ...this.#sections.problems(), ...documents.problems()];
+    return [...problems, ...this.#sections.problems(fileName), ...documents.problems()];
   }
 }

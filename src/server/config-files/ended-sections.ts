@@ -58,11 +58,11 @@ export class EndedSections {
       .catch((error: unknown) => this.#log.warn('config-sections-not-saved', { reason: errorMessage(error) }));
   }
 
-  problems(): Problem[] {
+  problems(fileName: string): Problem[] {
     return this.#ended.map((name) => ({
       level: 'warning',
       what: `The configuration no longer has ${name === 'alerting' ? 'an Alertmanager in alerting' : name}: ${consequences[name]}.`,
-      remedy: 'Put the section back into the file of --config-file. If you mean to do without it, say so in that file:',
+      remedy: `Put the section back into ${fileName}. If you mean to do without it, say so in that file:`,
       line: name.replace(/^timbala\.(\w+)$/, 'timbala: {$1: null}').replace(/^\w+$/, '$&: null'),
     }));
   }

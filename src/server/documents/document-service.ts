@@ -21,8 +21,9 @@ import {
   limitsName,
   planRestore,
 } from '../../documents/index.ts';
-import { defaultTenant } from '../../model/index.ts';
+import { defaultTenant, placeIn } from '../../model/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
+import { entryFor, type MemberFiles, type SettingSources } from './setting-sources.ts';
 
 const retryMs = secondMs;
 /** Files may differ from the documents for this long without a warning, as during a rollout. */
@@ -32,8 +33,9 @@ export interface DocumentServiceOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly documents: DocumentSet;
+  readonly sources: SettingSources;
   /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
-  readonly others: (() => DocumentSpread & { levelAll(): Promise<boolean> }) | undefined;
+  readonly others: (() => DocumentSpread & MemberFiles & { levelAll(): Promise<boolean> }) | undefined;
   /** Checks all documents but `limits`, and gives the form in which they are stored. */
   checkRules(documents: DocumentsWish['documents']): Promise<DocumentChange[]>;
   /** What a new text of `limits` would hide. Throws if this node can't apply it. */
@@ -50,6 +52,7 @@ const unitOfNamespace = (tenant: string, namespace: string): string =>
 
 export class DocumentService implements DocumentControl {
   readonly own: DocumentSet;
+  readonly sources: SettingSources;
   readonly #options: DocumentServiceOptions;
   readonly #publisher: FilePublisher;
   #files: FileDocuments = { global: undefined, rules: undefined };
@@ -62,6 +65,7 @@ export class DocumentService implements DocumentControl {
 
   constructor(options: DocumentServiceOptions) {
     this.own = options.documents;
+    this.sources = options.sources;
     this.#options = options;
     this.#state = options.others ? 'starting' : 'running';
     this.#publisher = new FilePublisher(this.own, options.others === undefined);
@@ -72,12 +76,15 @@ export class DocumentService implements DocumentControl {
   async start(): Promise<void> {
     if (this.#state === 'closed') return;
     this.#state = 'running';
-    if (!this.own.isEmpty) await this.#options.others?.().levelAll();
+    const others = this.#options.others?.();
+    if (others) this.sources.start(others);
+    if (!this.own.isEmpty) await others?.levelAll();
     await this.#publish();
   }
 
   close(): void {
     this.#state = 'closed';
+    this.sources.close();
     this.#retry?.cancel();
   }
 
@@ -166,6 +173,11 @@ export class DocumentService implements DocumentControl {
     return this.own.present;
   }
 
+  placeOf(name: string): string | undefined {
+    const source = this.sources.of(name);
+    return typeof source === 'string' ? undefined : placeIn(source, entryFor(name, source) ?? []);
+  }
+
   async change({
     documents,
     replaces = [],
@@ -201,7 +213,7 @@ export class DocumentService implements DocumentControl {
     tenant: string,
   ): DocumentChange[] {
     const { present } = this.own;
-    const ofFiles = new Set(present.filter(({ isFromFile }) => isFromFile).map(({ name }) => unitOf(name)));
+    const ofFiles = new Map(present.filter(({ isFromFile }) => isFromFile).map(({ name }) => [unitOf(name), name]));
     // The members that had them in their files may be gone. Removing limits destroys nothing.
     if (this.#files.limits === 'none' && wanted.some(({ name, text }) => name === limitsName && text === ''))
       ofFiles.delete(limitsName);
@@ -211,7 +223,7 @@ export class DocumentService implements DocumentControl {
     const replaced = new Set(replaces === 'all' ? [] : replaces.map((namespace) => unitOfNamespace(tenant, namespace)));
     const taken = [...wanted.map(({ name }) => unitOf(name)), ...replaced].find((unit) => ofFiles.has(unit));
     if (taken !== undefined) {
-      const remedy = `Change it there${taken === limitsName ? '' : '. To remove all such rules, set rule_files: [] in that file'}`;
+      const remedy = this.#remedyForFile(ofFiles.get(taken) ?? '', tenant);
       throw new TimbalaError('DOCUMENT_FROM_FILE', `${taken} comes from --config-file; nothing was changed. ${remedy}`);
     }
     const isReplaced = ({ name, isFromFile }: ClusterDocument): boolean =>
@@ -219,6 +231,17 @@ export class DocumentService implements DocumentControl {
       !isFromFile &&
       (replaces === 'all' ? groupOfName(name)?.tenant === tenant : replaced.has(unitOf(name)));
     return [...wanted, ...present.filter(isReplaced).map((document) => ({ ...document, text: '' }))];
+  }
+
+  /** `name`: of a document that came from a file. The user of a tenant does not learn the paths of the node. */
+  #remedyForFile(name: string, tenant: string): string {
+    if (tenant !== defaultTenant) return 'Ask an operator to change it';
+    const known = this.placeOf(name);
+    const place = known ?? 'the configuration file of the member that has set it';
+    if (groupOfName(name))
+      return `Change that rule file, which rule_files names in ${place}. To remove all such rules, set rule_files: [] there`;
+    const isOrphaned = name === limitsName && !known && this.#files.limits === 'none';
+    return `Change it in ${place}${isOrphaned ? '. If no file has it any more, run timbala config remove limits' : ''}`;
   }
 
   /** For a backup. Empty if there are no documents. */

@@ -1,33 +1,47 @@
 // The problems of the page Status that concern series: floods, and limits that refuse.
 import type { LimitsPage, MetricStatus, Problem } from '../../api/index.ts';
-import { defaultTenant } from '../../model/index.ts';
+import type { Limits } from '../../limits/index.ts';
+import { defaultTenant, type SettingSource, whereLimitsChange } from '../../model/index.ts';
+import { limitEntryOf } from '../../storage/index.ts';
 
 /** The page Cardinality has the others. */
 const metricsCountMax = 3;
+const reachedShareMin = 0.8;
 const suggestedLimitMin = 10_000;
 
 /** `olderMembers`: those that do not apply the limits that are set. */
-export function limitProblems({ growing }: LimitsPage, olderMembers: readonly string[]): Problem[] {
+export function limitProblems(
+  { growing }: LimitsPage,
+  olderMembers: readonly string[],
+  limits: Limits | undefined,
+  source: SettingSource,
+): Problem[] {
   const ofMembers = olderMembers.map((name): Problem => ({
     level: 'warning',
     what: `${name} runs an earlier version, which neither drops nor limits what senders write to it.`,
     remedy: 'Upgrade it, or let senders write to the other nodes.',
   }));
-  return [...growing.flatMap(problemOf).slice(0, metricsCountMax), ...ofMembers];
+  return [...growing.flatMap((status) => problemOf(status, limits, source)).slice(0, metricsCountMax), ...ofMembers];
 }
 
-function problemOf(status: MetricStatus): Problem[] {
-  const { metric, activeCount, gainedCount, refusedCount, limit, isClosed, isFlood } = status;
+function problemOf(status: MetricStatus, limits: Limits | undefined, source: SettingSource): Problem[] {
+  const { tenant, metric, activeCount, gainedCount, refusedCount, limit, isClosed, isFlood } = status;
   if (isClosed && refusedCount > 0) {
     const what = `New series of ${subjectOf(status)} are refused at a limit; ${counted(activeCount)} are active.${causeOf(status)}`;
-    return [{ level: 'warning', what, remedy: 'Correct the sender, or raise the limit in the document limits.' }];
+    // A metric that is far below its own limit has met that of its tenant. In a cluster, the count is an estimate.
+    const isOwnLimit = limit !== undefined && activeCount >= reachedShareMin * limit;
+    const at = limitEntryOf(limits, tenant, isOwnLimit ? metric : undefined);
+    return [
+      { level: 'warning', what, remedy: `Correct the sender, or raise the limit ${whereLimitsChange(source, at)}.` },
+    ];
   }
   if (!isFlood || limit !== undefined) return [];
   const what = `Within an hour, ${subjectOf(status)} gained ${counted(gainedCount)} series.${causeOf(status)}`;
   if (metric === '')
-    return [{ level: 'warning', what, remedy: 'Correct the sender, or set series in the document limits.' }];
-  const remedy =
-    'Correct the sender. To refuse further series, add this line to the document limits (timbala config set limits):';
+    return [
+      { level: 'warning', what, remedy: `Correct the sender, or set the limit "series" ${whereLimitsChange(source)}.` },
+    ];
+  const remedy = `Correct the sender. To refuse further series, add this line to the limits ${whereLimitsChange(source)}:`;
   return [{ level: 'warning', what, remedy, line: lineFor(status) }];
 }
 

@@ -5,9 +5,10 @@ import type { Problem, ShownHiding } from '../../api/index.ts';
 import { errorMessage, hasCode, retentionText, type RpcPeer, TimbalaError } from '../../base/index.ts';
 import { type DocumentSet, limitsName } from '../../documents/index.ts';
 import type { TenantLimits } from '../../limits/index.ts';
-import { hiddenBeforeMsOf, type KeepEntry, type WantedRetention } from '../../model/index.ts';
+import { hiddenBeforeMsOf, type KeepEntry, type WantedRetention, whereLimitsChange } from '../../model/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
+import type { SettingSources } from '../documents/setting-sources.ts';
 import type { FollowedLimits } from './followed-limits.ts';
 import type { CompactorHandlers } from '../storage/ingester-protocol.ts';
 import { keepEntriesOf, shownKeep } from './retention-entries.ts';
@@ -17,6 +18,7 @@ export interface RetentionServiceOptions {
   readonly log: Log;
   readonly documents: DocumentSet;
   readonly limits: FollowedLimits;
+  readonly sources: SettingSources;
   readonly compactor: RpcPeer<CompactorHandlers>;
   /** False while the limits in force may be a mistake that the operator has tried to take back. */
   isConfirmed(): boolean;
@@ -108,7 +110,7 @@ export class RetentionService {
     const problems: Problem[] = [];
     const hindrance = this.#options.member?.()?.horizonsHindrance;
     if (hindrance !== undefined) {
-      const what = `Retention by selector does not follow the document limits now: ${hindrance}.`;
+      const what = `Retention by selector does not follow the limits now: ${hindrance}.`;
       problems.push({
         level: 'warning',
         what,
@@ -116,8 +118,13 @@ export class RetentionService {
       });
     }
     if (this.#entries.some(({ keepMs }) => keepMs > this.#timeMs)) {
-      const what = `An entry of retention in the document limits has no effect: --retention is only ${retentionText(this.#timeMs)}.`;
-      problems.push({ level: 'warning', what, remedy: 'Raise --retention, or remove the entry.' });
+      const what = `An entry of retention by selector has no effect: --retention is only ${retentionText(this.#timeMs)}.`;
+      const index = this.#options.limits.current?.retention.findIndex(({ keepMs }) => keepMs > this.#timeMs) ?? -1;
+      const where = whereLimitsChange(
+        this.#options.sources.of(limitsName),
+        index < 0 ? ['tenants'] : ['retention', `${index}`],
+      );
+      problems.push({ level: 'warning', what, remedy: `Raise --retention, or remove the entry ${where}.` });
     }
     return problems;
   }

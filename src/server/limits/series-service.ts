@@ -2,10 +2,10 @@
 import type { LimitsPage, Problem } from '../../api/index.ts';
 import { present, type RpcPeer } from '../../base/index.ts';
 import type { MemberForLimits } from '../../cluster/index.ts';
-import { ruleSeriesNames } from '../../documents/index.ts';
-import type { Limits } from '../../limits/index.ts';
+import { limitsName, ruleSeriesNames } from '../../documents/index.ts';
 import type { Tenants } from '../../model/index.ts';
 import type { SeriesReport } from '../../storage/index.ts';
+import type { SettingSources } from '../documents/setting-sources.ts';
 import { type MetricFamily, single } from '../metrics/registry.ts';
 import type { IngesterHandlers, IngesterQuestions } from '../storage/ingester-protocol.ts';
 import type { FollowedLimits } from './followed-limits.ts';
@@ -25,20 +25,30 @@ export class SeriesService {
   readonly opened: Promise<void>;
   readonly #ingester: RpcPeer<IngesterHandlers>;
   readonly #limits: FollowedLimits;
+  readonly #sources: SettingSources;
   readonly #member: () => MemberForLimits | undefined;
 
   /** `member` returns undefined on a single node, and until the cluster is found. */
-  constructor(ingester: RpcPeer<IngesterHandlers>, limits: FollowedLimits, member: () => MemberForLimits | undefined) {
+  constructor(
+    ingester: RpcPeer<IngesterHandlers>,
+    limits: FollowedLimits,
+    sources: SettingSources,
+    member: () => MemberForLimits | undefined,
+  ) {
     this.#ingester = ingester;
     this.#limits = limits;
+    this.#sources = sources;
     this.#member = member;
     // Without its progress and completions, a rule would be evaluated again and again. And a flood must not keep alerts from firing.
     const { slotName, completionName, ...ofAlerts } = ruleSeriesNames;
     const ruleNames = { ofAlerts: Object.values(ofAlerts), ofEvaluations: [slotName, completionName] };
-    const send = (current: Limits | undefined): void => ingester.notify('setLimits', { limits: current, ruleNames });
+    const send = (): void => ingester.notify('setLimits', { limits: limits.current, ruleNames });
+    const sendSource = (): void => ingester.notify('setLimitsSource', sources.of(limitsName));
     this.opened = limits.settled.then(() => {
       limits.onChange(send);
-      return send(limits.current);
+      sources.onChange(sendSource);
+      sendSource();
+      return send();
     });
   }
 
@@ -52,7 +62,12 @@ export class SeriesService {
 
   async problems(tenants: Tenants): Promise<Problem[]> {
     const olderMembers = this.#limits.current && this.#member()?.olderMembers;
-    return limitProblems(await this.page(tenants), olderMembers ?? []);
+    return limitProblems(
+      await this.page(tenants),
+      olderMembers ?? [],
+      this.#limits.current,
+      this.#sources.of(limitsName),
+    );
   }
 
   /** They name no tenant and no metric, because every reader may see them. */

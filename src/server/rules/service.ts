@@ -174,8 +174,11 @@ export class RuleService {
     const troubles = await this.#ask([], (peer) => peer.call('troubles', { isForOperator })).catch(() => [
       'The rules worker has ended.',
     ]);
-    const remedy = 'Remove the cause; the log has more. The node tries again by itself.';
-    return troubles.map((what) => ({ level: 'warning', what, remedy }));
+    const remedyFor = (what: string): string =>
+      what.startsWith('Alerts do not reach')
+        ? 'Check that the Alertmanager runs, and its entry in alerting.alertmanagers. The node tries again by itself.'
+        : 'Remove the cause; the log has more. The node tries again by itself.';
+    return troubles.map((what) => ({ level: 'warning', what, remedy: remedyFor(what) }));
   }
 
   async backfill(call: BackfillCall): Promise<BackfillPart | PreviewedPart> {

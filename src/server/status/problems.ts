@@ -74,7 +74,7 @@ function readiness({ isReady, hindrance, storage, replay }: ProblemSources): Pro
 
 function backups({ storage }: ProblemSources): Problem[] {
   const { failure, problems = [] } = storage?.backups ?? {};
-  const remedy = 'Remove the cause. The node tries again by itself.';
+  const remedy = 'Remove the cause, or correct timbala.backup. The node tries again by itself.';
   const failed = failure ? [{ what: `A backup has failed: ${failure}.`, remedy }] : [];
   return [...failed, ...problems].map((problem) => ({ level: 'warning', ...problem }));
 }

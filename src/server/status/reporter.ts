@@ -10,6 +10,7 @@ import type { BucketConnection } from '../bucket/service.ts';
 import { shownBucket } from '../bucket/status.ts';
 import type { ClusterMember } from '../cluster/member.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from '../config.ts';
+import { withSettingNotes } from '../setting-notes.ts';
 import type { NodeConfiguration } from '../config-files/configuration.ts';
 import type { OpenPort } from '../http/open-ports.ts';
 import type { SeriesService } from '../limits/series-service.ts';
@@ -165,6 +166,7 @@ export class NodeReporter {
     const { isReady, member, replay, openPort } = condition();
     const { version, runtimeVersion, hostName, processorsCount } = facts;
     const { residentBytes } = usage();
+    const origins = { variableOptions: config.variableOptions, file: this.#sources.configuration.lines };
     return nodeStatusPage({
       version,
       runtimeVersion,
@@ -190,7 +192,7 @@ export class NodeReporter {
         ruleProblems,
         scrapeProblems,
         limitProblems: [...limitProblems, ...this.#sources.retention.problems()],
-      }),
+      }).map((problem) => ({ ...problem, remedy: withSettingNotes(problem.remedy, origins) })),
       plan,
       residentBytes,
       writeQueueBytes: writeRoom.heldBytes,

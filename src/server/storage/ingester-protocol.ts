@@ -1,7 +1,7 @@
 // The calls of the main thread to the ingester and to the compactor. Bodies of writes lie in shared buffers that the
 // main thread owns. The ingester no longer reads a buffer after its answer.
 import type { Limits } from '../../limits/index.ts';
-import type { Tenants, WantedRetention } from '../../model/index.ts';
+import type { SettingSource, Tenants, WantedRetention } from '../../model/index.ts';
 import type { Channel } from '../../ports/index.ts';
 import type {
   BucketSettings,
@@ -54,6 +54,7 @@ export type IngesterHandlers = {
   /** This and the next serve backups. The second saves the file at once, and throws METADATA_NOT_SAVED. */
   readonly allMetadata: (argument: undefined) => Uint8Array;
   readonly restoreMetadata: (entries: Uint8Array) => void;
+  readonly setLimitsSource: (source: SettingSource) => void;
   readonly setLimits: (argument: { readonly limits: Limits | undefined; readonly ruleNames: RuleMetricNames }) => void;
   readonly seriesReport: (tenants: Tenants) => SeriesReport;
   readonly seriesTotals: (argument: undefined) => SeriesTotals;

@@ -95,6 +95,7 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
       activeSeries.setLimits(limits, ruleNames);
       seriesFile.follow();
     },
+    setLimitsSource: (source) => void (activeSeries.remedies.source = source),
     seriesReport: (tenants) => activeSeries.report(tenants),
     seriesTotals: () => activeSeries.totals(),
     areSeriesActive: (keys) => activeSeries.areActive(keys),

@@ -57,5 +57,8 @@ function named({ user, tenants: bound }: Caller, header: string): Tenants {
   }
   const foreign = names.find((name) => !hasTenant(bound, name));
   if (foreign === undefined) return names;
-  throw new ApiError('forbidden', `TENANT_REFUSED: ${JSON.stringify(user)} is not bound to the tenant ${foreign}`);
+  throw new ApiError(
+    'forbidden',
+    `TENANT_REFUSED: ${JSON.stringify(user)} is not a user of the tenant ${foreign}; an operator can change that in the web configuration file`,
+  );
 }

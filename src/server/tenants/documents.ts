@@ -17,6 +17,7 @@ export function documentsOf(request: HttpRequest, all: DocumentControl, tenantSw
   return {
     present: () =>
       all.present().filter(({ name }) => owns(name) || (!isBound && !tenantSwitch.isOn && !groupOfName(name))),
+    placeOf: (name) => (isBound && !isOperator ? undefined : all.placeOf(name)),
     async change(wish) {
       const foreign = wish.documents.find(({ name }) => !owns(name));
       if (foreign) {

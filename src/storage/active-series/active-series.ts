@@ -20,6 +20,7 @@ import {
 import { encodeCounts, mergeCounts, ownCountsIn, type SeriesShare } from './counts-encoding.ts';
 import { Examples } from './examples.ts';
 import { roundMs, SeriesCounts } from './series-counts.ts';
+import { LimitRemedies } from './limit-remedies.ts';
 import { SeriesName } from './series-name.ts';
 import { reportOf, type SeriesReport, type SeriesTotals, totalsOf } from './series-report.ts';
 import { SeriesRules } from './series-rules.ts';
@@ -48,6 +49,7 @@ const namesShareOfHead = 1 / 4;
 const namesBytesMax = 64 * mib;
 
 export class ActiveSeries {
+  readonly remedies = new LimitRemedies();
   #refusedTotal = 0;
   readonly #options: ActiveSeriesOptions;
   #context: AdmissionContext;
@@ -71,6 +73,7 @@ export class ActiveSeries {
     this.#context = {
       counts: new SeriesCounts(memory, clock.nowMs() + 1000 * clock.monotonicMs()),
       rules: new SeriesRules(),
+      remedies: this.remedies,
       examples: new Examples(),
       name: new SeriesName(),
       ruleNames: { ofAlerts: [], ofEvaluations: [] },
@@ -83,6 +86,7 @@ export class ActiveSeries {
 
   setLimits(limits: Limits | undefined, ruleNames: RuleMetricNames): void {
     const rules = new SeriesRules(limits);
+    this.remedies.limits = limits;
     this.#context = { ...this.#context, rules, ruleNames };
     this.#context.counts.setRuleNames([...ruleNames.ofAlerts, ...ruleNames.ofEvaluations]);
     // Series that the table had no room for are in the caches too.

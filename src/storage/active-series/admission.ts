@@ -7,6 +7,7 @@ import { decodeLabels, tenantLabel, type WriteSender } from '../../model/index.t
 import type { WireBatch } from '../../wasm/index.ts';
 import type { WriteRejection, WrittenCounts } from '../contracts.ts';
 import type { Examples } from './examples.ts';
+import type { LimitRemedies } from './limit-remedies.ts';
 import type { MetricCount, SeriesCounts } from './series-counts.ts';
 import type { SeriesName } from './series-name.ts';
 import type { ReachedLimit, SeriesRules } from './series-rules.ts';
@@ -40,6 +41,7 @@ export interface RuleMetricNames {
 export interface AdmissionContext {
   readonly counts: SeriesCounts;
   readonly rules: SeriesRules;
+  readonly remedies: LimitRemedies;
   readonly examples: Examples;
   readonly name: SeriesName;
   readonly ruleNames: RuleMetricNames;
@@ -71,6 +73,7 @@ export class SeriesAdmission {
   readonly #hasExemplars: boolean;
   readonly #refused: Refused[] = [];
   readonly #unanswered: number[] = [];
+  #firstDroppedIndex: number | undefined;
 
   constructor(context: AdmissionContext, batch: WireBatch, terms: AdmissionTerms, ofHistograms: HistogramFingerprint) {
     this.#context = context;
@@ -100,6 +103,7 @@ export class SeriesAdmission {
       isOfAlert || (sender === undefined && (!name.isCounted || ruleNames.ofEvaluations.includes(name.metric)));
     if (rules.hasDrops && !isSpared && rules.isDropped(name, labels)) {
       this.droppedRows.add(row);
+      this.#firstDroppedIndex ??= index;
       return false;
     }
     if (!name.isCounted) return true;
@@ -154,8 +158,16 @@ export class SeriesAdmission {
     this.#reportRefused(rejections);
     const dropped = this.#countsOf(this.droppedRows);
     const samplesCount = dropped.samples + dropped.histograms;
-    if (samplesCount > 0)
-      rejections.push({ reason: 'DROPPED', text: 'the document limits drops the series', samplesCount });
+    if (samplesCount > 0) {
+      const remedy = this.#context.remedies.ofDropped(
+        decodeLabels(this.#batch.newSeriesLabels(this.#firstDroppedIndex ?? 0)),
+      );
+      rejections.push({
+        reason: 'DROPPED',
+        text: `the limits drop the series; to store them, ${remedy}`,
+        samplesCount,
+      });
+    }
     return dropped;
   }
 
@@ -180,13 +192,13 @@ export class SeriesAdmission {
   }
 
   #describe({ index, metric, reached }: Refused): string {
-    const { rules } = this.#context;
+    const { rules, remedies } = this.#context;
     const series = decodeLabels(this.#batch.newSeriesLabels(index)).without(tenantLabel);
     const reason = {
       metric: `its metric has reached its limit of ${rules.limitOfMetric(metric)} active series`,
       tenant: `the limit of ${rules.limitOfTenant(metric.tenant.name)} active series is reached`,
       alerts: `alerts have reached their limit of ${rules.limitOfAlerts(metric.tenant.name)} active series`,
     }[reached];
-    return `series ${series}: it is new, and ${reason}; send fewer series, or raise the limit in the document limits`;
+    return `series ${series}: it is new, and ${reason}; send fewer series, or ${remedies.ofRefused(metric, reached)}`;
   }
 }

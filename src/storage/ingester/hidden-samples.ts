@@ -2,6 +2,7 @@
 // something to leave out.
 import { decodeLabels, type Labels, noHorizonMs } from '../../model/index.ts';
 import { rejectedRef, type SampleBatch } from '../../wasm/index.ts';
+import type { LimitRemedies } from '../active-series/limit-remedies.ts';
 import type { LiveHead } from '../head/generations.ts';
 import type { TimeInterval } from '../part/index.ts';
 import type { Horizons } from '../retention/horizons.ts';
@@ -18,7 +19,7 @@ interface Hiding {
   /** No sample outside this range is hidden. */
   readonly range: TimeInterval;
   intervals(ref: number, labels: () => Labels): readonly TimeInterval[];
-  readonly why: string;
+  why(labels: Labels): string;
 }
 
 export function withoutDeleted(columns: SampleBatch, live: LiveHead, tombstones: TombstoneIndex): Sifted {
@@ -26,17 +27,22 @@ export function withoutDeleted(columns: SampleBatch, live: LiveHead, tombstones:
   return without(columns, live, {
     range: { startMs: tombstones.minMs, endMs: tombstones.maxMs },
     intervals: (ref, labels) => tombstones.intervals(live.reader.fingerprint(ref), labels),
-    why: 'is in a deleted range',
+    why: () => 'is in a deleted range',
   });
 }
 
-export function withoutExpired(columns: SampleBatch, live: LiveHead, horizons: Horizons): Sifted {
+export function withoutExpired(
+  columns: SampleBatch,
+  live: LiveHead,
+  horizons: Horizons,
+  remedies: LimitRemedies,
+): Sifted {
   if (horizons.latestMs === noHorizonMs) return whole(columns);
   const before = (horizonMs: number): TimeInterval => ({ startMs: noHorizonMs, endMs: horizonMs - 1 });
   return without(columns, live, {
     range: before(horizons.latestMs),
     intervals: (_ref, labels) => [before(horizons.of(labels()))],
-    why: 'is past the retention that the document limits sets for this series; lengthen that entry',
+    why: (labels) => `is past the retention that the limits set for this series; ${remedies.ofExpired(labels)}`,
   });
 }
 
@@ -59,7 +65,7 @@ function without(columns: SampleBatch, { reader }: LiveHead, hiding: Hiding): Si
     for (let i = first; i < end; i++) {
       const timestampMs = Number(timestampsMs[i]);
       if (isDeleted(timestampMs, intervals)) {
-        firstDropped ??= `series ${labels()}: the sample at ${timestampMs} ${hiding.why}`;
+        firstDropped ??= `series ${labels()}: the sample at ${timestampMs} ${hiding.why(labels())}`;
       } else kept.push(i);
     }
     keptEnd[row] = kept.length;

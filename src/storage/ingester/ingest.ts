@@ -153,7 +153,7 @@ export class Ingest {
       const samplesCount = text === undefined ? 0 : droppedCount - (besideIn(before) - besideIn(kept));
       if (text !== undefined && samplesCount > 0) rejections.push({ ...why, text, samplesCount });
     };
-    const unexpired = withoutExpired(columns, live, this.horizons);
+    const unexpired = withoutExpired(columns, live, this.horizons, this.#active.remedies);
     refuse({ reason: 'OUT_OF_BOUNDS_OLD', cause: 'retention by selector' }, columns, unexpired);
     const undeleted = withoutDeleted(unexpired.kept, live, tombstones);
     refuse({ reason: 'DELETED' }, unexpired.kept, undeleted);

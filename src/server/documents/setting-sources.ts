@@ -1,0 +1,96 @@
+// Finds the file from which the rules, `global` or the limits have come, so that a message can name it. A document only says that it came
+// from a file. If this node's file has the section, a change there takes effect. Otherwise the node asks the other members for theirs.
+import { secondMs } from '../../base/index.ts';
+import { type DocumentSet, globalName, limitsName } from '../../documents/index.ts';
+import { type FileLines, hasEntry, limitsSection, type SettingSource } from '../../model/index.ts';
+import type { Clock, Timer } from '../../ports/index.ts';
+
+/** Lines move, and members return, without a change of any document. */
+const askAgainMs = 30 * secondMs;
+/** The member that has the file may still be starting. */
+const askSoonMs = 2 * secondMs;
+const soonCountMax = 5;
+
+/** The other members, as `DocumentExchange` offers them. */
+export interface MemberFiles {
+  answerWith(own: () => FileLines | undefined): void;
+  gatherFiles(): Promise<FileLines[]>;
+}
+
+/** The entry of this file that makes a document. A file with `rule_files` also sets `global`, to its defaults. */
+export function entryFor(name: string, file: FileLines): readonly string[] | undefined {
+  const entries =
+    name === limitsName ? [limitsSection] : [...(name === globalName ? [['global']] : []), ['rule_files']];
+  return entries.find((at) => hasEntry(file, at));
+}
+
+export class SettingSources {
+  readonly #clock: Clock;
+  readonly #documents: DocumentSet;
+  readonly #listeners: (() => void)[] = [];
+  #own: FileLines | undefined;
+  #others: readonly FileLines[] = [];
+  #members: MemberFiles | undefined;
+  #timer: Timer | undefined;
+  #missesCount = 0;
+
+  constructor(clock: Clock, documents: DocumentSet) {
+    this.#clock = clock;
+    this.#documents = documents;
+    documents.onChange(() => this.#changed());
+  }
+
+  /** To be called when a member has joined. */
+  start(members: MemberFiles): void {
+    this.#members = members;
+    members.answerWith(() => this.#own);
+    this.#changed();
+  }
+
+  close(): void {
+    this.#members = undefined;
+    this.#timer?.cancel();
+  }
+
+  /** The configuration file that is in force on this node. */
+  setOwn(file: FileLines | undefined): void {
+    this.#own = file;
+    this.#changed();
+  }
+
+  /** Called whenever `of` may have another result. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** `name`: of a document. */
+  of(name: string): SettingSource {
+    const { isFromFile, text } = this.#documents.get(name) ?? {};
+    if (!isFromFile || !text) return 'command';
+    return [this.#own, ...this.#others].find((file) => file && entryFor(name, file)) ?? 'unknown-file';
+  }
+
+  #changed(): void {
+    for (const listener of this.#listeners) listener();
+    this.#missesCount = 0;
+    void this.#ask();
+  }
+
+  get #sources(): SettingSource[] {
+    return this.#documents.present.map(({ name }) => this.of(name));
+  }
+
+  async #ask(): Promise<void> {
+    this.#timer?.cancel();
+    if (!this.#members || this.#sources.every((source) => source === 'command' || source === this.#own)) return;
+    const others = await this.#members.gatherFiles();
+    if (!this.#members) return;
+    if (JSON.stringify(others) !== JSON.stringify(this.#others)) {
+      this.#others = others;
+      for (const listener of this.#listeners) listener();
+    }
+    const isSoon = this.#sources.includes('unknown-file') && this.#missesCount++ < soonCountMax;
+    this.#timer?.cancel();
+    this.#timer = this.#clock.setTimer(isSoon ? askSoonMs : askAgainMs, () => void this.#ask());
+  }
+}
