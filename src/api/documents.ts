@@ -40,7 +40,10 @@ export interface DocumentControl {
 const wishBytesMax = 30 * mib;
 
 const noDocument = (name: string): TimbalaError =>
-  new TimbalaError('DOCUMENT_NOT_FOUND', `there is no document ${name}; timbala config list shows those that exist`);
+  new TimbalaError(
+    'DOCUMENT_NOT_FOUND',
+    `there is no stored setting ${name}; timbala config list shows those that exist`,
+  );
 
 export function documentsHandler(control: DocumentControl): HttpHandler {
   const shown = ({ name, version, isFromFile, text }: ClusterDocument): object => ({

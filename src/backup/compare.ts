@@ -115,7 +115,7 @@ export class Comparison {
       const what = `${end.place} may have more samples in ${spanName(day)} than it can give: ${warnings.join('; ')}`;
       throw new TimbalaError(
         'COMPARE_INCOMPLETE',
-        `${what}. Bring back the nodes that are away; restore or give up what timbala lost list shows`,
+        `${what}. Bring back the nodes that are down; restore or give up what timbala lost list shows`,
       );
     });
   }

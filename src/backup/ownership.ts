@@ -58,8 +58,8 @@ export class Ownership {
     if (this.#runsCountIn(history) > (recalled.runsCount ?? Infinity)) {
       throw new TimbalaError(
         'BACKUP_OTHER_OWNER',
-        `${objects.place} has a backup that another copy of this node has made: the disk was cloned, or set back. Give a clone another ` +
-          `place. If this node replaces the other copy, restore the newest backup first, and then run ${takeOver}`,
+        `${objects.place} has a backup that another copy of this node has made: the disk was cloned, or set back. Give a clone its own backup ` +
+          `location. If this node replaces the other copy, restore the newest backup first, and then run ${takeOver}`,
       );
     }
     if (!recalled.places.includes(await this.#hash())) {
@@ -82,7 +82,7 @@ export class Ownership {
       id === copyOf
         ? `this node's data directory is a copy or has moved, and ${place} has the backups of the original`
         : `${place}/${key} says that these are the backups of cluster ${JSON.stringify(id)}, and this is ${this.#id}`;
-    const remedy = `Choose another place. If this one replaces the other, restore what it lacks first, and then run ${takeOver}`;
+    const remedy = `Choose another backup location. If this one replaces the other, restore what it lacks first, and then run ${takeOver}`;
     return new TimbalaError('BACKUP_OTHER_OWNER', `${what}. ${remedy}`);
   }
 

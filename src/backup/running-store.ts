@@ -311,7 +311,7 @@ export class RunningStore implements Destination {
   #away(code: ErrorCode, members: readonly string[]): TimbalaError {
     const remedy =
       'Every member stores its own copy, so start it, or remove it by `timbala cluster remove`. Then run this again';
-    return new TimbalaError(code, `${this.place} does not hear ${members.join(' and ')}. ${remedy}`);
+    return new TimbalaError(code, `${this.place} can't reach ${members.join(' and ')}. ${remedy}`);
   }
 
   isOnAllOwners(span: PieceWindow, total: Digest): Promise<boolean> {
@@ -342,7 +342,7 @@ export class RunningStore implements Destination {
           throw (lost = error);
         });
         if (bytes.length !== chunk.sizeBytes)
-          throw (lost = new TimbalaError('SPAN_LOST', 'a piece is shorter than it was'));
+          throw (lost = new TimbalaError('SPAN_LOST', 'a batch of data files is shorter than it was'));
         await job.call('write', { chunk: { ...chunk, file } }, bytes, receivers);
       }
       if (holder !== undefined) await job.handOn(holder, topology);

@@ -92,7 +92,7 @@ async function readInto(bytes: Uint8Array, piece: ReadablePiece, from: number): 
       const sizeBytes = Math.min(chunkBytesMax, fileBytes - offset, bytes.length - filled);
       const chunk = await piece.read({ file, offset, sizeBytes });
       if (chunk.length !== sizeBytes) {
-        throw new TimbalaError('SPAN_LOST', `${chunk.length} bytes of a piece came instead of ${sizeBytes}`);
+        throw new TimbalaError('SPAN_LOST', `${chunk.length} bytes of an object came instead of ${sizeBytes}`);
       }
       bytes.set(chunk, filled);
       filled += sizeBytes;

@@ -47,7 +47,7 @@ export async function verifyBackup(
     const pieces: ReadablePiece[] = [];
     for (const piece of span.pieces) pieces.push(await opener.open(piece));
     using copy = await CopiedSpan.of(pieces, span, scratch).catch((error: unknown) => {
-      throw hasCode(error, 'PART_CORRUPT') ? damaged(`with a damaged part (${errorMessage(error)})`) : error;
+      throw hasCode(error, 'PART_CORRUPT') ? damaged(`with a damaged data file (${errorMessage(error)})`) : error;
     });
     const { all, own, rules } = copy.totals();
     samplesCount += all.samplesCount;

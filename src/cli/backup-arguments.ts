@@ -85,40 +85,40 @@ interface Syntax {
   parse(options: CommandOptions, environment: Environment): BackupAction;
 }
 
-const from: OptionTable = { from: ['URL', 'where the backups are: s3://BUCKET/PREFIX, or a directory'] };
-const named: OptionTable = { backup: ['NAME', 'one of timbala backup list; by default the newest complete one'] };
+const from: OptionTable = { from: ['URL', 'the backup location: s3://BUCKET/PREFIX, or a directory'] };
+const named: OptionTable = { backup: ['NAME', 'a name from timbala backup list; by default the newest complete one'] };
 const times: OptionTable = {
   start: [
     'TIME',
-    'the first time, such as 2024-01-31T13:00:00Z, 2024-01-31 (UTC) or 1706706000; by default the beginning',
+    'start of the time range, such as 2024-01-31T13:00:00Z, 2024-01-31 (UTC) or 1706706000; by default the beginning',
   ],
-  end: ['TIME', 'the last time, in the same form'],
+  end: ['TIME', 'end of the time range, in the same form'],
 };
 const deleted: OptionTable = {
-  deleted: ['skip|restore', 'whether deleted samples come back; needed only if there are such deletes'],
+  deleted: ['skip|restore', 'whether to bring back samples that were deleted on purpose; needed only if there are any'],
 };
 const tenant: OptionTable = { tenant: ['NAME', 'only what belongs to this tenant; by default all tenants'] };
 const documents: OptionTable = {
   document: [
     'NAME',
-    'brings only this document and no samples, also if the cluster has another text. May be repeated; rules/ stands for all below it',
+    'restores only this stored setting (limits, global or rules/…) and no samples, and replaces the current one.\n      May be repeated; rules/ stands for all rules',
   ],
   print: ['', 'with --document: only prints the text'],
   yes: ['', 'with --document=limits: confirms new or shorter entries of retention; otherwise the command asks'],
 };
 const ends =
-  'A and B are each HOST:PORT or the URL of a running node, which stands for its cluster, or the place of backups: s3://BUCKET/PREFIX\n' +
-  'or a directory, with #NAME for another than the newest. env:VARIABLE keeps a URL with a password off the command line.\n' +
+  'A and B are each HOST:PORT or the URL of a running node, which stands for its cluster, or a backup location: s3://BUCKET/PREFIX\n' +
+  'or a directory, with #NAME for an older backup. env:VARIABLE keeps a URL with a password off the command line.\n' +
   'If a node demands a certificate, end its URL with ?cert_file=FILE&key_file=FILE.';
 
 const syntaxes: Readonly<Record<string, Syntax>> = {
   backup: {
     usage: 'timbala backup --to=URL [--http-addr=HOST:PORT], or timbala backup list|verify|prune|release --from=URL',
     about:
-      'Saves the cluster of a running node: one copy, and only the days that have changed since the last backup.\n' +
-      'timbala help backup list, verify, prune and release explain these.',
+      'Backs up a running node or its whole cluster. It saves each sample once, and only the days that have changed since the last backup.\n' +
+      'timbala help backup ACTION explains list, verify, prune and release.',
     options: {
-      to: ['URL', 'where the backups are: s3://BUCKET/PREFIX, or a directory'],
+      to: ['URL', 'the backup location: s3://BUCKET/PREFIX, or a directory'],
       'http-addr': httpAddressOption,
       partial: [
         '',
@@ -126,7 +126,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
       ],
       'take-over': [
         '',
-        'goes on although the place has the backups of another cluster or copy, has lost its backups, or lacks parent folders',
+        'uses the backup location even if it belongs to another cluster or a clone, has lost its backups, or lacks parent folders',
       ],
     },
     parse: (options, environment) => ({
@@ -139,7 +139,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
   },
   'backup list': {
     usage: 'timbala backup list --from=URL',
-    about: 'Shows the backups in a place, the newest first.',
+    about: 'Shows the backups in a backup location, the newest first.',
     options: from,
     parse: (options) => ({ action: 'list', place: placeOf(options, 'from') }),
   },
@@ -160,8 +160,8 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
     options: {
       ...from,
       'keep-all': ['TIME', 'how long every backup is kept; by default 2d'],
-      'keep-daily': ['TIME', 'the same for the last of each day; by default 30d'],
-      'keep-monthly': ['TIME', 'the same for the last of each month; by default 1y'],
+      'keep-daily': ['TIME', 'how long the last backup of each day is kept; by default 30d'],
+      'keep-monthly': ['TIME', 'how long the last backup of each month is kept; by default 1y'],
       'dry-run': ['', 'only says what would be removed'],
     },
     parse: (options) => ({
@@ -174,7 +174,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
   'backup release': {
     usage: 'timbala backup release --from=URL --backup=NAME',
     about:
-      'Gives up the vanished samples for which a backup is held. It removes nothing; later prunes treat it like any other.',
+      'A backup is held, and never pruned, if it has samples that the cluster has lost. This ends the hold.\nIt removes nothing; later prunes treat the backup like any other.',
     options: { ...from, backup: ['NAME', 'one that timbala backup list shows as held'] },
     parse: (options) => {
       const { place, name } = backupOf(options);
@@ -199,7 +199,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
   sync: {
     usage: 'timbala sync A B [SELECTOR]… [--start=TIME] [--end=TIME]',
     about:
-      "Sends B the days in which it differs from A, without the nodes' own metrics and the state of rules.\n" +
+      "Copies the samples of A to B, for the days in which they differ. It leaves out the nodes' own metrics and the state of rules.\n" +
       `It removes nothing. B must be running.\n${ends}`,
     options: { ...times, ...deleted, ...tenant },
     parse: (options, environment) => {
@@ -211,15 +211,15 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
   compare: {
     usage: 'timbala compare A B [--start=TIME] [--end=TIME] [--series]',
     about:
-      "Says in which days A and B have other samples, without the nodes' own metrics and the state of rules.\n" +
-      'The status is 0 only if there is no such day.\n' +
+      "Shows the days in which the samples of A and B differ. It ignores the nodes' own metrics and the state of rules.\n" +
+      'The exit status is 0 only if there is no such day.\n' +
       ends,
     options: {
       ...times,
       series: ['', 'names all series that differ; by default only some of the newest day that differs'],
     },
     parse: (options, environment) => {
-      if (options.words.length > 2) throw options.refuse(`${options.words.length} places are too many`);
+      if (options.words.length > 2) throw options.refuse(`${options.words.length} arguments are too many`);
       return {
         action: 'compare',
         ends: endsOf(options, environment),
@@ -248,7 +248,7 @@ export function parseBackupCommand(argv: readonly string[], environment: Environ
   const options = new CommandOptions(argv.slice(wordsCount), table, usage);
   if (options.isHelpWanted)
     return { kind: 'help', text: commandHelp(usage, `${about}\nSee docs/operating/backups.md.`, table) };
-  if (name.startsWith('backup') && options.words.length > 0) throw options.refuse('there is a word that is no option');
+  if (name.startsWith('backup') && options.words.length > 0) throw options.refuse('it takes only options');
   return { kind: 'backups', ...parse(options, environment) };
 }
 

@@ -17,10 +17,10 @@ export interface BucketCommand {
   readonly isConfirmed: boolean;
 }
 
-const usage = 'timbala bucket list|remove STORE [options]';
+const usage = 'timbala bucket list|remove ID [options]';
 const about =
-  'Each data directory that moves old parts to a bucket is a store there. list shows them all. remove frees the objects of\n' +
-  'one that is lost, and keeps what other stores need. The node that you ask does the work, with its own keys.';
+  'Each data directory keeps its old samples in the bucket under its own id. list shows the ids. remove deletes the objects of\n' +
+  'a lost data directory, except those that others need. The node at --http-addr does the work, with its own keys.';
 const table: OptionTable = { yes: ['', 'removes without asking'], 'http-addr': httpAddressOption };
 
 /** Throws COMMAND_INVALID. */

@@ -15,7 +15,7 @@ export async function runBucketCommand(
   const { print } = ports;
   const node = nodeAt(httpAddress);
   const stores = await askApi<ListedStore[]>(node, 'admin/bucket/stores', new URLSearchParams(), 'admin');
-  if (store === undefined) return print(stores.length > 0 ? tableOf(stores) : 'The bucket has no stores.\n');
+  if (store === undefined) return print(stores.length > 0 ? tableOf(stores) : 'No node has objects in the bucket.\n');
   const chosen = stores.find((each) => each.store === store);
   // The node refuses the others, and says why.
   if (chosen && !chosen.isOwn && !isConfirmed) {
@@ -26,7 +26,7 @@ export async function runBucketCommand(
   }
   const form = new URLSearchParams({ store });
   const { removedBytes, keptBytes } = await askApi<RemovedStore>(node, 'admin/bucket/remove', form, 'admin');
-  const kept = keptBytes > 0 ? ` ${sizeText(keptBytes)} stay as long as other stores need them.` : '';
+  const kept = keptBytes > 0 ? ` ${sizeText(keptBytes)} stay as long as other nodes need them.` : '';
   print(`Removed ${sizeText(removedBytes)}.${kept}\n`);
 }
 
@@ -40,5 +40,5 @@ function tableOf(stores: readonly ListedStore[]): string {
     sizeText(sizeBytes),
     neededBytes > 0 ? sizeText(neededBytes) : '-',
   ]);
-  return `${tableRows([['STORE', 'NODE', 'STATE', 'LAST START', 'SIZE', 'NEEDED BY OTHERS'], ...rows]).join('\n')}\n`;
+  return `${tableRows([['ID', 'NODE', 'STATE', 'LAST START', 'SIZE', 'NEEDED BY OTHERS'], ...rows]).join('\n')}\n`;
 }

@@ -34,13 +34,13 @@ test('the status lists members, work in progress, and lost stores', () => {
     ],
     tolerance: { level: 'none', text: 'No other node may fail: b does not respond.' },
     losses: [{ store: 's9', node: 'b', isRemoved: false, waitsFor: ['b'], isHealed: false }],
-    underWay: ['7 dirty marks wait for b, which does not respond'],
+    underWay: ['a repair backlog of 7 waits for b, which does not respond'],
   });
   assert.deepEqual(text.split('\n'), [
     'node      a:7946: active',
     'cluster   c1',
     'retention 730 days',
-    'holds     40 partitions, owns 100; 7 marks, 3 due',
+    'holds     40 partitions, owns 100; repair backlog 3 (7 with recent writes)',
     '',
     'NODE      STATE   GOSSIP   ZONE  PEER ADDRESS',
     'a:7946 *  active  alive    -     a:7947',
@@ -49,7 +49,7 @@ test('the status lists members, work in progress, and lost stores', () => {
     '',
     'No other node may fail: b does not respond.',
     '',
-    '- 7 dirty marks wait for b, which does not respond',
+    '- a repair backlog of 7 waits for b, which does not respond',
     'Copies of 1 lost data directories are not complete yet: do not lose another one',
     '',
   ]);

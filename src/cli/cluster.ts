@@ -130,7 +130,7 @@ export function statusText(page: ClusterStatusPage): string {
   }
   if (marks && partitions) {
     lines.push(
-      `holds     ${partitions.held} partitions, owns ${partitions.owned}; ${marks.marksCount} marks, ${marks.dueCount} due`,
+      `holds     ${partitions.held} partitions, owns ${partitions.owned}; repair backlog ${marks.dueCount} (${marks.marksCount} with recent writes)`,
     );
   }
   if (page.members.length > 0) lines.push('', ...memberRows(page));
@@ -157,7 +157,7 @@ function adviceFor({ state, partitions }: ClusterStatusPage): string | undefined
   if (state === 'left')
     return 'This node has left the cluster and holds no data: stop it, and delete its data directory';
   if (state !== 'removed' && state !== 'replaced') return undefined;
-  const why = state === 'removed' ? 'was removed by an operator' : 'lost its name to another one';
+  const why = state === 'removed' ? 'was removed by an operator' : 'was replaced by another one at the same address';
   const then = held > 0 ? `still sends ${held} partitions to other nodes` : 'holds no data any more';
   return `This data directory ${why}, so the node accepts no writes. It ${then}. Then stop it, and delete the directory`;
 }

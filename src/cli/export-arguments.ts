@@ -39,13 +39,13 @@ const table: OptionTable = {
   format: [formatNames.join('|'), 'by default, the ending of the file name decides'],
   output: [
     'PATH',
-    'the file to write, packed if it ends with .gz; by default standard output. For tsdb an empty directory',
+    'the file to write, compressed if it ends with .gz; by default standard output. For tsdb an empty directory',
   ],
   start: [
     'TIME',
-    'the first time, such as 2024-01-31T13:00:00Z, 2024-01-31 (UTC) or 1706706000; by default of all samples',
+    'start of the time range, such as 2024-01-31T13:00:00Z, 2024-01-31 (UTC) or 1706706000; by default the oldest sample',
   ],
-  end: ['TIME', 'the last time, in the same form'],
+  end: ['TIME', 'end of the time range, in the same form'],
   'http-addr': httpAddressOption,
   ...tenantOption,
   partial: ['', 'if nodes are down or data is damaged, exports the rest; without this option, that is an error'],
@@ -56,7 +56,7 @@ export function parseExportCommand(argv: readonly string[], environment: Environ
   const options = new CommandOptions(argv, table, exportUsage);
   if (options.isHelpWanted) {
     const about =
-      'Writes the samples that the selectors choose, such as up{job="a"}, by default all of a running node.\n' +
+      'Exports samples of a running node or its cluster: those that match a selector such as up{job="a"}, or all without one.\n' +
       'timbala import reads them back. See docs/operating/exporting.md.';
     return { kind: 'help', text: commandHelp(exportUsage, about, table) };
   }

@@ -167,14 +167,15 @@ test('an import counts each cause for which the node has not stored samples, and
   assert.match(first ?? '', /^IMPORT_INCOMPLETE: SAMPLES_SKIPPED: the node skipped 60,003 samples/);
   const expected = [
     /^OUT_OF_BOUNDS_OLD, 2 samples: series .*old.* --retention$/,
-    /^OUT_OF_BOUNDS_OLD, 60,000 samples: series .*brief.* the retention that the document limits sets/,
+    /^OUT_OF_BOUNDS_OLD, 60,000 samples: series .*brief.* the retention that the limits set/,
     /^SERIES_LIMIT, 1 sample: series .*wide.* its limit of 2 active series/,
   ];
   assert.equal(causes.length, expected.length);
   for (const [i, cause] of causes.sort().entries()) assert.match(cause, expected[i] as RegExp);
   assert.match(commands.told, /^Imported in part: 2 samples/);
   const answer = await post(text);
-  for (const each of [/--retention \(2\)/, /that entry \(60000\)/, /limits \(1\)/]) assert.match(answer, each);
+  for (const each of [/--retention \(2\)/, /that entry with timbala config set limits \(60000\)/, /limits \(1\)/])
+    assert.match(answer, each);
   const logged = node.log.lines.filter(({ fields }) => fields['reason'] === 'OUT_OF_BOUNDS_OLD');
   assert.equal(logged.length, 2, 'the log has an example of each cause');
 });

@@ -19,20 +19,20 @@ export function nodeHelp(): string {
   );
   return [
     'Usage: timbala [options]\n       timbala COMMAND [arguments]\n',
-    'Without a command, it runs a node, which stores the metrics that Prometheus sends and answers PromQL. No option is required.\n',
+    'Without a command, it runs a node, which scrapes or receives Prometheus metrics, stores them, and answers PromQL. No option is required.\n',
     usual,
     'Commands\n' +
       '  cluster  shows the cluster of a running node, or changes its members\n' +
-      '  rules    checks and tests rule files, sends them to a cluster, and gives a new rule its history\n' +
-      '  config   shows and changes the documents of a cluster: its rules, and their settings\n' +
+      '  rules    checks and tests rule files, sends them to a cluster, and backfills recording rules\n' +
+      '  config   checks a configuration file; shows and changes the limits, retention by selector and rules\n' +
       '  import   sends the history of a Prometheus, or a text file, to a running node\n' +
       '  export   writes samples of a running node to a file\n' +
-      '  backup   saves the cluster of a running node; lists, verifies and prunes backups\n' +
+      '  backup   backs up a running node or its whole cluster; lists, verifies and prunes backups\n' +
       '  restore  adds the samples of a backup to a running node or cluster\n' +
-      '  compare  says in which days and series two clusters or backups differ\n' +
-      '  sync     sends a running cluster what it lacks of another\n' +
-      '  bucket   lists the stores in the bucket for old samples, and removes a lost one\n' +
-      "  lost     lists the parts that a cluster can't read, and gives them up\n" +
+      '  compare  shows the days and series in which two clusters or backups differ\n' +
+      '  sync     copies missing samples from a cluster or a backup to a running cluster\n' +
+      '  bucket   lists what each node keeps in the bucket, and removes what a lost node has left there\n' +
+      "  lost     lists the data files that can't be read, and removes them\n" +
       '  report   saves the status, metrics and profiles of a running node, for a bug report\n' +
       '  help     shows this text; timbala help COMMAND shows that of a command\n',
     ...others,
@@ -52,32 +52,33 @@ interface ActionHelp {
 const actionHelps = {
   status: {
     summary: 'shows the nodes of the cluster, their state, and what they are doing',
-    about: 'Shows the nodes of the cluster, their state, and what they are doing, as the node that you ask knows it.',
+    about:
+      'Shows the nodes of the cluster, their state, and what they are doing, as the node at --http-addr sees them.',
   },
   'may-stop': {
-    summary: 'says whether the cluster can do without a node now',
+    summary: 'says whether it is safe to stop a node now',
     about:
-      'Ends with status 0 if the cluster can do without the node that you ask, otherwise with 1 and the reason.\n' +
+      'Exits with status 0 if it is safe to stop the node at --http-addr now, otherwise with 1 and the reason.\n' +
       'Run it before you restart a node.',
-    options: { wait: ['TIME', 'waits this long for a yes, such as 10m'] },
+    options: { wait: ['TIME', 'waits up to this long until it is safe, such as 10m'] },
   },
   decommission: {
     summary: 'moves the data of a node to the others; then it leaves',
     about:
-      'Lets the node that you ask move its data to the others, and leave the cluster. Wait until timbala cluster status\n' +
+      'Lets the node at --http-addr move its data to the others, and leave the cluster. Wait until timbala cluster status\n' +
       'shows it as left, and then stop it.',
-    options: { force: ['', 'also if fewer than three nodes would remain'] },
+    options: { force: ['', 'goes on even if fewer than three nodes would remain'] },
   },
   recommission: {
-    summary: 'takes back a decommission',
-    about: 'Takes back the decommission of the node that you ask, as long as it is leaving.',
+    summary: 'cancels a decommission',
+    about: 'Cancels the decommission of the node at --http-addr. This works only while its state is "leaving".',
   },
   remove: {
     words: ' NODE',
     summary: 'removes a node that will not return',
     about:
       'Removes a node that will not return; the others make new copies of its samples. NODE is its name in\n' +
-      'timbala cluster status. Ask any other node. For a node that still runs, use decommission instead.',
+      'timbala cluster status. --http-addr names any other node. For a node that still runs, use decommission instead.',
   },
 } satisfies Readonly<Record<string, ActionHelp>>;
 

@@ -18,9 +18,9 @@ export interface LostCommand {
 
 const usage = 'timbala lost list|give-up [options]';
 const about =
-  "list shows the parts that a running node or its cluster can't read: they are damaged, or the bucket has lost their objects.\n" +
+  "list shows the data files that a running node or its cluster can't read: they are damaged, or the bucket has lost their objects.\n" +
   'give-up removes them for good, which ends the warnings. Try timbala restore first. See docs/operating/bucket.md.';
-const table: OptionTable = { yes: ['', 'gives up without asking'], 'http-addr': httpAddressOption };
+const table: OptionTable = { yes: ['', 'removes the files without asking'], 'http-addr': httpAddressOption };
 
 /** Throws COMMAND_INVALID. */
 export function parseLostCommand(argv: readonly string[], environment: Environment): LostCommand | HelpCommand {

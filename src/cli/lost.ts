@@ -10,7 +10,7 @@ const states: Readonly<Record<LostPart['cause'], string>> = {
   damaged: 'damaged on the disk',
   missing: 'objects missing',
   wrong: 'objects wrong',
-  away: 'bucket away',
+  away: 'bucket unreachable',
 };
 
 /** Throws BUCKET_UNAVAILABLE, COMMAND_INVALID, CLUSTER_NOT_REACHED, RESTORE_MEMBER_AWAY, and the errors of the node. */
@@ -21,21 +21,21 @@ export async function runLostCommand(
 ): Promise<void> {
   const { print } = ports;
   const { parts, away } = await store.lostParts();
-  if (away.length > 0) print(`Not asked, because ${store.place} does not hear them: ${away.join(', ')}.\n`);
-  if (parts.length === 0) return print(`${store.place} knows of no part that it can't read.\n`);
+  if (away.length > 0) print(`Not asked, because ${store.place} can't reach them: ${away.join(', ')}.\n`);
+  if (parts.length === 0) return print(`${store.place} knows of no data file that it can't read.\n`);
   print(tableOf(parts));
   if (action === 'list') return;
   // Every moved part is in the list then, and an outage of a minute would cost them all.
   if (parts.some(({ cause }) => cause === 'away')) {
-    const what = 'a bucket that is away may still have these parts, so nothing was given up';
+    const what = 'the bucket is unreachable and may still have these data files, so nothing was given up';
     const remedy = 'Wait until it answers. If it is gone for good, name an empty one in timbala.bucket';
     throw new TimbalaError('BUCKET_UNAVAILABLE', `${what}. ${remedy}`);
   }
   if (!isConfirmed) {
     print('Their samples are then gone without a warning, unless another member or a backup has them.\n');
-    await demandYes(ports, 'give these parts up', 'nothing was given up');
+    await demandYes(ports, 'give these data files up', 'nothing was given up');
   }
-  print(`Gave up ${count(await store.giveUp(parts), 'part')}.\n`);
+  print(`Gave up ${count(await store.giveUp(parts), 'data file')}.\n`);
 }
 
 function tableOf(parts: readonly LostPart[]): string {
@@ -50,5 +50,5 @@ function tableOf(parts: readonly LostPart[]): string {
   ]);
   // The text of a failure comes from the bucket's server.
   const reason = parts[0]?.reason.replaceAll(/\p{Cc}/gu, ' ');
-  return `${tableRows([['NODE', 'PART', 'FROM', 'TO', 'SAMPLES', 'STATE'], ...rows]).join('\n')}\nThe first of them: ${reason}.\n`;
+  return `${tableRows([['NODE', 'FILE', 'FROM', 'TO', 'SAMPLES', 'STATE'], ...rows]).join('\n')}\nThe first of them: ${reason}.\n`;
 }

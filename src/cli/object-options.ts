@@ -8,14 +8,14 @@ export const objectOptions: OptionTable = {
     'URL',
     'the server of an s3:// address, without the name of the bucket; by default AWS_ENDPOINT_URL, or Amazon S3',
   ],
-  's3-region': ['NAME', 'by default AWS_REGION, or us-east-1'],
-  's3-credentials-file': ['FILE', 'has the keys; by default they are AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'],
-  's3-credentials': ['aws', 'gets the keys as the tools of AWS do, also from the role of the machine or the pod'],
-  's3-ca-file': [
+  's3-region': ['NAME', 'the region; by default AWS_REGION, or us-east-1'],
+  's3-credentials-file': [
     'FILE',
-    'the certificate of the authority that has signed that of the server; by default AWS_CA_BUNDLE',
+    'a file with the access keys; by default they are AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
   ],
-  's3-cert-file': ['FILE', 'a certificate of the client, if the server demands one'],
+  's3-credentials': ['aws', 'gets the keys as the tools of AWS do, also from the role of the machine or the pod'],
+  's3-ca-file': ['FILE', 'the CA certificate with which to verify the server; by default AWS_CA_BUNDLE'],
+  's3-cert-file': ['FILE', 'a client certificate, if the server demands one'],
   's3-key-file': ['FILE', 'the private key of that certificate'],
 };
 

@@ -27,9 +27,9 @@ const namesShownMax = 10;
 
 const reasonTexts: Readonly<Record<LeftOutReason, string>> = {
   removed: 'the cluster has removed it',
-  other: 'the cluster has it in another form',
-  files: 'the cluster takes such documents from its own --config-file',
-  limits: 'a restore brings limits only into an empty store, whose samples they do not hide',
+  other: 'the cluster has another version of it',
+  files: 'the cluster takes this setting from its own --config-file',
+  limits: 'a restore brings limits only into an empty node or cluster, whose samples they do not hide',
 };
 
 async function documentsOf(end: SpanOrigin): Promise<ClusterDocument[]> {
@@ -69,14 +69,12 @@ export async function restoreDocuments(
     else {
       await askApi(nodeAt(httpAddress), 'documents', { documents: [{ name: limitsName, text: limits.text }] }, 'admin');
       leftOut.delete(limitsName);
-      ports.print(
-        'Stored the document limits. Its retention hides no sample today; timbala config get limits shows it.\n',
-      );
+      ports.print('Stored the limits. Their retention hides no sample today; timbala config get limits shows them.\n');
     }
   }
   const added = plan.added.filter(({ name }) => unchosen(name) === undefined);
   const documentsCount = added.length > 0 ? await destination.storeDocuments(encodeDocuments(added)) : 0;
-  if (documentsCount > 0) ports.print(`Stored ${count(documentsCount, 'document')} with rules or their settings.\n`);
+  if (documentsCount > 0) ports.print(`Stored ${count(documentsCount, 'setting')} for rules.\n`);
   if (leftOut.size > 0) ports.tell(leftOutText(leftOut, command, origin));
 }
 
@@ -114,8 +112,8 @@ const shellWord = (word: string): string =>
   /^[\w%+,./:=@-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 
 function leftOutText(leftOut: ReadonlyMap<string, string>, command: TransferAction, origin: SpanOrigin): string {
-  const lines = [...leftOut].slice(0, namesShownMax).map(([name, why]) => `Left out the document ${name}: ${why}.`);
-  if (leftOut.size > namesShownMax) lines.push(`Left out ${count(leftOut.size - namesShownMax, 'more document')}.`);
+  const lines = [...leftOut].slice(0, namesShownMax).map(([name, why]) => `Left out the setting ${name}: ${why}.`);
+  if (leftOut.size > namesShownMax) lines.push(`Left out ${count(leftOut.size - namesShownMax, 'more setting')}.`);
   const { url, headers } = nodeAt(command.httpAddress);
   const words = [
     ...(typeof command.origin === 'string' ? [] : objectArguments('from', command.origin.place)),
@@ -143,7 +141,7 @@ export async function restoreNamedDocuments(command: DocumentsAction, ports: Bac
     const has = `It has ${others.join(', ') || 'none'}${saved.length > others.length ? ' and more' : ''}`;
     throw new TimbalaError(
       'DOCUMENT_NOT_FOUND',
-      `${origin.place} has no document ${wanted}; nothing was changed. ${has}`,
+      `${origin.place} has no setting ${wanted}; nothing was changed. ${has}`,
     );
   });
   const documents = [...new Set(chosen)].map(({ name, text }) => ({ name, text }));
@@ -153,7 +151,7 @@ export async function restoreNamedDocuments(command: DocumentsAction, ports: Bac
   const limits = documents.find(({ name }) => name === limitsName);
   if (limits) {
     // Its limits of series and its drops have no preview.
-    print(`The document limits of ${origin.place}:\n${limits.text.trimEnd().replaceAll(/^/gm, '  ')}\n`);
+    print(`The limits of ${origin.place}:\n${limits.text.trimEnd().replaceAll(/^/gm, '  ')}\n`);
     await confirmRetention(node, limits.text, command.isConfirmed, { print, ask });
   }
   await changeDocuments(node, { documents }, print);

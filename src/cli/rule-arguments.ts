@@ -21,7 +21,8 @@ interface ActionSyntax {
 }
 
 const asking = { 'http-addr': httpAddressOption, ...tenantOption };
-const documentNames = 'NAME is global, limits, or rules/TENANT/NAMESPACE/GROUP with each piece percent-encoded.';
+const documentNames =
+  'NAME is limits (series limits, drops and retention by selector), global (the settings of all rules), or\nrules/TENANT/NAMESPACE/GROUP with each piece percent-encoded. A setting that comes from --config-file is changed in that file.';
 
 const actions = {
   'rules check': {
@@ -34,11 +35,11 @@ const actions = {
     words: 'FILE…',
     summary: 'runs unit tests in the format of promtool test rules',
     about: 'Needs no node.',
-    options: { run: ['REGEX', 'only the tests whose name has a match'] },
+    options: { run: ['REGEX', 'runs only the tests whose name matches'] },
   },
   'rules sync': {
     words: 'FILE…',
-    summary: 'makes the rules of a cluster those of these files',
+    summary: 'replaces the rules of a cluster with those in these files',
     about:
       "Each file replaces its namespace, and all of them take effect together. The namespace is the file's key namespace, or\n" +
       'NAMESPACE/NAME of a PrometheusRule, or else the path as it is written here.',
@@ -50,11 +51,11 @@ const actions = {
   },
   'rules backfill': {
     words: 'RULE…',
-    summary: 'gives recording rules of a cluster their history',
-    about: 'Takes those first that others read. It only adds what is missing, and can be repeated.',
+    summary: 'evaluates recording rules for the past, and stores the results',
+    about: 'A rule that others depend on comes first. It only adds what is missing, and can be repeated.',
     options: {
-      start: ['TIME', 'the first time, such as 2024-01-31T13:00:00Z or 2024-01-31 (UTC); required'],
-      end: ['TIME', 'the last time, in the same form; by default five minutes ago'],
+      start: ['TIME', 'start of the time range, such as 2024-01-31T13:00:00Z or 2024-01-31 (UTC); required'],
+      end: ['TIME', 'end of the time range, in the same form; by default five minutes ago'],
       replace: ['', 'deletes the old samples for which the rule has results. Shows how many, and needs --yes to do it'],
       yes: ['', 'confirms --replace'],
       ...asking,
@@ -66,18 +67,23 @@ const actions = {
     about: 'Needs no node.',
     options: { scrape: ['on|off', 'on: also checks scrape_configs, as a node with --scrape=on does'] },
   },
-  'config list': { words: '', summary: 'lists the documents', about: '', options: asking },
-  'config get': { words: 'NAME', summary: 'prints a document', about: documentNames, options: asking },
+  'config list': {
+    words: '',
+    summary: 'lists the stored settings (limits, global and rules), and where each comes from',
+    about: '',
+    options: asking,
+  },
+  'config get': { words: 'NAME', summary: 'prints a stored setting as YAML', about: documentNames, options: asking },
   'config set': {
     words: 'NAME FILE',
-    summary: 'adds or replaces a document',
+    summary: 'adds a stored setting, or replaces all of it',
     about: `${documentNames} FILE may be - for standard input.`,
     options: {
       yes: ['', 'confirms new or shorter entries of retention in limits; otherwise the command asks'],
       ...asking,
     },
   },
-  'config remove': { words: 'NAME', summary: 'removes a document', about: documentNames, options: asking },
+  'config remove': { words: 'NAME', summary: 'removes a stored setting', about: documentNames, options: asking },
 } satisfies Readonly<Record<string, ActionSyntax>>;
 
 export type RuleAction = keyof typeof actions;

@@ -133,7 +133,7 @@ const actions: Readonly<Record<RuleAction, (command: RuleCommand, ports: Ports) 
         `version ${version}${isFromFile ? ', from --config-file' : ''}${place ? ` (${place})` : ''}`,
       ]),
     );
-    print(`${rows.join('\n') || 'There are no documents.'}\n`);
+    print(`${rows.join('\n') || 'There are no stored settings.'}\n`);
   },
   'config get': async (command, { print }) => print((await documentOf(command)).text),
   async 'config set'(command, ports) {
@@ -141,7 +141,7 @@ const actions: Readonly<Record<RuleAction, (command: RuleCommand, ports: Ports) 
     const text = path === '-' ? await textOf(process.stdin) : read(path);
     // The usual cause is a command before the pipe that has failed.
     if (text.trim() === '')
-      throw new TimbalaError('DOCUMENT_INVALID', `${path} is empty; to remove a document, use timbala config remove`);
+      throw new TimbalaError('DOCUMENT_INVALID', `${path} is empty; to remove a setting, use timbala config remove`);
     const node = await tenantNode(command);
     if (name === limitsName) await confirmRetention(node, text, command.options.has('yes'), ports);
     await changeDocuments(node, { documents: [{ name, text }] }, ports.print);

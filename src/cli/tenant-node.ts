@@ -41,7 +41,7 @@ export async function tenantNode({
   const node = { ...plain, headers: { ...plain.headers, [tenantHeader]: tenant } };
   const taken = await tenantsAt(node);
   if ((taken.join() || defaultTenant) === tenant) return node;
-  const has = taken.length === 0 ? 'is bound to no tenant' : `is bound to ${taken.join(', ')}`;
-  const remedy = `Log in as a user that timbala.tenants of the web configuration file binds to ${tenant} or to '*'`;
+  const has = taken.length === 0 ? 'has no tenant' : `has the tenants ${taken.join(', ')}`;
+  const remedy = `Log in as a user that has ${tenant} or '*' in timbala.tenants of the web configuration file`;
   throw new TimbalaError('TENANT_REFUSED', `${node.url}: this user ${has}; nothing was done. ${remedy}`);
 }

@@ -4,7 +4,7 @@ import { isTenantName, tenantNameExpected } from '../model/index.ts';
 import type { CommandOptions, OptionTable } from './command-options.ts';
 
 export const tenantOption: OptionTable = {
-  tenant: ['NAME', 'the tenant; needed only if the user is bound to several. See docs/operating/tenants.md'],
+  tenant: ['NAME', 'the tenant; needed only if the user has several tenants. See docs/operating/tenants.md'],
 };
 
 /** Throws COMMAND_INVALID. */

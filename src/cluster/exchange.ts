@@ -317,5 +317,8 @@ function isSame(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 function setBack(code: ErrorCode, node: NodeName): TimbalaError {
-  return new TimbalaError(code, `the log of ${node} has told of more than it holds: it was set back, or runs twice`);
+  return new TimbalaError(
+    code,
+    `the WAL of ${node} lacks records that it once had: its data directory was set back, or two nodes use copies of it`,
+  );
 }

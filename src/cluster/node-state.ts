@@ -153,7 +153,7 @@ export class NodeState {
     this.#isAbandoned = true;
     this.log.error('store-set-back', {
       reason,
-      remedy: 'start it again: it becomes a new store, and other nodes send it what is missing',
+      remedy: 'start it again: its data directory gets a new id, and other nodes send it what is missing',
     });
     await this.store.abandon(reason);
   }

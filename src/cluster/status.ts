@@ -198,7 +198,9 @@ function underWay(status: Omit<ClusterStatus, 'underWay'>, isReplayed: boolean):
       lines.push(`${name} was the only node: queries need it until other nodes have its samples`);
     if (state === 'joining') lines.push(`${name} joins: it waits until two active nodes have stored that`);
     if (state !== 'leaving') continue;
-    const what = isSelf ? `; ${partitions.held} partitions and ${status.marks.marksCount} dirty marks are left` : '';
+    const what = isSelf
+      ? `; ${partitions.held} partitions and a repair backlog of ${status.marks.marksCount} are left`
+      : '';
     lines.push(`${name} leaves: it sends its samples to the other nodes${what}`);
   }
   for (const { store, waitsFor, isHealed } of losses) {
@@ -206,10 +208,10 @@ function underWay(status: Omit<ClusterStatus, 'underWay'>, isReplayed: boolean):
       lines.push(`the data directory ${store} was lost: new copies are not complete at ${named(waitsFor)}`);
   }
   for (const { name, marksCount } of status.waitingFor) {
-    if (isDead(name)) lines.push(`${marksCount} dirty marks wait for ${name}, which does not respond`);
+    if (isDead(name)) lines.push(`a repair backlog of ${marksCount} waits for ${name}, which does not respond`);
   }
   if (status.marks.dueCount > 0) {
-    lines.push(`${status.marks.dueCount} comparisons are due: nodes compare their copies and send what is missing`);
+    lines.push(`repair backlog of ${status.marks.dueCount}: nodes compare their copies and send what is missing`);
   }
   if (partitions.foreign > 0) {
     lines.push(

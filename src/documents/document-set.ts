@@ -107,7 +107,7 @@ export class DocumentSet {
       bytesOf(some) - bytesOf(some.flatMap(({ name }) => this.get(name) ?? []));
     const freeBytes = allBytesMax - bytesOf(this.all) - growthOf(changed);
     if (growthOf(changed) > 0 && freeBytes < 0)
-      throw refuse(`all documents together would have more than ${allBytesMax / mib} MiB; remove some`);
+      throw refuse(`the rules and limits together would have more than ${allBytesMax / mib} MiB; remove some`);
     for (const [tenant, own] of Map.groupBy(changed, ({ name }) => tenantOfName(name) ?? defaultTenant)) {
       if (tenant === defaultTenant || growthOf(own) <= 0) continue;
       const ownBytes = bytesOf(this.all.filter(({ name }) => tenantOfName(name) === tenant)) + growthOf(own);

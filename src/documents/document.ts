@@ -60,7 +60,7 @@ export function decodeDocuments(bytes: Uint8Array): ClusterDocument[] {
   const reader = new ByteReader(bytes);
   const found = reader.u8();
   if (found !== formatVersion) {
-    const what = `the cluster documents have format version ${found}, and this program reads ${formatVersion}`;
+    const what = `the stored settings have format version ${found}, and this program reads ${formatVersion}`;
     throw new TimbalaError('DOCUMENTS_VERSION', `${what}. Use the release that wrote them, or a later one`);
   }
   const documents: ClusterDocument[] = [];

@@ -111,7 +111,10 @@ export class ScrapeWatch {
     const problems: Problem[] = [];
     const warn = (what: string, remedy: string): number => problems.push({ level: 'warning', what, remedy });
     if (!team.hasClock)
-      warn("This node does not scrape: it hears too few members to know the cluster's time.", 'See the page Cluster.');
+      warn(
+        "This node does not scrape: it reaches too few members to know the cluster's time.",
+        'See the page Cluster.',
+      );
     for (const failure of outbox.failures)
       warn(`Scraped samples wait for storage: ${failure}.`, 'Remove the cause. The node tries again by itself.');
     for (const pool of this.#state.pools.values()) problems.push(...this.problemsOf(pool));

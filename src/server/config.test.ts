@@ -122,7 +122,7 @@ test('an error of an option has its name, its text and a remedy', () => {
     ['evaluation-interval', '0s', /expected a time above zero/],
     ['evaluation-interval', '15', /expected a time above zero/],
     ['replica-labels', 'replica=a', /"replica=a": expected names of labels/],
-    ['replica-labels', 'replica, instance', /instance cannot tell servers apart/],
+    ['replica-labels', 'replica, instance', /instance cannot tell replicas of Prometheus apart/],
     ['log-level', 'loud', /expected debug, info, warn or error/],
     ['gossip-bind-addr', 'a:65535', /expected a port from 1 to 65534/],
     ['gossip-advertise-addr', 'a:0', /expected a port from 1 to 65534/],

@@ -118,7 +118,7 @@ function planLanes(
     const fitting = 2 ** Math.max(0, Math.floor(Math.log2(headBytes / laneBytesMin)));
     throw new TimbalaError(
       'OPTION_INVALID',
-      `--lanes=${lanesCount}: this node has memory for ${fitting}; set fewer, or more --memory`,
+      `--lanes=${lanesCount}: this node has memory for ${fitting} head shards; set fewer, or raise --memory`,
     );
   }
   const laneThreadsCount = Math.min(threadsCount, lanesCount);

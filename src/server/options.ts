@@ -135,7 +135,7 @@ function parseRetention(text: string, context: z.RefinementCtx): RetentionOption
     sizeBytes ??= size;
   }
   if (timeMs !== undefined && timeMs < 2 * hourMs) {
-    return refuse('the time must be at least 2h, the width of the smallest part');
+    return refuse('the time must be at least 2h, which is what the smallest data file covers');
   }
   if (sizeBytes !== undefined && sizeBytes < gib) return refuse('the size must be at least 1GB');
   return { timeMs: timeMs ?? retentionTimeDefaultMs, sizeBytes, namesTime: timeMs !== undefined };
@@ -218,7 +218,9 @@ function parseReplicaLabels(text: string, context: z.RefinementCtx): string[] {
         `${JSON.stringify(name)}: expected names of labels such as prometheus_replica, several with commas`,
       );
     } else if (identifyingLabels.includes(name) || reservedLabels.includes(name)) {
-      context.addIssue(`${name} cannot tell servers apart; name an external label such as prometheus_replica`);
+      context.addIssue(
+        `${name} cannot tell replicas of Prometheus apart; name an external label such as prometheus_replica`,
+      );
     }
   }
   return names;
@@ -305,7 +307,7 @@ export const options = {
     schema: optionalPath,
     placeholder: 'FILE',
     defaultText: '',
-    help: 'a prometheus.yml with jobs, rules and Alertmanagers; its section timbala has backups, bucket, limits and retention by selector',
+    help: 'a prometheus.yml with scrape jobs, rules and Alertmanagers. Its section timbala sets limits, retention by selector, backups and the bucket',
   },
   scrape: {
     group: 'usual',
@@ -319,7 +321,7 @@ export const options = {
     schema: z.string().transform(parseOriginPattern),
     placeholder: 'REGEX',
     defaultText: '.*',
-    help: 'origins whose web pages may read, such as https?://(a|b)\\.example; an origin that it names may also write and delete',
+    help: 'origins whose web pages may read, such as https?://(a|b)\\.example. If the expression does not match every host, they may also write and delete',
   },
   'http-host-names': {
     group: 'http',
@@ -354,7 +356,7 @@ export const options = {
     schema: word.transform(parsePeers),
     placeholder: 'HOST[:PORT],…',
     defaultText: '',
-    help: `gossip addresses of the nodes of the cluster, this one may be among them; the default port is ${gossipPortDefault}`,
+    help: `forms or joins a cluster with the nodes at these gossip addresses, which may include this node; the default port is ${gossipPortDefault}`,
   },
   zone: {
     group: 'cluster',
@@ -396,7 +398,7 @@ export const options = {
     schema: word.pipe(z.enum(translationStrategies, `expected ${translationStrategies.join(', ')}`)),
     placeholder: 'NAME',
     defaultText: usualOtlpSettings.translationStrategy,
-    help: "how names of OTLP become names of Prometheus, as in the section otlp of Prometheus's configuration",
+    help: "how OTLP names are translated to Prometheus names, as in the section otlp of Prometheus's configuration",
   },
   'otlp-promote-resource-attributes': {
     group: 'otlp',
@@ -438,14 +440,14 @@ export const options = {
     schema: word.transform(parseInterval),
     placeholder: 'TIME',
     defaultText: '1m',
-    help: 'step of subqueries that have none, such as max_over_time(x[1h:]); use the evaluation_interval of your Prometheus',
+    help: 'default step of subqueries, as in max_over_time(x[1h:]); use the evaluation_interval of your Prometheus',
   },
   'replica-labels': {
     group: 'queries',
     schema: z.string().transform(parseReplicaLabels),
     placeholder: 'NAME,…',
     defaultText: '',
-    help: 'labels beside __replica__ that tell apart servers with the same targets, such as prometheus_replica; queries unite them',
+    help: 'labels besides __replica__ that tell the replicas of an HA pair apart, such as prometheus_replica; queries deduplicate them',
   },
   memory: {
     group: 'process',
@@ -459,14 +461,14 @@ export const options = {
     schema: word.transform(parseProcessors),
     placeholder: 'NUMBER',
     defaultText: '',
-    help: 'processors for which the node plans its threads; by default the limit of its container, or those of the machine',
+    help: 'number of processors that the node may use; by default the limit of its container, or those of the machine',
   },
   lanes: {
     group: 'process',
     schema: word.transform(parseLanes),
     placeholder: 'NUMBER',
     defaultText: '',
-    help: 'lanes of the head, each for up to 2 GiB of recent samples; by default as many as it needs; 1 before a return to release 0.2.0',
+    help: 'number of head shards, each for up to 2 GiB of recent samples in memory; by default as many as the node needs',
   },
   retention: {
     group: 'usual',

@@ -69,5 +69,5 @@ export function containsWindow(outer: Window, inner: { readonly startMs: number;
 export function levelOfWindow({ startMs, endMs }: Omit<Window, 'level'>): number {
   const level = windowWidthsMs.indexOf(endMs - startMs);
   if (level >= 0 && startMs % (endMs - startMs) === 0) return level;
-  throw new TimbalaError('PIECE_INVALID', `the time from ${startMs} to ${endMs} is no window of parts`);
+  throw new TimbalaError('PIECE_INVALID', `the time from ${startMs} to ${endMs} is not a window of data files`);
 }

@@ -15,7 +15,7 @@ async function takeOf(site: BucketSite, ...indexes: number[]): Promise<() => voi
 
 async function healed(site: BucketSite): Promise<void> {
   await site.until('all parts can be read', async () =>
-    /knows of no part/.test(await site.must('lost', 'list', site.at)),
+    /knows of no data file/.test(await site.must('lost', 'list', site.at)),
   );
   await site.assertWell();
 }

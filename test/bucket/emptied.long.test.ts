@@ -91,7 +91,7 @@ test('the steps of the manual bring back an emptied bucket, while writes go on',
 
   assert.match(await run(command('timbala lost list')), /objects missing/);
   assert.match(await run(command('timbala restore --from=s3://backups/')), /Stored/);
-  assert.match(await run(command('timbala lost give-up')), /knows of no part/);
+  assert.match(await run(command('timbala lost give-up')), /knows of no data file/);
   await timbala(compare, 0, environment);
   await moveAll(cluster);
   const { sentCount, refusals } = await stopSender();

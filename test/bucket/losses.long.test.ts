@@ -121,7 +121,7 @@ for (const [what, timeMs] of [
     await lose();
     assert.match(await site.must('lost', 'list', site.at), /^NODE .*\nthe node .* objects missing\nThe first/);
     assert.match(await site.fails('lost', 'give-up', site.at), /nothing was given up; add --yes/);
-    assert.match(await site.must('lost', 'give-up', '--yes', site.at), /Gave up 1 part\./);
+    assert.match(await site.must('lost', 'give-up', '--yes', site.at), /Gave up 1 data file\./);
     site.samples = saved;
     await site.assertWell();
   });
@@ -143,7 +143,7 @@ test('while the bucket is away, no command counts on it, and nothing changes', a
   const site = await BucketSite.filled(t);
   site.bucket.isAway = true;
   assert.match(await site.fails('compare', site.backups, site.address), /COMPARE_INCOMPLETE.*503/);
-  assert.match(await site.must('lost', 'list', site.at), /bucket away/);
+  assert.match(await site.must('lost', 'list', site.at), /bucket unreachable/);
   assert.match(await site.fails('lost', 'give-up', '--yes', site.at), /BUCKET_UNAVAILABLE.*nothing was given up/);
   site.bucket.isAway = false;
   await site.must('compare', site.backups, site.address);

@@ -64,10 +64,7 @@ test('a node that is killed while parts move keeps its answers, and release 0.2.
   await until(async () => (await bucketStatusOf(node.url))?.leavingBytes === 0, 'all parts have moved');
   assert.deepEqual(await ask(node), expected);
   assert.match(await (await fetch(`${node.url}/metrics`)).text(), /^timbala_bucket_parts 1[01]$/m);
-  assert.match(
-    await timbala(['bucket', 'list', `--http-addr=${node.url}`]),
-    /^STORE .*\n[\da-f]{32} .* this node .*\n$/,
-  );
+  assert.match(await timbala(['bucket', 'list', `--http-addr=${node.url}`]), /^ID .*\n[\da-f]{32} .* this node .*\n$/);
 
   await node.kill();
   const older = await ServerProcess.spawn(await timbalaLaunch({ directory }, release('0.2.0')));

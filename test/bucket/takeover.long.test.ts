@@ -55,7 +55,7 @@ test('after deletes, a correction, damage and a bucket that was away; what it ne
     async () => (await counted(site, replaced, 'pieces_stored')) > piecesCount,
   );
   await site.until('all parts can be read', async () =>
-    /knows of no part/.test(await site.must('lost', 'list', site.at)),
+    /knows of no data file/.test(await site.must('lost', 'list', site.at)),
   );
   assert.equal(await site.warnersCount(), 0);
 });

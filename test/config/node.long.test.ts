@@ -64,7 +64,7 @@ test('in a cluster, a revert at one member ends the limits for all, and needs no
   assert.equal(await reload(cluster.at(0)), '200');
   await until(haveEntries(0), 'the entry has ended');
   assert.equal(await reload(cluster.at(1)), '200');
-  assert.equal(await run('config list', cluster.at(1)), 'There are no documents.\n');
+  assert.equal(await run('config list', cluster.at(1)), 'There are no stored settings.\n');
 });
 
 test('a refused file changes nothing, and the check, the reload and the start name the same mistake', async (t) => {

@@ -31,10 +31,10 @@ test("an empty store gets limits that hide nothing, also in a second run, and no
   const { restore } = await saved(t, 3, 1);
   const node = await start(t);
   const part = await run(`${restore} --start=${Math.floor(Date.now() / 1000) - 2 * 86_400}`, node);
-  assert.match(part, /Left out the document limits: a restore with selectors or times/);
-  assert.equal(await run('config list', node), 'There are no documents.\n');
-  assert.match(await run(restore, node), /Stored the document limits[^]*Stored 2 documents[^\n]*\n$/);
-  assert.doesNotMatch(await run(restore, node), /document/);
+  assert.match(part, /Left out the setting limits: a restore with selectors or times/);
+  assert.equal(await run('config list', node), 'There are no stored settings.\n');
+  assert.match(await run(restore, node), /Stored the limits[^]*Stored 2 settings[^\n]*\n$/);
+  assert.doesNotMatch(await run(restore, node), /setting|limits/);
   assert.doesNotMatch(await run('config list', node), /config-file/);
   assert.equal(await run('config remove limits', node), 'removed  limits\n');
 });
@@ -44,7 +44,7 @@ test('a store with samples of its own gets limits only when asked, after a previ
   const node = await start(t);
   await writeAged(node, 'sales', 100, 0);
   const output = await run(restore, node);
-  assert.match(output, /Left out the document limits: the cluster has samples of its own/);
+  assert.match(output, /Left out the setting limits: the cluster has samples of its own/);
   assert.match(await run(offered(output)), /keep: 30d[^]*hides the samples of 1 series[^]*sales[^]*add --yes/);
   assert.deepEqual([await hasLimits(node), await countOf(node, 'sales')], [false, 2]);
   assert.match(await run(`${offered(output)} --yes`), /added {2}limits/);
@@ -73,7 +73,10 @@ test('groups that the cluster has removed or changed are named, and come back wh
   await run('config remove rules/default/team.yml/a', node);
   await run(`config set rules/default/team.yml/b ${scratch.write('b.yml', { name: 'b', interval: '5m' })}`, node);
   const output = await run(restore, node);
-  assert.match(output, /team\.yml\/a: the cluster has removed it.\n.*team\.yml\/b: the cluster has it in another form/);
+  assert.match(
+    output,
+    /team\.yml\/a: the cluster has removed it.\n.*team\.yml\/b: the cluster has another version of it/,
+  );
   assert.equal(await run(`${offered(output)} --print`), '# rules/default/team.yml/a\nname: a\nrules: []\n');
   assert.match(await run(`${restore} --document=rules/`, node), /^added .*\/a\nchanged .*\/b\n$/);
   assert.match(await run(`${restore} --document=limit`, node), /DOCUMENT_NOT_FOUND.*It has limits, rules/);
@@ -92,7 +95,7 @@ test("a node with files of its own keeps to them, and a tenant's restore brings 
   const node = await start(t);
   assert.match(
     await run(`${restore} --tenant=default`, node),
-    /Stored 2 documents[^]*limits: it applies to all tenants/,
+    /Stored 2 settings[^]*limits: it applies to all tenants/,
   );
   assert.equal(await hasLimits(node), false);
 });

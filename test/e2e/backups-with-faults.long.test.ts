@@ -66,7 +66,7 @@ test('while a member is away, a run writes no finished day', async () => {
 });
 
 test('while a member is away, a restore names it and stops', async () => {
-  assert.match(await restore(1), new RegExp(`RESTORE_MEMBER_AWAY: .* does not hear ${nodeAt(2).gossipAddress}`));
+  assert.match(await restore(1), new RegExp(`RESTORE_MEMBER_AWAY: .* can't reach ${nodeAt(2).gossipAddress}`));
 });
 
 test('while two members are away, a backup fails, or says that it is partial', async () => {

@@ -99,7 +99,7 @@ test('a query returns what is not damaged, and names the damaged part each time'
       const { count, labels, warnings } = await query(world);
       assert.ok(count >= 3 && count < 6, `${what}: ${count} samples`);
       assert.equal(labels, 3, what);
-      assert.match(warnings, /^part 1 is damaged; samples from 2026-03-05T.* may be missing \(.*parts\/1/, what);
+      assert.match(warnings, /^data file 1 is damaged; samples from 2026-03-05T.* may be missing \(.*parts\/1/, what);
     }
     await clock.runUntil(world.storage.close());
   }

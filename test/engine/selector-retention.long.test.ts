@@ -70,7 +70,7 @@ test('the shortest entry hides at once, in parts and in the head, and all comes 
     rejections.map(({ reason, samplesCount }) => [reason, samplesCount]),
     [['OUT_OF_BOUNDS_OLD', 2]],
   );
-  assert.match(rejections[0]?.text ?? '', /series="0".*past the retention that the document limits sets/);
+  assert.match(rejections[0]?.text ?? '', /series="0".*past the retention that the limits set/);
 
   await store.restart();
   assert.deepEqual(await countsOf(store.world), [1, 6, 2], 'before the node has read its document');

@@ -52,6 +52,6 @@ test('samples of a damaged part are read from other nodes', async () => {
 test('a stream that finds damage is cut off, and complete when it is requested again', async () => {
   damage(cluster.at(2));
   const read = (): Promise<string[]> => streamedSeries(cluster.at(2).url, 'rot', atMs, atMs);
-  await assert.rejects(read(), /READ_INCOMPLETE: part \d+ is damaged/);
+  await assert.rejects(read(), /READ_INCOMPLETE: data file \d+ is damaged/);
   assert.equal((await read()).length, seriesCount);
 });

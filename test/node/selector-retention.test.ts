@@ -47,7 +47,7 @@ test('the command shows what it hides and asks, late samples are refused, and th
   assert.ok(Math.abs((entry?.undoUntilMs ?? 0) - (nowMs + dayMs)) < hourMs);
   assert.doesNotMatch(JSON.stringify((await data<{ problems: [] }>(url, 'status/node', {})).problems), /retention/i);
 
-  assert.match(await skippedAt({ url, log }), /^OUT_OF_BOUNDS_OLD .*past the retention that the document limits sets/);
+  assert.match(await skippedAt({ url, log }), /^OUT_OF_BOUNDS_OLD .*past the retention that the limits set/);
   const long = await setLimits(url, 'retention: [{keep: 11y}]');
   assert.deepEqual(
     [long.status, /--retention keeps nothing for more than 3650 days/.test(await long.text())],

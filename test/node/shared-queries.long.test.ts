@@ -98,7 +98,7 @@ test('warnings include what only the other worker could not read', async () => {
       // The worker that got the query evaluates the second half of the steps, which have no samples.
       const { status, warnings = [] } = await askSince(url, endMs - rangeMs, endMs + 2 * rangeMs);
       assert.equal(status, 'success');
-      assert.match(warnings.join(), /part \d+ is damaged/, `question ${question}`);
+      assert.match(warnings.join(), /data file \d+ is damaged/, `question ${question}`);
       await sleep(50);
     }
   } finally {

@@ -27,7 +27,7 @@ test('a group that is not UTF-8 is refused, and one with a byte-order mark is ta
   const wish = JSON.stringify({ documents: [{ name: 'rules/default/shop/sales', text: group }] });
   assert.match(await post('/config/v1/rules/shop', Buffer.from(group, 'latin1')), /^400 .*not valid UTF-8/);
   assert.match(await post('/api/v1/documents', Buffer.from(wish, 'latin1')), /^400 .*not valid UTF-8/);
-  assert.equal(await run('config list', node), 'There are no documents.\n');
+  assert.equal(await run('config list', node), 'There are no stored settings.\n');
   assert.match(await post('/api/v1/documents', Buffer.from(`\ufeff${wish}`)), /^200 /);
   assert.match(await run('config get rules/default/shop/sales', node), /Köln/);
 });

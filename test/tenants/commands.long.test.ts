@@ -46,8 +46,8 @@ test('commands act for one tenant, and release 0.2.0 refuses a directory with te
   await timbala(['import', other], 0, addressOf(first, 'search'));
   assert.match(await timbala(['rules', 'sync', rules], 0, addressOf(first, 'search')), /added {2}rules\/search\//);
   const refusals: [string[], CallerName, RegExp][] = [
-    [['import', other, '--tenant=shop'], 'operator', /TENANT_REFUSED: .* is bound to no tenant; nothing was done/],
-    [['import', other, '--tenant=shop'], 'search', /TENANT_REFUSED: .* is bound to search/],
+    [['import', other, '--tenant=shop'], 'operator', /TENANT_REFUSED: .* has no tenant; nothing was done/],
+    [['import', other, '--tenant=shop'], 'search', /TENANT_REFUSED: .* has the tenants search/],
     [['import', other], 'both', /TENANT_NEEDED/],
     [['rules', 'sync', rules], 'root', /--tenant is missing/],
     [['export', '--format=jsonl', '--tenant=a b'], 'root', /expected 1 to 64 letters/],

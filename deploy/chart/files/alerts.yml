@@ -78,7 +78,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The configuration of {{ $labels.instance }} has lost its backups, its bucket or its Alertmanagers.
+          summary: The configuration of {{ $labels.instance }} no longer has its backups, its bucket or its Alertmanagers.
           runbook_url: docs/operating/alerts.md#timbalaconfigsectionended
 
   - name: timbala-storage
@@ -111,7 +111,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} does not write recent samples to parts.'
+          summary: '{{ $labels.instance }} does not write recent samples to data files.'
           runbook_url: docs/operating/alerts.md#timbalaflushesfail
 
       - alert: TimbalaPartDamaged
@@ -119,7 +119,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} has found a damaged part.'
+          summary: '{{ $labels.instance }} has found a damaged data file.'
           runbook_url: docs/operating/alerts.md#timbalapartdamaged
 
   - name: timbala-requests
@@ -180,7 +180,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A query has ended a query worker of {{ $labels.instance }}.
+          summary: A query has crashed a query worker of {{ $labels.instance }}.
           runbook_url: docs/operating/alerts.md#timbalaqueryworkerdied
 
       - alert: TimbalaFlood
@@ -189,7 +189,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} sees a metric whose series multiply.'
+          summary: '{{ $labels.instance }} sees a cardinality spike: the series of a metric multiply.'
           runbook_url: docs/operating/alerts.md#timbalaflood
 
       - alert: TimbalaSeriesLimitNear
@@ -222,7 +222,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The failure of one more node would disturb cluster {{ $labels.cluster_id }}.
+          summary: The failure of one more node would affect writes or queries of cluster {{ $labels.cluster_id }}.
           runbook_url: docs/operating/alerts.md#timbalanonodetospare
 
       - alert: TimbalaAnswersIncomplete
@@ -253,7 +253,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} makes no progress with comparing its copies.'
+          summary: '{{ $labels.instance }} makes no progress with its repair backlog.'
           runbook_url: docs/operating/alerts.md#timbalarepairstalled
 
       - alert: TimbalaPeerUnreachable
@@ -333,7 +333,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} knows no backup from the last two intervals.'
+          summary: '{{ $labels.instance }} has no complete backup from the last two backup intervals.'
           runbook_url: docs/operating/alerts.md#timbalabackuptooold
 
       - alert: TimbalaBackupsFail
@@ -350,7 +350,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Backups of {{ $labels.instance }} succeed, but samples are missing or old backups stay.
+          summary: Backups of {{ $labels.instance }} succeed, but samples are missing or old backups are not pruned.
           runbook_url: docs/operating/alerts.md#timbalabackupproblem
 
       - alert: TimbalaBucketAway
@@ -377,7 +377,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} cannot move parts to its bucket, or remove objects.'
+          summary: '{{ $labels.instance }} cannot move data files to its bucket, or remove objects.'
           runbook_url: docs/operating/alerts.md#timbalabucketworkfails
 
       - alert: TimbalaScrapesLost

@@ -101,7 +101,7 @@ export class Mender {
     const offers = await this.#host.askForOffers();
     const senders = withWindows(offers.senders, (offered) => overlap(offered, window));
     if (wanted.length === 0 || senders.every(({ windows }) => windows.length === 0))
-      throw new Error(offers.failure ?? 'no member has parts in this window');
+      throw new Error(offers.failure ?? 'no member has data files in this window');
     const round = new Round(this.#context, this.#host, senders, wanted);
     if (!(await round.run('all'))) throw new Error('the owners have changed');
     // A member that has answered may have no parts in this window. Then only one that has not answered can have more.

@@ -56,7 +56,7 @@ export class PieceSender {
   /** Without a trusted clock it would send what is past retention. */
   #demandReady(): void {
     const { isReady, name, clocks } = this.#context.state;
-    if (!isReady || !clocks.hasHeard) throw new TimbalaError('PEER_REPLAYING', `${name} is replaying its log`);
+    if (!isReady || !clocks.hasHeard) throw new TimbalaError('PEER_REPLAYING', `${name} is replaying its WAL`);
   }
 
   async #piece(from: NodeName, request: PieceRequest): Promise<readonly number[] | undefined> {
@@ -95,7 +95,7 @@ export class PieceSender {
   #job(key: string): Job {
     const { state, timing } = this.#context;
     const job = this.#jobs.get(key);
-    if (!job) throw new TimbalaError('PIECE_RELEASED', `${state.name} no longer has this piece; ask for another`);
+    if (!job) throw new TimbalaError('PIECE_RELEASED', `${state.name} no longer has these data files; ask for another`);
     job.expiry?.cancel();
     job.expiry = state.clock.setTimer(idleShare * timing.copyDeadlineMs, () => void this.#end(key));
     return job;

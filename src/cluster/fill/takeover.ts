@@ -103,7 +103,7 @@ export class Takeover {
     if (differing.size > 0) {
       await this.#fill(window, [...differing], senders);
       if (!state.decisions.mayTakeOver(await this.#store.addsSamples(Uint32Array.from(differing))))
-        return 'its parts have samples that no member has';
+        return 'its data files have samples that no member has';
     }
     await this.#store.commit();
     // This takes cells. The number of a partition is that of its cell in the first window.

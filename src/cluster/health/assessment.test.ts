@@ -73,7 +73,7 @@ test('the tolerance names what stands against a further failure', () => {
     [look(3, { a: { mayHoldAlone: true } }), 'limited', /^Any one node but a may fail: it has samples/],
     [look(3, { b: { report: fullDisk } }), 'limited', /writes would have to wait: the disk of b is full/],
     [look(4, { b: { report: fullDisk } }), 'full', /^Any one node may fail\.$/],
-    [look(6, { a: { zone: 'x' }, b: { zone: 'y' } }), 'full', /A whole zone may be away, too/],
+    [look(6, { a: { zone: 'x' }, b: { zone: 'y' } }), 'full', /A whole zone may be down, too/],
   ];
   for (const [{ tolerance }, level, text] of cases) {
     assert.match(tolerance.text, text);
@@ -165,7 +165,7 @@ test('while pieces fill a node, they and not the marks give the progress and the
     events.map(({ what, progress, leftMs }) => [what, progress, leftMs]),
     [
       ['c lost its data directory, or was set back to a copy.', 0.25, 7_200_000],
-      ['c is being filled with older samples, the newest first.', 0.25, 7_200_000],
+      ['c gets its copies of older samples, the newest first.', 0.25, 7_200_000],
     ],
   );
   assert.match(tolerance.text, /c is being rebuilt, about 2 h left/);
@@ -188,6 +188,6 @@ test('removal is advised only for the one member that is missing, and only if it
   assert.match(advice(3, { b: down }).join(), /add another node, and then remove it/);
   assert.deepEqual(advice(4, { b: down, c: down }), []);
   const [blocked] = look(4, { b: { ...down, seemsUp: true } }).events;
-  assert.match(`${blocked?.what} ${blocked?.remedy}`, /is silent.*through the firewall/);
+  assert.match(`${blocked?.what} ${blocked?.remedy}`, /Nothing answers at its address.*through the firewall/);
   assert.equal(blocked?.advisesRemoval, undefined);
 });

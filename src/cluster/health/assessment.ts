@@ -200,7 +200,7 @@ class Situation {
   #zonesText(): string {
     const zones = new Set(this.#actives.map(({ zone }) => zone));
     if (zones.size < zonesMin || zones.size === this.#actives.length) return '';
-    return ' A whole zone may be away, too: writes go on, and queries warn that samples may be missing.';
+    return ' A whole zone may be down, too: writes go on, and queries warn that samples may be missing.';
   }
 
   events(): ClusterEvent[] {
@@ -354,7 +354,7 @@ function keyEvent({ name, address }: MemberHealth): ClusterEvent {
     level: 'warning',
     node: name,
     what: `${name} responds, but not to gossip. ${causeText({ kind: 'key' })}`,
-    risk: 'Alerts take it for dead, and it may not accept the log-ins of other nodes.',
+    risk: 'Alerts report it as dead, and it may not accept the log-ins of other nodes.',
     remedy: remedyText({ kind: 'key' }, address),
   };
 }
@@ -369,11 +369,11 @@ function fillEvent(member: MemberHealth): ClusterEvent[] {
   const done = windowsCount > 0 ? ` It has ${windowsDoneCount} of ${windowsCount} windows.` : '';
   const event = {
     node,
-    what: `${node} is being filled with older samples, the newest first.`,
+    what: `${node} gets its copies of older samples, the newest first.`,
     ...progressOfFills([fill]),
   };
   if (trouble === undefined)
-    return [{ ...event, level: 'info', doing: `The other nodes send it finished parts.${done}` }];
+    return [{ ...event, level: 'info', doing: `The other nodes send it finished data files.${done}` }];
   return [
     {
       ...event,
@@ -392,7 +392,7 @@ export function fillLines(members: readonly MemberHealth[]): string[] {
     const { progress = 0, leftMs } = progressOfFills([fill]);
     const done = `${fill.windowsDoneCount} of ${fill.windowsCount} windows, ${Math.floor(100 * progress)} %`;
     const trouble = fill.trouble === undefined ? '' : `; the last attempt has failed: ${fill.trouble}`;
-    return `${member.name} is being filled with older samples: ${done}${leftText(leftMs)}${trouble}`;
+    return `${member.name} gets its copies of older samples: ${done}${leftText(leftMs)}${trouble}`;
   });
 }
 

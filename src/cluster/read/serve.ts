@@ -95,7 +95,10 @@ export class ReadServer {
     }));
     exchange.answer(earlyReadQuestion, async ({ from, body: { assumed, read }, work, span }) => {
       if (own.hasMarks(assumed)) return { body: await this.#open(from, read, work, span) };
-      throw new TimbalaError('PEER_MARKS_CHANGED', 'the dirty marks have changed since the plan; ask for them again');
+      throw new TimbalaError(
+        'PEER_MARKS_CHANGED',
+        'the repair backlog has changed since the query was planned; ask again',
+      );
     });
     exchange.answer(readMoreQuestion, async ({ from, body }) => ({ body: await this.#more(from, body) }));
     exchange.answer(readEndQuestion, async ({ from, body }) => {

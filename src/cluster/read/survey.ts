@@ -166,7 +166,9 @@ export class Surveyor {
     return members.flatMap(({ name, alone }) => {
       const reason = unheard.get(name);
       if (reason === undefined) return [];
-      return [`not heard: ${name} (${alone > 0 ? 'may alone hold samples; ' : ''}${reason}); samples may be missing`];
+      return [
+        `no answer from ${name} (${alone > 0 ? 'may have the only copy of some samples; ' : ''}${reason}); samples may be missing`,
+      ];
     });
   }
 
@@ -190,7 +192,7 @@ export class Surveyor {
 
   #ownMarks(fromMs: number, toMs: number): HeardNode {
     const { marks, isReady, dropsCount, name } = this.#state;
-    if (!isReady) throw new TimbalaError('PEER_REPLAYING', `${name} is replaying its log`);
+    if (!isReady) throw new TimbalaError('PEER_REPLAYING', `${name} is replaying its WAL`);
     return { marks: byWindow(marks.told(fromMs, toMs)), dropsCount };
   }
 
@@ -223,7 +225,7 @@ export class Surveyor {
       ? await this.#ask(name, countedMarksQuestion, request, deadlineMs, span)
       : { marks: await this.#ask(name, marksQuestion, request, deadlineMs, span), emptiedCount: undefined };
     const { isReplaying, dropsCount, epoch, unchanged, layers } = marks;
-    if (isReplaying) throw new TimbalaError('PEER_REPLAYING', `${name} is replaying its log`);
+    if (isReplaying) throw new TimbalaError('PEER_REPLAYING', `${name} is replaying its WAL`);
     const byStart = byWindow(known);
     const kept = unchanged.map((windowStartMs) => byStart.get(windowStartMs)).filter((layer) => layer !== undefined);
     if (kept.length < unchanged.length) throw new TimbalaError('PEER_FAILED', `${name} sent an unexpected answer`);

@@ -55,7 +55,7 @@ export class RepairAnswerer {
 
   #demandReady(): void {
     const { isReady, name } = this.#state;
-    if (!isReady) throw new TimbalaError('PEER_REPLAYING', `${name} is replaying its log`);
+    if (!isReady) throw new TimbalaError('PEER_REPLAYING', `${name} is replaying its WAL`);
   }
 
   /** Equality proves it in both directions: the asking node has everything that this one has. */

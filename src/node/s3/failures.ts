@@ -93,7 +93,7 @@ export function listFailure(failure: BucketFailure, { bucket, prefix, repeatsBuc
   if (failure.code !== 'OBJECT_NOT_FOUND')
     return repeatsBucket ? { ...failure, remedy: `${failure.remedy}. Also, ${remedy}` } : failure;
   // A server says NoSuchKey only if it has taken the request for that of an object.
-  const moved = `. If a node has moved parts with this endpoint, they are in s3://${bucket}/${bucket}/${prefix}`;
+  const moved = `. If a node has moved data files with this endpoint, they are in s3://${bucket}/${bucket}/${prefix}`;
   return { ...failure, code: 'OBJECTS_INVALID', remedy: repeatsBucket ? remedy + moved : remedy };
 }
 

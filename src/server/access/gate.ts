@@ -215,7 +215,7 @@ function logInNeeded(request: HttpRequest, logInPath: string): HttpAnswer {
   const isWrong = request.header('authorization') !== undefined;
   const what = isWrong
     ? 'LOG_IN_REFUSED: the name, the password or the token is wrong; a proxy may have sent its own Authorization header'
-    : 'LOG_IN_NEEDED: nobody is let in without a name and a password, or a token';
+    : 'LOG_IN_NEEDED: log in with a name and a password, or with a token';
   const answer = errorAnswer(new ApiError('unauthorized', what));
   // With this header, browsers open their own password dialog, even for requests of scripts.
   const challenge =

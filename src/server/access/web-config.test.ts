@@ -119,7 +119,7 @@ test('an empty value is a mistake if it would let more people in', () => {
     [`${bob}timbala: EMPTY`, /every user would be admin/],
     [`${bob}timbala:\n  roles: EMPTY`, /line 4: timbala\.roles: is empty, so every user would be admin/],
     [`${bob}timbala:\n  roles:\n    bob: EMPTY`, /line 5: timbala\.roles\.bob: expected a list of at least one role/],
-    [`${bob}timbala:\n  roles: {bob: [read]}\n  tenants: EMPTY`, /line 5: .*no user would be bound/],
+    [`${bob}timbala:\n  roles: {bob: [read]}\n  tenants: EMPTY`, /line 5: .*no user would be limited to its tenants/],
     [`${bob}timbala:\n  roles: {bob: [read]}\n  tenants:\n    bob: EMPTY`, /line 6: .*at least one tenant/],
     [
       `timbala:\n  tokens:\n  - name: a\n    sha256: ${'0'.repeat(64)}\n    roles: [read]\n    tenants: EMPTY`,

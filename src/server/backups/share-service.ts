@@ -183,7 +183,7 @@ export class ShareService {
   async #total(extent: PieceExtent, of: keyof SpanTotals): Promise<Digest> {
     const [part] = await this.#unreadableIn(extent);
     if (!part) return this.#worker.peer().call('total', { extent, of });
-    const what = `part ${part.id} can't be read (${part.reason}); run the command again`;
+    const what = `data file ${part.id} can't be read (${part.reason}); run the command again`;
     throw new TimbalaError(part.cause === 'damaged' ? 'PART_CORRUPT' : 'BUCKET_UNAVAILABLE', what);
   }
 

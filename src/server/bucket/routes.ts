@@ -35,8 +35,8 @@ export function bucketRoutes({ compactor, clusterStatus }: BucketRouteDependenci
     return successAnswer(await compactor.call('giveUpStore', { store, members: await memberStores() }));
   };
   return [
-    route('admin', 'POST /api/v1/admin/bucket/stores', 'The stores that have objects in the bucket', list),
-    route('admin', 'POST /api/v1/admin/bucket/remove', 'Removes the objects of a lost store', remove, {
+    route('admin', 'POST /api/v1/admin/bucket/stores', 'The data directories that have objects in the bucket', list),
+    route('admin', 'POST /api/v1/admin/bucket/remove', 'Removes the objects of a lost data directory', remove, {
       parameters: 'store',
     }),
   ];

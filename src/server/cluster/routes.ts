@@ -19,18 +19,21 @@ export function clusterRoutes({ cluster, mayStop }: ClusterRouteDependencies): N
   const change = 'POST /api/v1/admin/cluster';
   return [
     route('read', 'GET /api/v1/status/cluster', 'The cluster as this node sees it', status),
-    route(
-      'public',
-      'GET HEAD /-/may-stop',
-      'Tells whether the cluster can do without this node now',
-      mayStopHandler(mayStop),
-      { ...plainAnswer, tenancy: 'none' },
-    ),
+    route('public', 'GET HEAD /-/may-stop', 'Tells whether it is safe to stop this node now', mayStopHandler(mayStop), {
+      ...plainAnswer,
+      tenancy: 'none',
+    }),
     route('admin', `${change}/decommission`, 'This node leaves the cluster', decommissionHandler(cluster), {
       parameters: 'force',
       ...noAnswer,
     }),
-    route('admin', `${change}/recommission`, 'This node takes back its leave', recommissionHandler(cluster), noAnswer),
+    route(
+      'admin',
+      `${change}/recommission`,
+      'Cancels the decommission of this node',
+      recommissionHandler(cluster),
+      noAnswer,
+    ),
     route('admin', `${change}/remove`, 'Removes a node that will never return', removeHandler(cluster), {
       parameters: 'node',
       ...noAnswer,

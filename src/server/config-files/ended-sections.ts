@@ -8,7 +8,7 @@ import type { CheckedFile } from './checked-file.ts';
 
 const consequences = {
   'timbala.backup': 'this node makes no backups',
-  'timbala.bucket': "this node moves no parts, and can't read those that it has moved",
+  'timbala.bucket': "this node moves no data files to the bucket, and can't read those that are there",
   alerting: 'this node sends no alerts',
   rule_files: 'the rules that came from files go on',
 };

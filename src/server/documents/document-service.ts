@@ -219,7 +219,7 @@ export class DocumentService implements DocumentControl {
       ofFiles.delete(limitsName);
     const names = new Set(wanted.map(({ name }) => name));
     if (names.size < wanted.length)
-      throw new TimbalaError('DOCUMENT_INVALID', 'a document is named twice; nothing was changed');
+      throw new TimbalaError('DOCUMENT_INVALID', 'a setting is named twice; nothing was changed');
     const replaced = new Set(replaces === 'all' ? [] : replaces.map((namespace) => unitOfNamespace(tenant, namespace)));
     const taken = [...wanted.map(({ name }) => unitOf(name)), ...replaced].find((unit) => ofFiles.has(unit));
     if (taken !== undefined) {

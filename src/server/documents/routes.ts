@@ -15,11 +15,11 @@ export function documentRoutes({ documents, tenantSwitch }: DocumentRouteDepende
   const change: HttpHandler = (request) =>
     changeDocumentsHandler(documentsOf(request, documents, tenantSwitch))(request);
   return [
-    route('read', 'GET /api/v1/documents', 'The cluster documents, or the text of one', show, {
+    route('read', 'GET /api/v1/documents', 'The stored settings (limits, global and rules), or the text of one', show, {
       parameters: 'name',
       tenancy: 'own',
     }),
-    route('rules', 'POST /api/v1/documents', 'Changes cluster documents', change, {
+    route('rules', 'POST /api/v1/documents', 'Changes stored settings', change, {
       bodyType: 'application/json',
       tenancy: 'own',
     }),

@@ -86,7 +86,7 @@ export class SeriesService {
       single(
         'timbala_flooding_metrics',
         'gauge',
-        'Metrics that have gained 100,000 series and doubled within an hour.',
+        'Metrics with a cardinality spike: they have gained 100,000 series and doubled within an hour.',
         floodsCount,
       ),
       single(

@@ -12,7 +12,7 @@ export function backupFamilies({ last, everyMs, nextMs, failuresCount, problems 
     single(
       'timbala_backup_problems',
       'gauge',
-      'Backups that are held, warnings of the last one, and a refused prune.',
+      'Problems with backups: held backups, warnings of the last backup, and a refused prune.',
       problems.length,
     ),
     single(

@@ -7,20 +7,24 @@ export function bucketFamilies(bucket: ShownBucket): MetricFamily[] {
   const gauge = (name: string, help: string, value: number): MetricFamily => single(name, 'gauge', help, value);
   const counter = (name: string, help: string, value: number): MetricFamily => single(name, 'counter', help, value);
   return [
-    gauge('timbala_bucket_up', '0 while values of moved parts can not be read.', Number(bucket.state !== 'away')),
-    gauge('timbala_bucket_parts', 'Parts whose values lie in the bucket.', bucket.partsCount),
-    gauge('timbala_bucket_parts_bytes', 'Size of those parts in the bucket.', bucket.partsBytes),
-    gauge('timbala_bucket_kept_bytes', 'What those parts keep on the disk.', bucket.keptBytes),
+    gauge('timbala_bucket_up', '0 while samples in the bucket cannot be read.', Number(bucket.state !== 'away')),
+    gauge('timbala_bucket_parts', 'Data files that have moved to the bucket.', bucket.partsCount),
+    gauge('timbala_bucket_parts_bytes', 'Size of the data files in the bucket.', bucket.partsBytes),
+    gauge(
+      'timbala_bucket_kept_bytes',
+      'Size of what the data files in the bucket keep on the local disk.',
+      bucket.keptBytes,
+    ),
     gauge(
       'timbala_bucket_waiting_bytes',
-      'Parts that wait to move, or to come back.',
+      'Size of the data files that wait to move to the bucket, or back.',
       bucket.leavingBytes + bucket.returningBytes,
     ),
     gauge('timbala_bucket_cache_bytes', 'Size of the cache on disk.', bucket.cacheBytes),
-    counter('timbala_bucket_moves_total', 'Parts that have moved or come back.', bucket.movesTotal),
+    counter('timbala_bucket_moves_total', 'Data files that have moved to the bucket, or back.', bucket.movesTotal),
     counter(
       'timbala_bucket_work_failures_total',
-      'Failed attempts to move a part or to remove objects.',
+      'Failed attempts to move a data file or to remove objects.',
       bucket.failuresTotal,
     ),
     {

@@ -31,34 +31,34 @@ type Helps<Counted> = Readonly<Record<keyof Counted & string, string>>;
 const writeHelps: Helps<ClusterCounters['write']> = {
   acknowledged: 'Client writes that a quorum stored on disk.',
   unavailable: 'Client writes that got 503 because too few nodes stored them in time.',
-  hintsSent: 'Payloads sent to fallback replicas.',
+  hintsSent: 'Writes sent to another member as hints, because an owner was down or slow.',
   hintsRefused: 'Hints that this node refused because it was busy.',
 };
 
 const readHelps: Helps<ClusterCounters['read']> = {
-  shared: 'Reads in which this node tried to let other nodes aggregate their own series, or take a census of them.',
-  notShared: 'Reads for which that was not possible, because of too many dirty marks.',
+  shared: 'Reads in which this node tried to let other nodes aggregate or count their own series.',
+  notShared: 'Reads in which other nodes could not aggregate, because the repair backlog was too large.',
   plans: 'Plans of cluster reads. A read may need several.',
-  early: 'Plans that needed no question for dirty marks beforehand, because those had not changed for a while.',
-  sources: 'Nodes that these plans read from.',
-  warned: 'Plans with too few stores for a complete answer. The answer has a warning.',
+  early: 'Read plans that saved a round trip, because the repair backlog had not changed for a while.',
+  sources: 'Nodes that cluster reads have read from.',
+  warned: 'Read plans with too few members for a complete answer. The answer has a warning.',
   frames: 'Frames received from other nodes.',
-  bytes: 'Bytes of these frames.',
-  stale: 'Plans abandoned because the cluster state or dirty marks changed, or a node failed.',
+  bytes: 'Bytes of the frames that reads received from other nodes.',
+  stale: 'Read plans abandoned because the cluster state or the repair backlog changed, or a node failed.',
   failedSources: 'Nodes that failed during a read and were left out.',
   served: 'Reads that this node answered for other nodes.',
   refused: 'Reads of other nodes that this node refused because too many waited.',
 };
 
 const repairHelps: Helps<ClusterCounters['repair']> = {
-  comparisons: 'Cells and partitions whose digests were compared with those of an owner.',
+  comparisons: 'Comparisons of copies with another owner, each of a partition or of two hours of it.',
   equal: 'Comparisons that found nothing to send.',
   refusedLeased: 'Comparisons refused because another node was sending samples of the partition.',
   disagreements:
     'Partitions whose totals differed although all their windows were equal: one of the two nodes counts wrong.',
-  marksCleared: 'Dirty marks removed because all owners had confirmed them.',
-  audited: 'Partitions compared without a dirty mark, as a check.',
-  auditsDiffering: 'Partitions that differed without a dirty mark.',
+  marksCleared: 'Entries removed from the repair backlog because all owners had confirmed their samples.',
+  audited: 'Partitions compared as a routine check, although they were not in the repair backlog.',
+  auditsDiffering: 'Partitions that differed although they were not in the repair backlog.',
   hintSamplesSent: 'Samples of hints that this node sent to their owners.',
   hintSamplesReceived: 'Samples of hints that this node received as their owner.',
   hintBytesSent: 'Bytes of hints sent.',
@@ -67,19 +67,19 @@ const repairHelps: Helps<ClusterCounters['repair']> = {
   repairSamplesReceived: 'Samples received because owners differed.',
   repairBytesSent: 'Bytes sent because owners differed.',
   repairBytesReceived: 'Bytes received because owners differed.',
-  handoverSamplesSent: 'Samples sent after a change of owners or of their stores.',
-  handoverSamplesReceived: 'Samples received after a change of owners or of their stores.',
-  handoverBytesSent: 'Bytes sent after a change of owners or of their stores.',
-  handoverBytesReceived: 'Bytes received after a change of owners or of their stores.',
+  handoverSamplesSent: 'Samples sent after a change of owners or of their data directories.',
+  handoverSamplesReceived: 'Samples received after a change of owners or of their data directories.',
+  handoverBytesSent: 'Bytes sent after a change of owners or of their data directories.',
+  handoverBytesReceived: 'Bytes received after a change of owners or of their data directories.',
 };
 
 const fillHelps: Helps<ClusterCounters['fill']> = {
-  pieceBytesSent: 'Bytes of pieces sent: finished parts that fill another node.',
-  pieceBytesReceived: 'Bytes of pieces received.',
-  piecesStored: 'Pieces that this node has checked and committed.',
-  pieceSamplesStored: 'Samples in the pieces that this node has committed.',
-  piecesFailed: 'Pieces that this node asked for and that did not arrive, were damaged, or had no room.',
-  windowsTakenOver: 'Windows whose parts in the bucket this node has taken over from a lost store.',
+  pieceBytesSent: 'Bytes of data files sent to a node that gets its copies.',
+  pieceBytesReceived: 'Bytes of data files received while this node got its copies.',
+  piecesStored: 'Batches of data files that this node has received, checked and stored.',
+  pieceSamplesStored: 'Samples in the data files that this node has received and stored.',
+  piecesFailed: 'Batches of data files that this node asked for and that did not arrive, were damaged, or had no room.',
+  windowsTakenOver: 'Time windows whose data files in the bucket this node has taken over from a lost data directory.',
 };
 
 const dropHelps: Helps<ClusterCounters['drop']> = {
@@ -214,9 +214,11 @@ function statusFamilies(status: ClusterStatus): MetricFamily[] {
   ]);
   const deadCount = members.filter((member) => isPresent(member) && member.isAlive === false).length;
   return [
-    family('timbala_cluster_info', 'Always 1; cluster, node and store are labels.', [
-      single(['cluster_id', status.clusterId, 'node', status.name, 'store', status.store], 1),
-    ]),
+    family(
+      'timbala_cluster_info',
+      'Always 1. The labels have the ids of the cluster and the data directory, and the name of the node.',
+      [single(['cluster_id', status.clusterId, 'node', status.name, 'store', status.store], 1)],
+    ),
     family('timbala_cluster_active', '1 when this node is an active member.', [
       single([], Number(status.state === 'active')),
     ]),
@@ -234,23 +236,24 @@ function statusFamilies(status: ClusterStatus): MetricFamily[] {
     family('timbala_cluster_losses', 'Lost data directories whose new copies are not complete.', [
       single([], losses.filter(({ isHealed }) => !isHealed).length),
     ]),
-    family('timbala_cluster_fill_windows_left', 'Windows for which this node still waits for pieces.', [
+    family('timbala_cluster_fill_windows_left', 'Time windows whose copies this node has yet to get.', [
       single([], fill ? fill.windowsCount - fill.windowsDoneCount : 0),
     ]),
     family('timbala_cluster_deletes', 'Deletes that all nodes apply.', [single([], status.deletesCount)]),
     family('timbala_cluster_retention_seconds', 'Retention of the cluster; 0: no limit.', [
       single([], status.retentionMs / secondMs),
     ]),
-    family('timbala_cluster_marks', 'Dirty marks: cells that may have samples here that an owner lacks.', [
-      single(['kind', 'pair'], marks.pairsCount),
-      single(['kind', 'partition'], marks.partitionsCount),
-    ]),
-    family('timbala_cluster_marks_due', 'Dirty marks that can be compared now: the backlog.', [
+    family(
+      'timbala_cluster_marks',
+      'Entries of the repair backlog, with those for recent writes. Each is two hours of a partition that another owner may lack.',
+      [single(['kind', 'pair'], marks.pairsCount), single(['kind', 'partition'], marks.partitionsCount)],
+    ),
+    family('timbala_cluster_marks_due', 'Entries of the repair backlog that can be repaired now.', [
       single([], marks.dueCount),
     ]),
     family(
       'timbala_cluster_marks_waiting',
-      'Dirty marks of this node that wait for a confirmation by this owner.',
+      'Entries of the repair backlog that wait for a confirmation by this owner.',
       [...waitingCounts].map(([name, marksCount]) => single(['owner', name], marksCount)),
     ),
     family(

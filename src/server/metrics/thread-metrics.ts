@@ -7,7 +7,11 @@ type Row = readonly [name: string, help: string, valueOf: (thread: ThreadUsage) 
 const rows: readonly Row[] = [
   ['timbala_thread_cpu_seconds_total', 'CPU time of a thread.', ({ cpuSeconds }) => cpuSeconds],
   ['timbala_thread_heap_bytes', 'JavaScript heap that a thread uses.', ({ running }) => running?.heapBytes],
-  ['timbala_thread_heap_limit_bytes', 'The most that it may use.', ({ running }) => running?.heapBytesMax],
+  [
+    'timbala_thread_heap_limit_bytes',
+    'The most JavaScript heap that a thread may use.',
+    ({ running }) => running?.heapBytesMax,
+  ],
   [
     'timbala_thread_event_loop_delay_seconds',
     'The longest time that new work has waited for a thread, of the last 30 to 60 seconds.',

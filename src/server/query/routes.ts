@@ -80,7 +80,7 @@ const answeredByWorkers: readonly QueryRoute[] = [
   ['GET /api/v1/alerts', 'alerts', 'Pending and firing alerts', ''],
   ['GET /api/v1/alertmanagers', 'alertmanagers', 'The Alertmanagers of all members', ''],
   ['GET /api/v1/status/tsdb', 'tsdb', 'What takes most memory in this node', 'limit', { tenancy: 'all' }],
-  ['GET /api/v1/status/tsdb/blocks', 'tsdb_blocks', 'The parts of this node', '', { tenancy: 'node' }],
+  ['GET /api/v1/status/tsdb/blocks', 'tsdb_blocks', 'The data files of this node', '', { tenancy: 'node' }],
   ['GET POST /api/v1/cardinality', 'cardinality', 'Counts series by metric, label and value', `${range} label sort`],
   [
     'GET POST /api/v1/admin/tsdb/delete_series/preview',

@@ -19,29 +19,37 @@ const ofGroups: readonly Row<GroupRunner>[] = [
     'Recorded samples and active alerts of all evaluations.',
     ({ evaluator }) => evaluator.counts.samples,
   ],
-  ['timbala_rule_slots_total', 'Slots of groups that this node has evaluated.', ({ counts }) => counts.slots],
+  ['timbala_rule_slots_total', 'Evaluations of rule groups by this node.', ({ counts }) => counts.slots],
   [
     'timbala_rule_slots_taken_over_total',
-    'Those of them that another owner should have evaluated.',
+    'Evaluations of rule groups that another member should have made.',
     ({ counts }) => counts.takenOver,
   ],
   [
     'timbala_rule_slots_failed_total',
-    'Attempts at a slot in which this node could not query or write.',
+    'Evaluations of rule groups in which this node could not query or write.',
     ({ counts }) => counts.failed,
   ],
   [
     'timbala_rule_slots_missed_total',
-    'Slots that were passed over because they were too old.',
+    'Evaluation times that were skipped because they were too far in the past.',
     ({ counts }) => counts.missed,
   ],
-  ['timbala_rule_group_interval_seconds', 'Time between two slots.', ({ group }) => group.intervalMs / secondMs],
+  [
+    'timbala_rule_group_interval_seconds',
+    'Evaluation interval of the group.',
+    ({ group }) => group.intervalMs / secondMs,
+  ],
   [
     'timbala_rule_group_last_slot_seconds',
-    'The last slot that this node has evaluated, Unix seconds.',
+    'The last evaluation time of the group on this node, Unix seconds.',
     ({ last }) => last && last.slotMs / secondMs,
   ],
-  ['timbala_rule_group_last_duration_seconds', 'How long that took.', ({ last }) => last && last.durationMs / secondMs],
+  [
+    'timbala_rule_group_last_duration_seconds',
+    'Duration of the last evaluation of the group.',
+    ({ last }) => last && last.durationMs / secondMs,
+  ],
 ];
 
 const ofAlertmanagers: readonly Row<AlertQueue>[] = [

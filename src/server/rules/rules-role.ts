@@ -62,7 +62,7 @@ class RulesRole {
     report: ({ isForPeer }) => JSON.stringify(this.#report(isForPeer)),
     metrics: () => ruleFamilies([...this.#manager.runners.values()], this.#notifier.queues),
     troubles: ({ isForOperator }) => [
-      ...this.#manager.mistakes.map((mistake) => `A document can't be read: ${mistake}.`),
+      ...this.#manager.mistakes.map((mistake) => `A stored setting can't be read: ${mistake}.`),
       ...new Set(
         this.#unfitting.values().map((tenant) => `This node has no memory for some groups of the tenant ${tenant}.`),
       ),
@@ -150,7 +150,10 @@ function checked({ name, text }: DocumentText): DocumentChange {
   const place = groupOfName(isOpen ? `${name}any` : name);
   if (name !== globalName && !place) {
     const expected = 'expected global, limits, or rules/TENANT/NAMESPACE/GROUP with each piece percent-encoded';
-    throw new TimbalaError('DOCUMENT_INVALID', `no document can have the name ${JSON.stringify(name)}; ${expected}`);
+    throw new TimbalaError(
+      'DOCUMENT_INVALID',
+      `no stored setting can have the name ${JSON.stringify(name)}; ${expected}`,
+    );
   }
   if (plain.text === '') return plain;
   if (!place) {

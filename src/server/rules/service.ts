@@ -162,7 +162,7 @@ export class RuleService {
     const unheard = this.#isAtWork ? others.filter(([, report]) => !report) : [];
     return {
       reports: [{ node: member?.name ?? '', json }, ...heard],
-      warnings: unheard.map(([node]) => `not heard: ${node}; its latest evaluations may be missing`),
+      warnings: unheard.map(([node]) => `no answer from ${node}; its latest evaluations may be missing`),
     };
   }
 

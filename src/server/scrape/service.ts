@@ -114,7 +114,7 @@ export class ScrapeService {
     const unheard = reports.some(({ rows }) => rows.length > 0) ? others.filter(([, json]) => !json) : [];
     return [
       ...reports,
-      { rows: [], warnings: unheard.map(([node]) => `not heard: ${node}; its latest scrapes may be missing`) },
+      { rows: [], warnings: unheard.map(([node]) => `no answer from ${node}; its latest scrapes may be missing`) },
     ];
   }
 

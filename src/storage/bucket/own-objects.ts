@@ -167,7 +167,10 @@ export class OwnObjects {
     const registrations = await readRegistrations(bucket);
     const registration = registrations.get(store);
     if (!registration)
-      throw new TimbalaError('BUCKET_STORE_UNKNOWN', 'the bucket has no such store; see timbala bucket list');
+      throw new TimbalaError(
+        'BUCKET_STORE_UNKNOWN',
+        'the bucket has no data directory with this id; see timbala bucket list',
+      );
     // A member that has taken a new id knows that the old one is no longer its own.
     const isOfOther =
       members.includes(registration.member) && registration.member !== registrations.get(this.store)?.member;
@@ -175,12 +178,12 @@ export class OwnObjects {
       const remedy = 'If that node is lost, first replace it, or remove it from the cluster';
       throw new TimbalaError(
         'BUCKET_STORE_IN_USE',
-        `${store} is the store of ${registration.node}; nothing was removed. ${remedy}`,
+        `${store} is the data directory of ${registration.node}; nothing was removed. ${remedy}`,
       );
     }
     const { named, isCertain } = namedObjects(disk, partIds());
     if (!isCertain)
-      throw new TimbalaError('BUCKET_STORE_IN_USE', 'a damaged part of this node may need it; ask another node');
+      throw new TimbalaError('BUCKET_STORE_IN_USE', 'a damaged data file of this node may need it; ask another node');
     for (const objects of named)
       if (storeOf(objects) === store) this.#neededMs.set(objects, this.#options.clock.monotonicMs());
     // With another token, a store that runs after all takes a new id.

@@ -171,7 +171,7 @@ export class OwnRegistration {
     if (stores.size === 0) return;
     for (const store of stores)
       if ((await Array.fromAsync(this.#options.bucket.objects.list(storePrefix(store)))).length > 0) return;
-    const what = `neither ${registrationKey(this.store)} nor an object of its parts is there`;
+    const what = `neither ${registrationKey(this.store)} nor an object of its data files is there`;
     throw unavailable(`${what}: the bucket was emptied, or is not the bucket to which they have moved`);
   }
 

@@ -159,7 +159,7 @@ export class Expiry {
       const bytes = this.#files.load(retentionStateName);
       return bytes ? RestingHorizon.decode(bytes) : new RestingHorizon();
     } catch (error) {
-      const consequence = 'what is past retention rests for another day';
+      const consequence = 'samples that are past retention wait another day for deletion';
       this.#options.log.warn('retention-state-lost', { reason: String(error), consequence });
       return new RestingHorizon();
     }
@@ -320,7 +320,8 @@ export class Expiry {
     // Normally the limit moves as fast as the clock.
     if (beforeMs !== undefined && horizonMs > beforeMs + elapsedMs + 2 * hourMs) {
       const hidden = this.resting().filter(({ maxTimeMs }) => maxTimeMs >= beforeMs);
-      const remedy = 'if the clock or --retention is wrong, put it right within a day of running, and they are back';
+      const remedy =
+        'if the clock or --retention is wrong, correct it within a day of running, and the samples come back';
       if (hidden.length > 0)
         log.warn('retention-jumped', { parts: hidden.map(({ id }) => id), beforeMs, horizonMs, remedy });
     }

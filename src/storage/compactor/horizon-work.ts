@@ -56,7 +56,7 @@ export class HorizonWork {
       const bytes = options.isReplica ? undefined : this.#files.load(horizonsStateName);
       if (bytes) this.#current = decodeRetention(bytes);
     } catch (error) {
-      const consequence = 'what retention by selector hides rests for another day';
+      const consequence = 'samples that retention by selector hides wait another day for deletion';
       options.log.warn('retention-state-lost', { reason: errorMessage(error), consequence });
     }
   }

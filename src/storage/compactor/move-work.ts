@@ -245,11 +245,11 @@ export class MoveWork {
     if (lackedBytes > 0) {
       throw new TimbalaError(
         'DISK_FULL',
-        `parts come back only if the size in --retention is ${lackedBytes} bytes larger`,
+        `data files come back from the bucket only if the size in --retention is ${lackedBytes} bytes larger`,
       );
     }
     if (returning.sizeBytes <= disk.freeBytes() / 2) return returning;
-    const what = `part ${returning.id} has ${returning.sizeBytes} bytes, and comes back only if twice as many are free`;
+    const what = `data file ${returning.id} has ${returning.sizeBytes} bytes, and comes back only if twice as many are free`;
     throw new TimbalaError('DISK_FULL', what);
   }
 
@@ -260,7 +260,7 @@ export class MoveWork {
     const check = (): void => {
       if (this.#isClosed || isInterrupted?.()) throw stopping();
       if (!state.parts.has(part.id) || this.#settings !== settings) {
-        throw new TimbalaError('MERGE_OUTDATED', 'the part or the bucket has changed');
+        throw new TimbalaError('MERGE_OUTDATED', 'the data file or the bucket has changed');
       }
     };
     const transfer: PartTransfer = {
@@ -282,7 +282,7 @@ export class MoveWork {
       if (objects !== undefined) await ownObjects.look(settings);
       // The other holder of the id may have removed these objects.
       if (objects !== undefined && storeOf(objects) !== ownObjects.store)
-        throw unavailable('the store has got a new id');
+        throw unavailable('the data directory has got a new id');
       await exclusive(() => {
         check();
         // MANIFEST may have noted later deletes for the part than its meta.json has.

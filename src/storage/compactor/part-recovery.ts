@@ -105,8 +105,8 @@ function refuseEmpty(absentCount: number, foundCount: number, namedCount: number
   if (foundCount > 0 || absentCount < 2) return;
   throw new TimbalaError(
     'PART_MISSING',
-    `MANIFEST names ${namedCount} parts, and parts/ has none of them; nothing was changed. Mount its file system, or restore ` +
-      'parts/ from a copy; to go on without a part, make an empty directory parts/<number>.damaged',
+    `MANIFEST names ${namedCount} data files, and parts/ has none of them; nothing was changed. Mount its file system, or restore ` +
+      'parts/ from a copy; to go on without a data file, make an empty directory parts/<number>.damaged',
   );
 }
 
@@ -133,15 +133,15 @@ function removeUnneeded({ disk, log }: RecoveryOptions, obsolete: readonly numbe
 
 function tell(log: Log, { aside, missing }: PartJudgement, adopted: readonly PartEntry[], deletesLost: number): void {
   for (const { id, minTimeMs, maxTimeMs, samplesCount } of adopted) {
-    const text = 'MANIFEST had lost this part, which is whole; it is used again';
+    const text = 'MANIFEST had lost this data file, which is whole; it is used again';
     log.error('part-adopted', { part: id, fromMs: minTimeMs, toMs: maxTimeMs, samplesCount, text });
   }
   for (const id of aside) {
-    const text = `MANIFEST does not name this part, and it can't be read; it is kept as ${partPath(id)}${asideSuffix}`;
+    const text = `MANIFEST does not name this data file, and it can't be read; it is kept as ${partPath(id)}${asideSuffix}`;
     log.error('part-set-aside', { part: id, text });
   }
   for (const id of missing) {
-    const text = `MANIFEST names this part, but ${partPath(id)} is not there; answers without it carry a warning`;
+    const text = `MANIFEST names this data file, but ${partPath(id)} is not there; answers without it carry a warning`;
     log.error('part-missing', {
       part: id,
       text,

@@ -119,7 +119,7 @@ export class ReplacementWork {
     renewStore(new StateFiles(disk, onFatal), random, disk.identity());
     files.setAside(id);
     commit({ remove: [id] });
-    const consequence = `it is kept as ${partPath(id)}.damaged; started again, this is a new store that its peers fill`;
+    const consequence = `it is kept as ${partPath(id)}.damaged; start the node again, and the other members send it what is missing`;
     onFatal(new TimbalaError('STORE_DAMAGED', `${reason}; ${consequence}`));
   }
 }

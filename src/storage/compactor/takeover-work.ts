@@ -113,7 +113,7 @@ export class TakeoverWork implements TakeoverStore {
     await this.#options.moves.claim(this.#claimed.flatMap(({ parts }) => parts.map(({ objects }) => objects)));
     // A node that gives a store up from now on sees the claim. One that has done so before may be removing these objects.
     if ((await registrationsOf(this.#bucket, lostStores)).size < registrations.size)
-      throw unavailable('a lost store has just been given up');
+      throw unavailable('a lost data directory has just been given up');
     return this.#claimed.map(({ startMs, endMs, parts }) => ({
       startMs,
       endMs,

@@ -44,5 +44,5 @@ export type WriterEvents = {
 };
 
 export function stopping(): TimbalaError {
-  return new TimbalaError('STORAGE_CLOSED', 'the node is stopping; the part is written later');
+  return new TimbalaError('STORAGE_CLOSED', 'the node is stopping; the data file is written later');
 }

@@ -54,7 +54,7 @@ export class ActiveGeneration {
     if (this.#generation) return this.#generation;
     const { generations, clock, writer } = this.#options;
     if (!generations.hasRoom && !this.#replaceHead('memory')) {
-      throw new TimbalaError('HEAD_MEMORY_FULL', 'recent samples are being written to parts');
+      throw new TimbalaError('HEAD_MEMORY_FULL', 'recent samples are being written to data files');
     }
     const generation = generations.open(this.lastNumber + 1, clock.monotonicMs());
     this.lastNumber = generation.number;

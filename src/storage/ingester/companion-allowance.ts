@@ -29,7 +29,7 @@ export class CompanionAllowance {
   assert(): void {
     if (this.#isGiven) return;
     this.request().catch(() => undefined); // the next write asks again
-    throw this.#busy('the store is being made ready for its first histograms, start timestamps or exemplars');
+    throw this.#busy('the data directory is being made ready for its first histograms, start timestamps or exemplars');
   }
 
   get isGiven(): boolean {
@@ -48,7 +48,7 @@ export class CompanionAllowance {
       this.#isGiven = true;
     } catch (error) {
       throw this.#busy(
-        `the store could not be made ready for histograms, start timestamps and exemplars (${String(error)})`,
+        `the data directory could not be made ready for histograms, start timestamps and exemplars (${String(error)})`,
       );
     } finally {
       this.#asked = undefined;

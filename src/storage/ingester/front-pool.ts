@@ -148,7 +148,7 @@ export class FrontPool {
 
   #end(front: Front): void {
     this.#fronts.delete(front);
-    front.peer.close('the front has ended');
+    front.peer.close('a thread that decodes writes has ended');
     void front.handle.terminate();
   }
 

@@ -101,7 +101,7 @@ export class Ingest {
   ): WriteOutcome {
     const { columns, bodies, rejections, written, firstDropped } = this.take(batch, generation.live, tombstones, terms);
     if (firstDropped)
-      throw busy(`${firstDropped}, which accepts samples again when the delete has been written to parts`);
+      throw busy(`${firstDropped}, which accepts samples again when the delete has been applied to the data files`);
     let samplesCount = 0;
     let duplicatesCount = 0;
     for (const slice of slicesOf(columns)) {

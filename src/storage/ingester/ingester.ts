@@ -274,7 +274,7 @@ export class Ingester {
   #asBusy(error: unknown): unknown {
     if (!hasCode(error, 'HEAD_MEMORY_FULL')) return error;
     this.#active.makeRoom();
-    return this.#busy('the memory for recent samples is full; it is being written to parts');
+    return this.#busy('the memory for recent samples is full; it is being written to data files');
   }
 
   /** Runs `work` on the present head. It appends nothing, so it needs neither a fast disk nor an open generation. Throws LANE_BUSY. */
@@ -348,7 +348,7 @@ export class Ingester {
       return this.#active.ensure();
     } catch (error) {
       if (hasCode(error, 'HEAD_NO_SLOT') || hasCode(error, 'HEAD_MEMORY_FULL')) {
-        throw this.#busy('recent samples are still being written to parts');
+        throw this.#busy('recent samples are still being written to data files');
       }
       if (!isRefusedByDisk(error)) throw error;
       this.#totals.busy++;
@@ -423,7 +423,7 @@ export class Ingester {
   abandonStore(code: ErrorCode, reason: string): void {
     const { disk, random, onFatal } = this.#options;
     renewStore(this.state, random, disk.identity());
-    onFatal(new TimbalaError(code, `${reason}; started again, this is a new store that its peers fill`));
+    onFatal(new TimbalaError(code, `${reason}; start the node again, and the other members send it what is missing`));
   }
 
   #scheduleTick(): void {

@@ -81,7 +81,7 @@ export class Replay {
     if (this.#lostRowsCount > 0) this.#reportLostRows();
     for (const { path, framesCount } of this.#options.missing) {
       const known = framesCount > 0 ? ` (its generation had ${framesCount} frames on disk)` : '';
-      const text = `this segment is missing; what was written to it is lost, unless it is in parts${known}`;
+      const text = `this segment is missing; what was written to it is lost, unless it is in data files${known}`;
       this.#damage.push({ file: path, offset: 0, kind: 'corrupt', text });
     }
     return {

@@ -208,7 +208,10 @@ export class IngesterReplication {
   #stageKept(writeId: number, live: LiveHead): void {
     const { headId, columns } = this.#kept.get(writeId);
     if (headId !== live.headId) {
-      throw new TimbalaError('LANE_BUSY', 'recent samples were written to parts during the request; send it again');
+      throw new TimbalaError(
+        'LANE_BUSY',
+        'recent samples were written to data files during the request; send it again',
+      );
     }
     copyColumns(columns, live.head.stage(columns.refs.length, columns.timestampsMs.length));
   }

@@ -92,7 +92,7 @@ export class ManifestState {
     }
     for (const id of edit.remove ?? []) {
       if (!this.parts.delete(id) && !isAfterGap)
-        throw new TimbalaError('MANIFEST_CORRUPT', `an edit removes part ${id}, which is not there`);
+        throw new TimbalaError('MANIFEST_CORRUPT', `an edit removes data file ${id}, which is not there`);
     }
     if (edit.flushed) this.flushedGenerations.set(edit.flushed.ingester, edit.flushed.generation);
     for (const tombstone of edit.addTombstones ?? []) {

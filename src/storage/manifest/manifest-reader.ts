@@ -78,7 +78,7 @@ function chooseContent(
   }
   const { state, brokenAt, isCorrupt, recordsCount } = main;
   const text = isCorrupt
-    ? `a committed edit is damaged, and ${copyPath} does not have it; kept ${recordsCount} others, the parts tell the rest`
+    ? `a committed edit is damaged, and ${copyPath} does not have it; kept ${recordsCount} others, the data files tell the rest`
     : `unfinished edit cut; kept ${recordsCount} before it`;
   const kind = isCorrupt ? 'corrupt' : 'torn-tail';
   // If the copy ends with the same record, the edit after it was still being written.
@@ -94,7 +94,7 @@ function withoutMain(disk: Disk, copy: Reading | undefined): Omit<ManifestConten
   const isNew = !disk.exists('log') && (!disk.exists('parts') || disk.list('parts').length === 0);
   if (isNew) return { state: new ManifestState(), damage: [], isComplete: true };
   const text =
-    'missing, and so is its copy; it is made anew from the parts. Deletes that were not yet applied are forgotten';
+    'missing, and so is its copy; it is rebuilt from the data files. Deletes that were not yet applied are forgotten';
   return {
     state: new ManifestState(),
     damage: [{ file: manifestPath, offset: 0, kind: 'corrupt', text }],

@@ -165,7 +165,7 @@ export function readMeta(disk: Disk, directory: string): { readonly meta: PartMe
 /** `path` is for errors. Throws PART_CORRUPT, PART_VERSION. */
 export function parseMeta(path: string, bytes: Uint8Array): PartMeta {
   const corrupt = (what: string, cause?: unknown): TimbalaError =>
-    new TimbalaError('PART_CORRUPT', `${path}: ${what}; the part cannot be opened`, { cause });
+    new TimbalaError('PART_CORRUPT', `${path}: ${what}; the data file cannot be opened`, { cause });
   let parsed: { readonly crc32?: unknown; readonly meta?: unknown };
   try {
     parsed = JSON.parse(Buffer.from(bytes).toString('utf8'));

@@ -72,5 +72,8 @@ export function refuseOtherTime(meta: PartMeta, { startMs, fromMs, endMs }: Piec
 }
 
 function invalid(what: string): TimbalaError {
-  return new TimbalaError('PIECE_INVALID', `the piece has ${what}, which was not asked for; it is not stored`);
+  return new TimbalaError(
+    'PIECE_INVALID',
+    `the copied data files have ${what}, which was not asked for; they are not stored`,
+  );
 }

@@ -204,7 +204,7 @@ export class PieceFiles {
     if (sizeBytes > Math.max(0, roomBytes)) {
       throw new TimbalaError(
         'DISK_FULL',
-        `a piece needs ${Math.ceil(sizeBytes)} bytes; there is room for ${roomBytes}`,
+        `the data files to be copied need ${Math.ceil(sizeBytes)} bytes; there is room for ${roomBytes}`,
       );
     }
     piece.promisedBytes = sizeBytes;
@@ -215,7 +215,8 @@ export class PieceFiles {
     refuseReleased(piece);
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs < this.#roomCheckDueMs) return;
-    if (!hasRoom(this.#options.disk)) throw new TimbalaError('DISK_FULL', 'the disk has no room for a piece');
+    if (!hasRoom(this.#options.disk))
+      throw new TimbalaError('DISK_FULL', 'the disk has no room for the data files to be copied');
     this.#roomCheckDueMs = nowMs + roomCheckIntervalMs;
   }
 
@@ -251,5 +252,6 @@ export class PieceFiles {
 }
 
 function refuseReleased({ isReleased }: OpenPiece): void {
-  if (isReleased) throw new TimbalaError('PIECE_RELEASED', 'this piece has been given up; ask for another');
+  if (isReleased)
+    throw new TimbalaError('PIECE_RELEASED', 'this copy of data files has been given up; ask for another');
 }

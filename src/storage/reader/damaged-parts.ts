@@ -43,7 +43,7 @@ export class DamagedParts {
   warnings(): string[] {
     const damaged = Array.from(
       this.#entries.values(),
-      (entry) => `part ${entry.id} is damaged; ${missing(entry)} (${this.#reasons.get(entry.id)})`,
+      (entry) => `data file ${entry.id} is damaged; ${missing(entry)} (${this.#reasons.get(entry.id)})`,
     );
     const away = this.#away;
     return away ? [...damaged, `the bucket can't be read; ${missing(away)} (${away.reason})`] : damaged;

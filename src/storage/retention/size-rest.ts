@@ -52,7 +52,7 @@ export class SizeRest {
     } catch (error) {
       options.log.warn('retention-state-lost', {
         reason: errorMessage(error),
-        consequence: 'the size rests for a day',
+        consequence: 'the size limit deletes nothing during a grace period of one day',
       });
     }
   }

@@ -83,8 +83,12 @@ function decode(bytes: Uint8Array): Stored {
     const place = reader.string();
     return { id, place, losses: Array.from({ length: reader.uvarint() }, () => reader.string()) };
   } catch (cause) {
-    throw new TimbalaError('STATE_CORRUPT', 'cluster/store can not be decoded; remove it to start as a new store', {
-      cause,
-    });
+    throw new TimbalaError(
+      'STATE_CORRUPT',
+      'cluster/store can not be decoded; remove it, and the data directory gets a new id',
+      {
+        cause,
+      },
+    );
   }
 }
