@@ -58,8 +58,8 @@ export class Ownership {
     if (this.#runsCountIn(history) > (recalled.runsCount ?? Infinity)) {
       throw new TimbalaError(
         'BACKUP_OTHER_OWNER',
-        `${objects.place} has a backup that another copy of this node has made: the disk was cloned, or set back. Give a clone its own backup ` +
-          `location. If this node replaces the other copy, restore the newest backup first, and then run ${takeOver}`,
+        `${objects.place} has a backup that another copy of this node has made: the disk was cloned, or set back. Give a clone its ` +
+          `own backup location. If this node replaces the other copy, restore the newest backup first, and then run ${takeOver}`,
       );
     }
     if (!recalled.places.includes(await this.#hash())) {

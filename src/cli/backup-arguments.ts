@@ -101,7 +101,8 @@ const tenant: OptionTable = { tenant: ['NAME', 'only what belongs to this tenant
 const documents: OptionTable = {
   document: [
     'NAME',
-    'restores only this stored setting (limits, global or rules/…) and no samples, and replaces the current one.\n      May be repeated; rules/ stands for all rules',
+    'restores only this stored setting (limits, global or rules/…) and no samples, and replaces the current one.\n' +
+      '      May be repeated; rules/ stands for all rules',
   ],
   print: ['', 'with --document: only prints the text'],
   yes: ['', 'with --document=limits: confirms new or shorter entries of retention; otherwise the command asks'],
@@ -115,7 +116,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
   backup: {
     usage: 'timbala backup --to=URL [--http-addr=HOST:PORT], or timbala backup list|verify|prune|release --from=URL',
     about:
-      'Backs up a running node or its whole cluster. It saves each sample once, and only the days that have changed since the last backup.\n' +
+      'Backs up a running node or its whole cluster. It saves each sample once, and only the days that have changed.\n' +
       'timbala help backup ACTION explains list, verify, prune and release.',
     options: {
       to: ['URL', 'the backup location: s3://BUCKET/PREFIX, or a directory'],
@@ -174,7 +175,8 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
   'backup release': {
     usage: 'timbala backup release --from=URL --backup=NAME',
     about:
-      'A backup is held, and never pruned, if it has samples that the cluster has lost. This ends the hold.\nIt removes nothing; later prunes treat the backup like any other.',
+      'A backup is held, and never pruned, if it has samples that the cluster has lost. This ends the hold.\n' +
+      'It removes nothing; later prunes treat the backup like any other.',
     options: { ...from, backup: ['NAME', 'one that timbala backup list shows as held'] },
     parse: (options) => {
       const { place, name } = backupOf(options);

@@ -129,9 +129,8 @@ export function statusText(page: ClusterStatusPage): string {
     lines.push(`retention ${retentionMs === 0 ? 'for ever' : retentionText(retentionMs)}`);
   }
   if (marks && partitions) {
-    lines.push(
-      `holds     ${partitions.held} partitions, owns ${partitions.owned}; repair backlog ${marks.dueCount} (${marks.marksCount} with recent writes)`,
-    );
+    const backlog = `repair backlog ${marks.dueCount} (${marks.marksCount} with recent writes)`;
+    lines.push(`holds     ${partitions.held} partitions, owns ${partitions.owned}; ${backlog}`);
   }
   if (page.members.length > 0) lines.push('', ...memberRows(page));
   const advice = adviceFor(page);

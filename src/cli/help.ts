@@ -19,7 +19,8 @@ export function nodeHelp(): string {
   );
   return [
     'Usage: timbala [options]\n       timbala COMMAND [arguments]\n',
-    'Without a command, it runs a node, which scrapes or receives Prometheus metrics, stores them, and answers PromQL. No option is required.\n',
+    'Without a command, it runs a node, which scrapes or receives Prometheus metrics, stores them, and answers PromQL.\n' +
+      'No option is required.\n',
     usual,
     'Commands\n' +
       '  cluster  shows the cluster of a running node, or changes its members\n' +

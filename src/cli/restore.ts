@@ -35,7 +35,7 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
   if (selectorHorizonMs !== undefined) {
     const day = spanName({ startMs: selectorHorizonMs, endMs: selectorHorizonMs + dayMs });
     const remedy =
-      'To get them, first lengthen retention in the limits: in the file that timbala config list names, or else with timbala config set limits';
+      'To get them, first lengthen it in the file that timbala config list names, or else with timbala config set limits';
     tell(`${destination.place} has retention by selector, which may hide samples up to ${day}. ${remedy}.\n`);
   }
   const progress = new Progress(ports);

@@ -22,7 +22,8 @@ interface ActionSyntax {
 
 const asking = { 'http-addr': httpAddressOption, ...tenantOption };
 const documentNames =
-  'NAME is limits (series limits, drops and retention by selector), global (the settings of all rules), or\nrules/TENANT/NAMESPACE/GROUP with each piece percent-encoded. A setting that comes from --config-file is changed in that file.';
+  'NAME is limits (series limits, drops and retention by selector), global (the settings of all rules), or\n' +
+  'rules/TENANT/NAMESPACE/GROUP with each piece percent-encoded.';
 
 const actions = {
   'rules check': {
@@ -77,7 +78,7 @@ const actions = {
   'config set': {
     words: 'NAME FILE',
     summary: 'adds a stored setting, or replaces all of it',
-    about: `${documentNames} FILE may be - for standard input.`,
+    about: `${documentNames} FILE may be - for standard input.\nA setting that comes from --config-file can only be changed in that file.`,
     options: {
       yes: ['', 'confirms new or shorter entries of retention in limits; otherwise the command asks'],
       ...asking,
@@ -111,7 +112,8 @@ export function parseRuleCommand(
     const rows = own
       .map((name) => `  ${`timbala ${name} ${actions[name].words}`.padEnd(32)}${actions[name].summary}\n`)
       .join('');
-    const text = `Usage\n${rows}\ntimbala help ${command} ACTION explains an action and its options. See docs/operating/rules.md.\n`;
+    const page = `docs/operating/${command === 'rules' ? 'rules' : 'configuration'}.md`;
+    const text = `Usage\n${rows}\ntimbala help ${command} ACTION explains an action and its options. See ${page}.\n`;
     if (['help', '--help', '-h'].includes(first)) return { kind: 'help', text };
     throw new TimbalaError('COMMAND_INVALID', `${`${command} ${first}`.trim()}; expected one of\n${rows.trimEnd()}`);
   }

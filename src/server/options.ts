@@ -307,7 +307,9 @@ export const options = {
     schema: optionalPath,
     placeholder: 'FILE',
     defaultText: '',
-    help: 'a prometheus.yml with scrape jobs, rules and Alertmanagers. Its section timbala sets limits, retention by selector, backups and the bucket',
+    help:
+      'a prometheus.yml with scrape jobs, rules and Alertmanagers. ' +
+      'Its section timbala sets limits, retention by selector, backups and the bucket',
   },
   scrape: {
     group: 'usual',
@@ -321,7 +323,9 @@ export const options = {
     schema: z.string().transform(parseOriginPattern),
     placeholder: 'REGEX',
     defaultText: '.*',
-    help: 'origins whose web pages may read, such as https?://(a|b)\\.example. If the expression does not match every host, they may also write and delete',
+    help:
+      'origins whose web pages may read, such as https?://(a|b)\\.example. ' +
+      'If the expression does not match every host, they may also write and delete',
   },
   'http-host-names': {
     group: 'http',
@@ -356,7 +360,7 @@ export const options = {
     schema: word.transform(parsePeers),
     placeholder: 'HOST[:PORT],…',
     defaultText: '',
-    help: `forms or joins a cluster with the nodes at these gossip addresses, which may include this node; the default port is ${gossipPortDefault}`,
+    help: `forms or joins a cluster: the gossip addresses of its nodes, which may include this one; default port ${gossipPortDefault}`,
   },
   zone: {
     group: 'cluster',

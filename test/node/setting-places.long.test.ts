@@ -64,6 +64,9 @@ const settings = [
   `      - {match: '{env="test"}', keep: 35d}`,
   `      - {match: '{env="test"}', keep: 30d}`,
   '      - {match: old, keep: 20y}',
+  '    drop:',
+  '      - other_debug',
+  '      - debug',
 ];
 
 test('limits that a command has set are raised with the command', async (t) => {
@@ -86,6 +89,9 @@ test('settings from a file are changed in the line that has them, also after it 
   has(await answerToChange(node, 'global', 'evaluation_interval: 5s'), `Change it in ${path}, line 1`);
   has(await answerToChange(node, 'rules/default/rules.yml/g', ''), `rule_files names in ${path}, line 2`);
   has(await timbala(['config', 'list', `--http-addr=${node.url}`]), `from --config-file (${path}, line 4)`);
+  writeFileSync(`${path}.prom`, 'debug 1\n');
+  const imported = await timbala(['import', `${path}.prom`, '--time=now', `--http-addr=${node.url}`]);
+  has(imported, `remove that entry of drop in ${path}, line 14`);
 
   writeFileSync(path, ['# One more line.', ...settings].join('\n'));
   assert.equal((await fetch(`${node.url}/-/reload`, { method: 'POST' })).status, 200);

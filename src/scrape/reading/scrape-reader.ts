@@ -112,10 +112,10 @@ export class ScrapeReader {
         throw new Error(
           `${figures.keptCount} samples are over the sample_limit of ${sampleLimit}; ${limitRemedy(target, 'sample_limit')}`,
         );
-      if (samples.hasTooManyBuckets)
-        throw new Error(
-          `a histogram is over the native_histogram_bucket_limit of ${bucketLimit}; ${limitRemedy(target, 'native_histogram_bucket_limit')}`,
-        );
+      if (samples.hasTooManyBuckets) {
+        const key = 'native_histogram_bucket_limit';
+        throw new Error(`a histogram is over the ${key} of ${bucketLimit}; ${limitRemedy(target, key)}`);
+      }
       addReport(kernel, request, 1, figures);
       const result = kernel.finish('marked');
       admit(result.layout);

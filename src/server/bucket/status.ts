@@ -31,7 +31,8 @@ export function bucketProblems(bucket: ShownBucket | null | undefined): Problem[
         remedy:
           bucket.place === null
             ? 'Put the section timbala.bucket back into the file of --config-file. To stop using a bucket, set after: never in it.'
-            : 'Remove the cause, or correct timbala.bucket. The node goes on by itself. If the bucket is gone for good, make a new one and run timbala restore.',
+            : 'Remove the cause, or correct timbala.bucket. The node goes on by itself. ' +
+              'If the bucket is gone for good, make a new one and run timbala restore.',
       },
     ];
   }

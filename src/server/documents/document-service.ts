@@ -45,7 +45,7 @@ export interface DocumentServiceOptions {
 /** What the API must not change if it comes from a file: a namespace, `global` or `limits`. */
 const unitOf = (name: string): string => {
   const place = groupOfName(name);
-  return place ? unitOfNamespace(place.tenant, place.namespace) : name;
+  return place ? unitOfNamespace(place.tenant, place.namespace) : `the setting ${name}`;
 };
 const unitOfNamespace = (tenant: string, namespace: string): string =>
   `the namespace ${JSON.stringify(namespace)}${tenant === defaultTenant ? '' : ` of ${tenant}`}`;
@@ -216,7 +216,7 @@ export class DocumentService implements DocumentControl {
     const ofFiles = new Map(present.filter(({ isFromFile }) => isFromFile).map(({ name }) => [unitOf(name), name]));
     // The members that had them in their files may be gone. Removing limits destroys nothing.
     if (this.#files.limits === 'none' && wanted.some(({ name, text }) => name === limitsName && text === ''))
-      ofFiles.delete(limitsName);
+      ofFiles.delete(unitOf(limitsName));
     const names = new Set(wanted.map(({ name }) => name));
     if (names.size < wanted.length)
       throw new TimbalaError('DOCUMENT_INVALID', 'a setting is named twice; nothing was changed');

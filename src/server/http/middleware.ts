@@ -232,7 +232,7 @@ function refusal(request: HttpRequest, access: Access, { origins, isAdminOn }: G
   if (!changes(access)) return undefined;
   if (isAdministration(access) && !isAdminOn) {
     const what =
-      'this node was started with --http-admin=off or TIMBALA_HTTP_ADMIN=off, which turns off deletes and changes to the cluster or its rules';
+      'this node runs with --http-admin=off or TIMBALA_HTTP_ADMIN=off, which turns off deletes and changes to the cluster or its rules';
     return errorAnswer(new ApiError('forbidden', `ADMIN_DISABLED: ${what}; nothing was changed`));
   }
   const reason = origins.refusal(request);

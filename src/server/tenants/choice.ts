@@ -59,6 +59,6 @@ function named({ user, tenants: bound }: Caller, header: string): Tenants {
   if (foreign === undefined) return names;
   throw new ApiError(
     'forbidden',
-    `TENANT_REFUSED: ${JSON.stringify(user)} is not a user of the tenant ${foreign}; an operator can change that in the web configuration file`,
+    `TENANT_REFUSED: ${JSON.stringify(user)} is not a user of the tenant ${foreign}; ask an operator to add it`,
   );
 }

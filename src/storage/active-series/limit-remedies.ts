@@ -9,15 +9,15 @@ import {
   tenantOf,
   whereLimitsChange,
 } from '../../model/index.ts';
+import { isSelected } from '../selectors.ts';
 import type { MetricCount } from './series-counts.ts';
 import type { ReachedLimit } from './series-rules.ts';
-
-const selects = (selector: PlainSelector, labels: Labels): boolean =>
-  selector.every(([name, operator, value]) => new Matcher(name, operator, value).matches(labels.get(name) ?? ''));
 
 export class LimitRemedies {
   limits: Limits | undefined;
   source: SettingSource = 'command';
+  /** Every request of a sender may have a series that is dropped, so each selector is compiled once. */
+  readonly #matchers = new WeakMap<PlainSelector, readonly Matcher[]>();
 
   ofRefused({ tenant, name }: MetricCount, reached: ReachedLimit): string {
     const at = limitEntryOf(this.limits, tenant.name, reached === 'metric' ? name : undefined);
@@ -26,9 +26,9 @@ export class LimitRemedies {
 
   ofDropped(labels: Labels): string {
     const [entry] = scopesOf(this.limits, tenantOf(labels)).flatMap(([at, { drop }]) =>
-      drop.flatMap((selector, index) => (selects(selector, labels) ? [[...at, 'drop', `${index}`]] : [])),
+      drop.flatMap((selector, index) => (this.#selects(selector, labels) ? [[...at, 'drop', `${index}`]] : [])),
     );
-    return this.#remedy('change drop', tenantOf(labels), entry);
+    return this.#remedy('remove that entry of drop', tenantOf(labels), entry);
   }
 
   /** Of several entries that select a series, the shortest applies. */
@@ -37,9 +37,15 @@ export class LimitRemedies {
       .flatMap(([at, { retention }]) =>
         retention.map((each, index) => ({ ...each, at: [...at, 'retention', `${index}`] })),
       )
-      .filter(({ match }) => selects(match, labels))
+      .filter(({ match }) => this.#selects(match, labels))
       .sort((a, b) => a.keepMs - b.keepMs);
     return this.#remedy('lengthen that entry', tenantOf(labels), entry?.at);
+  }
+
+  #selects(selector: PlainSelector, labels: Labels): boolean {
+    const matchers = this.#matchers.get(selector) ?? selector.map((each) => new Matcher(...each));
+    this.#matchers.set(selector, matchers);
+    return isSelected([matchers], labels);
   }
 
   #remedy(deed: string, tenant: string, at: readonly string[] | undefined): string {
