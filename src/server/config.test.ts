@@ -23,6 +23,7 @@ test('defaults: port 9080 on every interface, ten years, advertised under the ho
       storesDeltas: false,
     },
     traceUrl: undefined,
+    variableOptions: [],
     logLevel: 'info',
     retention: { timeMs: 10 * yearMs, sizeBytes: undefined, namesTime: true },
     evaluationIntervalMs: 60_000,

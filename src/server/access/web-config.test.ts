@@ -1,10 +1,15 @@
 import assert from 'node:assert/strict';
 import { getCiphers } from 'node:tls';
 import { test } from 'node:test';
-import { parseWebConfig } from './web-config.ts';
+import { parseWebConfig, type WebConfig } from './web-config.ts';
 
 const hash = '$2y$10$X0h1gDsPszWURQaxFh.zoubFi6DXncSjhoQNJgRrnGs7EsimhC7zG';
-const parse = (yaml: string) => parseWebConfig(yaml, 'web.yml', (path) => `<${path}>`);
+
+/** What the file sets, wherever its lines are. */
+function parse(yaml: string): Omit<WebConfig, 'placeOf'> {
+  const { placeOf: _, ...settings } = parseWebConfig(yaml, 'web.yml', (path) => `<${path}>`);
+  return settings;
+}
 
 test('every setting of Prometheus’s file is understood', () => {
   const config = parse(`
