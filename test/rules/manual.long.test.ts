@@ -43,7 +43,7 @@ test('the manual of rules is true', async () => {
   await ask(command('timbala rules sync'));
   assert.match(
     await ask(command('timbala config list')),
-    /^global .*from --config-file\n.*node .*\n.*shop +version 1\n/m,
+    /^global .*from --config-file \(.*prometheus\.yml, line 1\)\n.*node .*\n.*shop +version 1\n/m,
   );
   assert.match(await ask(command('timbala config get')), /expr: sum\(sales\)/);
   assert.match(await shell.run(command('timbala rules check')), /team.yml: 1 rule/);
