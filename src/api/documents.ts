@@ -31,6 +31,8 @@ export interface DocumentsChanged {
 export interface DocumentControl {
   /** Those that are not removed, sorted by name. */
   present(): readonly ClusterDocument[];
+  /** The file and line of a document that comes from a configuration file, if they are known and the user may see them. */
+  placeOf(name: string): string | undefined;
   /** Resolves when the change is durable. */
   change(wish: DocumentsWish): Promise<DocumentsChanged>;
 }
@@ -38,13 +40,17 @@ export interface DocumentControl {
 const wishBytesMax = 30 * mib;
 
 const noDocument = (name: string): TimbalaError =>
-  new TimbalaError('DOCUMENT_NOT_FOUND', `there is no document ${name}; timbala config list shows those that exist`);
+  new TimbalaError(
+    'DOCUMENT_NOT_FOUND',
+    `there is no stored setting ${name}; timbala config list shows those that exist`,
+  );
 
 export function documentsHandler(control: DocumentControl): HttpHandler {
   const shown = ({ name, version, isFromFile, text }: ClusterDocument): object => ({
     name,
     version,
     isFromFile,
+    place: control.placeOf(name),
     sizeBytes: Buffer.byteLength(text),
   });
   return ({ queryText }) => {

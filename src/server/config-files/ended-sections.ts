@@ -8,7 +8,7 @@ import type { CheckedFile } from './checked-file.ts';
 
 const consequences = {
   'timbala.backup': 'this node makes no backups',
-  'timbala.bucket': "this node moves no parts, and can't read those that it has moved",
+  'timbala.bucket': "this node moves no data files to the bucket, and can't read those that are there",
   alerting: 'this node sends no alerts',
   rule_files: 'the rules that came from files go on',
 };
@@ -58,11 +58,11 @@ export class EndedSections {
       .catch((error: unknown) => this.#log.warn('config-sections-not-saved', { reason: errorMessage(error) }));
   }
 
-  problems(): Problem[] {
+  problems(fileName: string): Problem[] {
     return this.#ended.map((name) => ({
       level: 'warning',
       what: `The configuration no longer has ${name === 'alerting' ? 'an Alertmanager in alerting' : name}: ${consequences[name]}.`,
-      remedy: 'Put the section back into the file of --config-file. If you mean to do without it, say so in that file:',
+      remedy: `Put the section back into ${fileName}. If you mean to do without it, say so in that file:`,
       line: name.replace(/^timbala\.(\w+)$/, 'timbala: {$1: null}').replace(/^\w+$/, '$&: null'),
     }));
   }

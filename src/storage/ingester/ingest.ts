@@ -101,7 +101,7 @@ export class Ingest {
   ): WriteOutcome {
     const { columns, bodies, rejections, written, firstDropped } = this.take(batch, generation.live, tombstones, terms);
     if (firstDropped)
-      throw busy(`${firstDropped}, which accepts samples again when the delete has been written to parts`);
+      throw busy(`${firstDropped}, which accepts samples again when the delete has been applied to the data files`);
     let samplesCount = 0;
     let duplicatesCount = 0;
     for (const slice of slicesOf(columns)) {
@@ -153,7 +153,7 @@ export class Ingest {
       const samplesCount = text === undefined ? 0 : droppedCount - (besideIn(before) - besideIn(kept));
       if (text !== undefined && samplesCount > 0) rejections.push({ ...why, text, samplesCount });
     };
-    const unexpired = withoutExpired(columns, live, this.horizons);
+    const unexpired = withoutExpired(columns, live, this.horizons, this.#active.remedies);
     refuse({ reason: 'OUT_OF_BOUNDS_OLD', cause: 'retention by selector' }, columns, unexpired);
     const undeleted = withoutDeleted(unexpired.kept, live, tombstones);
     refuse({ reason: 'DELETED' }, unexpired.kept, undeleted);
