@@ -12,6 +12,7 @@ test('defaults: port 9080 on every interface, ten years, advertised under the ho
     httpAdvertise: { host: 'box', port: 9080 },
     externalUrl: undefined,
     configFile: undefined,
+    isScraping: false,
     webConfigFile: undefined,
     httpCorsOrigin: '.*',
     httpHostNames: [],

@@ -176,7 +176,7 @@ export async function runBucketCluster(queriesCount: number, tell: (line: string
   );
   assert.match(await timbala(['bucket', 'remove', lostStore], 1, atFirst), /nothing was removed; add --yes/);
   assert.match(
-    await shell.run(`${command('timbala bucket remove')} --yes`, { STORE: lostStore }, atFirst),
+    await shell.run(`${command('timbala bucket remove')} --yes`, { ID: lostStore }, atFirst),
     /^Removed [1-9]/,
   );
   const neededBytes = await assertOnlyNeededLeft(urlOf(cluster), lostStore);
