@@ -71,7 +71,14 @@ export const importTable = {
   ui: {
     modules: [],
     types: [],
-    files: ['src/wire/csv-cells.ts', 'src/api/status-pages.ts', 'src/api/rule-pages.ts', 'src/api/target-pages.ts'],
+    files: [
+      'src/wire/csv-cells.ts',
+      'src/api/status-pages.ts',
+      'src/api/rule-pages.ts',
+      'src/api/target-pages.ts',
+      'src/api/problem-pages.ts',
+      'src/api/settings-pages.ts',
+    ],
   },
 };
 

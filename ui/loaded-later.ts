@@ -8,6 +8,7 @@ export { default as Explain } from './pages/query/explain-view.tsx';
 export { default as Heatmap } from './pages/query/heatmap-view.tsx';
 export { default as Raw } from './pages/query/raw-view.tsx';
 export { default as Rules } from './pages/rules/index.tsx';
+export { default as Settings } from './pages/settings/index.tsx';
 export { default as Status } from './pages/status/index.tsx';
 export { default as Storage } from './pages/storage/index.tsx';
 export { default as Table } from './pages/query/table-view.tsx';

@@ -20,6 +20,7 @@ export const pages: readonly Page[] = [
   { path: 'rules', title: 'Rules', load: async () => ({ default: (await later()).Rules }) },
   { path: 'cluster', title: 'Cluster', isOfNode: true, load: async () => ({ default: (await later()).Cluster }) },
   { path: 'storage', title: 'Storage', isOfNode: true, load: async () => ({ default: (await later()).Storage }) },
-  { path: 'queries', title: 'Queries', load: async () => ({ default: (await later()).Queries }) },
-  { path: 'status', title: 'Status', isOfNode: true, load: async () => ({ default: (await later()).Status }) },
+  { path: 'queries', title: 'Activity', load: async () => ({ default: (await later()).Queries }) },
+  { path: 'settings', title: 'Settings', isOfNode: true, load: async () => ({ default: (await later()).Settings }) },
+  { path: 'status', title: 'Status', load: async () => ({ default: (await later()).Status }) },
 ];

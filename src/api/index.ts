@@ -54,6 +54,8 @@ export {
 } from './web-interface.ts';
 export { type BackupAnswerer, backupHandler } from './backup.ts';
 export type * from './status-pages.ts';
+export type * from './problem-pages.ts';
+export type * from './settings-pages.ts';
 export type * from './rule-pages.ts';
 export {
   type BackfillCall,

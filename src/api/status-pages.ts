@@ -7,6 +7,8 @@ export interface Problem {
   readonly remedy: string;
   /** Text for the operator to copy. */
   readonly line?: string;
+  /** `alerts`: it keeps alerts from an Alertmanager. */
+  readonly topic?: 'alerts';
 }
 
 /** The series of a tenant, or of one of its metrics. */

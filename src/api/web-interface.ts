@@ -46,7 +46,7 @@ export const prometheusPages: Readonly<Record<string, string>> = {
   '/alerts': 'rules',
   '/service-discovery': 'targets',
   '/flags': 'status#options',
-  '/config': 'status#options',
+  '/config': 'settings',
   '/tsdb-status': 'cardinality',
 };
 

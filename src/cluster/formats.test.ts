@@ -20,6 +20,8 @@ const allFormats = {
   horizons: 1,
   limits: 1,
   tenants: 1,
+  scraping: 1,
+  problems: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

@@ -23,7 +23,8 @@ export type Formats = ReadonlyMap<string, number>;
  * represent histograms; `metadata`: type, help and unit of metrics; `pieces`: finished parts that fill a node;
  * `census`: aggregations of pairs and histograms at their owners; `early`: reads that are sent before the marks are confirmed;
  * `documents`: cluster documents, and reports of rules; `horizons`: retention by selector; `limits`: questions about active series.
- * `tenants`: series of tenants, and fragments of them; `scraping`: notes and reports about targets.
+ * `tenants`: series of tenants, and fragments of them; `scraping`: notes and reports about targets; `problems`: the question for a
+ * member's problems.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -41,6 +42,7 @@ const additions: readonly (readonly string[])[] = [
   ['limits'],
   ['tenants'],
   ['scraping'],
+  ['problems'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

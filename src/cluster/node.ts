@@ -22,6 +22,7 @@ import {
   farewellEvent,
   fillLines,
   type Heard,
+  MemberForProblems,
   type MemberHealth,
   type MemberReport,
   type Assessment,
@@ -73,6 +74,7 @@ export class ClusterNode {
   readonly horizons: HorizonMover | undefined;
   readonly rules: MemberForRules;
   readonly scraping: MemberForScraping;
+  readonly problems: MemberForProblems;
   readonly limits: MemberForLimits | undefined;
   readonly repairer: Repairer;
   readonly dropper: Dropper;
@@ -152,6 +154,7 @@ export class ClusterNode {
     this.horizons = this.documents && wantedRetention && new HorizonMover(spread, this.documents, wantedRetention);
     this.rules = new MemberForRules(spread);
     this.scraping = new MemberForScraping(spread);
+    this.problems = new MemberForProblems(spread);
     this.limits = ports.activeSeries && new MemberForLimits(spread, ports.activeSeries);
     this.#vitals = ports.vitals ?? (() => undefined);
     this.#reports = new Reports(this.state, this.#exchange, this.#toldFormats, timing.askDeadlineMs, () =>

@@ -208,6 +208,7 @@ export class NodeServices {
       scraping: this.scraping,
       series: this.series,
       retention: this.retention,
+      limits,
       config,
       facts,
       clock,
@@ -288,6 +289,7 @@ export class NodeServices {
         onTenants: () => this.tenantSwitch.noteHeard(),
         reportRules: () => this.rules.reportForPeer(),
         scraping: this.scraping,
+        reportProblems: (question) => this.reporter.problems.answer(question),
       },
       this.#ports,
     );

@@ -161,7 +161,7 @@ test('a part without a description is given up only when a peer has sent its win
   await site.restart();
   assert.equal(await site.warnersCount(), 3);
   await site.around.skip(hourMs);
-  assert.match(await site.problems(site.node(1)), /damaged 1 part/);
+  assert.match(await site.problems(site.node(1)), /damaged 1 data file/);
   putBack();
   await assert.rejects(healed(site), /STORE_DAMAGED/);
   site.around.ending = undefined;

@@ -163,7 +163,7 @@ for (const [name, share] of [
     await site.restart();
     assert.equal(await site.warnersCount(), 1);
     assert.match(await site.fails('compare', site.backups, site.address), /COMPARE_INCOMPLETE/);
-    assert.match(await site.problems(), /damaged 1 part/);
+    assert.match(await site.problems(), /damaged 1 data file/);
     await restore(site);
     assert.equal(await site.problems(), '');
     await site.assertWell();

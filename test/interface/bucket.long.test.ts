@@ -21,7 +21,7 @@ test('the page Storage shows what lies in the bucket, and that it is away', asyn
   assert.ok((await postWrite(node.url, writeBody(samples))).ok);
   for (const action of ['flush', 'compact']) await fetch(`${node.url}/internal/${action}`, { method: 'POST' });
   const site = await WatchedPage.open(browser, `${node.url}/storage`);
-  await site.page.getByText(/^2 parts, of which .* stay on this disk$/).waitFor();
+  await site.page.getByText(/^2 data files, of which .* stay on this disk$/).waitFor();
   await site.page.getByRole('columnheader', { name: 'In the bucket' }).waitFor();
   await site.takeScreenshots('bucket');
   scratch.write('timbala.yml', { timbala: {} });

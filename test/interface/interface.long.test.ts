@@ -95,6 +95,16 @@ test('a newcomer sees the metrics of the node, and how to send others', async (t
   await site.close();
 });
 
+test('a series that began after the last round step is drawn at once', async (t) => {
+  if (browser) await write([oneSample({ __name__: 'just_begun' }, Date.now(), 7)]);
+  // The last step of this range is up to twelve hours old, and the page does not ask again for a minute.
+  const site = await open(t, '/query?g0.expr=just_begun&g0.range_input=90d');
+  if (!site) return;
+  await site.page.locator('.legend li', { hasText: 'just_begun' }).waitFor();
+  await site.takeScreenshot('first-graph');
+  await site.close();
+});
+
 test('names and labels of strangers are shown as text', async (t) => {
   const hostile = '<img src=x onerror="document.title=1">\u202e"\'`${1}</script><script>document.title=2</script>';
   const nowMs = Date.now();

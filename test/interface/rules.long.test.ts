@@ -37,7 +37,8 @@ test('the page Rules shows alerts and errors, and what an alert would have done 
     body: JSON.stringify(quickGroup(rules, 'disks')),
   });
   assert.equal(answer.status, 202, await answer.text());
-  await page.getByText('Alerts are sent nowhere').waitFor();
+  await page.getByText('Alerts reach nobody. There are alerting rules, but no Alertmanager is configured.').waitFor();
+  await page.getByText('start the node with --config-file=FILE').waitFor();
   for (const name of ['1 firing', '1 pending', '1 failing']) await page.getByRole('button', { name }).waitFor();
   for (const name of ['DiskFull', 'disk:broken']) await page.getByText(name, { exact: true }).click();
   await page.getByText(`${host} is 97% full`).waitFor();

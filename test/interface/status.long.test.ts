@@ -24,7 +24,7 @@ test('a node tells what is wrong and how to mend it, and its options, those that
     well = await startTimbala({ directory: join(directory, 'well'), extraArguments: ['--memory=2GiB'] });
     const site = await WatchedPage.open(browser, `${well.url}/flags`);
     const { page } = site;
-    await page.getByText('Nothing is wrong with this node.').waitFor();
+    await page.getByText('Nothing is wrong.').waitFor();
     assert.equal(new URL(page.url()).pathname, '/status');
     const changed = page.getByRole('table', { name: 'Options that differ from their defaults' });
     await changed.getByRole('row', { name: '--memory 2GiB' }).waitFor();
@@ -34,7 +34,7 @@ test('a node tells what is wrong and how to mend it, and its options, those that
     await site.takeScreenshots('status');
     await page.getByText(/at their defaults$/).click();
     await page.getByText('--log-level').waitFor();
-    await page.getByRole('table', { name: 'Limits' }).scrollIntoViewIfNeeded();
+    await page.getByRole('table', { name: 'Capacity' }).scrollIntoViewIfNeeded();
     await site.takeScreenshots('status-below');
 
     await waiting.spawn();

@@ -162,7 +162,7 @@ test('a store that will not last is told of with its date, and what is done mean
   );
   await page.goto(`${node.url}/storage`);
   await page.getByText('in 8 months').waitFor();
-  await page.getByRole('progressbar', { name: 'Parts are being merged' }).waitFor();
+  await page.getByRole('progressbar', { name: 'Merging data files' }).waitFor();
   await page.getByText(/about \d+ (?:seconds|minutes) left/).waitFor();
   await page.getByRole('cell', { name: 'the beginning to' }).waitFor();
   await takeScreenshots(site, 'storage-large');

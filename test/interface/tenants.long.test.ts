@@ -39,7 +39,7 @@ test('the choice of a tenant holds on every page, and does not outlast its user'
 
   await logIn('both');
   await Promise.all([cell('41').waitFor(), cell('42').waitFor()]);
-  assert.deepEqual(await links(), ['Query', 'Metrics', 'Cardinality', 'Targets', 'Rules', 'Queries']);
+  assert.deepEqual(await links(), ['Query', 'Metrics', 'Cardinality', 'Targets', 'Rules', 'Activity', 'Status']);
   await site.takeScreenshots('tenants');
   await Promise.all([page.waitForEvent('load'), page.getByLabel('Tenant', { exact: true }).selectOption('shop')]);
   await cell('41').waitFor();

@@ -6,6 +6,7 @@ import { type Page, pages } from '../pages.ts';
 import { loadedComponent } from '../parts/loaded-component.tsx';
 import { DisplaySettings } from './display-settings.tsx';
 import { Navigation, Trouble } from './navigation.tsx';
+import { ProblemMark } from './problem-mark.tsx';
 import { User } from './user.tsx';
 
 const startPage = pages[0];
@@ -25,6 +26,7 @@ export function Frame() {
             Timbala
           </Link>
           <Navigation />
+          <ProblemMark />
           <User />
           <DisplaySettings />
         </div>

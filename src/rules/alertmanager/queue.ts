@@ -47,6 +47,8 @@ export class AlertQueue {
   readonly counts = { sent: 0, failed: 0, dropped: 0 };
   /** Of the last request, if it has failed. */
   failure: SendFailure | undefined;
+  /** When the last request ended; monotonic. */
+  triedMs = Number.NEGATIVE_INFINITY;
   readonly #settings: AlertmanagerSettings;
   readonly #ports: QueuePorts;
   readonly #waiting = new WaitingAlerts();
@@ -127,6 +129,7 @@ export class AlertQueue {
     if (failure && !this.failure)
       this.#ports.log.warn('alerts-not-sent', { alertmanager: this.url, tenant, alertsCount, reason: failure.text });
     this.failure = failure;
+    this.triedMs = this.#ports.clock.monotonicMs();
     this.counts[failure ? 'failed' : 'sent'] += alertsCount;
   }
 

@@ -62,6 +62,7 @@ export interface ClusterMemberOptions {
   /** What this node tells others about its rules. */
   readonly reportRules: () => Promise<Uint8Array>;
   readonly scraping: ScrapeAnswerer;
+  readonly reportProblems: (question: string) => Promise<string>;
   /** Answers what the node that serves a backup or a restore asks of this one. */
   readonly answerShareCall: (message: Uint8Array) => Promise<Uint8Array>;
 }
@@ -245,6 +246,7 @@ export class ClusterMember {
         node.backups.answerWith(this.#options.answerShareCall);
         node.rules.answerWith(this.#options.reportRules);
         node.scraping.answerWith(this.#options.scraping);
+        node.problems.answerWith(this.#options.reportProblems);
         this.#ports.log.info('cluster-joined', { clusterId: node.state.clusterState.clusterId, node: this.#name });
         this.#noteActive();
         this.#noteFixed(node);
@@ -418,6 +420,11 @@ export class ClusterMember {
   /** Undefined until the cluster has been found. */
   get forScraping(): ClusterNode['scraping'] | undefined {
     return this.#node?.scraping;
+  }
+
+  /** Undefined until the cluster has been found. */
+  get forProblems(): ClusterNode['problems'] | undefined {
+    return this.#node?.problems;
   }
 
   /** Name of this node in the cluster. */

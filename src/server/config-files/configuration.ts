@@ -5,6 +5,7 @@
 // It then removes no limits, and reports the mistake like a reload.
 import type { Problem } from '../../api/index.ts';
 import { type ErrorCode, hasCode, secondMs } from '../../base/index.ts';
+import { limitsName } from '../../documents/index.ts';
 import type { Clock, Log, OperatorFiles, SettingChecks } from '../../ports/index.ts';
 import type { DocumentService } from '../documents/document-service.ts';
 import { type MetricFamily, single } from '../metrics/registry.ts';
@@ -29,6 +30,20 @@ export interface ConfigurationOptions extends Pick<FileChecks, 'readRuleFiles'> 
   apply(file: CheckedFile): Promise<void>;
   /** Called when `confirmsLimits` may have changed. Resolves when storage follows the limits. Must not reject. */
   followLimits(): Promise<void>;
+}
+
+/** The configuration file as the node applies it, for the status pages. */
+export interface FileInForce extends Pick<CheckedFile, 'alerting' | 'backup' | 'bucket' | 'declined'> {
+  /** Undefined: the node has no file. */
+  readonly path: string | undefined;
+  /** Why the file as it is now is not in force. Empty if it is. */
+  readonly mistake: string;
+  /** Where the limits in force come from. `other-file`: from that of another member, or from an earlier one of this node. */
+  readonly limitsSource: 'own-file' | 'other-file' | 'api' | 'none';
+  /** Whether the file sets what these keys lead to. */
+  has(keys: readonly string[]): boolean;
+  /** The path, with the line of the innermost of these keys that the file has. */
+  placeOf(keys: readonly string[]): string;
 }
 
 /** How long a rule file may be away before its groups are removed. Other changes wait as long. */
@@ -67,6 +82,7 @@ export class NodeConfiguration {
   #watched: WatchedFile<NodeFile> | undefined;
   /** Undefined until the start has applied one. */
   #inForce: CheckedFile | undefined;
+  #source: NodeFile['source'] | undefined;
   /** Why the files as they are now are not in force. Empty if they are. */
   #refusal = '';
   /** Monotonic. */
@@ -137,6 +153,7 @@ export class NodeConfiguration {
     const mistake = checked.mistake ?? vanished.mistake;
     if (mistake && !isStart) throw mistake;
     await this.#apply({ ...checked, mistake }, waits || vanished.mistake !== undefined);
+    this.#source = file.source;
     if (mistake) {
       log.error('config-not-read', {
         reason: mistake.message,
@@ -180,6 +197,25 @@ export class NodeConfiguration {
   get confirmsLimits(): boolean {
     const inForce = this.#options.documents.limitsFromFile;
     return inForce === undefined || (this.#mistake === '' && inForce === this.#inForce?.documents.limits?.[0]?.text);
+  }
+
+  get inForce(): FileInForce {
+    const { path, documents } = this.#options;
+    const { alerting, backup, bucket, declined, documents: given } = this.#inForce ?? noFile;
+    const { text = '', isFromFile } = documents.own.get(limitsName) ?? {};
+    const ofFile = text === given.limits?.[0]?.text ? 'own-file' : 'other-file';
+    const source = this.#source;
+    return {
+      path,
+      mistake: this.#mistake,
+      limitsSource: text === '' ? 'none' : isFromFile ? ofFile : 'api',
+      alerting,
+      backup,
+      bucket,
+      declined,
+      has: (keys) => (source?.valueAt(keys) ?? null) !== null,
+      placeOf: (keys) => source?.placeOf(keys) ?? path ?? 'the file of --config-file',
+    };
   }
 
   metrics(): MetricFamily[] {

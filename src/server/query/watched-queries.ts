@@ -140,6 +140,6 @@ export class WatchedQueries implements QueryActivity {
 const isSeen = ({ request }: WatchedQuery, seen: Tenants): boolean => hasAllTenants(seen, tenantsOf(request));
 
 function endedError(): ApiError {
-  const what = 'QUERY_ENDED: somebody has ended this query, on the page Queries or by /api/v1/admin/queries/end';
+  const what = 'QUERY_ENDED: somebody has ended this query, on the page Activity or by /api/v1/admin/queries/end';
   return new ApiError('canceled', `${what}; before you ask again, narrow its selectors or its range`);
 }

@@ -1,7 +1,8 @@
 // The messages between the main thread and the rules worker.
 import type { BackfillPart, PreviewedPart } from '../../api/index.ts';
 import type { DocumentChange } from '../../documents/index.ts';
-import type { DocumentText, Duty, RuleFileText } from '../../rules/index.ts';
+import type { Tenants } from '../../model/index.ts';
+import type { AlertQueue, DocumentText, Duty, RuleFileText } from '../../rules/index.ts';
 import type { AlertingSettings } from '../../rules/settings/index.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import type { TypedQuery, TypedResult } from '../query/typed-query.ts';
@@ -19,6 +20,13 @@ export interface RulesState {
   readonly externalUrl: string;
 }
 
+export interface AlertDelivery {
+  /** Whether the tenants that were asked about have any. */
+  readonly hasAlertingRules: boolean;
+  /** One for each Alertmanager. `isTried` is false, and there is no failure, if it has lately been sent nothing. */
+  readonly queues: readonly (Pick<AlertQueue, 'url' | 'failure'> & { readonly isTried: boolean })[];
+}
+
 /** Calls that the worker serves. */
 export type RulesHandlers = {
   readonly follow: (state: RulesState) => void;
@@ -31,7 +39,8 @@ export type RulesHandlers = {
   readonly report: (argument: { readonly isForPeer: boolean }) => string;
   readonly metrics: () => MetricFamily[];
   /** What is wrong on this node, as sentences. */
-  readonly troubles: (argument: { readonly isForOperator: boolean }) => string[];
+  readonly troubles: () => string[];
+  readonly delivery: (tenants: Tenants) => AlertDelivery;
   readonly backfill: (order: BackfillOrder) => Promise<BackfillPart | PreviewedPart>;
   /** Resolves when the series of the rules that were removed until now need nothing more. */
   readonly removalsEnded: () => Promise<void>;

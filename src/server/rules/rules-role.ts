@@ -2,11 +2,11 @@
 // expressions.
 import { type Channel } from '../../ports/index.ts';
 import type { RuleReport } from '../../api/index.ts';
-import { kib, mib, RpcPeer, TimbalaError } from '../../base/index.ts';
+import { kib, mib, minuteMs, RpcPeer, TimbalaError } from '../../base/index.ts';
 import { type DocumentChange, globalName, groupDocumentName, groupOfName } from '../../documents/index.ts';
 import { portableText } from '../../documents/yaml/index.ts';
+import { hasTenant, type Tenants } from '../../model/index.ts';
 import {
-  type AlertQueue,
   changeOf,
   documentsOfFiles,
   type DocumentText,
@@ -24,7 +24,7 @@ import type { RoleContext, ThreadPorts } from '../role.ts';
 import { BodyEncoder } from '../write/typed-append.ts';
 import { answerBackfill } from './backfill-calls.ts';
 import { ruleFamilies } from './metrics.ts';
-import type { RulesHandlers, RulesListener, RulesStart } from './protocol.ts';
+import type { AlertDelivery, RulesHandlers, RulesListener, RulesStart } from './protocol.ts';
 import { WorkerStorage } from './worker-storage.ts';
 
 /** A member sends its report as one message, and a query worker holds those of all members. */
@@ -32,6 +32,9 @@ const reportShareOfRoom = 1 / 12;
 const reportLengthMax = 32 * mib;
 /** No alert takes less. So a queue holds all alerts that the rules of a tenant can have. */
 const alertBytesMin = kib;
+
+/** A firing alert is sent again after a minute, at the next evaluation of its group. */
+const triedMsMin = 3 * minuteMs;
 
 export async function startRulesRole({ ports, channel, start }: RoleContext): Promise<void> {
   void new RulesRole(channel, ports, start as RulesStart);
@@ -43,6 +46,7 @@ class RulesRole {
   readonly #manager: RuleManager;
   readonly #room: RuleRoom;
   readonly #log: ThreadPorts['log'];
+  readonly #clock: ThreadPorts['clock'];
   /** By the name of the document, the tenants of the groups that have found no room. */
   #unfitting = new Map<string, string>();
   readonly #handlers: RulesHandlers = {
@@ -61,13 +65,13 @@ class RulesRole {
     },
     report: ({ isForPeer }) => JSON.stringify(this.#report(isForPeer)),
     metrics: () => ruleFamilies([...this.#manager.runners.values()], this.#notifier.queues),
-    troubles: ({ isForOperator }) => [
+    troubles: () => [
       ...this.#manager.mistakes.map((mistake) => `A document can't be read: ${mistake}.`),
       ...new Set(
         this.#unfitting.values().map((tenant) => `This node has no memory for some groups of the tenant ${tenant}.`),
       ),
-      ...this.#notifier.queues.flatMap((queue) => troubleOf(queue, isForOperator) ?? []),
     ],
+    delivery: (tenants) => this.#delivery(tenants),
     backfill: (order) => answerBackfill(order, this.#storageOf(order.tenant)),
     removalsEnded: () => this.#manager.removalsEnded(),
     stop: () => {
@@ -83,6 +87,7 @@ class RulesRole {
     this.#notifier = notifier;
     this.#room = new RuleRoom(rulesBytesMax);
     this.#log = log;
+    this.#clock = clock;
     const encoder = new BodyEncoder();
     this.#storageOf = (tenant) => new WorkerStorage(main, encoder, tenant);
     this.#manager = new RuleManager((tenant) => ({
@@ -121,6 +126,19 @@ class RulesRole {
     });
   }
 
+  /** An old request says nothing about now. A member that has stood in for another one may never send a further one. */
+  #delivery(tenants: Tenants): AlertDelivery {
+    const alerting = this.#groups.filter(({ rules }) => rules.some(({ kind }) => kind !== 'recording'));
+    const recentMs = alerting.reduce((longest, { intervalMs }) => Math.max(longest, 2 * intervalMs), triedMsMin);
+    return {
+      hasAlertingRules: alerting.some(({ tenant }) => hasTenant(tenants, tenant)),
+      queues: this.#notifier.queues.map(({ url, failure, triedMs }) => {
+        const isTried = this.#clock.monotonicMs() - triedMs < recentMs;
+        return { url, isTried, failure: isTried ? failure : undefined };
+      }),
+    };
+  }
+
   #report(isForPeer: boolean): RuleReport {
     const runners = [...this.#manager.runners].filter(([, { last }]) => last !== undefined || !isForPeer).sort(byName);
     const { queues, droppedUrls: dropped } = this.#notifier;
@@ -134,11 +152,6 @@ class RulesRole {
       dropped,
     };
   }
-}
-
-function troubleOf({ url, failure }: AlertQueue, isForOperator: boolean): string | undefined {
-  const isShown = isForOperator || failure?.status === 0;
-  return failure && `Alerts do not reach ${url}: ${isShown ? failure.text : `it answers ${failure.status}`}.`;
 }
 
 const byName = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => (a < b ? -1 : 1);

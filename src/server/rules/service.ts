@@ -3,7 +3,7 @@
 import type { BackfillCall, BackfillPart, GatheredReports, PreviewedPart, Problem } from '../../api/index.ts';
 import { minuteMs, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
 import { type DocumentChange, type DocumentSet, globalName, groupOfName } from '../../documents/index.ts';
-import { defaultTenant } from '../../model/index.ts';
+import { defaultTenant, type Tenants } from '../../model/index.ts';
 import type { Clock, Log, Workers } from '../../ports/index.ts';
 import type { DocumentText, RuleFileText } from '../../rules/index.ts';
 import type { AlertingSettings } from '../../rules/settings/index.ts';
@@ -15,7 +15,7 @@ import type { TenantSwitch } from '../tenants/switch.ts';
 import type { BodyQueue } from '../write/body-queue.ts';
 import type { BackfillOrder } from './backfill-calls.ts';
 import { RequestWorker } from './request-worker.ts';
-import type { RulesHandlers, RulesListener, RulesStart } from './protocol.ts';
+import type { AlertDelivery, RulesHandlers, RulesListener, RulesStart } from './protocol.ts';
 
 export interface RuleServiceOptions {
   readonly clock: Clock;
@@ -170,12 +170,18 @@ export class RuleService {
     return this.#ask([], (peer) => peer.call('metrics', undefined));
   }
 
-  async problems(isForOperator: boolean): Promise<Problem[]> {
-    const troubles = await this.#ask([], (peer) => peer.call('troubles', { isForOperator })).catch(() => [
+  async problems(): Promise<Problem[]> {
+    const troubles = await this.#ask([], (peer) => peer.call('troubles', undefined)).catch(() => [
       'The rules worker has ended.',
     ]);
     const remedy = 'Remove the cause; the log has more. The node tries again by itself.';
     return troubles.map((what) => ({ level: 'warning', what, remedy }));
+  }
+
+  /** `problems` tells of a worker that has ended. */
+  delivery(tenants: Tenants): Promise<AlertDelivery> {
+    const none: AlertDelivery = { hasAlertingRules: false, queues: [] };
+    return this.#ask(none, (peer) => peer.call('delivery', tenants)).catch(() => none);
   }
 
   async backfill(call: BackfillCall): Promise<BackfillPart | PreviewedPart> {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs } from '../../base/index.ts';
 import { openPort } from '../http/open-ports.ts';
-import { type ProblemSources, problemsOf } from './problems.ts';
+import { eventProblems, type ProblemSources, problemsOf } from './problems.ts';
 import type { ShownUnreadable, StorageStatusPage } from '../../api/index.ts';
 
 const storage = {
@@ -20,11 +20,11 @@ const well: ProblemSources = {
   generationsCount: 2,
   pairLabels: { found: ['replica'], given: ['replica'] },
   replay: undefined,
-  clusterEvents: [{ level: 'info', what: 'Nodes compare their copies.' }],
   queryWorkersDiedCount: 0,
   residentBytes: 10,
   memoryBytes: 20,
   openPort: undefined,
+  file: { placeOf: (keys) => `node.yml at ${keys.join('.')}` },
 };
 
 const damaged = { damage: [{ kind: 'torn-tail' }, { kind: 'corrupt' }] } as unknown as ProblemSources['replay'];
@@ -59,15 +59,19 @@ test('a healthy node has no problems, and each problem has a remedy', () => {
     [{ storage: fullIn(3) }, /full in 3 days/, /larger/],
     [
       unreadable('damaged', 'damaged'),
-      /damaged 2 parts with samples from 1970-01-01T00:00Z to 1970-01-02/,
+      /damaged 2 data files with samples from 1970-01-01T00:00Z to 1970-01-02/,
       /part-damaged/,
     ],
-    [unreadable('missing', 'wrong'), /lost or changed the values of 2 parts/, /timbala restore/],
-    [unreadable('away'), /can't be listed, so backups do without 1 part /, /cause/],
+    [
+      unreadable('missing', 'wrong'),
+      /lost or changed the values of 2 data files/,
+      /node.yml at timbala.bucket.*timbala restore/,
+    ],
+    [unreadable('away'), /can't be listed, so backups do without 1 data file /, /cause/],
     [aboveSize(2 * dayMs), /will delete the samples before 1970-01-02T00:00Z at 1970-01-03T00:00Z/, /larger size/],
     [aboveSize(null), /wait for the bucket/, /larger size/],
     [{ replay: damaged }, /damaged in 1 place /, /log-damaged/],
-    [{ generationsCount: 4 }, /not written to parts/, /flush-failed/],
+    [{ generationsCount: 4 }, /not written to data files/, /flush-failed/],
     [
       { pairLabels: { found: ['replica'], given: ['server'] } },
       /only in the label replica/,
@@ -75,7 +79,6 @@ test('a healthy node has no problems, and each problem has a remedy', () => {
     ],
     [{ residentBytes: 21 }, /more memory than its limit/, /--memory/],
     [{ queryWorkersDiedCount: 1 }, /once since the start/, /query-worker-died/],
-    [{ clusterEvents: [{ level: 'error', what: 'c does not respond.', remedy: 'Start it.' }] }, /^c does/, /^Start it/],
     [
       { openPort: openPort({ cluster: undefined }, { host: '::', port: 1 }, undefined) },
       /^There is no log-in/,
@@ -88,6 +91,11 @@ test('a healthy node has no problems, and each problem has a remedy', () => {
     assert.match(problems[0]?.what ?? '', what);
     assert.match(problems[0]?.remedy ?? '', remedy);
   }
+});
+
+test('an event of the cluster is a problem unless it only tells of work', () => {
+  const down = { level: 'error', what: 'c does not respond.', remedy: 'Start it.' } as const;
+  assert.deepEqual(eventProblems([{ level: 'info', what: 'Nodes compare their copies.' }, down]), [down]);
 });
 
 test('errors come before warnings', () => {

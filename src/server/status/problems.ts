@@ -5,6 +5,7 @@ import type { ClusterEvent } from '../../cluster/index.ts';
 import { dayMs } from '../../base/index.ts';
 import type { ReplayReport } from '../../storage/index.ts';
 import { bucketProblems } from '../bucket/status.ts';
+import type { FileInForce } from '../config-files/configuration.ts';
 import type { OpenPort } from '../http/open-ports.ts';
 import { sizeProblems, unreadableProblems } from './sample-problems.ts';
 
@@ -18,12 +19,11 @@ export interface ProblemSources {
   /** Labels such as `prometheus_replica` in which alone some recent series differ, and those of `--replica-labels`. */
   readonly pairLabels: { readonly found: readonly string[]; readonly given: readonly string[] };
   readonly replay: ReplayReport | undefined;
-  /** Empty on a single node. */
-  readonly clusterEvents: readonly ClusterEvent[];
   readonly queryWorkersDiedCount: number;
   readonly residentBytes: number;
   readonly memoryBytes: number;
   readonly openPort: OpenPort | undefined;
+  readonly file: Pick<FileInForce, 'placeOf'>;
   readonly configProblems?: readonly Problem[];
   readonly ruleProblems?: readonly Problem[];
   readonly scrapeProblems?: readonly Problem[];
@@ -37,7 +37,7 @@ const generationsMax = 3;
 
 /** The most severe first. */
 export function problemsOf(sources: ProblemSources): Problem[] {
-  const problems = [
+  return bySeverity([
     ...readiness(sources),
     ...disk(sources),
     ...damage(sources),
@@ -46,16 +46,22 @@ export function problemsOf(sources: ProblemSources): Problem[] {
     ...(sources.limitProblems ?? []),
     ...backups(sources),
     ...bucketProblems(sources.storage?.bucket),
-    ...sources.clusterEvents.flatMap(({ level, what, remedy }) =>
-      level === 'info' ? [] : { level, what, remedy: remedy ?? 'See the page Cluster for the progress.' },
-    ),
     ...(sources.configProblems ?? []),
     ...(sources.ruleProblems ?? []),
     ...(sources.scrapeProblems ?? []),
     ...access(sources),
     ...pairs(sources),
-  ];
+  ]);
+}
+
+export function bySeverity<Each extends Problem>(problems: readonly Each[]): Each[] {
   return [...problems.filter(({ level }) => level === 'error'), ...problems.filter(({ level }) => level === 'warning')];
+}
+
+export function eventProblems(events: readonly ClusterEvent[]): Problem[] {
+  return events.flatMap(({ level, what, remedy }) =>
+    level === 'info' ? [] : { level, what, remedy: remedy ?? 'The page Cluster tells more.' },
+  );
 }
 
 function readiness({ isReady, hindrance, storage, replay }: ProblemSources): Problem[] {
@@ -72,9 +78,9 @@ function readiness({ isReady, hindrance, storage, replay }: ProblemSources): Pro
   ];
 }
 
-function backups({ storage }: ProblemSources): Problem[] {
+function backups({ storage, file }: ProblemSources): Problem[] {
   const { failure, problems = [] } = storage?.backups ?? {};
-  const remedy = 'Remove the cause. The node tries again by itself.';
+  const remedy = `Remove the cause, or correct ${file.placeOf(['timbala', 'backup'])}. The node tries again by itself.`;
   const failed = failure ? [{ what: `A backup has failed: ${failure}.`, remedy }] : [];
   return [...failed, ...problems].map((problem) => ({ level: 'warning', ...problem }));
 }
@@ -95,34 +101,35 @@ function disk({ storage, generationsCount }: ProblemSources): Problem[] {
     problems.push({
       level: 'error',
       what: 'The disk is full: writes are refused.',
-      remedy: 'Free some space, or lower --retention. The node then accepts writes again.',
+      remedy: 'Free some space, or restart the node with a lower --retention. The node then accepts writes again.',
     });
   } else if (forecast.outcome === 'full' && forecast.atMs - nowMs < diskWarningMs) {
     const days = Math.max(1, Math.round((forecast.atMs - nowMs) / dayMs));
     problems.push({
       level: 'warning',
       what: `The disk will be full in ${days} ${days === 1 ? 'day' : 'days'} if it fills as fast as on the last day.`,
-      remedy: 'Use a larger disk, or lower --retention. The page Storage shows what takes the space.',
+      remedy:
+        'Use a larger disk, or restart the node with a lower --retention. The page Storage shows what takes the space.',
     });
   }
   if (generationsCount > generationsMax) {
     problems.push({
       level: 'error',
-      what: 'Recent samples are not written to parts: memory and WAL grow.',
+      what: 'Recent samples are not written to data files: memory and WAL grow.',
       remedy: 'Look for flush-failed in the log. The usual cause is the disk.',
     });
   }
   return problems;
 }
 
-function damage({ storage, replay }: ProblemSources): Problem[] {
-  const problems = storage ? unreadableProblems(storage) : [];
+function damage({ storage, replay, file }: ProblemSources): Problem[] {
+  const problems = storage ? unreadableProblems(storage, file.placeOf(['timbala', 'bucket'])) : [];
   const damages = replay?.damage.filter(({ kind }) => kind === 'corrupt') ?? [];
   if (damages.length > 0) {
     problems.push({
       level: 'error',
       what: `The WAL was damaged in ${damages.length} ${damages.length === 1 ? 'place' : 'places'} at the start: samples may be missing.`,
-      remedy: 'Look for log-damaged in the log, which names the place. Check the disk.',
+      remedy: 'Look for log-damaged in the log, which names the file. Check the disk.',
     });
   }
   return problems;
@@ -154,7 +161,7 @@ function pairs({ pairLabels: { found, given } }: ProblemSources): Problem[] {
   return [
     {
       level: 'warning',
-      what: `Some series differ only in the label ${missing.join(' or ')}. If two servers scrape the same targets, sums count them twice.`,
+      what: `Some series differ only in the label ${missing.join(' or ')}. If an HA pair sends them, sums count them twice.`,
       remedy: `If so, start every node with --replica-labels=${[...given, ...missing].join()}. It applies to old samples, too.`,
     },
   ];

@@ -1,5 +1,12 @@
 // Gathers the figures of a node's threads, for its metrics and its status pages.
-import { type NodeStatusPage, prometheusVersion, type RuntimeInfo, type StorageStatusPage } from '../../api/index.ts';
+import {
+  type NodeStatusPage,
+  type Problem,
+  prometheusVersion,
+  type RuntimeInfo,
+  type SettingsPage,
+  type StorageStatusPage,
+} from '../../api/index.ts';
 import type { ScheduleStatus } from '../../backup/index.ts';
 import type { RpcPeer } from '../../base/index.ts';
 import type { Tenants } from '../../model/index.ts';
@@ -12,6 +19,7 @@ import type { ClusterMember } from '../cluster/member.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from '../config.ts';
 import type { NodeConfiguration } from '../config-files/configuration.ts';
 import type { OpenPort } from '../http/open-ports.ts';
+import type { FollowedLimits } from '../limits/followed-limits.ts';
 import type { SeriesService } from '../limits/series-service.ts';
 import type { MemoryPlan } from '../memory-plan.ts';
 import { bucketFamilies } from '../metrics/bucket-metrics.ts';
@@ -24,8 +32,10 @@ import type { RuleService } from '../rules/service.ts';
 import type { ScrapeService } from '../scrape/service.ts';
 import type { CompactorReports } from '../storage/compactor-reports.ts';
 import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
+import { alertingStateOf, alertProblems } from './alert-problems.ts';
+import { ClusterProblems, type OwnProblems, type ProblemReader, refusalsForTenants } from './cluster-problems.ts';
 import { nodeStatusPage } from './node-status.ts';
-import { problemsOf } from './problems.ts';
+import { bySeverity, eventProblems, problemsOf } from './problems.ts';
 import { storageStatusPage } from './storage-status.ts';
 import { Vitals } from './vitals.ts';
 
@@ -53,6 +63,7 @@ export interface ReporterSources {
   readonly scraping: ScrapeService;
   readonly retention: RetentionService;
   readonly series: SeriesService;
+  readonly limits: FollowedLimits;
   readonly writeRoom: BodyRoom;
   readonly threads: Threads;
   usage(): ProcessUsage;
@@ -62,6 +73,7 @@ export interface ReporterSources {
 export class NodeReporter {
   readonly metrics: NodeMetrics;
   readonly vitals: Vitals;
+  readonly problems: ClusterProblems;
   readonly #sources: ReporterSources;
 
   constructor(sources: ReporterSources) {
@@ -69,6 +81,12 @@ export class NodeReporter {
     this.#sources = sources;
     this.metrics = new NodeMetrics(clock, facts.version);
     this.vitals = new Vitals(facts.version, startMs);
+    this.problems = new ClusterProblems({
+      clock,
+      member: () => sources.condition().member,
+      own: (tenants) => this.#ownProblems(tenants),
+      ofSeries: (reader) => this.#seriesProblems(reader),
+    });
   }
 
   /** Leaves out threads that do not answer: metrics must be available especially when something is wrong. */
@@ -153,18 +171,14 @@ export class NodeReporter {
 
   /** If a thread does not answer, the page shows this as a problem. `tenants`: those whose metrics it may name. */
   async nodeStatus(tenants: Tenants): Promise<NodeStatusPage> {
-    const { config, facts, plan, startMs, clock, queries, writeRoom, usage, condition } = this.#sources;
-    const [storage, ingester, cluster, ruleProblems, scrapeProblems, limitProblems] = await Promise.all([
-      this.storageStatus().catch(() => undefined),
+    const { config, facts, plan, startMs, clock, writeRoom, usage, condition } = this.#sources;
+    const [own, ingester, cluster, ofSeries] = await Promise.all([
+      this.#ownProblems(tenants),
       this.#ingesterStatus().catch(() => undefined),
       condition().member?.status(),
-      this.#sources.rules.problems(tenants === 'all'),
-      tenants === 'all' ? this.#sources.scraping.problems().catch(() => []) : [],
-      this.#sources.series.problems(tenants).catch(() => []),
+      this.#seriesProblems({ tenants, seesNodes: true }),
     ]);
-    const { isReady, member, replay, openPort } = condition();
     const { version, runtimeVersion, hostName, processorsCount } = facts;
-    const { residentBytes } = usage();
     return nodeStatusPage({
       version,
       runtimeVersion,
@@ -173,29 +187,58 @@ export class NodeReporter {
       processorsCount,
       startedMs: startMs,
       nowMs: clock.nowMs(),
-      isReady,
-      problems: problemsOf({
-        isReady,
-        hindrance: member?.hindrance,
-        storage,
-        generationsCount: ingester?.generationsCount ?? 0,
-        pairLabels: { found: ingester?.pairLabels ?? [], given: config.replicaLabels },
-        replay,
-        clusterEvents: cluster?.events ?? [],
-        queryWorkersDiedCount: queries.respawnsCount,
-        residentBytes,
-        memoryBytes: plan.memoryBytes,
-        openPort,
-        configProblems: this.#sources.configuration.problems(),
-        ruleProblems,
-        scrapeProblems,
-        limitProblems: [...limitProblems, ...this.#sources.retention.problems()],
-      }),
+      isReady: condition().isReady,
+      problems: bySeverity([...own.problems, ...ofSeries, ...eventProblems(cluster?.events ?? [])]),
       plan,
-      residentBytes,
+      residentBytes: usage().residentBytes,
       writeQueueBytes: writeRoom.heldBytes,
       ingester,
       given: config.given,
     });
+  }
+
+  /** Asks no other member. */
+  async #ownProblems(tenants: Tenants): Promise<OwnProblems> {
+    const { config, plan, queries, configuration, rules, scraping, retention, usage, condition } = this.#sources;
+    const [storage, ingester, ruleProblems, delivery, scrapeProblems] = await Promise.all([
+      this.storageStatus().catch(() => undefined),
+      this.#ingesterStatus().catch(() => undefined),
+      rules.problems(),
+      rules.delivery(tenants),
+      tenants === 'all' ? scraping.problems().catch(() => []) : [],
+    ]);
+    const { isReady, member, replay, openPort } = condition();
+    const file = configuration.inForce;
+    const problems = problemsOf({
+      isReady,
+      hindrance: member?.hindrance,
+      storage,
+      generationsCount: ingester?.generationsCount ?? 0,
+      pairLabels: { found: ingester?.pairLabels ?? [], given: config.replicaLabels },
+      replay,
+      queryWorkersDiedCount: queries.respawnsCount,
+      residentBytes: usage().residentBytes,
+      memoryBytes: plan.memoryBytes,
+      openPort,
+      file,
+      configProblems: configuration.problems(),
+      ruleProblems: [...ruleProblems, ...alertProblems(delivery, file, tenants === 'all')],
+      scrapeProblems,
+      limitProblems: retention.problems(),
+    });
+    return { problems, alerting: alertingStateOf(delivery, file) };
+  }
+
+  #seriesProblems({ tenants, seesNodes }: ProblemReader): Promise<Problem[]> {
+    const { series } = this.#sources;
+    return (seesNodes ? series.problems(tenants) : series.page(tenants).then(refusalsForTenants)).catch(() => []);
+  }
+
+  async settings(): Promise<SettingsPage> {
+    const { config, configuration, limits, condition } = this.#sources;
+    const [{ settingsPage }] = await Promise.all([import('./settings.ts'), limits.settled]);
+    // A cluster reports 0 until a member has set its retention.
+    const clusterRetentionMs = condition().member?.retentionMs || undefined;
+    return settingsPage({ file: configuration.inForce, limits: limits.current, config, clusterRetentionMs });
   }
 }

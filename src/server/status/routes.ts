@@ -43,6 +43,13 @@ export function statusRoutes(dependencies: StatusRouteDependencies): NodeRoute[]
   const runtimeInfo = runtimeInfoHandler(() => reporter.runtimeInfo());
   const storage = statusHandler((request) => reporter.storageStatus(overseenBy(request)));
   const node = statusHandler((request) => reporter.nodeStatus(overseenBy(request)));
+  const problems = statusHandler((request) =>
+    reporter.problems.page({
+      tenants: overseenBy(request),
+      seesNodes: request.isOperator === true || !request.isBound,
+    }),
+  );
+  const settings = statusHandler(() => reporter.settings());
   const metrics: HttpHandler = async () => ({
     status: 200,
     headers: { 'content-type': expositionContentType },
@@ -67,6 +74,10 @@ export function statusRoutes(dependencies: StatusRouteDependencies): NodeRoute[]
     route('read', 'GET /api/v1/status/config', 'The options as YAML', configHandler(flags)),
     route('read', 'GET /api/v1/status/storage', 'The disk of this node', storage),
     route('read', 'GET /api/v1/status/node', 'This node: versions, problems, memory, limits, options', node),
+    route('read', 'GET /api/v1/status/problems', 'The problems of all members', problems, { tenancy: 'own' }),
+    route('read', 'GET /api/v1/status/settings', 'The settings in force, and where they come from', settings, {
+      tenancy: 'all',
+    }),
   ];
 }
 

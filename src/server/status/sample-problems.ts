@@ -7,10 +7,11 @@ const wayOut = 'Otherwise run timbala restore, and timbala lost give-up for what
 function partsText(parts: readonly ShownUnreadable[]): string {
   const from = timeText(Math.min(...parts.map(({ minTimeMs }) => minTimeMs)));
   const to = timeText(Math.max(...parts.map(({ maxTimeMs }) => maxTimeMs)));
-  return `${parts.length} ${parts.length === 1 ? 'part' : 'parts'} with samples from ${from} to ${to}`;
+  return `${parts.length} ${parts.length === 1 ? 'data file' : 'data files'} with samples from ${from} to ${to}`;
 }
 
-export function unreadableProblems({ parts: { unreadable }, bucket }: StorageStatusPage): Problem[] {
+/** `place`: the file and the line of the section `timbala.bucket`. */
+export function unreadableProblems({ parts: { unreadable }, bucket }: StorageStatusPage, place: string): Problem[] {
   const { damaged, missing = [], wrong = [], away } = Object.groupBy(unreadable, ({ cause }) => cause);
   const lost = [...missing, ...wrong];
   const problems: Problem[] = [];
@@ -25,13 +26,17 @@ export function unreadableProblems({ parts: { unreadable }, bucket }: StorageSta
     problems.push({
       level: 'error',
       what: `The bucket has lost or changed the values of ${partsText(lost)}: ${lost[0]?.reason}.`,
-      remedy: `Put the objects back, or correct timbala.bucket. A member gets the samples from peers that can read theirs. ${wayOut}`,
+      remedy: `Put the objects back, or correct timbala.bucket in ${place}. A member gets the samples from its peers. ${wayOut}`,
     });
   }
   // Otherwise the bucket has a problem of its own.
   if (away && bucket?.state !== 'away') {
     const what = `The bucket can't be listed, so backups do without ${partsText(away)}: ${away[0]?.reason}.`;
-    problems.push({ level: 'warning', what, remedy: 'Remove the cause. The node tries again by itself.' });
+    problems.push({
+      level: 'warning',
+      what,
+      remedy: `Remove the cause, or correct ${place}. The node tries again by itself.`,
+    });
   }
   return problems;
 }
@@ -45,13 +50,15 @@ export function sizeProblems({ retention: { sizeExcess } }: StorageStatusPage): 
     restEndMs === null
       ? {
           level: 'warning',
-          what: `The parts exceed the size in --retention while they wait for the bucket. It deletes up to ${samples} if ${early}.`,
-          remedy: 'Make the bucket work again, or start the node with a larger size.',
+          what:
+            'The data files exceed the size in --retention while they wait for the bucket. ' +
+            `The node deletes up to ${samples} if ${early}.`,
+          remedy: 'Make the bucket work again, or restart the node with a larger size in --retention.',
         }
       : {
           level: 'warning',
           what: `The size in --retention will delete ${samples} at ${timeText(restEndMs)}, or earlier if ${early}.`,
-          remedy: 'To keep them, start the node with a larger size before then.',
+          remedy: 'To keep them, restart the node with a larger size in --retention before then.',
         },
   ];
 }

@@ -17,40 +17,48 @@ const useOf = ({ activeCount, limit }: SeriesStatus): string =>
 
 const tenantColumn: Column<SeriesStatus> = {
   title: 'Tenant',
-  cell: ({ tenant }) => tenant,
+  cell: ({ tenant }) => <span class="active-cause">{tenant}</span>,
   text: ({ tenant }) => tenant,
 };
 const countColumns: Column<SeriesStatus>[] = [
-  { title: 'Active', cell: useOf, isNumber: true },
+  { title: 'Active', cell: (status) => <span class="active-use">{useOf(status)}</span>, isNumber: true },
   { title: 'New', cell: ({ gainedCount }) => written(gainedCount), isNumber: true, isExtra: true },
   {
     title: 'Refused',
     cell: ({ refusedCount }) => (refusedCount > 0 ? written(refusedCount) : ''),
     isNumber: true,
-    isExtra: true,
   },
 ];
 
-const metricColumns: Column<MetricStatus>[] = [
-  { title: 'Metric, by an example', cell: (status) => <Grower status={status} /> },
-  { title: 'Label', cell: ({ label = '' }) => <bdi class="series-name active-cause">{visible(label)}</bdi> },
+const senderOf = ({ sender, example }: MetricStatus): string | undefined =>
+  sender ? visible(`${sender.user} ${sender.address}`.trim()) : example && 'a rule';
+
+const metricColumns = (hasTenants: boolean): Column<MetricStatus>[] => [
+  ...(hasTenants ? [{ ...tenantColumn, isExtra: true }] : []),
+  { title: 'Metric (example series)', cell: (status) => <Grower status={status} namesTenant={hasTenants} /> },
   {
-    title: 'Sender',
-    cell: ({ sender, example }) => (
-      <bdi class="active-cause">
-        {sender ? visible(`${sender.user} ${sender.address}`.trim()) : example && 'a rule'}
-      </bdi>
-    ),
+    title: 'Label',
+    cell: ({ label = '' }) => <bdi class="series-name active-cause">{visible(label)}</bdi>,
+    isExtra: true,
   },
+  { title: 'Sender', cell: (status) => <bdi class="active-cause">{senderOf(status)}</bdi>, isExtra: true },
   ...countColumns,
 ];
 
-function Grower({ status: { metric, example, isClosed, isFlood } }: { readonly status: MetricStatus }) {
+/** On a phone it also has what the columns Tenant, Label and Sender would say, so that the numbers stay in sight. */
+function Grower({ status, namesTenant }: { readonly status: MetricStatus; readonly namesTenant: boolean }) {
+  const { tenant, metric, example, isClosed, isFlood, label } = status;
+  const causes = [
+    namesTenant && `tenant ${tenant}`,
+    label && `label ${visible(label)}`,
+    example && `from ${senderOf(status)}`,
+  ];
   return (
     <>
-      {(isClosed || isFlood) && <span class="badge active-state">{isClosed ? 'at a limit' : 'floods'}</span>}
+      {(isClosed || isFlood) && <span class="badge active-state">{isClosed ? 'at a limit' : 'cardinality spike'}</span>}
       {metric === '' && 'Many names, such as '}
       <SeriesName labels={example ?? { __name__: metric }} />
+      <p class="narrow quiet-text">{causes.filter(Boolean).join(', ')}</p>
     </>
   );
 }
@@ -89,7 +97,7 @@ export function ActiveSeries() {
       {growing.length > 0 && (
         <Table
           label="Fastest growth"
-          columns={hasSeveral ? [tenantColumn, ...metricColumns] : metricColumns}
+          columns={metricColumns(hasSeveral)}
           rows={shown(growing)}
           rowKey={({ tenant, metric }) => `${tenant} ${metric}`}
         />

@@ -56,8 +56,8 @@ export function DeleteDialog({ selector, rangeS, onDeleted, onClose }: DeleteDia
     return (
       <Dialog title="Deleted" onClose={onClose}>
         <p>
-          The samples are hidden from now on. Their space on disk comes back as parts are rewritten; the page Storage
-          shows what is left to do.
+          The samples are hidden from now on. Their space on disk comes back as data files are rewritten; the page
+          Storage shows what is left to do.
         </p>
       </Dialog>
     );

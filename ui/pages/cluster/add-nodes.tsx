@@ -65,7 +65,7 @@ export function AddNodes({ status: { state, members } }: { readonly status: Clus
       </ol>
       <p class="quiet-text">
         Nodes reach each other at ports 7946 (UDP and TCP) and 7947 (TCP). Add two at once if there is one now: two
-        nodes take no writes while one is away.
+        nodes take no writes while one is down.
       </p>
     </details>
   );

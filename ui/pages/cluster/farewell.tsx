@@ -125,7 +125,7 @@ function consequences(
       : [
           activesCount < 2
             ? 'Only one node stays, with the only copy of each sample.'
-            : 'Only two nodes stay: two copies of each sample, and no writes while one of them is away. Add a node first.',
+            : 'Only two nodes stay: two copies of each sample, and no writes while one of them is down. Add a node first.',
         ];
   if (kind === 'remove') {
     return [

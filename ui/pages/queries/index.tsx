@@ -5,8 +5,10 @@ import { TopQueries } from './top-queries.tsx';
 export default function QueriesPage() {
   return (
     <>
-      <h1>Queries</h1>
-      <p class="quiet-text">What this node is asked. In a cluster, each node has a list of its own.</p>
+      <h1>Activity</h1>
+      <p class="quiet-text">
+        The running and the slowest queries of this node. In a cluster, each node has its own lists.
+      </p>
       <ActiveQueries />
       <TopQueries />
     </>

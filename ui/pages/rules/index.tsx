@@ -4,9 +4,11 @@ import type { ShownGroup } from '../../../src/api/rule-pages.ts';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask, nodeNowMs } from '../../base/node-api.ts';
 import { shortNumber } from '../../base/numbers.ts';
+import { problems } from '../../base/problems.ts';
 import { visible } from '../../base/series.ts';
 import { formatDuration } from '../../base/time.ts';
 import { Annotations, FailureNotice, Notice } from '../../parts/notice.tsx';
+import { ProblemList } from '../../parts/problem-list.tsx';
 import { conditionOf, type RuleCondition, RuleLine } from './rule.tsx';
 
 const refreshMs = 5_000;
@@ -86,14 +88,18 @@ function Groups({ groups }: { readonly groups: readonly ShownGroup[] }) {
 export default function RulesPage() {
   const { value, error } = useLoaded('rules', load, refreshMs, 1);
   const hasAlerts = value?.groups.some(({ rules }) => rules.some(({ type }) => type === 'alerting'));
+  const unsent = problems.value.page?.problems.filter(({ topic }) => topic === 'alerts') ?? [];
   return (
     <>
       <h1>Rules</h1>
       {error && <FailureNotice failure={error} />}
       {value && <Annotations warnings={value.warnings} infos={[]} />}
-      {hasAlerts && !value?.hasAlertmanagers && (
-        <Notice kind="warning" title="Alerts are sent nowhere">
-          Name an Alertmanager below <code>alerting</code> in the file of <code>--config-file</code>, on every node.
+      <ProblemList problems={unsent} />
+      {/* That is no problem if the file says `alerting: null`. */}
+      {hasAlerts && !value?.hasAlertmanagers && unsent.length === 0 && (
+        <Notice kind="info" title="Alerts are shown here, but sent to nobody">
+          To send them, an operator names an Alertmanager below <code>alerting</code> in the file of{' '}
+          <code>--config-file</code>, on every node.
         </Notice>
       )}
       {value?.groups.length === 0 && (

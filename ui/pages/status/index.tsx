@@ -1,21 +1,35 @@
-// The node that serves this page: what is wrong with it and how to mend that, versions, memory by use, options and limits.
+// What is wrong on any member, and how to mend it. Then the node that serves this page: versions, memory by use, options and capacity.
+// Users of a tenant get only their problems.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { Link } from 'wouter-preact';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask } from '../../base/node-api.ts';
 import { shortNumber } from '../../base/numbers.ts';
+import { problems } from '../../base/problems.ts';
 import { zone } from '../../base/settings.ts';
 import { roughSpan } from '../../base/spans.ts';
 import { formatTime } from '../../base/time.ts';
+import { seesNode } from '../../base/user.ts';
 import { FailureNotice, Notice } from '../../parts/notice.tsx';
+import { ProblemList } from '../../parts/problem-list.tsx';
 import { Table } from '../../parts/table.tsx';
-import { TextToCopy } from '../../parts/text-to-copy.tsx';
 import type { NodeStatusPage, OptionStatus } from '../../../src/api/status-pages.ts';
 
 const refreshMs = 5_000;
 const bytes = (count: number): string => shortNumber(count, 'bytes', 3);
 
 export default function StatusPage() {
+  return (
+    <>
+      <h1 class="status-title">Status</h1>
+      <Problems />
+      {seesNode() && <ThisNode />}
+    </>
+  );
+}
+
+function ThisNode() {
   const { value, error } = useLoaded(
     'status',
     async (signal) => (await ask<NodeStatusPage>('status/node', {}, signal)).data,
@@ -23,16 +37,15 @@ export default function StatusPage() {
   );
   return (
     <>
-      <h1 class="status-title">Status</h1>
-      {error && <FailureNotice failure={error} />}
-      {!value && !error && <p class="result-empty">Loading …</p>}
+      {error && !problems.value.failure && <FailureNotice failure={error} />}
       {value && (
         <>
-          <Problems status={value} />
-          <Facts status={value} />
+          <Section title="This node">
+            <Facts status={value} />
+          </Section>
           <Memory status={value} />
           <Options options={value.options} />
-          <Limits status={value} />
+          <Capacity status={value} />
         </>
       )}
     </>
@@ -48,24 +61,28 @@ function Section({ title, children }: { readonly title: string; readonly childre
   );
 }
 
-function Problems({ status: { problems } }: { readonly status: NodeStatusPage }) {
-  if (problems.length === 0) {
-    return (
-      <p class="status-well" role="status">
-        <span aria-hidden="true">✓</span>
-        Nothing is wrong with this node.
-      </p>
-    );
-  }
+function Problems() {
+  const { page, failure } = problems.value;
+  if (!page) return failure ? <FailureNotice failure={failure} /> : <p class="status-well quiet-text">Loading …</p>;
+  const { earlierNodes } = page;
+  const isWhole = seesNode() && earlierNodes.length === 0;
   return (
-    <div class="status-problems">
-      {problems.map(({ level, what, remedy, line }) => (
-        <Notice key={what} kind={level} title={what}>
-          {remedy}
-          {line !== undefined && <TextToCopy text={line} />}
-        </Notice>
-      ))}
-    </div>
+    <>
+      <ProblemList problems={page.problems} />
+      {page.problems.length === 0 && (
+        <p class="status-well" role="status">
+          <span aria-hidden="true">✓</span>
+          {isWhole ? 'Nothing is wrong.' : 'No problem is known.'}
+        </p>
+      )}
+      {earlierNodes.length > 0 && (
+        <div class="problem-list">
+          <Notice kind="info" title={`The problems of ${earlierNodes.join(', ')} are not listed here`}>
+            A member that runs an earlier release shows them only on its own page Status.
+          </Notice>
+        </div>
+      )}
+    </>
   );
 }
 
@@ -100,7 +117,7 @@ function Memory({ status: { memory } }: { readonly status: NodeStatusPage }) {
   const restBytes = Math.max(0, residentBytes - headBytes - writesBytes);
   const uses = [
     ['head', 'Recent samples', headBytes],
-    ['writes', 'Writes under way', writesBytes],
+    ['writes', 'Running writes', writesBytes],
     ['rest', 'Program, queries and caches', restBytes],
     ['free', 'Not used', Math.max(0, limitBytes - residentBytes)],
   ] as const;
@@ -172,33 +189,36 @@ function Options({ options }: { readonly options: readonly OptionStatus[] }) {
   );
 }
 
-function Limits({ status: { limits } }: { readonly status: NodeStatusPage }) {
+function Capacity({ status: { limits } }: { readonly status: NodeStatusPage }) {
   const rows: readonly (readonly [what: string, limit: string, beyond: string])[] = [
-    ['Queries at work', limits.queriesActive.toLocaleString('en'), 'others wait'],
-    ['Queries that wait', limits.queriesWaiting.toLocaleString('en'), 'refused (503)'],
+    ['Running queries', limits.queriesActive.toLocaleString('en'), 'others wait'],
+    ['Waiting queries', limits.queriesWaiting.toLocaleString('en'), 'refused (503)'],
     ['Time of a query', roughSpan(limits.queryMs), 'ended (503)'],
     ['Results of a query in memory', bytes(limits.queryBytes), 'ended (422)'],
     [
-      `The same of all queries of a worker; there are ${limits.queryWorkers}`,
+      `Results of all queries of a worker (workers: ${limits.queryWorkers})`,
       bytes(limits.queryWorkerBytes),
       'the one that asks for more is ended (422)',
     ],
     ['A write, compressed', bytes(limits.writeBytes), 'refused (413)'],
     ['A write, decompressed', bytes(limits.writeDecodedBytes), 'refused (413)'],
-    ['Writes under way', bytes(limits.writesBytes), 'refused (503), and sent again'],
-    ['Other requests under way', bytes(limits.formsBytes), 'refused (503)'],
-    ['Recent samples in memory', bytes(limits.headsBytes), 'written to parts earlier'],
+    ['Running writes', bytes(limits.writesBytes), 'refused (503), and sent again'],
+    ['Other running requests', bytes(limits.formsBytes), 'refused (503)'],
+    ['Recent samples in memory', bytes(limits.headsBytes), 'written to data files earlier'],
   ];
   return (
-    <div class="status-limits">
-      <Section title="Limits">
-        <p class="quiet-text">Most follow from the memory that the node may use (--memory).</p>
+    <div class="status-capacity">
+      <Section title="Capacity">
+        <p class="quiet-text">
+          Most of these follow from the memory that the node may use (--memory). Your limits of series are on the page{' '}
+          <Link href="/settings">Settings</Link>.
+        </p>
         <Table
-          label="Limits"
+          label="Capacity"
           columns={[
             { title: 'What', cell: ([what]) => what },
             { title: 'At most', cell: ([, limit]) => limit, isNumber: true },
-            { title: 'Beyond', cell: ([, , beyond]) => beyond },
+            { title: 'Above that', cell: ([, , beyond]) => beyond },
           ]}
           rows={rows}
           rowKey={([what]) => what}

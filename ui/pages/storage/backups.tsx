@@ -1,4 +1,5 @@
 // The last and the next backup, if the node has a schedule.
+import { Link } from 'wouter-preact';
 import { shortNumber } from '../../base/numbers.ts';
 import { zone } from '../../base/settings.ts';
 import { roughSpan } from '../../base/spans.ts';
@@ -12,7 +13,8 @@ export function Backups({ backups, nowMs }: { readonly backups: ShownBackups | n
   if (!backups) {
     return (
       <p class="quiet-text">
-        This node makes none. Run <code>timbala backup</code>, or give it a schedule by <code>--config-file</code>.
+        This node makes none. Run <code>timbala backup</code>, or give it a schedule: see{' '}
+        <Link href="/settings">Settings</Link>.
       </p>
     );
   }
@@ -41,7 +43,7 @@ export function Backups({ backups, nowMs }: { readonly backups: ShownBackups | n
           </dd>
         </div>
         <div>
-          <dt>{progress ? 'Under way' : 'Next backup'}</dt>
+          <dt>{progress ? 'In progress' : 'Next backup'}</dt>
           <dd>
             <strong>{progress ? `${Math.floor(100 * progress.share)} %` : next}</strong>
             <span class="quiet-text">
@@ -53,7 +55,7 @@ export function Backups({ backups, nowMs }: { readonly backups: ShownBackups | n
         </div>
       </dl>
       <p class="quiet-text">
-        The whole cluster is saved every {roughSpan(everyMs)}
+        All samples are backed up every {roughSpan(everyMs)}
         {place !== null && (
           <>
             {' '}

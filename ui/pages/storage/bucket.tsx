@@ -1,4 +1,5 @@
 // What lies in the bucket, what waits to move, and what the node has asked of it.
+import { Link } from 'wouter-preact';
 import { shortNumber } from '../../base/numbers.ts';
 import { roughSpan } from '../../base/spans.ts';
 import { Notice } from '../../parts/notice.tsx';
@@ -11,7 +12,7 @@ export function Bucket({ bucket }: { readonly bucket: ShownBucket | null }) {
   if (!bucket) {
     return (
       <p class="quiet-text">
-        All samples are on this disk. Old ones can move to a bucket that <code>--config-file</code> names.
+        All samples are on this disk. Old ones can move to a bucket: see <Link href="/settings">Settings</Link>.
       </p>
     );
   }
@@ -20,7 +21,7 @@ export function Bucket({ bucket }: { readonly bucket: ShownBucket | null }) {
     [
       'In the bucket',
       size(bucket.partsBytes),
-      `${partsCount.toLocaleString('en')} parts, of which ${size(bucket.keptBytes)} stay on this disk`,
+      `${partsCount.toLocaleString('en')} data files, of which ${size(bucket.keptBytes)} stay on this disk`,
     ],
     ['Cache', size(bucket.cacheBytes), `of at most ${size(bucket.cacheLimitBytes)}`],
     [
@@ -29,7 +30,7 @@ export function Bucket({ bucket }: { readonly bucket: ShownBucket | null }) {
       `${size(requests.readBytes)} read, ${size(requests.writtenBytes)} written, ${requests.failed} failed`,
     ],
   ];
-  if (leavingBytes > 0) figures.push(['Waiting to move', size(leavingBytes), 'new parts rest for an hour']);
+  if (leavingBytes > 0) figures.push(['Waiting to move', size(leavingBytes), 'new data files wait for an hour']);
   if (returningBytes > 0) figures.push(['Coming back', size(returningBytes), 'the newest first']);
   return (
     <>
@@ -49,7 +50,7 @@ export function Bucket({ bucket }: { readonly bucket: ShownBucket | null }) {
           {afterMs !== null && ` gets the values of each window of 32 days, ${roughSpan(afterMs)} after its end.`}
           {afterMs === null &&
             state !== 'unused' &&
-            ' is being given up. Its objects go half a day after the last part is back.'}
+            ' is being given up. Its objects are deleted half a day after the last data file is back.'}
           {state === 'unused' && ' has nothing of this node any more. Remove it from the configuration file.'}
         </p>
       )}

@@ -31,7 +31,7 @@ const columns: readonly Column<ShownDelete>[] = [
     cell: ({ partsCount, partsBytes }) =>
       partsCount === 0
         ? 'nothing'
-        : `${partsCount.toLocaleString('en')} parts of ${shortNumber(partsBytes, 'bytes', 3)}`,
+        : `${partsCount.toLocaleString('en')} data files of ${shortNumber(partsBytes, 'bytes', 3)}`,
   },
 ];
 
@@ -45,15 +45,15 @@ export function DeletesInForce({
   if (count === 0)
     return (
       <p class="quiet-text">
-        None. Deleted samples disappear at once, and their space comes back as parts are rewritten.
+        None. Deleted samples disappear at once, and their space comes back as data files are rewritten.
       </p>
     );
   return (
     <>
       <p class="quiet-text">
-        What they name is hidden from queries. It stays on the disk until its part is rewritten, which the node does
-        when a tenth of the part is hidden. To remove it now, send <code>POST /api/v1/admin/tsdb/clean_tombstones</code>
-        .
+        What they name is hidden from queries. It stays on the disk until its data file is rewritten, which the node
+        does when a tenth of the file is hidden. To remove it now, send{' '}
+        <code>POST /api/v1/admin/tsdb/clean_tombstones</code>.
         {count > deletes.length && ` Of ${count.toLocaleString('en')} deletes the newest ${deletes.length} are listed.`}
       </p>
       <Table

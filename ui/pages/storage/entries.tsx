@@ -1,4 +1,5 @@
 // The entries of retention by selector that are in force: what they hide, and until when that can be undone.
+import { Link } from 'wouter-preact';
 import { zone } from '../../base/settings.ts';
 import { visible } from '../../base/series.ts';
 import { formatTime } from '../../base/time.ts';
@@ -38,7 +39,7 @@ export function EntriesInForce({ entries }: { readonly entries: readonly ShownEn
   if (entries.length === 0) {
     return (
       <p class="quiet-text">
-        None. To keep some series for a shorter time, add <code>retention</code> to the document <code>limits</code>.
+        None. The page <Link href="/settings">Settings</Link> says how to keep some series for a shorter time.
       </p>
     );
   }
@@ -46,7 +47,7 @@ export function EntriesInForce({ entries }: { readonly entries: readonly ShownEn
     <>
       <p class="quiet-text">
         The shortest entry that matches a series counts. Samples that are hidden, and not removed yet, come back if you
-        remove or lengthen their entry in the document <code>limits</code>.
+        remove or lengthen their entry. The page <Link href="/settings">Settings</Link> says where it is.
       </p>
       <Table
         label="Retention by selector"

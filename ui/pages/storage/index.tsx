@@ -42,12 +42,12 @@ function Store({ status }: { readonly status: StorageStatusPage }) {
       {disk.isFull && (
         <Notice kind="error" title="The disk is full: writes are refused">
           Queries are answered, and senders keep what they could not send. Make the disk larger, or remove what else is
-          on it; writes are taken again by themselves.
+          on it; the node then accepts writes again.
         </Notice>
       )}
       {parts.damagedCount > 0 && (
         <Notice kind="warning" title={`${parts.damagedCount.toLocaleString('en')} damaged on this disk`}>
-          Parts could not be read. The node&apos;s log names them (part-damaged) and says what follows.
+          Data files could not be read. The node&apos;s log names them (part-damaged). The page Status says what to do.
         </Notice>
       )}
       {parts.unreadable.length > parts.damagedCount && (
@@ -55,13 +55,13 @@ function Store({ status }: { readonly status: StorageStatusPage }) {
           kind="warning"
           title={`${(parts.unreadable.length - parts.damagedCount).toLocaleString('en')} unavailable in the bucket`}
         >
-          The values of these parts can&apos;t be read. The page Status says what to do.
+          The values of these data files can&apos;t be read. The page Status says what to do.
         </Notice>
       )}
       <Room status={status} />
       <Figures status={status} />
       <section class="storage-section">
-        <h2>Under way</h2>
+        <h2>In progress</h2>
         <UnderWay work={work} nowMs={nowMs} isReplaying={head.isReplaying} />
       </section>
       <section class="storage-section">
@@ -76,8 +76,8 @@ function Store({ status }: { readonly status: StorageStatusPage }) {
         <h2>By time</h2>
         {windows.length === 0 ? (
           <p class="quiet-text">
-            There are no parts yet. Samples are in memory and in the log first, and are written to parts within two
-            hours.
+            There are no data files yet. Samples are in memory and in the WAL first, and are written to data files
+            within two hours.
           </p>
         ) : (
           <>
@@ -102,7 +102,7 @@ function Store({ status }: { readonly status: StorageStatusPage }) {
 function Room({ status: { disk, parts, head, forecast, nowMs } }: { readonly status: StorageStatusPage }) {
   const kinds = [
     ['parts', 'Samples', parts.sizeBytes],
-    ['log', 'Log', head.logBytes],
+    ['log', 'WAL', head.logBytes],
     ['free', 'Free', disk.freeBytes],
   ] as const;
   const total = kinds.reduce((sum, [, , bytes]) => sum + bytes, 0);
@@ -143,7 +143,7 @@ function forecastText(forecast: ShownForecast, nowMs: number) {
     </>
   ) : (
     <>
-      <strong>The limit by size will be reached</strong> {when}: the oldest samples go from then on
+      <strong>The limit by size will be reached</strong> {when}: the oldest samples are deleted from then on
     </>
   );
 }
@@ -152,7 +152,7 @@ function basisText(forecast: ShownForecast): string {
   if (forecast.outcome === 'unknown') {
     const { historyMs } = forecast;
     const stored = historyMs === 0 ? 'Nothing' : `Less than a day (${roughSpan(historyMs)})`;
-    return `${stored} is in parts yet. A forecast needs a whole day.`;
+    return `${stored} is in data files yet. A forecast needs a whole day.`;
   }
   const { bytes, fromMs, toMs } = forecast.growth;
   const [from, to] = [fromMs, toMs].map((timeMs) => formatTime(timeMs, zone.value).slice(0, 16));
@@ -174,7 +174,7 @@ function Figures({ status: { parts, head, retention, bucket, nowMs } }: { readon
     [
       'Bytes per sample',
       parts.samplesCount > 0 ? shortNumber(wholeBytes / parts.samplesCount, '', 3) : '–',
-      `${shortNumber(parts.samplesCount, '', 3)} samples in ${parts.count.toLocaleString('en')} parts`,
+      `${shortNumber(parts.samplesCount, '', 3)} samples in ${parts.count.toLocaleString('en')} data files`,
     ],
     [
       'Samples are kept',
@@ -202,11 +202,11 @@ interface UnderWayProps {
 }
 
 function UnderWay({ work, nowMs, isReplaying }: UnderWayProps) {
-  if (isReplaying) return <p>The log of earlier runs is being read; queries are answered after it.</p>;
+  if (isReplaying) return <p>The node replays its WAL. It answers queries afterwards.</p>;
   if (!work)
     return (
       <p class="quiet-text">
-        Nothing. Memory is written to parts every two hours at least, and parts are merged as they age.
+        Nothing. The node writes recent samples to data files at least every two hours, and merges older files.
       </p>
     );
   const { kind, fromMs, toMs, samplesCount, samplesDoneCount, startedMs } = work;
@@ -214,7 +214,7 @@ function UnderWay({ work, nowMs, isReplaying }: UnderWayProps) {
   const tookMs = nowMs - startedMs;
   const left = share > 0.02 && tookMs > 2_000 ? `, about ${roughSpan((tookMs * (1 - share)) / share)} left` : '';
   const [from, to] = [fromMs, toMs].map((timeMs) => formatTime(timeMs, zone.value).slice(0, 16));
-  const title = kind === 'flush' ? 'Memory is being written to parts' : 'Parts are being merged';
+  const title = kind === 'flush' ? 'Writing recent samples to data files' : 'Merging data files';
   return (
     <>
       <p>

@@ -61,7 +61,7 @@ export function WindowTable({ windows, nowMs }: { readonly windows: readonly Sho
       isNumber: true,
       isExtra: true,
     },
-    { title: 'Parts', cell: ({ partsCount }) => partsCount.toLocaleString('en'), isNumber: true, isExtra: true },
+    { title: 'Data files', cell: ({ partsCount }) => partsCount.toLocaleString('en'), isNumber: true, isExtra: true },
   ];
   return (
     <Table

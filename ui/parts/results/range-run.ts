@@ -2,7 +2,7 @@
 import { type Loaded, useLoaded } from '../../base/loaded.ts';
 import { nodeNowMs } from '../../base/node-api.ts';
 import { type TimeWindow, windowOf } from '../../base/time-window.ts';
-import { type Run, runAll } from './runs.ts';
+import { type Run, runAll, seriesCount } from './runs.ts';
 
 export interface RangeAsked {
   readonly expressions: readonly string[];
@@ -23,9 +23,17 @@ export function useRangeRun(asked: RangeAsked, seriesMax: number): Loaded<Run<Ti
   return useLoaded(
     JSON.stringify([expressions, rangeS, endMs, stepS, runsCount]),
     async (signal) => {
+      const runOver = async (frame: TimeWindow): Promise<Run<TimeWindow>> => {
+        const parameters = { start: frame.startS, end: frame.endS, step: frame.stepS, limit: seriesMax };
+        return { frame, outcomes: await runAll('query_range', expressions, parameters, signal) };
+      };
       const frame = windowOf(rangeS, (endMs ?? nodeNowMs()) / 1000, stepS);
-      const parameters = { start: frame.startS, end: frame.endS, step: frame.stepS, limit: seriesMax };
-      return { frame, outcomes: await runAll('query_range', expressions, parameters, signal) };
+      const run = await runOver(frame);
+      if (endMs !== undefined || seriesCount(run.outcomes) > 0) return run;
+      // Series that began after the last round step, as on a new node, are found by steps that end now.
+      const shiftS = Math.ceil(nodeNowMs() / 1000) - frame.endS;
+      const late = await runOver({ ...frame, startS: frame.startS + shiftS, endS: frame.endS + shiftS });
+      return seriesCount(late.outcomes) > 0 ? late : run;
     },
     refreshMs,
   );

@@ -1,0 +1,47 @@
+// Whether the alerts of this node reach an Alertmanager, and the problems if they do not.
+import type { Problem } from '../../api/index.ts';
+import type { FileInForce } from '../config-files/configuration.ts';
+import type { AlertDelivery } from '../rules/protocol.ts';
+
+/**
+ * `unneeded`: there is no alerting rule, or the file says `alerting: null`. `unset`: no Alertmanager is configured. `failing`: none
+ * takes alerts. `untried`: one has lately been sent none.
+ */
+export type AlertingState = 'unneeded' | 'unset' | 'failing' | 'untried' | 'working';
+
+export function alertingStateOf({ hasAlertingRules, queues }: AlertDelivery, file: FileInForce): AlertingState {
+  if (!hasAlertingRules || file.declined.includes('alerting')) return 'unneeded';
+  if (!file.alerting?.alertmanagers.length) return 'unset';
+  // An Alertmanager that responds with 400 has taken the valid alerts.
+  if (queues.some(({ failure, isTried }) => (failure ? failure.status === 400 : isTried))) return 'working';
+  return queues.every(({ failure }) => failure) ? 'failing' : 'untried';
+}
+
+/** The answer of an Alertmanager may quote the alerts of any tenant, so only an operator gets it. */
+export function alertProblems(delivery: AlertDelivery, file: FileInForce, isForOperator: boolean): Problem[] {
+  const state = alertingStateOf(delivery, file);
+  const common = { level: 'warning', topic: 'alerts' } as const;
+  if (state === 'unset') {
+    const where = file.path ?? 'a configuration file, and start the node with --config-file=FILE';
+    return [
+      {
+        ...common,
+        what: 'There are alerting rules, but no Alertmanager is configured.',
+        remedy: `Add this line, with the address of your Alertmanager, to ${where}. To do without one, write alerting: null instead.`,
+        line: "alerting: {alertmanagers: [{static_configs: [{targets: ['localhost:9093']}]}]}",
+      },
+    ];
+  }
+  const place = file.placeOf(['alerting', 'alertmanagers']);
+  if (state === 'failing' && delivery.queues.length === 0) {
+    const remedy = `Check the targets, DNS names and relabel_configs in ${place}.`;
+    return [{ ...common, what: 'The section alerting leads to no Alertmanager.', remedy }];
+  }
+  return delivery.queues.flatMap(({ url, failure }) => {
+    if (!failure) return [];
+    const reason = isForOperator || failure.status === 0 ? failure.text : `it answers ${failure.status}`;
+    const check = failure.status === 0 ? 'Start this Alertmanager' : 'See the log of this Alertmanager';
+    const remedy = `${check}, or correct its settings in ${place}. The node tries again by itself.`;
+    return { ...common, what: `Alerts do not reach ${url}: ${reason}.`, remedy };
+  });
+}

@@ -1,0 +1,146 @@
+// The answer of GET /api/v1/status/problems (docs/status-api.md): the problems of all members in one list.
+//
+// Every open page asks for it, so an answer serves all who ask within two seconds. Each member tells only what is its own. What holds
+// for the whole cluster is worked out once, by the node that is asked.
+import type { LimitsPage, ListedProblem, Problem, ProblemsPage } from '../../api/index.ts';
+import { secondMs } from '../../base/index.ts';
+import type { Tenants } from '../../model/index.ts';
+import type { Clock } from '../../ports/index.ts';
+import type { ClusterMember } from '../cluster/member.ts';
+import type { AlertingState } from './alert-problems.ts';
+import { bySeverity, eventProblems } from './problems.ts';
+
+const freshMs = 2 * secondMs;
+
+/** What a member tells. Members of later releases read it too, so fields may only be added. */
+export interface OwnProblems {
+  readonly problems: readonly Problem[];
+  readonly alerting: AlertingState;
+}
+
+export interface ProblemReader {
+  /** Those that the problems may name. */
+  readonly tenants: Tenants;
+  /** False for a user of a tenant, who learns nothing about nodes, files or addresses. */
+  readonly seesNodes: boolean;
+}
+
+export interface ClusterProblemSources {
+  readonly clock: Clock;
+  /** Undefined on a single node. */
+  member(): ClusterMember | undefined;
+  own(tenants: Tenants): Promise<OwnProblems>;
+  /** Refused series and cardinality spikes, which are counted for the whole cluster. */
+  ofSeries(reader: ProblemReader): Promise<Problem[]>;
+}
+
+/** `told` is undefined if the member has not answered. The name of a single node is empty. */
+export type MemberProblems = readonly [node: string, told: OwnProblems | undefined];
+
+export class ClusterProblems {
+  readonly #sources: ClusterProblemSources;
+  /** By reader. `untilMs` is monotonic, and infinite until the page is complete. */
+  readonly #pages = new Map<string, { readonly page: Promise<ProblemsPage>; untilMs: number }>();
+
+  constructor(sources: ClusterProblemSources) {
+    this.#sources = sources;
+  }
+
+  /** Answers the question of another member. */
+  async answer(question: string): Promise<string> {
+    const { tenants } = JSON.parse(question) as Pick<ProblemReader, 'tenants'>;
+    return JSON.stringify(await this.#sources.own(tenants));
+  }
+
+  page(reader: ProblemReader): Promise<ProblemsPage> {
+    const { clock } = this.#sources;
+    for (const [key, { untilMs }] of this.#pages) if (untilMs <= clock.monotonicMs()) this.#pages.delete(key);
+    const key = JSON.stringify(reader);
+    const kept = this.#pages.get(key) ?? {
+      page: this.#gather(reader).finally(() => void (kept.untilMs = clock.monotonicMs() + freshMs)),
+      untilMs: Infinity,
+    };
+    this.#pages.set(key, kept);
+    return kept.page;
+  }
+
+  async #gather(reader: ProblemReader): Promise<ProblemsPage> {
+    const { tenants } = reader;
+    const member = this.#sources.member();
+    const cluster = await member?.status();
+    // The events tell of the members that are down or starting, so nothing waits for those.
+    const others = (cluster?.members ?? []).flatMap(({ name, isSelf, presence }) =>
+      !isSelf && presence === 'here' ? name : [],
+    );
+    const earlierNodes = others.filter((name) => member?.forProblems?.isEarlier(name));
+    const ask = async (name: string): Promise<MemberProblems> => {
+      const json = await member?.forProblems?.ask(name, JSON.stringify({ tenants }));
+      return [name, json === undefined ? undefined : (JSON.parse(json) as OwnProblems)];
+    };
+    const [ofSeries, own, ...ofOthers] = await Promise.all([
+      this.#sources.ofSeries(reader),
+      this.#sources.own(tenants),
+      ...others.filter((name) => !earlierNodes.includes(name)).map(ask),
+    ]);
+    const members = [[member?.name ?? '', own] as const, ...ofOthers];
+    const shared = [...(reader.seesNodes ? eventProblems(cluster?.events ?? []) : []), ...ofSeries];
+    return problemsPage(shared, members, earlierNodes, reader.seesNodes);
+  }
+}
+
+const unheard: Problem = {
+  level: 'warning',
+  what: 'The node responds, but has not told its problems in time.',
+  remedy: 'It may be overloaded. Open its own page Status, or look at its log.',
+};
+
+const unsentForTenant: Problem = {
+  level: 'error',
+  topic: 'alerts',
+  what: 'Alerts reach nobody. No Alertmanager takes them.',
+  remedy: 'Tell an operator, who can see the cause.',
+};
+
+/** A user of a tenant can't change the limits, and must not learn where they are set. */
+export function refusalsForTenants({ growing }: LimitsPage): Problem[] {
+  const refused = growing.filter(({ isClosed, refusedCount }) => isClosed && refusedCount > 0);
+  return Array.from(
+    Map.groupBy(refused, ({ tenant }) => tenant),
+    ([tenant, [first]]) => ({
+      level: 'warning',
+      what: `New series of the tenant ${tenant} are refused at a limit${first?.metric ? `, such as those of ${first.metric}` : ''}.`,
+      remedy: 'The page Cardinality names the sender. Correct it, or ask an operator to raise the limit.',
+    }),
+  );
+}
+
+/** If one member reaches no Alertmanager, the next one sends its alerts. So they are lost only if none has succeeded. */
+function reachNobody(members: readonly MemberProblems[]): boolean {
+  const states = members.map(([, told]) => told?.alerting);
+  if (states.includes('working') || states.includes(undefined)) return false;
+  return states.includes('failing') || states.every((state) => state === 'unset');
+}
+
+/** `shared`: the problems that are not those of one member. A problem that several members have is listed once. */
+export function problemsPage(
+  shared: readonly Problem[],
+  members: readonly MemberProblems[],
+  earlierNodes: readonly string[],
+  seesNodes: boolean,
+): ProblemsPage {
+  const areUnsent = earlierNodes.length === 0 && reachNobody(members);
+  const ofNoNode = (problem: Problem): ListedProblem => ({ ...problem, nodes: [] });
+  if (!seesNodes)
+    return { problems: [...(areUnsent ? [unsentForTenant] : []), ...shared].map(ofNoNode), earlierNodes: [] };
+  const listed = new Map<string, ListedProblem>();
+  for (const [node, told] of members.toSorted(([a], [b]) => (a < b ? -1 : 1))) {
+    for (const problem of told?.problems ?? [unheard]) {
+      const key = JSON.stringify(problem);
+      const nodes = [...(listed.get(key)?.nodes ?? []), ...(node === '' ? [] : [node])];
+      const isUnsent = areUnsent && problem.topic === 'alerts';
+      const worse = isUnsent && { level: 'error' as const, what: `Alerts reach nobody. ${problem.what}` };
+      listed.set(key, { ...problem, ...worse, nodes });
+    }
+  }
+  return { problems: bySeverity([...shared.map(ofNoNode), ...listed.values()]), earlierNodes };
+}

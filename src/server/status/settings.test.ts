@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { dayMs } from '../../base/index.ts';
+import { parseLimits } from '../../limits/index.ts';
+import { parseConfig } from '../config.ts';
+import type { FileInForce } from '../config-files/configuration.ts';
+import { type SettingSources, settingsPage } from './settings.ts';
+
+const file: FileInForce = {
+  path: 'node.yml',
+  mistake: '',
+  limitsSource: 'none',
+  alerting: undefined,
+  backup: undefined,
+  bucket: undefined,
+  declined: [],
+  has: () => true,
+  placeOf: (keys) => keys.join('/'),
+};
+const pageOf = (sources: Partial<SettingSources>) =>
+  settingsPage({ file, limits: undefined, config: parseConfig({}, 'host'), clusterRetentionMs: undefined, ...sources });
+
+test('limits name the file only if they come from it, and the command only if it would work', () => {
+  const limits = parseLimits(`tenants: {shop: {drop: ['{a="b"}']}}`, 'limits');
+  const cases = [
+    ['own-file', 'file', 'timbala/limits/tenants/shop/drop/0', /^Edit `drop` .* in `node.yml`/],
+    ['other-file', 'file', null, /give all members the same file/],
+    ['api', 'api', null, /timbala config set limits/],
+  ] as const;
+  for (const [limitsSource, source, place, change] of cases) {
+    const { drops } = pageOf({ limits, file: { ...file, limitsSource } });
+    assert.deepEqual(drops.settings, [{ name: 'drop', tenant: 'shop', match: null, value: '{a="b"}', source, place }]);
+    assert.match(drops.change, change);
+    assert.equal(drops.change.includes('timbala config'), source === 'api');
+  }
+});
+
+test("retention is that of the cluster, also if this node's option says otherwise", () => {
+  const config = parseConfig({ retention: '500GB,30d' }, 'host');
+  const shown = (clusterRetentionMs: number): unknown[] =>
+    pageOf({ config, clusterRetentionMs }).retention.settings.map(({ value, place }) => [value, place]);
+  const size = ['500GB', '--retention'];
+  assert.deepEqual(shown(30 * dayMs), [['30d', '--retention'], size]);
+  assert.deepEqual(shown(90 * dayMs), [['90d', null], size]);
+});
+
+test('no password in an address is shown', () => {
+  for (const url of ['s3://key:secret@metrics/a', 's3:key:sec/secret@metrics', 'https://metrics/?token=secret']) {
+    const bucket = { place: { url, endpoint: url }, afterMs: Infinity };
+    const text = JSON.stringify(pageOf({ file: { ...file, bucket } }).bucket.settings);
+    assert.ok(text.includes('metrics') && !text.includes('secret'), text);
+  }
+});

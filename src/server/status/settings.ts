@@ -1,0 +1,190 @@
+// The answer of GET /api/v1/status/settings (docs/status-api.md): the limits, drops, retention, backups and bucket that are in force, where
+// each comes from, and how to change it. Keys of buckets are in files, of which it names only the path.
+import type { SettingGroup, SettingOrigin, SettingsPage, ShownSetting } from '../../api/index.ts';
+import type { Limits, TenantLimits } from '../../limits/index.ts';
+import { Matcher } from '../../model/index.ts';
+import type { ObjectPlace } from '../../ports/index.ts';
+import { formatDuration } from '../../promql/numbers/index.ts';
+import type { NodeConfig } from '../config.ts';
+import type { FileInForce } from '../config-files/configuration.ts';
+import { parseDurationMs } from '../options.ts';
+
+export interface SettingSources {
+  readonly file: FileInForce;
+  readonly limits: Limits | undefined;
+  readonly config: Pick<NodeConfig, 'retention' | 'given'>;
+  /** Undefined on a single node, and until the cluster has one. */
+  readonly clusterRetentionMs: number | undefined;
+}
+
+const byDefault: SettingOrigin = { source: 'default', place: null };
+const retentionChange =
+  'For all series, restart the node with another `--retention`. Shorter times for some series belong to the limits.';
+const followed = 'The node follows the file within seconds.';
+
+const setting = (name: string, value: string, origin: SettingOrigin): ShownSetting => ({
+  name,
+  tenant: null,
+  match: null,
+  value,
+  ...origin,
+});
+
+export function settingsPage(sources: SettingSources): SettingsPage {
+  const { file } = sources;
+  const ofLimits = new LimitSettings(sources);
+  const numbers = ofLimits.numbers();
+  const unset = ['series', 'series_per_metric'].filter(
+    (key) => !numbers.some(({ name, tenant }) => name === key && tenant === null),
+  );
+  return {
+    file: file.path ?? null,
+    mistake: file.mistake || null,
+    limits: {
+      settings: [...unset.map((key) => setting(key, 'none', byDefault)), ...numbers],
+      change: limitsChange(file, 'series'),
+    },
+    drops: { settings: ofLimits.drops(), change: limitsChange(file, 'drop') },
+    retention: {
+      settings: [...retentionOption(sources), ...ofLimits.retention()],
+      change: `${retentionChange} ${limitsChange(file, 'retention')}`,
+    },
+    backups: backupGroup(file),
+    bucket: bucketGroup(file),
+  };
+}
+
+function limitsChange({ path, limitsSource }: FileInForce, key: string): string {
+  const byCommand = '`timbala config set limits limits.yml`';
+  switch (limitsSource) {
+    case 'own-file':
+      return `Edit \`${key}\` below \`timbala.limits\` in \`${path}\`. ${followed}`;
+    case 'other-file':
+      return `Edit \`${key}\` below \`timbala.limits\` in the configuration file, and give all members the same file.`;
+    case 'api':
+      return `Run \`timbala config get limits > limits.yml\`, edit \`${key}\` in that file, and run ${byCommand}.`;
+    case 'none':
+      return path === undefined
+        ? `Write \`${key}\` into a file, and run ${byCommand}.`
+        : `Add \`${key}\` below \`timbala.limits\` in \`${path}\`. ${followed}`;
+  }
+}
+
+const countText = (count: number): string => (count === Infinity ? 'none' : String(count));
+const selectorText = (selector: TenantLimits['drop'][number]): string =>
+  `{${selector.map((matcher) => new Matcher(...matcher)).join(', ')}}`;
+
+/** `at`: the keys that lead to it, from those of its tenant on. */
+type LimitEntry = readonly [at: readonly [name: string, ...string[]], value: string, match?: string | undefined];
+
+class LimitSettings {
+  readonly #sources: SettingSources;
+
+  constructor(sources: SettingSources) {
+    this.#sources = sources;
+  }
+
+  numbers(): ShownSetting[] {
+    return this.#each(({ series, seriesPerMetric, metrics }) => [
+      ...Object.entries({ series, series_per_metric: seriesPerMetric }).flatMap(([key, count]): LimitEntry[] =>
+        count === undefined ? [] : [[[key], countText(count)]],
+      ),
+      ...Array.from(metrics, ([metric, count]): LimitEntry => [['metrics', metric], countText(count), metric]),
+    ]);
+  }
+
+  drops(): ShownSetting[] {
+    return this.#each(({ drop }) => drop.map((selector, index) => [['drop', `${index}`], selectorText(selector)]));
+  }
+
+  retention(): ShownSetting[] {
+    return this.#each(({ retention }) =>
+      retention.map(({ match, keepMs }, index) => [
+        ['retention', `${index}`],
+        formatDuration(keepMs),
+        match.length === 0 ? undefined : selectorText(match),
+      ]),
+    );
+  }
+
+  /** Those for all tenants come first. */
+  #each(entriesOf: (scope: TenantLimits) => LimitEntry[]): ShownSetting[] {
+    const { limits, file } = this.#sources;
+    if (!limits) return [];
+    const source = file.limitsSource === 'api' ? 'api' : 'file';
+    return [[null, limits] as const, ...limits.tenants].flatMap(([tenant, scope]) =>
+      entriesOf(scope).map(([at, value, match = null]) => {
+        const keys = ['timbala', 'limits', ...(tenant === null ? [] : ['tenants', tenant]), ...at];
+        const place = file.limitsSource === 'own-file' ? file.placeOf(keys) : null;
+        return { name: at[0], tenant, match, value, source, place };
+      }),
+    );
+  }
+}
+
+/** In a cluster the time is that of the member that started last with another one. The size is that of this node. */
+function retentionOption({ config: { retention, given }, clusterRetentionMs }: SettingSources): ShownSetting[] {
+  const option: SettingOrigin = { source: 'option', place: '--retention' };
+  const timeMs = clusterRetentionMs ?? retention.timeMs;
+  const own = given.retention !== undefined && retention.namesTime ? option : byDefault;
+  const time = setting('time', formatDuration(timeMs), timeMs === retention.timeMs ? own : { ...option, place: null });
+  const size = given.retention?.split(',').find((word) => parseDurationMs(word) === undefined);
+  return [time, size === undefined ? setting('size', 'none', byDefault) : setting('size', size.trim(), option)];
+}
+
+/** Without a user, a password and a query. A URL with these is refused, but a node starts with such a file. */
+const withoutSecrets = (url: string): string =>
+  url.includes(':') ? url.replace(/^(\w+:\/\/)?.*@/s, '$1').replace(/\?.*/s, '') : url;
+
+/** `values`: by their keys below the section, which dots join. Undefined ones are left out. */
+function sectionSettings(
+  file: FileInForce,
+  section: string,
+  { url, endpoint, region, credentials, credentialsFile, caFile, certFile, keyFile }: ObjectPlace,
+  values: Readonly<Record<string, string>>,
+): ShownSetting[] {
+  const all = {
+    url: withoutSecrets(url),
+    ...values,
+    endpoint: endpoint && withoutSecrets(endpoint),
+    region,
+    credentials,
+    credentials_file: credentialsFile,
+    'tls_config.ca_file': caFile,
+    'tls_config.cert_file': certFile,
+    'tls_config.key_file': keyFile,
+  };
+  return Object.entries(all).flatMap(([name, value]) => {
+    const keys = ['timbala', section, ...name.split('.')];
+    if (value === undefined) return [];
+    return setting(name, value, file.has(keys) ? { source: 'file', place: file.placeOf(keys) } : byDefault);
+  });
+}
+
+function sectionChange({ path }: FileInForce, section: string, isSet: boolean): string {
+  if (path === undefined)
+    return `Write \`timbala.${section}\` into a configuration file, and restart the node with \`--config-file=FILE\`.`;
+  return `${isSet ? 'Edit' : 'Add'} \`timbala.${section}\` in \`${path}\`. ${followed}`;
+}
+
+function backupGroup(file: FileInForce): SettingGroup {
+  const change = sectionChange(file, 'backup', file.backup !== undefined);
+  if (!file.backup) return { settings: [], change };
+  const { place, everyMs, atMs, keep } = file.backup;
+  const settings = sectionSettings(file, 'backup', place, {
+    every: formatDuration(everyMs),
+    at: `${new Date(atMs).toISOString().slice(11, 16)} UTC`,
+    'keep.all': formatDuration(keep.allMs),
+    'keep.daily': formatDuration(keep.dailyMs),
+    'keep.monthly': formatDuration(keep.monthlyMs),
+  });
+  return { settings, change };
+}
+
+function bucketGroup(file: FileInForce): SettingGroup {
+  const change = sectionChange(file, 'bucket', file.bucket !== undefined);
+  if (!file.bucket) return { settings: [], change };
+  const { place, afterMs } = file.bucket;
+  const after = afterMs === Infinity ? 'never' : formatDuration(afterMs);
+  return { settings: sectionSettings(file, 'bucket', place, { after }), change };
+}

@@ -1,0 +1,44 @@
+// The problems of all members, in a cluster in which one member runs the last release.
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import type { ProblemsPage } from '../../src/api/index.ts';
+import { until } from '../../src/server/test-node.ts';
+import { quickGroup, Scratch } from '../rules/support.ts';
+import { release } from '../support/last-release.ts';
+import { LocalNode } from '../support/local-cluster.ts';
+import { freePorts } from '../support/ports.ts';
+import { dataOf } from './limits-support.ts';
+
+const scratch = new Scratch();
+
+test('a member of release 0.3.0 is named as one that does not tell its problems, and the others tell theirs', async (t) => {
+  const ports = await freePorts(3);
+  const peers = ports.map((port) => `127.0.0.1:${port}`);
+  const nodes = await Promise.all(
+    ports.map((gossipPort, index) =>
+      LocalNode.prepare({
+        label: `${index}`,
+        directory: join(scratch.directory, `${index}`),
+        gossipPort,
+        peers,
+        checkout: index === 2 ? release('0.3.0') : undefined,
+      }),
+    ),
+  );
+  t.after(() => Promise.all(nodes.map((node) => node.kill())));
+  await Promise.all(nodes.map((node) => node.spawn()));
+  await Promise.all(nodes.map((node) => node.ready(120_000)));
+  const [a, b, earlier] = nodes as [LocalNode, LocalNode, LocalNode];
+  const pageOf = (): Promise<ProblemsPage> => dataOf(a, 'status/problems');
+  await until(async () => (await pageOf()).earlierNodes.length > 0, 'the earlier member is named');
+  assert.deepEqual(await pageOf(), { problems: [], earlierNodes: [earlier.gossipAddress] });
+
+  const body = JSON.stringify(quickGroup([{ alert: 'Always', expr: 'vector(1)' }], 'watch'));
+  assert.equal((await fetch(`${a.url}/config/v1/rules/own`, { method: 'POST', body })).status, 202);
+  await until(async () => (await pageOf()).problems[0]?.nodes.length === 2, 'both members have the problem');
+  assert.deepEqual(
+    (await pageOf()).problems.map(({ what, nodes: names }) => [what, names]),
+    [['There are alerting rules, but no Alertmanager is configured.', [a.gossipAddress, b.gossipAddress].toSorted()]],
+  );
+});

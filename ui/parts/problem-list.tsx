@@ -1,0 +1,28 @@
+// Problems, each with the members that have it and its remedy.
+import type { ListedProblem } from '../../src/api/problem-pages.ts';
+import { Notice } from './notice.tsx';
+import { TextToCopy } from './text-to-copy.tsx';
+
+export function ProblemList({ problems }: { readonly problems: readonly ListedProblem[] }) {
+  return (
+    <div class="problem-list">
+      {problems.map(({ level, what, remedy, line, nodes }) => (
+        // Numbers change while a problem lasts.
+        <Notice key={`${nodes.join()} ${what.replaceAll(/\d+ /g, '')}`} kind={level} title={what}>
+          {nodes.length > 0 && (
+            <p class="problem-nodes">
+              On{' '}
+              {nodes.map((node) => (
+                <bdi key={node} class="badge">
+                  {node}
+                </bdi>
+              ))}
+            </p>
+          )}
+          {remedy}
+          {line !== undefined && <TextToCopy text={line} />}
+        </Notice>
+      ))}
+    </div>
+  );
+}
