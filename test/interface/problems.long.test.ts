@@ -69,7 +69,10 @@ timbala:
 
   await links.getByText('Rules').click();
   await page.getByRole('button', { name: '1 firing' }).waitFor();
-  const unsent = noticeOf(page, `Alerts reach nobody. Alerts do not reach http://${alertmanager}`);
+  const unsent = noticeOf(
+    page,
+    `Alerts reach nobody. Sending to the Alertmanager http://${alertmanager}/api/v2/alerts fails: connect`,
+  );
   await unsent.getByText(`correct its settings in ${path}, line 3.`).waitFor();
   await site.takeScreenshots('rules-unsent');
 
@@ -90,9 +93,9 @@ timbala:
   await links.getByText('Settings').click();
   await page.getByRole('table', { name: 'Backups' }).waitFor();
   assert.deepEqual(await rowsOf(page, 'Limits'), [
-    'series_per_metric none default',
     `series 2000000 ${path}, line 7`,
     `metrics orders_total 10 ${path}, line 8`,
+    'series_per_metric none default',
   ]);
   assert.deepEqual(await rowsOf(page, 'Drops'), [
     `drop {job="load-test", note="<img src=x onerror=alert(1)>"} ${path}, line 10`,
@@ -133,12 +136,12 @@ test('the mark tells of the refused file of another member, and of a member that
   await Promise.all(nodes.map((node) => node.spawn()));
   await Promise.all(nodes.map((node) => node.ready(120_000)));
   const [a, b, c] = nodes as [LocalNode, LocalNode, LocalNode];
-  await setLimits(nodes, 'metrics: {probe: 1000}', 1000);
   const site = await WatchedPage.open(browser, `${a.url}/status`);
   const { page } = site;
   await page.getByText('Nothing is wrong.').waitFor();
   assert.equal(await markOf(page).count(), 0);
 
+  await setLimits(nodes, 'metrics: {probe: 1000}', 1000);
   await page.getByRole('navigation').getByRole('link', { name: 'Settings' }).click();
   await page.getByRole('row', { name: 'metrics probe 1000 timbala config set, or the API' }).waitFor();
   await page.getByRole('region', { name: 'Limits' }).getByText('timbala config get limits > limits.yml').waitFor();
@@ -168,6 +171,7 @@ test('a user of a tenant gets the mark for its own problems only, and learns not
   const [shop, search] = [new Client(node.url, 'shop'), new Client(node.url, 'search')];
   for (const id of ['1', '2']) await shop.write({ __name__: 'orders', id }, 1);
   for (const id of ['1', '2']) await search.write({ __name__: 'clicks', id }, 1);
+  await new Client(node.url, 'operator').write({ __name__: 'visits', path: '/shop/'.repeat(30) }, 1);
   assert.equal((await shop.setDocument('rules/shop/own/watch', alwaysFiring)).status, 200);
 
   const site = await WatchedPage.open(browser, `${node.url}/rules`);
@@ -191,8 +195,9 @@ test('a user of a tenant gets the mark for its own problems only, and learns not
   await page.goto(`${node.url}/cardinality`);
   await logIn('root');
   await markOf(page, '3 problems').waitFor();
+  await page.getByRole('table', { name: 'Labels' }).waitFor();
+  await site.takeScreenshots('cardinality-tenants');
   const name = page.getByRole('table', { name: 'Fastest growth' }).getByText('default', { exact: true }).first();
   assert.ok(((await name.boundingBox())?.height ?? Infinity) < 30, 'the name of a tenant takes one line');
-  await site.takeScreenshots('cardinality-tenants');
   await site.close();
 });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import type { ProblemsPage } from '../../src/api/index.ts';
 import { until } from '../../src/server/test-node.ts';
 import { quickGroup, Scratch } from '../rules/support.ts';
@@ -31,8 +32,9 @@ test('a member of release 0.3.0 is named as one that does not tell its problems,
   await Promise.all(nodes.map((node) => node.ready(120_000)));
   const [a, b, earlier] = nodes as [LocalNode, LocalNode, LocalNode];
   const pageOf = (): Promise<ProblemsPage> => dataOf(a, 'status/problems');
-  await until(async () => (await pageOf()).earlierNodes.length > 0, 'the earlier member is named');
-  assert.deepEqual(await pageOf(), { problems: [], earlierNodes: [earlier.gossipAddress] });
+  // A cluster that has just been founded still makes copies.
+  const settled = { problems: [], earlierNodes: [earlier.gossipAddress] };
+  await until(async () => isDeepStrictEqual(await pageOf(), settled), 'only the earlier member is named');
 
   const body = JSON.stringify(quickGroup([{ alert: 'Always', expr: 'vector(1)' }], 'watch'));
   assert.equal((await fetch(`${a.url}/config/v1/rules/own`, { method: 'POST', body })).status, 202);

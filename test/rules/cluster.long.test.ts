@@ -80,7 +80,7 @@ suite('rules in five nodes', { skip: withoutAlertmanager }, () => {
     await setLoad(20);
     const pages = async (): Promise<string> =>
       JSON.stringify(await Promise.all(cluster.nodes.map(({ url }) => new PrometheusApi(url).get('status/node', {}))));
-    await until(async () => /Alerts do not reach https:.*401/.test(await pages()), 'the problem is shown');
+    await until(async () => /Sending to the Alertmanager https:.*401/.test(await pages()), 'the problem is shown');
     assert.doesNotMatch(
       (await pages()) + cluster.nodes.map((node) => node.process.logTail(1e6)).join(),
       /not this one/,

@@ -39,9 +39,11 @@ export function alertProblems(delivery: AlertDelivery, file: FileInForce, isForO
   }
   return delivery.queues.flatMap(({ url, failure }) => {
     if (!failure) return [];
-    const reason = isForOperator || failure.status === 0 ? failure.text : `it answers ${failure.status}`;
+    // The error of a connection begins with a code and the URL.
+    const cause = failure.status === 0 ? failure.text.split(`${url}: `).at(-1) : failure.text;
+    const reason = isForOperator || failure.status === 0 ? cause : `it answers ${failure.status}`;
     const check = failure.status === 0 ? 'Start this Alertmanager' : 'See the log of this Alertmanager';
     const remedy = `${check}, or correct its settings in ${place}. The node tries again by itself.`;
-    return { ...common, what: `Alerts do not reach ${url}: ${reason}.`, remedy };
+    return { ...common, what: `Sending to the Alertmanager ${url} fails: ${reason}.`, remedy };
   });
 }

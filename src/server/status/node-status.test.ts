@@ -28,7 +28,7 @@ test('a node reports its options, memory and limits, and redirects Prometheus’
     assert.ok(data.limits.queryBytes < memoryBytesMin && data.limits.headsBytes < memoryBytesMin);
     for (const [path, place] of [
       ['flags', '/status#options'],
-      ['config', '/status#options'],
+      ['config', '/settings'],
       ['tsdb-status', '/cardinality'],
     ]) {
       const { status, headers } = await fetch(`${url}/${path}`, { redirect: 'manual' });

@@ -41,32 +41,32 @@ export function settingsPage(sources: SettingSources): SettingsPage {
     file: file.path ?? null,
     mistake: file.mistake || null,
     limits: {
-      settings: [...unset.map((key) => setting(key, 'none', byDefault)), ...numbers],
-      change: limitsChange(file, 'series'),
+      settings: [...numbers, ...unset.map((key) => setting(key, 'none', byDefault))],
+      change: limitsChange(file, '`series`, `series_per_metric` or `metrics`'),
     },
-    drops: { settings: ofLimits.drops(), change: limitsChange(file, 'drop') },
+    drops: { settings: ofLimits.drops(), change: limitsChange(file, '`drop`') },
     retention: {
       settings: [...retentionOption(sources), ...ofLimits.retention()],
-      change: `${retentionChange} ${limitsChange(file, 'retention')}`,
+      change: `${retentionChange} ${limitsChange(file, '`retention`')}`,
     },
     backups: backupGroup(file),
     bucket: bucketGroup(file),
   };
 }
 
-function limitsChange({ path, limitsSource }: FileInForce, key: string): string {
+function limitsChange({ path, limitsSource }: FileInForce, keys: string): string {
   const byCommand = '`timbala config set limits limits.yml`';
   switch (limitsSource) {
     case 'own-file':
-      return `Edit \`${key}\` below \`timbala.limits\` in \`${path}\`. ${followed}`;
+      return `Edit ${keys} below \`timbala.limits\` in \`${path}\`. ${followed}`;
     case 'other-file':
-      return `Edit \`${key}\` below \`timbala.limits\` in the configuration file, and give all members the same file.`;
+      return `Edit ${keys} below \`timbala.limits\` in the configuration file, and give all members the same file.`;
     case 'api':
-      return `Run \`timbala config get limits > limits.yml\`, edit \`${key}\` in that file, and run ${byCommand}.`;
+      return `Run \`timbala config get limits > limits.yml\`, edit ${keys} in that file, and run ${byCommand}.`;
     case 'none':
       return path === undefined
-        ? `Write \`${key}\` into a file, and run ${byCommand}.`
-        : `Add \`${key}\` below \`timbala.limits\` in \`${path}\`. ${followed}`;
+        ? `Write ${keys} into a file, and run ${byCommand}.`
+        : `Add ${keys} below \`timbala.limits\` in \`${path}\`. ${followed}`;
   }
 }
 

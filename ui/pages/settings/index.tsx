@@ -10,7 +10,7 @@ import { type Column, Table } from '../../parts/table.tsx';
 const refreshMs = 5_000;
 
 const groups = [
-  { key: 'limits', title: 'Limits', about: 'At a limit, new series are refused. Existing series go on.' },
+  { key: 'limits', title: 'Limits', about: 'At a limit, new series are refused. Existing series still take samples.' },
   {
     key: 'drops',
     title: 'Drops',
