@@ -171,7 +171,8 @@ test('a user of a tenant gets the mark for its own problems only, and learns not
   const [shop, search] = [new Client(node.url, 'shop'), new Client(node.url, 'search')];
   for (const id of ['1', '2']) await shop.write({ __name__: 'orders', id }, 1);
   for (const id of ['1', '2']) await search.write({ __name__: 'clicks', id }, 1);
-  await new Client(node.url, 'operator').write({ __name__: 'visits', path: '/shop/'.repeat(30) }, 1);
+  const visit = await new Client(node.url, 'operator').write({ __name__: 'visits', path: '/shop/'.repeat(30) }, 1);
+  assert.equal(visit.status, 204, visit.text);
   assert.equal((await shop.setDocument('rules/shop/own/watch', alwaysFiring)).status, 200);
 
   const site = await WatchedPage.open(browser, `${node.url}/rules`);
@@ -196,6 +197,7 @@ test('a user of a tenant gets the mark for its own problems only, and learns not
   await logIn('root');
   await markOf(page, '3 problems').waitFor();
   await page.getByRole('table', { name: 'Labels' }).waitFor();
+  await page.getByRole('button', { name: 'Show more' }).click();
   await site.takeScreenshots('cardinality-tenants');
   const name = page.getByRole('table', { name: 'Fastest growth' }).getByText('default', { exact: true }).first();
   assert.ok(((await name.boundingBox())?.height ?? Infinity) < 30, 'the name of a tenant takes one line');

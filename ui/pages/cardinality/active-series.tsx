@@ -17,7 +17,7 @@ const useOf = ({ activeCount, limit }: SeriesStatus): string =>
 
 const tenantColumn: Column<SeriesStatus> = {
   title: 'Tenant',
-  cell: ({ tenant }) => <span class="active-cause">{tenant}</span>,
+  cell: ({ tenant }) => <span class="unbroken">{tenant}</span>,
   text: ({ tenant }) => tenant,
 };
 const countColumns: Column<SeriesStatus>[] = [
@@ -38,10 +38,10 @@ const metricColumns = (hasTenants: boolean): Column<MetricStatus>[] => [
   { title: 'Metric (example series)', cell: (status) => <Grower status={status} namesTenant={hasTenants} /> },
   {
     title: 'Label',
-    cell: ({ label = '' }) => <bdi class="series-name active-cause">{visible(label)}</bdi>,
+    cell: ({ label = '' }) => <bdi class="series-name unbroken">{visible(label)}</bdi>,
     isExtra: true,
   },
-  { title: 'Sender', cell: (status) => <bdi class="active-cause">{senderOf(status)}</bdi>, isExtra: true },
+  { title: 'Sender', cell: (status) => <bdi class="unbroken">{senderOf(status)}</bdi>, isExtra: true },
   ...countColumns,
 ];
 

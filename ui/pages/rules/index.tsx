@@ -96,7 +96,7 @@ export default function RulesPage() {
       {value && <Annotations warnings={value.warnings} infos={[]} />}
       <ProblemList problems={unsent} />
       {/* That is no problem if the file says `alerting: null`. */}
-      {hasAlerts && !value?.hasAlertmanagers && unsent.length === 0 && (
+      {hasAlerts && !value?.hasAlertmanagers && problems.value.page && unsent.length === 0 && (
         <Notice kind="info" title="Alerts are shown here, but sent to nobody">
           To send them, an operator names an Alertmanager below <code>alerting</code> in the file of{' '}
           <code>--config-file</code>, on every node.

@@ -11,6 +11,29 @@ import { type Column, Table } from '../../parts/table.tsx';
 
 const labelsText = ({ discoveredLabels }: ShownDroppedTarget): string => JSON.stringify(discoveredLabels);
 
+type Texts = ShownRelabelStep['output'];
+
+/** A target has dozens of labels, and a step changes one or two. */
+function Change({ before, after }: { readonly before: Texts; readonly after: Texts }) {
+  const set = Object.entries(after).filter(([name, value]) => before[name] !== value);
+  const removed = Object.keys(before).filter((name) => !Object.hasOwn(after, name));
+  return (
+    <>
+      {set.length > 0 && (
+        <p>
+          Sets <SeriesName labels={Object.fromEntries(set)} />
+        </p>
+      )}
+      {removed.length > 0 && (
+        <p>
+          Removes <bdi class="series-name">{visible(removed.join(', '))}</bdi>
+        </p>
+      )}
+      {set.length + removed.length === 0 && <p class="quiet-text">Changes nothing.</p>}
+    </>
+  );
+}
+
 function Steps({ target }: { readonly target: ShownDroppedTarget }) {
   const question = { scrapePool: target.scrapePool, labels: labelsText(target) };
   const { value, error } = useLoaded(question.labels, (signal) =>
@@ -27,7 +50,11 @@ function Steps({ target }: { readonly target: ShownDroppedTarget }) {
           <h3>
             Step {index + 1}: {String(rule['action'])} <span class="quiet-text">{place}</span>
           </h3>
-          {keep ? <SeriesName labels={output} /> : <p class="targets-error">This step drops the target.</p>}
+          {keep ? (
+            <Change before={steps[index - 1]?.output ?? target.discoveredLabels} after={output} />
+          ) : (
+            <p class="targets-error">This step drops the target.</p>
+          )}
         </section>
       ))}
     </div>
@@ -69,7 +96,7 @@ function List({ job, count }: { readonly job: string; readonly count: number }) 
         rowKey={labelsText}
       />
       {chosen && (
-        <Dialog title="Labels after each step" onClose={() => setChosen(undefined)}>
+        <Dialog title="What each step changes" onClose={() => setChosen(undefined)}>
           <Steps target={chosen} />
         </Dialog>
       )}

@@ -39,7 +39,7 @@ const columns: readonly Column<ShownTarget>[] = [
     ),
     text: (target) => keyOf(target) + target.lastError,
   },
-  { title: 'Last scrape', cell: lastText, isExtra: true },
+  { title: 'Last scrape', cell: (target) => <span class="unbroken">{lastText(target)}</span>, isExtra: true },
   {
     title: 'Samples',
     cell: ({ samplesCount }) => samplesCount.toLocaleString('en'),

@@ -13,10 +13,19 @@ const order: readonly MetricFate['fate'][] = ['refused', 'dropped', 'renamed', '
 const keyOf = ({ scrapePool, reason }: MetricFate): string => JSON.stringify([scrapePool, reason]);
 
 const columns: readonly Column<Row>[] = [
-  { title: 'Job', cell: ({ scrapePool }) => visible(scrapePool), text: ({ scrapePool }) => scrapePool },
+  {
+    title: 'Job',
+    cell: ({ scrapePool }) => <bdi class="unbroken">{visible(scrapePool)}</bdi>,
+    text: ({ scrapePool }) => scrapePool,
+  },
   {
     title: 'Targets',
-    cell: ({ labels, count }) => `${visible(labels['instance'] ?? '')}${count > 1 ? ` and ${count - 1} more` : ''}`,
+    cell: ({ labels, count }) => (
+      <bdi class="unbroken">
+        {visible(labels['instance'] ?? '')}
+        {count > 1 && ` and ${count - 1} more`}
+      </bdi>
+    ),
   },
   { title: 'In the last scrape', cell: ({ reason }) => visible(reason), text: ({ reason }) => reason },
 ];
