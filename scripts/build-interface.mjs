@@ -40,12 +40,15 @@ function isStale() {
   return [sources, ...sourceEntries(), ...others].some((file) => existsSync(file) && statSync(file).mtimeMs > builtMs);
 }
 
-/** One sheet of all styles: what browsers load with the first page serves the later ones, too. Those of the frame come first. */
-function styleImports() {
-  const files = sourceEntries().filter((file) => file.endsWith('.css'));
+const isOfLaterPage = (path) => /^pages.(?!query\W)/.test(path);
+
+/** A sheet of the styles whose paths below ui/ are wanted. Those of the frame come first. */
+function styleSource(isWanted) {
+  const files = sourceEntries().filter((file) => file.endsWith('.css') && isWanted(relative(sources, file)));
   const order = (file) => `${file.includes(`${sep}frame${sep}`) ? 0 : 1}${file}`;
   const paths = files.sort((a, b) => (order(a) < order(b) ? -1 : 1)).map((file) => relative(sources, file));
-  return paths.map((path) => `@import ${JSON.stringify(`./${path.replaceAll(sep, '/')}`)};`).join('\n');
+  const contents = paths.map((path) => `@import ${JSON.stringify(`./${path.replaceAll(sep, '/')}`)};`).join('\n');
+  return { contents, resolveDir: sources, sourcefile: 'style.css', loader: 'css' };
 }
 
 function outputOf({ outputs }, source) {
@@ -65,6 +68,8 @@ function importedBy({ outputs }, files) {
 
 function bundle(esbuild, directory) {
   const common = { absWorkingDir: root, bundle: true, minify: true, target, metafile: true, logLevel: 'warning' };
+  // It repeats the styles of the parts, which must come after those of pages.
+  const later = esbuild.buildSync({ ...common, stdin: styleSource((path) => !path.startsWith('frame')), write: false });
   const script = esbuild.buildSync({
     ...common,
     entryPoints: [join(sources, 'main.tsx')],
@@ -74,11 +79,11 @@ function bundle(esbuild, directory) {
     entryNames: hashed,
     chunkNames: hashed,
     tsconfig: join(sources, 'tsconfig.json'),
-    define: { 'process.env.NODE_ENV': '"production"' },
+    define: { 'process.env.NODE_ENV': '"production"', laterStyles: JSON.stringify(later.outputFiles[0].text) },
   });
   const style = esbuild.buildSync({
     ...common,
-    stdin: { contents: styleImports(), resolveDir: sources, sourcefile: 'style.css', loader: 'css' },
+    stdin: styleSource((path) => !isOfLaterPage(path)),
     outdir: join(directory, 'assets'),
     entryNames: 'style-[hash]',
   });

@@ -13,3 +13,7 @@ export { default as Status } from './pages/status/index.tsx';
 export { default as Storage } from './pages/storage/index.tsx';
 export { default as Table } from './pages/query/table-view.tsx';
 export { default as Targets } from './pages/targets/index.tsx';
+
+/** The styles of these pages, which scripts/build-interface.mjs puts here. */
+declare const laterStyles: string;
+document.head.append(Object.assign(document.createElement('style'), { textContent: laterStyles }));

@@ -128,5 +128,8 @@ function parse<Data>(response: Response, text: string): Answer<Data> {
     throw new ApiFailure(envelope.errorType, (envelope.error ?? '').replace(/^invalid parameter "query": /, ''));
   }
   const reason = text.slice(0, 300) || response.statusText;
-  throw new ApiFailure('internal', `The answer is none of a node: HTTP ${response.status}, ${reason}`);
+  throw new ApiFailure(
+    'internal',
+    `This answer is not from Timbala; perhaps it is from a proxy: HTTP ${response.status}, ${reason}`,
+  );
 }

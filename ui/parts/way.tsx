@@ -11,7 +11,7 @@ export const barOf = (from: number, share: number): Record<string, string> => ({
 export function Way({ spans }: { readonly spans: readonly Span[] }) {
   return (
     <div class="table-place">
-      <table aria-label="Way of the request">
+      <table aria-label="Trace of the request">
         <tbody>
           {spanRows(spans).map(({ key, text, depth, node, from, share, durationMs }) => (
             <tr key={key}>

@@ -74,7 +74,8 @@ after(() => running.node.close());
 const interfaceFiles = new Map([['pages.json', new TextEncoder().encode('["query"]')]]);
 const routes = nodeRoutes({ flags: {}, interfaceFiles } as unknown as RouteDependencies);
 /** Routes for browsers, and routes that may change without notice. */
-const leftOut = /^\/(?:|query|graph|alerts|flags|config|tsdb-status|login|logout|assets\/.*|internal\/.*)$/;
+const leftOut =
+  /^\/(?:|query|graph|alerts|flags|config|service-discovery|tsdb-status|login|logout|assets\/.*|internal\/.*)$/;
 
 test('every route is listed with its methods and access', () => {
   const expected = routes

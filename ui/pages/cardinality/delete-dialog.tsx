@@ -78,7 +78,7 @@ export function DeleteDialog({ selector, rangeS, onDeleted, onClose }: DeleteDia
         </label>
       </fieldset>
       {error && <FailureNotice failure={error} />}
-      {!preview && !error && <p class="quiet-text">What will go is being counted …</p>}
+      {!preview && !error && <p class="quiet-text">Counting what would be deleted …</p>}
       {preview && (
         <>
           <Annotations warnings={preview.warnings} infos={[]} />

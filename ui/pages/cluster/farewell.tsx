@@ -144,7 +144,7 @@ function consequences(
   return [
     `${node} takes no new samples for itself from now on, and hands over ${size}.`,
     'Nothing is lost meanwhile. This page shows how far it is.',
-    'When its state is "left", stop it and delete its data directory. Until then, "timbala cluster recommission" takes the leave back.',
+    'When its state is "left", stop it and delete its data directory. Until then, "timbala cluster recommission" cancels this.',
     ...(away.length > 0 ? [`It has to wait for ${away.join(' and ')}, which does not respond.`] : []),
     ...fewer,
   ];

@@ -27,7 +27,8 @@ export function WayDialog({ query, onClose }: WayDialogProps) {
         {value && <Way spans={value.spans} />}
         {error?.type === 'not_found' ? (
           <Notice kind="info" title="Not kept any more">
-            The node remembers the ways of its last thousand requests. Open in Query, and Explain shows it anew.
+            The node keeps the traces of its last thousand requests. For a new one, open the query on the page Query,
+            and choose Explain.
           </Notice>
         ) : (
           error && <FailureNotice failure={error} />

@@ -137,7 +137,7 @@ function Explanation({ explained }: { readonly explained: Explained }) {
           </table>
         </div>
       )}
-      <h3>Way of the request</h3>
+      <h3>Trace of the request</h3>
       <Way spans={spans} />
     </div>
   );
