@@ -29,7 +29,7 @@ test('the page Storage shows a failed backup, then the last one and the next', a
   await site.takeScreenshot('backup-failed');
 
   saveTo('"<b>saved"');
-  await shown(/saved every 6 .* to .*<b>saved/);
+  await shown(/^All samples are backed up every 6 .* to .*<b>saved/);
   await site.page.getByText('Last backup').locator('..').getByText(/ ago$/).waitFor({ timeout: 60_000 });
   await shown(/Next backup/);
   await site.page.getByText('Last backup').scrollIntoViewIfNeeded();

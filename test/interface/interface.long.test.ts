@@ -79,6 +79,7 @@ test('a newcomer sees the metrics of the node, and how to send others', async (t
   if (!site) return;
   const { page } = site;
   await page.locator('.legend li', { hasText: 'up' }).first().waitFor();
+  await page.locator('.legend li', { hasText: 'timbala_head_series' }).waitFor();
   await page.getByRole('heading', { name: 'Store your metrics here' }).waitFor();
   await page.getByText(`url: ${node.url}/api/v1/write`).waitFor();
   const sizes = await page.evaluate(() =>

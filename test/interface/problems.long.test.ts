@@ -171,7 +171,8 @@ test('a user of a tenant gets the mark for its own problems only, and learns not
   const [shop, search] = [new Client(node.url, 'shop'), new Client(node.url, 'search')];
   for (const id of ['1', '2']) await shop.write({ __name__: 'orders', id }, 1);
   for (const id of ['1', '2']) await search.write({ __name__: 'clicks', id }, 1);
-  const visit = await new Client(node.url, 'operator').write({ __name__: 'visits', path: '/shop/'.repeat(30) }, 1);
+  const path = '/shop/'.repeat(30);
+  const visit = await new Client(node.url, 'operator').write({ __name__: 'visits', path, from: path, to: path }, 1);
   assert.equal(visit.status, 204, visit.text);
   assert.equal((await shop.setDocument('rules/shop/own/watch', alwaysFiring)).status, 200);
 

@@ -11,8 +11,8 @@ import { Expressions } from './expressions.tsx';
 import { RangeControls } from './range-controls.tsx';
 import { viewOf, views } from './views.ts';
 
-/** Every node stores its own metrics from its first second on, so these always show something. */
-const example = { expressions: ['up', 'rate(timbala_ingested_samples_total[1m])'], rangeS: 300 };
+/** Every node stores its own metrics from its first second on, so these always show something. A rate would need a second scrape. */
+const example = { expressions: ['up', 'timbala_head_series'], rangeS: 300 };
 
 const refreshMinMs = 5_000;
 const refreshMaxMs = 60_000;

@@ -47,8 +47,8 @@ interface LinesProps {
   readonly onZoom: (fromS: number, toS: number) => void;
 }
 
-/** So that the first sample is no wall of colour. */
-const stepsShownMin = 30;
+/** So that the axis of time has a length from the first sample on. */
+const stepsShownMin = 5;
 
 function Lines({ run, unit, startsWithData, onZoom }: LinesProps) {
   const { timesS, lines } = useMemo(() => {
