@@ -3,7 +3,7 @@ import { Link } from 'wouter-preact';
 import { shortNumber } from '../../base/numbers.ts';
 import { roughSpan } from '../../base/spans.ts';
 import { Notice } from '../../parts/notice.tsx';
-import { FigureList, type Figure } from './figures.tsx';
+import { dataFiles, FigureList, type Figure } from './figures.tsx';
 import type { ShownBucket } from '../../../src/api/status-pages.ts';
 
 const size = (bytes: number): string => shortNumber(bytes, 'bytes', 3);
@@ -21,7 +21,7 @@ export function Bucket({ bucket }: { readonly bucket: ShownBucket | null }) {
     [
       'In the bucket',
       size(bucket.partsBytes),
-      `${partsCount.toLocaleString('en')} data files, of which ${size(bucket.keptBytes)} stay on this disk`,
+      `${dataFiles(partsCount)}, of which ${size(bucket.keptBytes)} stay on this disk`,
     ],
     ['Cache', size(bucket.cacheBytes), `of at most ${size(bucket.cacheLimitBytes)}`],
     [

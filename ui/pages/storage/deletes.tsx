@@ -4,6 +4,7 @@ import { shortNumber } from '../../base/numbers.ts';
 import { visible } from '../../base/series.ts';
 import { formatTime } from '../../base/time.ts';
 import { type Column, Table } from '../../parts/table.tsx';
+import { dataFiles } from './figures.tsx';
 import type { ShownDelete } from '../../../src/api/status-pages.ts';
 
 /** Without a start, a delete begins before all time that dates have. */
@@ -29,9 +30,7 @@ const columns: readonly Column<ShownDelete>[] = [
   {
     title: 'Still on disk in',
     cell: ({ partsCount, partsBytes }) =>
-      partsCount === 0
-        ? 'nothing'
-        : `${partsCount.toLocaleString('en')} data files of ${shortNumber(partsBytes, 'bytes', 3)}`,
+      partsCount === 0 ? 'nothing' : `${dataFiles(partsCount)} of ${shortNumber(partsBytes, 'bytes', 3)}`,
   },
 ];
 

@@ -16,3 +16,6 @@ export function FigureList({ figures }: { readonly figures: readonly Figure[] })
     </dl>
   );
 }
+
+export const dataFiles = (count: number): string =>
+  `${count.toLocaleString('en')} data ${count === 1 ? 'file' : 'files'}`;

@@ -10,7 +10,7 @@ import { Backups } from './backups.tsx';
 import { Bucket } from './bucket.tsx';
 import { DeletesInForce } from './deletes.tsx';
 import { EntriesInForce } from './entries.tsx';
-import { type Figure, FigureList } from './figures.tsx';
+import { dataFiles, type Figure, FigureList } from './figures.tsx';
 import type { ShownForecast, StorageStatusPage, ShownWork } from '../../../src/api/status-pages.ts';
 import { WindowTable } from './windows.tsx';
 
@@ -174,7 +174,7 @@ function Figures({ status: { parts, head, retention, bucket, nowMs } }: { readon
     [
       'Bytes per sample',
       parts.samplesCount > 0 ? shortNumber(wholeBytes / parts.samplesCount, '', 3) : '–',
-      `${shortNumber(parts.samplesCount, '', 3)} samples in ${parts.count.toLocaleString('en')} data files`,
+      `${shortNumber(parts.samplesCount, '', 3)} samples in ${dataFiles(parts.count)}`,
     ],
     [
       'Samples are kept',

@@ -47,8 +47,8 @@ interface LinesProps {
   readonly onZoom: (fromS: number, toS: number) => void;
 }
 
-/** So that the axis of time has a length from the first sample on. */
-const stepsShownMin = 5;
+/** With fewer, the axis of time would show fractions of a second. */
+const stepsShownMin = 15;
 
 function Lines({ run, unit, startsWithData, onZoom }: LinesProps) {
   const { timesS, lines } = useMemo(() => {
