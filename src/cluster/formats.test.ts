@@ -21,6 +21,7 @@ const allFormats = {
   limits: 1,
   tenants: 1,
   scraping: 1,
+  problems: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

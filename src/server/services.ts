@@ -212,6 +212,7 @@ export class NodeServices {
       scraping: this.scraping,
       series: this.series,
       retention: this.retention,
+      limits,
       config,
       facts,
       clock,
@@ -292,6 +293,7 @@ export class NodeServices {
         onTenants: () => this.tenantSwitch.noteHeard(),
         reportRules: () => this.rules.reportForPeer(),
         scraping: this.scraping,
+        reportProblems: (question) => this.reporter.problems.answer(question),
       },
       this.#ports,
     );

@@ -4,6 +4,9 @@ import { encodeLabels, Labels } from '../model/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../wire/index.ts';
 import { FakeHead, hex, createKernel, oneSample, readBatch } from './test-wire-kernel.ts';
 
+const labelsOf = (pairs: readonly string[]): Labels =>
+  Labels.of(pairs.flatMap((name, at) => (at % 2 === 0 ? [[name, pairs[at + 1] ?? ''] as const] : [])));
+
 test('the same bytes are other series for each tenant, also when the cache knows them', () => {
   const sent = [
     ['__name__', 'a', 'job', 'x'],
@@ -19,7 +22,7 @@ test('the same bytes are other series for each tenant, also when the cache knows
       kernel.bodyBuffer(body.length).set(body);
       const batch = kernel.decode(body.length, -Infinity, Infinity, 1, tenant);
       assert.equal(batch.newSeriesCount, newSeriesCount);
-      const expected = sent.map((pairs) => hex(encodeLabels(new Labels(pairs).with('__tenant__', tenant))));
+      const expected = sent.map((pairs) => hex(encodeLabels(labelsOf(pairs).with('__tenant__', tenant))));
       assert.deepEqual(
         readBatch(batch, head).rows.map(({ labels }) => labels),
         [...expected, undefined],

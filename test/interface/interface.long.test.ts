@@ -79,6 +79,7 @@ test('a newcomer sees the metrics of the node, and how to send others', async (t
   if (!site) return;
   const { page } = site;
   await page.locator('.legend li', { hasText: 'up' }).first().waitFor();
+  await page.locator('.legend li', { hasText: 'timbala_head_series' }).waitFor();
   await page.getByRole('heading', { name: 'Store your metrics here' }).waitFor();
   await page.getByText(`url: ${node.url}/api/v1/write`).waitFor();
   const sizes = await page.evaluate(() =>
@@ -92,6 +93,16 @@ test('a newcomer sees the metrics of the node, and how to send others', async (t
   const loadedBytes = sizes.reduce((sum, size) => sum + size, 0);
   assert.ok(sizes.length >= 4 && loadedBytes < firstLoadBytesMax, `the first load takes ${loadedBytes} bytes`);
   await site.takeScreenshot('newcomer');
+  await site.close();
+});
+
+test('a series that began after the last round step is drawn at once', async (t) => {
+  if (browser) await write([oneSample({ __name__: 'just_begun' }, Date.now(), 7)]);
+  // The last step of this range is up to twelve hours old, and the page does not ask again for a minute.
+  const site = await open(t, '/query?g0.expr=just_begun&g0.range_input=90d');
+  if (!site) return;
+  await site.page.locator('.legend li', { hasText: 'just_begun' }).waitFor();
+  await site.takeScreenshot('first-graph');
   await site.close();
 });
 

@@ -1,4 +1,4 @@
-// The page Queries, as somebody uses it whose node is busy: which query is it, who sends it, and how does it end? One real node, one
+// The page Activity, as somebody uses it whose node is busy: which query is it, who sends it, and how does it end? One real node, one
 // real browser.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';

@@ -125,7 +125,7 @@ function consequences(
       : [
           activesCount < 2
             ? 'Only one node stays, with the only copy of each sample.'
-            : 'Only two nodes stay: two copies of each sample, and no writes while one of them is away. Add a node first.',
+            : 'Only two nodes stay: two copies of each sample, and no writes while one of them is down. Add a node first.',
         ];
   if (kind === 'remove') {
     return [
@@ -144,7 +144,7 @@ function consequences(
   return [
     `${node} takes no new samples for itself from now on, and hands over ${size}.`,
     'Nothing is lost meanwhile. This page shows how far it is.',
-    'When its state is "left", stop it and delete its data directory. Until then, "timbala cluster recommission" takes the leave back.',
+    'When its state is "left", stop it and delete its data directory. Until then, "timbala cluster recommission" cancels this.',
     ...(away.length > 0 ? [`It has to wait for ${away.join(' and ')}, which does not respond.`] : []),
     ...fewer,
   ];

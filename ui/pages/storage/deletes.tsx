@@ -4,6 +4,7 @@ import { shortNumber } from '../../base/numbers.ts';
 import { visible } from '../../base/series.ts';
 import { formatTime } from '../../base/time.ts';
 import { type Column, Table } from '../../parts/table.tsx';
+import { dataFiles } from './figures.tsx';
 import type { ShownDelete } from '../../../src/api/status-pages.ts';
 
 /** Without a start, a delete begins before all time that dates have. */
@@ -29,9 +30,7 @@ const columns: readonly Column<ShownDelete>[] = [
   {
     title: 'Still on disk in',
     cell: ({ partsCount, partsBytes }) =>
-      partsCount === 0
-        ? 'nothing'
-        : `${partsCount.toLocaleString('en')} parts of ${shortNumber(partsBytes, 'bytes', 3)}`,
+      partsCount === 0 ? 'nothing' : `${dataFiles(partsCount)} of ${shortNumber(partsBytes, 'bytes', 3)}`,
   },
 ];
 
@@ -45,15 +44,15 @@ export function DeletesInForce({
   if (count === 0)
     return (
       <p class="quiet-text">
-        None. Deleted samples disappear at once, and their space comes back as parts are rewritten.
+        None. Deleted samples disappear at once, and their space comes back as data files are rewritten.
       </p>
     );
   return (
     <>
       <p class="quiet-text">
-        What they name is hidden from queries. It stays on the disk until its part is rewritten, which the node does
-        when a tenth of the part is hidden. To remove it now, send <code>POST /api/v1/admin/tsdb/clean_tombstones</code>
-        .
+        What they name is hidden from queries. It stays on the disk until its data file is rewritten, which the node
+        does when a tenth of the file is hidden. To remove it now, send{' '}
+        <code>POST /api/v1/admin/tsdb/clean_tombstones</code>.
         {count > deletes.length && ` Of ${count.toLocaleString('en')} deletes the newest ${deletes.length} are listed.`}
       </p>
       <Table

@@ -47,8 +47,8 @@ interface LinesProps {
   readonly onZoom: (fromS: number, toS: number) => void;
 }
 
-/** So that the first sample is no wall of colour. */
-const stepsShownMin = 30;
+/** With fewer, the axis of time would show fractions of a second. */
+const stepsShownMin = 15;
 
 function Lines({ run, unit, startsWithData, onZoom }: LinesProps) {
   const { timesS, lines } = useMemo(() => {
