@@ -3,7 +3,7 @@
 export interface SettingOrigin {
   /** `api`: `timbala config set`, or the route that it calls. */
   readonly source: 'file' | 'option' | 'api' | 'default';
-  /** The file with its line, or the option. Null for `api` and `default`, and if the file or option is that of another member. */
+  /** The file with its line, or the option. Null for `api` and `default`, and if another member has set it that can't tell where. */
   readonly place: string | null;
 }
 

@@ -110,6 +110,7 @@ test('the help of a node begins with the few options that most people need, and 
     'http-bind-addr',
     'web-config-file',
     'config-file',
+    'scrape',
     'peers',
     'retention',
   ]);

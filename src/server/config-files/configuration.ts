@@ -6,6 +6,7 @@
 import type { Problem } from '../../api/index.ts';
 import { type ErrorCode, hasCode, secondMs } from '../../base/index.ts';
 import { limitsName } from '../../documents/index.ts';
+import type { FileLines } from '../../model/index.ts';
 import type { Clock, Log, OperatorFiles, SettingChecks } from '../../ports/index.ts';
 import type { DocumentService } from '../documents/document-service.ts';
 import { type MetricFamily, single } from '../metrics/registry.ts';
@@ -40,6 +41,8 @@ export interface FileInForce extends Pick<CheckedFile, 'alerting' | 'backup' | '
   readonly mistake: string;
   /** Where the limits in force come from. `other-file`: from that of another member, or from an earlier one of this node. */
   readonly limitsSource: 'own-file' | 'other-file' | 'api' | 'none';
+  /** The file of another member that has set the limits, if one that responds has it. */
+  readonly otherLimitsFile: FileLines | undefined;
   /** Whether the file sets what these keys lead to. */
   has(keys: readonly string[]): boolean;
   /** The path, with the line of the innermost of these keys that the file has. */
@@ -212,10 +215,12 @@ export class NodeConfiguration {
     const { text = '', isFromFile } = documents.own.get(limitsName) ?? {};
     const ofFile = text === given.limits?.[0]?.text ? 'own-file' : 'other-file';
     const source = this.#source;
+    const limitsFile = documents.sources.of(limitsName);
     return {
       path,
       mistake: this.#mistake,
       limitsSource: text === '' ? 'none' : isFromFile ? ofFile : 'api',
+      otherLimitsFile: typeof limitsFile !== 'string' && limitsFile.member ? limitsFile : undefined,
       alerting,
       backup,
       bucket,

@@ -10,6 +10,7 @@ const file: FileInForce = {
   path: 'node.yml',
   mistake: '',
   limitsSource: 'none',
+  otherLimitsFile: undefined,
   alerting: undefined,
   backup: undefined,
   bucket: undefined,
@@ -42,6 +43,16 @@ test("retention is that of the cluster, also if this node's option says otherwis
   const size = ['500GB', '--retention'];
   assert.deepEqual(shown(30 * dayMs), [['30d', '--retention'], size]);
   assert.deepEqual(shown(90 * dayMs), [['90d', null], size]);
+});
+
+test("the variable of an option is named, and so is another member's file", () => {
+  const config = parseConfig({ retention: '30d' }, 'host', [], ['retention']);
+  const otherLimitsFile = { path: 'b.yml', lines: { '["timbala","limits","series"]': 7 }, member: 'b:7946' };
+  const limits = parseLimits('series: 5', 'limits');
+  const page = pageOf({ config, limits, file: { ...file, limitsSource: 'other-file', otherLimitsFile } });
+  assert.equal(page.retention.settings[0]?.place, 'TIMBALA_RETENTION');
+  assert.match(page.retention.change, /another `TIMBALA_RETENTION`/);
+  assert.equal(page.limits.settings[0]?.place, 'b.yml, line 7, on the member b:7946');
 });
 
 test('no password in an address is shown', () => {

@@ -2,24 +2,26 @@
 // each comes from, and how to change it. Keys of buckets are in files, of which it names only the path.
 import type { SettingGroup, SettingOrigin, SettingsPage, ShownSetting } from '../../api/index.ts';
 import type { Limits, TenantLimits } from '../../limits/index.ts';
-import { Matcher } from '../../model/index.ts';
+import { Matcher, placeIn } from '../../model/index.ts';
 import type { ObjectPlace } from '../../ports/index.ts';
 import { formatDuration } from '../../promql/numbers/index.ts';
 import type { NodeConfig } from '../config.ts';
 import type { FileInForce } from '../config-files/configuration.ts';
-import { parseDurationMs } from '../options.ts';
+import { environmentName, parseDurationMs } from '../options.ts';
 
 export interface SettingSources {
   readonly file: FileInForce;
   readonly limits: Limits | undefined;
-  readonly config: Pick<NodeConfig, 'retention' | 'given'>;
+  readonly config: Pick<NodeConfig, 'retention' | 'given' | 'variableOptions'>;
   /** Undefined on a single node, and until the cluster has one. */
   readonly clusterRetentionMs: number | undefined;
 }
 
 const byDefault: SettingOrigin = { source: 'default', place: null };
-const retentionChange =
-  'For all series, restart the node with another `--retention`. Shorter times for some series belong to the limits.';
+const retentionName = ({ variableOptions }: SettingSources['config']): string =>
+  variableOptions.includes('retention') ? environmentName('retention') : '--retention';
+const retentionChange = (config: SettingSources['config']): string =>
+  `For all series, restart the node with another \`${retentionName(config)}\`. Shorter times for some series belong to the limits.`;
 const followed = 'The node follows the file within seconds.';
 
 const setting = (name: string, value: string, origin: SettingOrigin): ShownSetting => ({
@@ -47,7 +49,7 @@ export function settingsPage(sources: SettingSources): SettingsPage {
     drops: { settings: ofLimits.drops(), change: limitsChange(file, '`drop`') },
     retention: {
       settings: [...retentionOption(sources), ...ofLimits.retention()],
-      change: `${retentionChange} ${limitsChange(file, '`retention`')}`,
+      change: `${retentionChange(sources.config)} ${limitsChange(file, '`retention`')}`,
     },
     backups: backupGroup(file),
     bucket: bucketGroup(file),
@@ -115,7 +117,8 @@ class LimitSettings {
     return [[null, limits] as const, ...limits.tenants].flatMap(([tenant, scope]) =>
       entriesOf(scope).map(([at, value, match = null]) => {
         const keys = ['timbala', 'limits', ...(tenant === null ? [] : ['tenants', tenant]), ...at];
-        const place = file.limitsSource === 'own-file' ? file.placeOf(keys) : null;
+        const elsewhere = file.otherLimitsFile ? placeIn(file.otherLimitsFile, keys) : null;
+        const place = file.limitsSource === 'own-file' ? file.placeOf(keys) : elsewhere;
         return { name: at[0], tenant, match, value, source, place };
       }),
     );
@@ -123,8 +126,9 @@ class LimitSettings {
 }
 
 /** In a cluster the time is that of the member that started last with another one. The size is that of this node. */
-function retentionOption({ config: { retention, given }, clusterRetentionMs }: SettingSources): ShownSetting[] {
-  const option: SettingOrigin = { source: 'option', place: '--retention' };
+function retentionOption({ config, clusterRetentionMs }: SettingSources): ShownSetting[] {
+  const { retention, given } = config;
+  const option: SettingOrigin = { source: 'option', place: retentionName(config) };
   const timeMs = clusterRetentionMs ?? retention.timeMs;
   const own = given.retention !== undefined && retention.namesTime ? option : byDefault;
   const time = setting('time', formatDuration(timeMs), timeMs === retention.timeMs ? own : { ...option, place: null });
