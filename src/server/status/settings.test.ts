@@ -4,7 +4,7 @@ import { dayMs } from '../../base/index.ts';
 import { parseLimits } from '../../limits/index.ts';
 import { parseConfig } from '../config.ts';
 import type { FileInForce } from '../config-files/configuration.ts';
-import { type SettingSources, settingsPage } from './settings.ts';
+import { type SettingsInForce, settingsPage } from './settings.ts';
 
 const file: FileInForce = {
   path: 'node.yml',
@@ -18,7 +18,7 @@ const file: FileInForce = {
   has: () => true,
   placeOf: (keys) => keys.join('/'),
 };
-const pageOf = (sources: Partial<SettingSources>) =>
+const pageOf = (sources: Partial<SettingsInForce>) =>
   settingsPage({ file, limits: undefined, config: parseConfig({}, 'host'), clusterRetentionMs: undefined, ...sources });
 
 test('limits name the file only if they come from it, and the command only if it would work', () => {

@@ -9,7 +9,7 @@ import type { NodeConfig } from '../config.ts';
 import type { FileInForce } from '../config-files/configuration.ts';
 import { environmentName, parseDurationMs } from '../options.ts';
 
-export interface SettingSources {
+export interface SettingsInForce {
   readonly file: FileInForce;
   readonly limits: Limits | undefined;
   readonly config: Pick<NodeConfig, 'retention' | 'given' | 'variableOptions'>;
@@ -18,9 +18,9 @@ export interface SettingSources {
 }
 
 const byDefault: SettingOrigin = { source: 'default', place: null };
-const retentionName = ({ variableOptions }: SettingSources['config']): string =>
+const retentionName = ({ variableOptions }: SettingsInForce['config']): string =>
   variableOptions.includes('retention') ? environmentName('retention') : '--retention';
-const retentionChange = (config: SettingSources['config']): string =>
+const retentionChange = (config: SettingsInForce['config']): string =>
   `For all series, restart the node with another \`${retentionName(config)}\`. Shorter times for some series belong to the limits.`;
 const followed = 'The node follows the file within seconds.';
 
@@ -32,7 +32,7 @@ const setting = (name: string, value: string, origin: SettingOrigin): ShownSetti
   ...origin,
 });
 
-export function settingsPage(sources: SettingSources): SettingsPage {
+export function settingsPage(sources: SettingsInForce): SettingsPage {
   const { file } = sources;
   const ofLimits = new LimitSettings(sources);
   const numbers = ofLimits.numbers();
@@ -80,9 +80,9 @@ const selectorText = (selector: TenantLimits['drop'][number]): string =>
 type LimitEntry = readonly [at: readonly [name: string, ...string[]], value: string, match?: string | undefined];
 
 class LimitSettings {
-  readonly #sources: SettingSources;
+  readonly #sources: SettingsInForce;
 
-  constructor(sources: SettingSources) {
+  constructor(sources: SettingsInForce) {
     this.#sources = sources;
   }
 
@@ -126,7 +126,7 @@ class LimitSettings {
 }
 
 /** In a cluster the time is that of the member that started last with another one. The size is that of this node. */
-function retentionOption({ config, clusterRetentionMs }: SettingSources): ShownSetting[] {
+function retentionOption({ config, clusterRetentionMs }: SettingsInForce): ShownSetting[] {
   const { retention, given } = config;
   const option: SettingOrigin = { source: 'option', place: retentionName(config) };
   const timeMs = clusterRetentionMs ?? retention.timeMs;

@@ -61,7 +61,13 @@ function Origin({ setting: { source, place } }: { readonly setting: ShownSetting
   if (source === 'default') return <span class="quiet-text">default</span>;
   if (source === 'api') return <>timbala config set, or the API</>;
   if (source === 'option')
-    return <>{place === null ? '--retention of an earlier start, or of another member' : `option ${place}`}</>;
+    return (
+      <>
+        {place === null
+          ? '--retention of an earlier start, or of another member'
+          : `${place.startsWith('--') ? 'option' : 'variable'} ${place}`}
+      </>
+    );
   return <bdi>{place ?? 'the file of another member, or an earlier file of this node'}</bdi>;
 }
 
