@@ -8,6 +8,8 @@ import { fileURLToPath } from 'node:url';
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const nodeMajorMin = 24;
+/** Has the id of the process that has started this one under the pinned Node. */
+const launcherVariable = 'PINNED_NODE_LAUNCHER';
 
 export function pinnedNode() {
   const platform = process.platform === 'win32' ? 'win' : process.platform;
@@ -36,7 +38,8 @@ export async function ensureRuntime() {
     );
     process.exit(1);
   }
-  const child = spawn(node, process.argv.slice(1), { stdio: 'inherit' });
+  const env = { ...process.env, [launcherVariable]: String(process.pid) };
+  const child = spawn(node, process.argv.slice(1), { stdio: 'inherit', env });
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal));
   child.on('exit', (status, signal) => {
     if (signal === null) process.exit(status ?? 1);
@@ -51,12 +54,13 @@ const parentCheckMs = 500;
 /**
  * npm starts programs through a shell. A signal for npm ends the shell, but not what it has started: nobody would stop the node any
  * more, and the next start would find its directory in use. So it takes the end of the shell for a SIGTERM. A script that starts
- * it in the background (`&`) means it to stay.
+ * it in the background (`&`) means it to stay. The same holds for the launcher of `ensureRuntime`, which can't hand SIGKILL on.
  */
-export function endWithNpm() {
+export function endWithParent() {
   const { npm_lifecycle_event: event = '', npm_lifecycle_script: script = '' } = process.env;
-  if (!['start', 'npx'].includes(event) || /(?<!&)&(?!&)/.test(script)) return;
   const parent = process.ppid;
+  const isOfNpm = ['start', 'npx'].includes(event) && !/(?<!&)&(?!&)/.test(script);
+  if (!isOfNpm && process.env[launcherVariable] !== String(parent)) return;
   const timer = setInterval(() => {
     if (process.ppid === parent) return;
     clearInterval(timer);

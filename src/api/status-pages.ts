@@ -241,6 +241,8 @@ export interface StorageStatusPage {
     readonly sizeBytes: number | null;
     /** Samples before this time are hidden or deleted. Null: there is no such time. */
     readonly horizonMs: number | null;
+    /** Later samples come back if the retention is made longer. Null: all do. */
+    readonly removedBeforeMs: number | null;
     /** Null unless the parts exceed the size, and it waits before it deletes. */
     readonly sizeExcess: ShownSizeExcess | null;
     /** Retention by selector, as it is in force. */

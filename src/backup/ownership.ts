@@ -8,7 +8,7 @@ import { findLists } from './list.ts';
 import { sha256Of } from './saved-piece.ts';
 
 const ownerKey = 'owner';
-const takeOver = '`timbala backup --take-over` once';
+const takeOver = '`timbala backup --to=LOCATION --take-over` once';
 
 interface Owner {
   readonly id: string;
@@ -81,8 +81,10 @@ export class Ownership {
     const what =
       id === copyOf
         ? `this node's data directory is a copy or has moved, and ${place} has the backups of the original`
-        : `${place}/${key} says that these are the backups of cluster ${JSON.stringify(id)}, and this is ${this.#id}`;
-    const remedy = `Choose another backup location. If this one replaces the other, restore what it lacks first, and then run ${takeOver}`;
+        : `${place}/${key} says that these are the backups of the node or cluster ${JSON.stringify(id)}, and this is ${this.#id}`;
+    const remedy =
+      `If this one has grown out of the other or replaces it, restore what it lacks, and then run ${takeOver}. ` +
+      'If it should be a member of the other, restart it with --peers. Otherwise choose another backup location';
     return new TimbalaError('BACKUP_OTHER_OWNER', `${what}. ${remedy}`);
   }
 

@@ -28,7 +28,7 @@ const bytesOf = (list: BackupList): number => piecesOf(list).reduce((sum, { size
 /** Spans without totals are not counted. */
 function samplesText({ spans }: BackupList): string {
   const samplesCount = spans.reduce((sum, { totals }) => sum + (totals?.all.samplesCount ?? 0), 0);
-  return `${spans.every(({ totals }) => totals) ? '' : 'over '}${count(samplesCount, 'sample')}`;
+  return `${spans.every(({ totals }) => totals) ? '' : 'at least '}${count(samplesCount, 'sample')}`;
 }
 
 const contentsText = (list: BackupList): string =>

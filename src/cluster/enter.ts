@@ -265,7 +265,7 @@ class Search {
       ...failures,
       ...members.map(({ peer, clusterState }) => `${peer} is of cluster ${clusterState.clusterId}, not ${ownId}`),
       ...withoutCluster.map(({ peer, formerCluster }) =>
-        formerCluster === undefined ? `${peer} is of none` : `${peer} has a copy from cluster ${formerCluster}`,
+        formerCluster === undefined ? `${peer} has no cluster yet` : `${peer} has a copy from cluster ${formerCluster}`,
       ),
     ].join('; ');
     if (!this.#own) return `no peer knows a cluster to join (${answers}); trying again`;

@@ -302,6 +302,8 @@ export interface CompactorReport {
   readonly horizons: { readonly entries: readonly EntryInForce[]; readonly restEndMs: number };
   /** Senders have stored no sample after this time. Infinite if that is unknown. */
   readonly storedUntilMs: number;
+  /** The samples before this time are past their rest. Not above `Number.MIN_SAFE_INTEGER` if none are. */
+  readonly removableMs: number;
 }
 
 export interface CardinalityRow {

@@ -144,8 +144,13 @@ suite('one node for a small team', { skip }, () => {
     assert.match(await terminal.paste(search), /"rehearsal"/);
     await terminal.paste(mistype);
     await terminal.pasteUntil(search, /"result":\[\]/);
+    await terminal.pasteUntil(
+      ask('status/problems'),
+      /retention of 24 hours .* hides the samples.*timbala\.yml, line \d+/,
+    );
     await terminal.paste(next('keep: 1d/keep: 1y'));
     await terminal.pasteUntil(search, /"rehearsal"/);
+    await terminal.pasteUntil(ask('status/problems'), /"problems":\[\]/);
   });
 
   test('a lost disk is restored, and backups go on', async () => {

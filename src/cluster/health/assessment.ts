@@ -166,8 +166,11 @@ class Situation {
         ? [`${listed(starting)} ${starting.length > 1 ? 'read' : 'reads'} the WAL after a start`]
         : []),
       ...(behind.length > 0 ? [`${listed(behind)} can't save the cluster state`] : []),
-      ...this.#lostStores.map(
-        (lostStore) => `${lostStoreText(lostStore)}${leftText(this.#progressOf(lostStore.waitsFor).leftMs)}`,
+      // A node may have lost several stores.
+      ...new Set(
+        this.#lostStores.map(
+          (lostStore) => `${lostStoreText(lostStore)}${leftText(this.#progressOf(lostStore.waitsFor).leftMs)}`,
+        ),
       ),
     ];
     if (reasons.length > 0) {

@@ -437,6 +437,11 @@ export class ClusterMember {
     return this.#node?.state.clusterState.retentionMs;
   }
 
+  /** Empty while no member has set the retention, and until the cluster has been found. */
+  get retentionSetBy(): string {
+    return this.#node?.state.clusterState.retentionSetBy ?? '';
+  }
+
   /** Why retention by selector does not follow the document `limits`; undefined if it does. */
   get horizonsHindrance(): string | undefined {
     return this.#node?.horizons?.hindrance;

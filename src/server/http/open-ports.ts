@@ -29,9 +29,13 @@ export function openPort(
   }
   // Without a log-in for HTTP, the ports for other nodes are open on purpose, too.
   if (!cluster || (cluster.gossipKeyFile !== undefined && cluster.peerTls)) return undefined;
+  const lacking = [
+    ...(cluster.gossipKeyFile === undefined ? ['--gossip-key-file'] : []),
+    ...(cluster.peerTls ? [] : ['--peer-tls-cert, --peer-tls-key and --peer-tls-ca']),
+  ];
   return {
     event: 'peers-open-to-network',
     reason: 'HTTP has a log-in, but the ports for other nodes have none: anyone who can reach them can read and write',
-    remedy: 'set --gossip-key-file, --peer-tls-cert, --peer-tls-key and --peer-tls-ca',
+    remedy: `set ${lacking.join(', ')} on all members`,
   };
 }

@@ -1,7 +1,7 @@
 // Retention by selector in a node: what the document `limits` asks for, and what a new text of it would hide.
 //
 // A member's protocols ask for the entries (cluster/horizons.ts). A single node tells them to its compactor.
-import type { Problem, ShownHiding } from '../../api/index.ts';
+import type { Problem, ShownHiding, StorageStatusPage } from '../../api/index.ts';
 import { errorMessage, hasCode, retentionText, type RpcPeer, TimbalaError } from '../../base/index.ts';
 import { type DocumentSet, limitsName } from '../../documents/index.ts';
 import type { TenantLimits } from '../../limits/index.ts';
@@ -11,6 +11,7 @@ import type { ClusterMember } from '../cluster/member.ts';
 import type { SettingSources } from '../documents/setting-sources.ts';
 import type { FollowedLimits } from './followed-limits.ts';
 import type { CompactorHandlers } from '../storage/ingester-protocol.ts';
+import { hidingProblems } from './hidden-samples.ts';
 import { keepEntriesOf, shownKeep } from './retention-entries.ts';
 
 export interface RetentionServiceOptions {
@@ -105,10 +106,18 @@ export class RetentionService {
     return shorter.map((entry) => ({ ...shownKeep(entry), hiddenBeforeMs: hiddenBeforeMsOf(entry, presentMs) }));
   }
 
-  /** They name no selector and no tenant, so anybody may see them. */
-  problems(): Problem[] {
-    const problems: Problem[] = [];
-    const hindrance = this.#options.member?.()?.horizonsHindrance;
+  /** They name no selector and no tenant, so anybody may see them. The arguments are undefined if storage does not respond. */
+  problems(storage: StorageStatusPage | undefined, headMinMs: number | undefined): Problem[] {
+    const { member, sources } = this.#options;
+    const problems = storage
+      ? hidingProblems({
+          retention: storage.retention,
+          oldestMs: storage.windows.reduce((ms, { minTimeMs }) => Math.min(ms, minTimeMs), headMinMs ?? Infinity),
+          limitsSource: sources.of(limitsName),
+          cluster: member && { retentionSetBy: member()?.retentionSetBy ?? '' },
+        })
+      : [];
+    const hindrance = member?.()?.horizonsHindrance;
     if (hindrance !== undefined) {
       const what = `Retention by selector does not follow the limits now: ${hindrance}.`;
       problems.push({
@@ -120,11 +129,12 @@ export class RetentionService {
     if (this.#entries.some(({ keepMs }) => keepMs > this.#timeMs)) {
       const what = `An entry of retention by selector has no effect: --retention is only ${retentionText(this.#timeMs)}.`;
       const index = this.#options.limits.current?.retention.findIndex(({ keepMs }) => keepMs > this.#timeMs) ?? -1;
-      const where = whereLimitsChange(
-        this.#options.sources.of(limitsName),
-        index < 0 ? ['tenants'] : ['retention', `${index}`],
-      );
-      problems.push({ level: 'warning', what, remedy: `Raise --retention, or remove the entry ${where}.` });
+      const where = whereLimitsChange(sources.of(limitsName), index < 0 ? ['tenants'] : ['retention', `${index}`]);
+      problems.push({
+        level: 'warning',
+        what,
+        remedy: `Raise --retention. Only if that is right as it is, remove the entry ${where}.`,
+      });
     }
     return problems;
   }

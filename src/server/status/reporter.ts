@@ -225,7 +225,7 @@ export class NodeReporter {
       configProblems: configuration.problems(),
       ruleProblems: [...ruleProblems, ...alertProblems(delivery, file, tenants === 'all')],
       scrapeProblems,
-      limitProblems: retention.problems(),
+      limitProblems: retention.problems(storage, ingester?.headMinMs),
     });
     return { problems: this.#withNotes(problems), alerting: alertingStateOf(delivery, file) };
   }

@@ -23,7 +23,7 @@ export interface StorageSources {
 
 export function storageStatusPage(sources: StorageSources): StorageStatusPage {
   const { instance, nowMs, compactor, ingester, retention, isMember, bucket = null } = sources;
-  const { status, usage, work, unreadable, sizeExcess } = compactor;
+  const { status, usage, work, unreadable, sizeExcess, removableMs } = compactor;
   const { timeMs, sizeBytes } = retention;
   return {
     instance,
@@ -49,6 +49,7 @@ export function storageStatusPage(sources: StorageSources): StorageStatusPage {
       timeMs: timeMs ?? null,
       sizeBytes: sizeBytes ?? null,
       horizonMs: status.horizonMs === Number.MIN_SAFE_INTEGER ? null : status.horizonMs,
+      removedBeforeMs: removableMs > Number.MIN_SAFE_INTEGER ? removableMs : null,
       sizeExcess: sizeExcess ? { ...sizeExcess, restEndMs: sizeExcess.restEndMs ?? null } : null,
       entries: shownEntries(compactor.horizons, sources.tenants),
     },

@@ -560,6 +560,7 @@ export class Compactor {
       sizeExcess: this.#expiry.sizeExcess(),
       horizons: { entries: this.#horizons.current.entries, restEndMs: this.#horizons.restEndMs },
       storedUntilMs: this.#expiry.limit.storedUntilMs,
+      removableMs: this.#expiry.removableMs,
     };
   }
 

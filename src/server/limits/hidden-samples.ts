@@ -1,0 +1,56 @@
+// Warns while a retention that was shortened hides stored samples, because the grace period helps only an operator who notices. Retention
+// that merely advances with the clock has at most two days of samples in that period. The texts name no selector and no tenant.
+import type { Problem, StorageStatusPage } from '../../api/index.ts';
+import { dayMs, retentionText } from '../../base/index.ts';
+import { type SettingSource, whereLimitsChange } from '../../model/index.ts';
+
+const usualMsMax = 3 * dayMs;
+
+export interface HidingFacts {
+  readonly retention: Pick<StorageStatusPage['retention'], 'timeMs' | 'horizonMs' | 'removedBeforeMs' | 'entries'>;
+  /** Of all samples on this node, also hidden ones. */
+  readonly oldestMs: number;
+  readonly limitsSource: SettingSource;
+  /** Undefined on a single node. `retentionSetBy`: empty while no member has set it. */
+  readonly cluster: { readonly retentionSetBy: string } | undefined;
+}
+
+/** In whole days, so that the members of a cluster have the same problem. */
+const dayText = (timeMs: number): string => new Date(timeMs).toISOString().slice(0, 10);
+const ifMeant = 'If you mean it, do nothing: this warning ends when they are deleted.';
+
+export function hidingProblems({ retention, oldestMs, limitsSource, cluster }: HidingFacts): Problem[] {
+  const isUnusual = (hiddenBeforeMs: number, removedBeforeMs: number | null): boolean =>
+    hiddenBeforeMs - Math.max(oldestMs, removedBeforeMs ?? -Infinity) > usualMsMax;
+  const problems: Problem[] = [];
+  const { timeMs, horizonMs, removedBeforeMs, entries } = retention;
+  if (timeMs !== null && horizonMs !== null && isUnusual(horizonMs, removedBeforeMs)) {
+    const setter = cluster?.retentionSetBy ? `, as ${cluster.retentionSetBy} has set it,` : '';
+    problems.push({
+      level: 'warning',
+      what:
+        `The retention of ${retentionText(timeMs)}${setter} hides the stored samples before ${dayText(horizonMs)}. ` +
+        'They are deleted after a day.',
+      remedy:
+        `To keep them, restart ${cluster ? 'that member' : 'the node'} with a longer time in --retention before then, ` +
+        `or correct a wrong clock. ${ifMeant}`,
+    });
+  }
+  // The command has shown what an entry hides, and has asked.
+  if (limitsSource === 'command') return problems;
+  const [shortest] = entries
+    .filter((entry) => isUnusual(entry.hiddenBeforeMs, entry.removedBeforeMs))
+    .sort((a, b) => a.keepMs - b.keepMs);
+  if (shortest) {
+    const where = whereLimitsChange(limitsSource, [shortest.tenant === null ? 'retention' : 'tenants']);
+    const everywhere = cluster ? ' Do so on every member: the file that has changed last counts for all.' : '';
+    problems.push({
+      level: 'warning',
+      what:
+        `A retention of ${retentionText(shortest.keepMs)} in the limits hides the samples of ${shortest.match ? 'some' : 'all'} series ` +
+        `before ${dayText(shortest.hiddenBeforeMs)}. They are deleted after a day or two.`,
+      remedy: `To keep them, correct "keep" ${where} within a day.${everywhere} ${ifMeant}`,
+    });
+  }
+  return problems;
+}
