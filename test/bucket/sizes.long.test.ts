@@ -85,7 +85,7 @@ test('imported parts move before the size deletes anything, and do not come back
   await site.assertWell();
   site.site.edit({ ...site.site.settings, bucket: 'never' });
   await pass(site, 32);
-  assert.match(await site.problems(), /come back only if the size in --retention is \d+ bytes larger/);
+  assert.match(await site.problems(), /come back from the bucket only if the size in --retention is \d+ bytes larger/);
   assert.deepEqual([await site.warnersCount(), (await site.storage()).bucket?.partsCount], [0, 3]);
 });
 
