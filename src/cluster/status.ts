@@ -196,7 +196,8 @@ function underWay(status: Omit<ClusterStatus, 'underWay'>, isReplayed: boolean):
   for (const { name, state, isSelf, mayHoldAlone } of members) {
     if (mayHoldAlone && members.length > 1)
       lines.push(`${name} was the only node: queries need it until other nodes have its samples`);
-    if (state === 'joining') lines.push(`${name} joins: it waits until two active nodes have stored that`);
+    if (state === 'joining')
+      lines.push(`${name} joins: it waits until two active nodes have it in their list of members`);
     if (state !== 'leaving') continue;
     const what = isSelf
       ? `; ${partitions.held} partitions and a repair backlog of ${status.marks.marksCount} are left`
@@ -205,7 +206,7 @@ function underWay(status: Omit<ClusterStatus, 'underWay'>, isReplayed: boolean):
   }
   for (const { store, waitsFor, isHealed } of losses) {
     if (!isHealed)
-      lines.push(`the data directory ${store} was lost: new copies are not complete at ${named(waitsFor)}`);
+      lines.push(`the data directory ${store} was lost: its new copies still have to come from ${named(waitsFor)}`);
   }
   for (const { name, marksCount } of status.waitingFor) {
     if (isDead(name)) lines.push(`a repair backlog of ${marksCount} waits for ${name}, which does not respond`);

@@ -153,6 +153,7 @@ export class NodeServices {
       compactor,
       isConfirmed: () => this.configuration.confirmsLimits,
       timeMs: config.retention.timeMs,
+      isTimeGiven: config.given.retention !== undefined && config.retention.namesTime,
       member: config.cluster && (() => this.#member),
     });
     const tenantSwitch = new TenantSwitch({

@@ -97,6 +97,6 @@ suite('a member that is restarted with other keys', { skip }, () => {
     await says(node, /nothing listens at its address.*Remove it only if the others will not come back/);
     await healthy.spawn();
     await Promise.all([healthy.ready(), node.ready()]);
-    await says(node, /nothing listens at its address.*add another node, and then remove it/);
+    await says(node, /nothing listens at its address.*add another node, and then remove this one/);
   });
 });

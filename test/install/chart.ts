@@ -78,7 +78,9 @@ test('deploy/kubernetes.yaml has the defaults of the chart', { skip: withoutHelm
 
 test('the command of the page takes its values', { skip: withoutHelm }, async (context) => {
   const shell = newShell(context);
-  writeFileSync(join(shell.directory, 'values.yaml'), blocks.join(''));
+  const examples = blocks.map((text) => parse(text));
+  const config = Object.assign({}, ...examples.map((each) => each.config));
+  writeFileSync(join(shell.directory, 'values.yaml'), JSON.stringify(Object.assign({}, ...examples, { config })));
   const replacements = { 'upgrade --install': 'template', 'deploy/chart': chartFolder };
   const printed = await shell.run(command('helm upgrade --install'), replacements, { KUBECONFIG: '/dev/null' });
   assert.match(printed, /"--retention=5y,350GB"/);

@@ -135,6 +135,8 @@ test('a node that joins does not shorten the retention, not even at its next sta
       added.log.lines.some(({ event }) => event === 'cluster-retention-ignored'),
       isIgnored,
     );
+    const status = await (await fetch(`${added.url}/api/v1/status/node`)).text();
+    assert.equal(status.includes('has a --retention of 3 days, but the cluster keeps 30 days'), isIgnored);
     await added.node.close();
   }
 });

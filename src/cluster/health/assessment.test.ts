@@ -184,8 +184,10 @@ test('removal is advised only for the one member that is missing, and only if it
   const down = { presence: 'away', obstacle: { kind: 'silent' } } as const;
   const advice = (count: number, changes: Parameters<typeof look>[1]): string[] =>
     look(count, changes).events.flatMap(({ advisesRemoval, remedy = '' }) => (advisesRemoval ? remedy : []));
-  assert.deepEqual(advice(4, { b: down }), ['Start it again. If it will not come back, remove it.']);
-  assert.match(advice(3, { b: down }).join(), /add another node, and then remove it/);
+  assert.deepEqual(advice(4, { b: down }), [
+    'Start it again; if its disk is lost, with an empty data directory. If it will not come back, remove it.',
+  ]);
+  assert.match(advice(3, { b: down }).join(), /add another node, and then remove this one/);
   assert.deepEqual(advice(4, { b: down, c: down }), []);
   const [blocked] = look(4, { b: { ...down, seemsUp: true } }).events;
   assert.match(`${blocked?.what} ${blocked?.remedy}`, /Nothing answers at its address.*through the firewall/);

@@ -260,8 +260,9 @@ class Situation {
       const lost = 'Remove it only if the others will not come back either: what only these had is then lost.';
       return { ...event, remedy: `Start it again. ${lost}` };
     }
-    const replaced = this.#members.length > replicasCount ? 'remove it' : 'add another node, and then remove it';
-    return { ...event, remedy: `Start it again. If it will not come back, ${replaced}.`, advisesRemoval: true };
+    const replaced = this.#members.length > replicasCount ? 'remove it' : 'add another node, and then remove this one';
+    const start = 'Start it again; if its disk is lost, with an empty data directory';
+    return { ...event, remedy: `${start}. If it will not come back, ${replaced}.`, advisesRemoval: true };
   }
 
   #lostStoreEvent(lostStore: LostStoreStatus): ClusterEvent {
@@ -281,7 +282,13 @@ class Situation {
   #moveEvent({ name, state, presence, report }: MemberHealth): ClusterEvent[] {
     if (presence !== 'here' || state === 'active') return [];
     if (state === 'joining') {
-      return [{ level: 'info', node: name, what: `${name} joins: it waits until two other nodes have stored that.` }];
+      return [
+        {
+          level: 'info',
+          node: name,
+          what: `${name} joins: it waits until two other nodes have it in their list of members.`,
+        },
+      ];
     }
     const left = report ? ` ${report.heldCount.toLocaleString('en')} of 65,536 partitions are left.` : '';
     return [

@@ -4,13 +4,14 @@ import { dayMs } from '../../base/index.ts';
 import { type HidingFacts, hidingProblems } from './hidden-samples.ts';
 
 const cutoffMs = Date.parse('2026-06-10');
-const file = { path: 'node.yml', lines: { '["timbala","limits","retention"]': 24 } };
+const file = { path: 'node.yml', lines: { '["timbala","limits","retention","1"]': 24 } };
 const nothing = { timeMs: 2 * dayMs, horizonMs: null, removedBeforeMs: null, entries: [] };
 const textsOf = (retention: Partial<HidingFacts['retention']>, more: Partial<HidingFacts> = {}): string[] =>
   hidingProblems({
     retention: { ...nothing, ...retention },
     oldestMs: cutoffMs - 30 * dayMs,
     limitsSource: file,
+    keepsMs: [30 * dayMs, dayMs],
     cluster: undefined,
     ...more,
   }).map(({ what, remedy }) => `${what} ${remedy}`);
@@ -24,7 +25,7 @@ test('a shortened --retention is reported with the member that has set it', () =
   const [text = ''] = textsOf({ horizonMs: cutoffMs }, { cluster: { retentionSetBy: 'b:7946' } });
   assert.match(
     text,
-    /of 2 days, as b:7946 has set it, hides the stored samples before 2026-06-10.*restart that member/,
+    /of 2 days, as b:7946 has set it, hides the stored samples before 2026-06-10.*restart every member/,
   );
 });
 

@@ -11,6 +11,8 @@ export interface HidingFacts {
   /** Of all samples on this node, also hidden ones. */
   readonly oldestMs: number;
   readonly limitsSource: SettingSource;
+  /** Of the entries for all tenants, in the order of their file. */
+  readonly keepsMs: readonly number[];
   /** Undefined on a single node. `retentionSetBy`: empty while no member has set it. */
   readonly cluster: { readonly retentionSetBy: string } | undefined;
 }
@@ -19,12 +21,13 @@ export interface HidingFacts {
 const dayText = (timeMs: number): string => new Date(timeMs).toISOString().slice(0, 10);
 const ifMeant = 'If you mean it, do nothing: this warning ends when they are deleted.';
 
-export function hidingProblems({ retention, oldestMs, limitsSource, cluster }: HidingFacts): Problem[] {
+export function hidingProblems({ retention, oldestMs, limitsSource, keepsMs, cluster }: HidingFacts): Problem[] {
   const isUnusual = (hiddenBeforeMs: number, removedBeforeMs: number | null): boolean =>
     hiddenBeforeMs - Math.max(oldestMs, removedBeforeMs ?? -Infinity) > usualMsMax;
   const problems: Problem[] = [];
   const { timeMs, horizonMs, removedBeforeMs, entries } = retention;
   if (timeMs !== null && horizonMs !== null && isUnusual(horizonMs, removedBeforeMs)) {
+    const nodes = cluster ? 'every member that has this time' : 'the node';
     const setter = cluster?.retentionSetBy ? `, as ${cluster.retentionSetBy} has set it,` : '';
     problems.push({
       level: 'warning',
@@ -32,8 +35,8 @@ export function hidingProblems({ retention, oldestMs, limitsSource, cluster }: H
         `The retention of ${retentionText(timeMs)}${setter} hides the stored samples before ${dayText(horizonMs)}. ` +
         'They are deleted after a day.',
       remedy:
-        `To keep them, restart ${cluster ? 'that member' : 'the node'} with a longer time in --retention before then, ` +
-        `or correct a wrong clock. ${ifMeant}`,
+        `To keep them, restart ${nodes} with a longer time in --retention before then, ` +
+        `or correct a wrong clock. ${cluster ? 'Removing the option is not enough. ' : ''}${ifMeant}`,
     });
   }
   // The command has shown what an entry hides, and has asked.
@@ -42,7 +45,8 @@ export function hidingProblems({ retention, oldestMs, limitsSource, cluster }: H
     .filter((entry) => isUnusual(entry.hiddenBeforeMs, entry.removedBeforeMs))
     .sort((a, b) => a.keepMs - b.keepMs);
   if (shortest) {
-    const where = whereLimitsChange(limitsSource, [shortest.tenant === null ? 'retention' : 'tenants']);
+    const at = shortest.tenant === null ? ['retention', `${keepsMs.indexOf(shortest.keepMs)}`] : ['tenants'];
+    const where = whereLimitsChange(limitsSource, at);
     const everywhere = cluster ? ' Do so on every member: the file that has changed last counts for all.' : '';
     problems.push({
       level: 'warning',

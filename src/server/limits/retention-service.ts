@@ -25,6 +25,8 @@ export interface RetentionServiceOptions {
   isConfirmed(): boolean;
   /** `--retention` of this node. */
   readonly timeMs: number;
+  /** False if that is only the default. */
+  readonly isTimeGiven: boolean;
   /** Undefined on a single node. It returns undefined while the node starts. */
   readonly member: (() => ClusterMember | undefined) | undefined;
 }
@@ -108,15 +110,25 @@ export class RetentionService {
 
   /** They name no selector and no tenant, so anybody may see them. The arguments are undefined if storage does not respond. */
   problems(storage: StorageStatusPage | undefined, headMinMs: number | undefined): Problem[] {
-    const { member, sources } = this.#options;
+    const { member, sources, limits, timeMs, isTimeGiven } = this.#options;
     const problems = storage
       ? hidingProblems({
           retention: storage.retention,
           oldestMs: storage.windows.reduce((ms, { minTimeMs }) => Math.min(ms, minTimeMs), headMinMs ?? Infinity),
           limitsSource: sources.of(limitsName),
+          keepsMs: limits.current?.retention.map(({ keepMs }) => keepMs) ?? [],
           cluster: member && { retentionSetBy: member()?.retentionSetBy ?? '' },
         })
       : [];
+    const clusterMs = member?.()?.retentionMs ?? 0;
+    if (isTimeGiven && timeMs < clusterMs) {
+      problems.push({
+        level: 'warning',
+        what: `This node has a --retention of ${retentionText(timeMs)}, but the cluster keeps ${retentionText(clusterMs)}.`,
+        remedy:
+          'Give all members the same --retention. Otherwise the next restart of this node may shorten it for all.',
+      });
+    }
     const hindrance = member?.()?.horizonsHindrance;
     if (hindrance !== undefined) {
       const what = `Retention by selector does not follow the limits now: ${hindrance}.`;
@@ -128,7 +140,7 @@ export class RetentionService {
     }
     if (this.#entries.some(({ keepMs }) => keepMs > this.#timeMs)) {
       const what = `An entry of retention by selector has no effect: --retention is only ${retentionText(this.#timeMs)}.`;
-      const index = this.#options.limits.current?.retention.findIndex(({ keepMs }) => keepMs > this.#timeMs) ?? -1;
+      const index = limits.current?.retention.findIndex(({ keepMs }) => keepMs > this.#timeMs) ?? -1;
       const where = whereLimitsChange(sources.of(limitsName), index < 0 ? ['tenants'] : ['retention', `${index}`]);
       problems.push({
         level: 'warning',
