@@ -22,6 +22,9 @@ test('an option from the environment gets its variable once, and before a colon 
 });
 
 test('other options, sections that the file lacks, and paths get no note', () => {
-  const text = 'Check --memory, --peer-tls-ca, alerting.alertmanagers and /srv/timbala.backup';
+  const text = 'Check --memory, --peer-tls-ca and /srv/timbala.backup';
   assert.equal(noted(text), text);
+  const empty = { variableOptions: [], file: { ...file, lines: {} } };
+  assert.equal(withSettingNotes('Set timbala.bucket', empty), 'Set timbala.bucket');
+  assert.equal(noted('Set timbala.bucket in c.yml, line 2.'), 'Set timbala.bucket in c.yml, line 2.');
 });

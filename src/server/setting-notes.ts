@@ -10,12 +10,13 @@ export interface SettingOrigins {
 
 /** Adds a sentence for each option in `text` that came from a variable, and for each entry of the file that it names. */
 export function withSettingNotes(text: string, { variableOptions, file }: SettingOrigins): string {
-  const named = new Set(text.match(/(?<![\w./-])(?:--[a-z-]+|timbala\.(?:backup|bucket)(?:\.\w+)*|alerting\.\w+)/g));
+  const named = new Set(text.match(/(?<![\w./-])(?:--[a-z-]+|timbala\.(?:backup|bucket)(?:\.\w+)*)/g));
   const notes = [...named].flatMap((name) => {
     const option = variableOptions.find((each) => `--${each}` === name);
     if (option) return `This node has ${name} from the environment variable ${environmentName(option)}.`;
     const at = name.split('.');
-    return file && hasEntry(file, at.slice(0, 2)) ? `See ${placeIn(file, at)}.` : [];
+    const place = file && hasEntry(file, at.slice(0, 2)) && placeIn(file, at);
+    return place && !text.includes(place) ? `See ${place}.` : [];
   });
   if (notes.length === 0) return text;
   // A colon leads to the line that follows the text.

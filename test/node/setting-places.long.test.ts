@@ -203,7 +203,7 @@ test('an Alertmanager that is down names its line', async (t) => {
   writeFileSync(join(path, '../rules.yml'), 'groups: [{name: g, rules: [{alert: A, expr: vector(1)}]}]');
   const node = await started(t, { 'config-file': path });
   await until(async () => (await remediesAt(node)).includes('Alertmanager'), 'an alert is not sent');
-  has(await remediesAt(node), `See ${path}, line 4.`);
+  has(await remediesAt(node), `correct its settings in ${path}, line 4.`);
 });
 
 test('an option from the environment is named by its variable, unless the command line overrides it', async () => {
