@@ -56,6 +56,7 @@ export {
   bitmapCount,
   bitmapFill,
   bitmapIntersect,
+  bitmapKeepByPair,
   bitmapMarkPairs,
   bitmapRefs,
   bitmapSubtract,

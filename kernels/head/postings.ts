@@ -151,6 +151,26 @@ export function bitmapRefs(bitmap: usize, refsCount: u32, target: usize): u32 {
   return <u32>(target - first) >> 2;
 }
 
+/** Keeps the series that have this pair (`isWanted`), or those that lack it. It reads their labels, and not the pair's postings. */
+export function bitmapKeepByPair(bitmap: usize, refsCount: u32, pairId: u32, isWanted: bool): void {
+  const words = (refsCount + 63) >> 6;
+  for (let word: u32 = 0; word < words; word++) {
+    const at = bitmap + (<usize>word << 3);
+    let kept = load<u64>(at);
+    for (let bits = kept; bits != 0; bits &= bits - 1) {
+      const bit = ctz(bits);
+      if (hasPair(seriesAt((word << 6) | <u32>bit), pairId) != isWanted) kept ^= (<u64>1) << bit;
+    }
+    store<u64>(at, kept);
+  }
+}
+
+function hasPair(series: usize, pairId: u32): bool {
+  const count = load<u32>(series, SERIES_LABELS_COUNT);
+  for (let i: u32 = 0; i < count; i++) if (load<u32>(series + (<usize>i << 2), SERIES_PAIRS) == pairId) return true;
+  return false;
+}
+
 /** Removes series without samples in the generations of `slotsMask`, or without samples there within [start, end]. */
 export function bitmapKeepSlots(bitmap: usize, refsCount: u32, slotsMask: u32, start: i64, end: i64): void {
   const isWhole = start == i64.MIN_VALUE && end == i64.MAX_VALUE;

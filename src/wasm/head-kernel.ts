@@ -73,6 +73,7 @@ export interface HeadExports {
   bitmapIntersect(target: number, other: number, refsCount: number): void;
   bitmapSubtract(target: number, other: number, refsCount: number): void;
   bitmapTruncate(bitmap: number, refsCount: number): void;
+  bitmapKeepByPair(bitmap: number, refsCount: number, pairId: number, isWanted: number): void;
   bitmapKeepUnended(bitmap: number, refsCount: number, slot: number, startMs: number): void;
   bitmapKeepSlots(bitmap: number, refsCount: number, slotsMask: number, startMs: number, endMs: number): void;
   bitmapMarkPairs(bitmap: number, refsCount: number, name: number, pairs: number, pairsCount: number): void;

@@ -46,6 +46,11 @@ export class RefSet {
     this.#kernel.exports.bitmapSubtract(this.#address(), other.#address(), this.#refsCount);
   }
 
+  /** Keeps the series that have this pair (`isWanted`), or those that lack it. Its time grows with this set, not with the pair's series. */
+  keepByPair(pairId: number, isWanted: boolean): void {
+    this.#kernel.exports.bitmapKeepByPair(this.#address(), this.#refsCount, pairId, Number(isWanted));
+  }
+
   #forgetLaterThan(other: RefSet): void {
     if (other.#refsCount >= this.#refsCount) return;
     this.#refsCount = other.#refsCount;

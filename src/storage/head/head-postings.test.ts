@@ -76,6 +76,25 @@ test('select returns exactly the series that the matchers match, also after more
   );
 });
 
+test('a few series are tested by their labels against a pair that many have', () => {
+  const head = Head.create(module, { bytesMax: 8 * 1024 * 1024 });
+  const index = new HeadIndex(HeadReader.attach(module, head.memory));
+  const all = Array.from({ length: 900 }, (_, at) =>
+    Labels.of({ id: `${at}`, instance: `${at % 151}`, job: `${at % 2}`, zone: `${at % 3}` }),
+  );
+  const refs = all.map((labels) => register(head, labels));
+  for (const operator of ['=', '!='] as const) {
+    const matchers = [
+      new Matcher('instance', '=', '7'),
+      new Matcher('job', operator, '0'),
+      new Matcher('zone', '!=', '1'),
+    ];
+    const expected = refs.filter((_, at) => matchers.every((matcher) => matcher.matchesLabels(all[at] as Labels)));
+    assert.equal(expected.length, 2);
+    assert.deepEqual([...index.select(matchers)], expected);
+  }
+});
+
 test('with slots, only series with samples in one of them are selected', () => {
   const head = Head.create(module, { bytesMax: 8 * 1024 * 1024 });
   const index = new HeadIndex(HeadReader.attach(module, head.memory));

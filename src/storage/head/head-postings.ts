@@ -25,6 +25,8 @@ const cachedSetBytesUsual = labelSetBytes + 10 * labelBytes;
 const seriesPerBatch = 64;
 /** Up to this number of pairs, their series are counted, so that the smallest set can come first. */
 const countedPairsMax = 256;
+/** Reading the labels of one series costs as much as so many postings, because it misses the processor's cache. */
+const postingsPerLook = 32;
 
 /** The pairs of one label that a matcher matches, among the first `pairsSeen` pairs of that label. */
 interface Scan {
@@ -198,7 +200,7 @@ export class HeadIndex {
       const first = terms[0]?.include ? terms.shift() : undefined;
       if (first) set.addPairs(first.pairs);
       else set.addAll();
-      for (const term of terms) if (set.count() > 0) this.#combine(set, term);
+      for (const term of terms) this.#combine(set, term);
       if (extent) set.keepSlots(extent.slots, extent.startMs, extent.endMs);
       return set;
     } catch (error) {
@@ -208,6 +210,11 @@ export class HeadIndex {
   }
 
   #combine(set: RefSet, term: Term): void {
+    const count = set.count();
+    if (count === 0) return;
+    // As for the `job` of one target's series, which half of the head may have.
+    if (term.pairs.length === 1 && count * postingsPerLook < term.postingsCount)
+      return set.keepByPair(term.pairs[0] as number, term.include);
     const other = this.#reader.refSet('empty');
     try {
       other.addPairs(term.pairs);
