@@ -1,5 +1,5 @@
 export { assert, present, unreachable } from './assert.ts';
-export { discard, discardIfLarge, isLarge } from './buffers.ts';
+export { discard, discardIfLarge, discardUnlessPooled, isLarge } from './buffers.ts';
 export { ByteReader, ByteWriter, compareBytes, signed, utf8Text } from './bytes.ts';
 export { editDistance } from './edit-distance.ts';
 export type { ErrorCode, SystemCode } from './error-codes.ts';

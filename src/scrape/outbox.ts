@@ -1,6 +1,6 @@
 // Takes scrapes to storage. Those of one tenant that end together share a body. If storage is unavailable, the bodies wait and are
 // repeated; above a bound, the oldest are dropped and counted.
-import { discardIfLarge, errorMessage, hasCode, kib, mib, secondMs } from '../base/index.ts';
+import { discardUnlessPooled, errorMessage, hasCode, kib, mib, secondMs } from '../base/index.ts';
 import type { Timer } from '../ports/index.ts';
 import { wrapSnappy } from '../wire/index.ts';
 import type { ScrapePorts } from './contracts.ts';
@@ -126,7 +126,7 @@ export class ScrapeOutbox {
       const refusals = await storage.append(queue.tenant, wrapSnappy(chunks.map(({ bytes }) => bytes)));
       queue.failure = '';
       for (const { bytes, shipment } of chunks) {
-        discardIfLarge(bytes);
+        discardUnlessPooled(bytes);
         for (const refusal of refusals) shipment.refusals.add(refusal);
         if (--shipment.chunksLeft === 0) shipment.receipt.onStored?.([...shipment.refusals]);
       }

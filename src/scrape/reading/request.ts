@@ -1,6 +1,6 @@
 // One request to a target. The target is not trusted: its answer is bounded in time, and in size both before and after decompression.
 import { createGunzip, gunzipSync } from 'node:zlib';
-import { discardIfLarge, errorText, kib, mib, secondMs } from '../../base/index.ts';
+import { discardUnlessPooled, errorText, kib, mib, secondMs } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import { protocolTypes } from '../settings/index.ts';
 import { limitRemedy, type ScrapeTarget } from '../target.ts';
@@ -127,7 +127,7 @@ export class ScrapeRequest {
     } catch (cause) {
       throw cause instanceof Error && 'errno' in cause ? new Error(`the answer is not gzip: ${cause.message}`) : cause;
     }
-    discardIfLarge(sent);
+    discardUnlessPooled(sent);
     return this.#takePieces();
   }
 }

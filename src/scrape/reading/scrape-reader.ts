@@ -1,5 +1,5 @@
 // Makes the samples of one scrape: those of the answer, stale markers, and `up` with its siblings. A scrape is stored whole or not at all.
-import { discardIfLarge, errorText, hashText, mib, secondMs, type Steps } from '../../base/index.ts';
+import { discardUnlessPooled, errorText, hashText, mib, secondMs, type Steps } from '../../base/index.ts';
 import { metricNameLabel, schemaMax, schemaMin } from '../../model/index.ts';
 import { ScrapeKernel, scrapeKeyBytes } from '../../wasm/index.ts';
 import { ExposedSamples, readComments, readProtobuf, readTextLines } from '../../wire/exposition/index.ts';
@@ -124,7 +124,7 @@ export class ScrapeReader {
       return { ...result, failure: '', samplesCount: figures.samplesCount, descriptionKey: description.key };
     } finally {
       this.#giveKernel(kernel);
-      discardIfLarge(body);
+      discardUnlessPooled(body);
     }
   }
 
