@@ -15,8 +15,8 @@ import { progress, type Row } from './report.ts';
 import { type BenchOptions, Measurements, scaled, turns, withServer } from './run.ts';
 
 const intervalMs = 10 * secondMs;
-/** Prometheus waits five seconds for its discovery. Each target is then scraped twice. */
-const warmUpMs = 2.6 * intervalMs;
+/** Prometheus waits five seconds for its discovery. On two processors, three servers then need 30 s for a million new series each. */
+const warmUpMs = 4.6 * intervalMs;
 const measuredCount = 3;
 const pushesCount = 1000;
 
