@@ -117,10 +117,10 @@ export class TargetRun {
     counts.underWay++;
     try {
       if (!(await this.#request(request, slotMs))) return;
-      const before = { layout: this.layout, descriptionKey: this.last?.descriptionKey };
+      const { layout } = this;
       const admit = (next: Uint8Array): void =>
         rooms.layouts.take(this.#layoutHolder, next.length - this.layout.length);
-      this.#store(request, slotMs, await reader.read({ ...before, request, admit, timeMs: this.slots.timeOf(slotMs) }));
+      this.#store(request, slotMs, await reader.read({ request, layout, admit, timeMs: this.slots.timeOf(slotMs) }));
     } finally {
       request.release();
       counts.underWay--;

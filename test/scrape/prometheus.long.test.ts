@@ -41,7 +41,7 @@ function randomScript(random: SeededRandom, index: number): TargetScript {
   const answers = Array.from({ length: answersCount }, (_, at): ScriptedAnswer => {
     const usual = { status: 200, contentType: contentTypes[exporter.format], body: exporter.next() };
     if (at === answersCount - 1 || random.below(4) > 0) return usual;
-    if (isDamageable && random.below(4) > 0) return { ...usual, body: damage(usual.body) };
+    if (isDamageable && random.below(4) > 0) return { ...usual, body: damage(usual.body), isDamaged: true };
     return {
       ...usual,
       ...pick(random, [

@@ -15,6 +15,7 @@ export interface ScriptedAnswer {
   readonly status: number;
   readonly contentType: string;
   readonly body: Buffer;
+  readonly isDamaged?: boolean;
 }
 
 /** The series of the target with the index N have the job tN, or a name that begins with tN_. */
@@ -69,16 +70,21 @@ function linesOf(
   return lines;
 }
 
-async function compareMetadata({ ours, theirs }: Record<Side, string>): Promise<number> {
-  const listOf = (url: string) => dataAt<(MetricMetadata & { target: object })[]>(url, 'targets/metadata');
+async function compareMetadata(
+  { ours, theirs }: Record<Side, string>,
+  scripts: readonly TargetScript[],
+): Promise<number> {
+  const listOf = (url: string) => dataAt<(MetricMetadata & { target: { job: string } })[]>(url, 'targets/metadata');
   const [own, expected] = [await listOf(ours), await listOf(theirs)];
   const stored = await dataAt<Record<string, Omit<MetricMetadata, 'metric'>[]>>(ours, 'metadata');
   // Prometheus also remembers those of earlier answers.
   const byName = new Map(expected.map((each) => [JSON.stringify([each.target, each.metric]), each]));
   for (const each of own) {
     assert.deepEqual(each, byName.get(JSON.stringify([each.target, each.metric])));
+    // A damaged answer may have given another type. Storage then keeps that for two hours, as if two senders disagreed.
+    const mayDiffer = scripts[Number(each.target.job.slice(1))]?.answers.some(({ isDamaged }) => isDamaged);
     assert.ok(
-      stored[each.metric]?.some(({ type }) => type === each.type),
+      stored[each.metric]?.some(({ type }) => mayDiffer || type === each.type),
       `no metadata of ${each.metric} is stored`,
     );
   }
@@ -158,5 +164,5 @@ export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]
     0,
     `${differences.length} targets differ:\n${differences.slice(0, 10).join('\n\n')}`,
   );
-  return { ...counts, metadata: await compareMetadata(both) };
+  return { ...counts, metadata: await compareMetadata(both, scripts) };
 }

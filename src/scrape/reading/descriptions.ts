@@ -42,10 +42,10 @@ export class Descriptions {
     return [...(this.#known.peek(key)?.metadata.byName.values() ?? [])];
   }
 
-  /** WriteRequests, if they are due. `isChanged`: the target had another one, which may have replaced this one in storage. */
-  toStore({ metadata, storedMs }: Description, tenant: string, isChanged: boolean): Uint8Array[] {
+  /** WriteRequests, if they are due. */
+  toStore({ metadata, storedMs }: Description, tenant: string): Uint8Array[] {
     const nowMs = this.#clock.monotonicMs();
-    if (!isChanged && nowMs - (storedMs.get(tenant) ?? -Infinity) < minuteMs) return [];
+    if (nowMs - (storedMs.get(tenant) ?? -Infinity) < minuteMs) return [];
     storedMs.set(tenant, nowMs);
     const groups = Map.groupBy(metadata.byName.values(), (_, index) => Math.floor(index / familiesPerRequest));
     return Array.from(groups.values(), (families) => encodeWriteRequest([], families));

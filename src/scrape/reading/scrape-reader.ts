@@ -30,8 +30,6 @@ export interface ReadingOrder {
   readonly request: ScrapeRequest;
   readonly timeMs: number;
   readonly layout: Uint8Array;
-  /** Of the scrape before, if this node has made it. */
-  readonly descriptionKey?: string | undefined;
   /** Throws if there is no room for the next layout. */
   admit(layout: Uint8Array): void;
 }
@@ -93,11 +91,7 @@ export class ScrapeReader {
     return result;
   }
 
-  *#readBody(
-    { request, timeMs, layout, descriptionKey, admit }: ReadingOrder,
-    body: Buffer,
-    figures: Figures,
-  ): Steps<ScrapeResult> {
+  *#readBody({ request, timeMs, layout, admit }: ReadingOrder, body: Buffer, figures: Figures): Steps<ScrapeResult> {
     const { target } = request;
     const { sample_limit: sampleLimit, native_histogram_bucket_limit: bucketLimit } = target.job.settings;
     figures.bodyBytes = body.length;
@@ -119,8 +113,7 @@ export class ScrapeReader {
       addReport(kernel, request, 1, figures);
       const result = kernel.finish('marked');
       admit(result.layout);
-      const isChanged = descriptionKey !== undefined && descriptionKey !== description.key;
-      result.chunks.push(...this.descriptions.toStore(description, target.tenant, isChanged));
+      result.chunks.push(...this.descriptions.toStore(description, target.tenant));
       return { ...result, failure: '', samplesCount: figures.samplesCount, descriptionKey: description.key };
     } finally {
       this.#giveKernel(kernel);
