@@ -26,7 +26,9 @@ function randomScript(random: SeededRandom, index: number): TargetScript {
   const exporter = new RandomExporter(random, `t${index}`, (Math.floor(Date.now() / minuteMs) - 5) * minuteMs);
   const job = randomJob(random);
   // Where Prometheus differs on purpose or by a fault, nothing is compared: it refuses samples and exemplars that are out of order, keeps
-  // blanks before a name in the name, and gives a converted histogram the time of the line after it.
+  // blanks before a name in the name, and gives a converted histogram the time of the line after it and all exemplars of its buckets.
+  if (exporter.format === 'openmetrics' && job['convert_classic_histograms_to_nhcb'])
+    job['always_scrape_classic_histograms'] = false;
   if (exporter.hasTimes && exporter.format !== 'protobuf') job['convert_classic_histograms_to_nhcb'] = false;
   const isDamageable =
     exporter.format !== 'protobuf' && !exporter.hasTimes && !job['convert_classic_histograms_to_nhcb'];
@@ -35,7 +37,7 @@ function randomScript(random: SeededRandom, index: number): TargetScript {
     const changed = damaged(random, body, at);
     const isAvoided =
       /(?:^|\n)[^\n]{0,7}$|0\.5 ?[\d.]*$|trace="\d*$/.test(body.toString('latin1', 0, at)) ||
-      /\n[ \t]|^[^#\n]*[\d.] \d+(?:$| #)/m.test(String(changed));
+      /\n[ \t]|^[^#\n]*[\d.] \d+(?:[.e][-+\de]*)?(?:$| #)/m.test(String(changed));
     return isAvoided ? body : changed;
   };
   const answers = Array.from({ length: answersCount }, (_, at): ScriptedAnswer => {
@@ -56,14 +58,14 @@ function randomScript(random: SeededRandom, index: number): TargetScript {
 
 test('2,000 random answers under random settings are stored as Prometheus stores them', { skip }, async (t) => {
   const random = testRandom();
-  // On a busy machine, targets drop out of a round.
-  for (let [round, comparedCount] = [0, 0]; comparedCount < 2000; round++) {
+  const scripts = Array.from({ length: 140 }, (_, index) => randomScript(random, index));
+  // On a busy machine, targets drop out of a round. The next one has the same answers, so that only the seed decides what is compared.
+  const compared = new Set<TargetScript>();
+  for (let round = 0; compared.size * answersCount < 2000; round++) {
     assert.ok(round < 10, 'too many scrapes time out');
-    const scripts = Array.from({ length: 140 }, (_, index) => randomScript(random, index));
-    const counts = await withEnding((round) => compareScrapes(round, scripts));
+    const counts = await withEnding((round) => compareScrapes(round, scripts, compared));
     t.diagnostic(JSON.stringify(counts));
     assert.ok(counts.answers < 1000 || Object.values(counts).every((count) => count > 0));
-    comparedCount += counts.answers;
   }
 });
 

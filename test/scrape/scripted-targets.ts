@@ -91,8 +91,8 @@ async function compareMetadata(
   return own.length;
 }
 
-/** Resolves to what was compared. */
-export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]) {
+/** Resolves to what was compared, and adds the scripts that were to `compared`. */
+export async function compareScrapes(t: Ending, scripts: readonly TargetScript[], compared?: Set<TargetScript>) {
   const asked = scripts.map(() => ({ ours: [] as number[], theirs: [] as number[], headers: new Set<string>() }));
   const address = await serve(t, ({ url = '', headers }, response) => {
     const [script, log] = [scripts[Number(url.slice(1))], asked[Number(url.slice(1))]];
@@ -133,6 +133,7 @@ export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]
       linesOf(points[side].get(`t${index}`) ?? [], script, asked[index]?.[side] ?? [], side),
     );
     if (!ours || !theirs) continue;
+    compared?.add(script);
     const only = (a: string[], b: string[]): string[] => [...new Set(a).difference(new Set(b))].slice(0, 3);
     const odd = [
       ...only(ours, theirs).map((line) => `ours   ${line}`),
