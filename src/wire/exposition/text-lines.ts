@@ -145,9 +145,10 @@ class HistogramConverter {
     const [, metric = '', part] = /^(.+)_(bucket|sum|count)$/s.exec(valueOf(metricNameLabel)) ?? [];
     const upperBound = part === 'bucket' ? (floatOf(valueOf('le')) ?? Number.NaN) : 0;
     if (this.#comments.metadata.byName.get(metric)?.type !== 'histogram' || Number.isNaN(upperBound)) return false;
+    // As in Prometheus, an empty label is gone before honor_labels could keep that of the target off.
     const labels: TextLabels = [
       [metricNameLabel, metric],
-      ...exposed.filter(([name]) => name !== metricNameLabel && name !== 'le'),
+      ...exposed.filter(([name, text]) => text !== '' && name !== metricNameLabel && name !== 'le'),
     ];
     const key = Labels.of(labels).key();
     if (this.#open?.key !== key) {
