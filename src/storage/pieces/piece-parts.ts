@@ -33,7 +33,7 @@ export interface PieceTarget {
   readonly check: () => void;
 }
 
-/** At the level of merges, zstd would take five times as long, to save about 1 % of a copy's size. */
+/** At the level of merges, zstd would take five times as long, to save up to 4 % of a copy's size. */
 const copyCompressionLevel = 2;
 
 /** The copy keeps the window and the range of labels, so that the receiver need not merge what the sender has merged. */
