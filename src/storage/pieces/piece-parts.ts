@@ -33,8 +33,11 @@ export interface PieceTarget {
   readonly check: () => void;
 }
 
-/** At the level of merges, zstd would take five times as long, to save up to 4 % of a copy's size. */
-const copyCompressionLevel = 2;
+/**
+ * At the level of merges, zstd would take five times as long as at 2, to save up to 4 % of a copy's size. The senders of a fill are short
+ * of CPU time. A restore sends all shares from one node, so there the bytes count more.
+ */
+export const copyCompressionLevels = { fill: 2, restore: 4 } as const;
 
 /** The copy keeps the window and the range of labels, so that the receiver need not merge what the sender has merged. */
 export function copyIntoPiece(
@@ -42,9 +45,10 @@ export function copyIntoPiece(
   target: PieceTarget,
   part: Part,
   choice: PartCopyOptions,
+  compressionLevel: number,
 ): Steps<number> {
   const { startMs, endMs } = part.meta;
-  const place = { startMs, endMs, labelRange: labelRangeOf(part.meta), compressionLevel: copyCompressionLevel };
+  const place = { startMs, endMs, labelRange: labelRangeOf(part.meta), compressionLevel };
   return writePieceParts({ ...options, kernel: part.kernel }, target, place, new PartCopy(part, choice));
 }
 

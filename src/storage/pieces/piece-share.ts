@@ -2,7 +2,7 @@
 import type { Steps } from '../../base/index.ts';
 import { openPart, PartCaches } from '../part/index.ts';
 import type { PieceCheckOptions } from './piece-check.ts';
-import { copyIntoPiece, type PiecePartsOptions, type PieceTarget } from './piece-parts.ts';
+import { copyCompressionLevels, copyIntoPiece, type PiecePartsOptions, type PieceTarget } from './piece-parts.ts';
 
 export interface PieceHost extends Pick<PieceTarget, 'pieceId' | 'check'> {
   /** Throws if there is no room for this many bytes. */
@@ -28,7 +28,7 @@ export function* shareOf(
     if (samplesCount === part.meta.samplesCount) whole.push(directory);
     else {
       target.reserve((part.sizeBytes * samplesCount) / part.meta.samplesCount);
-      yield* copyIntoPiece(options, target, part, { partitions });
+      yield* copyIntoPiece(options, target, part, { partitions }, copyCompressionLevels.restore);
     }
   }
   return [...whole, ...target.directories.slice(copiesFrom)];

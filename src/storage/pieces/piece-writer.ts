@@ -10,7 +10,7 @@ import { isMoved, type PartEntry } from '../manifest/manifest-edit.ts';
 import { isPartDamage, mergeParts, type Part, type PartCopyOptions, partitionOf } from '../part/index.ts';
 import type { Catalog } from '../protocol.ts';
 import type { Reader } from '../reader/reader.ts';
-import { copyIntoPiece, type PiecePartsOptions, writePieceParts } from './piece-parts.ts';
+import { copyCompressionLevels, copyIntoPiece, type PiecePartsOptions, writePieceParts } from './piece-parts.ts';
 
 export interface PieceWriterOptions extends PiecePartsOptions {
   readonly reader: Reader;
@@ -109,7 +109,13 @@ export class PieceWriter {
     for (const entry of this.#copied) {
       const drops = deletions.drops(entry.tombstoneSeq);
       const shown = partitions.filter((partition) => !drops.has(partition));
-      yield* copyIntoPiece(this.#options, target, reader.part(entry), { partitions: shown, deletedIntervals });
+      yield* copyIntoPiece(
+        this.#options,
+        target,
+        reader.part(entry),
+        { partitions: shown, deletedIntervals },
+        copyCompressionLevels.fill,
+      );
     }
     if (this.#inputs.length === 0) return;
     const merged = mergeParts(
