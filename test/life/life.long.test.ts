@@ -1,7 +1,6 @@
-// The first lives of `npm run life`, and a short one around a lost disk, with and without a planted bug.
+// The first lives of `npm run life`, and short ones around a lost and a damaged disk, with and without a planted bug.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mutants } from '../../sim/cluster/mutants.ts';
 import { testSeeds } from '../support/seeds.ts';
 import { type LifePlan, planOf, play, report } from './run.ts';
 
@@ -38,7 +37,27 @@ test('a disk is lost, replaced after a delete, found again, and removed from the
 });
 
 test('catches taken-over objects that bring deleted samples back', async () => {
-  const planted = mutants['taken-over objects that bring deleted samples back']?.decisions;
+  const planted = 'taken-over objects that bring deleted samples back';
   const { violation, begunCount } = await play({ ...aroundLostDisk, planted });
   assert.deepEqual([violation?.promise, begunCount], ['delete', 1], violation?.message);
+});
+
+const besideDamage = (nodesCount: number): LifePlan => ({
+  birth: { ...aroundLostDisk.birth, nodesCount, settings: { ...aroundLostDisk.birth.settings, bucket: 'off' } },
+  steps: [{ name: 'fillBesideDamage', seed: 1 }],
+});
+
+// Three nodes send their parts whole. Of four, each picks pages out of them.
+for (const nodesCount of [3, 4]) {
+  test(`one of ${nodesCount} nodes is filled while another has damaged pages`, async () => {
+    const [plan, lines] = [besideDamage(nodesCount), new Array<string>()];
+    const played = await play(plan, (line) => lines.push(line));
+    assert.ok(!played.violation, report(plan, played));
+    assert.ok(lines.some((line) => line.includes('PART_CORRUPT')));
+  });
+}
+
+test('catches a damaged page that is copied on', async () => {
+  const { violation } = await play({ ...besideDamage(3), planted: 'a damaged page that is copied on' });
+  assert.equal(violation?.promise, 'damage', violation?.message);
 });

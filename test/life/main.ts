@@ -1,13 +1,12 @@
 // Lives of an operator (README.md). The exit status is 1 if one breaks a promise.
 //   npm run life -- SEED COUNT          these lives, on all processors; each that fails is shortened
 //   npm run life -- SEED COUNT --whole  the same, without shortening
-//   npm run life -- SEED COUNT --plant=NAME  the same, with the wrong decisions of a planted bug of sim/cluster/mutants.ts
+//   npm run life -- SEED COUNT --plant=NAME  the same, with a bug of planted.ts
 //   npm run life -- SEED --show         one life, with the logs of its nodes and the output of its commands
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
-import { mutants } from '../../sim/cluster/mutants.ts';
 import { planOf, play, report, shorten } from './run.ts';
 
 interface Task {
@@ -25,7 +24,7 @@ const print = (line: string): void => void process.stdout.write(`${line}\n`);
 async function playAll({ seeds, isWhole, plant }: Task, show?: (line: string) => void): Promise<string[]> {
   const reports = [];
   for (const seed of seeds) {
-    const plan = { ...planOf(seed), planted: mutants[plant]?.decisions };
+    const plan = { ...planOf(seed), planted: plant };
     const played = await play(plan, show);
     if (played.violation) reports.push(report(plan, isWhole ? played : await shorten(plan, played)));
   }
@@ -42,7 +41,6 @@ async function main(): Promise<void> {
   if (![first, count].every((number) => Number.isSafeInteger(number) && number > 0))
     throw new Error('usage: npm run life -- SEED [COUNT] [--whole] [--show] [--plant=NAME]');
   const { plant } = values;
-  if (plant && !mutants[plant]?.decisions) throw new Error(`sim/cluster/mutants.ts has no wrong decision "${plant}"`);
   const left = Array.from({ length: count }, (_, index) => first + index);
   let [doneCount, failedCount] = [0, 0];
   const work = async (): Promise<void> => {

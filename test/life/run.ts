@@ -1,7 +1,7 @@
 // Draws a life from a seed, plays it, and shortens one that fails.
 import { errorMessage, SeededRandom } from '../../src/base/index.ts';
-import { decisions, type Decisions } from '../../src/cluster/index.ts';
 import { type Birth, Life, pick } from './life.ts';
+import { plant } from './planted.ts';
 import type { FileSettings } from './settings.ts';
 import { lastSteps, type StepName, steps, themes } from './steps/index.ts';
 import type { Step } from './steps/step.ts';
@@ -15,8 +15,8 @@ export interface PlannedStep {
 export interface LifePlan {
   readonly birth: Birth;
   readonly steps: readonly PlannedStep[];
-  /** Bugs of sim/cluster/mutants.ts, for all nodes of this life. */
-  readonly planted?: Partial<Decisions> | undefined;
+  /** The name of a bug of planted.ts. */
+  readonly planted?: string | undefined;
 }
 
 export interface Played {
@@ -72,9 +72,8 @@ export async function play(plan: LifePlan, show: (line: string) => void = () => 
     });
     if (done === undefined) story.pop();
   };
+  const removeBug = plan.planted ? plant(plan.planted) : undefined;
   const leave = life.around.enter();
-  const sound = { ...decisions };
-  Object.assign(decisions, plan.planted);
   try {
     await life.step(() => life.begin().then(() => 'birth'));
     for (const { name, seed } of plan.steps) {
@@ -90,7 +89,7 @@ export async function play(plan: LifePlan, show: (line: string) => void = () => 
     const violation = error instanceof Violation ? error : new Violation('process', text ?? errorMessage(error));
     return { story, begunCount, violation };
   } finally {
-    Object.assign(decisions, sound);
+    removeBug?.();
     leave();
   }
 }

@@ -8,7 +8,7 @@ import { Place } from './places.ts';
 import { SimWeb } from './web.ts';
 
 /** The promises that a life checks (README.md). */
-export type Promised = 'answer' | 'command' | 'recovery' | 'delete' | 'process';
+export type Promised = 'answer' | 'command' | 'recovery' | 'delete' | 'damage' | 'process';
 
 export class Violation extends Error {
   readonly promise: Promised;

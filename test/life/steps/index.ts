@@ -1,6 +1,7 @@
 // All steps, and the last one of each life.
 import { hourMs, secondMs } from '../../../src/base/index.ts';
 import * as backups from './backups.ts';
+import * as damage from './damage.ts';
 import * as data from './data.ts';
 import * as events from './events.ts';
 import * as replacements from './replacements.ts';
@@ -42,6 +43,7 @@ export const steps = {
   bucketLoses: events.bucketLoses,
   bucketEmptied: events.bucketEmptied,
   unmount: events.unmount,
+  fillBesideDamage: damage.fillBesideDamage,
 } as const;
 
 export type StepName = keyof typeof steps;
@@ -51,7 +53,7 @@ export const themes: readonly (readonly StepName[])[] = [
   ['bucketAway', 'bucketLoses', 'bucketEmptied', 'recoverBucket', 'compare', 'restore', 'setBucket', 'writeLate'],
   ['deleteSamples', 'correct', 'restore', 'restore', 'sync', 'loseSite', 'backfill'],
   ['setEntry', 'setBucket', 'setSchedule', 'mistypeFile', 'mistypeTime', 'mistypeSize', 'restore', 'killNode'],
-  ['killNode', 'wipeNode', 'addNode', 'removeNode', 'bucketLoses', 'correct', 'restore'],
+  ['killNode', 'wipeNode', 'fillBesideDamage', 'addNode', 'removeNode', 'bucketLoses', 'correct', 'restore'],
   ['passDays', 'jumpClock', 'tryCopy', 'unmount', 'prune', 'verify', 'loseSite', 'write'],
   [
     'replaceNode',
