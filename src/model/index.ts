@@ -32,6 +32,7 @@ export { decodeLabels, encodeLabels } from './label-bytes.ts';
 export { compareUtf8, Labels, metricNameLabel } from './labels.ts';
 export {
   isOwnMetric,
+  isRuleState,
   type LocalShare,
   localShareOf,
   localShares,

@@ -18,6 +18,8 @@ export const ruleState: readonly Matcher[] = [
   new Matcher('__name__', '=~', 'timbala_rule_group_slot|timbala_rule_evaluated|timbala_alert_since|ALERTS_FOR_STATE'),
 ];
 
+export const isRuleState = (labels: Labels): boolean => ruleState.every((matcher) => matcher.matchesLabels(labels));
+
 /** The series that a store writes for itself, in two shares that do not overlap. */
 export const localShares = { own: ownMetrics, rules: ruleState } as const;
 export type LocalShare = keyof typeof localShares;
@@ -25,5 +27,5 @@ export type LocalShare = keyof typeof localShares;
 /** An alert about an own metric has its label `job`, so the state of that alert counts as `own`. */
 export function localShareOf(labels: Labels): LocalShare | undefined {
   if (isOwnMetric(labels)) return 'own';
-  return ruleState.every((matcher) => matcher.matchesLabels(labels)) ? 'rules' : undefined;
+  return isRuleState(labels) ? 'rules' : undefined;
 }

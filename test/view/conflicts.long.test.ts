@@ -40,7 +40,7 @@ function linesOf({ log }: TestNode): string[] {
   );
 }
 
-/** Writes that bring no second value, or replace a deleted one. */
+/** Writes that bring no second value, or replace a deleted one or the state of rules. */
 async function sendHarmless(node: TestNode): Promise<void> {
   for (const kind of ['float', 'histogram'] as const) {
     const name = `harmless_${kind}`;
@@ -51,6 +51,7 @@ async function sendHarmless(node: TestNode): Promise<void> {
     assert.equal(deleted.status, 204);
     await send(node, name, scrapes(kind, [4, 5, 6], 5));
   }
+  for (const value of [-1000, 0.1]) await send(node, 'timbala_rule_group_slot', scrapes('float', [value]));
   const labels = ['__name__', 'with_exemplars'];
   for (const value of [1, 2]) {
     const exemplars = [{ labels: ['trace_id', String(value)], value, timestampMs: firstMs }];

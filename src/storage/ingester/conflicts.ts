@@ -5,7 +5,14 @@
 // delete ends the generation before its range is written again, so corrections are no conflicts. If many rows are late, it examines only
 // some: the count is a lower bound.
 import { hasCode, minuteMs, secondMs } from '../../base/index.ts';
-import { compareValueBits, decodeLabels, kindOf, SampleBuffer, valueKindLabel } from '../../model/index.ts';
+import {
+  compareValueBits,
+  decodeLabels,
+  isRuleState,
+  kindOf,
+  SampleBuffer,
+  valueKindLabel,
+} from '../../model/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
 import type { Generation } from '../head/generations.ts';
 
@@ -67,6 +74,8 @@ export class Conflicts {
     const kind = kindOf(labels);
     // Several sets of exemplars at one timestamp are usual, and start timestamps differ only together with their samples.
     if (kind === 'exemplar' || kind === 'start') return;
+    // Rules replace their state by a larger value on purpose.
+    if (isRuleState(labels)) return;
     this.total += conflicts.length;
     if (!this.#mayLog(labels.metricName, nowMs)) return;
     this.#log.warn('samples-conflict', {
