@@ -155,15 +155,19 @@ export function successAnswer(data: unknown, warnings: readonly string[] = []): 
   return { status: 200, headers: jsonHeaders, body };
 }
 
-/** Turns what `handler` throws into an answer. `onUnknown` gets the errors that no client should see. */
-export function answeringErrors(handler: HttpHandler, onUnknown: (error: unknown) => void): HttpHandler {
+/** Turns what `handler` throws into an answer. `onUnknown` gets the errors that no client should see. `explain` may add to a text. */
+export function answeringErrors(
+  handler: HttpHandler,
+  onUnknown: (error: unknown) => void,
+  explain = (text: string): string => text,
+): HttpHandler {
   return async (request) => {
     try {
       return await handler(request);
     } catch (thrown) {
       const error = toApiError(thrown);
       if (error.type === 'internal') onUnknown(thrown);
-      return errorAnswer(error);
+      return errorAnswer(new ApiError(error.type, explain(error.message)));
     }
   };
 }

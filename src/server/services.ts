@@ -119,8 +119,8 @@ export class NodeServices {
     this.storage = new StorageThreads(ports, start, config.cluster !== undefined, questions);
     const { ingester, compactor } = this.storage;
     this.queue = config.cluster
-      ? new ClusterWriteQueue(clock, () => this.joinedMember())
-      : new IngesterClient(ingester, clock);
+      ? new ClusterWriteQueue(clock, () => this.joinedMember(), config)
+      : new IngesterClient(ingester, clock, config);
     this.otlp = new OtlpWorker(workers, clock, {
       logLevel,
       requestBytesMax: memory.requestBytesMax,

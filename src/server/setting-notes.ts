@@ -13,7 +13,9 @@ export function withSettingNotes(text: string, { variableOptions, file }: Settin
   const named = new Set(text.match(/(?<![\w./-])(?:--[a-z-]+|timbala\.(?:backup|bucket)(?:\.\w+)*)/g));
   const notes = [...named].flatMap((name) => {
     const option = variableOptions.find((each) => `--${each}` === name);
-    if (option) return `This node has ${name} from the environment variable ${environmentName(option)}.`;
+    const variable = option && environmentName(option);
+    if (variable)
+      return text.includes(variable) ? [] : `This node has ${name} from the environment variable ${variable}.`;
     const at = name.split('.');
     const place = file && hasEntry(file, at.slice(0, 2)) && placeIn(file, at);
     return place && !text.includes(place) ? `See ${place}.` : [];

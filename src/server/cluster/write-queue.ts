@@ -3,6 +3,7 @@
 import type { WriteBody, WriteResult } from '../../api/index.ts';
 import { codeOf, errorMessage, type Span } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
+import type { SettingOrigins } from '../setting-notes.ts';
 import { BodyQueue } from '../write/body-queue.ts';
 import type { ClusterMember } from './member.ts';
 
@@ -10,12 +11,15 @@ export class ClusterWriteQueue extends BodyQueue {
   readonly #joinedMember: () => ClusterMember;
 
   /** `joinedMember` throws CLUSTER_NOT_JOINED while the node starts. */
-  constructor(clock: Clock, joinedMember: () => ClusterMember) {
-    super(clock);
+  constructor(clock: Clock, joinedMember: () => ClusterMember, settings: SettingOrigins) {
+    super(clock, settings);
     this.#joinedMember = joinedMember;
   }
 
-  async write({ buffer, lengthBytes, version, tenant, sender }: WriteBody, span?: Span): Promise<WriteResult> {
+  protected async store(
+    { buffer, lengthBytes, version, tenant, sender }: WriteBody,
+    span?: Span,
+  ): Promise<WriteResult> {
     try {
       const body = new Uint8Array(buffer, 0, lengthBytes);
       const { samplesCount, rejections, written } = await this.#joinedMember().write(

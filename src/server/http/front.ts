@@ -84,12 +84,13 @@ export class HttpFront {
     guards: Pick<Guards, 'metrics' | 'writeRoom' | 'isReady' | 'tenantSwitch'>,
   ): Promise<void> {
     const { clock, http, log } = this.#ports;
-    const { httpBind, isHttpAdminOn: isAdminOn, externalUrl } = this.#config;
+    const { httpBind, isHttpAdminOn: isAdminOn, externalUrl, variableOptions } = this.#config;
     const access = this.#access;
     const allGuards: Guards = {
       ...guards,
       log,
       isAdminOn,
+      variableOptions,
       isInCluster: this.#config.cluster !== undefined,
       origins: this.#origins,
       gate: access?.gate,

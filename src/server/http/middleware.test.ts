@@ -24,7 +24,10 @@ interface Rooms {
 }
 
 function newRooms(): Rooms {
-  return { writeRoom: new IngesterClient({} as never, clock).room, formRoom: newFormRoom(clock) };
+  return {
+    writeRoom: new IngesterClient({} as never, clock, { variableOptions: [] }).room,
+    formRoom: newFormRoom(clock),
+  };
 }
 
 const answerOf = (access: Access, handler: HttpHandler, rooms: Rooms, areTenantsOn = false): HttpHandler => {
@@ -39,6 +42,7 @@ const answerOf = (access: Access, handler: HttpHandler, rooms: Rooms, areTenants
     gate: undefined,
     tenantSwitch: { isOn: areTenantsOn, turnOn: () => assert.fail('nobody is bound') },
     isAdminOn: true,
+    variableOptions: [],
     isInCluster: false,
     isReady: () => true,
     metrics,

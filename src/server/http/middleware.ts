@@ -11,11 +11,12 @@ import { formsBytesMax } from '../bounds.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Origins } from '../origins.ts';
 import type { Access, NodeRoute } from '../route.ts';
+import { type SettingOrigins, withSettingNotes } from '../setting-notes.ts';
 import { type Caller, callerOf, choose, tenantHeader } from '../tenants/choice.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 import type { Traces } from '../tracing/index.ts';
 
-export interface Guards {
+export interface Guards extends SettingOrigins {
   readonly log: Log;
   readonly origins: Origins;
   /** Undefined: everyone has access. */
@@ -59,7 +60,11 @@ export function byPath(routes: readonly HttpRoute[]): HttpRoute[] {
 
 export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
   const { path, access } = route;
-  const handler = answeringErrors(route.handler, (error) => guards.log.error('http-handler-failed', { path, error }));
+  const handler = answeringErrors(
+    route.handler,
+    (error) => guards.log.error('http-handler-failed', { path, error }),
+    (text) => withSettingNotes(text, guards),
+  );
   const methods = [...route.methods, 'OPTIONS'];
   const up = '../'.repeat(path.split('/').length - 2);
   const answerAs = async (
@@ -228,15 +233,14 @@ class CountedRequest implements HttpRequest {
   }
 }
 
-function refusal(request: HttpRequest, access: Access, { origins, isAdminOn }: Guards): HttpAnswer | undefined {
+const adminDisabledText =
+  'ADMIN_DISABLED: this node runs with --http-admin=off, which turns off deletes and changes to the cluster or its rules; ' +
+  'nothing was changed';
+
+function refusal(request: HttpRequest, access: Access, guards: Guards): HttpAnswer | undefined {
   if (!changes(access)) return undefined;
-  if (isAdministration(access) && !isAdminOn) {
-    const what =
-      'this node runs with --http-admin=off or TIMBALA_HTTP_ADMIN=off, which turns off deletes and changes to the cluster or its rules';
-    return errorAnswer(new ApiError('forbidden', `ADMIN_DISABLED: ${what}; nothing was changed`));
-  }
-  const reason = origins.refusal(request);
-  return reason === undefined ? undefined : errorAnswer(new ApiError('forbidden', reason));
+  const reason = isAdministration(access) && !guards.isAdminOn ? adminDisabledText : guards.origins.refusal(request);
+  return reason === undefined ? undefined : errorAnswer(new ApiError('forbidden', withSettingNotes(reason, guards)));
 }
 
 /** Headers that let pages of other origins read the answer, and that answer a browser's preflight request. */

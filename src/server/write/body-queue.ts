@@ -1,5 +1,5 @@
 // The queue of writes between HTTP and storage: it limits the memory of waiting bodies, and owns the shared buffers
-// that hold them. `write` passes a body on.
+// that hold them. If a refusal names an option, the queue adds where this node has it from.
 import type { WriteBody, WriteQueue, WriteResult } from '../../api/index.ts';
 import { type Span, TimbalaError } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
@@ -7,6 +7,7 @@ import type { WriteRejection } from '../../storage/index.ts';
 import { BodyBuffers } from './body-buffers.ts';
 import { BodyRoom } from '../body-room.ts';
 import { writeQueueBytesMax } from '../bounds.ts';
+import { type SettingOrigins, withSettingNotes } from '../setting-notes.ts';
 
 const pauseMs = 250;
 
@@ -16,13 +17,25 @@ export abstract class BodyQueue implements WriteQueue {
   readonly room: BodyRoom;
 
   readonly #clock: Clock;
+  readonly #settings: SettingOrigins;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, settings: SettingOrigins) {
     this.#clock = clock;
+    this.#settings = settings;
     this.room = new BodyRoom(clock, writeQueueBytesMax, queueFull);
   }
 
-  abstract write(body: WriteBody, span?: Span): Promise<WriteResult>;
+  protected abstract store(body: WriteBody, span?: Span): Promise<WriteResult>;
+
+  async write(body: WriteBody, span?: Span): Promise<WriteResult> {
+    const result = await this.store(body, span);
+    const noted = (text: string): string => withSettingNotes(text, this.#settings);
+    if ('errorCode' in result) return { ...result, errorMessage: noted(result.errorMessage) };
+    const { outcome } = result;
+    if (outcome.rejections.length === 0) return result;
+    const rejections = outcome.rejections.map((each) => ({ ...each, text: noted(each.text) }));
+    return { outcome: { ...outcome, rejections } };
+  }
 
   /** Stores a body of remote write that the node has made itself. Resolves to the reason if samples were refused. */
   async append(body: Uint8Array, tenant?: string): Promise<string | undefined> {

@@ -4,6 +4,7 @@ import type { WriteBody, WriteResult } from '../../api/index.ts';
 import type { RpcPeer } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import { BodyQueue } from './body-queue.ts';
+import type { SettingOrigins } from '../setting-notes.ts';
 import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
 import { packBody, type ResultMessage, unpackResult } from '../storage/write-messages.ts';
 
@@ -18,13 +19,13 @@ export class IngesterClient extends BodyQueue {
   readonly #clock: Clock;
   #waiting: WaitingWrite[] = [];
 
-  constructor(peer: RpcPeer<IngesterHandlers>, clock: Clock) {
-    super(clock);
+  constructor(peer: RpcPeer<IngesterHandlers>, clock: Clock, settings: SettingOrigins) {
+    super(clock, settings);
     this.#peer = peer;
     this.#clock = clock;
   }
 
-  write(body: WriteBody): Promise<WriteResult> {
+  protected store(body: WriteBody): Promise<WriteResult> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ body, resolve, reject });
       // A timer of 0 ms fires after all sockets that are readable now.
