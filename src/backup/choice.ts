@@ -2,7 +2,7 @@
 import { TimbalaError } from '../base/index.ts';
 import type { ObjectStore } from '../ports/index.ts';
 import type { RememberedDelete } from './contracts.ts';
-import { unreadableNewer, type History, newestComplete, readHistory } from './history.ts';
+import { fullerBackup, unreadableNewer, type History, newestComplete, readHistory } from './history.ts';
 import { type BackupList, readList } from './list.ts';
 import { distinct } from './open-deletes.ts';
 import { SavedOrigin } from './saved-origin.ts';
@@ -21,15 +21,15 @@ export async function openBackup(objects: ObjectStore, name: string | undefined)
     ...(each?.heardDeletes ?? []),
   ];
   let later: RememberedDelete[] = [];
-  for (const newer of history.lists) {
-    if (newer.name === list.name) break;
+  const index = history.lists.findIndex((each) => each.name === list.name);
+  for (const newer of history.lists.slice(0, index))
     later = distinct([...later, ...deletesOf(await readList(objects, newer.name))]);
-  }
   const known = new Set(deletesOf(list).map(({ id }) => id));
   return new SavedOrigin(
     objects,
     list,
     later.filter(({ id }) => !known.has(id)),
+    fullerBackup(list, history.lists.slice(index + 1)),
   );
 }
 

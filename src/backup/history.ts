@@ -2,23 +2,27 @@
 //
 // A list has a number above that of all lists which its run has found. One of release 0.3.0 has none. It stands before the first numbered
 // list that is later by the clock, or that names it.
-import { hasCode, minuteMs, type TimbalaError } from '../base/index.ts';
+import { dayMs, hasCode, minuteMs, type TimbalaError } from '../base/index.ts';
 import type { ObjectStore } from '../ports/index.ts';
 import { type BackupList, findLists, type FoundList, piecesOf, readList, timeOfName } from './list.ts';
 import { bytesOfPieces } from './saved-piece.ts';
 
 /** Two clocks that differ by more are not both right. */
 export const skewMsMax = 5 * minuteMs;
+/** Spans are whole days, and the cutoff time of retention moves in steps. */
+const cutoffSlackMs = 3 * dayMs;
 
 type Summary = Pick<
   BackupList,
-  'state' | 'origin' | 'beganMs' | 'number' | 'follows' | 'runsCount' | 'held' | 'warnings'
+  'state' | 'origin' | 'beganMs' | 'retainedFromMs' | 'number' | 'follows' | 'runsCount' | 'held' | 'warnings'
 >;
 
 export interface KnownList extends FoundList, Summary {
   /** `beganMs`, unless the store has written the list before that. */
   readonly madeMs: number;
   readonly savedBytes: number;
+  /** The start of its oldest span. Infinite if it has none. */
+  readonly oldestMs: number;
 }
 
 export interface UnreadableList extends FoundList {
@@ -64,10 +68,11 @@ const madeMsOf = (beganMs: number, { writtenMs }: FoundList): number =>
 
 function summaryOf(found: FoundList, list: BackupList | undefined): KnownList | undefined {
   if (!list) return undefined;
-  const { state, origin, beganMs, number, follows, runsCount, held, warnings } = list;
+  const { state, origin, beganMs, retainedFromMs, number, follows, runsCount, held, warnings } = list;
+  const summary = { state, origin, beganMs, retainedFromMs, number, follows, runsCount, held, warnings };
   const savedBytes = bytesOfPieces(piecesOf(list));
   const madeMs = madeMsOf(beganMs, found);
-  return { ...found, state, origin, beganMs, number, follows, runsCount, held, warnings, madeMs, savedBytes };
+  return { ...found, ...summary, madeMs, savedBytes, oldestMs: list.spans.at(-1)?.startMs ?? Infinity };
 }
 
 function ordered(lists: readonly KnownList[]): KnownList[] {
@@ -98,4 +103,16 @@ export const newestComplete = ({ lists }: History): KnownList | undefined =>
 export function unreadableNewer(history: History): UnreadableList[] {
   const fromMs = Math.floor((newestComplete(history)?.madeMs ?? -Infinity) / 1000) * 1000;
   return history.unreadable.filter((found) => madeMsOf(timeOfName(found.name), found) >= fromMs);
+}
+
+/**
+ * The name of the newest of the `earlier` backups that has days which `list` lacks because retention was shortened between them. Days that
+ * have expired only by the passing of time do not count.
+ */
+export function fullerBackup(list: BackupList, earlier: readonly KnownList[]): string | undefined {
+  const isFuller = ({ state, oldestMs, retainedFromMs, beganMs }: KnownList): boolean => {
+    const expectedFromMs = Math.max(oldestMs, retainedFromMs + Math.max(0, list.beganMs - beganMs));
+    return state === 'complete' && expectedFromMs < list.retainedFromMs - cutoffSlackMs;
+  };
+  return earlier.find(isFuller)?.name;
 }

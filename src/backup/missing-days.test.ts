@@ -147,3 +147,19 @@ test('retention and a new delete explain missing samples, also during the run, a
   loseDay(origin);
   assert.equal((await origin.backUp(objects)).list.held?.length, 1);
 });
+
+test('the fuller backup is named after retention was shortened, but not if days expire with time', async () => {
+  const origin = new TestOrigin().fill([-30, -20, -9, 0]);
+  const objects = new SimObjectStore(origin);
+  origin.retainedFromMs = borderMs - 31 * dayMs;
+  await origin.backUp(objects);
+  origin.time += 10 * dayMs;
+  origin.retainedFromMs += 10 * dayMs;
+  const { list, fullerName } = await origin.backUp(objects);
+  assert.equal(fullerName, undefined);
+  origin.retainedFromMs += 10 * dayMs;
+  assert.equal((await origin.backUp(objects)).fullerName, list.name);
+  assert.equal((await origin.backUp(objects)).fullerName, undefined);
+  assert.equal((await openBackup(objects, undefined)).fullerName, list.name);
+  assert.equal((await openBackup(objects, list.name)).fullerName, undefined);
+});

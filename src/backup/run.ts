@@ -10,7 +10,15 @@ import { type Clock, type ObjectStore, type Random, randomHex } from '../ports/i
 import { carriedDay } from './carried-day.ts';
 import type { OpenSpan, OriginFacts, ReadablePiece, RunningOrigin } from './contracts.ts';
 import { readHeld, stillHeld, vanishedDays } from './held-backups.ts';
-import { unreadableNewer, type History, type KnownList, newestComplete, orderAfter, readHistory } from './history.ts';
+import {
+  fullerBackup,
+  unreadableNewer,
+  type History,
+  type KnownList,
+  newestComplete,
+  orderAfter,
+  readHistory,
+} from './history.ts';
 import { type BackupList, backupName, type HeldBackup, piecesOf, readList, type SavedSpan, writeList } from './list.ts';
 import { Ownership } from './ownership.ts';
 import { isOutlived } from './prune.ts';
@@ -64,6 +72,8 @@ export interface BackupResult {
   /** The spans that this run has written. */
   readonly saved: readonly SavedSpan[];
   readonly writtenBytes: number;
+  /** The backup before, if it has days that this one lacks because retention was shortened. */
+  readonly fullerName: string | undefined;
 }
 
 /** Throws BACKUP_OTHER_OWNER, BACKUP_PLACE_LOST, BACKUP_INCOMPLETE, BACKUP_VERSION, BACKUP_DAMAGED, and the errors of both ends. */
@@ -131,7 +141,9 @@ class BackupRun {
     const inventory = await Inventory.take(objects);
     const [fault] = piecesOf(list).flatMap((piece) => inventory.faultsOf(piece));
     if (fault) throw fault;
-    return { list: await this.#write(list), saved: this.#saved, writtenBytes: this.#progress.writtenBytes };
+    const written = await this.#write(list);
+    const fullerName = bases.complete && fullerBackup(written, [bases.complete]);
+    return { list: written, saved: this.#saved, writtenBytes: this.#progress.writtenBytes, fullerName };
   }
 
   async #begin(): Promise<Bases> {

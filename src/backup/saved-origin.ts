@@ -11,13 +11,21 @@ import { addTotals, noTotals } from './spans.ts';
 export class SavedOrigin implements SpanOrigin {
   readonly place: string;
   readonly list: BackupList;
+  /** An earlier backup with days that this one lacks, because retention was shortened. */
+  readonly fullerName: string | undefined;
   readonly #opener: PieceOpener;
   readonly #days: readonly SavedSpan[];
   readonly #laterDeletes: readonly RememberedDelete[];
 
-  constructor(objects: ObjectStore, list: BackupList, laterDeletes: readonly RememberedDelete[] = []) {
+  constructor(
+    objects: ObjectStore,
+    list: BackupList,
+    laterDeletes: readonly RememberedDelete[] = [],
+    fullerName?: string,
+  ) {
     this.place = `backup ${list.name} of ${objects.place}`;
     this.list = list;
+    this.fullerName = fullerName;
     this.#opener = new PieceOpener(objects);
     this.#days = daysOf(list.spans);
     this.#laterDeletes = laterDeletes;

@@ -1,5 +1,5 @@
 // What the commands of backups use of the machine, and how they reach the origins that an operator names.
-import { type Destination, openBackup, type SpanOrigin, type ScratchPorts } from '../backup/index.ts';
+import { type BackupList, type Destination, openBackup, type SpanOrigin, type ScratchPorts } from '../backup/index.ts';
 import type { OpenObjectStore, Random } from '../ports/index.ts';
 import type { ProgressPorts } from './progress.ts';
 import type { NamedOrigin } from './backup-arguments.ts';
@@ -26,5 +26,14 @@ export async function openOrigin(named: NamedOrigin, ports: BackupPorts): Promis
     ports.tell(`Backup ${name} ${state === 'partial' ? 'is partial' : 'has a warning'}: ${warning}.\n`);
   for (const each of held)
     ports.tell(`Backup ${name} lacks samples that vanished without a reason. Backup ${each.name} had them.\n`);
+  if (origin.fullerName)
+    ports.tell(
+      `${shortenedText(origin.list, origin.fullerName)} To get them too, restore with --backup=${origin.fullerName}.\n`,
+    );
   return origin;
+}
+
+export function shortenedText({ name, retainedFromMs }: BackupList, fullerName: string): string {
+  const day = new Date(retainedFromMs).toISOString().slice(0, 10);
+  return `Backup ${name} lacks the samples before ${day}, because --retention has hidden them. Backup ${fullerName} has them.`;
 }

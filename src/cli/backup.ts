@@ -17,7 +17,7 @@ import {
 import { errorMessage, TimbalaError } from '../base/index.ts';
 import { count, Progress, sizeText } from './progress.ts';
 import type { BackupAction, SaveAction } from './backup-arguments.ts';
-import type { BackupPorts } from './backup-ports.ts';
+import { type BackupPorts, shortenedText } from './backup-ports.ts';
 
 type Action<Name> = Extract<BackupAction, { action: Name }>;
 
@@ -42,7 +42,7 @@ export async function save(
   const origin = ports.connect(httpAddress);
   const objects = await ports.openObjects(place, takesOver ? 'create' : 'write');
   const progress = new Progress(ports);
-  const { list, saved, writtenBytes } = await runBackup({
+  const { list, saved, writtenBytes, fullerName } = await runBackup({
     origin,
     objects,
     clock,
@@ -58,6 +58,8 @@ export async function save(
   print(`Backup ${list.name} of ${objects.place} is ${list.state}: ${contentsText(list)}.\n`);
   print(`This run has written ${sizeText(writtenBytes)} of ${count(daysOf(saved).length, 'day')}.\n`);
   for (const warning of list.warnings) tell(`Samples may be missing: ${warning}.\n`);
+  if (fullerName)
+    tell(`${shortenedText(list, fullerName)} If that is a mistake, correct it, and make another backup.\n`);
   tellHeld(list.held, objects.place, ports);
 }
 
