@@ -40,7 +40,8 @@ test('the status lists members, work in progress, and lost stores', () => {
     'node      a:7946: active',
     'cluster   c1',
     'retention 730 days',
-    'holds     40 partitions, owns 100; repair backlog 3 (7 with recent writes)',
+    'holds     samples in 40 partitions; owns 100, which may be empty',
+    'repair    backlog 3; 7 with recent writes, which are compared later',
     '',
     'NODE      STATE   GOSSIP   ZONE  PEER ADDRESS',
     'a:7946 *  active  alive    -     a:7947',
@@ -50,7 +51,7 @@ test('the status lists members, work in progress, and lost stores', () => {
     'No other node may fail: b does not respond.',
     '',
     '- a repair backlog of 7 waits for b, which does not respond',
-    'Copies of 1 lost data directories are not complete yet: do not lose another one',
+    'Copies of 1 lost data directory are not complete yet: do not lose another one',
     '',
   ]);
 });

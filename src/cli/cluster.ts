@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { retentionText, secondMs, TimbalaError } from '../base/index.ts';
 import { SystemClock } from '../node/index.ts';
-import { type ClusterStatusPage, mayStop } from '../server/index.ts';
+import { type ClusterStatusPage, mayStop, type ProblemsPage } from '../server/index.ts';
 import type { ClusterCommand } from './arguments.ts';
 import {
   answerFailure,
@@ -21,7 +21,7 @@ export async function runClusterCommand(
   timeoutMs = patienceMs,
 ): Promise<string> {
   const node = nodeAt(httpAddress);
-  if (action === 'status') return statusText(await statusOf(node, timeoutMs));
+  if (action === 'status') return statusText(await statusOf(node, timeoutMs)) + (await problemsText(node, timeoutMs));
   if (action === 'may-stop') return awaitMayStop(node, waitMs, timeoutMs);
   if (action === 'decommission') {
     await ask(node, `admin/cluster/decommission?force=${isForced}`, 'POST', timeoutMs);
@@ -69,6 +69,21 @@ async function askMayStop(node: AskedNode, timeoutMs: number): Promise<boolean> 
 
 async function statusOf(node: AskedNode, timeoutMs: number): Promise<ClusterStatusPage> {
   return pageOf(await ask(node, 'status/cluster', 'GET', timeoutMs), node.host);
+}
+
+/** The problems of single members. The status itself tells those of the cluster. Empty if the node, like 0.3.0, does not list them. */
+async function problemsText(node: AskedNode, timeoutMs: number): Promise<string> {
+  const problems = await ask(node, 'status/problems', 'GET', timeoutMs)
+    .then((answer) =>
+      (JSON.parse(answer) as { data: ProblemsPage }).data.problems.filter(({ nodes }) => nodes.length > 0),
+    )
+    .catch(() => []);
+  return problems
+    .map(
+      ({ level, nodes, what, remedy, line }) =>
+        `\n${level} on ${nodes.join(', ')}: ${what} ${remedy}${line ? ` ${line}` : ''}\n`,
+    )
+    .join('');
 }
 
 async function ask(node: AskedNode, path: string, method: string, timeoutMs: number): Promise<string> {
@@ -129,8 +144,10 @@ export function statusText(page: ClusterStatusPage): string {
     lines.push(`retention ${retentionMs === 0 ? 'for ever' : retentionText(retentionMs)}`);
   }
   if (marks && partitions) {
-    const backlog = `repair backlog ${marks.dueCount} (${marks.marksCount} with recent writes)`;
-    lines.push(`holds     ${partitions.held} partitions, owns ${partitions.owned}; ${backlog}`);
+    lines.push(
+      `holds     samples in ${partitions.held} partitions; owns ${partitions.owned}, which may be empty`,
+      `repair    backlog ${marks.dueCount}; ${marks.marksCount} with recent writes, which are compared later`,
+    );
   }
   if (page.members.length > 0) lines.push('', ...memberRows(page));
   const advice = adviceFor(page);
@@ -139,7 +156,9 @@ export function statusText(page: ClusterStatusPage): string {
     lines.push('', ...(page.health ? [page.health.text] : []), page.tolerance.text, ...obstacleLines(page));
   lines.push('', ...(page.underWay.length > 0 ? page.underWay.map((line) => `- ${line}`) : ['nothing is under way']));
   if (unhealed > 0)
-    lines.push(`Copies of ${unhealed} lost data directories are not complete yet: do not lose another one`);
+    lines.push(
+      `Copies of ${unhealed} lost data ${unhealed === 1 ? 'directory' : 'directories'} are not complete yet: do not lose another one`,
+    );
   if (advice) lines.push(advice);
   return `${lines.join('\n')}\n`;
 }

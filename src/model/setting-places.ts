@@ -5,6 +5,8 @@ export interface FileLines {
   readonly path: string;
   /** The key is the JSON of the names that lead to an entry, such as ["timbala","limits","series"]. */
   readonly lines: Readonly<Record<string, number>>;
+  /** The limits of the file in their stored form. They tell which of several files is in force. */
+  readonly limitsText?: string | undefined;
   /** The member that has the file. Left out: this node. */
   readonly member?: string;
 }

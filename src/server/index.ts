@@ -28,3 +28,4 @@ export type { ListedStore } from './bucket/routes.ts';
 export type { RemovedStore, WriteRejection } from '../storage/index.ts';
 export { profileSecondsMax } from './bounds.ts';
 export { withSettingNotes } from './setting-notes.ts';
+export type { ProblemsPage } from '../api/index.ts';

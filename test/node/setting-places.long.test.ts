@@ -13,6 +13,8 @@ import { TestCluster } from '../../src/server/test-cluster.ts';
 import { oneSample, postWrite, startTestNode, until, writeBody } from '../../src/server/test-node.ts';
 import { timbala } from '../e2e/backup-support.ts';
 import { freeAddress, freePorts } from '../support/ports.ts';
+import { timbalaLaunch } from '../support/servers.ts';
+import { ServerProcess } from '../support/processes.ts';
 import { dataOf, many, problemsOf, setLimits, write } from './limits-support.ts';
 import { entriesAt, fill, oldMs } from './old-samples.ts';
 
@@ -139,6 +141,30 @@ test('a member without the file names the member that has it', async (t) => {
   );
 });
 
+test('a mistyped retention names the one member whose file has it, and sets the metric of the alert', async (t) => {
+  const keeping = (time: string): string => `timbala: {limits: {retention: [{keep: ${time}}]}}`;
+  const paths = [0, 1, 2].map(() => fileWith(t, [keeping('1y')]));
+  const cluster = new TestCluster(await freePorts(3), [], (index) => ({ 'config-file': paths[index] ?? '' }));
+  t.after(() => cluster.close());
+  await cluster.start();
+  await cluster.ready();
+  const [{ url }, wrongPath = ''] = [cluster.at(0), paths[1]];
+  const gauge = async () =>
+    /^timbala_retention_shortened (\d)/m.exec(await (await fetch(`${url}/metrics`)).text())?.[1];
+  await fill(url);
+  for (const index of paths.keys()) await fetch(`${cluster.at(index).url}/internal/flush`, { method: 'POST' });
+  assert.equal(await gauge(), '0');
+
+  writeFileSync(wrongPath, keeping('1d'));
+  const command = { kind: 'cluster', action: 'status', node: '', httpAddress: url, isForced: false } as const;
+  const remedy = `correct "keep" in ${wrongPath}, line 1, on the member ${cluster.names[1]}`;
+  await until(async () => (await remediesAt({ url })).includes(remedy), 'the member with the mistake is named');
+  has(await runClusterCommand(command), remedy);
+  assert.equal(await gauge(), '1');
+  writeFileSync(wrongPath, keeping('1y'));
+  await until(async () => (await gauge()) === '0', 'the mistake is undone');
+});
+
 test('a missing role names its line; the user of a tenant is sent to an operator, and a command to its log-in', async (t) => {
   const token = (name: string, rest: string): string =>
     `    - {name: ${name}, sha256: ${createHash('sha256').update(name).digest('hex')}, ${rest}}`;
@@ -210,4 +236,40 @@ test('an option from the environment is named by its variable, unless the comman
   const environment = { TIMBALA_RETENTION: 'soon' };
   has(await timbala([], 2, environment), 'This node has --retention from the environment variable TIMBALA_RETENTION.');
   assert.doesNotMatch(await timbala(['--retention=later'], 2, environment), /TIMBALA_RETENTION/);
+});
+
+test('answers name the variable too, and backups tell what a shortened retention has left out', async (t) => {
+  const directory = join(fileWith(t, []), '..');
+  const start = async (environment: Record<string, string>): Promise<ServerProcess> => {
+    const launch = await timbalaLaunch({ directory, environment });
+    const commandArguments = launch.commandArguments.toSpliced(launch.commandArguments.indexOf('--retention'), 2);
+    const server = await ServerProcess.start({ ...launch, commandArguments });
+    t.after(() => server.kill());
+    return server;
+  };
+  const backUp = ({ url }: Reached) => timbala(['backup', `--to=${directory}/backups`, `--http-addr=${url}`]);
+  const restore = ({ url }: Reached) => timbala(['restore', `--from=${directory}/backups`, `--http-addr=${url}`]);
+  const before = await start({});
+  await fill(before.url);
+  await fetch(`${before.url}/internal/flush`, { method: 'POST' });
+  const wholeName = /Backup (\S+)/.exec(await backUp(before))?.[1];
+  await before.stop();
+
+  const node = await start({ TIMBALA_RETENTION: '2d', TIMBALA_HTTP_CORS_ORIGIN: 'http://own' });
+  const note = 'This node has --retention from the environment variable TIMBALA_RETENTION.';
+  has(
+    await (await fetch(`${node.url}/api/v1/import/prometheus`, { method: 'POST', body: `m 1 ${oldMs}\n` })).text(),
+    note,
+  );
+  has(await answerToChange(node, 'limits', 'retention: [{keep: 1y}]'), note);
+  has(await answerToNew(node, 'm', { origin: 'http://other' }), 'variable TIMBALA_HTTP_CORS_ORIGIN');
+  has(await (await fetch(`${node.url}/metrics`)).text(), '\ntimbala_retention_shortened 1');
+  has(await backUp(node), `Backup ${wholeName} has them. If that is a mistake`);
+  assert.doesNotMatch(await backUp(node), /lacks/);
+  await node.stop();
+
+  const after = await start({});
+  has(await restore(after), `restore with --backup=${wholeName}`);
+  await backUp(after);
+  assert.doesNotMatch(await restore(after), /lacks/);
 });

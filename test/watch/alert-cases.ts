@@ -51,6 +51,11 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
     bad: { timbala_config_sections_ended: '1' },
     good: { timbala_config_sections_ended: '0' },
   },
+  TimbalaRetentionShortened: {
+    labels: { instance },
+    bad: { timbala_retention_shortened: '1' },
+    good: { timbala_retention_shortened: '0' },
+  },
   TimbalaDiskFull: {
     labels: { instance },
     bad: { timbala_disk_full: '1' },

@@ -81,6 +81,15 @@ groups:
           summary: The configuration of {{ $labels.instance }} no longer has its backups, its bucket or its Alertmanagers.
           runbook_url: docs/operating/alerts.md#timbalaconfigsectionended
 
+      - alert: TimbalaRetentionShortened
+        expr: max by (instance) (timbala_retention_shortened > 0)
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} is about to delete old samples, because its retention was shortened.'
+          runbook_url: docs/operating/alerts.md#timbalaretentionshortened
+
   - name: timbala-storage
     rules:
       - alert: TimbalaDiskFull

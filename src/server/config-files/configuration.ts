@@ -181,7 +181,7 @@ export class NodeConfiguration {
     for (const reason of file.warnings)
       if (!this.#inForce?.warnings.includes(reason)) this.#ports.log.warn('config-doubtful', { reason });
     [this.#inForce, this.#refusal] = [file, ''];
-    documents.sources.setOwn(file.lines);
+    documents.sources.setOwn(file.lines && { ...file.lines, limitsText: limits?.[0]?.text });
     await this.#sections.follow(file);
     await documents.setFiles({
       global,

@@ -1,5 +1,6 @@
 // Finds the file from which the rules, `global` or the limits have come, so that a message can name it. A document only says that it came
 // from a file. If this node's file has the section, a change there takes effect. Otherwise the node asks the other members for theirs.
+// It also asks if its file has other limits than those in force: a mistake in them is then in the file of another member.
 import { secondMs } from '../../base/index.ts';
 import { type DocumentSet, globalName, limitsName } from '../../documents/index.ts';
 import { type FileLines, hasEntry, limitsSection, type SettingSource } from '../../model/index.ts';
@@ -67,7 +68,8 @@ export class SettingSources {
   of(name: string): SettingSource {
     const { isFromFile, text } = this.#documents.get(name) ?? {};
     if (!isFromFile || !text) return 'command';
-    return [this.#own, ...this.#others].find((file) => file && entryFor(name, file)) ?? 'unknown-file';
+    const files = [this.#own, ...this.#others].filter((file) => file && entryFor(name, file));
+    return files.find((file) => file?.limitsText === text) ?? files[0] ?? 'unknown-file';
   }
 
   #changed(): void {
@@ -80,9 +82,15 @@ export class SettingSources {
     return this.#documents.present.map(({ name }) => this.of(name));
   }
 
+  get #needsOthers(): boolean {
+    const limits = this.#documents.get(limitsName);
+    if (limits?.isFromFile && limits.text && limits.text !== this.#own?.limitsText) return true;
+    return this.#sources.some((source) => source !== 'command' && source !== this.#own);
+  }
+
   async #ask(): Promise<void> {
     this.#timer?.cancel();
-    if (!this.#members || this.#sources.every((source) => source === 'command' || source === this.#own)) return;
+    if (!this.#members || !this.#needsOthers) return;
     const others = await this.#members.gatherFiles();
     if (!this.#members) return;
     if (JSON.stringify(others) !== JSON.stringify(this.#others)) {

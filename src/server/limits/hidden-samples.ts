@@ -47,7 +47,9 @@ export function hidingProblems({ retention, oldestMs, limitsSource, keepsMs, clu
   if (shortest) {
     const at = shortest.tenant === null ? ['retention', `${keepsMs.indexOf(shortest.keepMs)}`] : ['tenants'];
     const where = whereLimitsChange(limitsSource, at);
-    const everywhere = cluster ? ' Do so on every member: the file that has changed last counts for all.' : '';
+    const everywhere = cluster
+      ? ' Do so on every member that has this mistake: the file that has changed last counts for all.'
+      : '';
     problems.push({
       level: 'warning',
       what:

@@ -108,18 +108,22 @@ export class RetentionService {
     return shorter.map((entry) => ({ ...shownKeep(entry), hiddenBeforeMs: hiddenBeforeMsOf(entry, presentMs) }));
   }
 
+  /** Of stored samples that a shortened retention hides. */
+  hidings(storage: StorageStatusPage, headMinMs: number | undefined): Problem[] {
+    const { member, sources, limits } = this.#options;
+    return hidingProblems({
+      retention: storage.retention,
+      oldestMs: storage.windows.reduce((ms, { minTimeMs }) => Math.min(ms, minTimeMs), headMinMs ?? Infinity),
+      limitsSource: sources.of(limitsName),
+      keepsMs: limits.current?.retention.map(({ keepMs }) => keepMs) ?? [],
+      cluster: member && { retentionSetBy: member()?.retentionSetBy ?? '' },
+    });
+  }
+
   /** They name no selector and no tenant, so anybody may see them. The arguments are undefined if storage does not respond. */
   problems(storage: StorageStatusPage | undefined, headMinMs: number | undefined): Problem[] {
     const { member, sources, limits, timeMs, isTimeGiven } = this.#options;
-    const problems = storage
-      ? hidingProblems({
-          retention: storage.retention,
-          oldestMs: storage.windows.reduce((ms, { minTimeMs }) => Math.min(ms, minTimeMs), headMinMs ?? Infinity),
-          limitsSource: sources.of(limitsName),
-          keepsMs: limits.current?.retention.map(({ keepMs }) => keepMs) ?? [],
-          cluster: member && { retentionSetBy: member()?.retentionSetBy ?? '' },
-        })
-      : [];
+    const problems = storage ? this.hidings(storage, headMinMs) : [];
     const clusterMs = member?.()?.retentionMs ?? 0;
     if (isTimeGiven && timeMs < clusterMs) {
       problems.push({

@@ -25,7 +25,7 @@ import type { SeriesService } from '../limits/series-service.ts';
 import type { MemoryPlan } from '../memory-plan.ts';
 import { bucketFamilies } from '../metrics/bucket-metrics.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
-import type { MetricFamily } from '../metrics/registry.ts';
+import { type MetricFamily, single } from '../metrics/registry.ts';
 import { threadFamilies } from '../metrics/thread-metrics.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { RetentionService } from '../limits/retention-service.ts';
@@ -126,10 +126,18 @@ export class NodeReporter {
       ...threadFamilies(threads),
       ...ofSeries,
       ...ofBucket,
+      ...(compactor && ingester ? [this.#shortenedRetention(compactor, ingester)] : []),
       ...this.#sources.configuration.metrics(),
       ...ofRules,
       ...ofScraping,
     ];
+  }
+
+  #shortenedRetention(compactor: CompactorReport, ingester: IngesterStatus): MetricFamily {
+    const hidings = this.#sources.retention.hidings(this.#storagePage(compactor, ingester, 'all'), ingester.headMinMs);
+    const isShortened = hidings.length > 0 || compactor.sizeExcess?.restEndMs !== undefined;
+    const help = '1 while stored samples wait for deletion because the time or size of retention was lowered.';
+    return single('timbala_retention_shortened', 'gauge', help, Number(isShortened));
   }
 
   #ingesterStatus(): Promise<IngesterStatus> {
@@ -151,9 +159,13 @@ export class NodeReporter {
 
   /** It lists only the deletes and the entries of retention of these tenants. */
   async storageStatus(tenants: Tenants = 'all'): Promise<StorageStatusPage> {
-    const { config, clock, compactorReports, condition } = this.#sources;
+    const [compactor, ingester] = await Promise.all([this.#sources.compactorReports.latest(), this.#ingesterStatus()]);
+    return this.#storagePage(compactor, ingester, tenants);
+  }
+
+  #storagePage(compactor: CompactorReport, ingester: IngesterStatus, tenants: Tenants): StorageStatusPage {
+    const { config, clock, condition } = this.#sources;
     const { httpAdvertise, retention, cluster } = config;
-    const [compactor, ingester] = await Promise.all([compactorReports.latest(), this.#ingesterStatus()]);
     const { member, backups, bucket } = condition();
     const timeMs = cluster ? member?.retentionMs : retention.timeMs;
     return storageStatusPage({
