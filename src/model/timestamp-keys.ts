@@ -8,6 +8,8 @@ interface KnownColumn {
 }
 
 const columnSamplesMax = 1 << 20;
+/** Longer columns are compared as bytes, which is worth making two views. */
+const loopedCountMax = 200;
 
 export class TimestampKeys {
   /** By a number made from length, first and last timestamp. Columns with the same number are compared completely. */
@@ -38,7 +40,12 @@ export class TimestampKeys {
   }
 }
 
+const bytesOf = ({ buffer, byteOffset, byteLength }: Float64Array): Uint8Array =>
+  new Uint8Array(buffer, byteOffset, byteLength);
+
 function equalColumn(known: Float64Array, timestampsMs: Float64Array, first: number): boolean {
+  if (known.length > loopedCountMax)
+    return Buffer.compare(bytesOf(known), bytesOf(timestampsMs.subarray(first, first + known.length))) === 0;
   // Compares from the end: if scrapes are jittered, the last timestamps differ, too.
   for (let i = known.length - 1; i >= 0; i--) if (known[i] !== timestampsMs[first + i]) return false;
   return true;

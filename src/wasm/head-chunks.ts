@@ -16,6 +16,8 @@ const pieceSamplesMax = 65_536;
 /** With so few chunks, each run has about one, and any division would still read all of them. */
 const pieceChunksMin = 8;
 const loopedCountMax = 32;
+/** Out of shared memory, `set` copies word by word. A Buffer is four times as fast, but needs two views. */
+const setCountMax = 200;
 
 interface Image {
   readonly bytes: number;
@@ -153,6 +155,12 @@ export class ChunkReader {
 
   #copyColumn(address: number, count: number, into: Float64Array, at: number): void {
     const floats = this.#floats;
+    if (count > setCountMax) {
+      Buffer.from(floats.buffer, address, 8 * count).copy(
+        new Uint8Array(into.buffer, into.byteOffset + 8 * at, 8 * count),
+      );
+      return;
+    }
     const first = address / 8;
     let i = 0;
     // For few samples, a view costs more than a loop. But the loop stops at a NaN, whose bits a number may not keep.
