@@ -140,3 +140,16 @@ test('beside a member of an earlier release, repair sends everything', async () 
   assert.deepEqual(await fill.end(), []);
   assert.deepEqual([pieceSamplesCount(fill.node()), repairedCount(fill.node())], [0, 40]);
 });
+
+test('a replacement reports its filling from the moment that it is active, until pieces or repair have brought all', async () => {
+  for (const damagesPieces of [false, true]) {
+    const fill = await stageOfFill(1, undefined);
+    const { world, machines } = fill.stage.cluster;
+    for (const { disk } of machines.values()) disk.damagesPieces = damagesPieces;
+    fill.wipe();
+    await world.runSettledUntil(() => fill.node()?.state.self?.state === 'active', minuteMs);
+    assert.ok(fill.node()?.status().fill);
+    assert.ok(await world.runSettledUntil(() => !fill.node()?.status().fill, 30 * minuteMs));
+    assert.deepEqual(await fill.end(), []);
+  }
+});

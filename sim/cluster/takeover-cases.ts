@@ -69,7 +69,7 @@ export const deletedWhileTakenOver: Case = async (seed, plant) => {
   const { world, random } = takeover.stage.cluster;
   takeover.move();
   takeover.wipe().pieceMsMax = 20 * secondMs;
-  await world.runSettledUntil(() => takeover.node()?.status().fill !== undefined, minuteMs);
+  await world.runSettledUntil(() => Boolean(takeover.node()?.status().fill?.windowsCount), minuteMs);
   await takeover.stage.pass(random.below(5 * secondMs));
   await takeover.correct();
   return takeover.end();

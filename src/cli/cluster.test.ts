@@ -39,7 +39,7 @@ test('the status lists members, work in progress, and lost stores', () => {
   assert.deepEqual(text.split('\n'), [
     'node      a:7946: active',
     'cluster   c1',
-    'retention 730 days',
+    'retention 730 days, unless "keep" in the limits is shorter',
     'holds     samples in 40 partitions; owns 100, which may be empty',
     'repair    backlog 3; 7 with recent writes, which are compared later',
     '',

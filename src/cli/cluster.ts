@@ -141,7 +141,9 @@ export function statusText(page: ClusterStatusPage): string {
   ];
   if (clusterId !== undefined) lines.push(`cluster   ${clusterId}`);
   if (retentionMs !== undefined) {
-    lines.push(`retention ${retentionMs === 0 ? 'for ever' : retentionText(retentionMs)}`);
+    lines.push(
+      `retention ${retentionMs === 0 ? 'for ever' : retentionText(retentionMs)}, unless "keep" in the limits is shorter`,
+    );
   }
   if (marks && partitions) {
     lines.push(

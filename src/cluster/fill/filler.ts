@@ -14,7 +14,7 @@ import type { Topology } from '../topology.ts';
 import type { FilledPartitions } from './filled.ts';
 import { Mender } from './mender.ts';
 import { type Sender, withWindows } from './plan.ts';
-import type { FillProgress, FillStatus } from './progress.ts';
+import { FillProgress, type FillStatus } from './progress.ts';
 import { type FillContext, fillingQuestion, offerQuestion } from './questions.ts';
 import { Round, type RoundHost } from './round.ts';
 import { PieceSender } from './sender.ts';
@@ -117,10 +117,14 @@ export class Filler {
     return told !== undefined && told.partitions.has(partition) && clock.monotonicMs() < told.untilMs;
   }
 
-  /** Undefined unless there are windows to fill. */
+  /** Undefined unless there are windows to fill. The replacement of a lost store assumes that there are, until it has asked. */
   status(): FillStatus | undefined {
+    const { self, topology, clock } = this.#context.state;
     const status = this.#progress?.status(this.#stall?.reason);
-    return status && (status.windowsCount > 0 || status.trouble !== undefined) ? status : undefined;
+    if (status && (status.windowsCount > 0 || status.trouble !== undefined)) return status;
+    if (!self?.lostStores.length) return undefined;
+    const lacking = this.#seen?.topology === topology ? this.#lacking : this.#filled.lacking();
+    return lacking.length > 0 ? new FillProgress(clock, []).status(undefined) : undefined;
   }
 
   get #allReadPieces(): boolean {

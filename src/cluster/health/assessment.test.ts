@@ -171,6 +171,21 @@ test('while pieces fill a node, they and not the marks give the progress and the
   assert.match(tolerance.text, /c is being rebuilt, about 2 h left/);
 });
 
+test('three nodes give no all-clear while one is filled, even if its lost store is healed', () => {
+  const filling = { c: { report: { ...atRest, fill } } };
+  const { health, tolerance } = look(3, filling, { ...lostStoreOfC, waitsFor: [], isHealed: true });
+  assert.deepEqual(health, {
+    level: 'warning',
+    text: 'Writes and queries continue, but some samples have no third copy yet.',
+  });
+  assert.deepEqual(tolerance, {
+    level: 'limited',
+    text: 'Stop no node yet: the copies on c are not complete, about 2 h left.',
+  });
+  // The former owners keep their copies until a fourth node has confirmed them.
+  assert.equal(look(4, filling).tolerance.level, 'full');
+});
+
 test('a filling that fails is a warning with its reason', () => {
   const report = { ...atRest, fill: { ...fill, leftMs: undefined, trouble: 'DISK_FULL: no room' } };
   const [event] = look(4, { d: { report } }).events;

@@ -28,7 +28,7 @@ export interface MemberHealth extends MemberStatus {
 }
 
 export interface Tolerance {
-  /** `full`: any one node may fail. `limited`: not every node may fail, or writes would have to wait, as `text` says. */
+  /** `full`: any one node may fail. `limited`: not every node may fail, writes would wait, or one copy would be left, as `text` says. */
   readonly level: 'full' | 'limited' | 'none';
   readonly text: string;
 }
@@ -99,6 +99,11 @@ class Situation {
   readonly #full: readonly NodeName[];
   /** Members with samples that no other member has yet. */
   readonly #sole: readonly NodeName[];
+  /**
+   * Members that are being filled, if no further one can have their copies meanwhile. A lost store does not tell this: among three
+   * nodes it may be healed before its replacement is active, because the other two have all samples.
+   */
+  readonly #unfilled: readonly NodeName[];
   /** Members that respond, but that gossip can't hear. */
   readonly #withOtherKey: readonly MemberHealth[];
 
@@ -111,6 +116,7 @@ class Situation {
       presence === 'here' && report?.vitals?.isDiskFull ? name : [],
     );
     this.#sole = this.#members.length < 2 ? [] : this.#members.flatMap((each) => (each.mayHoldAlone ? each.name : []));
+    this.#unfilled = this.#members.length === replicasCount ? this.#members.filter(fillOf).map(({ name }) => name) : [];
     this.#withOtherKey = this.#members.filter(
       ({ presence, obstacle }) => presence === 'here' && obstacle?.kind === 'key',
     );
@@ -138,7 +144,7 @@ class Situation {
     const causes = [
       this.#missing.length > 0 ? missing : [],
       this.#full.length > 0 ? `${this.#full.length > 1 ? `${this.#full.length} disks are` : 'a disk is'} full` : [],
-      this.#lostStores.length > 0 ? lost : [],
+      this.#lostStores.length > 0 ? lost : this.#unfilled.length > 0 ? 'some samples have no third copy yet' : [],
     ].flat();
     const cause = causes.join(', and ');
     if (this.#isRefusing) {
@@ -195,6 +201,13 @@ class Situation {
       return {
         level: 'limited',
         text: `Any one node may fail without loss, but ${writes}: ${reason}.`,
+      };
+    }
+    if (this.#unfilled.length > 0) {
+      const left = leftText(this.#progressOf(this.#unfilled).leftMs);
+      return {
+        level: 'limited',
+        text: `Stop no node yet: the copies on ${listed(this.#unfilled)} are not complete${left}.`,
       };
     }
     return { level: 'full', text: `Any one node may fail.${this.#zonesText()}` };
@@ -400,7 +413,8 @@ export function fillLines(members: readonly MemberHealth[]): string[] {
     const fill = fillOf(member);
     if (!fill) return [];
     const { progress = 0, leftMs } = progressOfFills([fill]);
-    const done = `${fill.windowsDoneCount} of ${fill.windowsCount} windows, ${Math.floor(100 * progress)} %`;
+    const windows = fill.windowsCount > 0 ? `${fill.windowsDoneCount} of ${fill.windowsCount} windows, ` : '';
+    const done = `${windows}${Math.floor(100 * progress)} %`;
     const trouble = fill.trouble === undefined ? '' : `; the last attempt has failed: ${fill.trouble}`;
     return `${member.name} gets its copies of older samples: ${done}${leftText(leftMs)}${trouble}`;
   });

@@ -27,7 +27,7 @@ export function hidingProblems({ retention, oldestMs, limitsSource, keepsMs, clu
   const problems: Problem[] = [];
   const { timeMs, horizonMs, removedBeforeMs, entries } = retention;
   if (timeMs !== null && horizonMs !== null && isUnusual(horizonMs, removedBeforeMs)) {
-    const nodes = cluster ? 'every member that has this time' : 'the node';
+    const nodes = cluster ? 'every member that has this mistake' : 'the node';
     const setter = cluster?.retentionSetBy ? `, as ${cluster.retentionSetBy} has set it,` : '';
     problems.push({
       level: 'warning',
@@ -35,7 +35,7 @@ export function hidingProblems({ retention, oldestMs, limitsSource, keepsMs, clu
         `The retention of ${retentionText(timeMs)}${setter} hides the stored samples before ${dayText(horizonMs)}. ` +
         'They are deleted after a day.',
       remedy:
-        `To keep them, restart ${nodes} with a longer time in --retention before then, ` +
+        `To keep them, restart ${nodes} with a longer --retention before then (the default is 10y), ` +
         `or correct a wrong clock. ${cluster ? 'Removing the option is not enough. ' : ''}${ifMeant}`,
     });
   }
