@@ -25,6 +25,8 @@ export class Machine {
   clockOffsetMs = 0;
   /** It loses power when so many beginnings and ends of its requests for objects have passed. */
   bucketTurnsLeft = Infinity;
+  /** A member ends on purpose when it sets a damaged part aside. With a failing disk, that breaks no promise. */
+  hasFailingDisk = false;
   readonly #around: Surroundings;
   /** Each start has its own. What belongs to an earlier one never runs again. */
   #process: { node?: StartedNode } | undefined;
@@ -42,6 +44,7 @@ export class Machine {
 
   wipe(): void {
     this.disk = new SimDisk();
+    this.hasFailingDisk = false;
     this.disk.identityText = `disk ${this.#around.world.random.uint32()}`;
   }
 
@@ -111,7 +114,9 @@ export class Machine {
       throw error;
     }
     process.node.failed.catch((error: unknown) => {
-      if (isAlive()) around.ending = `${host} has ended: ${errorMessage(error)}`;
+      if (!isAlive()) return;
+      if (this.hasFailingDisk && errorMessage(error).includes('STORE_DAMAGED')) this.kill();
+      else around.ending = `${host} has ended: ${errorMessage(error)}`;
     });
   }
 

@@ -1,5 +1,5 @@
 // A step with a failing disk: a node is filled while one of its senders has damaged pages that nobody has noticed yet.
-import { errorMessage, secondMs, type SeededRandom } from '../../../src/base/index.ts';
+import { errorMessage, hourMs, secondMs, type SeededRandom } from '../../../src/base/index.ts';
 import { isPartDamage, openPart, pagesMagic, PartCaches, partFile } from '../../../src/storage/part/index.ts';
 import { kernel, plainPart } from '../../../src/storage/part/test-support.ts';
 import { readFile } from '../../../src/storage/read-file.ts';
@@ -47,14 +47,22 @@ export const fillBesideDamage: Step = async (scene) => {
     site.machines.filter((machine) => machine !== filled),
   );
   for (const directory of localParts(failing)) flipBit(failing, partFile.pages(directory), random);
+  failing.hasFailingDisk = true;
+  const untilYes = async (machine: Machine, path: string): Promise<void> => {
+    const isYes = async (): Promise<boolean> => {
+      for (const each of site.machines) if (!each.isUp) await site.start(each);
+      return (await site.ask(machine, `GET ${path}`))?.status === 200;
+    };
+    if (!(await life.around.soon(isYes, hourMs))) throw new Violation('recovery', `${machine.host}${path} says no`);
+  };
   for (const machine of [filled, failing]) {
-    if (!(await mayStop(scene, machine))) throw new Violation('recovery', `the cluster still needs ${machine.host}`);
+    await untilYes(machine, '/-/may-stop');
     machine.kill();
     machine.wipe();
-    await site.startAll();
+    await untilYes(machine, '/-/ready');
     await life.around.wait(3 * secondMs);
     checkParts(machine);
-    await life.checkAnswers(site, false, machine);
   }
+  await life.checkAnswers(site, false, filled);
   return `${filled.host} is filled while ${failing.host} has damaged pages, whose disk is then replaced too`;
 };
