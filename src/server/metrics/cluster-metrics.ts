@@ -179,7 +179,7 @@ export function clusterFamilies(collected: ClusterCollected): MetricFamily[] {
     ]),
     family(
       'timbala_cluster_tolerance',
-      'As far as this node knows, 2: any one node may fail. 1: not every one, or writes would wait. 0: none may.',
+      'As far as this node knows, 2: any one node may fail. 1: not all, writes would wait, or copies are missing. 0: none may.',
       tolerance ? [single([], toleranceValues[tolerance.level])] : [],
     ),
     ...(status ? statusFamilies(status) : []),
