@@ -280,6 +280,21 @@ test('the cache counts what is unpacked from a leaf, and not what could be', () 
   assert.ok(caches.sizeBytes > forOne + 200 * series.length, `${caches.sizeBytes} bytes with all labels`);
 });
 
+test('short timelines are cached only if many series share each', () => {
+  const cachedBytes = (timelinesCount: number): number => {
+    const series = Array.from({ length: 1000 }, (_, n) => ({
+      labels: Labels.of({ __name__: 'm', pod: `pod-${1000 + n}` }),
+      samples: [[startMs + (n % timelinesCount), 0n]] as const,
+    }));
+    const caches = new PartCaches();
+    const part = partOf(series, twoHours, caches);
+    for (const [position, { samples }] of series.entries()) assert.deepEqual(readPlain(part, position), samples);
+    return caches.samples.sizeBytes;
+  };
+  const [shared, own] = [cachedBytes(100), cachedBytes(1000)];
+  assert.ok(own + 100 * 500 < shared, `${own} bytes for 1,000 timelines, ${shared} for 100`);
+});
+
 test('stored digests match the samples, and those of single partitions can be found', () => {
   const series = someSeries(twoHours, 50, 60 * secondMs);
   const disk = new SimDisk();

@@ -138,7 +138,7 @@ export class Part implements Holder, Disposable {
     this.#timelines = new TimelineReader(
       timelines,
       tree(pages, 'columns', decodeColumnsLeaf),
-      footer.trees.timelines.entriesCount,
+      { timelines: footer.trees.timelines.entriesCount, series: meta.seriesCount },
       () => (meta.columnsBySlot ? undefined : (borrowed ??= findBorrowedColumns(timelines, footer))),
       kernel,
       pages.caches,

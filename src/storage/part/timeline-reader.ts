@@ -78,17 +78,26 @@ export class TimelineReader {
   readonly #columnsSerial: number;
   readonly #viewsSerial: number;
   readonly #singlesSerial: number;
+  /**
+   * If few series share a timeline, a short one is made again for each query. Those of years of pods would pass through the cache unused,
+   * and to collect them from there costs more than to make them.
+   */
+  readonly #keepsShortSingles: boolean;
+  /** Neighbouring series often have the same timeline. */
+  #lastId = -1;
+  #lastSingle: TimelinePages | undefined;
 
   /** `borrowed`: see borrowed-columns.ts. */
   constructor(
     timelines: BlockTree<TimelinesLeaf>,
     columns: BlockTree<ColumnsLeaf>,
-    timelinesCount: number,
+    counts: { readonly timelines: number; readonly series: number },
     borrowed: () => ReadonlyMap<number, number> | undefined,
     kernel: PagesKernel,
     caches: PartCaches,
   ) {
-    this.#timelinesCount = timelinesCount;
+    this.#timelinesCount = counts.timelines;
+    this.#keepsShortSingles = counts.series > shortDecodingsMax * counts.timelines;
     this.#borrowed = borrowed;
     this.#timelines = timelines;
     this.#columns = columns;
@@ -105,6 +114,7 @@ export class TimelineReader {
   }
 
   pagesOf(timelineId: number): TimelinePages {
+    if (timelineId === this.#lastId && this.#lastSingle) return this.#lastSingle;
     const leaf = this.#timelines.leafAt(timelineId);
     return leaf.kept(timelineId) ?? this.#singlesOf(leaf)?.byId.get(timelineId) ?? leaf.take(timelineId);
   }
@@ -135,7 +145,10 @@ export class TimelineReader {
     const view = this.#makeView(timeline, startMs, endMs);
     if (key !== undefined) this.#caches.samples.set(key, view);
     else {
-      if (!timeline.view) this.#keepSingle(timelineId, timeline);
+      const isWorthKeeping = this.#keepsShortSingles || (view.pieces[0]?.samplesCount ?? 0) > shortColumnMax;
+      if (!timeline.view && isWorthKeeping) this.#keepSingle(timelineId, timeline);
+      this.#lastId = timelineId;
+      this.#lastSingle = timeline;
       timeline.view = view;
     }
     return view;
