@@ -80,7 +80,8 @@ export class SeriesIndex implements Holder {
       const [name, value] = this.#pair(leaf.pairs[i] as number);
       strings.push(name, value);
     }
-    const labels = new Labels(strings);
+    // An array that has grown has room for up to twice as much, which a copy has not.
+    const labels = new Labels(strings.slice());
     leaf.labels.add(row, labels);
     return labels;
   }

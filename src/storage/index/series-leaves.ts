@@ -2,7 +2,7 @@
 // it can cause a large allocation.
 import { ByteReader, TimbalaError } from '../../base/index.ts';
 import type { Labels } from '../../model/index.ts';
-import { longTextBytes } from '../label-memory.ts';
+import { labelsBytesUsual, longTextBytes } from '../label-memory.ts';
 import type { Grow, Leaf } from './block-tree.ts';
 import { type StringTable, StringTableBuilder } from './string-table.ts';
 
@@ -61,7 +61,7 @@ class KeptLabels {
     if (textBytes > this.#textBytesLeft) return;
     this.#textBytesLeft -= textBytes;
     this.#rows[row] = labels;
-    this.#grow(160 + 4 * labels.pairs.length + textBytes);
+    this.#grow(labelsBytesUsual + textBytes);
   }
 }
 

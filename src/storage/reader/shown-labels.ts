@@ -11,15 +11,16 @@ export class ShownLabels {
   readonly #part: Part;
   readonly #range: TimeInterval;
   /** Positions of the series whose samples in the range are all deleted. */
-  readonly #gone: ReadonlySet<number>;
+  readonly #gone: ReadonlySet<number> = new Set();
   /** Selectors that cover those series. */
-  readonly #deleted: readonly Matchers[];
+  readonly #deleted: readonly Matchers[] = [];
 
   constructor(part: Part, entry: PartEntry, deletions: Deletions, range: TimeInterval) {
     this.#part = part;
     this.#range = range;
     const [startMs, endMs] = [Math.max(range.startMs, entry.minTimeMs), Math.min(range.endMs, entry.maxTimeMs)];
     const pending = deletions.pending(entry).filter((each) => each.startMs <= endMs && each.endMs >= startMs);
+    if (pending.length === 0) return;
     // Most deletes cover all of the time, and then no series needs to be looked at.
     const whole = pending.filter((each) => each.startMs <= startMs && each.endMs >= endMs);
     const partial = pending.filter((each) => !whole.includes(each));
