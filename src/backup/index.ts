@@ -2,7 +2,7 @@ export * from './contracts.ts';
 export { fromJson, toJson } from './json.ts';
 export { chooseBackup, openBackup } from './choice.ts';
 export { heldProblem, readHeld, releaseBackup } from './held-backups.ts';
-export { readHistory } from './history.ts';
+export { fullerBackup, readHistory } from './history.ts';
 export { type BackupList, daysOf, piecesOf, readList } from './list.ts';
 export { type KeepRule, pruneBackups, usualKeepRule } from './prune.ts';
 export { runBackup } from './run.ts';

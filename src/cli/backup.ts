@@ -3,6 +3,7 @@ import {
   type BackupList,
   chooseBackup,
   daysOf,
+  fullerBackup,
   heldProblem,
   piecesOf,
   pruneBackups,
@@ -77,8 +78,9 @@ export async function list({ place }: Action<'list'>, { openObjects, print }: Ba
     const days = [each?.spans.at(-1), each?.spans[0]].map((span) => span && spanName(span).slice(0, 10));
     const contents = each ? `  ${contentsText(each)}${days[0] ? `, ${days.join(' to ')}` : ''}` : '';
     const carried = each?.spans.some((span) => span.carried) ? ', some carried over' : '';
+    const shortened = each && fullerBackup(each, lists.slice(i + 1)) ? ', under a shortened retention' : '';
     const hold = held.some((other) => other.name === name) ? ', held' : '';
-    print(`${name}  ${state.padEnd(10)}  cluster ${origin.slice(0, 8)}${contents}${carried}${hold}\n`);
+    print(`${name}  ${state.padEnd(10)}  cluster ${origin.slice(0, 8)}${contents}${carried}${shortened}${hold}\n`);
   }
   for (const { name } of unreadable) print(`${name}  unreadable\n`);
   if (unreadable.length > 0)

@@ -36,6 +36,11 @@ async function pass(site: BucketSite, hoursCount: number): Promise<void> {
 const hasOldest = async (site: BucketSite): Promise<boolean> =>
   (await site.site.read(site.node(0)))[0]?.samples.some(({ timeMs }) => timeMs < windowsMs[1]) ?? false;
 
+async function shortenedGauge(site: BucketSite): Promise<string | undefined> {
+  const answer = await site.site.ask(site.node(0), 'GET /metrics');
+  return /^timbala_retention_shortened (\d)/m.exec(String(answer?.body))?.[1];
+}
+
 function makeSpaceShort({ site: { machines } }: BucketSite): void {
   for (const { disk } of machines) {
     disk.capacityBytes = 2 ** 30;
@@ -51,8 +56,10 @@ for (const nodesCount of [1, 3]) {
     assert.ok(Math.abs((restEndMs ?? 0) - site.around.nowMs - dayMs) < minuteMs);
     assert.match(await site.problems(), /will delete the samples before .* at 20/);
     await pass(site, 20);
+    assert.equal(await shortenedGauge(site), '1');
     await restartWith(site, undefined);
     await site.assertWell();
+    assert.equal(await shortenedGauge(site), '0');
 
     await restartWith(site, sizeBytes);
     await pass(site, 12);
@@ -60,7 +67,7 @@ for (const nodesCount of [1, 3]) {
     await pass(site, 8);
     assert.equal(await site.warnersCount(), 0);
     await pass(site, 8);
-    assert.deepEqual([await hasOldest(site), await site.problems()], [false, '']);
+    assert.deepEqual([await hasOldest(site), await site.problems(), await shortenedGauge(site)], [false, '', '0']);
   });
 }
 

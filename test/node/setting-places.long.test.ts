@@ -272,4 +272,9 @@ test('answers name the variable too, and backups tell what a shortened retention
   has(await restore(after), `restore with --backup=${wholeName}`);
   await backUp(after);
   assert.doesNotMatch(await restore(after), /lacks/);
+  const listed = (await timbala(['backup', 'list', `--from=${directory}/backups`])).trim().split('\n');
+  assert.deepEqual(
+    listed.map((line) => line.includes('shortened retention')),
+    [false, true, true, false],
+  );
 });
