@@ -80,7 +80,7 @@ export class SeriesIndex implements Holder {
       const [name, value] = this.#pair(leaf.pairs[i] as number);
       strings.push(name, value);
     }
-    // An array that has grown has room for up to twice as much, which a copy has not.
+    // The labels are cached, so a copy drops the spare room that `push` has left.
     const labels = new Labels(strings.slice());
     leaf.labels.add(row, labels);
     return labels;

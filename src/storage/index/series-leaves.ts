@@ -12,6 +12,7 @@ const keptTextBytesPerRow = 128;
 const leafPairsMax = 4 * 1024 * 1024;
 /** Memory of a leaf's arrays without their contents. */
 const objectsBytes = 1536;
+const pointerBytes = 8;
 
 export interface NamesLeaf extends Leaf {
   readonly names: StringTable;
@@ -61,7 +62,7 @@ class KeptLabels {
     if (textBytes > this.#textBytesLeft) return;
     this.#textBytesLeft -= textBytes;
     this.#rows[row] = labels;
-    this.#grow(labelsBytesUsual + textBytes);
+    this.#grow(Math.max(labelsBytesUsual, pointerBytes * labels.pairs.length) + textBytes);
   }
 }
 

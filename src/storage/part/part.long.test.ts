@@ -280,6 +280,18 @@ test('the cache counts what is unpacked from a leaf, and not what could be', () 
   assert.ok(caches.sizeBytes > forOne + 200 * series.length, `${caches.sizeBytes} bytes with all labels`);
 });
 
+test('the cache counts more for series with very many labels', () => {
+  const many = Object.fromEntries(Array.from({ length: 200 }, (_, n) => [`l${n}`, 'v']));
+  const series = Array.from({ length: 100 }, (_, n) => ({
+    labels: Labels.of({ __name__: 'm', ...many, pod: `pod-${1000 + n}` }),
+    samples: [[startMs, 0n]] as const,
+  }));
+  const caches = new PartCaches();
+  const part = partOf(series, twoHours, caches);
+  for (const position of series.keys()) part.labels(position);
+  assert.ok(caches.sizeBytes > 16 * 200 * series.length, `${caches.sizeBytes} bytes`);
+});
+
 test('short timelines are cached only if many series share each', () => {
   const cachedBytes = (timelinesCount: number): number => {
     const series = Array.from({ length: 1000 }, (_, n) => ({
