@@ -10,7 +10,8 @@ import { NodeHashes } from '../node/index.ts';
 import type { DnsAddress } from '../ports/index.ts';
 import { TestLog } from '../server/test-node.ts';
 import { loadTestModule } from '../wasm/test-modules.ts';
-import { unwrapSnappy } from '../wire/index.ts';
+import { type MetricMetadata, unwrapSnappy } from '../wire/index.ts';
+import { answerQuestion } from './answers.ts';
 import { Scraper } from './scraper.ts';
 
 class Bench {
@@ -129,6 +130,20 @@ test('a changed interval writes no marker, and target_limit fails all targets', 
   await bench.run(minuteMs, { ...fixed('a', 'b'), target_limit: 1 });
   assert.equal(bench.up().at(-1)?.value, 0);
   assert.match(bench.problems, /2 targets are over the target_limit of 1/);
+});
+
+test('a target that is down keeps the metadata of its last answer', async () => {
+  const bench = new Bench();
+  const helps = async (answer: string): Promise<string[]> => {
+    bench.answerOf = () => answer;
+    await bench.run(minuteMs, fixed('a'));
+    const { rows } = await answerQuestion(bench.scraper, { kind: 'metadata', tenants: 'all', isOperator: true });
+    return rows.map(([, , json]) => (JSON.parse(json) as MetricMetadata).help);
+  };
+  assert.deepEqual(await helps('# HELP m first\nm 1\n'), ['first']);
+  assert.deepEqual(await helps('<html>\n'), ['first']);
+  assert.equal(bench.up().at(-1)?.value, 0);
+  assert.deepEqual(await helps('# HELP m second\nm 1\n'), ['second']);
 });
 
 test('scrapes wait for storage, and above their bound the oldest are dropped and counted', async () => {

@@ -156,7 +156,10 @@ export class TargetRun {
     const { team, outbox, stored, counts } = this.#context;
     if (!this.#knowsSlotBefore(slotMs, outcome.seriesHash))
       void stored.markersFor(target, slotMs, layout).then((markers) => outbox.send(target.tenant, markers));
-    const last = { ...outcome, slotMs, durationMs, behindMs: slotMs - dateMs, refused: this.last?.refused };
+    // As in Prometheus, a target that is down keeps the metadata of its last answer.
+    const descriptionKey = outcome.descriptionKey || (this.last?.descriptionKey ?? '');
+    const behindMs = slotMs - dateMs;
+    const last = { ...outcome, descriptionKey, slotMs, durationMs, behindMs, refused: this.last?.refused };
     this.layout = layout;
     this.last = last;
     counts[outcome.failure ? 'down' : 'up']++;

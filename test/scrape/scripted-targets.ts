@@ -70,19 +70,21 @@ function linesOf(
   return lines;
 }
 
+/** Of targets whose last answer is accepted, by their job. Prometheus also takes metadata from an answer that fails. */
 async function compareMetadata(
   { ours, theirs }: Record<Side, string>,
-  scripts: readonly TargetScript[],
+  scripts: ReadonlyMap<string, TargetScript>,
 ): Promise<number> {
   const listOf = (url: string) => dataAt<(MetricMetadata & { target: { job: string } })[]>(url, 'targets/metadata');
-  const [own, expected] = [await listOf(ours), await listOf(theirs)];
+  const own = (await listOf(ours)).filter(({ target }) => scripts.has(target.job));
+  const expected = await listOf(theirs);
   const stored = await dataAt<Record<string, Omit<MetricMetadata, 'metric'>[]>>(ours, 'metadata');
   // Prometheus also remembers those of earlier answers.
   const byName = new Map(expected.map((each) => [JSON.stringify([each.target, each.metric]), each]));
   for (const each of own) {
     assert.deepEqual(each, byName.get(JSON.stringify([each.target, each.metric])));
     // A damaged answer may have given another type. Storage then keeps that for two hours, as if two senders disagreed.
-    const mayDiffer = scripts[Number(each.target.job.slice(1))]?.answers.some(({ isDamaged }) => isDamaged);
+    const mayDiffer = scripts.get(each.target.job)?.answers.some(({ isDamaged }) => isDamaged);
     assert.ok(
       stored[each.metric]?.some(({ type }) => mayDiffer || type === each.type),
       `no metadata of ${each.metric} is stored`,
@@ -127,6 +129,7 @@ export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]
   const points = { ours: await read('ours'), theirs: await read('theirs') };
   const counts = { answers: 0, failed: 0, samples: 0, markers: 0, histograms: 0, exemplars: 0 };
   const differences: string[] = [];
+  const endingUp = new Map<string, TargetScript>();
   for (const [index, script] of scripts.entries()) {
     assert.equal(asked[index]?.headers.size, 1, [...(asked[index]?.headers ?? [])].join('\n'));
     const [ours, theirs] = (['ours', 'theirs'] as const).map((side) =>
@@ -134,6 +137,8 @@ export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]
     );
     if (!ours || !theirs) continue;
     compared?.add(script);
+    const lastUp = new RegExp(`^scrape ${script.answers.length - 1}: up\\{.* 1 `);
+    if (ours.some((line) => lastUp.test(line))) endingUp.set(`t${index}`, script);
     const only = (a: string[], b: string[]): string[] => [...new Set(a).difference(new Set(b))].slice(0, 3);
     const odd = [
       ...only(ours, theirs).map((line) => `ours   ${line}`),
@@ -165,5 +170,5 @@ export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]
     0,
     `${differences.length} targets differ:\n${differences.slice(0, 10).join('\n\n')}`,
   );
-  return { ...counts, metadata: await compareMetadata(both, scripts) };
+  return { ...counts, metadata: await compareMetadata(both, endingUp) };
 }
