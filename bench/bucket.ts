@@ -10,7 +10,7 @@ import { startS3Server, withoutS3 } from '../test/support/s3-server.ts';
 import { startTimbala } from '../test/support/servers.ts';
 import { directoryBytes } from '../test/support/usage.ts';
 import { openClient } from './load/client.ts';
-import { pathOf, timedRequest } from './query.ts';
+import { extent, pathOf, timedRequest } from './query.ts';
 import { progress } from './report.ts';
 import { type BenchOptions, loadEndMs, type Measurements, rotated } from './run.ts';
 
@@ -26,7 +26,7 @@ const timedCount = 3;
 /** Each round asks about another time, so the first request finds nothing in any cache. */
 function rawPanels(round: number): NamedPath[] {
   const endMs = loadEndMs - (300 - 70 * (round % 4)) * dayMs;
-  const hundred = 'requests_total{instance=~"host-1.:9100"}';
+  const hundred = 'requests_total{instance=~"host-.:9100"}';
   const month = { text: 'sum by (site) (rate(requests_total[5m]))', rangeMs: 30 * dayMs, stepMs: 20 * minuteMs };
   return [
     {
@@ -85,6 +85,7 @@ export async function measureBucket(
     const [ofLocal, ofMoved] = [timed.get(local), timed.get(moved)];
     if (!ofLocal || !ofMoved || Buffer.compare(ofLocal.answer, ofMoved.answer) !== 0)
       throw new Error(`ANSWERS DIFFER: ${path}`);
+    if (extent(ofLocal.answer).startsWith('0 ')) throw new Error(`${path} finds nothing`);
     const { get, readBytes } = (await statusOf(moved.server)).requests;
     return {
       localMs: ofLocal.elapsedMs,
