@@ -3,8 +3,8 @@
 import { dayMs, TimbalaError } from '../base/index.ts';
 import type { ObjectStore } from '../ports/index.ts';
 import type { OriginFacts } from './contracts.ts';
-import { type History, readHistory } from './history.ts';
-import { type BackupList, daysOf, type HeldBackup, type SavedSpan } from './list.ts';
+import { fullerBackup, type History, readHistory } from './history.ts';
+import { type BackupList, daysOf, type HeldBackup, readList, type SavedSpan } from './list.ts';
 import { daysText } from './spans.ts';
 
 /** A crash may take back the last samples that were read but not acknowledged, and that is no loss. */
@@ -27,7 +27,7 @@ function lacking(days: readonly HeldDay[], spans: readonly SavedSpan[], { retain
 }
 
 /** The days of `before` that have vanished or shrunk in `spans` without a reason. Totals do not tell what a delete has matched. */
-export function vanishedDays(before: BackupList, spans: readonly SavedSpan[], facts: OriginFacts): HeldDay[] {
+function vanishedDays(before: BackupList, spans: readonly SavedSpan[], facts: OriginFacts): HeldDay[] {
   const applied = new Set(before.areDeletesSettled ? before.deletes.map(({ id }) => id) : []);
   for (const id of before.spans.flatMap(({ carried }) => carried?.missedDeletes ?? [])) applied.delete(id);
   const deletes = facts.deletes.filter(({ id }) => !applied.has(id));
@@ -36,6 +36,35 @@ export function vanishedDays(before: BackupList, spans: readonly SavedSpan[], fa
     .filter((day) => !deletes.some(({ startMs, endMs }) => startMs < day.endMs && endMs >= day.startMs))
     .map((day) => ({ startMs: day.startMs, samplesCount: countOf(day) ?? 1 }));
   return lacking(days, spans, facts);
+}
+
+/**
+ * The backups that a new one is compared with: the `newest`, and, if that was made under a shorter retention than today's, those before
+ * it with the days that it lacks. The last one of another cluster needs no hold, because no prune removes it.
+ */
+export async function comparedBackups(
+  objects: ObjectStore,
+  history: History,
+  newest: BackupList | undefined,
+  facts: OriginFacts,
+): Promise<BackupList[]> {
+  if (newest?.origin !== facts.id) return [];
+  const index = history.lists.findIndex(({ name }) => name === newest.name);
+  const name = facts.retainedFromMs < newest.retainedFromMs && fullerBackup(newest, history.lists.slice(index + 1));
+  const fuller = name ? await readList(objects, name) : undefined;
+  const spans = fuller?.spans.filter(({ startMs }) => startMs < newest.retainedFromMs) ?? [];
+  return [newest, ...(await comparedBackups(objects, history, fuller && { ...fuller, spans }, facts))];
+}
+
+/** The holds that begin if a backup has these spans. */
+export function newlyHeld(
+  compared: readonly BackupList[],
+  spans: readonly SavedSpan[],
+  facts: OriginFacts,
+): HeldBackup[] {
+  return compared
+    .map((before) => ({ name: before.name, days: vanishedDays(before, spans, facts) }))
+    .filter(({ days }) => days.length > 0);
 }
 
 /** What remains of the holds if a backup has these spans. */
@@ -68,7 +97,9 @@ export async function releaseBackup(objects: ObjectStore, name: string): Promise
 export function heldProblem({ name, days }: HeldBackup, place: string): { what: string; remedy: string } {
   const lost = daysText(days.map(({ startMs }) => ({ startMs, endMs: startMs + dayMs })));
   return {
-    what: `Samples of ${lost} have vanished without a delete or retention. Backup ${name} has them, and is not pruned.`,
+    what:
+      `Samples of ${lost} have vanished without a delete, and are within the retention. ` +
+      `Backup ${name} has them, and is not pruned.`,
     remedy:
       `Get them back by \`timbala restore --from=${place} --backup=${name}\`, ` +
       `or give them up by \`timbala backup release --from=${place} --backup=${name}\`.`,

@@ -163,3 +163,61 @@ test('the fuller backup is named after retention was shortened, but not if days 
   assert.equal((await openBackup(objects, undefined)).fullerName, list.name);
   assert.equal((await openBackup(objects, list.name)).fullerName, undefined);
 });
+
+/** Saves all, and then with each of these retentions. Resolves to the names of all backups. */
+async function shorten(origin: TestOrigin, objects: SimObjectStore, daysCounts: readonly number[]): Promise<string[]> {
+  const names = [];
+  for (const daysCount of [40, ...daysCounts]) {
+    origin.retainedFromMs = borderMs - daysCount * dayMs;
+    names.push((await origin.backUp(objects)).list.name);
+  }
+  return names;
+}
+
+test('when a shortened retention is undone, the last backups with the days that do not come back are held', async () => {
+  const origin = new TestOrigin().fill([-30, -20, -9, 0]);
+  const objects = new SimObjectStore(origin);
+  const [whole, shorter] = await shorten(origin, objects, [15, 2, 2]);
+  origin.retainedFromMs = borderMs - 40 * dayMs;
+  origin.unreadable = [oldWindow];
+  const dayOf = (day: number) => ({ startMs: borderMs + day * dayMs, samplesCount: 8 });
+  const held = [
+    { name: shorter, days: [dayOf(-9)] },
+    { name: whole, days: [dayOf(-20), dayOf(-30)] },
+  ];
+  assert.equal(await savedCount(origin, objects), 12);
+  assert.deepEqual((await pruneBackups(objects, keepsNewest)).held, held);
+  assert.equal((await verifyBackup(objects, await chooseBackup(objects, whole), scratch())).samplesCount, 48);
+  origin.unreadable = [];
+  assert.equal((await origin.backUp(objects)).list.held, undefined);
+});
+
+test('a retention that is undone in steps holds one backup for all days, and none if they come back', async () => {
+  for (const isLost of [true, false]) {
+    const origin = new TestOrigin().fill([-30, -9, 0]);
+    const objects = new SimObjectStore(origin);
+    const [whole] = await shorten(origin, objects, [2]);
+    if (isLost) origin.unreadable = [oldWindow];
+    origin.retainedFromMs = borderMs - 15 * dayMs;
+    await origin.backUp(objects);
+    origin.retainedFromMs = borderMs - 40 * dayMs;
+    const { held = [] } = (await origin.backUp(objects)).list;
+    assert.deepEqual(
+      held.map(({ name, days }) => [name, days.length]),
+      isLost ? [[whole, 2]] : [],
+    );
+  }
+});
+
+test('a longer retention holds no backup for days that have expired with time', async () => {
+  const origin = new TestOrigin().fill([-9, 0]);
+  const objects = new SimObjectStore(origin);
+  origin.retainedFromMs = oldMs;
+  await origin.backUp(objects);
+  origin.time += 6 * dayMs;
+  origin.retainedFromMs += 6 * dayMs;
+  await origin.backUp(objects);
+  loseDay(origin);
+  origin.retainedFromMs = borderMs - 40 * dayMs;
+  assert.equal((await origin.backUp(objects)).list.held, undefined);
+});

@@ -9,7 +9,7 @@ import { liesIn, type PieceWindow, type StoredWindow } from '../model/index.ts';
 import { type Clock, type ObjectStore, type Random, randomHex } from '../ports/index.ts';
 import { carriedDay } from './carried-day.ts';
 import type { OpenSpan, OriginFacts, ReadablePiece, RunningOrigin } from './contracts.ts';
-import { readHeld, stillHeld, vanishedDays } from './held-backups.ts';
+import { comparedBackups, newlyHeld, readHeld, stillHeld } from './held-backups.ts';
 import {
   fullerBackup,
   unreadableNewer,
@@ -134,7 +134,7 @@ class BackupRun {
     const held = isWhole ? await this.#held(bases) : [];
     if (this.#carried.length > 0) {
       const what = `${origin.place} can't read all samples of ${daysText(this.#carried)}`;
-      this.#warnings.add(`${what}. These are carried over from the backup before, and may lack what has come since`);
+      this.#warnings.add(`${what}. What the backup before has of them is carried over, without what has come since`);
     }
     const spans = this.#list(isWhole ? 'complete' : 'partial', this.#spans);
     const list = { ...spans, metadata, ...documents, ...(held.length > 0 && { held }) };
@@ -198,15 +198,16 @@ class BackupRun {
     return { history, complete: complete && { ...(newest as KnownList), ...complete }, later };
   }
 
-  /** The backups that the new list holds. The last one of another cluster needs no hold, because no prune removes it. */
+  /** The backups that the new list holds. */
   async #held({ history, complete }: Bases): Promise<HeldBackup[]> {
     const { objects, origin } = this.#options;
     const held = stillHeld(await readHeld(objects, history), this.#spans, this.#facts);
-    if (complete?.origin !== this.#facts.id || vanishedDays(complete, this.#spans, this.#facts).length === 0)
-      return held;
+    const compared = await comparedBackups(objects, history, complete, this.#facts);
+    if (newlyHeld(compared, this.#spans, this.#facts).length === 0) return held;
     // A delete or retention may have come during the run.
-    const days = vanishedDays(complete, this.#spans, await origin.facts());
-    return days.length > 0 ? [...held, { name: complete.name, days }] : held;
+    const all = [...held, ...newlyHeld(compared, this.#spans, await origin.facts())];
+    const byName = Map.groupBy(all, ({ name }) => name);
+    return Array.from(byName, ([name, holds]) => ({ name, days: holds.flatMap(({ days }) => days) }));
   }
 
   /** `share`: of the whole work. */

@@ -25,7 +25,7 @@ export async function openOrigin(named: NamedOrigin, ports: BackupPorts): Promis
   for (const warning of warnings)
     ports.tell(`Backup ${name} ${state === 'partial' ? 'is partial' : 'has a warning'}: ${warning}.\n`);
   for (const each of held)
-    ports.tell(`Backup ${name} lacks samples that vanished without a reason. Backup ${each.name} had them.\n`);
+    ports.tell(`Backup ${name} lacks samples that have vanished. Backup ${each.name} had them.\n`);
   if (origin.fullerName)
     ports.tell(
       `${shortenedText(origin.list, origin.fullerName)} To get them too, restore with --backup=${origin.fullerName}.\n`,
