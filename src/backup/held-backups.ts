@@ -9,6 +9,8 @@ import { daysText } from './spans.ts';
 
 /** A crash may take back the last samples that were read but not acknowledged, and that is no loss. */
 const lostShareMin = 0.01;
+/** A shortened retention can be undone for a day, and may not be noticed at once. */
+const undoMs = 2 * dayMs;
 const releasedPrefix = 'released/';
 
 type HeldDay = HeldBackup['days'][number];
@@ -18,7 +20,7 @@ const countOf = ({ totals }: SavedSpan): number | undefined =>
   totals && totals.all.samplesCount - totals.own.samplesCount;
 
 /** Those of the days of which the spans have too little, although they are retained. */
-function lacking(days: readonly HeldDay[], spans: readonly SavedSpan[], { retainedFromMs }: OriginFacts): HeldDay[] {
+function lacking(days: readonly HeldDay[], spans: readonly SavedSpan[], retainedFromMs: number): HeldDay[] {
   const counts = new Map(daysOf(spans).map((day) => [day.startMs, countOf(day) ?? Infinity]));
   return days.filter(
     ({ startMs, samplesCount }) =>
@@ -35,7 +37,7 @@ function vanishedDays(before: BackupList, spans: readonly SavedSpan[], facts: Or
     .filter(({ startMs }) => startMs >= (facts.selectorHorizonMs ?? -Infinity))
     .filter((day) => !deletes.some(({ startMs, endMs }) => startMs < day.endMs && endMs >= day.startMs))
     .map((day) => ({ startMs: day.startMs, samplesCount: countOf(day) ?? 1 }));
-  return lacking(days, spans, facts);
+  return lacking(days, spans, facts.retainedFromMs);
 }
 
 /**
@@ -67,10 +69,18 @@ export function newlyHeld(
     .filter(({ days }) => days.length > 0);
 }
 
-/** What remains of the holds if a backup has these spans. */
-export function stillHeld(held: readonly HeldBackup[], spans: readonly SavedSpan[], facts: OriginFacts): HeldBackup[] {
-  return held
-    .map(({ name, days }) => ({ name, days: lacking(days, spans, facts) }))
+/** What remains of the holds if a backup has these spans. Retention ends one only when the backups of `undoMs` agree on it. */
+export async function stillHeld(
+  objects: ObjectStore,
+  history: History,
+  spans: readonly SavedSpan[],
+  facts: OriginFacts,
+): Promise<HeldBackup[]> {
+  const complete = history.lists.filter(({ state }) => state === 'complete');
+  const recent = complete.filter(({ madeMs }, i) => i === 0 || madeMs > facts.nowMs - undoMs);
+  const retainedFromMs = Math.min(...[facts, ...recent].map((each) => each.retainedFromMs));
+  return (await readHeld(objects, history))
+    .map(({ name, days }) => ({ name, days: lacking(days, spans, retainedFromMs) }))
     .filter(({ days }) => days.length > 0);
 }
 

@@ -116,18 +116,24 @@ for (const [what, jobs] of [
   });
 }
 
-test('a hold ends when the samples are back or past retention', async () => {
-  const endings = [
-    (origin: TestOrigin) => origin.fill([-9]),
-    (origin: TestOrigin) => (origin.retainedFromMs = oldMs + 1),
-  ];
-  for (const end of endings) {
-    const { origin, objects } = await prepare();
-    loseDay(origin);
-    assert.equal((await origin.backUp(objects)).list.held?.length, 1);
-    end(origin);
-    assert.equal((await origin.backUp(objects)).list.held, undefined);
+test('a hold ends when the samples are back', async () => {
+  const { origin, objects } = await prepare();
+  loseDay(origin);
+  assert.equal((await origin.backUp(objects)).list.held?.length, 1);
+  assert.equal((await origin.fill([-9]).backUp(objects)).list.held, undefined);
+});
+
+test('a hold ends when the samples are past retention, but not while that can be undone', async () => {
+  const { origin, objects } = await prepare();
+  loseDay(origin);
+  await origin.backUp(objects);
+  origin.retainedFromMs = oldMs + 1;
+  const counts = [];
+  for (const waitMs of [hourMs, dayMs, dayMs]) {
+    origin.time += waitMs;
+    counts.push((await origin.backUp(objects)).list.held?.length);
   }
+  assert.deepEqual(counts, [1, 1, undefined]);
 });
 
 test('retention and a new delete explain missing samples, also during the run, and an earlier delete does not', async () => {

@@ -9,7 +9,7 @@ import { liesIn, type PieceWindow, type StoredWindow } from '../model/index.ts';
 import { type Clock, type ObjectStore, type Random, randomHex } from '../ports/index.ts';
 import { carriedDay } from './carried-day.ts';
 import type { OpenSpan, OriginFacts, ReadablePiece, RunningOrigin } from './contracts.ts';
-import { comparedBackups, newlyHeld, readHeld, stillHeld } from './held-backups.ts';
+import { comparedBackups, newlyHeld, stillHeld } from './held-backups.ts';
 import {
   fullerBackup,
   unreadableNewer,
@@ -201,7 +201,7 @@ class BackupRun {
   /** The backups that the new list holds. */
   async #held({ history, complete }: Bases): Promise<HeldBackup[]> {
     const { objects, origin } = this.#options;
-    const held = stillHeld(await readHeld(objects, history), this.#spans, this.#facts);
+    const held = await stillHeld(objects, history, this.#spans, this.#facts);
     const compared = await comparedBackups(objects, history, complete, this.#facts);
     if (newlyHeld(compared, this.#spans, this.#facts).length === 0) return held;
     // A delete or retention may have come during the run.
