@@ -11,7 +11,8 @@ import { sendBody } from './load/sender.ts';
 import { encodeLabelFields, WriteRequestBuilder } from './load/write-request.ts';
 import { extent, pathOf, timedRequest } from './query.ts';
 import { progress } from './report.ts';
-import { type BenchOptions, loadEndMs, Measurements, scaled, withServer } from './run.ts';
+import { type BenchOptions, loadEndMs, Measurements, scaled, turns } from './run.ts';
+import { groupsOf, slicesOf, type Started, withGroup } from './side-by-side.ts';
 
 const metric = 'request_duration_seconds';
 const durationMs = 4 * hourMs;
@@ -26,6 +27,8 @@ const loads = [
   { id: 'H1', seriesCount: 200, queriesCount: 5 },
   { id: 'H2', seriesCount: 2000, queriesCount: 3 },
 ] as const;
+
+type Load = (typeof loads)[number];
 
 const none = new Float64Array(0);
 
@@ -63,42 +66,54 @@ function* bodiesOf(targets: readonly Target[], startMs: number): Generator<Uint8
   }
 }
 
-async function measureLoad(
-  options: BenchOptions,
-  { id, seriesCount, queriesCount }: (typeof loads)[number],
-  measurements: Measurements,
+async function measureStored(
+  { id, queriesCount }: Load,
+  { peer, server, directory }: Started,
+  histogramsCount: number,
+  into: Measurements,
 ): Promise<void> {
-  const targets = targetsOf(options, seriesCount);
-  const endMs = loadEndMs;
-  const bodies = [...bodiesOf(targets, endMs - durationMs)];
-  const histogramsCount = targets.length * bodies.length;
-  for (let round = 0; round < options.rounds; round++) {
-    for (const peer of options.peers.filter(({ name }) => name !== 'victoriametrics')) {
-      progress(`${id}: ${peer.name}, round ${round + 1}`);
-      await withServer(options, peer, async (server, directory) => {
-        const client = openClient(server.url);
-        const idleSeconds = server.cpuSeconds();
-        for (const body of bodies) await sendBody(client, body);
-        const seconds = server.cpuSeconds() - idleSeconds;
-        measurements.add(`${id} histograms taken in, a CPU-second`, 'k', peer.name, histogramsCount / seconds / 1000);
-        await server.quiet(quietTimeoutMs);
-        for (const text of panels) {
-          const path = pathOf({ text, rangeMs: durationMs, stepMs: minuteMs }, endMs);
-          const times: number[] = [];
-          for (let i = 0; i < queriesCount; i++) {
-            const { elapsedMs, answer } = await timedRequest(client, path);
-            times.push(elapsedMs);
-            if (i === 0) progress(`${peer.name}: ${extent(answer)}`);
-          }
-          measurements.add(`${id} \`${text}\``, 'ms', peer.name, Math.min(...times));
-        }
-        await client.destroy();
-        await peer.compact(server.url);
-        await sleep(settledMs);
-        const bytes = directoryBytes(directory, peer.disk.withIndex) / histogramsCount;
-        measurements.add(`${id} disk, with index`, 'B/histogram', peer.name, bytes);
-      });
+  const client = openClient(server.url);
+  for (const text of panels) {
+    const path = pathOf({ text, rangeMs: durationMs, stepMs: minuteMs }, loadEndMs);
+    const times: number[] = [];
+    for (let i = 0; i < queriesCount; i++) {
+      const { elapsedMs, answer } = await timedRequest(client, path);
+      times.push(elapsedMs);
+      if (i === 0) progress(`${peer.name}: ${extent(answer)}`);
     }
+    into.add(`${id} \`${text}\``, 'ms', peer.name, Math.min(...times));
+  }
+  await client.destroy();
+  await peer.compact(server.url);
+  await sleep(settledMs);
+  const bytes = directoryBytes(directory, peer.disk.withIndex) / histogramsCount;
+  into.add(`${id} disk, with index`, 'B/histogram', peer.name, bytes);
+}
+
+async function measureLoad(options: BenchOptions, load: Load, into: Measurements): Promise<void> {
+  const targets = targetsOf(options, load.seriesCount);
+  const bodies = [...bodiesOf(targets, loadEndMs - durationMs)];
+  const histogramsCount = targets.length * bodies.length;
+  const groups = groupsOf(options.peers.filter(({ name }) => name !== 'victoriametrics'));
+  for (const { peers } of turns(load.id, options.rounds, groups)) {
+    await withGroup(options, peers, async (group) => {
+      const allQuiet = (): Promise<unknown> => Promise.all(group.map(({ server }) => server.quiet(quietTimeoutMs)));
+      await allQuiet();
+      const trials = group.map(({ peer, server }) => ({
+        peer,
+        server,
+        client: openClient(server.url),
+        cpuBefore: server.cpuSeconds(),
+      }));
+      for (const [{ client }, some] of slicesOf(trials, bodies)) for (const body of some) await sendBody(client, body);
+      await allQuiet();
+      for (const { peer, server, client, cpuBefore } of trials) {
+        const perSecond = histogramsCount / (server.cpuSeconds() - cpuBefore);
+        into.add(`${load.id} histograms taken in, a CPU-second`, 'k', peer.name, perSecond / 1000);
+        await client.destroy();
+      }
+      for (const started of group) await measureStored(load, started, histogramsCount, into);
+    });
   }
 }
 

@@ -3,7 +3,7 @@
 // CPU time counts until the server is quiet again, so that work put off (flushes, merges) is paid for.
 // M2: the same for the smallest machine on which a node runs.
 import { secondMs } from '../src/base/index.ts';
-import { onCores, type ServerProcess } from '../test/support/processes.ts';
+import { onCores } from '../test/support/processes.ts';
 import type { LoadBody, PreparedLoad } from './load/generator.ts';
 import { quantile, type SendReport, sendTo } from './load/sender.ts';
 import { seriesPerTarget } from './load/target.ts';
@@ -16,12 +16,11 @@ import {
   type LoadShape,
   manySeries,
   Measurements,
-  rotated,
   scaled,
   secondLoad,
   turns,
-  withServer,
 } from './run.ts';
+import { groupsOf, slicesOf, type Started, withGroup } from './side-by-side.ts';
 
 const quietTimeoutMs = 60 * secondMs;
 
@@ -84,22 +83,13 @@ function splitFirstScrape(bodies: readonly LoadBody[], samplesPerShard: number):
 }
 
 /** A server during one round. */
-interface Trial {
-  readonly peer: Peer;
-  readonly server: ServerProcess;
+interface Trial extends Started {
   readonly cpuBefore: number;
   readonly reports: SendReport[];
 }
 
-/** Several servers get the load in this many slices, in turns. The speed of a shared machine changes within seconds. */
-const slicesCount = 40;
-
 async function sendToAll(trials: readonly Trial[], bodies: readonly LoadBody[]): Promise<void> {
-  const length = trials.length === 1 ? bodies.length : Math.ceil(bodies.length / slicesCount);
-  for (let slice = 0; slice * length < bodies.length; slice++) {
-    const some = bodies.slice(slice * length, (slice + 1) * length);
-    for (const { server, reports } of rotated(trials, slice)) reports.push(await sendTo(server, some));
-  }
+  for (const [{ server, reports }, some] of slicesOf(trials, bodies)) reports.push(await sendTo(server, some));
 }
 
 async function measure(
@@ -148,12 +138,6 @@ function latencyMs({ reports }: Trial, rank: number): number {
   return quantile(sorted, rank);
 }
 
-/** Versions of our node run side by side. A peer runs alone, because it would do the work that it puts off during the others' slices. */
-function groupsOf(peers: readonly Peer[]): { readonly name: string; readonly peers: readonly Peer[] }[] {
-  const groups = Map.groupBy(peers, ({ name, isOurs }) => (isOurs ? 'timbala' : name));
-  return Array.from(groups, ([name, members]) => ({ name, peers: members }));
-}
-
 function onSmallMachine(peer: Peer): Peer {
   return {
     ...peer,
@@ -168,20 +152,17 @@ export async function measureScenario(
   load: PreparedLoad,
   into: Measurements,
 ): Promise<void> {
-  const run = async (
-    [peer, ...others]: readonly Peer[],
-    started: readonly Pick<Trial, 'peer' | 'server'>[],
-  ): Promise<void> => {
-    if (peer) return withServer(options, peer, (server) => run(others, [...started, { peer, server }]));
-    await Promise.all(started.map(({ server }) => server.quiet(quietTimeoutMs)));
-    const trials = started.map((each) => ({ ...each, cpuBefore: each.server.cpuSeconds(), reports: [] }));
-    return measure(scenario, trials, load, into);
-  };
+  const run = (peers: readonly Peer[]): Promise<void> =>
+    withGroup(options, peers, async (started) => {
+      await Promise.all(started.map(({ server }) => server.quiet(quietTimeoutMs)));
+      const trials = started.map((each) => ({ ...each, cpuBefore: each.server.cpuSeconds(), reports: [] }));
+      await measure(scenario, trials, load, into);
+    });
   const chosen = scenario.isSmall ? options.peers.filter(({ isOurs }) => isOurs).map(onSmallMachine) : options.peers;
   const [usual, further] = [chosen.filter(({ isFurther }) => !isFurther), chosen.filter(({ isFurther }) => isFurther)];
-  for (const { peers } of turns(scenario.name, options.rounds, groupsOf(usual))) await run(peers, []);
+  for (const { peers } of turns(scenario.name, options.rounds, groupsOf(usual))) await run(peers);
   // They take longest, and no target depends on them.
-  for (const peer of turns(scenario.name, 1, further)) await run([peer], []);
+  for (const peer of turns(scenario.name, 1, further)) await run([peer]);
 }
 
 export async function benchIngest(options: BenchOptions, names: RegExp): Promise<Measurements> {

@@ -1,0 +1,41 @@
+// Versions of our node take a load side by side, in alternating slices, because the speed of a shared machine changes within seconds.
+import type { ServerProcess } from '../test/support/processes.ts';
+import type { Peer } from './peers.ts';
+import { type BenchOptions, rotated, withServer } from './run.ts';
+
+const slicesCount = 40;
+
+export interface Started {
+  readonly peer: Peer;
+  readonly server: ServerProcess;
+  readonly directory: string;
+}
+
+/** The servers that run together. A peer runs alone, because it would do the work that it puts off during the others' slices. */
+export function groupsOf(peers: readonly Peer[]): { readonly name: string; readonly peers: readonly Peer[] }[] {
+  const groups = Map.groupBy(peers, ({ name, isOurs }) => (isOurs ? 'timbala' : name));
+  return Array.from(groups, ([name, members]) => ({ name, peers: members }));
+}
+
+/** Each of the servers on a fresh directory for as long as `use` runs. */
+export function withGroup(
+  options: BenchOptions,
+  [peer, ...others]: readonly Peer[],
+  use: (group: readonly Started[]) => Promise<void>,
+): Promise<void> {
+  if (!peer) return use([]);
+  return withServer(options, peer, (server, directory) =>
+    withGroup(options, others, (rest) => use([{ peer, server, directory }, ...rest])),
+  );
+}
+
+/** Whose turn it is, and with which bodies. */
+export function* slicesOf<Server, Body>(
+  servers: readonly Server[],
+  bodies: readonly Body[],
+): Generator<[Server, Body[]]> {
+  const length = servers.length === 1 ? bodies.length : Math.ceil(bodies.length / slicesCount);
+  for (let slice = 0; slice * length < bodies.length; slice++) {
+    for (const server of rotated(servers, slice)) yield [server, bodies.slice(slice * length, (slice + 1) * length)];
+  }
+}
