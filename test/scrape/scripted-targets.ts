@@ -70,13 +70,22 @@ function linesOf(
   return lines;
 }
 
-/** Of targets whose last answer is accepted, by their job. Prometheus also takes metadata from an answer that fails. */
+/** Whether the answer that is repeated has been accepted once. */
+const endsUp = (points: readonly StoredPoint[], { answers }: TargetScript): boolean =>
+  points
+    .filter(({ labels }) => labels.metricName === 'up')
+    .sort((a, b) => a.timeMs - b.timeMs)
+    .some(({ text }, index) => index >= answers.length - 1 && text.startsWith('1'));
+
+/** Not of targets whose last answer is refused: Prometheus takes metadata from such an answer too, and a node keeps what it had. */
 async function compareMetadata(
   { ours, theirs }: Record<Side, string>,
-  scripts: ReadonlyMap<string, TargetScript>,
+  scripts: readonly TargetScript[],
+  pointsByJob: ReadonlyMap<string, readonly StoredPoint[]>,
 ): Promise<number> {
   const listOf = (url: string) => dataAt<(MetricMetadata & { target: { job: string } })[]>(url, 'targets/metadata');
-  const own = (await listOf(ours)).filter(({ target }) => scripts.has(target.job));
+  const isUp = scripts.map((script, index) => endsUp(pointsByJob.get(`t${index}`) ?? [], script));
+  const own = (await listOf(ours)).filter(({ target }) => isUp[Number(target.job.slice(1))]);
   const expected = await listOf(theirs);
   const stored = await dataAt<Record<string, Omit<MetricMetadata, 'metric'>[]>>(ours, 'metadata');
   // Prometheus also remembers those of earlier answers.
@@ -84,7 +93,7 @@ async function compareMetadata(
   for (const each of own) {
     assert.deepEqual(each, byName.get(JSON.stringify([each.target, each.metric])));
     // A damaged answer may have given another type. Storage then keeps that for two hours, as if two senders disagreed.
-    const mayDiffer = scripts.get(each.target.job)?.answers.some(({ isDamaged }) => isDamaged);
+    const mayDiffer = scripts[Number(each.target.job.slice(1))]?.answers.some(({ isDamaged }) => isDamaged);
     assert.ok(
       stored[each.metric]?.some(({ type }) => mayDiffer || type === each.type),
       `no metadata of ${each.metric} is stored`,
@@ -129,7 +138,6 @@ export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]
   const points = { ours: await read('ours'), theirs: await read('theirs') };
   const counts = { answers: 0, failed: 0, samples: 0, markers: 0, histograms: 0, exemplars: 0 };
   const differences: string[] = [];
-  const endingUp = new Map<string, TargetScript>();
   for (const [index, script] of scripts.entries()) {
     assert.equal(asked[index]?.headers.size, 1, [...(asked[index]?.headers ?? [])].join('\n'));
     const [ours, theirs] = (['ours', 'theirs'] as const).map((side) =>
@@ -137,8 +145,6 @@ export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]
     );
     if (!ours || !theirs) continue;
     compared?.add(script);
-    const lastUp = new RegExp(`^scrape ${script.answers.length - 1}: up\\{.* 1 `);
-    if (ours.some((line) => lastUp.test(line))) endingUp.set(`t${index}`, script);
     const only = (a: string[], b: string[]): string[] => [...new Set(a).difference(new Set(b))].slice(0, 3);
     const odd = [
       ...only(ours, theirs).map((line) => `ours   ${line}`),
@@ -170,5 +176,5 @@ export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]
     0,
     `${differences.length} targets differ:\n${differences.slice(0, 10).join('\n\n')}`,
   );
-  return { ...counts, metadata: await compareMetadata(both, endingUp) };
+  return { ...counts, metadata: await compareMetadata(both, scripts, points.ours) };
 }
