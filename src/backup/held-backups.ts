@@ -1,5 +1,5 @@
-// Samples only leave a store by a delete or by retention. If a backup lacks others, the one before it is *held*: no prune removes it until
-// the samples are back or past retention, or an operator releases it. Each complete list names all backups that are held.
+// Samples only leave a store by a delete or by retention. If a backup lacks others, the last one with them is *held*: no prune removes it
+// until the samples are back or past retention, or an operator releases it. Each complete list names all backups that are held.
 import { dayMs, TimbalaError } from '../base/index.ts';
 import type { ObjectStore } from '../ports/index.ts';
 import type { OriginFacts } from './contracts.ts';
@@ -9,7 +9,7 @@ import { daysText } from './spans.ts';
 
 /** A crash may take back the last samples that were read but not acknowledged, and that is no loss. */
 const lostShareMin = 0.01;
-/** A shortened retention can be undone for a day, and may not be noticed at once. */
+/** A shortened retention can be undone for a day. The second day leaves time for a backup after that. */
 const undoMs = 2 * dayMs;
 const releasedPrefix = 'released/';
 
@@ -42,7 +42,8 @@ function vanishedDays(before: BackupList, spans: readonly SavedSpan[], facts: Or
 
 /**
  * The backups that a new one is compared with: the `newest`, and, if that was made under a shorter retention than today's, those before
- * it with the days that it lacks. The last one of another cluster needs no hold, because no prune removes it.
+ * it with the days that it lacks. The last one of another cluster needs no hold, because no prune removes it. Throws the errors
+ * of `readList`.
  */
 export async function comparedBackups(
   objects: ObjectStore,
@@ -69,7 +70,10 @@ export function newlyHeld(
     .filter(({ days }) => days.length > 0);
 }
 
-/** What remains of the holds if a backup has these spans. Retention ends one only when the backups of `undoMs` agree on it. */
+/**
+ * What remains of the holds if a backup has these spans. A mistyped retention must not end one, so the longest retention of the recent
+ * backups counts. Throws the errors of the store.
+ */
 export async function stillHeld(
   objects: ObjectStore,
   history: History,
@@ -107,9 +111,7 @@ export async function releaseBackup(objects: ObjectStore, name: string): Promise
 export function heldProblem({ name, days }: HeldBackup, place: string): { what: string; remedy: string } {
   const lost = daysText(days.map(({ startMs }) => ({ startMs, endMs: startMs + dayMs })));
   return {
-    what:
-      `Samples of ${lost} have vanished without a delete, and are within the retention. ` +
-      `Backup ${name} has them, and is not pruned.`,
+    what: `Samples of ${lost} have vanished without a delete. Backup ${name} has them, and is not pruned.`,
     remedy:
       `Get them back by \`timbala restore --from=${place} --backup=${name}\`, ` +
       `or give them up by \`timbala backup release --from=${place} --backup=${name}\`.`,
