@@ -104,6 +104,17 @@ const versionNames = versions.map(({ name }) => name);
 /** What `all` runs: the benchmarks of a single node that have targets. */
 const withTargets = ['ingest', 'query', 'busy', 'growth', 'storage', 'replay', 'merges'];
 
+const ofOneVersion = new Set([
+  'backup',
+  'chores',
+  'cluster-growth',
+  'cores',
+  'memory',
+  'merges',
+  'placement',
+  'tenants',
+]);
+
 const withFurtherPeers = new Set(['ingest', 'query', 'storage']);
 
 const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Row[]>>> = {
@@ -196,6 +207,12 @@ async function run(names: readonly string[]): Promise<void> {
   } finally {
     if (!flags.directory) removeDirectory(workDirectory);
   }
+}
+
+const withoutBefore = positionals.find((name) => ofOneVersion.has(name));
+if (before !== undefined && withoutBefore !== undefined) {
+  console.error(`${withoutBefore} measures only this checkout; leave --before out, and run it in ${before} too`);
+  process.exit(2);
 }
 
 // Servers end with the process, but only where it exits by itself.
