@@ -165,7 +165,11 @@ export class PartChecks {
     const before = this.unreadable.causeOf(id);
     // A check of a few blocks proves nothing against what was found meanwhile.
     if (!isUrgent && !finding) return this.#noteChecked(id);
-    if (!finding && !before) log.warn('part-damage-not-found', { part: id, remedy: 'look at the disk' });
+    if (!finding && !before)
+      log.warn('part-damage-not-found', {
+        part: id,
+        remedy: 'the file is whole; if this repeats, check the memory and the disk',
+      });
     this.#settle(id);
     if (finding?.cause === 'missing') this.objects.listSoon();
     if (finding?.cause === 'wrong') {

@@ -263,7 +263,7 @@ export class BlockFile implements LazyFile {
   corrupt(offset: number, what: string, cause?: unknown): TimbalaError {
     this.caches.onCorrupt(this.path);
     const where = `${this.path}, offset ${offset}`;
-    const consequence = 'the data file cannot be read there; restore it from a replica or a backup';
+    const consequence = 'the data file cannot be read there; if this lasts, see docs/operating/errors.md';
     return new TimbalaError('PART_CORRUPT', `${where}: ${what}; ${consequence}`, { cause });
   }
 

@@ -42,6 +42,8 @@ export class OpenStore {
   readonly #cacheBytesMax: number;
   readonly #heads = new Map<number, HeadView>();
   readonly #parts = new Map<number, Part>();
+  /** Suspects as they were open before, and the newest version of the catalog whose sessions may still use them. */
+  #replaced: { readonly part: Part; readonly version: number }[] = [];
   readonly #compactor: RpcPeer<CompactorForReader>;
   /** Number of open sessions for each catalog version. */
   readonly #inUse = new Map<number, number>();
@@ -120,6 +122,9 @@ export class OpenStore {
       part.close();
       this.#parts.delete(id);
     }
+    const { version } = this.#catalog;
+    for (const each of this.#replaced) if (each.version < version) each.part.close();
+    this.#replaced = this.#replaced.filter((each) => each.version === version);
   }
 
   /** Throws PART_CORRUPT. */
@@ -138,12 +143,18 @@ export class OpenStore {
     return part;
   }
 
-  /** Asks the compactor to check a part in which something could not be read. */
+  /**
+   * Asks the compactor to check a part in which something could not be read. The part is opened again for the next read. If only its copy
+   * in memory is wrong, the compactor finds nothing to mend, and that copy would fail each read until a restart.
+   */
   suspect(path: string): void {
     const id = Number(/^parts\/(\d+)\//.exec(path)?.[1]);
     if (this.#suspects.has(id)) return;
     this.#suspects.add(id);
     this.#compactor.notify('suspect', { partId: id });
+    const part = this.#parts.get(id);
+    if (part) this.#replaced.push({ part, version: this.#catalog.version });
+    this.#parts.delete(id);
   }
 
   get knownHeadIds(): number[] {
@@ -262,6 +273,7 @@ export class OpenStore {
   close(): void {
     for (const part of this.#parts.values()) part.close();
     this.#parts.clear();
+    for (const { part } of this.#replaced.splice(0)) part.close();
     for (const { reader } of this.#heads.values()) reader.close();
     this.#heads.clear();
     this.ingester.close('the reader has been closed');
