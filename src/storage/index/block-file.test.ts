@@ -50,7 +50,7 @@ test('every damaged byte of a block is noticed, and so is a block in a wrong pla
     handle.write(Uint8Array.of((original[0] as number) ^ 16), at);
     assert.throws(
       () => file.readBlock(blockKind.frame, small),
-      /PART_CORRUPT: file, offset 32: .*restore it/,
+      /PART_CORRUPT: file, offset 32: .*see docs\/operating\/errors.md/,
       `byte ${at}`,
     );
     handle.write(original, at);
