@@ -2,7 +2,7 @@
 // in a cluster, it also reads from other nodes. Answers wait here as generators until the main thread pulls their next
 // chunk.
 import { answerCall, type ApiCall, evaluateSteps, Parameters, type QueryContext, toApiError } from '../../api/index.ts';
-import { mib, minuteMs, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
+import { discardIfLarge, mib, minuteMs, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
 import type { ClusterReadHandlers } from '../../distributed/index.ts';
 import { ClusterSession, type ClusterSessionOptions, ReadIds } from '../../distributed/read/index.ts';
 import type { Channel, Clock } from '../../ports/index.ts';
@@ -72,7 +72,10 @@ class RunningAnswer {
   #encode(chunk: Uint8Array<ArrayBuffer>): AnswerChunk {
     const isLast = Boolean(this.#next.done);
     if (isLast) this.#release();
-    return { chunk: this.encoder.encode(chunk, isLast), isLast };
+    const encoded = this.encoder.encode(chunk, isLast);
+    // The text of a large answer has hundreds of megabytes, which the garbage collector would let pile up.
+    if (encoded !== chunk) discardIfLarge(chunk);
+    return { chunk: encoded, isLast };
   }
 
   pull(): AnswerChunk {
