@@ -7,22 +7,21 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { dayMs, mib, minuteMs, present } from '../src/base/index.ts';
 import { LocalCluster } from '../test/support/local-cluster.ts';
-import { removeDirectory, type ServerProcess } from '../test/support/processes.ts';
-import { repositoryRoot, startTimbala } from '../test/support/servers.ts';
+import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
+import { repositoryRoot, timbalaLaunch } from '../test/support/servers.ts';
 import { directoryBytes } from '../test/support/usage.ts';
 import { type CommandCost, runCommand } from './command.ts';
 import { backgroundBytes, untilFilled } from './fill.ts';
 import { loadDefaults, type PreparedLoad, prepareLoad } from './load/generator.ts';
 import { send } from './load/sender.ts';
 import { seriesPerTarget } from './load/target.ts';
-import { median, progress, type Row } from './report.ts';
-import { type BenchOptions, loadEndMs, Measurements, scaled } from './run.ts';
+import { post } from './node-calls.ts';
+import { progress, type Row } from './report.ts';
+import { type BenchOptions, loadEndMs, Measurements, rotated, scaled, type Version } from './run.ts';
 
 const seriesCount = 3000;
 const intervalMs = minuteMs;
 const quietTimeoutMs = minuteMs;
-const small = { name: 'a day', daysCount: 1 };
-const large = { name: 'ten days', daysCount: 10 };
 const endMs = Math.floor(loadEndMs / dayMs) * dayMs;
 
 interface StepCost {
@@ -30,14 +29,21 @@ interface StepCost {
   readonly peakBytes: { readonly node: number; readonly command: number };
 }
 
-interface SizeCosts {
-  readonly samplesCount: number;
-  readonly steps: Readonly<Record<'remote write' | 'backup' | 'restore', readonly StepCost[]>>;
-}
+type Loads = Readonly<Record<'day' | 'tenDays', PreparedLoad>>;
+type SizeCosts = Readonly<Record<'remote write' | 'backup' | 'restore', StepCost>>;
 
-const timbala = (...words: string[]): Promise<CommandCost> => runCommand(repositoryRoot, words);
 const compare = (saved: string, url: string): Promise<CommandCost> =>
-  timbala('compare', saved, url, `--end=${new Date(endMs - 1).toISOString()}`);
+  runCommand(repositoryRoot, ['compare', saved, url, `--end=${new Date(endMs - 1).toISOString()}`]);
+const backUp = (checkout: string, saved: string, url: string): Promise<CommandCost> =>
+  runCommand(checkout, ['backup', `--to=${saved}`, `--http-addr=${url}`]);
+const restore = (checkout: string, saved: string, url: string): Promise<CommandCost> =>
+  runCommand(checkout, ['restore', `--from=${saved}`, `--http-addr=${url}`]);
+
+const directoriesOf = ({ workDirectory }: BenchOptions, { name }: Version) => ({
+  source: join(workDirectory, `${name}-source`),
+  saved: join(workDirectory, `${name}-saved`),
+  restored: join(workDirectory, `${name}-restored`),
+});
 
 const loadOf = (options: BenchOptions, daysCount: number): PreparedLoad =>
   prepareLoad({
@@ -52,11 +58,12 @@ const loadOf = (options: BenchOptions, daysCount: number): PreparedLoad =>
 
 /** Counts from when the node is idle after its start until it is idle again, so that the merges after a step are paid for. */
 async function measure(
+  checkout: string,
   directory: string,
   step: (node: ServerProcess) => Promise<CommandCost>,
   check?: (node: ServerProcess) => Promise<unknown>,
 ): Promise<StepCost> {
-  const node = await startTimbala({ directory });
+  const node = await ServerProcess.start(await timbalaLaunch({ directory }, checkout));
   try {
     await node.quiet(quietTimeoutMs);
     const before = node.cpuSeconds();
@@ -71,34 +78,27 @@ async function measure(
   }
 }
 
-async function measureSize(options: BenchOptions, { name, daysCount }: typeof small): Promise<SizeCosts> {
-  const [source, saved, restored] = ['source', 'saved', 'restored'].map((each) =>
-    join(options.workDirectory, each),
-  ) as [string, string, string];
-  progress(`backup: ${name}, remote write`);
-  const { bodies, samplesCount } = loadOf(options, daysCount);
-  const write = await measure(source, async ({ url }) => {
-    await send(url, bodies);
-    // A restore also ends with its samples in parts.
-    const flushed = await fetch(`${url}/internal/flush`, { method: 'POST' });
-    if (!flushed.ok) throw new Error(`the flush was answered by ${flushed.status}: ${await flushed.text()}`);
-    return { cpuSeconds: 0, peakBytes: 0 };
-  });
-  const [backup, restore]: [StepCost[], StepCost[]] = [[], []];
-  for (let round = 1; round <= options.rounds; round++) {
-    progress(`backup: ${name}, round ${round} of ${options.rounds}`);
-    backup.push(await measure(source, ({ url }) => timbala('backup', `--to=${saved}`, `--http-addr=${url}`)));
-    const step = ({ url }: ServerProcess) => timbala('restore', `--from=${saved}`, `--http-addr=${url}`);
-    restore.push(await measure(restored, step, ({ url }) => compare(saved, url)));
-    for (const directory of [saved, restored]) removeDirectory(directory);
-  }
-  removeDirectory(source);
-  return { samplesCount, steps: { 'remote write': [write], backup, restore } };
+async function measureSize(options: BenchOptions, version: Version, { bodies }: PreparedLoad): Promise<SizeCosts> {
+  const { checkout } = version;
+  const { source, saved, restored } = directoriesOf(options, version);
+  const costs = {
+    'remote write': await measure(checkout, source, async ({ url }) => {
+      await send(url, bodies);
+      // A restore also ends with its samples in parts.
+      await post(url, '/internal/flush');
+      return { cpuSeconds: 0, peakBytes: 0 };
+    }),
+    backup: await measure(checkout, source, ({ url }) => backUp(checkout, saved, url)),
+    restore: await measure(
+      checkout,
+      restored,
+      ({ url }) => restore(checkout, saved, url),
+      ({ url }) => compare(saved, url),
+    ),
+  };
+  for (const directory of [source, saved, restored]) removeDirectory(directory);
+  return costs;
 }
-
-const cpuOf = (costs: readonly StepCost[]): number => median(costs.map(({ cpuSeconds }) => cpuSeconds));
-const peakOf = (costs: readonly StepCost[], who: keyof StepCost['peakBytes']): number =>
-  median(costs.map(({ peakBytes }) => peakBytes[who]));
 
 /** Runs `use` with an address that leads to the node, and resolves with the bytes that were sent there. */
 async function bytesSentTo(url: string, use: (url: string) => Promise<unknown>): Promise<number> {
@@ -115,18 +115,15 @@ async function bytesSentTo(url: string, use: (url: string) => Promise<unknown>):
 }
 
 /** What the command sends to one node counts, and what the nodes send each other. */
-async function benchFive(options: BenchOptions): Promise<Row[]> {
-  const [source, saved, directory] = ['source', 'saved', 'five'].map((each) => join(options.workDirectory, each)) as [
-    string,
-    string,
-    string,
-  ];
-  progress('backup: a restore into five nodes');
-  await measure(source, async ({ url }) => {
+async function measureFive(options: BenchOptions, version: Version, into: Measurements): Promise<void> {
+  const { name, checkout } = version;
+  const { source, saved, restored } = directoriesOf(options, version);
+  progress(`backup: a restore into five nodes, ${name}`);
+  await measure(checkout, source, async ({ url }) => {
     await send(url, loadOf(options, 2).bodies);
-    return timbala('backup', `--to=${saved}`, `--http-addr=${url}`);
+    return backUp(checkout, saved, url);
   });
-  const cluster = await LocalCluster.start({ directory, nodesCount: 5 });
+  const cluster = await LocalCluster.start({ directory: restored, nodesCount: 5, checkout });
   try {
     const { url } = present(cluster.nodes[0], 'a node');
     const betweenNodes = async (): Promise<number> => {
@@ -135,53 +132,57 @@ async function benchFive(options: BenchOptions): Promise<Row[]> {
       return (await Promise.all(cluster.nodes.map(backgroundBytes))).reduce((sum, bytesCount) => sum + bytesCount);
     };
     const before = await betweenNodes();
-    const direct = await bytesSentTo(url, (relayed) => timbala('restore', `--from=${saved}`, `--http-addr=${relayed}`));
+    const direct = await bytesSentTo(url, (relayed) => restore(checkout, saved, relayed));
     const sentBytes = direct + (await betweenNodes()) - before;
     await compare(saved, url);
-    const measurements = new Measurements();
     const savedBytes = directoryBytes(saved);
-    measurements.add('B five nodes: size of the backup', 'MB', 'timbala', savedBytes / 1e6);
-    measurements.add(
-      'F3 five nodes: bytes that a restore sends them, against the backup',
-      '×',
-      'timbala',
-      sentBytes / savedBytes,
-    );
-    return measurements.rows();
+    into.add('B five nodes: size of the backup', 'MB', name, savedBytes / 1e6);
+    into.add('F3 five nodes: bytes that a restore sends them, against the backup', '×', name, sentBytes / savedBytes);
   } finally {
     await cluster.kill();
-    for (const each of [source, saved, directory]) removeDirectory(each);
+    for (const directory of [source, saved, restored]) removeDirectory(directory);
   }
 }
 
-async function benchOne(options: BenchOptions): Promise<Row[]> {
-  const measurements = new Measurements();
-  const add = (what: string, unit: string, value: number): void => measurements.add(what, unit, 'timbala', value);
-  const [ofSmall, ofLarge] = [await measureSize(options, small), await measureSize(options, large)];
-  for (const [{ name }, { samplesCount, steps }] of [
-    [small, ofSmall],
-    [large, ofLarge],
-  ] as const) {
-    add(`B ${name}: samples`, 'M', samplesCount / 1e6);
-    for (const [step, costs] of Object.entries(steps)) {
-      add(`B ${name}, ${step}: samples per CPU-second`, 'M/s', samplesCount / cpuOf(costs) / 1e6);
-      add(`B ${name}, ${step}: highest memory of the node`, 'MiB', peakOf(costs, 'node') / mib);
+/** One round of both sizes. */
+async function measureOne(options: BenchOptions, version: Version, loads: Loads, into: Measurements): Promise<void> {
+  const add = (what: string, unit: string, value: number): void => into.add(what, unit, version.name, value);
+  const costsOf = async (name: string, load: PreparedLoad): Promise<SizeCosts> => {
+    const costs = await measureSize(options, version, load);
+    add(`B ${name}: samples`, 'M', load.samplesCount / 1e6);
+    for (const [step, { cpuSeconds, peakBytes }] of Object.entries(costs)) {
+      add(`B ${name}, ${step}: samples per CPU-second`, 'M/s', load.samplesCount / cpuSeconds / 1e6);
+      add(`B ${name}, ${step}: highest memory of the node`, 'MiB', peakBytes.node / mib);
       if (step === 'remote write') continue;
-      add(`B ${name}, ${step}: highest memory of the command`, 'MiB', peakOf(costs, 'command') / mib);
+      add(`B ${name}, ${step}: highest memory of the command`, 'MiB', peakBytes.command / mib);
     }
-  }
-  const share = cpuOf(ofLarge.steps.restore) / cpuOf(ofLarge.steps['remote write']);
-  add(`B1 ${large.name}: CPU time of restore against remote write`, '×', share);
+    return costs;
+  };
+  const [small, large] = [await costsOf('a day', loads.day), await costsOf('ten days', loads.tenDays)];
+  const share = large.restore.cpuSeconds / large['remote write'].cpuSeconds;
+  add('B1 ten days: CPU time of restore against remote write', '×', share);
   for (const step of ['backup', 'restore'] as const) {
     for (const who of ['node', 'command'] as const) {
-      const growth = peakOf(ofLarge.steps[step], who) / peakOf(ofSmall.steps[step], who);
-      add(`B2 ${large.name} against ${small.name}, ${step}: highest memory of the ${who}`, '×', growth);
+      const growth = large[step].peakBytes[who] / small[step].peakBytes[who];
+      add(`B2 ten days against a day, ${step}: highest memory of the ${who}`, '×', growth);
     }
   }
-  return measurements.rows();
 }
 
-export async function benchBackup(options: BenchOptions, scenario: RegExp): Promise<Row[]> {
-  const rows = scenario.test('one node') ? await benchOne(options) : [];
-  return scenario.test('five nodes') ? [...rows, ...(await benchFive(options))] : rows;
+export async function benchBackup(
+  options: BenchOptions,
+  versions: readonly Version[],
+  scenario: RegExp,
+): Promise<Row[]> {
+  const measurements = new Measurements();
+  if (scenario.test('one node')) {
+    const loads = { day: loadOf(options, 1), tenDays: loadOf(options, 10) };
+    for (let round = 0; round < options.rounds; round++) {
+      progress(`backup: round ${round + 1} of ${options.rounds}`);
+      // Versions run at the same time, because the speed of a shared machine changes from one step to the next.
+      await Promise.all(rotated(versions, round).map((version) => measureOne(options, version, loads, measurements)));
+    }
+  }
+  if (scenario.test('five nodes')) for (const version of versions) await measureFive(options, version, measurements);
+  return measurements.rows();
 }

@@ -104,16 +104,7 @@ const versionNames = versions.map(({ name }) => name);
 /** What `all` runs: the benchmarks of a single node that have targets. */
 const withTargets = ['ingest', 'query', 'busy', 'growth', 'storage', 'replay', 'merges'];
 
-const ofOneVersion = new Set([
-  'backup',
-  'chores',
-  'cluster-growth',
-  'cores',
-  'memory',
-  'merges',
-  'placement',
-  'tenants',
-]);
+const ofOneVersion = new Set(['chores', 'cluster-growth', 'cores', 'memory', 'merges', 'placement', 'tenants']);
 
 const withFurtherPeers = new Set(['ingest', 'query', 'storage']);
 
@@ -154,8 +145,8 @@ const ofClusters: Readonly<
   cores: async (options) => ({ servers: ['timbala'], rows: await benchCores(options) }),
   merges: async (options) => ({ servers: ['timbala'], rows: await benchMerges(options) }),
   backup: async (options) => ({
-    servers: ['timbala'],
-    rows: await benchBackup(options, new RegExp(flags.scenario, 'i')),
+    servers: versionNames,
+    rows: await benchBackup(options, versions, new RegExp(flags.scenario, 'i')),
   }),
   async fill(options) {
     const rows: Row[] = [];
