@@ -1,6 +1,6 @@
 // Panels over long ranges, a year of a few series and a day of many, as a dashboard asks for them: the whole HTTP request,
-// and the most memory that a server takes meanwhile. Each range is asked of servers that were started for it, so that their memory shows
-// whether it grows with the range, and not what was asked before.
+// and the most memory that a server takes meanwhile. In each round, each range is asked of servers that were started for it, so that their
+// memory shows whether it grows with the range, and not what was asked before.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { dayMs, hourMs, mib, minuteMs, secondMs } from '../src/base/index.ts';
@@ -12,10 +12,12 @@ import { highestBytes } from './memory.ts';
 import type { Peer } from './peers.ts';
 import { extent, type NamedClient, pathOf, timedRequest } from './query.ts';
 import { progress, type Row } from './report.ts';
-import { type BenchOptions, loadEndMs, Measurements, scaled } from './run.ts';
+import { type BenchOptions, loadEndMs, Measurements, rotated, scaled } from './run.ts';
 
 const intervalMs = 15 * secondMs;
 const quietTimeoutMs = 600 * secondMs;
+/** Of each panel in a round. */
+const timedRequestsCount = 3;
 
 interface Scenario {
   readonly name: string;
@@ -96,21 +98,20 @@ async function measurePanel(
   what: string,
   path: string,
   clients: readonly Started[],
-  rounds: number,
   into: Measurements,
   warmUpRow: string | undefined,
 ): Promise<void> {
   const extents = new Map<string, string>();
-  // The first round is not counted: files are read, and code is compiled.
-  for (let round = 0; round <= rounds; round++) {
+  // The first request is not counted: files are read, and code is compiled.
+  for (let index = 0; index <= timedRequestsCount; index++) {
     for (const { name, server, client } of clients) {
       if (extents.get(name)?.startsWith('refused')) continue;
       try {
         const secondsBefore = server.cpuSeconds();
         const { elapsedMs, answer } = await timedRequest(client, path);
-        if (round === 1 && warmUpRow) into.add(warmUpRow, 'ms', name, secondMs * (server.cpuSeconds() - secondsBefore));
+        if (index === 1 && warmUpRow) into.add(warmUpRow, 'ms', name, secondMs * (server.cpuSeconds() - secondsBefore));
         extents.set(name, extent(answer));
-        if (round > 0) into.add(what, 'ms', name, elapsedMs);
+        if (index > 0) into.add(what, 'ms', name, elapsedMs);
       } catch (error) {
         extents.set(name, `refused: ${String(error).slice(0, 300)}`);
       }
@@ -122,8 +123,7 @@ async function measurePanel(
 }
 
 async function measureRange(
-  options: BenchOptions,
-  launches: ReadonlyMap<string, LaunchOptions>,
+  launches: readonly (readonly [name: string, launch: LaunchOptions])[],
   scenario: Scenario,
   { name: rangeName, rangeMs, step, stepMs }: Scenario['ranges'][number],
   endMs: number,
@@ -142,7 +142,7 @@ async function measureRange(
         const panel = `${what}: \`${text}\``;
         const warmUpRow =
           scenario.measuresWarmUp && index === 0 ? `Q3 ${panel}, CPU time of the second request` : undefined;
-        await measurePanel(panel, path, servers, options.rounds, into, warmUpRow);
+        await measurePanel(panel, path, servers, into, warmUpRow);
       }
     };
     const asking = ask();
@@ -163,7 +163,10 @@ async function measureScenario(options: BenchOptions, scenario: Scenario, into: 
   const launches = new Map<string, LaunchOptions>();
   try {
     for (const peer of options.peers) launches.set(peer.name, await load(options, peer, scenario, endMs));
-    for (const range of scenario.ranges) await measureRange(options, launches, scenario, range, endMs, into);
+    for (let round = 0; round < options.rounds; round++) {
+      const inTurn = rotated([...launches], round);
+      for (const range of scenario.ranges) await measureRange(inTurn, scenario, range, endMs, into);
+    }
   } finally {
     for (const peer of options.peers) removeDirectory(join(options.workDirectory, peer.name));
   }
