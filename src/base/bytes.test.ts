@@ -24,3 +24,13 @@ test('a variable-length integer of more than 53 bits is refused', () => {
   const reader = new ByteReader(Uint8Array.of(255, 255, 255, 255, 255, 255, 255, 31));
   assert.throws(() => reader.uvarint(), { code: 'DECODE_OVERLONG' });
 });
+
+test('a range of any length is appended, also where the buffer must grow', () => {
+  const source = Uint8Array.from({ length: 200 }, (_, index) => index);
+  for (let end = 3; end <= source.length; end++) {
+    const writer = new ByteWriter(4);
+    writer.uvarint(7);
+    writer.range(source, 3, end);
+    assert.deepEqual(writer.copy(), Uint8Array.of(7, ...source.subarray(3, end)));
+  }
+});

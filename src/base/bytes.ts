@@ -3,6 +3,7 @@
 // DECODE_OVERLONG. Code that must be fast is in the kernels.
 import { TimbalaError } from './errors.ts';
 
+const loopedBytesMax = 64;
 const utf8Encoder = new TextEncoder();
 const utf8Decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
@@ -100,6 +101,13 @@ export class ByteWriter {
     this.#reserve(value.length);
     this.#bytes.set(value, this.#length);
     this.#length += value.length;
+  }
+
+  /** Writes the bytes [start, end) of `source`. For a few of them, a loop is quicker than making a view. */
+  range(source: Uint8Array, start: number, end: number): void {
+    if (end - start > loopedBytesMax) return this.bytes(source.subarray(start, end));
+    this.#reserve(end - start);
+    for (let at = start; at < end; at++) this.#bytes[this.#length++] = source[at] as number;
   }
 
   /** Writes the length (uvarint), then the text in UTF-8. */

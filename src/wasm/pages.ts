@@ -92,7 +92,8 @@ export class PagesKernel {
   #someValues: Float64Array<ArrayBuffer>;
   #someValuesFrom = 0;
   #sums: BigUint64Array<ArrayBuffer>;
-  #memoryBytes = 0;
+  /** All of the memory. */
+  #bytes = new Uint8Array(0);
   #digestLow = 0n;
   #digestHigh = 0n;
   readonly #baseOwners: (object | undefined)[] = Array.from({ length: pageBaseSlots });
@@ -112,7 +113,7 @@ export class PagesKernel {
   #deriveViews(): void {
     // This memory is not shared, so its buffer is a plain ArrayBuffer.
     const buffer = this.#memory.buffer as ArrayBuffer;
-    this.#memoryBytes = buffer.byteLength;
+    this.#bytes = new Uint8Array(buffer);
     this.#values = new Float64Array(buffer, this.#exports.valuesAddress(), pageSamplesMax);
     this.#times = new Float64Array(buffer, this.#exports.timesAddress(), pageSamplesMax);
     this.#page = new Uint8Array(buffer, this.#exports.pageAddress(), pageBytesMax);
@@ -224,12 +225,12 @@ export class PagesKernel {
   /** The fingerprint of canonical label bytes: 16 bytes (docs/formats/labels.md). */
   fingerprint(labelBytes: Uint8Array): Uint8Array<ArrayBuffer> {
     const address = this.#exports.hashInputAddress();
-    const missingBytes = address + labelBytes.length + 8 - this.#memoryBytes;
+    const missingBytes = address + labelBytes.length + 8 - this.#bytes.length;
     if (missingBytes > 0) {
       this.#memory.grow(Math.ceil(missingBytes / 65536));
       this.#deriveViews();
     }
-    new Uint8Array(this.#memory.buffer, address, labelBytes.length).set(labelBytes);
+    this.#bytes.set(labelBytes, address);
     this.#exports.hashBytes(labelBytes.length, fingerprintKey0, fingerprintKey1);
     return this.#result;
   }

@@ -54,8 +54,8 @@ export class SeriesIndex implements Holder {
   #pairStringsBytes = 0;
   /** The series that a function selects from all series. A dashboard asks for several labels over the same range. */
   #keptOfAll = new WeakMap<KeepsTimeline, Runs>();
-  /** The last row that `labelBytes` wrote: its pairs, and the offset at which each ends. */
-  readonly #walk = { ids: [] as number[], ends: [] as number[], bytes: new ByteWriter() };
+  /** The last row that `labelBytes` wrote: its `count` pairs, and the offset at which each ends. */
+  readonly #walk = { count: 0, ids: [] as number[], ends: [] as number[], bytes: new ByteWriter() };
 
   constructor(trees: SeriesIndexTrees, counts: SeriesIndexCounts) {
     this.#trees = trees;
@@ -95,16 +95,18 @@ export class SeriesIndex implements Holder {
     const row = position - leaf.firstOrdinal;
     const start = row === 0 ? 0 : (leaf.ends[row - 1] as number);
     const count = (leaf.ends[row] as number) - start;
-    const { ids, ends, bytes } = this.#walk;
+    const walk = this.#walk;
+    const { ids, ends, bytes } = walk;
     let i = 0;
-    while (i < count && i < ids.length && ids[i] === leaf.pairs[start + i]) i++;
-    ids.length = ends.length = i;
+    while (i < count && i < walk.count && ids[i] === leaf.pairs[start + i]) i++;
+    walk.count = i;
     bytes.truncate(i === 0 ? 0 : (ends[i - 1] as number));
     for (; i < count; i++) {
       const id = leaf.pairs[start + i] as number;
       this.#writePair(id, bytes);
-      ids.push(id);
-      ends.push(bytes.length);
+      ids[i] = id;
+      ends[i] = bytes.length;
+      walk.count++;
     }
     return bytes.view();
   }
@@ -114,10 +116,8 @@ export class SeriesIndex implements Holder {
     const index = id - leaf.firstOrdinal;
     const nameId = leaf.nameIds[index] as number;
     const names = this.#trees.names.leafAt(nameId);
-    for (const string of [names.names.bytesOf(nameId - names.firstOrdinal), leaf.values.bytesOf(index)]) {
-      target.uvarint(string.length);
-      target.bytes(string);
-    }
+    names.names.write(nameId - names.firstOrdinal, target);
+    leaf.values.write(index, target);
   }
 
   timelineId(position: number): number {

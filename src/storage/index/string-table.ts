@@ -27,6 +27,14 @@ export class StringTable {
     return this.#bytes.subarray(index === 0 ? 0 : this.#ends[index - 1], this.#ends[index]);
   }
 
+  /** Writes the length (uvarint), then the bytes. */
+  write(index: number, target: ByteWriter): void {
+    const start = index === 0 ? 0 : (this.#ends[index - 1] as number);
+    const end = this.#ends[index] as number;
+    target.uvarint(end - start);
+    target.range(this.#bytes, start, end);
+  }
+
   get(index: number): string {
     let string = this.#strings.get(index);
     if (string !== undefined) return string;

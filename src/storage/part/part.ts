@@ -486,9 +486,10 @@ export class Part implements Holder, Disposable {
       if (position % seriesPerStep === seriesPerStep - 1) yield 0;
       samples.clear();
       this.read(position, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY, samples);
-      const fingerprint = this.fingerprint(position);
-      const { timestampsMs, values, count } = samples;
       this.#checkHistograms(position, samples);
+      const { timestampsMs, values, count } = samples;
+      // A view of the kernel's result, which the digest replaces.
+      const fingerprint = kernel.fingerprint(this.#series.labelBytes(position));
       const partition = partitionOf(fingerprint);
       partitions.add(partition);
       table.add(partition, count, kernel.digestOf(fingerprint, timestampsMs, values, count));
