@@ -4,9 +4,20 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ApiServer, withoutApiServer } from '../install/api-server.ts';
-import { dataAt, type Ending, eventually, sameTargets, startBoth, withoutPrometheus } from './support.ts';
+import {
+  comparableTargets,
+  dataAt,
+  type Ending,
+  eventually,
+  sameTargets,
+  startBoth,
+  withoutPrometheus,
+} from './support.ts';
+
+/** Longer than a node's longest pause between two watches. */
+const joinPatienceMs = 45_000;
+const touchIntervalMs = 3000;
 
 const ipOf = (index: number): string => `198.51.100.${index}`;
 const tagged = (name: string, more = {}) => ({
@@ -127,6 +138,42 @@ async function gateTo(t: Ending, port: number) {
   return { url: `https://127.0.0.1:${(server.address() as AddressInfo).port}`, setOpen };
 }
 
+/** Changes all endpoints and slices of the applications, but none of their labels. */
+async function touchEndpoints(api: ApiServer): Promise<void> {
+  const change = { metadata: { generateName: `at${Date.now()}` } };
+  for (const [group, plural] of [
+    ['api/v1', 'endpoints'],
+    ['apis/discovery.k8s.io/v1', 'endpointslices'],
+  ]) {
+    const list = JSON.parse(await api.ask(`/${group}/${plural}`)) as {
+      items: { metadata: { namespace: string; name: string } }[];
+    };
+    for (const { namespace, name } of list.items.map(({ metadata }) => metadata))
+      if (name.startsWith('app')) await api.ask(`/${group}/namespaces/${namespace}/${plural}/${name}`, change, 'PATCH');
+  }
+}
+
+/**
+ * If Prometheus learns of endpoints before their pod, or before its replica set or job, it joins them only at their next change. So they
+ * are touched when the lists differ for long. The node must not need that: its list has to be right before.
+ */
+async function sameTargetsAfterJoins(
+  api: ApiServer,
+  both: { ours: string; theirs: string },
+  holds: (text: string) => boolean,
+): Promise<number> {
+  let touchAtMs = performance.now() + joinPatienceMs;
+  let untouched: string[] | undefined;
+  const count = await sameTargets(both, holds, async () => {
+    if (performance.now() < touchAtMs) return;
+    untouched ??= await comparableTargets(both.ours);
+    await touchEndpoints(api);
+    touchAtMs = performance.now() + touchIntervalMs;
+  });
+  if (untouched) assert.deepEqual(await comparableTargets(both.ours), untouched);
+  return count;
+}
+
 test(
   'the targets from Kubernetes are those of Prometheus',
   { skip: withoutPrometheus || withoutApiServer },
@@ -156,8 +203,8 @@ test(
       })),
     );
     const both = await startBoth(t, { scrape_configs: jobs });
-    const firstCount = await sameTargets(
-      both,
+    const agree = (holds: (text: string) => boolean) => sameTargetsAfterJoins(api, both, holds);
+    const firstCount = await agree(
       (text) => jobs.every(({ job_name: name }) => text.includes(`"${name}"`)) && /cronjob_name/.test(text),
     );
 
@@ -171,8 +218,7 @@ test(
     };
     // Prometheus does not make endpoints again for every change of their pod.
     await removeEndpoints('shop', 'app1');
-    await sameTargets(
-      both,
+    await agree(
       (text) => /app6/.test(text) && /namespace_label_tier":"db/.test(text) && !/endpointslice_name":"app1/.test(text),
     );
 
@@ -186,23 +232,12 @@ test(
       await api.ask(`/api/v1/pods?watch=true&timeoutSeconds=5&resourceVersion=${metadata.resourceVersion}`),
       /Expired/,
     );
-    await sameTargets(both, (text) => /pod_name":"app6/.test(text));
+    await agree((text) => /pod_name":"app6/.test(text));
     gate.setOpen(true);
     await eventually(async () =>
       assert.match(JSON.stringify(await dataAt(both.ours, 'targets?scrapePool=endpoints2')), /pod_name":"app7/),
     );
-    // If Prometheus lists endpoints before their pod, it joins them only at their next change. This one changes no label.
-    const touch = async (): Promise<void> => {
-      const change = { metadata: { generateName: `at${Date.now()}` } };
-      await api.ask('/api/v1/namespaces/shop/endpoints/app7', change, 'PATCH');
-      await api.ask('/apis/discovery.k8s.io/v1/namespaces/shop/endpointslices/app7', change, 'PATCH');
-      await sleep(1500);
-    };
-    const lastCount = await sameTargets(
-      both,
-      (text) => /ingress_name":"app7/.test(text) && !/pod_name":"app6/.test(text),
-      touch,
-    );
+    const lastCount = await agree((text) => /ingress_name":"app7/.test(text) && !/pod_name":"app6/.test(text));
     t.diagnostic(`${firstCount} targets at first, ${lastCount} at last`);
   },
 );

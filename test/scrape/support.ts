@@ -73,7 +73,7 @@ export async function startBoth(t: Ending, settings: object) {
 }
 
 /** What does not depend on the moment, with the values of parameters masked. A node also lists invalid targets, which Prometheus logs. */
-async function comparableTargets(url: string): Promise<string[]> {
+export async function comparableTargets(url: string): Promise<string[]> {
   const { activeTargets, droppedTargets } = await dataAt<TargetsPage>(url, 'targets');
   const shown = [
     ...activeTargets.map((each) => [
@@ -97,11 +97,11 @@ async function comparableTargets(url: string): Promise<string[]> {
 export function sameTargets(
   { ours, theirs }: { ours: string; theirs: string },
   holds: (text: string) => boolean,
-  beforeEach?: () => Promise<void>,
+  whileTheyDiffer?: () => Promise<void>,
 ): Promise<number> {
   return eventually(async () => {
-    await beforeEach?.();
     const [own, expected] = await Promise.all([comparableTargets(ours), comparableTargets(theirs)]);
+    if (own.join() !== expected.join()) await whileTheyDiffer?.();
     assert.deepEqual(
       own.filter((each) => !expected.includes(each)).slice(0, 2),
       expected.filter((each) => !own.includes(each)).slice(0, 2),
