@@ -15,9 +15,9 @@ export function isLarge(bytes: Uint8Array): boolean {
   return bytes.length >= 64 * kib;
 }
 
-/** Like `discard`, for a buffer of the caller's that Node may have taken from its pool. */
-export function discardUnlessPooled(bytes: Uint8Array): void {
-  if (bytes.length >= Buffer.poolSize / 2) discard(bytes);
+/** Like `discard`, for a buffer of the caller's that Node may have taken from its pool. `askedBytes` decided that. */
+export function discardUnlessPooled(bytes: Uint8Array, askedBytes = bytes.length): void {
+  if (askedBytes >= Buffer.poolSize / 2) discard(bytes);
 }
 
 /** Like `discard`, but spares short arrays. The caller must own the buffer of a long one. */

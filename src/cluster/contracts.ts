@@ -104,6 +104,7 @@ export type StateName = 'record' | 'marks' | 'lives' | 'clone' | 'filled';
 export interface OutgoingPiece {
   /** Resolves when the piece is complete. A piece without samples has no files. */
   readonly fileSizes: Promise<readonly number[]>;
+  /** The caller owns the result. */
   read(chunk: PieceChunk): Promise<Uint8Array>;
   /** Ends the work on it, and frees its space. Called once. */
   release(): Promise<void>;

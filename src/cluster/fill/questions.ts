@@ -1,6 +1,6 @@
 // The questions with which a node is filled (docs/formats/pieces.md), and their counters. They are asked only if all members
 // read the format `pieces`.
-import { partitionsBytes, TimbalaError } from '../../base/index.ts';
+import { discardIfLarge, partitionsBytes, TimbalaError } from '../../base/index.ts';
 import { boolean, bytes, type Codec, type Encoded, integer, list, optional, struct, uvarint } from '../codec.ts';
 import { defineQuestion, type Exchange } from '../exchange.ts';
 import { nothing } from '../messages.ts';
@@ -61,7 +61,16 @@ const chunkRequest = struct({
 
 export type ChunkRequest = Encoded<typeof chunkRequest>;
 
-export const chunkQuestion = defineQuestion('copy', 'piece-chunk', chunkRequest, struct({ bytes }));
+/** The reply is the last user of a chunk. */
+const chunkBytes: Codec<Uint8Array> = {
+  write: (writer, chunk) => {
+    bytes.write(writer, chunk);
+    discardIfLarge(chunk);
+  },
+  read: bytes.read,
+};
+
+export const chunkQuestion = defineQuestion('copy', 'piece-chunk', chunkRequest, struct({ bytes: chunkBytes }));
 
 export const pieceEndQuestion = defineQuestion('compare', 'piece-end', struct({ pieceId: uvarint }), nothing);
 

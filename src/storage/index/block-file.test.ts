@@ -30,6 +30,18 @@ test('blocks are read back from where they were written, and are aligned', () =>
   }
 });
 
+test("a writer frees what it has compressed or copied, and never the caller's payload", () => {
+  const writer = new BlockFileWriter(new SimDisk(), 'file', 'magic__1', 3);
+  const random = new SeededRandom(1);
+  const noise = Buffer.from(Array.from({ length: 50_000 }, () => random.below(256)));
+  for (const payload of [noise, Buffer.from(noise.map((byte) => byte & 15))]) {
+    const compressed = writer.compress(payload);
+    assert.equal(compressed.bytes.length === noise.length, payload === noise);
+    writer.writeCompressed(blockKind.frame, compressed);
+    assert.deepEqual([compressed.bytes.length, payload.length], [0, noise.length]);
+  }
+});
+
 test('a large file reaches the disk while it is written, and not all at its end', () => {
   const disk = new SimDisk();
   const writer = new BlockFileWriter(disk, 'file', 'magic__1', 3);

@@ -1,7 +1,7 @@
 // Reads and writes files of checksummed, compressed blocks. Both files of a part have this form (docs/formats/part.md, "Blocks"). Pointers
 // to the blocks are stored elsewhere. The checksum covers the block's offset, so that a block read from a wrong place is noticed.
 import { crc32, constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
-import { assert, discard, errorMessage, hasCode, kib, mib, TimbalaError } from '../../base/index.ts';
+import { assert, discard, discardUnlessPooled, errorMessage, hasCode, mib, TimbalaError } from '../../base/index.ts';
 import type { Disk, DiskFile } from '../../ports/index.ts';
 import { writeLarge } from '../write-large.ts';
 import type { LazyFile, PartCaches } from './block-cache.ts';
@@ -69,20 +69,22 @@ export class BlockFileWriter {
   /** Compresses a payload as `writeBlock` would. A caller can keep blocks back this way, and needs little memory for them. */
   compress(payload: Uint8Array): CompressedPayload {
     if (payload.length >= compressibleBytesMin) {
-      // With room for a whole frame, Node need not join pieces.
-      const chunkSize = Math.max(constants.Z_MIN_CHUNK, Math.min(payload.length, 64 * kib));
+      // With room for the longest result that is used, Node need not join pieces.
+      const chunkSize = Math.max(constants.Z_MIN_CHUNK, payload.length);
       const compressed = zstdCompressSync(payload, { ...this.#compression, chunkSize });
       if (compressed.length < payload.length) {
         return { encoding: encodingZstd, bytes: compressed, rawBytesCount: payload.length };
       }
     }
-    return { encoding: encodingStored, bytes: payload.slice(), rawBytesCount: payload.length };
+    // The `slice` of a Buffer would be no copy.
+    return { encoding: encodingStored, bytes: new Uint8Array(payload), rawBytesCount: payload.length };
   }
 
   writeBlock(kind: number, payload: Uint8Array): BlockPointer {
     return this.writeCompressed(kind, this.compress(payload));
   }
 
+  /** Frees the bytes of `payload`. */
   writeCompressed(kind: number, payload: CompressedPayload): BlockPointer {
     assert(payload.rawBytesCount <= rawBytesMax, 'a block holds at most 64 MiB');
     this.#pad();
@@ -96,7 +98,9 @@ export class BlockFileWriter {
     view.setUint32(12, blockChecksum(header, payload.bytes, offset), true);
     this.append(header);
     this.append(payload.bytes);
-    return { offset, bytesCount: blockHeaderBytes + payload.bytes.length };
+    const bytesCount = blockHeaderBytes + payload.bytes.length;
+    discardUnlessPooled(payload.bytes, payload.rawBytesCount);
+    return { offset, bytesCount };
   }
 
   /** Appends bytes outside any block, for the magic and the trailer. */

@@ -249,6 +249,7 @@ test('a cache that frees frames and timestamps in the middle of a series only af
       assert.ok(sameSamples(readPlain(part, position), samples));
       assert.deepEqual(part.timeRange(position), { minTimeMs: samples[0]?.[0], maxTimeMs: samples.at(-1)?.[0] });
     }
+    part.verify();
   }
 });
 

@@ -484,19 +484,32 @@ export class Part implements Holder, Disposable {
     let samplesCount = 0;
     for (let position = 0; position < this.meta.seriesCount; position++) {
       if (position % seriesPerStep === seriesPerStep - 1) yield 0;
-      samples.clear();
-      this.read(position, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY, samples);
-      this.#checkHistograms(position, samples);
-      const { timestampsMs, values, count } = samples;
+      if (this.#histograms && this.#hasHistograms(position)) this.#checkHistograms(position, samples);
       // A view of the kernel's result, which the digest replaces.
       const fingerprint = kernel.fingerprint(this.#series.labelBytes(position));
       const partition = partitionOf(fingerprint);
       partitions.add(partition);
-      table.add(partition, count, kernel.digestOf(fingerprint, timestampsMs, values, count));
+      kernel.beginDigest(fingerprint);
+      const count = this.#digestPages(position);
+      table.add(partition, count, kernel.endDigest());
       samplesCount += count;
     }
     yield* this.#checkingPartitions(partitions);
     return { digests: [...table.entries()], samplesCount };
+  }
+
+  /** Adds a series to the kernel's digest, each page where it was decoded. Returns the number of its samples. */
+  #digestPages(position: number): number {
+    const timelineId = this.#series.timelineId(position);
+    const { count, pieces } = this.#timelines.view(timelineId, -Infinity, Infinity);
+    const timeline = this.#timelines.pagesOf(timelineId);
+    if (this.#moved) this.#moved.ahead = this.#framesOf.bind(this, position, undefined, -Infinity, Infinity);
+    for (const piece of pieces) {
+      this.kernel.times.set(this.#timelines.timesOf(timeline, piece));
+      this.#tiles.decode({ position, timeline, page: piece.page }, piece.samplesCount);
+      this.kernel.addDigest(piece.samplesCount);
+    }
+    return count;
   }
 
   /** Goes by partitions, so that each leaf is decoded once. In the order of series, a large part's leaves would not stay in the cache. */
@@ -513,6 +526,8 @@ export class Part implements Holder, Disposable {
 
   /** Every sample that stands for a histogram must have one. */
   #checkHistograms(position: number, samples: SampleBuffer): void {
+    samples.clear();
+    this.read(position, -Infinity, Infinity, samples);
     const { bodies, timestampsMs, count } = samples;
     if (!bodies) return;
     for (let i = 0; i < count; i++) {

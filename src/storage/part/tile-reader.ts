@@ -1,6 +1,6 @@
 // Reads the values of a part: finds the frame of a page, and follows references and differences to the values (docs/formats/part.md, "Tiles
 // and frames").
-import { ByteReader, discardIfLarge, present, TimbalaError } from '../../base/index.ts';
+import { ByteReader, discardUnlessPooled, present, TimbalaError } from '../../base/index.ts';
 import { pageBaseSlots, pageFlagStale, pageKind, pageKindMask, type PagesKernel } from '../../wasm/index.ts';
 import type { Cached } from '../index/block-cache.ts';
 import { type BlockFile, blockKind, type BlockPointer } from '../index/block-file.ts';
@@ -50,7 +50,7 @@ class Frame implements Cached {
   }
 
   free(): void {
-    discardIfLarge(this.#bytes);
+    discardUnlessPooled(this.#bytes);
   }
 
   /** The first byte of a page: its kind and flags. */

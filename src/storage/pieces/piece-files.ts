@@ -2,7 +2,7 @@
 //
 // This runs outside the compactor, so that flushes and merges go on. Files are read and written in chunks, and only one piece is made or
 // checked at a time. So the memory is that of one index and two caches, whatever the size of a part.
-import { present, type Steps, TimbalaError } from '../../base/index.ts';
+import { discardIfLarge, present, type Steps, TimbalaError } from '../../base/index.ts';
 import type { DiskFile } from '../../ports/index.ts';
 import type { CheckedPiece, PieceChunk, PieceExtent } from '../../model/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
@@ -134,11 +134,13 @@ export class PieceFiles {
     }
   }
 
+  /** Frees `bytes`. */
   write(pieceId: number, { file, offset }: PieceChunk, bytes: Uint8Array): void {
     const piece = this.#piece(pieceId);
     this.#refuseGoingOn(piece);
     this.#withFile(this.#pathOf(pieceId, file), 'write', (opened) => writeLarge(opened, bytes, offset));
     piece.promisedBytes -= bytes.length;
+    discardIfLarge(bytes);
   }
 
   /** Syncs a piece that has arrived, and checks it. See `checkPiece`. */
