@@ -91,11 +91,12 @@ export class PagesKernel {
   /** The last result of `valuesIn`, and the index at which it begins. */
   #someValues: Float64Array<ArrayBuffer>;
   #someValuesFrom = 0;
-  #sums: BigUint64Array<ArrayBuffer>;
+  #resultWords: Uint32Array<ArrayBuffer>;
   /** All of the memory. */
   #bytes = new Uint8Array(0);
-  #digestLow = 0n;
-  #digestHigh = 0n;
+  /** The digest so far, in four words, the lowest first. Unlike a bigint, they leave no garbage. */
+  readonly digestWords = new Uint32Array(4);
+  readonly #digestHalves = new BigUint64Array(this.digestWords.buffer);
   readonly #baseOwners: (object | undefined)[] = Array.from({ length: pageBaseSlots });
 
   constructor(module: WebAssembly.Module) {
@@ -105,7 +106,7 @@ export class PagesKernel {
     this.#exports.initialize();
     this.#values = this.#times = this.#someValues = new Float64Array(0);
     this.#page = this.#result = this.#fingerprint = new Uint8Array(0);
-    this.#sums = new BigUint64Array(0);
+    this.#resultWords = new Uint32Array(0);
     this.#deriveViews();
   }
 
@@ -119,7 +120,7 @@ export class PagesKernel {
     this.#page = new Uint8Array(buffer, this.#exports.pageAddress(), pageBytesMax);
     this.#result = new Uint8Array(buffer, this.#exports.resultAddress(), 16);
     this.#fingerprint = new Uint8Array(buffer, this.#exports.fingerprintAddress(), 16);
-    this.#sums = new BigUint64Array(buffer, this.#exports.resultAddress(), 2);
+    this.#resultWords = new Uint32Array(buffer, this.#exports.resultAddress(), 4);
   }
 
   /** The last values that were set or decoded, by index in their page. */
@@ -238,22 +239,20 @@ export class PagesKernel {
   /** Begins a digest of one series. */
   beginDigest(fingerprint: Uint8Array): void {
     this.#fingerprint.set(fingerprint);
-    this.#digestLow = 0n;
-    this.#digestHigh = 0n;
+    for (let i = 0; i < 4; i++) this.digestWords[i] = 0;
   }
 
   /** Adds the first `count` samples that were set to the digest. */
   addDigest(count: number): void {
-    this.#sums[0] = this.#digestLow;
-    this.#sums[1] = this.#digestHigh;
+    // Other calls overwrite the result in between.
+    for (let i = 0; i < 4; i++) this.#resultWords[i] = this.digestWords[i] as number;
     this.#exports.digest(count);
-    this.#digestLow = this.#sums[0] as bigint;
-    this.#digestHigh = this.#sums[1] as bigint;
+    for (let i = 0; i < 4; i++) this.digestWords[i] = this.#resultWords[i] as number;
   }
 
   /** The sum of the hashes of all added samples, modulo 2¹²⁸ (docs/formats/digests.md). */
   endDigest(): bigint {
-    return (this.#digestHigh << 64n) | this.#digestLow;
+    return ((this.#digestHalves[1] as bigint) << 64n) | (this.#digestHalves[0] as bigint);
   }
 
   /** The digest of the first `count` samples of two columns. */

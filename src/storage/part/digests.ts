@@ -18,6 +18,7 @@ export class DigestTable {
   readonly #counts = new Float64Array(partitionsCount);
   /** The low and the high 64 bits of each sum. */
   readonly #sums = new BigUint64Array(2 * partitionsCount);
+  readonly #words = new Uint32Array(this.#sums.buffer);
 
   add(partition: number, count: number, sum: bigint): void {
     assert(partition >= 0 && partition < partitionsCount, 'a partition is 16 bits');
@@ -26,6 +27,16 @@ export class DigestTable {
     // The array keeps the lowest 64 bits of what it is given.
     this.#sums[2 * partition] = total;
     this.#sums[2 * partition + 1] = total >> 64n;
+  }
+
+  /** Like `add`, with the sum as in `PagesKernel.digestWords`. */
+  addWords(partition: number, count: number, words: Uint32Array): void {
+    this.#counts[partition] = (this.#counts[partition] as number) + count;
+    for (let i = 0, carry = 0; i < 4; i++) {
+      const total = (this.#words[4 * partition + i] as number) + (words[i] as number) + carry;
+      this.#words[4 * partition + i] = total;
+      carry = total > 0xffff_ffff ? 1 : 0;
+    }
   }
 
   #sumOf(partition: number): bigint {

@@ -491,7 +491,7 @@ export class Part implements Holder, Disposable {
       partitions.add(partition);
       kernel.beginDigest(fingerprint);
       const count = this.#digestPages(position);
-      table.add(partition, count, kernel.endDigest());
+      table.addWords(partition, count, kernel.digestWords);
       samplesCount += count;
     }
     yield* this.#checkingPartitions(partitions);

@@ -34,7 +34,8 @@ class Frame implements Cached {
 
   constructor(offset: number, payload: Uint8Array) {
     this.offset = offset;
-    this.#bytes = payload;
+    // Views of a Buffer cost several times as much.
+    this.#bytes = new Uint8Array(payload.buffer, payload.byteOffset, payload.length);
     const reader = new ByteReader(payload);
     const count = boundedCount(reader);
     this.#ordinals = new Uint32Array(count);
