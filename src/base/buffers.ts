@@ -15,7 +15,10 @@ export function isLarge(bytes: Uint8Array): boolean {
   return bytes.length >= 64 * kib;
 }
 
-/** Like `discard`, for a buffer of the caller's that Node may have taken from its pool. `askedBytes` decided that. */
+/**
+ * Like `discard`, for a buffer of the caller's that Node may have taken from its pool. Node decides that by the size of
+ * the allocation, so give `askedBytes` if `bytes` is only a part of it.
+ */
 export function discardUnlessPooled(bytes: Uint8Array, askedBytes = bytes.length): void {
   if (askedBytes >= Buffer.poolSize / 2) discard(bytes);
 }

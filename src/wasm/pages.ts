@@ -94,7 +94,7 @@ export class PagesKernel {
   #resultWords: Uint32Array<ArrayBuffer>;
   /** All of the memory. */
   #bytes = new Uint8Array(0);
-  /** The digest so far, in four words, the lowest first. Unlike a bigint, they leave no garbage. */
+  /** The digest so far, in four words of 32 bits, the lowest first. A bigint would leave garbage for each series. */
   readonly digestWords = new Uint32Array(4);
   readonly #digestHalves = new BigUint64Array(this.digestWords.buffer);
   readonly #baseOwners: (object | undefined)[] = Array.from({ length: pageBaseSlots });
