@@ -3,7 +3,7 @@
 import { secondMs } from '../src/base/index.ts';
 import { benchRequests, requestsScenario } from './cluster-requests.ts';
 import type { PreparedLoad } from './load/generator.ts';
-import { quantile, send } from './load/sender.ts';
+import { send, type SendReport } from './load/sender.ts';
 import { queriedStores, queryRows, type Stage, stagesFor } from './query.ts';
 import { progress, type Row } from './report.ts';
 import {
@@ -16,6 +16,7 @@ import {
   secondLoad,
   turns,
 } from './run.ts';
+import { groupsOf, latencyMs, slicesOf, total } from './side-by-side.ts';
 import type { Store, StoreKind } from './stores.ts';
 
 const ingestNodesCount = 3;
@@ -33,29 +34,56 @@ const scenarios: readonly Scenario[] = [
 
 const queriedSizes = { 'three nodes': 3, 'five nodes': 5 };
 
+interface NamedStore {
+  readonly name: string;
+  readonly store: Store;
+}
+
+/** One store of each kind for as long as `use` runs. */
+async function withStores<Result>(
+  options: BenchOptions,
+  kinds: readonly StoreKind[],
+  nodesCount: number,
+  use: (stores: readonly NamedStore[]) => Promise<Result>,
+): Promise<Result> {
+  const stores: NamedStore[] = [];
+  try {
+    for (const kind of kinds)
+      stores.push({ name: kind.name, store: await kind.start(options.workDirectory, nodesCount) });
+    return await use(stores);
+  } finally {
+    for (const { store } of stores) await store.kill();
+  }
+}
+
 async function measureIngest(
   scenario: Scenario,
-  name: string,
-  store: Store,
+  stores: readonly NamedStore[],
   load: PreparedLoad,
   into: Measurements,
 ): Promise<void> {
-  const add = (what: string, unit: string, value: number): void =>
-    into.add(`${scenario.name}: ${what}`, unit, name, value);
-  await store.quiet();
-  const cpuBefore = store.cpuSeconds();
-  const report = await send(store.writeUrls, load.bodies);
-  const cpuSending = store.cpuSeconds() - cpuBefore;
-  await store.quiet();
-  const cpuAll = store.cpuSeconds() - cpuBefore;
-  const million = 1e6;
-  add('samples per CPU-second, until the last is acknowledged', 'M/s', load.samplesCount / cpuSending / million);
-  add('samples per CPU-second, until all are quiet', 'M/s', load.samplesCount / cpuAll / million);
-  add('samples per second', 'M/s', load.samplesCount / (report.elapsedMs / secondMs) / million);
-  add('write latency, median', 'ms', quantile(report.latenciesMs, 0.5));
-  add('write latency, p99', 'ms', quantile(report.latenciesMs, 0.99));
-  add('resident at the end', 'MB', store.residentBytes() / million);
-  if (report.retriesCount > 0) progress(`${name}: ${report.retriesCount} requests were sent again`);
+  const allQuiet = (): Promise<unknown> => Promise.all(stores.map(({ store }) => store.quiet()));
+  await allQuiet();
+  const trials = stores.map((each) => ({ ...each, cpuBefore: each.store.cpuSeconds(), reports: [] as SendReport[] }));
+  type Trial = (typeof trials)[number];
+  const add = (what: string, unit: string, valueOf: (trial: Trial) => number): void => {
+    for (const trial of trials) into.add(`${scenario.name}: ${what}`, unit, trial.name, valueOf(trial));
+  };
+  const millions = load.samplesCount / 1e6;
+  const perCpuSecond = ({ store, cpuBefore }: Trial): number => millions / (store.cpuSeconds() - cpuBefore);
+  for (const [{ store, reports }, some] of slicesOf(trials, load.bodies))
+    reports.push(await send(store.writeUrls, some));
+  add('samples per CPU-second, until the last is acknowledged', 'M/s', perCpuSecond);
+  await allQuiet();
+  add('samples per CPU-second, until all are quiet', 'M/s', perCpuSecond);
+  add('samples per second', 'M/s', ({ reports }) => (millions * secondMs) / total(reports, 'elapsedMs'));
+  add('write latency, median', 'ms', ({ reports }) => latencyMs(reports, 0.5));
+  add('write latency, p99', 'ms', ({ reports }) => latencyMs(reports, 0.99));
+  add('resident at the end', 'MB', ({ store }) => store.residentBytes() / 1e6);
+  for (const { name, reports } of trials) {
+    const retriesCount = total(reports, 'retriesCount');
+    if (retriesCount > 0) progress(`${name}: ${retriesCount} requests were sent again`);
+  }
 }
 
 async function benchClusterIngest(
@@ -66,13 +94,8 @@ async function benchClusterIngest(
 ): Promise<void> {
   for (const scenario of scenarios.filter(({ name }) => names.test(name))) {
     const load = loadOf(options, scenario);
-    for (const kind of turns(scenario.name, options.rounds, kinds)) {
-      const store = await kind.start(options.workDirectory, ingestNodesCount);
-      try {
-        await measureIngest(scenario, kind.name, store, load, into);
-      } finally {
-        await store.kill();
-      }
+    for (const { peers } of turns(scenario.name, options.rounds, groupsOf(kinds))) {
+      await withStores(options, peers, ingestNodesCount, (stores) => measureIngest(scenario, stores, load, into));
     }
   }
 }
@@ -87,15 +110,11 @@ async function benchClusterQueries(
   const nameOf = ({ suffix }: Stage): string => `C2 ${size}, Q1${suffix}`;
   const stages = stagesFor(allStages, (stage) => names.test(nameOf(stage)));
   if (stages.length === 0) return [];
-  const started: { readonly name: string; readonly url: string; readonly store: Store }[] = [];
-  try {
-    for (const kind of kinds) {
-      const store = await kind.start(options.workDirectory, nodesCount);
-      started.push({ name: kind.name, url: store.queryUrl, store });
-    }
+  return withStores(options, kinds, nodesCount, async (stores) => {
+    const started = stores.map(({ name, store }) => ({ name, url: store.queryUrl }));
     const rows: Row[] = [];
     for (const stage of stages) {
-      for (const { name, store } of started) {
+      for (const { name, store } of stores) {
         progress(`${nameOf(stage)}: loading ${name}`);
         await send(store.writeUrls, loadOf(options, stage.shape).bodies);
         await store.flush();
@@ -104,9 +123,7 @@ async function benchClusterQueries(
       if (names.test(nameOf(stage))) rows.push(...(await queryRows(nameOf(stage), options.rounds, started)));
     }
     return rows;
-  } finally {
-    for (const { store } of started) await store.kill();
-  }
+  });
 }
 
 /** Runs the scenarios whose name matches. */
@@ -114,7 +131,7 @@ export async function benchCluster(options: BenchOptions, kinds: readonly StoreK
   const measurements = new Measurements();
   await benchClusterIngest(options, kinds, names, measurements);
   // The peer has no main thread.
-  const ours = kinds.filter(({ name }) => name !== 'victoriametrics');
+  const ours = kinds.filter(({ isOurs }) => isOurs);
   if (names.test(requestsScenario)) await benchRequests(options, ours, measurements);
   const rows = measurements.rows();
   for (const size of Object.entries(queriedSizes)) {

@@ -5,7 +5,7 @@
 import { secondMs } from '../src/base/index.ts';
 import { onCores } from '../test/support/processes.ts';
 import type { LoadBody, PreparedLoad } from './load/generator.ts';
-import { quantile, type SendReport, sendTo } from './load/sender.ts';
+import { type SendReport, sendTo } from './load/sender.ts';
 import { seriesPerTarget } from './load/target.ts';
 import type { Peer } from './peers.ts';
 import { progress } from './report.ts';
@@ -20,7 +20,7 @@ import {
   secondLoad,
   turns,
 } from './run.ts';
-import { groupsOf, slicesOf, type Started, withGroup } from './side-by-side.ts';
+import { groupsOf, latencyMs, slicesOf, type Started, total, withGroup } from './side-by-side.ts';
 
 const quietTimeoutMs = 60 * secondMs;
 
@@ -114,12 +114,12 @@ async function measure(
   await Promise.all(trials.map(({ server }) => server.quiet(quietTimeoutMs)));
   const millions = load.samplesCount / 1e6;
   add('samples per CPU-second', 'M/s', ({ server, cpuBefore }) => millions / (server.cpuSeconds() - cpuBefore));
-  add('samples per second', 'M/s', (trial) => (millions * secondMs) / total(trial, 'elapsedMs'));
-  add('write latency, median', 'ms', (trial) => latencyMs(trial, 0.5));
-  add('write latency, p99', 'ms', (trial) => latencyMs(trial, 0.99));
+  add('samples per second', 'M/s', ({ reports }) => (millions * secondMs) / total(reports, 'elapsedMs'));
+  add('write latency, median', 'ms', ({ reports }) => latencyMs(reports, 0.5));
+  add('write latency, p99', 'ms', ({ reports }) => latencyMs(reports, 0.99));
   add('resident at the end', 'MB', residentMb);
   for (const trial of trials) {
-    const retriesCount = total(trial, 'retriesCount');
+    const retriesCount = total(trial.reports, 'retriesCount');
     if (retriesCount > 0) progress(`${trial.peer.name}: ${retriesCount} requests were sent again`);
   }
   if (scenario.memory) {
@@ -129,14 +129,6 @@ async function measure(
 }
 
 const residentMb = ({ server }: Trial): number => server.memory().residentBytes / 1e6;
-
-const total = ({ reports }: Trial, field: 'elapsedMs' | 'retriesCount'): number =>
-  reports.reduce((sum, report) => sum + report[field], 0);
-
-function latencyMs({ reports }: Trial, rank: number): number {
-  const sorted = reports.flatMap(({ latenciesMs }) => latenciesMs).sort((a, b) => a - b);
-  return quantile(sorted, rank);
-}
 
 function onSmallMachine(peer: Peer): Peer {
   return {

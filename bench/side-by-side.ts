@@ -1,5 +1,6 @@
 // Versions of our node take a load side by side, in alternating slices, because the speed of a shared machine changes within seconds.
 import type { ServerProcess } from '../test/support/processes.ts';
+import { quantile, type SendReport } from './load/sender.ts';
 import type { Peer } from './peers.ts';
 import { type BenchOptions, rotated, withServer } from './run.ts';
 
@@ -12,7 +13,9 @@ export interface Started {
 }
 
 /** The servers that run together. A peer runs alone, because it would do the work that it puts off during the others' slices. */
-export function groupsOf(peers: readonly Peer[]): { readonly name: string; readonly peers: readonly Peer[] }[] {
+export function groupsOf<Member extends Pick<Peer, 'name' | 'isOurs'>>(
+  peers: readonly Member[],
+): { readonly name: string; readonly peers: readonly Member[] }[] {
   const groups = Map.groupBy(peers, ({ name, isOurs }) => (isOurs ? 'timbala' : name));
   return Array.from(groups, ([name, members]) => ({ name, peers: members }));
 }
@@ -38,4 +41,13 @@ export function* slicesOf<Server, Body>(
   for (let slice = 0; slice * length < bodies.length; slice++) {
     for (const server of rotated(servers, slice)) yield [server, bodies.slice(slice * length, (slice + 1) * length)];
   }
+}
+
+/** Over all slices that a server got. */
+export const total = (reports: readonly SendReport[], field: 'elapsedMs' | 'retriesCount'): number =>
+  reports.reduce((sum, report) => sum + report[field], 0);
+
+export function latencyMs(reports: readonly SendReport[], rank: number): number {
+  const sorted = reports.flatMap(({ latenciesMs }) => latenciesMs).sort((a, b) => a - b);
+  return quantile(sorted, rank);
 }

@@ -89,6 +89,10 @@ export class StoreKind {
     this.#launch = launch;
   }
 
+  get isOurs(): boolean {
+    return this.name !== 'victoriametrics';
+  }
+
   /** Starts one on a fresh directory below `workDirectory`. */
   async start(workDirectory: string, nodesCount: number): Promise<Store> {
     const directory = join(workDirectory, this.name);
