@@ -261,18 +261,25 @@ export interface BucketSettings {
   readonly directory?: string | undefined;
 }
 
+/** A part that is in the bucket, or would move there at its age. One that is past retention would not. */
+export interface MovablePart {
+  /** The end of its window. */
+  readonly endMs: number;
+  readonly sizeBytes: number;
+  readonly isMoved: boolean;
+}
+
+/** Nothing here depends on `afterMs`: while the compactor writes a part, it may report for long without having heard of a change. */
 export interface MovesStatus {
   /** The id of this store in the bucket; empty if it has none. */
   readonly store: string;
-  /** All parts are back, and the bucket has nothing of this store. */
-  readonly isUnused: boolean;
+  /** No part has moved, and the bucket has nothing of this store. */
+  readonly isEmpty: boolean;
   /** The moved parts, and what they keep on this disk. */
   readonly partsCount: number;
   readonly partsBytes: number;
   readonly keptBytes: number;
-  /** Parts that are not yet where their age puts them. */
-  readonly leavingBytes: number;
-  readonly returningBytes: number;
+  readonly movable: readonly MovablePart[];
   readonly cacheBytes: number;
   readonly cacheLimitBytes: number;
   /** Why the last attempt to move, or to remove objects, has failed; empty if it has not. */

@@ -76,4 +76,5 @@ export { metadataOfTenant } from './ingester/metadata-entries.ts';
 export { matchersOfEntry } from './retention/horizons.ts';
 export { type BucketPort, type KeyedRange, rangesBytesMax } from './bucket/layout.ts';
 export type { RemovedStore, StoreInBucket } from './bucket/own-objects.ts';
+export { movedUntilMs, waitingBytes } from './bucket/placement.ts';
 export { limitEntryOf } from './active-series/limit-remedies.ts';

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, hourMs, SeededRandom } from '../../src/base/index.ts';
+import { movedUntilMs, waitingBytes } from '../../src/storage/index.ts';
 import { bucketFaults } from '../../sim/bucket.ts';
 import { testSeeds } from '../support/seeds.ts';
 import { BucketStore, oldMs, usualAfterMs } from './store.ts';
@@ -14,7 +15,8 @@ async function assertSettles(store: BucketStore, afterMs: number, text: string):
   store.bucket.faultOf = () => undefined;
   await store.configure(afterMs);
   await store.pass(16 * hourMs);
-  const { leavingBytes, returningBytes, failure } = store.moves;
+  const { movable, failure } = store.moves;
+  const { leavingBytes, returningBytes } = waitingBytes(movable, movedUntilMs(store.world.clock.nowMs(), afterMs));
   assert.deepEqual([leavingBytes, returningBytes, failure, store.inBucket()], [0, 0, '', store.named()], text);
   if (afterMs === Infinity) assert.equal(store.bucket.stored.size, 0, text);
   assert.equal(store.compactor.status().partsDamagedTotal, 0, text);

@@ -32,9 +32,9 @@ test('parts move by the age of their window, come back, and leave an empty bucke
   await store.assertWhole();
   await store.configure(Infinity);
   assert.deepEqual(new Set(filesOf(store)), new Set(['index meta.json pages']));
-  assert.ok(store.inBucket().length === 2 && !store.moves.isUnused, 'objects rest');
+  assert.ok(store.inBucket().length === 2 && !store.moves.isEmpty, 'objects rest');
   await store.pass(16 * hourMs);
-  assert.deepEqual([store.bucket.stored.size, store.moves.isUnused], [0, true]);
+  assert.deepEqual([store.bucket.stored.size, store.moves.isEmpty], [0, true]);
   await store.assertWhole();
 });
 

@@ -5,9 +5,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { longRangeBodies, longRangeMetric } from '../../bench/load/long-range.ts';
+import type { StorageStatusPage } from '../../src/api/index.ts';
 import { dayMs, minuteMs } from '../../src/base/index.ts';
 import { parseNodeFile } from '../../src/server/config-files/node-file.ts';
-import { postWrite, until } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
 import { post, timbala } from '../e2e/backup-support.ts';
 import { Scratch } from '../rules/support.ts';
 import { bucketStatusOf } from '../support/bucket-gate.ts';
@@ -80,4 +81,36 @@ test('a node that is killed while parts move keeps its answers, and release 0.2.
   const isLocal = (meta: string): boolean => existsSync(join(directory, meta, '../pages'));
   await until(() => globSync('data/parts/*/meta.json', { cwd: directory }).every(isLocal), 'all parts are back');
   assert.deepEqual(await ask(await restart([], release('0.2.0'))), expected);
+});
+
+test('what waits for the bucket is shown at once, also if a flush keeps the compactor from hearing of it', async (t) => {
+  const configure = (after: string): string =>
+    scratch.write('busy.yml', { timbala: { bucket: { url: 'objects-of-busy', after } } });
+  const extraArguments = [`--config-file=${configure('never')}`];
+  const node = await ServerProcess.start(
+    await timbalaLaunch({ directory: join(scratch.directory, 'busy'), extraArguments }),
+  );
+  t.after(() => node.kill());
+  const status = async () =>
+    (await new PrometheusApi(node.url).get<StorageStatusPage>('status/storage', {})).data ?? assert.fail();
+  for (const body of longRangeBodies(load)) assert.ok((await postWrite(node.url, body.slice())).ok);
+  await post(node.url, '/internal/flush');
+  assert.equal((await status()).bucket?.state, 'unused');
+  for (let metric = 0; metric < 40; metric++) {
+    const series = Array.from({ length: 5_000 }, (_, id) =>
+      oneSample({ __name__: `busy_${metric}`, id: String(id) }, Date.now(), 1),
+    );
+    assert.ok((await postWrite(node.url, writeBody(series))).ok);
+  }
+
+  let isFlushed = false;
+  const flushed = post(node.url, '/internal/flush').finally(() => (isFlushed = true));
+  await until(async () => isFlushed || (await status()).work?.kind === 'flush', 'the flush has begun');
+  configure('1d');
+  const reloaded = post(node.url, '/-/reload');
+  await until(async () => (await status()).bucket?.afterMs === dayMs, 'the age is in force');
+  const { bucket } = await status();
+  await Promise.all([flushed, reloaded]);
+  assert.equal(bucket?.state, 'ok');
+  assert.ok(bucket.leavingBytes > 0, 'new data files rest for an hour');
 });

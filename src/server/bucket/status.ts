@@ -1,19 +1,21 @@
 // What the pages Storage and Status say about the bucket.
 import type { Problem, ShownBucket } from '../../api/index.ts';
-import type { MovesStatus } from '../../storage/index.ts';
+import { movedUntilMs, type MovesStatus, waitingBytes } from '../../storage/index.ts';
 import type { BucketConnection } from './service.ts';
 
 /** Null if the node has no bucket, and needs none. */
-export function shownBucket(connection: BucketConnection, moves: MovesStatus): ShownBucket | null {
+export function shownBucket(connection: BucketConnection, moves: MovesStatus, nowMs: number): ShownBucket | null {
   const { place, afterMs, awayReason, requests } = connection;
-  const { isUnused, failure, ...figures } = moves;
+  const { isEmpty, movable, failure, ...figures } = moves;
   if (place === undefined && moves.partsCount === 0) return null;
   const away = place === undefined ? 'the configuration file names no bucket' : awayReason;
-  let state: ShownBucket['state'] = isUnused ? 'unused' : 'ok';
+  let state: ShownBucket['state'] = afterMs === Infinity && isEmpty ? 'unused' : 'ok';
   if (away) state = 'away';
   else if (failure) state = 'failing';
   return {
     ...figures,
+    // Without a bucket, nothing waits.
+    ...waitingBytes(place === undefined ? [] : movable, movedUntilMs(nowMs, afterMs ?? Infinity)),
     place: place ?? null,
     afterMs: afterMs === undefined || afterMs === Infinity ? null : afterMs,
     state,

@@ -119,7 +119,7 @@ export class NodeReporter {
       writeQueueBytes: writeRoom.heldBytes,
     };
     this.vitals.note(collected, queries.callsCount, clock.monotonicMs());
-    const bucket = compactor && shownBucket(condition().bucket, compactor.moves);
+    const bucket = compactor && shownBucket(condition().bucket, compactor.moves, clock.nowMs());
     const ofBucket = bucket ? bucketFamilies(bucket) : [];
     return [
       ...this.metrics.families(collected),
@@ -176,7 +176,7 @@ export class NodeReporter {
       // A cluster without a time limit reports 0.
       retention: { timeMs: timeMs === 0 ? undefined : timeMs, sizeBytes: retention.sizeBytes },
       backups,
-      bucket: shownBucket(bucket, compactor.moves),
+      bucket: shownBucket(bucket, compactor.moves, clock.nowMs()),
       tenants,
       isMember: cluster !== undefined,
     });

@@ -10,9 +10,10 @@ import { type BucketPort, storeOf, unavailable } from '../bucket/layout.ts';
 import { bucketStateName } from '../bucket/registration.ts';
 import { type CacheUsage, trimCache } from '../bucket/page-cache.ts';
 import { bringBack, moveOut, type PartTransfer } from '../bucket/part-transfer.ts';
+import { isMisplaced, movedUntilMs } from '../bucket/placement.ts';
 import { type RemovedStore, type StoreInBucket, OwnObjects } from '../bucket/own-objects.ts';
 import { sizeOf } from '../compact/plan.ts';
-import type { BucketSettings, MovesStatus, StoragePorts } from '../contracts.ts';
+import type { BucketSettings, MovablePart, MovesStatus, StoragePorts } from '../contracts.ts';
 import {
   diskBytesOf,
   isMoved,
@@ -21,7 +22,6 @@ import {
   type PartEntry,
 } from '../manifest/manifest-edit.ts';
 import { isPartDamage, readMeta, removeUnfinishedParts, unfinishedDirectory } from '../part/index.ts';
-import { alignedWindow, windowWidthsMs } from '../windows.ts';
 import { partPath } from './catalog.ts';
 import type { Expiry } from './expiry.ts';
 import type { MergeChoice } from './merge-choice.ts';
@@ -53,6 +53,10 @@ const [retryMsMin, retryMsMax] = [minuteMs / 4, hourMs];
 const newPartRestMs = hourMs;
 /** Between the numbers of pieces and those of writers' jobs, whose directories have the same form. */
 const firstJobId = 800_000_000_000;
+
+function movablePart(part: PartEntry): MovablePart {
+  return { endMs: part.endMs, sizeBytes: part.sizeBytes, isMoved: isMoved(part) };
+}
 
 export class MoveWork {
   readonly #options: MoveWorkOptions;
@@ -98,16 +102,14 @@ export class MoveWork {
     this.#schedule(0);
   }
 
-  /** Windows that end by this time belong in the bucket; −∞ if none do. Waits until the node has said whether it has a bucket. */
+  /** See placement.ts. Waits until the node has said whether it has a bucket. */
   async movedUntilMs(): Promise<number> {
     if (this.#options.bucket) await this.#configured.promise;
     return this.#movedUntilMs;
   }
 
-  /** Only the largest window is never merged again. */
   get #movedUntilMs(): number {
-    const endedMs = this.#options.clock.nowMs() - (this.#settings?.afterMs ?? Infinity);
-    return alignedWindow(endedMs, windowWidthsMs.length - 1).startMs;
+    return movedUntilMs(this.#options.clock.nowMs(), this.#settings?.afterMs ?? Infinity);
   }
 
   /** Registers objects of other stores as needed, until `endClaim`. Throws BUCKET_UNAVAILABLE and the bucket's errors. */
@@ -167,7 +169,7 @@ export class MoveWork {
   /** Moves at most one part. Returns how long to pause. */
   async #turn(settings: BucketSettings): Promise<number> {
     try {
-      if (this.#isUnused) return turnMs;
+      if (this.#settings?.afterMs === Infinity && this.#isEmpty) return turnMs;
       const ownObjects = this.#openOwnObjects();
       if (this.#isLookWanted || ownObjects.isLookDue) {
         const isLossAccepted = this.#isLossAccepted;
@@ -198,9 +200,9 @@ export class MoveWork {
     this.#options.log.info('bucket-left', { store: ownObjects.store });
   }
 
-  get #isUnused(): boolean {
+  get #isEmpty(): boolean {
     const { disk, state } = this.#options;
-    return this.#settings?.afterMs === Infinity && !disk.exists(bucketStateName) && !state.parts.values().some(isMoved);
+    return !disk.exists(bucketStateName) && !state.parts.values().some(isMoved);
   }
 
   get #bucket(): BucketPort {
@@ -212,17 +214,19 @@ export class MoveWork {
     return (this.#ownObjects ??= new OwnObjects({ ...this.#options, bucket: this.#bucket, partIds }));
   }
 
+  #movable(): PartEntry[] {
+    const { state, expiry } = this.#options;
+    const { horizonMs } = expiry;
+    return [...state.parts.values()].filter((part) => isMoved(part) || part.maxTimeMs >= horizonMs);
+  }
+
   /** The parts that are not where their age puts them, the oldest first. */
   #misplaced(): PartEntry[] {
-    const { state, expiry } = this.#options;
     if (!this.#settings) return [];
     const untilMs = this.#movedUntilMs;
-    const { horizonMs } = expiry;
-    const isMisplaced = (part: PartEntry): boolean => {
-      const isOld = part.endMs <= untilMs;
-      return isMoved(part) ? !isOld : isOld && part.maxTimeMs >= horizonMs;
-    };
-    return [...state.parts.values()].filter(isMisplaced).sort((a, b) => a.startMs - b.startMs || a.id - b.id);
+    return this.#movable()
+      .filter((part) => isMisplaced(movablePart(part), untilMs))
+      .sort((a, b) => a.startMs - b.startMs || a.id - b.id);
   }
 
   /** Throws DISK_FULL if the only work is to bring back a part for which there is no room. */
@@ -340,15 +344,13 @@ export class MoveWork {
 
   status(): MovesStatus {
     const moved = [...this.#options.state.parts.values()].filter(isMoved);
-    const misplaced = this.#misplaced();
     return {
       store: this.#ownObjects?.store ?? '',
-      isUnused: this.#isUnused,
+      isEmpty: this.#isEmpty,
       partsCount: moved.length,
       partsBytes: sizeOf(moved),
       keptBytes: moved.reduce((sum, { localBytes = 0 }) => sum + localBytes, 0),
-      leavingBytes: sizeOf(misplaced.filter((part) => !isMoved(part))),
-      returningBytes: sizeOf(misplaced.filter(isMoved)),
+      movable: this.#movable().map(movablePart),
       cacheBytes: this.#cache.sizeBytes,
       cacheLimitBytes: this.#cache.limitBytes,
       failure: this.#failure,
