@@ -3,6 +3,7 @@
 import { errorMessage, hasCode } from '../../base/index.ts';
 import { digestsMax, type NodeName, windowStartOf } from '../contracts.ts';
 import type { Backoff } from './backoff.ts';
+import { isExpected } from './failures.ts';
 import { OwnerSession, type RepairContext } from './session.ts';
 import { partMsMax } from './stretches.ts';
 
@@ -47,7 +48,7 @@ export class Auditor {
       } catch (error) {
         if (hasCode(error, 'PEER_TIMEOUT')) this.#countMax = Math.ceil(count / 2);
         this.#backoff.failed(owner, error);
-        state.log.debug('audit-failed', { owner, reason: errorMessage(error) });
+        state.log[isExpected(error) ? 'debug' : 'warn']('audit-failed', { owner, reason: errorMessage(error) });
       }
     }
   }

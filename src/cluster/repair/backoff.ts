@@ -18,6 +18,8 @@ const passingCodes = [
 /** The pause is then shorter by this factor. */
 const passingShare = 20;
 
+export const isPassing = (error: unknown): boolean => hasCode(error, ...passingCodes);
+
 export class Backoff {
   readonly #clock: Clock;
   readonly #firstMs: number;
@@ -36,10 +38,10 @@ export class Backoff {
 
   failed(name: NodeName, error: unknown): void {
     const count = (this.#failures.get(name)?.count ?? 0) + 1;
-    const isPassing = hasCode(error, ...passingCodes);
+    const passes = isPassing(error);
     const doublings = this.#isAlive(name) === false ? doublingsMax : Math.min(count - 1, doublingsMax);
-    const restMs = isPassing ? this.#firstMs / passingShare : this.#firstMs * 2 ** doublings;
-    this.#failures.set(name, { count: isPassing ? count - 1 : count, untilMs: this.#clock.monotonicMs() + restMs });
+    const restMs = passes ? this.#firstMs / passingShare : this.#firstMs * 2 ** doublings;
+    this.#failures.set(name, { count: passes ? count - 1 : count, untilMs: this.#clock.monotonicMs() + restMs });
   }
 
   /** The owner has responded. Also called if it was heard in another way. */

@@ -363,3 +363,31 @@ test('a hint that could not be sent is tried again as soon as it can be', async 
   assert.ok(await owners.world.runSettledUntil(() => d.state.marks.count === 0, secondMs));
   d.repairer.stop();
 });
+
+/** `c` answers the questions of `a` with this error, until the result is called. */
+function refuse(a: TestOwner, error: TimbalaError): () => void {
+  a.onRequest = (_topic, to, pass) => (to === 'c' ? Promise.reject(error) : pass());
+  return () => void (a.onRequest = (_topic, _to, pass) => pass());
+}
+
+test('a failure is shown once it has repeated for five minutes, and until the backlog is gone', async () => {
+  const { owners, a } = await stage();
+  const mend = refuse(a, new TimbalaError('PART_CORRUPT', 'a block is wrong'));
+  const isShown = (): boolean => a.repairer.failures().length > 0;
+  assert.ok(!(await owners.world.runSettledUntil(isShown, 4 * minuteMs)));
+  assert.ok(await owners.world.runSettledUntil(isShown, 4 * minuteMs));
+  assert.deepEqual(a.repairer.failures(), [{ owner: 'c', reason: 'PART_CORRUPT: a block is wrong' }]);
+  mend();
+  assert.ok(await owners.world.runSettledUntil(() => a.state.marks.count === 0, 4 * minuteMs));
+  assert.ok(!isShown());
+  a.repairer.stop();
+});
+
+test('an owner that is absent, busy or full is no such failure', async () => {
+  for (const code of ['PEER_UNREACHABLE', 'PEER_BUSY', 'STORE_FULL'] as const) {
+    const { owners, a } = await stage();
+    refuse(a, new TimbalaError(code, 'not now'));
+    assert.ok(!(await owners.world.runSettledUntil(() => a.repairer.failures().length > 0, 8 * minuteMs)), code);
+    a.repairer.stop();
+  }
+});

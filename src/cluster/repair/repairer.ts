@@ -16,6 +16,7 @@ import { Auditor } from './audit.ts';
 import type { Backoff } from './backoff.ts';
 import { BatchPicker } from './batch.ts';
 import { inChunks } from './chunks.ts';
+import { type RepairFailure, RepairFailures } from './failures.ts';
 import type { Leases } from './leases.ts';
 import { OwnerSession, type RepairContext, wholeSamplesMax } from './session.ts';
 import { partMsMax, roundedDown } from './stretches.ts';
@@ -54,6 +55,7 @@ export class Repairer {
   readonly #leases: Leases;
   readonly #picker: BatchPicker;
   readonly #auditor: Auditor;
+  readonly #failures: RepairFailures;
   /** About how many partitions to ask at most, for owners that did not answer a question about twice as many in time. */
   readonly #sizes = new Map<NodeName, number>();
   /** Owners that have not answered all of a batch yet. */
@@ -68,6 +70,7 @@ export class Repairer {
     this.#leases = leases;
     this.#picker = new BatchPicker(context, leases, (owner) => this.#mayAsk(owner));
     this.#auditor = new Auditor(context, backoff, random);
+    this.#failures = new RepairFailures(context.state.clock, context.state.log);
   }
 
   start(delayMs = this.#context.timing.repairIntervalMs): void {
@@ -97,6 +100,12 @@ export class Repairer {
     return this.#picker.dueCount();
   }
 
+  /** Those that have repeated for minutes, while there is a backlog. */
+  failures(): RepairFailure[] {
+    const lasting = this.#failures.lasting();
+    return lasting.length > 0 && this.dueCount() > 0 ? lasting : [];
+  }
+
   /** True if there was something to do and it made progress. */
   async #turn(): Promise<boolean> {
     const { state } = this.#context;
@@ -108,7 +117,7 @@ export class Repairer {
       void this.#audit();
       return hasMoved;
     } catch (error) {
-      state.log.warn('repair-failed', { reason: errorMessage(error) });
+      this.#failures.note(undefined, error);
       return false;
     }
   }
@@ -221,7 +230,7 @@ export class Repairer {
     items: readonly Item[],
     fromMs: number | undefined,
   ): Promise<void> {
-    const { state, pacer } = this.#context;
+    const { pacer } = this.#context;
     this.#underWay.add(owner);
     this.#leases.asks(owner, new Set(items.map(({ scope }) => scope.partition)));
     try {
@@ -232,7 +241,7 @@ export class Repairer {
       if (hasCode(error, 'PEER_TIMEOUT')) this.#askLess(owner, items.length);
       if (hasCode(error, 'PEER_BUSY') || hasCode(error, 'STORE_BUSY')) pacer.slowDown();
       this.#backoff.failed(owner, error);
-      state.log.debug('comparison-failed', { owner, reason: errorMessage(error) });
+      this.#failures.note(owner, error);
     } finally {
       this.#leases.asks(owner, undefined);
       this.#underWay.delete(owner);

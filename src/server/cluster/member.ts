@@ -18,6 +18,7 @@ import {
   type ReadOptions,
   type ReadStream,
   type ReadSelection,
+  type RepairFailure,
   type MemberForBackups,
   type MemberForLimits,
   type MemberVitals,
@@ -445,6 +446,10 @@ export class ClusterMember {
   /** Why retention by selector does not follow the document `limits`; undefined if it does. */
   get horizonsHindrance(): string | undefined {
     return this.#node?.horizons?.hindrance;
+  }
+
+  get repairFailures(): readonly RepairFailure[] {
+    return this.#node?.repairer.failures() ?? [];
   }
 
   async status(): Promise<ClusterStatusPage> {

@@ -71,6 +71,8 @@ test('a healthy node has no problems, and each problem has a remedy', () => {
     [aboveSize(2 * dayMs), /will delete the samples before 1970-01-02T00:00Z at 1970-01-03T00:00Z/, /larger size/],
     [aboveSize(null), /wait for the bucket/, /larger size/],
     [{ replay: damaged }, /damaged in 1 place /, /log-damaged/],
+    [{ repairFailures: [{ owner: 'b', reason: 'DISK_IO' }] }, /^Repair with b keeps failing.*: DISK_IO/, /and of b\./],
+    [{ repairFailures: [{ owner: undefined, reason: 'DISK_IO' }] }, /^Repair keeps failing/, /of this node\./],
     [{ generationsCount: 4 }, /not written to data files/, /flush-failed/],
     [
       { pairLabels: { found: ['replica'], given: ['server'] } },

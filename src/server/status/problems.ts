@@ -1,7 +1,7 @@
 // Lists the problems of a node for the status page, each with its remedy. The same facts are in its log, its readiness
 // and its metrics.
 import type { Problem, StorageStatusPage } from '../../api/index.ts';
-import type { ClusterEvent } from '../../cluster/index.ts';
+import type { ClusterEvent, RepairFailure } from '../../cluster/index.ts';
 import { dayMs } from '../../base/index.ts';
 import type { ReplayReport } from '../../storage/index.ts';
 import { bucketProblems } from '../bucket/status.ts';
@@ -13,6 +13,7 @@ export interface ProblemSources {
   readonly isReady: boolean;
   /** Why an active member is not ready. */
   readonly hindrance?: string | undefined;
+  readonly repairFailures?: readonly RepairFailure[] | undefined;
   /** Undefined if the ingester or the compactor did not answer. */
   readonly storage: StorageStatusPage | undefined;
   readonly generationsCount: number;
@@ -41,6 +42,7 @@ export function problemsOf(sources: ProblemSources): Problem[] {
     ...readiness(sources),
     ...disk(sources),
     ...damage(sources),
+    ...repair(sources),
     ...(sources.storage ? sizeProblems(sources.storage) : []),
     ...memory(sources),
     ...(sources.limitProblems ?? []),
@@ -133,6 +135,14 @@ function damage({ storage, replay, file }: ProblemSources): Problem[] {
     });
   }
   return problems;
+}
+
+function repair({ repairFailures = [] }: ProblemSources): Problem[] {
+  return repairFailures.map(({ owner, reason }) => ({
+    level: 'warning',
+    what: `Repair${owner === undefined ? '' : ` with ${owner}`} keeps failing, so some samples may lack a copy: ${reason}.`,
+    remedy: `Check the disk and the log of this node${owner === undefined ? '' : `, and of ${owner}`}. The node tries again by itself.`,
+  }));
 }
 
 function memory({ queryWorkersDiedCount, residentBytes, memoryBytes }: ProblemSources): Problem[] {

@@ -225,6 +225,7 @@ export class NodeReporter {
     const problems = problemsOf({
       isReady,
       hindrance: member?.hindrance,
+      repairFailures: member?.repairFailures,
       storage,
       generationsCount: ingester?.generationsCount ?? 0,
       pairLabels: { found: ingester?.pairLabels ?? [], given: config.replicaLabels },

@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimClock } from '../../../sim/clock.ts';
+import { minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
+import type { Log } from '../../ports/index.ts';
+import { RepairFailures } from './failures.ts';
+
+test('a failure that repeats is logged once a minute, and forgotten when it has not come for five', async () => {
+  const clock = new SimClock(0);
+  const warnings: unknown[] = [];
+  const ignore = (): void => {};
+  const warn: Log['warn'] = (event, fields) => void warnings.push([event, fields]);
+  const log: Log = { debug: ignore, info: ignore, warn, error: ignore, child: () => log };
+  const failures = new RepairFailures(clock, log);
+  const error = new TimbalaError('DISK_IO', 'a read has failed');
+  for (let second = 0; second < 330; second++) {
+    failures.note('b', error);
+    await clock.advance(secondMs);
+  }
+  const failure = { owner: 'b', reason: error.message };
+  assert.deepEqual(warnings, Array(5).fill(['repair-failed', failure]));
+  assert.deepEqual(failures.lasting(), [failure]);
+
+  await clock.advance(5 * minuteMs);
+  failures.note('b', error);
+  assert.deepEqual(failures.lasting(), []);
+});
