@@ -108,7 +108,7 @@ export class SimCluster {
     return startMs + Math.floor(this.world.nowMs);
   }
 
-  /** Ids in random order, because the node with the smallest one founds the cluster. */
+  /** Ids in random order, because they decide which node founds the cluster. */
   newStoreId(): string {
     const order = this.random
       .below(2 ** 32)

@@ -52,6 +52,26 @@ test('a node that joins gets each sample once, in pieces from several senders, a
   assert.deepEqual(stage.end(), []);
 });
 
+test('a single node that grows into a cluster founds it, whatever its store id, and the others get pieces', async () => {
+  for (const seed of testSeeds(8)) {
+    const stage = await aged(seed, 1);
+    const { cluster } = stage;
+    const names = ['n0', 'n1', 'n2'];
+    cluster.crash('n0');
+    // A single node keeps no state of a cluster.
+    cluster.machines.get('n0')?.disk.states.clear();
+    for (const name of ['n1', 'n2']) cluster.add(name, names);
+    await stage.pass(secondMs);
+    cluster.start('n0', names);
+    await cluster.world.runSettledUntil(() => cluster.actives.length === 3, minuteMs);
+    await untilHealed(stage);
+    for (const node of [stage.node('n1'), stage.node('n2')])
+      assert.deepEqual([pieceSamplesCount(node), repairedCount(node)], [12 * seriesCount, 0], `seed ${seed}`);
+    await stage.readAtRest();
+    assert.deepEqual(stage.end(), []);
+  }
+});
+
 test('all senders that a window needs make their pieces at once', async (t) => {
   const stage = await aged(8, 5, 1);
   const { cluster } = stage;

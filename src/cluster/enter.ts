@@ -1,10 +1,12 @@
 // How a node gets the cluster state that it starts with: its own, that of a cluster that it joins, or that of one that it
 // founds.
 //
-// - If several nodes start together, the one with the smallest store id founds the cluster that the others join. Addresses
-//   would not do, because operators may name a node differently on each other one. Every node must say that it has no cluster,
-//   and give permission (candidacy.ts). A missing answer is no permission: a wiped node that is cut off would found a second
-//   cluster. The node also asks the peers that those nodes list, because the lists may differ.
+// - If several nodes start together, one founds the cluster that the others join. A node with samples goes first, because only
+//   nodes that join are filled with pieces. Otherwise the smallest store id decides; addresses would not do, because operators
+//   may name a node differently on each other one.
+// - Every node must say that it has no cluster, and give the founder permission (candidacy.ts). A missing answer is no
+//   permission: a wiped node that is cut off would found a second cluster. The node also asks the peers that those nodes list,
+//   because the lists may differ.
 // - If `--peers` names only the node itself, it works alone. After a correction it joins the cluster that `--peers` leads to,
 //   and brings its samples. So does a node that has never acknowledged anything. Any other cluster of one node stays as it is,
 //   because it may be the right one.
@@ -189,6 +191,7 @@ class Search {
       isRefusing: claimant ? !candidacy.allows(claimant) : candidacy.isDecided,
       acquaintances: nearby(),
       formerCluster: this.#own?.clusterId,
+      hasSamples: !this.#holdsNothing,
     }));
     const heard = await askAround(nearby(), this.#options, links);
     if (this.#resumed || !leadsNowhere(heard, store.id)) return heard;
@@ -224,11 +227,14 @@ class Search {
     const own = this.#own;
     const { address } = this.#options;
     const { links, store } = this.#ports;
+    const hasSamples = !this.#holdsNothing;
     // If some of the nodes have copies, one of those goes first, and no node founds an empty cluster.
     const copies = withoutCluster.filter(({ formerCluster }) => formerCluster !== undefined);
     const isOneCluster = copies.every(({ formerCluster }) => formerCluster === own?.clusterId);
     // The own id may be among them, from an address that this node does not know as its own.
-    const isFirst = (own ? copies : withoutCluster).every(({ store: theirs }) => store.id <= theirs);
+    const isFirst = (own ? copies : withoutCluster).every((other) =>
+      own || other.hasSamples === hasSamples ? store.id <= other.store : hasSamples,
+    );
     const areAllAsked = this.#candidacy.claimants.every((claimant) => claimant === address || asked.has(claimant));
     if (!isOneCluster || withoutCluster.length < asked.size || !areAllAsked || !isFirst) return undefined;
     const isAllowed = await this.#candidacy.claim(async () => {

@@ -32,24 +32,47 @@ function answering(standing: Standing): { links: PeerLinks; heard: (Claimant | u
 }
 
 test('a node without a cluster names itself and the nodes that it asks', async () => {
-  const { links, heard } = answering({ isRefusing: false, acquaintances: ['a:1', 'b:1'], formerCluster: 'c0' });
+  const { links, heard } = answering({
+    isRefusing: false,
+    acquaintances: ['a:1', 'b:1'],
+    formerCluster: 'c0',
+    hasSamples: true,
+  });
   assert.deepEqual(await introduce(links, 'n', 1), {
     store: 's1',
     clusterState: undefined,
     acquaintances: ['a:1', 'b:1'],
     formerCluster: 'c0',
+    hasSamples: true,
   });
   await introduce(links, 'n', 1, { store: 's2', address: 'c:1' });
   assert.deepEqual(heard, [undefined, { store: 's2', address: 'c:1' }]);
 });
 
+test('an answer of release 0.3.0, which is a byte shorter, counts as that of an empty node', async () => {
+  const { links } = answering({ isRefusing: false, acquaintances: [], formerCluster: undefined, hasSamples: true });
+  const older: PeerLinks = {
+    ...links,
+    request: async (...asked) => {
+      const reply = await links.request(...asked);
+      return { ...reply, body: reply.body.slice(0, -1) };
+    },
+  };
+  assert.equal((await introduce(older, 'n', 1)).hasSamples, false);
+});
+
 test('a node that is about to join a cluster does not answer as one without', async () => {
-  const { links } = answering({ isRefusing: true, acquaintances: [], formerCluster: undefined });
+  const { links } = answering({ isRefusing: true, acquaintances: [], formerCluster: undefined, hasSamples: false });
   await assert.rejects(introduce(links, 'n', 1), (error) => hasCode(error, 'CLUSTER_FOUNDING'));
 });
 
 test('a question of a member, by a name that it knows, is not a claim', async () => {
-  const { links, heard } = answering({ isRefusing: false, acquaintances: [], formerCluster: undefined });
+  const { links, heard } = answering({
+    isRefusing: false,
+    acquaintances: [],
+    formerCluster: undefined,
+    hasSamples: false,
+  });
   const writer = new ByteWriter();
   writer.string('hello');
   const sender = { clusterId: 'c1', store: 's2', stateHash: 'h', clusterState: undefined, sentMs: 0, life: undefined };

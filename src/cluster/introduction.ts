@@ -1,14 +1,14 @@
 // Questions between nodes that have no cluster yet: which node is there, which cluster it belongs to, which other nodes it
 // knows, and whether the asking node may found a cluster (candidacy.ts). Members answer with their cluster state (exchange.ts).
 import { ByteReader, ByteWriter, errorMessage, receivedCode, TimbalaError } from '../base/index.ts';
-import { list, optional, struct, text } from './codec.ts';
+import { boolean, list, optional, struct, text } from './codec.ts';
 import type { NodeName, PeerLinks, StoreId } from './contracts.ts';
 import { replyHeader, requestHeader } from './messages.ts';
 import { type ClusterNodeOptions, timingOf } from './options.ts';
 import { ClusterState } from './cluster-state/index.ts';
 
 const topic = 'join';
-/** What follows the header of a reply. */
+/** What follows the header of a reply. After it comes `hasSamples`, which release 0.3.0 neither writes nor reads. */
 export const introductionDetails = struct({ acquaintances: list(text), formerCluster: optional(text) });
 
 /** A node that asks for permission to found a cluster. */
@@ -29,14 +29,14 @@ export interface Introduction {
    * none.
    */
   readonly formerCluster: string | undefined;
+  /** Told only by a node without a cluster. It was a single node, or its directory is a copy. */
+  readonly hasSamples: boolean;
 }
 
 /** What a node without a cluster says about itself. */
-export interface Standing {
+export interface Standing extends Pick<Introduction, 'acquaintances' | 'formerCluster' | 'hasSamples'> {
   /** It is founding or joining a cluster, or does not let the claimant found one. */
   readonly isRefusing: boolean;
-  readonly acquaintances: readonly string[];
-  readonly formerCluster: string | undefined;
 }
 
 const noClaimant: Claimant = { store: '', address: '' };
@@ -70,6 +70,7 @@ export function answerWithoutCluster(
       reason: isRefusing ? 'another founds a cluster, or this node is about to be of one' : 'of no cluster yet',
     });
     introductionDetails.write(writer, told);
+    boolean.write(writer, told.hasSamples);
     return { kind, body: writer.copy() };
   };
 }
@@ -100,16 +101,17 @@ export async function introduce(
   const { store, clusterState, topologyHash, code, reason } = replyHeader.read(reader);
   if (clusterState) {
     const theirs = ClusterState.received(clusterState, topologyHash === '' ? {} : { topologyHash });
-    return { store, clusterState: theirs, acquaintances: [], formerCluster: undefined };
+    return { store, clusterState: theirs, acquaintances: [], formerCluster: undefined, hasSamples: false };
   }
   if (code !== 'CLUSTER_NONE') throw new TimbalaError(receivedCode(code), `${to}: ${reason}`);
-  return { store, clusterState: undefined, ...introductionDetails.read(reader) };
+  const details = introductionDetails.read(reader);
+  return { store, clusterState: undefined, ...details, hasSamples: reader.remaining > 0 && boolean.read(reader) };
 }
 
 /** A node asks at most so many addresses before it founds a cluster. */
 const addressesMax = 1_000;
 
-interface NodeWithoutCluster extends Pick<Introduction, 'store' | 'formerCluster'> {
+interface NodeWithoutCluster extends Pick<Introduction, 'store' | 'formerCluster' | 'hasSamples'> {
   readonly peer: string;
 }
 
@@ -150,9 +152,9 @@ export async function askAround(
         failures.push(errorMessage(answer.reason));
         continue;
       }
-      const { clusterState, acquaintances, store, formerCluster } = answer.value;
+      const { clusterState, acquaintances, store, formerCluster, hasSamples } = answer.value;
       if (clusterState) members.push({ peer, clusterState });
-      else withoutCluster.push({ peer, store, formerCluster });
+      else withoutCluster.push({ peer, store, formerCluster, hasSamples });
       found.push(...acquaintances);
     }
     next = found;
