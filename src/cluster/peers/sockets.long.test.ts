@@ -124,28 +124,21 @@ suite('peer connections on sockets', () => {
     const b = await node('b', 2_000);
     b.peers.onRequest = handler;
     const socket = connect(b.peers.address.port, '127.0.0.1');
-    const ended = new Promise<void>((resolve) => {
-      socket.on('error', () => resolve()).on('close', () => resolve());
-    });
+    socket.on('error', () => undefined);
     const opening = { ...identityOf('deaf'), versionMin: 1, versionMax: 1, to: 'b', connectionClass: 0 };
     // The largest possible credit, for answers that are never read.
     const encoded = encodePeerOpening({ ...opening, windowBytes: 0xffff_ffff });
     socket.write(encodePeerFrame(controlFrame(peerFrameTypes.opening), [encoded]));
     const rssBefore = process.memoryUsage.rss();
-    const asking = setInterval(() => {
-      for (let i = 0; i < 500; i++) {
-        const header = { ...controlFrame(peerFrameTypes.request, nextId++), patienceMs: 60_000 };
-        socket.write(encodePeerFrame(header, []));
-      }
-    }, 5);
-    let nextId = 1;
     try {
-      await Promise.race([
-        ended,
-        delay(20_000, undefined, { ref: false }).then(() => assert.fail('it is still served')),
-      ]);
+      // A count and no time, because the speed of the machine decides how soon the buffers of the system are full.
+      for (let id = 1; !socket.destroyed; id++) {
+        assert.ok(id < 2_000_000, 'it is still served');
+        const header = { ...controlFrame(peerFrameTypes.request, id), patienceMs: 60_000 };
+        socket.write(encodePeerFrame(header, []));
+        if (id % 500 === 0) await delay(1);
+      }
     } finally {
-      clearInterval(asking);
       socket.destroy();
     }
     const grownMib = (process.memoryUsage.rss() - rssBefore) / mib;
