@@ -1,10 +1,11 @@
 // Releases of the chart in a real API server: what Kubernetes admits, and what an upgrade may change.
 import assert from 'node:assert/strict';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { objectKinds } from '../../src/scrape/discovery/kubernetes/objects.ts';
 import { eventually } from '../scrape/support.ts';
-import { lastReleaseVersion, unpackRelease } from '../support/last-release.ts';
+import { lastReleaseVersion, type ReleaseVersion, unpackRelease } from '../support/last-release.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { ApiServer, withoutApiServer } from './api-server.ts';
 import { chartPage, earlierValues, keylessIngress, laterValues, scraping, secured, zones } from './chart-values.ts';
@@ -80,14 +81,19 @@ class Release {
 suite('releases in an API server', { skip: withoutHelm || withoutApiServer }, () => {
   let server: ApiServer;
   let earlierFolder: string;
-  const earlierChart = (): string => join(earlierFolder, 'deploy', 'chart');
+  /** The chart of 0.3.0 is the last one without accounts, security contexts and checks of the values. */
+  const earlierChart = (version: ReleaseVersion = '0.3.0'): string => join(earlierFolder, version, 'deploy', 'chart');
+  const earlierVersions = ['0.3.0', lastReleaseVersion] as const;
   const hasToken = async (release: Release): Promise<boolean> =>
     (await release.pod()).volumes?.some(({ name }) => name.startsWith('kube-api-access')) ?? false;
 
   before(async () => {
     server = new ApiServer();
     earlierFolder = temporaryDirectory('chart');
-    unpackRelease(lastReleaseVersion, earlierFolder, 'deploy/chart');
+    for (const version of earlierVersions) {
+      mkdirSync(join(earlierFolder, version));
+      unpackRelease(version, join(earlierFolder, version), 'deploy/chart');
+    }
     await server.start();
     for (const kind of ['ServiceMonitor', 'PrometheusRule']) await server.addKind('monitoring.coreos.com', kind);
     await server.ask('/apis/scheduling.k8s.io/v1/priorityclasses', { metadata: { name: 'high' }, value: 1 });
@@ -110,14 +116,17 @@ suite('releases in an API server', { skip: withoutHelm || withoutApiServer }, ()
     assert.equal(await hasToken(release), true);
   });
 
-  test('a release of the last version upgrades with its values, also by --reuse-values', async () => {
-    for (const values of [{}, { ...earlierValues, pod: { ...earlierValues.pod, serviceAccountName: 'default' } }]) {
+  test('a release of an earlier version upgrades with its values, also by --reuse-values', async () => {
+    const named = { ...earlierValues, pod: { ...earlierValues.pod, serviceAccountName: 'default' } };
+    for (const { version, values } of earlierVersions.flatMap((each) =>
+      [{}, named].map((set) => ({ version: each, values: set })),
+    )) {
       const release = await Release.prepare(server);
       const kept = async (): Promise<unknown> => {
         const changing = new Set(['automountServiceAccountToken', 'lifecycle', 'volumeMounts', 'volumes']);
         return JSON.parse(JSON.stringify(await release.pod(), (key, value) => (changing.has(key) ? undefined : value)));
       };
-      release.apply(values, { chart: earlierChart() });
+      release.apply(values, { chart: earlierChart(version) });
       const earlier = await kept();
       release.apply({}, { isReusing: true });
       assert.deepEqual(await kept(), earlier);

@@ -12,11 +12,13 @@ const releaseCommits = {
   /** Calls itself 0.1.0. */
   '0.2.0': 'ec3354e8ff599493cccfd216ddbd1f58c131248e',
   '0.3.0': '2d8c8a4657ac1af05de485bd1d1a3a7a3119b3d7',
+  /** Calls itself 0.4.0-dev. */
+  '0.4.0': '351949ec4dd6e420c15e84749291e87194f1ad48',
 } as const;
 
 export type ReleaseVersion = keyof typeof releaseCommits;
 
-export const lastReleaseVersion: ReleaseVersion = '0.3.0';
+export const lastReleaseVersion: ReleaseVersion = '0.4.0';
 
 function run(command: string, commandArguments: readonly string[], cwd: string, input?: Uint8Array): Buffer {
   const options = { cwd, maxBuffer: 1 << 30, ...(input ? { input } : {}) };
