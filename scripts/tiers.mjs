@@ -13,31 +13,31 @@ export const isLong = (file) => file.includes('.long.test.');
 /** Each command is a script of package.json and its arguments. The commands of a stage run two at a time, and stages one after another. */
 export const quickStages = [['test']];
 
-export const ciStages = [['test:long', 'install-test', 'site']];
+export const ciStages = [['test:long', 'trial install', 'site']];
 
 export const nightlyStages = (seed) => [
   [
-    `cluster-test alerts ${seed}`,
+    `trial cluster alerts ${seed}`,
     'test:lanes',
-    `cluster-test long ${seed}`,
-    'bucket-test',
-    'damage',
-    `cluster-test rolling ${seed}`,
+    `trial cluster long ${seed}`,
+    'trial bucket',
+    'trial damage',
+    `trial cluster rolling ${seed}`,
     `sim seeds ${seed} 50`,
-    `cluster-test versions ${seed}`,
+    `trial cluster versions ${seed}`,
     `sim retention ${seed} 50`,
-    `cluster-test earlier-version ${seed}`,
-    `life ${seed} 10`,
-    `cluster-test oldest-version ${seed}`,
+    `trial cluster earlier-version ${seed}`,
+    `trial life ${seed} 10`,
+    `trial cluster oldest-version ${seed}`,
     `sim rules ${seed} 200`,
     `sim scrape ${seed} 300`,
-    `cluster-test growth ${seed}`,
-    `edit-test ${seed}`,
-    'flood-test',
+    `trial cluster growth ${seed}`,
+    `trial edit ${seed}`,
+    'trial flood',
   ],
   // These judge by the clock, and need the machine for themselves.
-  ['scrape-test'],
-  ['neighbour-test'],
-  ['crowd-test'],
-  ['typing-test'],
+  ['trial scrape'],
+  ['trial neighbour'],
+  ['trial crowd'],
+  ['trial typing'],
 ];

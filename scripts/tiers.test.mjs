@@ -6,11 +6,13 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { courses } from '../test/cluster/course.ts';
 import { parts } from '../test/install/parts.ts';
+import { trials } from '../test/trials.ts';
 import { root } from './runtime.mjs';
 import { ciStages, nightlyStages, quickStages, testFilesIn, testFolders } from './tiers.mjs';
 
 const read = (file) => readFileSync(join(root, file), 'utf8');
 const commands = [...quickStages, ...ciStages, ...nightlyStages(1)].flat().map((command) => command.split(' '));
+const trialCommands = commands.filter(([script]) => script === 'trial').map((words) => words.slice(1));
 
 test('every script of package.json is in a tier, or is no test', () => {
   const noTests = ['prepare', 'start', 'release', 'format', 'schema', 'bench', 'demo', 'folders'];
@@ -22,8 +24,13 @@ test('every script of package.json is in a tier, or is no test', () => {
   );
 });
 
+test('every trial is in a tier', () => {
+  assert.deepEqual(new Set(Object.keys(trials)), new Set(trialCommands.map(([name]) => name)));
+  for (const { entry } of Object.values(trials)) assert.ok(existsSync(join(root, 'test', entry)), entry);
+});
+
 test('every course of faults is in a tier', () => {
-  const nightly = commands.filter(([script]) => script === 'cluster-test').map(([, course]) => course);
+  const nightly = trialCommands.filter(([name]) => name === 'cluster').map(([, course]) => course);
   assert.match(read('test/cluster/cluster.long.test.ts'), /'brief'/);
   assert.deepEqual(new Set(Object.keys(courses)), new Set(['brief', ...nightly]));
 });

@@ -1,5 +1,5 @@
 // The files in deploy/ give a node options that it understands, and systemd understands its unit. Building the image and
-// reading the manifests strictly takes minutes: `npm run install-test`.
+// reading the manifests strictly takes minutes: `npm run trial -- install`.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// `npm run bucket-test [-- QUERIES]`: the courses of cluster.ts and last-release.ts.
+// `npm run trial -- bucket [QUERIES]`: the courses of cluster.ts and last-release.ts.
 import { runBucketCluster } from './cluster.ts';
 import { runBesideLastRelease } from './last-release.ts';
 

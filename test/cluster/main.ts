@@ -1,6 +1,6 @@
 // Runs a course of faults over a cluster of real processes, in network namespaces of its own where they are permitted:
-// `npm run cluster-test -- [a course of course.ts, such as brief or versions] [seed] [only faults whose name matches this]`. Exit
-// status 0 when no promise was broken.
+// `npm run trial -- cluster [a course of course.ts, such as brief or versions] [seed] [only faults whose name matches this]`.
+// Exit status 0 when no promise was broken.
 import { fileURLToPath } from 'node:url';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { runCourse } from './course.ts';

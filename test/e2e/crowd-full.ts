@@ -1,5 +1,5 @@
-// `npm run crowd-test`: a write and a query beside ten thousand clients that stand still. The exit status is 1 if either takes more
-// than a second. Needs 21,000 open files between two processes (`ulimit -n 11000`).
+// `npm run trial -- crowd`: a write and a query beside ten thousand clients that stand still. The exit status is 1 if either takes
+// more than a second. Needs 21,000 open files between two processes (`ulimit -n 11000`).
 import { mib } from '../../src/base/index.ts';
 import { answerMsMax, timeBesideCrowd } from './crowd.ts';
 

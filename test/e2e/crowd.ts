@@ -1,5 +1,5 @@
 // Clients that hold connections without using them: uploads that stand still, readers that do not read, and connections on which
-// nothing happens. Beside them an ordinary write and an ordinary query are timed. `npm run crowd-test` does so at full size.
+// nothing happens. Beside them an ordinary write and an ordinary query are timed. `npm run trial -- crowd` does so at full size.
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
-// `npm run flood-test`: five million new series against a limit of 200,000 (flood.ts). The exit status is 1 if a promise is broken.
+// `npm run trial -- flood`: five million new series against a limit of 200,000 (flood.ts). The exit status is 1 if a promise is
+// broken.
 import assert from 'node:assert/strict';
 import { findPrometheus } from '../support/servers.ts';
 import { runFlood } from './flood.ts';

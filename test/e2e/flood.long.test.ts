@@ -1,4 +1,4 @@
-// `npm run flood-test` at a small size.
+// `npm run trial -- flood` at a small size.
 import { test } from 'node:test';
 import { findPrometheus } from '../support/servers.ts';
 import { runFlood } from './flood.ts';

@@ -1,11 +1,11 @@
-// `npm run damage -- [DENSITY]`: runs the whole damage matrix, with DENSITY places in each file (default 12). It reports every failure, not
-// only the first. The exit status is 1 if there is any.
+// `npm run trial -- damage [DENSITY]`: runs the whole damage matrix, with DENSITY places in each file (default 12). It reports
+// every failure, not only the first. The exit status is 1 if there is any.
 import { errorMessage } from '../../src/base/index.ts';
 import { checkDamage, damagesOf, makeSituations } from './damage-matrix.ts';
 
 const density = Number(process.argv[2] ?? 12);
 if (!Number.isInteger(density) || density < 1) {
-  console.error('usage: npm run damage -- [DENSITY], a number of places from 1 on');
+  console.error('usage: npm run trial -- damage [DENSITY], a number of places from 1 on');
   process.exit(2);
 }
 let failuresCount = 0;

@@ -2,7 +2,7 @@
 // samples must not come back, and the damage must be reported.
 //
 // A situation is one data directory on the simulated disk. Each damage is done to a copy of it, which is then opened twice. CI runs
-// a short form, `npm run damage` all of it.
+// a short form, `npm run trial -- damage` all of it.
 import assert from 'node:assert/strict';
 import { dayMs, hourMs, minuteMs } from '../../src/base/index.ts';
 import { Matcher, SampleBuffer } from '../../src/model/index.ts';

@@ -1,4 +1,4 @@
-// `npm run install-test [-- PART …]`: installs Timbala in each way that people do, into empty folders, and does there what everyone
+// `npm run trial -- install [PART …]`: installs Timbala in each way that people do, into empty folders, and does there what everyone
 // does first: start, write, query, stop. Takes minutes and needs npm's registry, so `npm test` leaves it out. Packages are made of
 // the files as they are; the other installations are clones, so they have the last commit.
 import { parts } from './parts.ts';

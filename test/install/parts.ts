@@ -1,2 +1,2 @@
-// The parts of `npm run install-test`. Each is a file of this folder.
+// The parts of `npm run trial -- install`. Each is a file of this folder.
 export const parts = ['release', 'executable', 'deb', 'npm', 'checkout', 'containers', 'chart'];

@@ -1,4 +1,4 @@
-// What the parts of `npm run install-test` share: empty folders, a user's shell, the files of a release, and what everyone does first
+// What the parts of `npm run trial -- install` share: empty folders, a user's shell, the files of a release, and what everyone does first
 // with a node. No folder and no node outlives the process.
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';

@@ -1,4 +1,4 @@
-// The first lives of `npm run life`, and short ones around a lost and a damaged disk, with and without a planted bug.
+// The first lives of `npm run trial -- life`, and short ones around a lost and a damaged disk, with and without a planted bug.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { testSeeds } from '../support/seeds.ts';

@@ -1,8 +1,8 @@
 // Lives of an operator (README.md). The exit status is 1 if one breaks a promise.
-//   npm run life -- SEED COUNT          these lives, on all processors; each that fails is shortened
-//   npm run life -- SEED COUNT --whole  the same, without shortening
-//   npm run life -- SEED COUNT --plant=NAME  the same, with a bug of planted.ts
-//   npm run life -- SEED --show         one life, with the logs of its nodes and the output of its commands
+//   npm run trial -- life SEED COUNT          these lives, on all processors; each that fails is shortened
+//   npm run trial -- life SEED COUNT --whole  the same, without shortening
+//   npm run trial -- life SEED COUNT --plant=NAME  the same, with a bug of planted.ts
+//   npm run trial -- life SEED --show         one life, with the logs of its nodes and the output of its commands
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
@@ -39,7 +39,7 @@ async function main(): Promise<void> {
   });
   const [first = 1, count = 1] = positionals.map(Number);
   if (![first, count].every((number) => Number.isSafeInteger(number) && number > 0))
-    throw new Error('usage: npm run life -- SEED [COUNT] [--whole] [--show] [--plant=NAME]');
+    throw new Error('usage: npm run trial -- life SEED [COUNT] [--whole] [--show] [--plant=NAME]');
   const { plant } = values;
   const left = Array.from({ length: count }, (_, index) => first + index);
   let [doneCount, failedCount] = [0, 0];

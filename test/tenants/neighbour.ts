@@ -1,5 +1,5 @@
-// `npm run neighbour-test`: on three real nodes of 1 GiB, the tenant `shop` floods a metric under an alerting and a recording rule, and
-// keeps the query workers busy. The tenant `search` must miss no evaluation and no notification of a real Alertmanager, and its new
+// `npm run trial -- neighbour`: on three real nodes of 1 GiB, the tenant `shop` floods a metric under an alerting and a recording rule,
+// and keeps the query workers busy. The tenant `search` must miss no evaluation and no notification of a real Alertmanager, and its new
 // target must be accepted. It takes about three minutes. The exit status is 1 if a promise is broken.
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// A few of the edits that `npm run edit-test` compares with a real Prometheus: each kind at least once.
+// A few of the edits that `npm run trial -- edit` compares with a real Prometheus: each kind at least once.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { testSeed } from '../../support/seeds.ts';

@@ -1,0 +1,67 @@
+// The trials of `npm run trial`: tests that are too long or too large for a test file, or that take arguments. Each is a program of its
+// own, which exits with 1 if the product breaks a promise.
+
+export interface Trial {
+  /** Below `test/`. */
+  readonly entry: string;
+  readonly usage: string;
+  readonly proves: string;
+}
+
+export const trials: Readonly<Record<string, Trial>> = {
+  cluster: {
+    entry: 'cluster/main.ts',
+    usage: '[COURSE [SEED [FAULT]]]',
+    proves: 'no acknowledged sample is lost while nodes are killed, stuck, cut off, wiped or upgraded',
+  },
+  scrape: {
+    entry: 'scrape/main.ts',
+    usage: '[MINUTES]',
+    proves: 'five nodes miss no scrape of 300 targets, through a kill and restarts',
+  },
+  edit: {
+    entry: 'rules/edits/main.ts',
+    usage: '[SEED]',
+    proves: 'after each of 200 random edits of rule files, a node has the alerts of a real Prometheus',
+  },
+  life: {
+    entry: 'life/main.ts',
+    usage: 'SEED [COUNT]',
+    proves: "years of an operator's work with backups, the bucket and settings lose nothing",
+  },
+  damage: {
+    entry: 'engine/damage-main.ts',
+    usage: '[DENSITY]',
+    proves: 'any damage to a file of a data directory is reported, and costs only what that file held',
+  },
+  bucket: {
+    entry: 'bucket/main.ts',
+    usage: '[QUERIES]',
+    proves: 'a cluster with a real bucket answers 5,000 random queries while nodes are replaced and added',
+  },
+  flood: {
+    entry: 'e2e/flood-full.ts',
+    usage: '',
+    proves: 'a limit holds against five million new series, on three nodes beside a real Prometheus',
+  },
+  crowd: {
+    entry: 'e2e/crowd-full.ts',
+    usage: '',
+    proves: 'a write and a query take less than a second beside 10,200 clients that stand still',
+  },
+  neighbour: {
+    entry: 'tenants/neighbour.ts',
+    usage: '',
+    proves: 'a tenant misses nothing while another floods the rules and query workers of three nodes',
+  },
+  typing: {
+    entry: 'interface/typing.ts',
+    usage: '',
+    proves: 'the web interface responds to a key in time, beside 100,000 names of metrics',
+  },
+  install: {
+    entry: 'install/main.ts',
+    usage: '[PART…]',
+    proves: 'every way to install works, from the last commit',
+  },
+};
