@@ -17,7 +17,7 @@ const covers = (a: Period, b: Period): boolean => a.fromMs <= b.fromMs && a.toMs
 const inOrder = ({ values }: StoredSeriesModel) => [...values].sort(([a], [b]) => a - b);
 
 export function checkScrapes(site: ScrapeSite, run: Period, intervalMs: number, incidents: readonly ScrapeIncident[]) {
-  const violations: string[] = [];
+  const violations = [...site.misuses];
   const counts = {
     faults: incidents.length,
     slots: 0,

@@ -28,6 +28,13 @@ export const scrapeMutants: Readonly<Record<string, ScrapeMutant>> = {
     sign: /has no marker/,
     meddle: ({ context }) => void (context.stored.markersFor = async () => []),
   },
+  'a time with a fraction': {
+    sign: /storage is asked for the times/,
+    meddle({ context: { team } }) {
+      const nowMs = team.clock.nowMs.bind(team.clock);
+      if (!Object.hasOwn(team.clock, 'nowMs')) team.clock.nowMs = () => nowMs() + 0.5;
+    },
+  },
   'slots by the own clock of a member': {
     sign: /counter falls|a slot has/,
     meddle: ({ context }) => context.team.clock.set(0),

@@ -37,6 +37,7 @@ export class ScrapeSite {
   readonly series = new Map<string, StoredSeriesModel>();
   /** All that were written, also those that have lost against a value. */
   readonly markers: WrittenSample[] = [];
+  readonly misuses: string[] = [];
 
   constructor(world: SimWorld, targets: readonly SimTarget[], membersCount: number, setup: MemberSetup) {
     this.world = world;
@@ -44,6 +45,14 @@ export class ScrapeSite {
     this.members = Array.from({ length: membersCount }, (_, index) => new SimMember(index, this, setup));
     const placement = new Placement(this.members.map(({ name, zone }) => ({ name, zone, weight: 1 })));
     this.orders = Array.from({ length: 16 }, () => placement.order(world.random.below(4096)).map(({ name }) => name));
+  }
+
+  /** Real storage takes only whole milliseconds. */
+  checkTimes(...timesMs: number[]): void {
+    if (timesMs.every(Number.isInteger)) return;
+    const what = `storage is asked for the times ${timesMs.join(' to ')}`;
+    this.misuses.push(what);
+    throw new RangeError(what);
   }
 
   store(samples: readonly WrittenSample[]): void {
@@ -178,6 +187,7 @@ export class SimMember {
         return [];
       },
       async read(_, wanted, fromMs, toMs) {
+        site.checkTimes(fromMs, toMs);
         await reach();
         return [...site.series.values()]
           .filter(({ labels }) => wanted.entries().every(([name, value]) => labels.get(name) === value))

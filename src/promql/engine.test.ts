@@ -316,3 +316,8 @@ test('stats count the samples that were loaded and returned', async () => {
     samplesPeakCount: 7,
   });
 });
+
+test('a time with a fraction is an error of the caller, also on a single node', async () => {
+  const query = engine.instantQuery({ text: 'm', timeMs: 0.5 }, loaded([]), new LimitedQueryControl());
+  await assert.rejects(query, /ASSERTION_FAILED: the times of a query are whole ms/);
+});

@@ -1,7 +1,7 @@
 // The PromQL engine: text → typed tree → plan → operators → result. It has no state between queries, so one engine can run many at a time.
 // It waits for the storage once for each stretch of a range (query-evaluator.ts). The evaluation of a stretch is synchronous, and checks
 // `QueryControl` at every series.
-import { hourMs, minuteMs, present } from '../base/index.ts';
+import { assert, hourMs, minuteMs, present } from '../base/index.ts';
 import { Annotations, type ToldAnnotations } from './annotations.ts';
 import type { GrowthKernel } from './histograms/index.ts';
 import { buildVector } from './operators/build.ts';
@@ -154,6 +154,8 @@ export class PromqlEngine {
   #begin(query: RangeQuery, queryable: Queryable, control: QueryControl): QueryEvaluator {
     const { text, startMs, endMs, stepMs, explainWith } = query;
     const { lookbackDeltaMs = this.#lookbackDeltaMs, usesStartTimestamps = false } = query;
+    // A single node would answer, and only the members of a cluster would fail.
+    assert([startMs, endMs, stepMs, lookbackDeltaMs].every(Number.isInteger), 'the times of a query are whole ms');
     const timed = { text, startMs, endMs, stepMs, subqueryStepMs: this.#subqueryStepMs };
     const evaluation = newEvaluation(
       {

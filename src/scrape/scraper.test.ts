@@ -20,7 +20,7 @@ class Bench {
   readonly stored: WrittenSample[] = [];
   readonly scraper: Scraper;
   records: DnsAddress[] | 'ETIMEOUT' | 'ENOTFOUND' = [];
-  answerOf = (_host: string): string => 'm 1\n';
+  answerOf = (_host: string, _path: string): string => 'm 1\n';
   isStorageAway = false;
   aheadMs = 0;
   presentMs: number | undefined;
@@ -50,17 +50,23 @@ class Bench {
           Array.isArray(this.records)
             ? this.records
             : Promise.reject(new Error('no answer', { cause: { code: this.records } })),
-        get: async ({ host }, _options, _signal, listener) => {
+        get: async ({ host, pathname }, _options, _signal, listener) => {
           listener.onHead(
             200,
             (name) => ({ 'content-type': 'text/plain', date: new Date(clock.nowMs()).toUTCString() })[name] ?? '',
           );
-          listener.onData(Buffer.from(this.answerOf(host)));
+          listener.onData(Buffer.from(this.answerOf(host, pathname)));
         },
       },
       storage: {
         read: async (_, wanted, fromMs, toMs) =>
-          this.stored.filter(({ labels, timeMs }) => labels.equals(wanted) && timeMs >= fromMs && timeMs <= toMs),
+          this.stored.filter(
+            ({ labels, timeMs, value }) =>
+              value !== 'stale' &&
+              timeMs >= fromMs &&
+              timeMs <= toMs &&
+              wanted.entries().every(([name, text]) => labels.get(name) === text),
+          ),
         append: async (_, body) => {
           if (this.isStorageAway) throw new TimbalaError('STORE_FULL', 'the disk is full');
           this.stored.push(...writtenSamples(unwrapSnappy(body, mib)));
@@ -88,6 +94,10 @@ class Bench {
       .problems()
       .map(({ what }) => what)
       .join('\n');
+  }
+
+  get marked(): string[] {
+    return [...new Set(this.stored.filter(({ value }) => value === 'stale').map(({ labels }) => labels.metricName))];
   }
 
   up(instance = 'a'): WrittenSample[] {
@@ -130,6 +140,40 @@ test('a changed interval writes no marker, and target_limit fails all targets', 
   await bench.run(minuteMs, { ...fixed('a', 'b'), target_limit: 1 });
   assert.equal(bench.up().at(-1)?.value, 0);
   assert.match(bench.problems, /2 targets are over the target_limit of 1/);
+});
+
+const named = (...targets: string[]) => ({ static_configs: [{ targets, labels: { instance: 'a' } }] });
+const byPlace = (host: string, path: string): string => `both 1\n${host}_${path.slice(1)} 1\n`;
+
+for (const [change, job] of Object.entries({
+  address: named('y'),
+  path: { ...named('x'), metrics_path: '/other' },
+  'address and a longer interval': { ...named('y'), scrape_interval: '40s' },
+})) {
+  test(`a target with another ${change} and the same labels ends only the series that it has lost`, async () => {
+    for (const isRestarted of [false, true]) {
+      let bench = new Bench();
+      bench.answerOf = byPlace;
+      await bench.run(minuteMs, named('x'));
+      if (isRestarted) {
+        const { stored } = bench;
+        bench = Object.assign(new Bench(), { answerOf: byPlace, aheadMs: minuteMs });
+        bench.stored.push(...stored);
+      }
+      await bench.run(minuteMs, job);
+      assert.deepEqual([bench.marked, bench.problems], [['x_metrics'], '']);
+    }
+  });
+}
+
+test('two targets with the same labels do not mark each other, until one is gone', async () => {
+  const bench = new Bench();
+  bench.answerOf = byPlace;
+  await bench.run(minuteMs, named('x'));
+  await bench.run(minuteMs, named('x', 'y'));
+  assert.deepEqual(bench.marked, []);
+  await bench.run(minuteMs, named('x'));
+  assert.deepEqual([bench.marked, bench.problems], [['y_metrics'], '']);
 });
 
 test('a target that is down keeps the metadata of its last answer', async () => {

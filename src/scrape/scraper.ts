@@ -36,7 +36,7 @@ export class Scraper {
   readonly #discoveries: Discoveries;
   #jobs: readonly ScrapeJob[] = [];
   #externalLabels = Labels.empty;
-  #bySeries = new Map<string, ScrapeTarget[]>();
+  #bySeries = new Map<string, TargetRun[]>();
   #updated: Promise<void>;
   #isUpdateDue = false;
 
@@ -65,7 +65,10 @@ export class Scraper {
       },
       counts: { up: 0, down: 0, missed: 0, takeovers: 0, samples: 0, underWay: 0 },
       isStopping: false,
-      hasTwin: ({ target }) => this.#bySeries.get(seriesKeyOf(target))?.some(({ id }) => id !== target.id) ?? false,
+      twinsOf: ({ target }) =>
+        (this.#bySeries.get(seriesKeyOf(target)) ?? []).filter(
+          (run) => run.target.id !== target.id && this.runs.get(run.target.id) === run,
+        ),
     };
     this.watch = new ScrapeWatch(this, ports);
     this.#updated = team.look();
@@ -114,8 +117,7 @@ export class Scraper {
       for (const target of pool.targets.values())
         Object.assign(this.runs.get(target.id) ?? this.#start(target), { target, refusal, isGone: false });
     }
-    const targets = pools.flatMap((pool) => [...pool.targets.values()]);
-    this.#bySeries = Map.groupBy(targets, seriesKeyOf);
+    this.#bySeries = Map.groupBy(this.runs.values(), ({ target }) => seriesKeyOf(target));
     team.beat(this.runs.values().reduce((shortest, { target }) => Math.min(shortest, target.intervalMs), Infinity));
   }
 

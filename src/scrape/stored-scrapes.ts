@@ -1,7 +1,7 @@
 // Asks storage about a target, for what no layout of this node knows: which series another member or an earlier process has stored last.
 // They are those with the target's labels and a sample exactly at its last slot. Series that have lost these labels are not found.
 import { errorMessage, kib, minuteMs, secondMs, type Steps } from '../base/index.ts';
-import { type Labels, metricNameLabel, staleMarkerHigh, staleMarkerLow } from '../model/index.ts';
+import { metricNameLabel, staleMarkerHigh, staleMarkerLow } from '../model/index.ts';
 import { sleep } from '../ports/index.ts';
 import { type LayoutEntry, layoutEntries } from '../wasm/index.ts';
 import { encodeLabelFields, WriteRequestBuilder } from '../wire/index.ts';
@@ -12,9 +12,20 @@ import { TargetSlots } from './sharing/slots.ts';
 import type { ScrapeTarget } from './target.ts';
 
 /** After this time, queries no longer show a series, so it needs no marker. */
-const lookBackMs = 5 * minuteMs;
+export const lookBackMs = 5 * minuteMs;
 const repeatMs = 5 * secondMs;
 const staleMarker = new Float64Array(Uint32Array.of(staleMarkerLow, staleMarkerHigh).buffer);
+
+interface TargetEnd {
+  /** Of the last scrape that this node has made. */
+  readonly layout: Uint8Array;
+  /** The time of a later scrape, whose series end too. −∞ if there is none. */
+  readonly lastMs: number;
+  /** The times of later scrapes of targets with the same labels. Their series go on. */
+  readonly twinsMs: readonly number[];
+  /** Of the markers. */
+  readonly timeMs: number;
+}
 
 type Ports = Pick<ScrapePorts, 'clock' | 'log' | 'storage'>;
 
@@ -53,75 +64,108 @@ export class StoredScrapes {
     );
   }
 
-  /** −∞ if there is none lately. */
-  async #lastSlot(target: ScrapeTarget, toMs: number): Promise<number> {
-    const slots = new TargetSlots(target);
-    const timesMs = await this.#timesOfUp(target, toMs - lookBackMs - 4 * target.intervalMs, toMs);
-    return timesMs.reduce((last, timeMs) => Math.max(last, slots.slotOf(timeMs) ?? last), -Infinity);
+  #recentTimesOfUp(target: ScrapeTarget, toMs: number): Promise<number[]> {
+    return this.#timesOfUp(target, toMs - lookBackMs - 4 * target.intervalMs, toMs);
   }
 
-  /** The latest slot that any member has stored. */
-  async lastSlot(target: ScrapeTarget, nowMs: number): Promise<number> {
-    return (await this.#ask(() => this.#lastSlot(target, nowMs))) ?? -Infinity;
+  /** The time of the latest scrape that any member has stored. −∞ if there is none lately. */
+  async lastTime(target: ScrapeTarget, toMs: number): Promise<number> {
+    const timesMs = (await this.#ask(() => this.#recentTimesOfUp(target, toMs))) ?? [];
+    return Math.max(...timesMs.filter(isTimeOf(target)));
   }
 
   /** Whether something else writes the series of this target too. */
   async hasOtherWriter(target: ScrapeTarget, fromMs: number, toMs: number): Promise<boolean> {
-    const slots = new TargetSlots(target);
-    return (await this.#timesOfUp(target, fromMs, toMs)).some((timeMs) => slots.slotOf(timeMs) === undefined);
+    return !(await this.#timesOfUp(target, fromMs, toMs)).every(isTimeOf(target));
   }
 
   async countAt(target: ScrapeTarget, metric: string, slotMs: number): Promise<number> {
-    return (await this.#seriesAt(target, slotMs, target.storedLabels.with(metricNameLabel, metric))).length;
-  }
-
-  async #seriesAt(target: ScrapeTarget, slotMs: number, wanted = target.storedLabels): Promise<Labels[]> {
     const timeMs = new TargetSlots(target).timeOf(slotMs);
-    return (await this.#ports.storage.read(target.tenant, wanted, timeMs, timeMs)).map(({ labels }) => labels);
+    return (await this.#seriesAt(target, [timeMs], target.storedLabels.with(metricNameLabel, metric))).length;
   }
 
-  /** WriteRequests with a stale marker at this slot for each series of the last one before it that `present` lacks. Never rejects. */
-  async markersFor(target: ScrapeTarget, slotMs: number, present: Uint8Array): Promise<Uint8Array[]> {
+  async #seriesAt(
+    target: ScrapeTarget,
+    timesMs: readonly number[],
+    wanted = target.storedLabels,
+  ): Promise<LayoutEntry[]> {
+    const entries: LayoutEntry[] = [];
+    for (const timeMs of timesMs.filter(Number.isFinite))
+      for (const { labels } of await this.#ports.storage.read(target.tenant, wanted, timeMs, timeMs))
+        entries.push(entryOfStored(target, labels));
+    return entries;
+  }
+
+  /**
+   * WriteRequests with a stale marker at this slot for each series of the last scrape before it that `present` lacks. That scrape may be
+   * of a predecessor: a target with the same labels that ended while this process did not run. `twins` mark their series themselves.
+   */
+  async markersFor(
+    target: ScrapeTarget,
+    slotMs: number,
+    present: Uint8Array,
+    twins: readonly ScrapeTarget[],
+  ): Promise<Uint8Array[]> {
     const timeMs = new TargetSlots(target).timeOf(slotMs);
     const markers = await this.#ask(async () => {
-      const lastMs = await this.#lastSlot(target, timeMs - 1);
-      if (lastMs === -Infinity) return [];
-      const living = layoutEntries(present).filter(({ isLiving }) => isLiving);
-      return this.#pacer.run(markMissing(target, await this.#seriesAt(target, lastMs), living, timeMs));
+      const timesMs = await this.#recentTimesOfUp(target, timeMs - 1);
+      const ownMs = Math.max(...timesMs.filter(isTimeOf(target)));
+      const ofOthers = timesMs.filter((each) => each > ownMs && !twins.some((twin) => isTimeOf(twin)(each)));
+      const hasGap = ownMs < timeMs - target.intervalMs;
+      const found = await this.#seriesAt(target, hasGap ? [ownMs, Math.max(...ofOthers)] : [ownMs]);
+      return found.length === 0 ? [] : this.#pacer.run(markMissing(target, [found], livingIn(present), timeMs));
     });
     return markers ?? [];
   }
 
   /** The same for the series of this slot that the next one lacks, if that is stored. */
   async markersAfter(target: ScrapeTarget, slotMs: number): Promise<Uint8Array[]> {
-    const nextMs = slotMs + target.intervalMs;
+    const timeMs = new TargetSlots(target).timeOf(slotMs);
+    const nextMs = timeMs + target.intervalMs;
     const markers = await this.#ask(async () => {
-      const next = await this.#seriesAt(target, nextMs);
+      const next = await this.#seriesAt(target, [nextMs]);
       if (next.length === 0) return [];
-      const living = next.values().map((labels) => entryOfStored(target, labels));
-      return this.#pacer.run(
-        markMissing(target, await this.#seriesAt(target, slotMs), living, new TargetSlots(target).timeOf(nextMs)),
-      );
+      return this.#pacer.run(markMissing(target, [await this.#seriesAt(target, [timeMs])], next, nextMs));
     });
     return markers ?? [];
   }
+
+  /** The same for a target that is gone. */
+  async markersAtEnd(target: ScrapeTarget, { layout, lastMs, twinsMs, timeMs }: TargetEnd): Promise<Uint8Array[]> {
+    const ask = (timesMs: readonly number[]): Promise<LayoutEntry[] | undefined> | [] =>
+      timesMs.some(Number.isFinite) ? this.#ask(() => this.#seriesAt(target, timesMs)) : [];
+    const [found = [], living = []] = [await ask([lastMs]), await ask(twinsMs)];
+    return this.#pacer.run(markMissing(target, [livingIn(layout), found], living, timeMs));
+  }
+}
+
+const livingIn = (layout: Uint8Array): Iterable<LayoutEntry> =>
+  layoutEntries(layout).filter(({ isLiving }) => isLiving);
+
+function isTimeOf(target: ScrapeTarget): (timeMs: number) => boolean {
+  const slots = new TargetSlots(target);
+  return (timeMs) => slots.slotOf(timeMs) !== undefined;
 }
 
 function* markMissing(
-  target: ScrapeTarget,
-  found: readonly Labels[],
+  { storedLabels }: ScrapeTarget,
+  lists: readonly Iterable<LayoutEntry>[],
   living: Iterable<LayoutEntry>,
   timeMs: number,
 ): Steps<Uint8Array[]> {
-  const keys = new Set<string>();
-  for (const entry of living) yield void keys.add(keyOfEntry(entry));
+  const settled = new Set<string>();
+  for (const entry of living) yield void settled.add(keyOfEntry(entry));
+  const commonFields = encodeLabelFields(storedLabels.entries());
   const builder = new WriteRequestBuilder();
   const chunks: Uint8Array[] = [];
-  for (const labels of found) {
-    if (!keys.has(keyOfEntry(entryOfStored(target, labels))))
-      builder.addSeries(encodeLabelFields(labels.entries()), [timeMs], staleMarker);
-    if (builder.sizeBytes > 256 * kib) chunks.push(builder.take().slice());
-    yield;
-  }
+  for (const list of lists)
+    for (const entry of list) {
+      const key = keyOfEntry(entry);
+      const fields = entry.kind === 'own' ? [entry.bytes, commonFields] : [entry.bytes];
+      if (!settled.has(key)) builder.addSeries(Buffer.concat(fields), [timeMs], staleMarker);
+      settled.add(key);
+      if (builder.sizeBytes > 256 * kib) chunks.push(builder.take().slice());
+      yield;
+    }
   return builder.sizeBytes > 0 ? [...chunks, builder.take().slice()] : chunks;
 }

@@ -3,6 +3,9 @@
 //
 // A stale marker says that a scrape has missed a series. It lies at the time of that slot, so it loses against the value of any member
 // that saw otherwise. A handover and a shutdown mark no living series.
+//
+// Twins are targets with the same labels, such as a pod before and after it got another address. They write the same series in other
+// slots. So one that ends marks only what the others lack, and does that in one of their slots.
 import { minuteMs } from '../base/index.ts';
 import type { Clock } from '../ports/index.ts';
 import type { ScrapeOutbox } from './outbox.ts';
@@ -12,7 +15,7 @@ import type { RoomHolder, SharedRoom } from './reading/room.ts';
 import { SlotDuty } from './sharing/duty.ts';
 import { TargetSlots } from './sharing/slots.ts';
 import type { ScrapeTeam } from './sharing/team.ts';
-import type { StoredScrapes } from './stored-scrapes.ts';
+import { lookBackMs, type StoredScrapes } from './stored-scrapes.ts';
 import type { ScrapeTarget } from './target.ts';
 
 /** If the clock is set back by less, scraping waits for it: newer values at older times would make counters fall. */
@@ -27,8 +30,8 @@ export interface RunContext {
   readonly rooms: Readonly<Record<'answers' | 'layouts', SharedRoom>>;
   readonly counts: Record<'up' | 'down' | 'missed' | 'takeovers' | 'samples' | 'underWay', number>;
   isStopping: boolean;
-  /** Whether another target that is not gone has the same labels. */
-  hasTwin(run: TargetRun): boolean;
+  /** Also those that have just gone. */
+  twinsOf(run: TargetRun): TargetRun[];
 }
 
 export interface LastScrape extends Pick<ScrapeResult, 'failure' | 'samplesCount' | 'descriptionKey' | 'seriesHash'> {
@@ -50,9 +53,10 @@ export class TargetRun {
   /** Undefined unless this node has scraped it lately. */
   last: LastScrape | undefined;
   layout = noLayout;
+  /** From this time on, no twin writes its series. */
+  aloneSinceMs: number;
   readonly slots: TargetSlots;
   readonly duty: SlotDuty;
-  readonly sinceMs: number;
   readonly #context: RunContext;
   readonly #layoutHolder: RoomHolder = { abort: () => (this.layout = noLayout) };
   #wasCutShort = false;
@@ -64,7 +68,7 @@ export class TargetRun {
     this.#context = context;
     this.slots = new TargetSlots(target);
     this.duty = new SlotDuty(context.team, this.slots);
-    this.sinceMs = context.team.clock.nowMs();
+    this.aloneSinceMs = context.team.clock.nowMs();
   }
 
   /** Resolves when the target is gone for good, or the node stops. */
@@ -153,9 +157,11 @@ export class TargetRun {
     slotMs: number,
     { chunks, layout, ...outcome }: ScrapeResult,
   ): void {
-    const { team, outbox, stored, counts } = this.#context;
-    if (!this.#knowsSlotBefore(slotMs, outcome.seriesHash))
-      void stored.markersFor(target, slotMs, layout).then((markers) => outbox.send(target.tenant, markers));
+    const { team, outbox, stored, counts, twinsOf } = this.#context;
+    if (!this.#knowsSlotBefore(slotMs, outcome.seriesHash)) {
+      const twins = twinsOf(this).map((twin) => twin.target);
+      void stored.markersFor(target, slotMs, layout, twins).then((markers) => outbox.send(target.tenant, markers));
+    }
     // As in Prometheus, a target that is down keeps the metadata of its last answer.
     const descriptionKey = outcome.descriptionKey || (this.last?.descriptionKey ?? '');
     const behindMs = slotMs - dateMs;
@@ -190,19 +196,40 @@ export class TargetRun {
     const { rank, endedMs, stored } = this.duty;
     // Another member's markers may lack series that only this one has seen.
     const isOwed = this.last !== undefined || (rank !== undefined && endedMs <= stored.slotMs);
-    // A twin has other slots, so markers would cut holes into its series.
-    if (isOwed && !this.#context.hasTwin(this))
-      void this.#markAll(goneMs, this.layout, this.#knowsSlotBefore(goneMs, undefined));
+    const { team, twinsOf } = this.#context;
+    // Other members may learn much later that it is gone.
+    for (const twin of twinsOf(this)) twin.aloneSinceMs = team.clock.nowMs() + (team.isAlone ? 0 : lookBackMs);
+    if (isOwed) void this.#markAll(goneMs, this.layout, this.#knowsSlotBefore(goneMs, undefined));
     this.#forget();
   }
 
   async #markAll(goneMs: number, layout: Uint8Array, isLayoutEnough: boolean): Promise<void> {
-    const { team, outbox, reader, stored } = this.#context;
+    const { team, outbox, stored } = this.#context;
     const { target } = this;
+    const endMs = this.slots.timeOf(goneMs);
+    const lastMs = team.isAlone && isLayoutEnough ? -Infinity : await stored.lastTime(target, team.clock.nowMs());
     // A member that has lost the whole job gets no notes about it.
-    if (!team.isAlone && (await stored.lastSlot(target, team.clock.nowMs())) >= goneMs) return;
-    const found = isLayoutEnough ? [] : await stored.markersFor(target, goneMs, layout);
-    const { chunks } = reader.markAll(target, layout, this.slots.timeOf(goneMs));
-    outbox.send(target.tenant, [...chunks, ...found], { onStored: () => team.note(target, 'ended', goneMs) });
+    if (lastMs >= endMs) return;
+    const twinsMs = await this.#timesOfTwins(endMs - target.intervalMs);
+    if (!twinsMs) return;
+    const timeMs = twinsMs.length > 0 ? Math.max(...twinsMs) : endMs;
+    const end = { layout, lastMs: isLayoutEnough ? -Infinity : lastMs, twinsMs, timeMs };
+    outbox.send(target.tenant, await stored.markersAtEnd(target, end), {
+      onStored: () => team.note(target, 'ended', goneMs),
+    });
+  }
+
+  /** Waits until each twin that is not gone has stored a later scrape. Undefined if markers no longer matter by then. */
+  async #timesOfTwins(afterMs: number): Promise<number[] | undefined> {
+    const { team, stored, twinsOf } = this.#context;
+    for (;;) {
+      const nowMs = team.clock.nowMs();
+      const twins = twinsOf(this).filter(({ isGone }) => !isGone);
+      const timesMs = await Promise.all(twins.map(({ target }) => stored.lastTime(target, nowMs)));
+      const late = twins.find((_, index) => (timesMs[index] ?? 0) <= afterMs);
+      if (!late) return timesMs;
+      if (nowMs > afterMs + lookBackMs || this.#context.isStopping) return undefined;
+      await team.clock.until(late.slots.from(nowMs) + late.slots.turnMs);
+    }
   }
 }

@@ -75,13 +75,14 @@ export class ScrapeWatch {
   }
 
   async #lookForOtherWriter(run: TargetRun | undefined): Promise<void> {
-    const { team, stored, hasTwin } = this.#state.context;
-    const nowMs = Math.floor(team.clock.nowMs());
-    const fromMs = Math.max(nowMs - 2 * minuteMs, Math.ceil(run?.sinceMs ?? 0));
+    const { team, stored, twinsOf } = this.#state.context;
+    const nowMs = team.clock.nowMs();
+    const fromMs = Math.max(nowMs - 2 * minuteMs, run?.aloneSinceMs ?? 0);
     const isDoubled =
       run &&
       !run.isGone &&
-      !hasTwin(run) &&
+      fromMs < nowMs &&
+      twinsOf(run).length === 0 &&
       (await stored.hasOtherWriter(run.target, fromMs, nowMs).catch(() => false));
     this.#doubled = isDoubled ? run : undefined;
   }

@@ -272,14 +272,15 @@ test('series continue those of a Prometheus, and what ends during a restart is m
   await valuesAre(second.url, 'count(h or brief) or lasting{__replica__=""}', [2]);
 });
 
-test('members share the targets, each answers for all, and the others go on for one that is killed', async (t) => {
-  const address = await serve(t, (_, response) => response.writeHead(200, textType).end('m 1\n'));
+test('members share targets, answer for all, go on for one that is killed, and end the series of removed targets', async (t) => {
+  const address = await serve(t, ({ url }, response) =>
+    response.writeHead(200, textType).end(`m 1\ninfo{path="${url}"} 1\n`),
+  );
   const directory = scratchFolder();
   const groups = Array.from({ length: 40 }, (_, at) => ({ targets: [address], labels: { instance: `t${at}` } }));
-  writeFileSync(
-    join(directory, 'prometheus.yml'),
-    configOf([{ job_name: 'a', scrape_interval: '3s', static_configs: groups }]),
-  );
+  const setJobs = (...jobs: object[]): void =>
+    writeFileSync(join(directory, 'prometheus.yml'), configOf(jobs, { global: { scrape_interval: '3s' } }));
+  setJobs({ job_name: 'a', static_configs: groups });
   const cluster = await LocalCluster.start({
     directory,
     nodesCount: 3,
@@ -304,5 +305,10 @@ test('members share the targets, each answers for all, and the others go on for 
   await cluster.nodes[0]?.kill();
   const killedSeconds = Date.now() / 1000;
   await areShared();
-  await valuesAre(present(cluster.running[0], 'a node').url, `count(timestamp(m) > ${killedSeconds})`, [40]);
+  const { url } = present(cluster.running[0], 'a node');
+  await valuesAre(url, `count(timestamp(m) > ${killedSeconds})`, [40]);
+  // Without markers, queries would show the series for longer than `eventually` waits.
+  setJobs({ job_name: 'a', metrics_path: '/new', static_configs: groups.slice(0, 10) });
+  await valuesAre(url, 'count by (path) (info)', [10]);
+  await valuesAre(url, 'count(m) + count(info{path="/new"})', [20]);
 });

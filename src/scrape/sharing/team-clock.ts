@@ -18,8 +18,9 @@ export class TeamClock {
     this.#distanceMs = this.#clock.nowMs() - aheadMs - this.#clock.monotonicMs();
   }
 
+  /** Whole milliseconds, like every time that storage takes. */
   nowMs(): number {
-    return this.#clock.monotonicMs() + this.#distanceMs;
+    return Math.floor(this.#clock.monotonicMs() + this.#distanceMs);
   }
 
   /** If the clock is set meanwhile, it resolves early or late. */
