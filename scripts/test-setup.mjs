@@ -8,9 +8,14 @@ import { root } from './runtime.mjs';
 enableCompileCache(join(root, 'build', 'test-compile-cache'));
 
 if (isMainThread) {
-  const [{ configureGlobal }, { testSeed }] = await Promise.all([
+  const [{ configureGlobal }, { testSeed }, { bugTally }] = await Promise.all([
     import('fast-check'),
     import('../test/support/seeds.ts'),
+    import('../src/node/bug-log.ts'),
   ]);
+  // Real workers log a bug, and go on.
+  process.on('exit', () => {
+    if (bugTally().count > 0) process.exitCode = 1;
+  });
   configureGlobal({ seed: testSeed });
 }

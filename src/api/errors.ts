@@ -1,6 +1,6 @@
 // Errors of the API as in Prometheus: a type, a status code and a text. Known errors are recognised by their code.
 // Unknown ones become `internal` and keep their message, because a hidden error helps nobody.
-import { type ErrorCode, errorMessage, receivedCode } from '../base/index.ts';
+import { type ErrorCode, errorMessage, receivedCode, reportIfBug } from '../base/index.ts';
 import type { HttpAnswer, HttpHandler } from '../ports/index.ts';
 
 export type ErrorType =
@@ -119,7 +119,7 @@ const badQueryCodes: ReadonlySet<ErrorCode> = new Set([
 /** Errors with Prometheus's texts are shown without their code. Timbala's own errors keep it. */
 const textOnly = /^(?:PROMQL_\w+|QUERY_TOO_MANY_SAMPLES|QUERY_TIMEOUT|QUERY_CANCELLED): /;
 
-/** Converts anything that an API call has thrown. */
+/** Converts anything that an API call has thrown, and reports it if it is a bug. */
 export function toApiError(error: unknown): ApiError {
   if (error instanceof ApiError) return error;
   const code = receivedCode(typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '');
@@ -128,6 +128,7 @@ export function toApiError(error: unknown): ApiError {
   if (error instanceof RangeError && /allocation failed|Invalid (?:typed )?array/.test(message)) {
     return new ApiError('execution', `QUERY_TOO_MUCH_MEMORY: ${message}; narrow the query's selectors or its range`);
   }
+  reportIfBug(error);
   return new ApiError(typeByCode[code] ?? 'internal', message.replace(textOnly, ''), { cause: error });
 }
 

@@ -1,7 +1,7 @@
 // POST /api/v1/import/prometheus: samples in Prometheus's text format, with the parameters of VictoriaMetrics's route.
 // A worker translates the text to remote write, whose bodies are then stored like all writes. The body is never read as
 // a form, although curl says that it is one.
-import { codeOf, errorMessage, TimbalaError } from '../base/index.ts';
+import { codeOf, errorMessage, reportIfBug, TimbalaError } from '../base/index.ts';
 import { concernsSamples } from '../model/index.ts';
 import type { HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { TextLabels, TextTerms } from '../wire/text/index.ts';
@@ -39,6 +39,7 @@ export function importTextHandler(dependencies: TranslatingDependencies<TextBody
       // Clients of a Pushgateway take 204 for a failure.
       return skipped.length > 0 ? skippedAnswer(skipped) : { status: inPath.length > 0 ? 200 : 204, headers: {} };
     } catch (error) {
+      reportIfBug(error);
       const code = codeOf(error);
       const status = statusByCode[code] ?? 500;
       observer.refused(request, code, status, errorMessage(error));

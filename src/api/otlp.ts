@@ -1,6 +1,6 @@
 // POST /api/v1/otlp/v1/metrics: OTLP over HTTP. A worker translates the request to remote write, whose bodies are then
 // stored like all writes. Rejected data points are reported as `partial_success`, and the others are stored.
-import { codeOf, errorMessage } from '../base/index.ts';
+import { codeOf, errorMessage, reportIfBug } from '../base/index.ts';
 import { concernsSamples, samplesIn } from '../model/index.ts';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { WriteRejection } from '../storage/index.ts';
@@ -56,6 +56,7 @@ export function otlpHandler({ queue, translator, limits, observer }: Translating
       const headers = { 'content-type': otlpContentType(encoding) };
       return { status: 200, headers, body: encodeOtlpResponse(encoding, partialSuccess) };
     } catch (error) {
+      reportIfBug(error);
       const code = codeOf(error);
       // Senders drop a request after 500, and repeat it after 503.
       return refuse(request, encoding, code, statusByCode[code] ?? 503, errorMessage(error));

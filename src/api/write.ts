@@ -1,6 +1,6 @@
 // POST /api/v1/write: remote write 1.0 and 2.0. Requests with invalid headers are refused before their body is read.
 // The body is read into a shared buffer and passed on without decoding. 204 means that all valid samples are on disk.
-import { codeOf, type ErrorCode, errorMessage, type Span } from '../base/index.ts';
+import { codeOf, type ErrorCode, errorMessage, reportIfBug, type Span } from '../base/index.ts';
 import { concernsSamples, samplesIn, type WriteSender } from '../model/index.ts';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { WriteOutcome, WriteRejection, WrittenCounts } from '../storage/index.ts';
@@ -112,6 +112,7 @@ export function writeHandler(queue: WriteQueue, limits: WriteLimits, observer: W
       observer.skipped(request, result.outcome.rejections);
       return answerOutcome(result.outcome, version, request.header(reasonsHeader) === 'true');
     } catch (error) {
+      reportIfBug(error);
       return refuse(request, codeOf(error) in statusByCode ? codeOf(error) : 'INTERNAL', errorMessage(error), version);
     } finally {
       if (buffer) queue.giveBuffer(buffer);

@@ -4,7 +4,7 @@
 // list with all pieces that it may keep, and makes sure that no backup was completed meanwhile. Every later prune sees that list. An
 // earlier prune spares two kinds of pieces: those that the newest complete list names, and those that are too young (`isOutlived`). So the
 // run keeps only pieces of these kinds.
-import { dayMs, errorMessage, hasCode, minuteMs, TimbalaError } from '../base/index.ts';
+import { dayMs, errorMessage, hasCode, minuteMs, reportIfBug, TimbalaError } from '../base/index.ts';
 import { liesIn, type PieceWindow, type StoredWindow } from '../model/index.ts';
 import { type Clock, type ObjectStore, type Random, randomHex } from '../ports/index.ts';
 import { carriedDay } from './carried-day.ts';
@@ -124,7 +124,7 @@ class BackupRun {
       for (const window of windows) await this.#window(window, weightOf(window) / totalBytes);
     } catch (error) {
       // The first error says more.
-      await this.#checkpoint().catch(() => undefined);
+      await this.#checkpoint().catch(reportIfBug);
       throw error;
     }
     const metadata = await this.#savePiece('metadata', pieceOf(await origin.metadata()));

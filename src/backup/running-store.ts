@@ -1,5 +1,14 @@
 // A running node or cluster as an origin and a destination, by the calls of share-calls.ts.
-import { dayMs, type ErrorCode, errorText, hasCode, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
+import {
+  dayMs,
+  type ErrorCode,
+  errorText,
+  hasCode,
+  minuteMs,
+  reportIfBug,
+  secondMs,
+  TimbalaError,
+} from '../base/index.ts';
 import { type Digest, liesIn, type PieceChunk, type PieceWindow } from '../model/index.ts';
 import { type Clock, type Random, randomHex } from '../ports/index.ts';
 import type { UnreadablePart } from '../storage/index.ts';
@@ -110,7 +119,7 @@ class Job {
 
   /** Members that miss this call give the job up after `jobIdleMsMax`. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.call('release', {}).catch(() => undefined);
+    await this.call('release', {}).catch(reportIfBug);
   }
 }
 

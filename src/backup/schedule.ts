@@ -2,7 +2,7 @@
 // shows that another is at work. They look one after the other, so usually only the first runs. Two runners would only waste work.
 //
 // Only the time of a backup follows the clock. Waits are monotonic, and a backup from the future does not count as the last one.
-import { errorMessage, hourMs, minuteMs, secondMs } from '../base/index.ts';
+import { errorMessage, hourMs, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
 import type { Clock, Log, ObjectPlace, ObjectStore, OpenObjectStore, Random, Timer } from '../ports/index.ts';
 import type { RunningOrigin } from './contracts.ts';
 import { heldProblem, readHeld } from './held-backups.ts';
@@ -125,6 +125,7 @@ export class BackupSchedule {
       void this.#look().then(
         (isReady) => this.#lookIn(isReady ? lookIntervalMs : secondMs),
         (error: unknown) => {
+          reportIfBug(error);
           this.#fail(error);
           this.#lookIn(lookIntervalMs);
         },

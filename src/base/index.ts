@@ -1,5 +1,6 @@
-export { assert, present, unreachable } from './assert.ts';
+export { assert, AssertionFailure, present, unreachable } from './assert.ts';
 export { discard, discardIfLarge, discardUnlessPooled, isLarge } from './buffers.ts';
+export { fallBackTo, isBug, onBug, reportIfBug, settleAll } from './bugs.ts';
 export { ByteReader, ByteWriter, compareBytes, signed, utf8Text } from './bytes.ts';
 export { editDistance } from './edit-distance.ts';
 export type { ErrorCode, SystemCode } from './error-codes.ts';

@@ -1,5 +1,6 @@
 // Calls between threads over an ordered channel, in both directions. A call has one argument and one result. Errors
 // keep their code and message. Buffers are moved without a copy if they are named in `transfer`.
+import { reportIfBug } from './bugs.ts';
 import { codeOf, errorMessage, receivedCode, TimbalaError } from './errors.ts';
 
 /** The methods of a channel that calls need. Channel of ports/workers.ts has them. */
@@ -119,6 +120,7 @@ export class RpcPeer<Remote extends Handlers> {
         this.#channel.post({ kind: 'result', id, value: result } satisfies Message);
       }
     } catch (error) {
+      reportIfBug(error);
       const code = codeOf(error);
       this.#channel.post({ kind: 'error', id, code, message: errorMessage(error) } satisfies Message);
     }

@@ -1,5 +1,5 @@
 // The node to which a `timbala` command connects: its URL, log-in and certificates, and why a request to it has failed. No proxy is taken.
-import { errorMessage, receivedCode, TimbalaError } from '../base/index.ts';
+import { errorMessage, isBug, receivedCode, TimbalaError } from '../base/index.ts';
 import { type OutgoingRequest, readTlsFiles, requestHttp } from '../node/index.ts';
 import { httpAddressVariable, tlsVariables } from './command-options.ts';
 
@@ -71,6 +71,7 @@ const tlsRemedies: readonly (readonly [code: RegExp, remedy: string])[] = [
 
 /** Explains why a request got no answer. */
 export function connectionFailure(error: unknown): RequestFailure {
+  if (isBug(error)) throw error;
   // A name with several addresses fails once for each.
   const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
   const reason = errorMessage(first).trim();

@@ -2,9 +2,10 @@
 // after SIGTERM or SIGINT, 1 if the node could not start or continue, 2 for invalid options.
 import { flushCompileCache } from 'node:module';
 import { extname } from 'node:path';
-import { type ErrorCode, errorMessage, gib, secondMs } from '../base/index.ts';
+import { type ErrorCode, errorMessage, gib, onBug, reportIfBug, secondMs } from '../base/index.ts';
 import { SocketHttp } from '../node/http/index.ts';
 import {
+  bugTally,
   collectBuffersWithHeap,
   collectStartGarbage,
   NodeHttpClient,
@@ -13,6 +14,7 @@ import {
   hostName,
   keepProcessAlive,
   loadKernels,
+  logBugs,
   memoryBytes,
   NodeDisk,
   NodeHashes,
@@ -140,6 +142,7 @@ async function start(
     random: new SystemRandom(),
     disk: new NodeDisk(config.dataDirectory),
     usage: processUsage,
+    bugs: bugTally,
     threads,
   };
   return startNode(config, modules, ports, facts);
@@ -163,6 +166,7 @@ async function serve(config: NodeConfig, doubtfulVariables: readonly string[]): 
   flushCompileCache();
   if (memoryOf(config) >= ampleMemoryBytes) collectBuffersWithHeap();
   const log = PinoLog.open(config.logLevel);
+  logBugs(log, new SystemClock());
   for (const variable of doubtfulVariables) log.warn('variable-unknown', { variable });
   const threads = new ProcessThreads();
   const workers = new ThreadWorkers(workerEntry, heapsOf(config), threads);
@@ -275,6 +279,7 @@ async function run(running: Promise<void>): Promise<void> {
   try {
     await running;
   } catch (error) {
+    reportIfBug(error);
     fail(error, 1);
   } finally {
     alive.cancel();
@@ -283,7 +288,12 @@ async function run(running: Promise<void>): Promise<void> {
 
 // Commands load their own code, so that a node does not keep it in memory.
 const { command, config } = readCommand();
-if (command.kind !== 'serve') endOnHangUp();
+if (command.kind !== 'serve') {
+  endOnHangUp();
+  onBug(({ stack }) =>
+    process.stderr.write(`INTERNAL: this is a bug in Timbala; please report it with these lines\n${stack}\n`),
+  );
+}
 if (command.kind === 'help') print(command.text);
 else if (command.kind === 'version') print(`timbala ${packageVersion(packageFile)}\n`);
 else if (command.kind === 'cluster') {

@@ -4,6 +4,7 @@ import { flushCompileCache } from 'node:module';
 import {
   collectStartGarbage,
   createChannel,
+  logBugs,
   lowerThreadPriority,
   NodeAesGcm,
   NodeDisk,
@@ -34,6 +35,7 @@ const ports: ThreadPorts = {
   files: operatorFiles,
   hashes: new NodeHashes(),
 };
+logBugs(ports.log, ports.clock);
 const fail = (error: unknown): void => {
   // Thrown outside of any promise, so that nothing catches it and the thread ends.
   queueMicrotask(() => {

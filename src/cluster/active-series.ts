@@ -1,7 +1,7 @@
 // What limits of series need from the other members (docs/formats/active-series.md): whether a series is active at its owners, the active
 // series of this node's partitions after a start or a change of owners, and each member's report. Only storage reads series and reports.
 // Members of earlier versions are not asked.
-import { errorMessage } from '../base/index.ts';
+import { errorMessage, reportIfBug, settleAll } from '../base/index.ts';
 import type { Tenants } from '../model/index.ts';
 import { type Timer, waitAtMost } from '../ports/index.ts';
 import { bytes, type Encoded, list, optional, struct, text, uvarint } from './codec.ts';
@@ -124,6 +124,7 @@ export class MemberForLimits {
         await this.#local.merge(body.content);
       }
     } catch (error) {
+      reportIfBug(error);
       this.#fetched.delete(peer);
       state.log.debug('active-series-not-fetched', { peer, reason: errorMessage(error) });
     }
@@ -139,7 +140,7 @@ export class MemberForLimits {
       );
       if (indexes.length === 0) return;
       const request = { keys: indexes.map((at) => keys[at] as number) };
-      const answer = await exchange.ask(peer, keysQuestion, request, timing.askDeadlineMs).catch(() => undefined);
+      const answer = await exchange.ask(peer, keysQuestion, request, timing.askDeadlineMs).catch(reportIfBug);
       if (!answer) return;
       for (const [place, at] of indexes.entries()) if (told[at] !== 1) told[at] = answer.body.content[place] ?? 0;
     };
@@ -151,7 +152,7 @@ export class MemberForLimits {
   async gather(visible: Tenants): Promise<string[]> {
     const { exchange, timing } = this.#context;
     const request = { tenants: visible === 'all' ? undefined : [...visible] };
-    const answers = await Promise.allSettled(
+    const answers = await settleAll(
       this.#askable.map((peer) => exchange.ask(peer, reportQuestion, request, timing.askDeadlineMs)),
     );
     return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value.body.content : []));

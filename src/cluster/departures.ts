@@ -3,7 +3,7 @@
 // Tools ask several nodes to leave in the same moment. So a node first announces its wish, and then counts the members that have
 // stored it and have no such wish themselves. Of any two nodes that ask at once, at least one learns of the other. So the node
 // that announced last has counted three that stay.
-import { TimbalaError } from '../base/index.ts';
+import { reportIfBug, TimbalaError } from '../base/index.ts';
 import { entryFields } from './cluster-state/index.ts';
 import type { NodeName } from './contracts.ts';
 import { ownerToken, replicasCount } from './decisions.ts';
@@ -86,7 +86,7 @@ export class Departures {
   async remove(target: NodeName): Promise<void> {
     const isAnswering = await this.#greeter.greet(target).then(
       () => true,
-      (error: unknown) => !isAbsence(error),
+      (error: unknown) => reportIfBug(error) ?? !isAbsence(error),
     );
     if (isAnswering) {
       throw new TimbalaError(

@@ -1,6 +1,6 @@
 // Makes the cluster documents the same on all members (docs/formats/documents.md). Each second, a node that has documents compares one
 // hash with a random member. If the hashes differ, each gets the other's newer documents.
-import { errorMessage, mib, TimbalaError } from '../base/index.ts';
+import { errorMessage, fallBackTo, mib, reportIfBug, TimbalaError } from '../base/index.ts';
 import {
   type ClusterDocument,
   decodeDocuments,
@@ -74,7 +74,7 @@ export class DocumentExchange implements DocumentSpread {
       const { json } = (await exchange.ask(member, fileLines, {}, timing.askDeadlineMs)).body;
       return json === undefined ? [] : [{ ...(JSON.parse(json) as FileLines), member }];
     };
-    return (await Promise.all(this.#others(true).map((member) => ask(member).catch(() => [])))).flat();
+    return (await Promise.all(this.#others(true).map((member) => ask(member).catch(fallBackTo([]))))).flat();
   }
 
   /** The other members, by whether they read documents. */
@@ -117,6 +117,7 @@ export class DocumentExchange implements DocumentSpread {
       }
       return ownerToken(peer, store);
     } catch (error) {
+      reportIfBug(error);
       state.log.debug('documents-not-exchanged', { peer, reason: errorMessage(error) });
       return undefined;
     }

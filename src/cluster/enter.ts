@@ -17,7 +17,7 @@
 // - A copy at any other address asks only `--peers`, and never reveals the addresses of the original. If the peers are in no
 //   cluster, it founds one with a new id, which the other copies join.
 // - No node starts under a name that another process is using (name-conflicts.ts).
-import { TimbalaError } from '../base/index.ts';
+import { fallBackTo, settleAll, TimbalaError } from '../base/index.ts';
 import { Candidacy } from './candidacy.ts';
 import { acksAlone, acksForNow, ClusterState, type Member, soleActive } from './cluster-state/index.ts';
 import type { LocalStore, NodeName, PeerLinks, StoreId } from './contracts.ts';
@@ -124,9 +124,9 @@ async function otherCluster(
   const unknown = peers.filter((peer) => peer !== address && !own.entries.some((member) => member.address === peer));
   links.setAddresses(new Map(unknown.map((peer) => [peer, peer])));
   for (const peer of unknown) {
-    const { clusterState } = await introduce(links, peer, timingOf(options).askDeadlineMs).catch(() => ({
-      clusterState: undefined,
-    }));
+    const { clusterState } = await introduce(links, peer, timingOf(options).askDeadlineMs).catch(
+      fallBackTo({ clusterState: undefined }),
+    );
     if (clusterState && clusterState.clusterId !== own.clusterId) return clusterState;
   }
   return undefined;
@@ -240,7 +240,7 @@ class Search {
     const isAllowed = await this.#candidacy.claim(async () => {
       const { askDeadlineMs } = timingOf(this.#options);
       const claims = [...asked].map((peer) => introduce(links, peer, askDeadlineMs, { store: store.id, address }));
-      const answers = await Promise.allSettled(claims);
+      const answers = await settleAll(claims);
       return answers.every((answer) => answer.status === 'fulfilled' && answer.value.clusterState === undefined);
     });
     return isAllowed ? this.#beginning(asked) : undefined;

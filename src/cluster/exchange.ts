@@ -10,6 +10,7 @@ import {
   type ErrorCode,
   errorMessage,
   receivedCode,
+  reportIfBug,
   type Span,
   TimbalaError,
   Trace,
@@ -307,6 +308,7 @@ export class Exchange {
     } catch (error) {
       // Closes the connection: only the links can do that.
       if (error instanceof TimbalaError && error.code === 'PEER_DICTIONARY') throw error;
+      reportIfBug(error);
       return { kind: frame.kind, body: this.#header('refused', state.topology.hash, error).copy() };
     }
   }

@@ -1,6 +1,6 @@
 // The smallest question. Afterwards each of the two nodes has what the other's cluster state had, and the asking node
 // knows that the other one responds.
-import { hasCode } from '../base/index.ts';
+import { fallBackTo, hasCode } from '../base/index.ts';
 import type { NodeName } from './contracts.ts';
 import { type OwnerToken, ownerToken } from './decisions.ts';
 import type { Exchange, Question } from './exchange.ts';
@@ -78,7 +78,7 @@ export class Greeter {
   async greetAll(skipped: readonly NodeName[] = []): Promise<Greeting> {
     const state = this.#state;
     const asked = state.otherMembers.filter(({ name }) => !skipped.includes(name));
-    const tokens = await Promise.all(asked.map(({ name }) => this.greet(name).catch(() => [])));
+    const tokens = await Promise.all(asked.map(({ name }) => this.greet(name).catch(fallBackTo([]))));
     const storedBy = new Set([state.selfToken, ...tokens.flat()]);
     const missed = state.clusterState.members.filter(({ name, store }) => !storedBy.has(ownerToken(name, store)));
     return { storedBy, missed: missed.map(({ name }) => name) };

@@ -4,7 +4,7 @@
 // The first member in the order of partition 0 takes each step. The others wait for it, each a little longer than the one before, and step
 // in if it is down, cut off or has a wrong clock. Before a step, a node exchanges documents with all members, and may leave out no more
 // than a read may. So it knows every acknowledged document: nothing is given up for an entry that has been taken back.
-import { errorMessage } from '../base/index.ts';
+import { errorMessage, reportIfBug } from '../base/index.ts';
 import { nextRetention, type SelectorRetention, type WantedRetention } from '../model/index.ts';
 import type { Timer } from '../ports/index.ts';
 import type { ClusterState } from './cluster-state/index.ts';
@@ -47,7 +47,10 @@ export class HorizonMover {
     if (this.#isStopped) return;
     this.#timer = state.clock.setTimer(timing.exchangeIntervalMs, () => {
       void this.#turn()
-        .catch((error: unknown) => (this.hindrance = errorMessage(error)))
+        .catch((error: unknown) => {
+          reportIfBug(error);
+          this.hindrance = errorMessage(error);
+        })
         .finally(() => this.#tick());
     });
   }

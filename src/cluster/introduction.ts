@@ -1,6 +1,6 @@
 // Questions between nodes that have no cluster yet: which node is there, which cluster it belongs to, which other nodes it
 // knows, and whether the asking node may found a cluster (candidacy.ts). Members answer with their cluster state (exchange.ts).
-import { ByteReader, ByteWriter, errorMessage, receivedCode, TimbalaError } from '../base/index.ts';
+import { ByteReader, ByteWriter, errorMessage, receivedCode, settleAll, TimbalaError } from '../base/index.ts';
 import { boolean, list, optional, struct, text } from './codec.ts';
 import type { NodeName, PeerLinks, StoreId } from './contracts.ts';
 import { replyHeader, requestHeader } from './messages.ts';
@@ -144,7 +144,7 @@ export async function askAround(
     for (const peer of peers) asked.add(peer);
     // Their names are in the cluster state that they will send.
     links.setAddresses(new Map([...asked].map((peer) => [peer, peer])));
-    const answers = await Promise.allSettled(peers.map((peer) => introduce(links, peer, timing.askDeadlineMs)));
+    const answers = await settleAll(peers.map((peer) => introduce(links, peer, timing.askDeadlineMs)));
     const found: string[] = [];
     for (const [index, answer] of answers.entries()) {
       const peer = peers[index] ?? '';

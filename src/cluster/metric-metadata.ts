@@ -1,6 +1,6 @@
 // Makes type, help and unit of metrics the same on all members (docs/formats/metadata.md). Each node regularly sends digests to a random
 // member, which answers with its entries wherever they differ. So a node that was away or is empty needs no other way to catch up.
-import { errorMessage } from '../base/index.ts';
+import { errorMessage, reportIfBug } from '../base/index.ts';
 import type { Timer } from '../ports/index.ts';
 import type { Encoded } from './codec.ts';
 import type { NodeName } from './contracts.ts';
@@ -73,6 +73,7 @@ export class MetadataPuller {
         firstGroup = body.nextGroup;
       }
     } catch (error) {
+      reportIfBug(error);
       state.log.debug('metadata-not-exchanged', { peer, reason: errorMessage(error) });
     } finally {
       this.#beingAsked.delete(peer);

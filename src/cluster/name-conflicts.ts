@@ -2,7 +2,7 @@
 //
 // A clone of a whole disk has the store id of its original. At another address, it looks like a member whose address has changed.
 // The two differ in one thing: the name of a member that has moved no longer responds at the old address.
-import { compareBytes, hasCode, TimbalaError } from '../base/index.ts';
+import { compareBytes, hasCode, reportIfBug, TimbalaError } from '../base/index.ts';
 import type { ClusterState, Member } from './cluster-state/index.ts';
 import type { LocalStore } from './contracts.ts';
 import { askAround, claimantOf, introduce } from './introduction.ts';
@@ -97,7 +97,7 @@ async function isNameInUseAt(address: string, options: ClusterNodeOptions, ports
     address: token,
   }).then(
     () => true,
-    (error: unknown) => hasCode(error, ...refusals),
+    (error: unknown) => reportIfBug(error) ?? hasCode(error, ...refusals),
   );
   links.onRequest = answer;
   links.setAddresses(new Map());

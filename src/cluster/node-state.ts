@@ -2,7 +2,7 @@
 // change of the cluster state is saved first. Then it takes effect in one step, together with the marks that follow from it.
 import { isDeepStrictEqual } from 'node:util';
 import { isRelaxed, noSelectorRetention, type PastRetention } from '../model/index.ts';
-import { errorMessage, TimbalaError, windowMs } from '../base/index.ts';
+import { errorMessage, reportIfBug, TimbalaError, windowMs } from '../base/index.ts';
 import type { Clock, Log } from '../ports/index.ts';
 import { Clocks } from './clocks.ts';
 import {
@@ -344,14 +344,14 @@ export class NodeState {
   /** Changes the cluster state, which is saved first. Changes run one after another; `step` gets the result of those before. */
   change(step: (clusterState: ClusterState) => ClusterState): Promise<void> {
     const change = this.#changeAfter(this.#changes, step);
-    this.#changes = change.catch(() => {});
+    this.#changes = change.catch(reportIfBug);
     return change;
   }
 
   /** Runs work that needs an unchanged cluster state. Changes wait until it ends. */
   betweenChanges(work: (clusterState: ClusterState) => Promise<void>): Promise<void> {
     const done = this.#changes.then(() => work(this.#clusterState));
-    this.#changes = done.catch(() => {});
+    this.#changes = done.catch(reportIfBug);
     return done;
   }
 
@@ -480,7 +480,7 @@ export class NodeState {
         })),
       ),
     );
-    this.#changes = change.catch(() => {});
+    this.#changes = change.catch(reportIfBug);
   }
 
   /**

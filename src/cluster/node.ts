@@ -1,6 +1,6 @@
 // One node of a cluster: its state, its part in every protocol, and how it founds, joins, rejoins and leaves a cluster.
 // Everything outside is a port, so that the simulator runs whole clusters in one thread.
-import { errorMessage, secondMs, type Span, TimbalaError } from '../base/index.ts';
+import { errorMessage, reportIfBug, secondMs, type Span, TimbalaError } from '../base/index.ts';
 import type { Random, Timer } from '../ports/index.ts';
 import { MemberForLimits } from './active-series.ts';
 import { MemberForBackups } from './backups.ts';
@@ -201,6 +201,7 @@ export class ClusterNode {
     const node = new ClusterNode(options, ports, state, filled);
     node.#run();
     void node.#finishStart().catch((error: unknown) => {
+      reportIfBug(error);
       ports.log.error('replay-failed', { reason: errorMessage(error) });
     });
     return node;
@@ -279,6 +280,7 @@ export class ClusterNode {
       await this.state.settle();
       await this.#saveLives();
     } catch (error) {
+      reportIfBug(error);
       this.state.log.debug('hello-failed', { peer: peer?.name, reason: errorMessage(error) });
     }
   }

@@ -3,7 +3,7 @@
 // A node that joins a running cluster does not shorten it: new machines come from templates, and nobody has decided that the
 // cluster should lose its history. The node remembers the value in its entry, so that it does not apply it at its next start
 // either. Nodes that found a cluster together do not count as joining.
-import { errorMessage, retentionText } from '../base/index.ts';
+import { errorMessage, reportIfBug, retentionText } from '../base/index.ts';
 import { type ClusterState, entryFields, type Member } from './cluster-state/index.ts';
 import type { NodeState } from './node-state.ts';
 
@@ -35,6 +35,7 @@ export async function applyRetention(state: NodeState, { durationMs, isGiven }: 
       return isKept ? own : own.withRetention(durationMs, self.name);
     });
   } catch (error) {
+    reportIfBug(error);
     state.log.error('cluster-retention-not-set', { reason: errorMessage(error), remedy: 'start the node again' });
   }
 }

@@ -1,5 +1,6 @@
 // What the evaluation of rules needs from a member: its place among the owners of a partition, and the reports of the other members. A
 // report is opaque here.
+import { reportIfBug } from '../base/index.ts';
 import { bytes, struct } from './codec.ts';
 import type { Liveness, NodeName } from './contracts.ts';
 import { defineQuestion } from './exchange.ts';
@@ -50,7 +51,7 @@ export class MemberForRules {
     const { state, exchange, timing, isAlive } = this.#context;
     const ask = async (name: NodeName): Promise<readonly [NodeName, Uint8Array | undefined]> => {
       const deadlineMs = isAlive(name) === false ? timing.briefAskDeadlineMs : timing.askDeadlineMs;
-      return [name, (await exchange.ask(name, question, {}, deadlineMs).catch(() => undefined))?.body.report];
+      return [name, (await exchange.ask(name, question, {}, deadlineMs).catch(reportIfBug))?.body.report];
     };
     return Promise.all(this.#evaluators.filter((name) => name !== state.name).map(ask));
   }

@@ -1,4 +1,5 @@
 // What scraping needs from a member: the order of the members, their time, and a way to them. Notes and reports are opaque here.
+import { reportIfBug } from '../base/index.ts';
 import { struct, text } from './codec.ts';
 import type { Liveness, NodeName } from './contracts.ts';
 import { defineQuestion } from './exchange.ts';
@@ -62,7 +63,7 @@ export class MemberForScraping {
     const { exchange, timing } = this.#context;
     for (const name of this.#others) {
       const own = notes.get(name);
-      if (own) exchange.ask(name, notesQuestion, { json: own }, timing.askDeadlineMs).catch(() => undefined);
+      if (own) exchange.ask(name, notesQuestion, { json: own }, timing.askDeadlineMs).catch(reportIfBug);
     }
   }
 
@@ -73,7 +74,7 @@ export class MemberForScraping {
       const deadlineMs = isAlive(name) === false ? timing.briefAskDeadlineMs : 3 * timing.askDeadlineMs;
       return [
         name,
-        (await exchange.ask(name, targetsQuestion, { json: question }, deadlineMs).catch(() => undefined))?.body.json,
+        (await exchange.ask(name, targetsQuestion, { json: question }, deadlineMs).catch(reportIfBug))?.body.json,
       ];
     };
     return Promise.all(this.#others.map(ask));

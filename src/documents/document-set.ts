@@ -1,6 +1,6 @@
 // The documents of one node. They are saved together, so that a crash never leaves half of a change. Every change is on the disk before
 // anyone can see it, and changes run one after another.
-import { ByteReader, ByteWriter, hashText, mib, TimbalaError } from '../base/index.ts';
+import { ByteReader, ByteWriter, hashText, mib, reportIfBug, TimbalaError } from '../base/index.ts';
 import { defaultTenant } from '../model/index.ts';
 import {
   type ClusterDocument,
@@ -118,7 +118,7 @@ export class DocumentSet {
 
   #inTurn(work: () => Promise<void>): Promise<void> {
     const done = this.#changes.then(work);
-    this.#changes = done.catch(() => undefined);
+    this.#changes = done.catch(reportIfBug);
     return done;
   }
 

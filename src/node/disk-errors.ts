@@ -1,5 +1,5 @@
 // Converts errors of the operating system to those of the disk port: a code, the path, and a remedy.
-import { type ErrorCode, TimbalaError } from '../base/index.ts';
+import { type ErrorCode, reportIfBug, TimbalaError } from '../base/index.ts';
 
 const codeByErrno: Readonly<Record<string, ErrorCode>> = {
   ENOENT: 'DISK_NOT_FOUND',
@@ -24,6 +24,7 @@ const remedyByErrno: Readonly<Record<string, string>> = {
 
 /** Converts an error of node:fs. `path` is the path that the reader of the message knows. */
 export function diskError(action: string, path: string, cause: unknown): TimbalaError {
+  reportIfBug(cause);
   if (cause instanceof TimbalaError) return cause;
   const errno = typeof cause === 'object' && cause !== null && 'code' in cause ? String(cause.code) : '';
   const reason = cause instanceof Error ? cause.message : String(cause);

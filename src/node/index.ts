@@ -1,4 +1,5 @@
 export { NodeAesGcm } from './aes-gcm.ts';
+export { bugTally, logBugs } from './bug-log.ts';
 export { keepProcessAlive, SystemClock } from './clock.ts';
 export { NodeDisk } from './disk.ts';
 export { findFiles, readFolder } from './folder.ts';

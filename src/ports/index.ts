@@ -43,7 +43,7 @@ export type {
   StoredObject,
 } from './object-store.ts';
 export { checkObjectKey, checkObjectPrefix, getIfThere, isBucketUrl, isObjectKey } from './object-store.ts';
-export type { ProcessUsage } from './process.ts';
+export type { BugTally, ProcessUsage } from './process.ts';
 export { type Random, randomHex } from './random.ts';
 export type { ProfileCall, ProfileKind, ThreadName, ThreadProfile, Threads, ThreadUsage } from './threads.ts';
 export type { Channel, WorkerHandle, Workers } from './workers.ts';

@@ -3,3 +3,10 @@ export interface ProcessUsage {
   readonly cpuSeconds: number;
   readonly residentBytes: number;
 }
+
+/** Errors of programming since the start of the process, in all its threads. */
+export interface BugTally {
+  readonly count: number;
+  /** Zero if there was none. */
+  readonly lastMs: number;
+}

@@ -4,7 +4,7 @@
 //
 // A rule also fails if samples that it reads are known to be missing, because a stored result has no warning. It then stores only the
 // unchanged state of its alerts, so that any node can go on sending those that fire. Otherwise Alertmanager would resolve them.
-import { secondMs } from '../base/index.ts';
+import { reportIfBug, secondMs } from '../base/index.ts';
 import { type Alert, isActive, isDue, nextAlerts, noticeOf, samplesOf, stateSamplesOf } from './alerts.ts';
 import { confirmed } from './confirmed.ts';
 import type { AlertNotice, Delivery, RuleResult, RuleSample } from './contracts.ts';
@@ -76,7 +76,7 @@ export class GroupEvaluator {
     try {
       for (const rules of batches) {
         const ending = this.#completeAndSend(group, await this.#storeResults(group, rules, terms), terms);
-        ending.catch(() => undefined);
+        ending.catch(reportIfBug);
         endings.push(ending);
         if (ends.length > 0 && lastNew && rules.includes(lastNew)) await this.#ports.storage.append(ends);
       }

@@ -1,5 +1,5 @@
 // Runs the groups of a node's documents, and follows their changes.
-import { errorMessage } from '../base/index.ts';
+import { errorMessage, reportIfBug } from '../base/index.ts';
 import { type DocumentChange, globalName, groupOfName } from '../documents/index.ts';
 import { defaultTenant } from '../model/index.ts';
 import { type GroupDefinition, type Rule, type RuleGroup, rulesBeyond, withGlobal } from './definitions.ts';
@@ -39,6 +39,7 @@ export class RuleManager {
       try {
         return read();
       } catch (error) {
+        reportIfBug(error);
         const reason = errorMessage(error);
         // People of other tenants may see the list.
         const shown = tenant === defaultTenant ? reason : `one of the tenant ${tenant}`;

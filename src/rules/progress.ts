@@ -1,6 +1,6 @@
 // The *progress* of a group says which owner has done which slot. It is the series `timbala_rule_group_slot`, with one sample at each
 // slot. Of two values for one timestamp the larger stays, so later stages have larger values.
-import { secondMs } from '../base/index.ts';
+import { fallBackTo, secondMs } from '../base/index.ts';
 import type { RuleStorage } from './contracts.ts';
 import { type RuleGroup, slotName } from './definitions.ts';
 import { labelsOfGroup } from './stored-state.ts';
@@ -46,10 +46,7 @@ export class Claims {
 
   constructor(storage: RuleStorage, group: RuleGroup, rank: number, slotMs: number) {
     this.#tell = (timeMs, stage) =>
-      writeProgress(storage, group, timeMs, { stage, rank }).then(
-        () => true,
-        () => false,
-      );
+      writeProgress(storage, group, timeMs, { stage, rank }).then(() => true, fallBackTo(false));
     this.#newestMs = slotMs;
   }
 

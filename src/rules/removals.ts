@@ -4,7 +4,7 @@
 // So a removal waits for two intervals, as in Prometheus, and until each group with a rule of that name has done a slot. Then the series
 // that nobody has continued get a marker, dated at the removal. All of this is read from storage, so any owner can do it, and a
 // completion of 0 tells the others. If none does, the series end with the look-back of queries.
-import { minuteMs, secondMs } from '../base/index.ts';
+import { errorMessage, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
 import { Labels, metricNameLabel } from '../model/index.ts';
 import { ruleIdLabel, storedIdsOf } from './alerts.ts';
 import type { RulePorts } from './ports.ts';
@@ -94,7 +94,7 @@ export class Removals {
   }
 
   #keepTrying(removal: Removal): Promise<void> {
-    const { clock } = this.#ports;
+    const { clock, log } = this.#ports;
     const { intervalMs } = removal.group;
     const retryMs = Math.min(intervalMs, retryMsMax);
     const sinceMs = clock.monotonicMs();
@@ -102,8 +102,10 @@ export class Removals {
     const end = (): void => resolve(void this.#waiting.delete(removal));
     const tryIn = (delayMs: number, turn: number): void => {
       const timer = clock.setTimer(delayMs, async () => {
-        // The node can't read or write now. The groups that run show why.
-        await this.#attempt(removal, turn).catch(() => undefined);
+        await this.#attempt(removal, turn).catch((error: unknown) => {
+          reportIfBug(error);
+          log.debug('removed-rule-not-ended', { group: removal.group.group, reason: errorMessage(error) });
+        });
         const isOver = removal.rules.size === 0 || clock.monotonicMs() - sinceMs > waitMsMax;
         if (isOver || !this.#waiting.has(removal)) end();
         else tryIn(retryMs, turn + 1);

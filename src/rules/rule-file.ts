@@ -2,7 +2,7 @@
 // the line and the rule. The document of a group is printed again, so it does not depend on the layout of its source.
 import { Document, Scalar, visit } from 'yaml';
 import * as z from 'zod';
-import { errorText, hashText, TimbalaError } from '../base/index.ts';
+import { errorText, hashText, reportIfBug, TimbalaError } from '../base/index.ts';
 import {
   delayComment,
   documentBytesMax,
@@ -146,6 +146,7 @@ export function documentsOfFiles(files: readonly RuleFileText[]): DocumentChange
     try {
       return groupsOfFile(file);
     } catch (error) {
+      reportIfBug(error);
       mistakes.push(errorText(error));
       return [];
     }
@@ -216,6 +217,7 @@ function ruleOf(given: z.output<typeof ruleShape>, id: string, all: TextPairs, r
     try {
       return work();
     } catch (error) {
+      reportIfBug(error);
       return refuse(errorText(error), ...within);
     }
   };

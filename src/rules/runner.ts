@@ -4,7 +4,7 @@
 // Slots are taken in time order, so that each builds on the state of the one before. A node that is too far behind, or whose evaluation
 // has taken longer than the interval, goes on with the newest slot, and leaves the others to CatchUp. While an evaluation lasts, the node
 // *claims* the slots that pass, so that the other owners wait, and it keeps sending the alerts that fire.
-import { dayMs, errorMessage, minuteMs, secondMs } from '../base/index.ts';
+import { dayMs, errorMessage, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
 import type { Timer } from '../ports/index.ts';
 import type { Duty, RulePorts } from './ports.ts';
 import { type SlotProgress, Claims, isStored, noRank, readProgress, writeProgress } from './progress.ts';
@@ -136,8 +136,10 @@ export class GroupRunner {
     if (work.isSending || nowMs - work.sinceMs < heartbeatMs) return;
     work.isSending = true;
     // If the node can't read, the step itself fails, and says why.
-    const end = (): void => void (work.isSending = false);
-    this.evaluator.sendAgain(group, { slotMs: this.#slotAt(nowMs), notify: this.#notifierOf(group) }).then(end, end);
+    void this.evaluator
+      .sendAgain(group, { slotMs: this.#slotAt(nowMs), notify: this.#notifierOf(group) })
+      .catch(reportIfBug)
+      .finally(() => (work.isSending = false));
   }
 
   #notifierOf(group: RuleGroup): (notices: readonly AlertNotice[]) => Promise<Delivery> {
@@ -152,6 +154,7 @@ export class GroupRunner {
       wakeMs = await this.#step(group, this.#slotAt);
       this.trouble = '';
     } catch (error) {
+      reportIfBug(error);
       const reason = errorMessage(error);
       if (this.trouble === '' && !this.#isStopped)
         log.warn('rule-slot-failed', { tenant: group.tenant, namespace: group.namespace, group: group.group, reason });

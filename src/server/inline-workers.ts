@@ -1,5 +1,6 @@
 // Runs every worker in the calling thread, for tests and simulation. Messages arrive in a later microtask, in order and
 // without a copy. If a role throws, its worker ends, as a thread would.
+import { reportIfBug } from '../base/index.ts';
 import { type Channel, type WorkerHandle, type Workers, createInlineChannel } from '../ports/index.ts';
 import type { ThreadPorts } from './role.ts';
 import { startRole } from './roles.ts';
@@ -16,7 +17,8 @@ export class InlineWorkers implements Workers {
     const { promise: ended, resolve: end } = Promise.withResolvers<unknown>();
     let isInterrupted = false;
     const context = { start, channel: workerEnd, channels, ports: this.#ports, isInterrupted: () => isInterrupted };
-    startRole(role, { ...context, createChannel: createInlineChannel, fail: end }).catch(end);
+    const fail = (error: unknown): void => end(reportIfBug(error) ?? error);
+    startRole(role, { ...context, createChannel: createInlineChannel, fail }).catch(fail);
     return {
       channel: ownEnd,
       ended,

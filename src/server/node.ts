@@ -2,7 +2,7 @@
 // ingester accepts writes, the compactor maintains parts, and query workers answer queries. The node accepts writes as
 // soon as its socket is open. Queries get 503 until the WAL of earlier runs is in the head.
 import type { DocumentSet } from '../documents/index.ts';
-import { errorMessage, hasCode, TimbalaError } from '../base/index.ts';
+import { errorMessage, hasCode, reportIfBug, settleAll, TimbalaError } from '../base/index.ts';
 import type { DiskLock, HttpServer } from '../ports/index.ts';
 import { mayHoldTenants, type ReplayReport } from '../storage/index.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from './config.ts';
@@ -104,9 +104,9 @@ class Node implements StartedNode, NodeProgress {
       this.#memberFailed.promise,
     ]);
     // Prevents an unhandled rejection if the node is closed before anyone awaits this promise.
-    this.failed.catch(() => {});
+    this.failed.catch(reportIfBug);
     this.ready = this.#awaitReplay();
-    this.ready.catch(() => {});
+    this.ready.catch(reportIfBug);
   }
 
   get address(): HttpServer['address'] {
@@ -129,7 +129,7 @@ class Node implements StartedNode, NodeProgress {
   async reload(): Promise<void> {
     const hasKeys = this.#config.cluster?.gossipKeyFile !== undefined;
     // The files are independent. A mistake in a rule must not keep a revoked password valid.
-    const outcomes = await Promise.allSettled([
+    const outcomes = await settleAll([
       this.front?.reload(),
       hasKeys && this.reloadKeys(),
       this.#services.configuration.reload(),
@@ -203,19 +203,16 @@ class Node implements StartedNode, NodeProgress {
       durationMs: Math.round(clock.nowMs() - this.startMs),
     });
     // The status pages need figures before the first scrape of the node's own metrics.
-    void services.reporter.collect().catch(() => undefined);
+    void services.reporter.collect().catch(reportIfBug);
     // A single node stores its own metrics from now on, and a member as soon as it is active. `failed` reports errors.
     const active = services.member?.active ?? Promise.resolve();
-    active.then(() => services.selfScrape.start()).catch(() => undefined);
-    void Promise.all([this.ready, active]).then(
-      () => {
-        log.info('node-ready', { durationMs: Math.round(clock.nowMs() - this.startMs), open: here });
-        const fetched = services.documents.start();
-        void fetched.then(() => services.scraping.start());
-        return services.rules.start(elsewhere.replace(/\/$/, ''), fetched);
-      },
-      () => undefined,
-    );
+    active.then(() => services.selfScrape.start()).catch(reportIfBug);
+    void Promise.all([this.ready, active]).then(() => {
+      log.info('node-ready', { durationMs: Math.round(clock.nowMs() - this.startMs), open: here });
+      const fetched = services.documents.start();
+      void fetched.then(() => services.scraping.start());
+      return services.rules.start(elsewhere.replace(/\/$/, ''), fetched);
+    }, reportIfBug);
   }
 
   async close(): Promise<void> {

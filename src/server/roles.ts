@@ -1,9 +1,12 @@
 // The roles of workers by name. Each thread loads only the code of its own role: the ingester does not load PromQL.
 import { TimbalaError } from '../base/index.ts';
+import { FailingWork } from './failing-work.ts';
 import type { RoleContext } from './role.ts';
 
 /** Resolves when the role serves its channel. Throws the errors of storage when it opens. */
-export async function startRole(name: string, context: RoleContext): Promise<void> {
+export async function startRole(name: string, given: RoleContext): Promise<void> {
+  const { start, ports } = given;
+  const context = { ...given, ports: { ...ports, log: FailingWork.logOfWorker(start, ports.clock, ports.log) } };
   if (name === 'ingester') return (await import('./storage/ingester-role.ts')).startIngesterRole(context);
   if (name === 'front') return (await import('./storage/front-role.ts')).startFrontRole(context);
   if (name === 'compactor') return (await import('./storage/compactor-role.ts')).startCompactorRole(context);

@@ -2,7 +2,7 @@
 // of backups is loaded only when it is used, so that a single node starts faster.
 import type { DocumentSet } from '../documents/index.ts';
 import { type ErrorCode, present, TimbalaError, yearMs } from '../base/index.ts';
-import type { Disk, Network, OpenObjectStore, ProcessUsage, Threads } from '../ports/index.ts';
+import type { BugTally, Disk, Network, OpenObjectStore, ProcessUsage, Threads } from '../ports/index.ts';
 import type { ReplayReport } from '../storage/index.ts';
 import { BackupService } from './backups/service.ts';
 import type { OwnBackups } from './backups/own-backups.ts';
@@ -13,6 +13,7 @@ import { ClusterWriteQueue } from './cluster/write-queue.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from './config.ts';
 import type { CheckedFile } from './config-files/checked-file.ts';
 import { type ConfigurationPorts, NodeConfiguration } from './config-files/configuration.ts';
+import { FailingWork } from './failing-work.ts';
 import type { HttpFront, HttpFrontPorts } from './http/front.ts';
 import { IngesterClient } from './write/ingester-client.ts';
 import { StorageThreads } from './storage/storage-threads.ts';
@@ -37,6 +38,7 @@ export interface NodePorts extends HttpFrontPorts, Omit<ConfigurationPorts, 'rea
   /** For the main thread, which touches no samples on it. Each worker opens its own. */
   readonly disk: Disk;
   readonly usage: () => ProcessUsage;
+  readonly bugs: () => BugTally;
   readonly threads: Threads;
   /** Its errors have this code; by default WEB_CONFIG. */
   readonly readText: (path: string, code?: ErrorCode) => string;
@@ -89,7 +91,12 @@ export class NodeServices {
   ) {
     this.#config = config;
     this.bucket = new BucketService(ownPorts);
-    const ports = { ...ownPorts, workers: this.bucket.serving(ownPorts.workers) };
+    const failingWork = new FailingWork(ownPorts.clock);
+    const ports = {
+      ...ownPorts,
+      log: failingWork.watching(ownPorts.log),
+      workers: failingWork.spawning(this.bucket.serving(ownPorts.workers)),
+    };
     this.#ports = ports;
     this.#progress = progress;
     const { clock, log, workers } = ports;
@@ -224,6 +231,8 @@ export class NodeServices {
       queries: this.queries,
       writeRoom: this.queue.room,
       usage: ports.usage,
+      bugs: ports.bugs,
+      failingWork,
       threads: ports.threads,
       condition: () => ({
         isReady: this.isReady,

@@ -119,6 +119,8 @@ export async function startTestNode(
       variable: (name: string) => process.env[name],
       openObjects: openObjectStore,
       usage: () => ({ cpuSeconds: 1.5, residentBytes: 1000 }),
+      // A bug fails the test.
+      bugs: () => ({ count: 0, lastMs: 0 }),
       // Its workers have no threads.
       threads: { usage: async () => [], profile: async () => [] },
     },

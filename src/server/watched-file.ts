@@ -1,6 +1,6 @@
 // Reads a configuration file again while the node runs: within two seconds of a change of it, or of a file that it names, and at once on
 // request. A file with a mistake is logged once, and the old configuration stays. One reading ends before the next begins.
-import { errorMessage, secondMs } from '../base/index.ts';
+import { errorMessage, reportIfBug, secondMs } from '../base/index.ts';
 import type { Clock, Timer } from '../ports/index.ts';
 
 const lookMs = secondMs;
@@ -35,6 +35,7 @@ function outcomeOf(read: () => string): string {
   try {
     return read();
   } catch (error) {
+    reportIfBug(error);
     return `\0${errorMessage(error)}`;
   }
 }
@@ -111,6 +112,7 @@ class Watcher<Config> implements WatchedFile<Config> {
     const { onMistake, isLasting } = this.#options;
     const done = this.#turns.then(work);
     this.#turns = done.catch((error: unknown) => {
+      reportIfBug(error);
       const [reason, before] = [errorMessage(error), this.#complaint];
       this.#complaint = reason;
       if (isLasting?.(error)) this.#pending = undefined;

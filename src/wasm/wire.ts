@@ -3,7 +3,7 @@
 // All returned buffers are views of the kernel's memory. The view from `bodyBuffer` is valid until `decode`, and the
 // columns of a batch until the next `decode`. `setReference` may grow the memory, which detaches all views, so get the
 // columns from the batch again after it. Values are copied as bits, never as JavaScript numbers.
-import { assert, mib, present, TimbalaError } from '../base/index.ts';
+import { assert, mib, present, reportIfBug, TimbalaError } from '../base/index.ts';
 import { headerAddress, headerWordsCount, KernelBatch, type WireBatch, word, type WriteVersion } from './wire-batch.ts';
 import { copyPlaces, restorePlaces } from './wire-places.ts';
 
@@ -110,6 +110,7 @@ export class WireKernel {
     try {
       result = this.#exports.decode(bodyBytes, minMs, maxMs, version, tenant.length);
     } catch (cause) {
+      reportIfBug(cause);
       this.#rebuild();
       throw new TimbalaError(
         'WIRE_KERNEL_FAILED',

@@ -1,6 +1,6 @@
 // The first frame of each side of a peer connection (docs/formats/peer.md): the identity of the node, the formats that
 // it can read, and its initial credit. Later versions may append fields, which are skipped here.
-import { ByteReader, ByteWriter, TimbalaError } from '../base/index.ts';
+import { AssertionFailure, ByteReader, ByteWriter, TimbalaError } from '../base/index.ts';
 import { decodePeerBody } from './peer-frame.ts';
 
 /** Versions of the peer protocol that this program supports. */
@@ -33,7 +33,7 @@ const formatsMax = 64;
 
 function writeId(writer: ByteWriter, digits: string): void {
   if (!/^[0-9a-f]{32}$/.test(digits)) {
-    throw new TimbalaError('ASSERTION_FAILED', `${JSON.stringify(digits)} is not an id of 32 hexadecimal digits`);
+    throw new AssertionFailure(`${JSON.stringify(digits)} is not an id of 32 hexadecimal digits`);
   }
   writer.bytes(Uint8Array.from({ length: idBytes }, (_, i) => Number.parseInt(digits.slice(2 * i, 2 * i + 2), 16)));
 }

@@ -11,6 +11,7 @@ import { promisify } from 'node:util';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { repositoryRoot } from '../support/servers.ts';
 import { type Manifest, type PodSpec, type Probe, statefulSets } from './helm.ts';
+import { failOnInternalErrors } from '../support/internal-errors.ts';
 
 export const withoutNamespaces =
   spawnSync('unshare', ['--net', '--mount', '--uts', 'ip', 'link', 'add', 'pods', 'type', 'bridge']).status !== 0 &&
@@ -97,6 +98,7 @@ export class Pod {
     this.#spec = spec;
     const node = spawn(...this.#launch(['node', '/opt/timbala/scripts/timbala.mjs', ...this.container.args]));
     for (const stream of [node.stdout, node.stderr]) stream.on('data', (data) => (this.log += String(data)));
+    node.once('close', () => failOnInternalErrors('a pod', this.log));
     this.#node = { process: node, ended: once(node, 'close') };
   }
 

@@ -9,6 +9,7 @@ import { afterEach } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { failOnInternalErrors } from '../support/internal-errors.ts';
 import { freeAddress } from '../support/ports.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { repositoryRoot } from '../support/servers.ts';
@@ -100,7 +101,10 @@ export async function start(
   running.add(node);
   let printed = '';
   for (const stream of [node.stdout, node.stderr]) stream.on('data', (data) => (printed += String(data)));
-  const closed = once(node, 'close').then(() => running.delete(node));
+  const closed = once(node, 'close').then(() => {
+    running.delete(node);
+    return failOnInternalErrors(command, printed);
+  });
 
   const deadlineMs = performance.now() + startTimeoutMs;
   while (!printed.includes('"event":"node-ready"')) {

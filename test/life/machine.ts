@@ -95,6 +95,7 @@ export class Machine {
         settingChecks,
         openObjects: objects.open,
         usage: () => ({ cpuSeconds: 1, residentBytes: 1 }),
+        bugs: () => ({ count: 0, lastMs: 0 }),
         threads: { usage: async () => [], profile: async () => [] },
       },
       {

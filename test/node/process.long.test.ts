@@ -11,6 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { ActiveQueries } from '../../src/api/index.ts';
 import { oneSample, postWrite, until, writeBody, writeHeaders } from '../../src/server/test-node.ts';
+import { failOnInternalErrors } from '../support/internal-errors.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const program = join(root, 'scripts', 'timbala.mjs');
@@ -63,6 +64,7 @@ async function start(
     for (const piece of pieces) {
       const line = JSON.parse(piece) as Record<string, unknown>;
       lines.push(line);
+      failOnInternalErrors('the node', piece);
       waiting.get(String(line['event']))?.(line);
     }
   });

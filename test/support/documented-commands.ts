@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { freeAddress } from './ports.ts';
 import { removeDirectory, temporaryDirectory } from './processes.ts';
 import { repositoryRoot } from './servers.ts';
+import { failOnInternalErrors } from './internal-errors.ts';
 
 const startTimeoutMs = 60_000;
 
@@ -98,6 +99,7 @@ export class Shell {
     this.#children.push(child);
     let printed = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (printed += String(data)));
+    child.once('close', () => failOnInternalErrors(line, printed));
     return { child, printed: () => printed };
   }
 

@@ -5,15 +5,32 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { failOnInternalErrors } from './internal-errors.ts';
 import { cpuSeconds, memoryUsage, type MemoryUsage } from './usage.ts';
 
 const readyPollMs = 20;
 const quietWindowMs = 1000;
 
-const running = new Set<ChildProcess>();
+/** With what is to be done at the end of each. */
+const running = new Map<ChildProcess, () => void>();
 process.on('exit', () => {
-  for (const child of running) child.kill('SIGKILL');
+  for (const [child, onEnd] of running) {
+    child.kill('SIGKILL');
+    onEnd();
+  }
 });
+
+/** Returns a function that checks what was logged from now on. It also works when the test has removed the file. */
+function watchLog({ name, logFile, hasPlantedBug }: LaunchOptions): () => void {
+  if (hasPlantedBug) return () => {};
+  const descriptor = openSync(logFile, 'r');
+  // Skips the lines of earlier runs.
+  readFileSync(descriptor);
+  return () => {
+    failOnInternalErrors(name, readFileSync(descriptor, 'utf8'));
+    closeSync(descriptor);
+  };
+}
 
 export function temporaryDirectory(prefix: string): string {
   return mkdtempSync(join(tmpdir(), `timbala-${prefix}-`));
@@ -36,6 +53,8 @@ export interface LaunchOptions {
   readonly logFile: string;
   readonly environment?: Readonly<Record<string, string>>;
   readonly readyTimeoutMs?: number;
+  /** Otherwise an internal error in its log fails the test. */
+  readonly hasPlantedBug?: boolean;
 }
 
 export interface Exit {
@@ -68,6 +87,7 @@ export class ServerProcess {
     this.#exit = new Promise((resolve) => {
       child.once('exit', (code, signal) => {
         this.#exited = true;
+        running.get(child)?.();
         running.delete(child);
         resolve({ code, signal });
       });
@@ -77,6 +97,7 @@ export class ServerProcess {
   /** Starts the process without waiting for it to be ready. Throws where the command can't be run. */
   static async spawn(options: LaunchOptions): Promise<ServerProcess> {
     const log = openSync(options.logFile, 'a');
+    const checkLog = watchLog(options);
     const startedAtMs = performance.now();
     try {
       const child = spawn(options.command, options.commandArguments, {
@@ -87,7 +108,7 @@ export class ServerProcess {
         child.once('spawn', resolve);
         child.once('error', reject);
       });
-      running.add(child);
+      running.set(child, checkLog);
       return new ServerProcess(options, child, child.pid ?? 0, startedAtMs);
     } finally {
       closeSync(log);

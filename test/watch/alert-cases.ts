@@ -28,6 +28,11 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
     bad: { process_start_time_seconds: '0+60x30', timbala_build_info: '1' },
     good: { process_start_time_seconds: '0x2 600x2 1200x10', timbala_build_info: '1' },
   },
+  TimbalaInternalError: {
+    labels: { instance },
+    bad: { timbala_internal_errors_total: '0 1x20' },
+    good: { timbala_internal_errors_total: '0' },
+  },
   TimbalaMemoryHigh: {
     labels: { instance },
     bad: { process_resident_memory_bytes: '96', timbala_memory_limit_bytes: '100' },

@@ -45,6 +45,19 @@ groups:
           summary: '{{ $labels.instance }} has started more than twice in half an hour.'
           runbook_url: docs/operating/alerts.md#timbalarestarting
 
+      - alert: TimbalaInternalError
+        # `increase` would miss an error before the first sample.
+        expr: |
+          max by (instance) (
+            timbala_internal_errors_total > 0
+            unless timbala_internal_errors_total == timbala_internal_errors_total offset 1h
+          )
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has met a bug in Timbala.'
+          runbook_url: docs/operating/alerts.md#timbalainternalerror
+
       - alert: TimbalaMemoryHigh
         expr: max by (instance) (process_resident_memory_bytes / timbala_memory_limit_bytes > 0.95)
         for: 15m

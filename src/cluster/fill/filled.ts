@@ -1,6 +1,6 @@
 // The partitions whose past this store has, as far as pieces can bring it. A node fills the partitions that it owns and that
 // are not among them, and offers these to others. Nothing is confirmed by this set: if it is wrong, repair only has more to do.
-import { errorMessage } from '../../base/index.ts';
+import { errorMessage, reportIfBug } from '../../base/index.ts';
 import { decode, encode, extensible, struct, text } from '../codec.ts';
 import type { NodeState } from '../node-state.ts';
 import { PartitionSet } from '../partition-set.ts';
@@ -71,7 +71,10 @@ export class FilledPartitions {
     });
     this.#saving = this.#saving
       .then(() => store.saveState('filled', bytes))
-      .catch((error: unknown) => log.warn('fill-state-lost', { reason: errorMessage(error) }));
+      .catch((error: unknown) => {
+        reportIfBug(error);
+        log.warn('fill-state-lost', { reason: errorMessage(error) });
+      });
     return this.#saving;
   }
 }
@@ -83,6 +86,7 @@ async function loadSaved({ store, log, clusterState }: NodeState): Promise<Parti
     const saved = bytes && decode(filledCodec, bytes);
     return saved?.store === store.id && saved.clusterId === clusterState.clusterId ? saved.partitions : undefined;
   } catch (error) {
+    reportIfBug(error);
     log.warn('fill-state-lost', { reason: errorMessage(error) });
     return undefined;
   }

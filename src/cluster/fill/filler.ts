@@ -4,7 +4,7 @@
 // Pieces confirm nothing. Repair compares afterwards as always, and finds little to send. Until then it must leave these
 // partitions alone, or it would send them a second time. That wait ends by itself: this node ends it if no piece has arrived for
 // a while, and other nodes end it if they no longer hear from this one.
-import { errorMessage } from '../../base/index.ts';
+import { errorMessage, reportIfBug } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { Member } from '../cluster-state/index.ts';
 import type { Liveness, NodeName } from '../contracts.ts';
@@ -177,7 +177,7 @@ export class Filler {
     const partitions = new PartitionSet(isFilling ? this.#lacking : []);
     // A node that misses it asks, and is refused.
     for (const { name } of state.otherMembers)
-      exchange.ask(name, fillingQuestion, { partitions }, timing.askDeadlineMs).catch(() => {});
+      exchange.ask(name, fillingQuestion, { partitions }, timing.askDeadlineMs).catch(reportIfBug);
   }
 
   /** Never rejects. */
@@ -186,7 +186,7 @@ export class Filler {
     this.#isWorking = true;
     // With a member of an earlier release, repair sends everything.
     const work = this.#isPossible ? this.#fill(this.#lacking) : this.#filled.add(this.#lacking).then(() => undefined);
-    const reason = await work.catch(errorMessage);
+    const reason = await work.catch((error: unknown) => reportIfBug(error) ?? errorMessage(error));
     this.#stall =
       reason === undefined ? undefined : { sinceMs: this.#stall?.sinceMs ?? state.clock.monotonicMs(), reason };
     this.#roundDueMs = state.clock.monotonicMs() + Math.min(pauseShare * this.#stalledMs, timing.fillPatienceMs);
@@ -235,6 +235,7 @@ export class Filler {
       try {
         return [{ name, ...(await exchange.ask(name, offerQuestion, {}, deadlineMs)).body }];
       } catch (error) {
+        reportIfBug(error);
         failure = errorMessage(error);
         return [];
       }

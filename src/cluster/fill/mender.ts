@@ -2,7 +2,7 @@
 //
 // It only adds pieces. The store itself proves that they hold all samples of such a part, and then removes it. If no member can read the
 // window either, nothing changes, and the loop asks again later. A bucket that is merely away is no reason to fetch anything.
-import { errorMessage, hourMs, minuteMs, secondMs } from '../../base/index.ts';
+import { errorMessage, hourMs, minuteMs, reportIfBug, secondMs } from '../../base/index.ts';
 import { liesIn, type PieceWindow } from '../../model/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { UnreadableWindow } from '../contracts.ts';
@@ -79,6 +79,7 @@ export class Mender {
       attempts.hasArrived ||= left.length === 0;
       attempts.dueMs = clock.monotonicMs() + (left.length > 0 ? attempts.pauseMs : againMs);
     } catch (error) {
+      reportIfBug(error);
       if (!this.#host.signal.aborted) log.debug('window-not-fetched', { part: due.id, reason: errorMessage(error) });
       attempts.dueMs = clock.monotonicMs() + attempts.pauseMs;
     }

@@ -2,7 +2,7 @@
 //
 // All senders that a window needs work at once. Their pieces are committed together, so the compactor merges them at most once. If a
 // sender fails, its partitions go to others that have them. What no sender could give is left for another round.
-import { errorMessage, TimbalaError } from '../../base/index.ts';
+import { errorMessage, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { CheckedPiece, PieceExtent, PieceWindow, StoredWindow } from '../../model/index.ts';
 import type { IncomingPiece, NodeName } from '../contracts.ts';
 import { chooseSender, overlap, type PlannedWindow, planWindows, type Sender } from './plan.ts';
@@ -76,6 +76,7 @@ export class Round {
       for (const partition of failed) this.unfinished.add(partition);
       if (failed.length === 0) this.progress.done(window, pieces.length > 0);
     } catch (error) {
+      reportIfBug(error);
       this.#failed(window, state.name, error);
       for (const partition of this.#lacking) this.unfinished.add(partition);
     }
@@ -98,6 +99,7 @@ export class Round {
         const piece = await this.#fetch(name, { startMs, endMs, fromMs, partitions }, incoming);
         if (piece) pieces.push(piece);
       } catch (error) {
+        reportIfBug(error);
         this.#failed(window, name, error);
         failing.add(name);
         if (error instanceof TimbalaError && error.code.startsWith('PEER_')) this.#silent.add(name);
@@ -174,6 +176,7 @@ export class Round {
 
   async #release(piece: IncomingPiece): Promise<void> {
     await piece.release().catch((error: unknown) => {
+      reportIfBug(error);
       if (!this.#host.signal.aborted)
         this.#context.state.log.warn('piece-not-removed', { reason: errorMessage(error) });
     });

@@ -3,7 +3,7 @@
 // These parts may have deleted samples, and lack newer ones. So each of their partitions needs one of two proofs: a member that has its
 // whole past has an equal digest, or a member has sent it as a piece, and the parts add nothing to that. A window without these is filled
 // as usual. Like pieces, a takeover confirms nothing. It asks only what members of release 0.3.0 answer.
-import { errorMessage, hasCode } from '../../base/index.ts';
+import { errorMessage, hasCode, reportIfBug } from '../../base/index.ts';
 import type { DigestOfPartition, LeftWindow, TakeoverStore } from '../../model/index.ts';
 import { digestsMax } from '../contracts.ts';
 import { checkQuestion } from '../repair/index.ts';
@@ -58,12 +58,14 @@ export class Takeover {
           progress.done(window, isWanted(window) && (await this.#takeOrRefuse(window, senders)));
           failuresCount = 0;
         } catch (error) {
+          reportIfBug(error);
           failure = this.#failed(error);
           failuresCount++;
         }
       }
       return failure;
     } catch (error) {
+      reportIfBug(error);
       return this.#failed(error);
     } finally {
       await this.#store.release();
@@ -139,6 +141,7 @@ export class Takeover {
           }
         }
       } catch (error) {
+        reportIfBug(error);
         // The damage of a member says nothing about the objects, and the next member may answer.
         failure = errorMessage(error);
       }

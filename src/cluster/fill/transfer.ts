@@ -1,5 +1,5 @@
 // Fetches one piece from one sender, chunk by chunk, and has the store check it.
-import { hasCode, TimbalaError } from '../../base/index.ts';
+import { hasCode, reportIfBug, settleAll, TimbalaError } from '../../base/index.ts';
 import type { CheckedPiece, PieceChunk, PieceExtent } from '../../model/index.ts';
 import { sleep } from '../../ports/index.ts';
 import type { IncomingPiece, NodeName } from '../contracts.ts';
@@ -43,7 +43,7 @@ export class Transfer {
       await this.#copy(chunksOf(fileSizes, timing.pieceChunkBytes), into);
     } finally {
       // If this is lost, the sender gives up the piece a little later.
-      exchange.ask(sender, pieceEndQuestion, { pieceId }, timing.copyDeadlineMs).catch(() => {});
+      exchange.ask(sender, pieceEndQuestion, { pieceId }, timing.copyDeadlineMs).catch(reportIfBug);
     }
     return into.check();
   }
@@ -69,7 +69,7 @@ export class Transfer {
         await into.write(chunk, bytes);
       }
     };
-    const outcomes = await Promise.allSettled(Array.from({ length: chunksUnderWayMax }, copy));
+    const outcomes = await settleAll(Array.from({ length: chunksUnderWayMax }, copy));
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
   }
 

@@ -1,4 +1,5 @@
 // Asks another member for its problems, for the page Status (docs/formats/peer.md). Question and answer are opaque here.
+import { reportIfBug } from '../../base/index.ts';
 import { struct, text } from '../codec.ts';
 import type { NodeName } from '../contracts.ts';
 import { defineQuestion } from '../exchange.ts';
@@ -29,6 +30,6 @@ export class MemberForProblems {
     if (!toldFormats(name)?.has('problems')) return undefined;
     // The member asks its threads, which may be busy.
     const answer = exchange.ask(name, problemsQuestion, { json: question }, 3 * timing.askDeadlineMs);
-    return (await answer.catch(() => undefined))?.body.json;
+    return (await answer.catch(reportIfBug))?.body.json;
   }
 }

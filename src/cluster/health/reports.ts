@@ -1,5 +1,5 @@
 // What members report for operators: version, disk, load, and how much copying is left. No decision depends on it.
-import { hasCode, secondMs } from '../../base/index.ts';
+import { hasCode, reportIfBug, secondMs } from '../../base/index.ts';
 import { waitAtMost } from '../../ports/index.ts';
 import { type Codec, type Encoded, boolean, lengthened, optional, struct, text, uvarint } from '../codec.ts';
 import type { NodeName } from '../contracts.ts';
@@ -134,6 +134,7 @@ export class Reports {
       const { body } = await this.#exchange.ask(member, reportQuestion, {}, this.#deadlineMs);
       return { presence: presenceOf(body), report: body, isEarlier: false };
     } catch (error) {
+      reportIfBug(error);
       const isStarting = hasCode(error, 'PEER_STARTING');
       if (isStarting || isAbsence(error)) {
         return { presence: isStarting ? 'starting' : 'away', report: undefined, isEarlier: false };

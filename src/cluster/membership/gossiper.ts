@@ -1,7 +1,7 @@
 // Runs the membership protocol: sockets, streams and one timer around the function `step`. It decodes everything that arrives, drops what
 // it can't read, and carries out the effects of `step` in order. It runs in a thread of its own. Otherwise, long work could delay its
 // answers, and other nodes would declare this node dead.
-import { errorMessage, hasCode, TimbalaError } from '../../base/index.ts';
+import { errorMessage, hasCode, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type {
   Clock,
   DatagramSocket,
@@ -262,6 +262,7 @@ export class Gossiper {
           const hosts = await this.#ports.network.resolve(host);
           return hosts.map((resolved) => ({ host: resolved, port }));
         } catch (error) {
+          reportIfBug(error);
           this.#ports.log.warn('peer-not-resolved', { peer: host, error: errorMessage(error) });
           return [];
         }

@@ -1,6 +1,6 @@
 // The metadata that each node publishes through gossip (docs/formats/gossip.md): its cluster, and the hash of its cluster state. A node
 // with another hash then asks for the cluster state at once. Metadata must be small, because every alive message contains it.
-import { ByteReader, ByteWriter, TimbalaError } from '../../base/index.ts';
+import { AssertionFailure, ByteReader, ByteWriter, TimbalaError } from '../../base/index.ts';
 import { requireMetadata } from './state.ts';
 
 export interface NodeMetadata {
@@ -60,7 +60,7 @@ export function decodeMetadata(metadata: Uint8Array): NodeMetadata | undefined {
 
 function writeId(writer: ByteWriter, digits: string): void {
   if (digits !== '' && !/^[0-9a-f]{32}$/.test(digits)) {
-    throw new TimbalaError('ASSERTION_FAILED', `${JSON.stringify(digits)} is no id of 32 hexadecimal digits`);
+    throw new AssertionFailure(`${JSON.stringify(digits)} is no id of 32 hexadecimal digits`);
   }
   const bytes = new Uint8Array(idBytes);
   for (let i = 0; i < digits.length / 2; i++) bytes[i] = Number.parseInt(digits.slice(2 * i, 2 * i + 2), 16);

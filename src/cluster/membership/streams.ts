@@ -1,6 +1,6 @@
 // The streams of gossip. Each has one message in each direction, and is then closed. Streams from other nodes are limited in number,
 // bytes and time. Those that this node opens are limited in time.
-import { errorMessage, mib, TimbalaError } from '../../base/index.ts';
+import { errorMessage, mib, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { Clock, Log, Network, NetworkAddress, NetworkStream, StreamHandlers, Timer } from '../../ports/index.ts';
 import { addressText } from './address.ts';
 import type { GossipCounters } from './counters.ts';
@@ -94,6 +94,7 @@ export class GossipStreams {
           release();
           this.#options.onRequest(id, message);
         } catch (error) {
+          reportIfBug(error);
           this.#options.counters.streamsRefused++;
           this.#options.onRefused(error, from);
           this.#options.ports.log.debug('stream-refused', { from: addressText(from), error: errorMessage(error) });
@@ -136,6 +137,7 @@ export class GossipStreams {
           const answer = decoder.push(bytes);
           if (answer && finish()) this.#options.onAnswer(exchange, answer);
         } catch (error) {
+          reportIfBug(error);
           this.#options.counters.streamsRefused++;
           fail(errorMessage(error));
         }

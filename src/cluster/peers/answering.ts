@@ -1,6 +1,6 @@
 // The answering side of a connection: requests of the other node, from their arrival until the answer is sent. Their number and
 // size are limited, and work stops if the other node no longer waits for it.
-import { discard, errorMessage, TimbalaError } from '../../base/index.ts';
+import { discard, errorMessage, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
 import {
   controlFrame,
@@ -189,6 +189,7 @@ export class Answering {
       if (work.isAbandoned) this.#giveUp(work);
       else this.#send(work, frame);
     } catch (error) {
+      reportIfBug(error);
       this.#fail(work, error);
     }
     // The handler has finished with the samples, so their memory is freed at once.
@@ -227,6 +228,7 @@ export class Answering {
   }
 
   #sendFailure(work: Work, error: unknown): void {
+    reportIfBug(error);
     const { traffic, log, peerName, onVoid } = this.#options;
     const failure = failureOf(error);
     if (failure.code === 'PEER_FAILED') {

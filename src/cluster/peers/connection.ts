@@ -2,7 +2,15 @@
 // the other node answers them in any order (answering.ts). Both use this class.
 // Invariants: The handler gets a request at most once. What a peer sends takes no more memory than its window and one message.
 // When a connection ends, all its requests are settled, and no callback is called after `onEnded`.
-import { discardIfLarge, errorMessage, present, receivedCode, secondMs, TimbalaError } from '../../base/index.ts';
+import {
+  discardIfLarge,
+  errorMessage,
+  present,
+  receivedCode,
+  reportIfBug,
+  secondMs,
+  TimbalaError,
+} from '../../base/index.ts';
 import type { Clock, Log, NetworkStream, StreamHandlers, Timer } from '../../ports/index.ts';
 import {
   commonPeerVersion,
@@ -189,6 +197,7 @@ export class PeerConnection implements StreamHandlers {
       });
       discardIfLarge(bytes);
     } catch (error) {
+      reportIfBug(error);
       this.#giveUp(error);
     }
   }
@@ -422,6 +431,7 @@ export class PeerConnection implements StreamHandlers {
 
   /** Ends the connection because of an error. */
   #giveUp(error: unknown): void {
+    reportIfBug(error);
     if (this.#isEnded) return;
     const failure = failureOf(error);
     if (failure.code === 'PEER_SILENT' || failure.code === 'PEER_NOT_READING') {

@@ -1,7 +1,7 @@
 // Messages that have arrived on a connection. Those with samples are delivered in order, each after its definitions are
 // registered. The receive window limits the memory that the other node can take.
 import type { ReceivedSamples } from '../../model/index.ts';
-import { hasCode, mib, TimbalaError } from '../../base/index.ts';
+import { hasCode, mib, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { PeerSamplesBody } from '../../wire/index.ts';
 import type { LocalStore } from '../contracts.ts';
 import { SendersSeries } from './series-dictionary.ts';
@@ -64,6 +64,7 @@ export class Inbox {
       try {
         this.#known.begin(edition);
       } catch (error) {
+        reportIfBug(error);
         arrival.refuse(error);
         continue;
       }
@@ -87,6 +88,7 @@ export class Inbox {
       this.#isRegistering = false;
       this.#deliver(arrival);
     } catch (error) {
+      reportIfBug(error);
       if (this.#isClosed) return;
       const isPassing = hasCode(error, ...passingCodes);
       if (!isPassing && !hasCode(error, 'PEER_DICTIONARY')) {

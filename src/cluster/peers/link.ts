@@ -1,7 +1,7 @@
 // The route to one peer for one class of messages. It dials when there is something to send, and again after a connection has
 // ended, but no sooner than a back-off with jitter allows. Meanwhile requests fail at once, so that a coordinator can use other
 // nodes.
-import { errorMessage, secondMs, TimbalaError } from '../../base/index.ts';
+import { errorMessage, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Network, NetworkAddress, Random } from '../../ports/index.ts';
 import type { PeerFailure } from '../../wire/index.ts';
 import type { NodeName, PeerFrame, ReceivedFrame } from '../contracts.ts';
@@ -121,6 +121,7 @@ export class PeerLink {
       if (chosen === undefined) throw new TimbalaError('NETWORK_NAME_UNKNOWN', `${host} has no address`);
       connection.start(network.connect({ host: chosen, port }, connection));
     } catch (error) {
+      reportIfBug(error);
       connection.onEnd(error instanceof Error ? error : new Error(errorMessage(error)));
     }
   }

@@ -1,7 +1,7 @@
 // Messages that wait to be sent on a connection. They are sent in order while there is credit. If the other node does not know
 // some series of a message, the message waits for their definitions. Later messages wait too, because they may rely on the same
 // definitions. Messages that need no credit are written directly (`write` in traffic.ts).
-import { discardIfLarge, TimbalaError } from '../../base/index.ts';
+import { discardIfLarge, reportIfBug, TimbalaError } from '../../base/index.ts';
 import { encodePeerFrame, encodePeerSamples, peerBodyBytesMax, type PeerFrameType } from '../../wire/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { LocalStore, PeerFrame } from '../contracts.ts';
@@ -129,6 +129,7 @@ export class Outbox {
       if (edition !== this.#sent.edition) this.#send(item);
       else if (this.#write(item, definitions)) this.#sent.markSent(due);
     } catch (error) {
+      reportIfBug(error);
       this.#isDefining = false;
       item.fail(error);
     } finally {

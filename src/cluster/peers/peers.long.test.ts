@@ -1,7 +1,7 @@
 // Tests peer connections in virtual time: requests and answers, dictionaries, credit, timeouts, failures and openings.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { hasCode, mib, present, secondMs, TimbalaError } from '../../base/index.ts';
+import { onBug, hasCode, mib, present, secondMs, TimbalaError } from '../../base/index.ts';
 import { SimNetwork } from '../../../sim/network.ts';
 import { SimWorld } from '../../../sim/world.ts';
 import type { Network } from '../../ports/index.ts';
@@ -78,7 +78,10 @@ suite('requests', () => {
     b.peers.onRequest = async () => {
       throw new RangeError('odd');
     };
+    const bugs: string[] = [];
+    using _ = onBug(({ message }) => bugs.push(message));
     await assert.rejects(ask(hello()), { code: 'PEER_FAILED', message: 'PEER_FAILED: odd' });
+    assert.deepEqual(bugs, ['odd']);
     b.peers.onRequest = undefined;
     await assert.rejects(ask(hello()), rejectsWith('PEER_STARTING'));
   });

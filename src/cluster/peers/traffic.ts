@@ -1,5 +1,5 @@
 // What the asking and the answering side of a connection share: the queue of messages, the receive window, limits and counters.
-import { errorMessage, TimbalaError } from '../../base/index.ts';
+import { errorMessage, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { PeerFailure } from '../../wire/index.ts';
 import type { ClassLimits, ConnectionClass } from './classes.ts';
 import type { PeerCounters } from './counters.ts';
@@ -29,6 +29,7 @@ export function failureOf(error: unknown): PeerFailure {
 }
 
 export function asTimbalaError(error: unknown): TimbalaError {
+  reportIfBug(error);
   if (error instanceof TimbalaError) return error;
   return new TimbalaError('PEER_FAILED', errorMessage(error), { cause: error });
 }

@@ -1,5 +1,5 @@
 // A peer's share of a read, fetched frame by frame. If it fails, the plan becomes stale, and the next one leaves the peer out.
-import { errorMessage, hasCode, type Span, TimbalaError } from '../../base/index.ts';
+import { errorMessage, hasCode, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { NodeName } from '../contracts.ts';
 import type { Answer, Exchange, Question } from '../exchange.ts';
@@ -61,6 +61,7 @@ export class ReadOfPeer implements RemoteRead {
       counters.bytes += frame.length;
       return frame;
     } catch (error) {
+      reportIfBug(error);
       throw this.#signal.aborted ? new PlanStale() : this.#stale(error);
     }
   }
@@ -103,7 +104,8 @@ export class ReadOfPeer implements RemoteRead {
       try {
         await this.#exchange.ask(this.#from, helloQuestion, {}, askDeadlineMs);
         if (!isOver) probeLater();
-      } catch {
+      } catch (error) {
+        reportIfBug(error);
         onSilent();
       }
     };
@@ -143,6 +145,6 @@ export class ReadOfPeer implements RemoteRead {
   #endThere(): void {
     const read = this.#read;
     this.#read = undefined;
-    if (read) this.#exchange.ask(this.#from, readEndQuestion, read, this.#timing.askDeadlineMs).catch(() => {});
+    if (read) this.#exchange.ask(this.#from, readEndQuestion, read, this.#timing.askDeadlineMs).catch(reportIfBug);
   }
 }

@@ -1,7 +1,7 @@
 // One read of the cluster as a stream of events. It has at most one frame of each source in memory, so a slow reader slows its
 // sources down. If something changes in between (the topology, a drop, a failed node), a new attempt begins.
 import type { ReadSegment } from '../../model/index.ts';
-import { hasCode, TimbalaError } from '../../base/index.ts';
+import { hasCode, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { Clock, Timer } from '../../ports/index.ts';
 import type { NodeName, StateHash, ReadSelection } from '../contracts.ts';
 import { replicasCount } from '../decisions.ts';
@@ -151,6 +151,7 @@ export class ClusterReadStream implements ReadStream {
   }
 
   #fail(error: unknown): void {
+    reportIfBug(error);
     if (this.#failure) return;
     this.#failure = { error };
     this.#timer.cancel();

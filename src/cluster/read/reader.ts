@@ -3,7 +3,7 @@
 // partition is dropped or a node fails in between, there is a new plan (read-stream.ts). The first plan may rest on
 // recalled marks (survey.ts): members confirm them with their share of the read, or beside it if they have none.
 import type { ReadSegment } from '../../model/index.ts';
-import { errorMessage, hasCode, type Span, TimbalaError } from '../../base/index.ts';
+import { errorMessage, hasCode, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
 import type { StepReach } from '../../promql/index.ts';
 import type { NodeName, StateHash, Scope, ReadSelection } from '../contracts.ts';
 import type { Exchange } from '../exchange.ts';
@@ -188,6 +188,7 @@ export class ClusterReader {
     await Promise.all(
       unread.map(async ([name, marks]) => {
         const isConfirmed = await this.#surveyor.confirm(name, marks, span).catch((error: unknown) => {
+          reportIfBug(error);
           throw hasCode(error, 'PEER_CHANGED') ? new PlanStale() : new PlanStale(name, errorMessage(error));
         });
         if (!isConfirmed) throw new PlanStale();

@@ -2,7 +2,7 @@
 // limited. Each prepares at most two frames, and is forgotten if no more are requested. If all places are taken, a read waits:
 // a refusal would make the asking node leave this one out.
 import type { ReadSegment } from '../../model/index.ts';
-import { discard, isLarge, type Span, TimbalaError } from '../../base/index.ts';
+import { discard, isLarge, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { NodeName, PeerWork, ReadSelection } from '../contracts.ts';
 import { defineQuestion, type Exchange, type Question } from '../exchange.ts';
@@ -217,7 +217,7 @@ export class ReadServer {
 
   /** Frees a frame that can no longer be requested. Its answer is encoded as soon as it is ready, and so before the timer fires. */
   async #free(given: Promise<ReadPiece>): Promise<void> {
-    const piece = await given.catch(() => undefined);
+    const piece = await given.catch(reportIfBug);
     if (piece && isLarge(piece.frame)) this.#state.clock.setTimer(0, () => discard(piece.frame));
   }
 
@@ -236,7 +236,7 @@ export class ReadServer {
     const read = this.#forget(readId);
     read?.stop.abort();
     // No caller waits for it, so its error is ignored.
-    read?.frames.return?.().then(undefined, () => undefined);
+    read?.frames.return?.().then(undefined, reportIfBug);
   }
 }
 
@@ -247,6 +247,6 @@ function cancelled(): TimbalaError {
 /** Its error is reported when the frame is requested. */
 function nextOf(frames: AsyncIterator<Uint8Array>): Promise<IteratorResult<Uint8Array>> {
   const next = frames.next();
-  next.catch(() => undefined);
+  next.catch(reportIfBug);
   return next;
 }

@@ -7,7 +7,7 @@
 // While nothing changes, a read *recalls* the marks instead of asking first. Such a survey is only an assumption, until each member
 // has confirmed that its marks have been the same ever since it told them. They were then so when the read began, before any data
 // was read.
-import { errorMessage, type Span, TimbalaError, windowMs } from '../../base/index.ts';
+import { errorMessage, reportIfBug, type Span, TimbalaError, windowMs } from '../../base/index.ts';
 import type { Encoded } from '../codec.ts';
 import type { NodeName, StateHash, StoreId } from '../contracts.ts';
 import { defineQuestion, type Exchange, type Question } from '../exchange.ts';
@@ -134,6 +134,7 @@ export class Surveyor {
         heard.set(name, await this.#hear(member, fromMs, toMs, deadlineMs, span));
         unheard.delete(name);
       } catch (error) {
+        reportIfBug(error);
         unheard.set(name, errorMessage(error));
       }
     };

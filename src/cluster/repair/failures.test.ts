@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
+import { silentLog } from '../../../sim/silent-log.ts';
 import { minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Log } from '../../ports/index.ts';
 import { RepairFailures } from './failures.ts';
@@ -24,4 +25,16 @@ test('a failure that repeats is logged once a minute, and forgotten when it has 
   await clock.advance(5 * minuteMs);
   failures.note('b', error);
   assert.deepEqual(failures.lasting(), []);
+});
+
+test('timeouts last only while no comparison with that owner succeeds', async () => {
+  const clock = new SimClock(0);
+  const failures = new RepairFailures(clock, silentLog);
+  const error = new TimbalaError('PEER_TIMEOUT', 'no answer');
+  for (let minute = 0; minute < 6; minute++) {
+    await clock.advance(minuteMs);
+    for (const owner of ['b', 'c']) failures.note(owner, error);
+    if (minute === 3) failures.succeeded('c');
+  }
+  assert.deepEqual(failures.lasting(), [{ owner: 'b', reason: error.message }]);
 });

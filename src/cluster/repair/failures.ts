@@ -1,6 +1,7 @@
 // Tells the operator why repair does not get on, in the log and in the status. No decision depends on it.
 //
-// A success does not end a failure, because one partition may fail again and again between others that don't.
+// A success does not end a failure, because one partition may fail again and again between others that don't. It only ends timeouts,
+// which are usual under load: repair then asks for less at once.
 import { errorMessage, hasCode, minuteMs } from '../../base/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
 import type { NodeName } from '../contracts.ts';
@@ -23,6 +24,7 @@ export const isExpected = (error: unknown): boolean =>
 
 interface Run {
   readonly reason: string;
+  readonly isTimeout: boolean;
   readonly firstMs: number;
   readonly lastMs: number;
   readonly loggedMs: number;
@@ -41,16 +43,23 @@ export class RepairFailures {
   note(owner: NodeName | undefined, error: unknown): void {
     const reason = errorMessage(error);
     this.#log.debug('comparison-failed', { owner, reason });
-    if (isExpected(error)) return;
+    const isTimeout = hasCode(error, 'PEER_TIMEOUT');
+    if (isExpected(error) && !isTimeout) return;
     const nowMs = this.#clock.monotonicMs();
     // An owner that is stopping may answer with any error, once.
     const loggedMs = owner === undefined ? -Infinity : nowMs;
-    const run = { firstMs: nowMs, loggedMs, ...this.#current().get(owner), reason, lastMs: nowMs };
-    if (nowMs - run.loggedMs >= logIntervalMs) {
+    const before = this.#current().get(owner);
+    if (isTimeout && before && !before.isTimeout) return;
+    const run = { firstMs: nowMs, loggedMs, ...before, reason, isTimeout, lastMs: nowMs };
+    if (nowMs - run.loggedMs >= (isTimeout ? lastingMs : logIntervalMs)) {
       run.loggedMs = nowMs;
       this.#log.warn('repair-failed', { owner, reason });
     }
     this.#runs.set(owner, run);
+  }
+
+  succeeded(owner: NodeName): void {
+    if (this.#runs.get(owner)?.isTimeout) this.#runs.delete(owner);
   }
 
   lasting(): RepairFailure[] {

@@ -5,7 +5,7 @@
 // An owner that does not respond delays no other: the next batch goes to the others, while the loop still waits for this one.
 // One owner gets questions about one batch at a time.
 import type { Digest, Extent } from '../../model/index.ts';
-import { errorMessage, hasCode, windowMs } from '../../base/index.ts';
+import { errorMessage, hasCode, reportIfBug, windowMs } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import { allFingerprints, digestsMax, type NodeName, type Scope, windowStartOf } from '../contracts.ts';
 import type { OwnerToken } from '../decisions.ts';
@@ -117,6 +117,7 @@ export class Repairer {
       void this.#audit();
       return hasMoved;
     } catch (error) {
+      reportIfBug(error);
       this.#failures.note(undefined, error);
       return false;
     }
@@ -129,6 +130,7 @@ export class Repairer {
     try {
       await this.#auditor.turn();
     } catch (error) {
+      reportIfBug(error);
       this.#context.state.log.warn('audit-failed', { reason: errorMessage(error) });
     } finally {
       this.#isAuditing = false;
@@ -236,8 +238,10 @@ export class Repairer {
     try {
       await this.#compareWith(session, items, fromMs);
       this.#backoff.succeeded(owner);
+      this.#failures.succeeded(owner);
       if (items.length >= (this.#sizes.get(owner) ?? digestsMax)) this.#askMore(owner);
     } catch (error) {
+      reportIfBug(error);
       if (hasCode(error, 'PEER_TIMEOUT')) this.#askLess(owner, items.length);
       if (hasCode(error, 'PEER_BUSY') || hasCode(error, 'STORE_BUSY')) pacer.slowDown();
       this.#backoff.failed(owner, error);

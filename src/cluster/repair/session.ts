@@ -2,7 +2,7 @@
 // then proves that the owner has synced everything that this node had when the comparison began: either the digests were equal,
 // or all that may have differed was sent.
 import type { Digest, Extent, FingerprintRange, WindowDigest } from '../../model/index.ts';
-import { TimbalaError, windowMs } from '../../base/index.ts';
+import { reportIfBug, TimbalaError, windowMs } from '../../base/index.ts';
 import { allFingerprints, digestsMax, type NodeName } from '../contracts.ts';
 import { type OwnerToken, ownerToken } from '../decisions.ts';
 import type { Answer, Exchange, Question, SentSamples } from '../exchange.ts';
@@ -157,6 +157,7 @@ export class OwnerSession {
       await pacer.take(payload.bytes.length);
       const copy = this.#copy({ payload, takenUnder }, reason)
         .catch((error: unknown) => {
+          reportIfBug(error);
           failure ??= error;
         })
         .finally(() => underWay.delete(copy));
@@ -306,6 +307,6 @@ export class OwnerSession {
    */
   async endOpen(): Promise<void> {
     if (this.#leased.size === 0) return;
-    await this.end([...this.#leased], 'repair', this.#context.timing.askDeadlineMs).catch(() => {});
+    await this.end([...this.#leased], 'repair', this.#context.timing.askDeadlineMs).catch(reportIfBug);
   }
 }

@@ -8,7 +8,7 @@
 //
 // If a write hears of a delete while it is in progress, it begins again, as if it had come after the delete. The delete hides
 // what stores took before.
-import { discard, errorMessage, hasCode, type Span, TimbalaError } from '../../base/index.ts';
+import { discard, errorMessage, hasCode, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import { type DecodedWrite, type NodeName, cellPartition, type StateHash, type StoreId } from '../contracts.ts';
 import { defineQuestion, type Exchange } from '../exchange.ts';
@@ -214,6 +214,7 @@ class Attempt {
       delivery.store = await this.#deliver(delivery);
       delivery.outcome = 'stored';
     } catch (error) {
+      reportIfBug(error);
       this.#failures.push(errorMessage(error));
       if (hasCode(error, 'WIRE_TOO_LARGE')) this.#tooLarge = error as Error;
       delivery.outcome = hasCode(error, 'PEER_BUSY') || hasCode(error, 'STORE_BUSY') ? 'busy' : 'failed';

@@ -1,6 +1,6 @@
 // The ingester of a cluster member, in the ingester's thread: the calls of replication, and the reaction to a damaged
 // WAL.
-import { TimbalaError } from '../../base/index.ts';
+import { reportIfBug, TimbalaError } from '../../base/index.ts';
 import { identifyStore, type Ingester, type StoragePorts } from '../../storage/index.ts';
 import type { ReplicaIngester } from './replica-store.ts';
 
@@ -33,13 +33,14 @@ export async function watchLosses(
   { random, disk }: Pick<StoragePorts, 'random' | 'disk'>,
   fail: (error: unknown) => void,
 ): Promise<void> {
-  const report = await ingester.replayed.catch(() => undefined); // the ingester reports its failure itself
+  const report = await ingester.replayed.catch(reportIfBug); // the ingester reports its failure itself
   if (!report) return;
   try {
     if (identifyStore(ingester.state, random, disk.identity(), report.damage).reason === undefined) return;
     const text = 'the WAL has lost acknowledged records; start the node again, and other nodes send it what is missing';
     fail(new TimbalaError('STORE_LOST_RECORDS', text));
   } catch (error) {
+    reportIfBug(error);
     fail(error);
   }
 }

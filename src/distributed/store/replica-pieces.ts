@@ -1,5 +1,6 @@
 // Implements PieceStore of cluster/contracts.ts in the thread of the protocols. The files of pieces and the compactor may be in other
 // threads, behind objects that call them.
+import { reportIfBug } from '../../base/index.ts';
 import type { PieceStore } from '../../cluster/index.ts';
 import type { PieceCommits, PieceFiles } from '../../storage/index.ts';
 
@@ -22,7 +23,7 @@ export function piecesForReplica(files: ReplicaPieceFiles, commits: ReplicaPiece
       const id = ++lastId;
       const make = async (): Promise<number[]> => files.make(id, extent, catalogVersion);
       const fileSizes = make();
-      fileSizes.catch(() => undefined); // the caller may release the piece without waiting for it
+      fileSizes.catch(reportIfBug); // the caller may release the piece without waiting for it
       return {
         fileSizes,
         read: async (chunk) => files.read(id, chunk),

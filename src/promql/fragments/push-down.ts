@@ -1,6 +1,6 @@
 // Sends aggregations to the nodes that hold the series, and joins their answers. If anything is wrong with an answer, all answers for that
 // aggregation are dropped, and the engine reads samples instead.
-import { present, TimbalaError } from '../../base/index.ts';
+import { AssertionFailure, present, TimbalaError } from '../../base/index.ts';
 import type { PlacedAnnotation } from '../annotations.ts';
 import { buildVector } from '../operators/build.ts';
 import type { BuildContext } from '../operators/build-context.ts';
@@ -196,7 +196,7 @@ function withoutSeries(evaluation: Evaluation): BuildContext {
     pushed: new Map(),
     buildVector,
     selectionOf: () => {
-      throw new TimbalaError('ASSERTION_FAILED', 'a parameter that asks series is not pushed down');
+      throw new AssertionFailure('a parameter that asks series is not pushed down');
     },
   };
 }

@@ -16,7 +16,7 @@ const units: readonly (readonly [name: string, ms: number])[] = [
 /** Prometheus stores durations as 64-bit nanoseconds (292 years). */
 const durationMsMax = 2 ** 63 / 1e6;
 
-/** Milliseconds of a duration without sign; "0" needs no unit. Throws SyntaxError or RangeError with Prometheus's text. */
+/** Milliseconds of a duration without sign; "0" needs no unit. Throws a SyntaxError with Prometheus's text. */
 export function parseDuration(text: string): number {
   if (text === '0') return 0;
   if (text === '') throw new SyntaxError('empty duration string');
@@ -32,7 +32,7 @@ export function parseDuration(text: string): number {
     if (unitIndex < unitsUsed) throw invalid(text);
     unitsUsed = unitIndex + 1;
     totalMs += Number(digits) * unit[1];
-    if (totalMs >= durationMsMax) throw new RangeError('duration out of range');
+    if (totalMs >= durationMsMax) throw new SyntaxError('duration out of range');
   }
   return totalMs;
 }

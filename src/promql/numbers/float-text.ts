@@ -14,13 +14,13 @@ function syntaxError(call: string, text: string): SyntaxError {
   return new SyntaxError(`strconv.${call}: parsing ${JSON.stringify(text)}: invalid syntax`);
 }
 
-function rangeError(call: string, text: string): RangeError {
-  return new RangeError(`strconv.${call}: parsing ${JSON.stringify(text)}: value out of range`);
+function rangeError(call: string, text: string): SyntaxError {
+  return new SyntaxError(`strconv.${call}: parsing ${JSON.stringify(text)}: value out of range`);
 }
 
 /**
  * The number that Go's ParseFloat reads: decimal or hexadecimal floats with underscores between digits, inf and nan in any
- * case. Throws SyntaxError or RangeError with Go's text.
+ * case. Throws a SyntaxError with Go's text.
  */
 export function parseGoFloat(text: string): number {
   const word = /^([+-]?)([a-z]+)$/i.exec(text);

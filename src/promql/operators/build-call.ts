@@ -1,5 +1,5 @@
 // Makes the operator of a function call that returns an instant vector.
-import { TimbalaError } from '../../base/index.ts';
+import { AssertionFailure, TimbalaError } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import {
   isIntegralStrategy,
@@ -82,10 +82,7 @@ const specialCalls: ReadonlyMap<string, BuildFunction> = new Map<string, BuildFu
 function argumentOf(node: CallNode, index: number): PlanNode {
   const argument = node.arguments[index];
   if (argument) return argument;
-  throw new TimbalaError(
-    'ASSERTION_FAILED',
-    `argument ${index} of ${node.function} is missing; the type check should have refused it`,
-  );
+  throw new AssertionFailure(`argument ${index} of ${node.function} is missing; the type check should have refused it`);
 }
 
 function vectorArgument(node: CallNode, index: number, grid: Grid, context: BuildContext): VectorOperator {

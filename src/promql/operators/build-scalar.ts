@@ -1,5 +1,5 @@
 // Evaluates scalar expressions to one number for each step.
-import { TimbalaError } from '../../base/index.ts';
+import { AssertionFailure } from '../../base/index.ts';
 import type { Grid } from '../plan/grid.ts';
 import type { PlanNode } from '../plan/plan-node.ts';
 import {
@@ -50,10 +50,7 @@ export function evaluateScalar(node: PlanNode, grid: Grid, context: BuildContext
     default:
       break;
   }
-  throw new TimbalaError(
-    'ASSERTION_FAILED',
-    `${node.kind} is not a scalar; the type check should have refused the query`,
-  );
+  throw new AssertionFailure(`${node.kind} is not a scalar; the type check should have refused the query`);
 }
 
 /** `scalar(vector)`: the value, if exactly one series has a value; otherwise NaN. */

@@ -1,5 +1,5 @@
 // Makes operators from a plan, children first. This may already evaluate parts of the query: aggregations and scalars.
-import { TimbalaError, unreachable } from '../../base/index.ts';
+import { AssertionFailure, unreachable } from '../../base/index.ts';
 import { maxOf, minOf } from '../functions/math/index.ts';
 import type { VectorMatching } from '../parse/ast.ts';
 import type { Grid } from '../plan/grid.ts';
@@ -71,10 +71,7 @@ function buildUncounted(node: PlanNode, grid: Grid, context: BuildContext): Vect
     case 'string':
     case 'range-selector':
     case 'subquery':
-      throw new TimbalaError(
-        'ASSERTION_FAILED',
-        `${node.kind} is not an instant vector; the type check should have refused it`,
-      );
+      throw new AssertionFailure(`${node.kind} is not an instant vector; the type check should have refused it`);
     default:
       return unreachable(node);
   }

@@ -1,4 +1,5 @@
 // Sends every alert to every Alertmanager of this node's configuration file. Alertmanagers remove duplicates themselves.
+import { fallBackTo } from '../../base/index.ts';
 import { defaultTenant, Labels } from '../../model/index.ts';
 import type { Hashes, Timer } from '../../ports/index.ts';
 import { relabelingOf } from '../../relabel/index.ts';
@@ -108,10 +109,7 @@ export class Notifier {
     const attempts = set.queues.map(
       async (queue) => (await queue.add(tenant, alerts)) || Promise.reject(new Error('not taken')),
     );
-    return Promise.any(attempts).then(
-      () => 'taken' as const,
-      () => 'failed' as const,
-    );
+    return Promise.any(attempts).then(() => 'taken' as const, fallBackTo('failed' as const));
   }
 
   stop(): void {

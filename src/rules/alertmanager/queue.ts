@@ -1,6 +1,6 @@
 // The alerts that wait for one Alertmanager. One request is under way at a time, so messages about an alert arrive in order. A request that
 // fails is not repeated here: the rule sends its alerts again, and has newer news then. A request has the alerts of one tenant only.
-import { errorMessage, mib, minuteMs } from '../../base/index.ts';
+import { errorMessage, mib, minuteMs, reportIfBug } from '../../base/index.ts';
 import type { Clock, HttpClient, Log } from '../../ports/index.ts';
 import type { AlertNotice } from '../contracts.ts';
 import type { AlertmanagerSettings } from '../settings/index.ts';
@@ -121,7 +121,10 @@ export class AlertQueue {
     const json = `[${alerts.map(({ notice }) => jsonOf(notice)).join()}]`;
     const { status, body } = await this.#ports.client
       .post(this.url, 'application/json', json, timeoutMs, { headers, tls, proxy })
-      .catch((error: unknown) => ({ status: 0, body: errorMessage(error) }));
+      .catch((error: unknown) => {
+        reportIfBug(error);
+        return { status: 0, body: errorMessage(error) };
+      });
     return status >= 200 && status < 300 ? undefined : { status, text: `${status || ''} ${body.slice(0, 500)}`.trim() };
   }
 

@@ -253,6 +253,6 @@ function numberOf(text: string): bigint | number {
   if (/^[+-]?0[xX]/.test(text) ? /[pP]/.test(text) : /[.eE]/.test(text)) return parseGoFloat(text);
   const magnitude = BigInt(text.replaceAll(/^[+-]|_(?=[\da-f])/gi, '').replace(/^0(?=\d)/, '0o'));
   const value = text.startsWith('-') ? -magnitude : magnitude;
-  if (BigInt.asIntN(64, value) !== value) throw new RangeError(text);
+  if (BigInt.asIntN(64, value) !== value) throw new SyntaxError(text);
   return value;
 }

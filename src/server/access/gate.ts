@@ -2,6 +2,7 @@
 // password takes a tenth of a second to check, so the gate remembers earlier results, under a keyed hash of the header
 // and not under the password itself.
 import { LRUCache } from 'lru-cache';
+import { reportIfBug } from '../../base/index.ts';
 import { ApiError, errorAnswer, toApiError } from '../../api/index.ts';
 import type { Tenants } from '../../model/index.ts';
 import type { Clock, Hashes, HttpAnswer, HttpRequest, Random, Workers } from '../../ports/index.ts';
@@ -145,7 +146,7 @@ export class Gate {
     const identified = this.#check(authorization);
     this.#remembered.set(seal, identified);
     // A check that failed to run must not be remembered as a refusal.
-    identified.catch(() => this.#remembered.delete(seal));
+    identified.catch((error: unknown) => reportIfBug(error) ?? this.#remembered.delete(seal));
     return identified;
   }
 

@@ -14,7 +14,7 @@ import {
   type SpanPlan,
   unlessUnknown,
 } from '../../backup/index.ts';
-import { codeOf, errorMessage, partitionsBytes, TimbalaError } from '../../base/index.ts';
+import { codeOf, errorMessage, partitionsBytes, reportIfBug, settleAll, TimbalaError } from '../../base/index.ts';
 import type { PieceWindow } from '../../model/index.ts';
 import type { BackupServiceOptions } from './options.ts';
 import { MemoryFile } from './memory-file.ts';
@@ -86,7 +86,7 @@ export class BackupCoordinator {
     // The other members get it from this one, as they get all metadata.
     if (call.kind === 'store-metadata')
       return { value: (await ingester.call('restoreMetadata', bytes.slice())) ?? null };
-    const outcomes = await Promise.allSettled(call.members.map((name) => this.#askMember(name, call, bytes, message)));
+    const outcomes = await settleAll(call.members.map((name) => this.#askMember(name, call, bytes, message)));
     const answers = outcomes.map((outcome) => {
       if (outcome.status === 'rejected') throw outcome.reason;
       return outcome.value;
@@ -102,6 +102,7 @@ export class BackupCoordinator {
         ? await this.#own.answer(call, bytes)
         : decodeShareMessage(await member.ask(name, message));
     } catch (cause) {
+      reportIfBug(cause);
       const code = codeOf(cause);
       const isElsewhere =
         ['total', 'make', 'read'].includes(call.kind) && (damageCodes.test(code) || code.startsWith('PEER_'));
@@ -144,7 +145,7 @@ export class BackupCoordinator {
       const nowMs = this.#options.clock.nowMs();
       const others = (await member.plan(nowMs, nowMs)).heard.filter((name) => name !== member.name);
       const message = encodeShareMessage({ value: call });
-      for (const answer of await Promise.allSettled(others.map((name) => unlessUnknown(member.ask(name, message))))) {
+      for (const answer of await settleAll(others.map((name) => unlessUnknown(member.ask(name, message))))) {
         // A member with a failing disk must not hinder the backup that does without it.
         if (answer.status === 'rejected' && !damageCodes.test(codeOf(answer.reason))) throw answer.reason;
         if (answer.status === 'fulfilled' && answer.value)

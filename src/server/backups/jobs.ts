@@ -1,6 +1,6 @@
 // The jobs that runners have on this node. Each has a piece in the share worker, and steps that run once however often they are asked for.
 import { jobIdleMsMax } from '../../backup/index.ts';
-import { errorMessage, secondMs, TimbalaError } from '../../base/index.ts';
+import { errorMessage, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
 import type { PieceWorker } from '../cluster/piece-worker.ts';
 import type { ShareMethods } from './share-protocol.ts';
@@ -83,13 +83,14 @@ export class ShareJobs {
     this.#jobs.delete(id);
     job.expiry?.cancel();
     const remove = (): Promise<void> => this.#worker.peer().call('release', { id: job.pieceId });
-    const ended = (name: string): Promise<unknown> | undefined => job.resultOf(name)?.catch(() => undefined);
+    const ended = (name: string): Promise<unknown> | undefined => job.resultOf(name)?.catch(reportIfBug);
     try {
       await ended('commit');
       await remove();
       // A step that was still waiting for a flush has made its piece since.
       if ((await ended('make')) !== undefined) await remove();
     } catch (error) {
+      reportIfBug(error);
       this.#log.warn('piece-not-removed', { reason: errorMessage(error) });
     }
     this.#worker.letGo(job.pieceId);

@@ -1,6 +1,6 @@
 // Where the calls of backups and restores enter a node. Their code is loaded with the first one, because a node starts faster without it.
 import type { RememberedDelete } from '../../backup/index.ts';
-import { errorMessage } from '../../base/index.ts';
+import { errorMessage, reportIfBug } from '../../base/index.ts';
 import type { BackupCoordinator } from './coordinator.ts';
 import type { BackupServiceOptions } from './options.ts';
 import { SingleIdentity } from './single-identity.ts';
@@ -16,6 +16,7 @@ export class BackupService {
     try {
       if (!options.member) this.#identity.settle();
     } catch (error) {
+      reportIfBug(error);
       // The first backup tries again, and fails if the cause is still there.
       this.#warn(error);
     }
@@ -45,7 +46,10 @@ export class BackupService {
   async noteDelete(made: RememberedDelete): Promise<void> {
     await this.#open()
       .then((coordinator) => coordinator.noteDelete(made))
-      .catch((error: unknown) => this.#warn(error));
+      .catch((error: unknown) => {
+        reportIfBug(error);
+        this.#warn(error);
+      });
   }
 
   async close(): Promise<void> {

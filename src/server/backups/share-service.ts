@@ -18,7 +18,7 @@ import {
   type ShareMessage,
   type SpanTotals,
 } from '../../backup/index.ts';
-import { codeOf, errorText, holdsPartition, partitionsCount, TimbalaError } from '../../base/index.ts';
+import { codeOf, errorText, holdsPartition, partitionsCount, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { Digest, PieceExtent } from '../../model/index.ts';
 import {
   decodeSelectors,
@@ -206,6 +206,7 @@ export class ShareService {
     const ask = async (call: object, bytes?: Uint8Array): Promise<unknown> => {
       const message = encodeShareMessage({ value: { ...call, job, members: [to] }, bytes });
       const answer = await member.ask(to, message).catch((cause: unknown) => {
+        reportIfBug(cause);
         throw new TimbalaError(codeOf(cause), `while it sent to ${to}: ${errorText(cause)}`, { cause });
       });
       return decodeShareMessage(answer).value;

@@ -3,7 +3,16 @@
 // A thread that reads values is blocked meanwhile, and has other work. So a read waits only a few seconds for a sign of life. After that
 // the bucket is *away*: reads fail at once, until a probe is answered.
 import type { ShownRequests } from '../../api/index.ts';
-import { errorMessage, hasCode, RpcPeer, secondMs, type Served, TimbalaError, Transferred } from '../../base/index.ts';
+import {
+  errorMessage,
+  hasCode,
+  reportIfBug,
+  RpcPeer,
+  secondMs,
+  type Served,
+  TimbalaError,
+  Transferred,
+} from '../../base/index.ts';
 import {
   type Channel,
   type Clock,
@@ -163,6 +172,7 @@ export class BucketService {
         at += sizeBytes;
       }
     } catch (error) {
+      reportIfBug(error);
       outcome = hasCode(error, 'OBJECT_NOT_FOUND') ? answerStates.notFound : answerStates.failed;
       const reason = Buffer.from(errorMessage(error).replace(/^(?:BUCKET_UNAVAILABLE|OBJECT_NOT_FOUND): /, ''));
       bytes.set(reason);
@@ -190,6 +200,7 @@ export class BucketService {
     for (const [index, { key, ...range }] of ranges.entries()) {
       const take = (result: Uint8Array): void => void (results[index] = result);
       const fail = (error: unknown): void => {
+        reportIfBug(error);
         if (index > 0) return;
         failure = error;
         end();
@@ -216,7 +227,7 @@ export class BucketService {
       away.probe = clock.setTimer(silenceMsMax, () => void probe());
       const error = await this.#get(away.range.key, away.range).then(
         () => undefined,
-        (found: unknown) => found,
+        (found: unknown) => reportIfBug(found) ?? found,
       );
       if (this.#away !== away || (error !== undefined && !hasCode(error, 'OBJECT_NOT_FOUND'))) return;
       away.probe.cancel();

@@ -1,7 +1,7 @@
 // The main thread's client of the gossip worker: a table of all members with their last known state and metadata.
 // Whether a member is alive is only an estimate. It may decide which node to ask first and what to show, but never
 // whether a write is acknowledged.
-import { dayMs, minuteMs, RpcPeer } from '../../base/index.ts';
+import { dayMs, minuteMs, reportIfBug, RpcPeer } from '../../base/index.ts';
 import {
   decodeMetadata,
   encodeMetadata,
@@ -158,7 +158,7 @@ export class GossipClient {
   }
 
   async close(): Promise<void> {
-    await this.#worker.call('close', undefined).catch(() => undefined); // it may have ended already
+    await this.#worker.call('close', undefined).catch(reportIfBug); // it may have ended already
     await this.#handle.terminate();
   }
 

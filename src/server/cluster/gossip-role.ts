@@ -1,6 +1,6 @@
 // The gossip worker. Membership has its own thread, because long work on the main thread would make this node look
 // dead.
-import { RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
+import { reportIfBug, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
 import { Gossiper, Keyring } from '../../cluster/index.ts';
 import { waitAtMost } from '../../ports/index.ts';
 import type { GossipHandlers, GossipListener, GossipStart } from './gossip-protocol.ts';
@@ -42,11 +42,11 @@ export async function startGossipRole({ start, channel, ports }: RoleContext): P
     status: async () => (await starting).status(),
     leave: async ({ timeoutMs }) => (await starting).leave(timeoutMs),
     close: async () => {
-      (await starting.catch(() => undefined))?.stop();
+      (await starting.catch(reportIfBug))?.stop();
       own.stop();
     },
   };
   const main = new RpcPeer<GossipListener>(channel, handlers);
   // `started` reports a failure to the main thread.
-  await starting.catch(() => undefined);
+  await starting.catch(reportIfBug);
 }

@@ -2,7 +2,7 @@
 // protocols over them. It looks for the cluster until it finds one. Until then, every request gets CLUSTER_NOT_JOINED.
 import { defaultTenant, type WantedRetention, type WriteSender } from '../../model/index.ts';
 import { type DocumentSet } from '../../documents/index.ts';
-import { errorMessage, hasCode, partitionsCount, type Span, TimbalaError } from '../../base/index.ts';
+import { errorMessage, hasCode, partitionsCount, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
 import {
   ClusterNode,
   type ClusterState,
@@ -183,14 +183,14 @@ export class ClusterMember {
     if (!this.#isCertified) ports.log.error('node-not-ready', { reason: uncertifiedText, host: hostOfName(name) });
     this.joined = this.#join();
     this.active = this.joined.then(() => this.#activated.promise);
-    this.active.catch(() => {});
+    this.active.catch(reportIfBug);
     this.failed = Promise.race([
       this.#watch('replica reader', opened.replica.died),
       this.#watch('gossip', gossip.ended),
       this.joined.then(() => new Promise<never>(() => {})),
     ]);
-    this.joined.catch(() => {});
-    this.failed.catch(() => {});
+    this.joined.catch(reportIfBug);
+    this.failed.catch(reportIfBug);
   }
 
   async #watch(name: string, ended: Promise<unknown>): Promise<never> {
@@ -482,7 +482,7 @@ export class ClusterMember {
       counters: this.#node?.counters(),
       peers: this.#links.counters,
       links: this.#links.states(),
-      gossip: await this.#gossip.status().catch(() => undefined),
+      gossip: await this.#gossip.status().catch(reportIfBug),
       appendWaitingBytes: gate.waitingBytes,
       appendsRefusedCount: gate.refusedCount,
     };
@@ -536,7 +536,7 @@ export class ClusterMember {
     // If the other members did not learn of it, they would show this node as leaving and missing.
     if (hasLeft) await node.tellAll();
     this.#links.close();
-    if (hasLeft) await this.#gossip.leave(gossipLeaveMs).catch(() => undefined);
+    if (hasLeft) await this.#gossip.leave(gossipLeaveMs).catch(reportIfBug);
     await Promise.all([this.#gossip.close(), this.#opened.close()]);
   }
 }

@@ -1,6 +1,6 @@
 // The IP address that this node advertises in gossip, if it was given a host name. The name is looked up again and again: a machine can
 // get a new address under its old name, and the DNS may still give the old one when the node starts.
-import { errorMessage, secondMs, TimbalaError } from '../../base/index.ts';
+import { errorMessage, fallBackTo, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { ThreadPorts } from '../role.ts';
 
@@ -35,6 +35,7 @@ export class OwnAddress {
         if (address !== host && isLoopback(address)) log.warn('gossip-advertises-loopback', { host, address });
         return address;
       } catch (error) {
+        reportIfBug(error);
         const text = `${host} has no address: ${errorMessage(error)}; say with --gossip-advertise-addr where others reach us`;
         if (tries === resolveTriesMax) throw new TimbalaError('GOSSIP_ADDRESS', text, { cause: error });
         if (tries === 1) log.warn('gossip-address-unknown', { host, error: errorMessage(error) });
@@ -50,7 +51,7 @@ export class OwnAddress {
     const isFit = (other: string): boolean =>
       other.includes(':') === address.includes(':') && rankOf(other) <= rankOf(address);
     const look = async (): Promise<void> => {
-      const found = await network.resolve(this.#name).catch(() => [address]);
+      const found = await network.resolve(this.#name).catch(fallBackTo([address]));
       const next = found.includes(address) ? address : (found.find(isFit) ?? address);
       if (next !== address) {
         log.info('gossip-address-changed', { host: this.#name, from: address, to: next });

@@ -1,6 +1,6 @@
 // Connects the threads of this node's storage for the cluster's protocols. The ingester and the compactor serve their
 // parts on channels of their own, and separate workers read. The main thread holds the object that calls them.
-import { RpcPeer } from '../../base/index.ts';
+import { reportIfBug, RpcPeer } from '../../base/index.ts';
 import type { Channel, Clock, Log, Workers } from '../../ports/index.ts';
 import {
   connectReplicaCompactor,
@@ -52,7 +52,7 @@ export async function openReplicaStore(
   const pieces = new PieceWorker<PieceMethods>('pieces', storage, clock, log);
   const close = async (): Promise<void> => void (await Promise.all([replica.close(), pieces.close()]));
   const opened = Promise.withResolvers<ReplicaStore>();
-  opened.promise.catch(() => undefined); // the caller gets the error, too
+  opened.promise.catch(reportIfBug); // the caller gets the error, too
   // A write needs five messages on this channel.
   replicaIngester.gather?.();
   try {

@@ -1,7 +1,7 @@
 // The write path of a cluster member: the ingester decodes a body, the coordinator sends its samples to their owners,
 // and the client gets its answer when a quorum has them on disk.
 import type { WriteBody, WriteResult } from '../../api/index.ts';
-import { codeOf, errorMessage, type Span } from '../../base/index.ts';
+import { codeOf, errorMessage, reportIfBug, type Span } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { SettingOrigins } from '../setting-notes.ts';
 import { BodyQueue } from '../write/body-queue.ts';
@@ -32,6 +32,7 @@ export class ClusterWriteQueue extends BodyQueue {
       // Only the owners know which samples they had already, and the coordinator does not ask them.
       return { outcome: { samplesCount, duplicatesCount: 0, rejections, written } };
     } catch (error) {
+      reportIfBug(error);
       const errorCode = codeOf(error);
       return { errorCode, errorMessage: errorMessage(error) };
     }

@@ -1,6 +1,6 @@
 // Checks the file of --config-file as a whole, with its rule files, keys and certificates. `timbala config check`, the start and every
 // reload call this, so they find the same mistakes. It changes nothing, and sends no request.
-import { errorText, type TimbalaError } from '../../base/index.ts';
+import { errorText, reportIfBug, type TimbalaError } from '../../base/index.ts';
 import { type DocumentChange, demandRoomFor, globalName, limitsName } from '../../documents/index.ts';
 import type { FileLines } from '../../model/index.ts';
 import type { SettingChecks } from '../../ports/index.ts';
@@ -47,6 +47,7 @@ export async function checkNodeFile(
     try {
       await check();
     } catch (error) {
+      reportIfBug(error);
       mistake ??= source.mistake(at, errorText(error));
     }
   };

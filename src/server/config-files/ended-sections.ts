@@ -1,7 +1,7 @@
 // Notices when a section that protects something leaves the configuration file, also while the node is down. The node then stops what
 // the section did, as the file says. But it keeps saying so until the section is back, or the file declines it by `null`.
 import type { Problem } from '../../api/index.ts';
-import { errorMessage } from '../../base/index.ts';
+import { errorMessage, reportIfBug } from '../../base/index.ts';
 import type { DocumentSet } from '../../documents/index.ts';
 import type { Log } from '../../ports/index.ts';
 import type { CheckedFile } from './checked-file.ts';
@@ -55,7 +55,10 @@ export class EndedSections {
     if (note === (this.#documents.seenFiles(noteName) ?? '')) return;
     await this.#documents
       .change(() => [], new Map([[noteName, note]]))
-      .catch((error: unknown) => this.#log.warn('config-sections-not-saved', { reason: errorMessage(error) }));
+      .catch((error: unknown) => {
+        reportIfBug(error);
+        this.#log.warn('config-sections-not-saved', { reason: errorMessage(error) });
+      });
   }
 
   problems(fileName: string): Problem[] {

@@ -1,7 +1,7 @@
 // Reads the file of --config-file, and the files that it names. It may be the file of a Prometheus, with a further section `timbala`.
 import * as z from 'zod';
 import { type BackupSettings, usualKeepRule } from '../../backup/index.ts';
-import { beside, dayMs, errorText, hourMs, minuteMs, type TimbalaError } from '../../base/index.ts';
+import { beside, dayMs, errorText, hourMs, minuteMs, reportIfBug, type TimbalaError } from '../../base/index.ts';
 import { limitsAt } from '../../limits/index.ts';
 import type { ObjectPlace, OperatorFiles } from '../../ports/index.ts';
 import type { RuleFileText } from '../../rules/index.ts';
@@ -117,7 +117,8 @@ export function parseNodeFile(path: string, files: OperatorFiles, readScraping?:
   ])) {
     try {
       if (named) readText(beside(path, named));
-    } catch {
+    } catch (error) {
+      reportIfBug(error);
       // The check reports this. Reading only makes a change of the file count as one of the configuration.
     }
   }

@@ -6,7 +6,7 @@ import {
   type Problem,
   type ShownHiding,
 } from '../../api/index.ts';
-import { errorMessage, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
+import { errorMessage, minuteMs, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
 import {
   type ClusterDocument,
   decodeDocuments,
@@ -138,6 +138,7 @@ export class DocumentService implements DocumentControl {
       }
       this.#hindrance = '';
     } catch (error) {
+      reportIfBug(error);
       if (this.#hindrance === '') log.warn('rules-not-published', { reason: errorMessage(error) });
       this.#hindrance = errorMessage(error);
       this.#retry?.cancel();

@@ -1,7 +1,7 @@
 // Logs every request for an `admin` route: who asked for what, from where, and what came of it. A request that reaches
 // its handler has two lines, because the process may end after the change and before the answer.
 import { summarizeSender } from '../../api/index.ts';
-import { kib, minuteMs } from '../../base/index.ts';
+import { kib, minuteMs, reportIfBug } from '../../base/index.ts';
 import type { Clock, HttpAnswer, HttpRequest, Log, LogFields } from '../../ports/index.ts';
 
 /** A line has this much of the query string, and of the form. */
@@ -52,7 +52,7 @@ export class AuditLog {
     const unlogged = this.#unloggedCount > 0 && { unloggedCount: this.#unloggedCount };
     this.#unloggedCount = 0;
     const allocate = (bytes: number): Uint8Array => new Uint8Array(bytes);
-    const body = hasBinaryBody ? allocate(0) : await request.readBody(textBytesMax, allocate).catch(() => undefined);
+    const body = hasBinaryBody ? allocate(0) : await request.readBody(textBytesMax, allocate).catch(reportIfBug);
     const fields = { ...requestFields(request, user, body), ...(!body && { isTruncated: true }) };
     this.#log.warn('admin-refused', { ...fields, ...answerFields(answer), ...unlogged });
   }

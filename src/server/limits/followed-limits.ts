@@ -1,5 +1,5 @@
 // The document `limits` as the node applies it. Its parser is loaded only if there is such a document.
-import { errorMessage } from '../../base/index.ts';
+import { errorMessage, reportIfBug } from '../../base/index.ts';
 import { type DocumentSet, limitsName } from '../../documents/index.ts';
 import type { Limits } from '../../limits/index.ts';
 import type { Log } from '../../ports/index.ts';
@@ -53,6 +53,7 @@ export class FollowedLimits {
       this.#current = text === '' ? undefined : parseLimits(text, limitsName);
       this.#currentText = text;
     } catch (error) {
+      reportIfBug(error);
       // A later version has accepted it. The earlier limits stay.
       return this.#log.error('limits-not-read', { reason: errorMessage(error) });
     }

@@ -27,6 +27,7 @@ export interface CollectedStatus {
   /** Undefined unless the node makes backups by itself. */
   readonly backups?: ScheduleStatus | undefined;
   readonly usage: ProcessUsage;
+  readonly bugsCount: number;
   readonly memoryBytes: number;
   readonly isReady: boolean;
   readonly queriesActiveCount: number;
@@ -119,6 +120,7 @@ export class NodeMetrics {
       single('process_resident_memory_bytes', 'gauge', 'Resident memory.', usage.residentBytes),
       single('timbala_memory_limit_bytes', 'gauge', 'Memory that the node may use.', collected.memoryBytes),
       single('timbala_ready', 'gauge', '1 if the node answers queries.', Number(collected.isReady)),
+      single('timbala_internal_errors_total', 'counter', 'Errors of programming, in all threads.', collected.bugsCount),
       single('timbala_queries_active', 'gauge', 'Queries being evaluated.', collected.queriesActiveCount),
       single('timbala_queries_waiting', 'gauge', 'Queries that wait for their turn.', collected.queriesWaitingCount),
       single(

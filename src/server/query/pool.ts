@@ -2,7 +2,7 @@
 // that disconnects cancels its query. If a worker dies, only its own queries fail, and a new worker replaces it.
 // Further workers start when queries need them, and end after an hour without one. The oldest stays.
 import { type ApiCall, ApiError, errorAnswer, readParameterTexts, tenantsOf, toApiError } from '../../api/index.ts';
-import { errorMessage, mib, RpcPeer, secondMs, type Span, type Transferred } from '../../base/index.ts';
+import { errorMessage, mib, reportIfBug, RpcPeer, secondMs, type Span, type Transferred } from '../../base/index.ts';
 import { type ClusterReads, ReadService } from '../../distributed/index.ts';
 import { defaultTenant, tenantsText } from '../../model/index.ts';
 import type { Clock, HttpAnswer, HttpRequest, Log, WorkerHandle, Workers } from '../../ports/index.ts';
@@ -134,7 +134,7 @@ export class QueryPool {
     const open = (): void => {
       worker.isOpen = true;
     };
-    peer.call('opened', undefined).then(open, () => undefined); // if the worker dies first, its end is handled below
+    peer.call('opened', undefined).then(open, reportIfBug); // if the worker dies first, its end is handled below
     void handle.ended.then((reason) => this.#noteEnd(worker, reason));
     if (this.#workers.size > 1) this.#endWhenIdle(worker);
     return worker;
@@ -316,7 +316,8 @@ export class QueryPool {
       const message = await this.#occupy(helper, call, '', helper.peer.call('evaluateSteps', call));
       this.partsSharedCount++;
       return transferSteps(message);
-    } catch {
+    } catch (error) {
+      reportIfBug(error);
       // The worker that asked evaluates these steps itself, and reports the error if it happens again.
       return undefined;
     }
@@ -359,7 +360,7 @@ export class QueryPool {
     const pull = (): Promise<AnswerChunk> => {
       const pulled = worker.peer.call('next', { id });
       // Prevents an unhandled rejection if the client has disconnected.
-      pulled.catch(() => {});
+      pulled.catch(reportIfBug);
       return pulled;
     };
     try {

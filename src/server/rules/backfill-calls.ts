@@ -1,6 +1,6 @@
 // The calls of a backfill in their worker.
 import type { BackfillCall, BackfillPart, PreviewedPart } from '../../api/index.ts';
-import { TimbalaError } from '../../base/index.ts';
+import { reportIfBug, TimbalaError } from '../../base/index.ts';
 import { globalName, groupOfName } from '../../documents/index.ts';
 import type { PlainSelector, TenantLimits } from '../../limits/index.ts';
 import { Matcher } from '../../model/index.ts';
@@ -43,8 +43,8 @@ function definitionOf({ name, text }: DocumentText): GroupDefinition | undefined
   const place = groupOfName(name);
   try {
     return place && parseGroup(text, name, place.namespace, place.tenant);
-  } catch {
-    return undefined;
+  } catch (error) {
+    return reportIfBug(error);
   }
 }
 

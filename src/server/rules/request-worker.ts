@@ -1,6 +1,6 @@
 // A further rules worker, for requests of users. They can take seconds and all memory of a thread, so the worker that runs the rules does
 // not get them. It does one at a time, so that only the request that has ended the thread fails.
-import { hasCode, type RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
+import { hasCode, reportIfBug, type RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
 import { type OnDemandOptions, OnDemandWorker } from '../on-demand-worker.ts';
 import type { RulesHandlers } from './protocol.ts';
 
@@ -22,7 +22,7 @@ export class RequestWorker {
     remedy: string,
   ): Promise<Result> {
     const done = this.#turns.then(() => this.#worker.use(work));
-    this.#turns = done.catch(() => undefined);
+    this.#turns = done.catch(reportIfBug);
     try {
       return await done;
     } catch (cause) {

@@ -1,7 +1,7 @@
 // The main thread's side of rules. It gives the rules worker the documents and the Alertmanagers, and serves its queries and writes. The
 // worker runs only while there are groups or Alertmanagers. If it dies, another one goes on from the stored state.
 import type { BackfillCall, BackfillPart, GatheredReports, PreviewedPart, Problem } from '../../api/index.ts';
-import { minuteMs, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
+import { fallBackTo, minuteMs, reportIfBug, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
 import { type DocumentChange, type DocumentSet, globalName, groupOfName } from '../../documents/index.ts';
 import { defaultTenant, type Tenants } from '../../model/index.ts';
 import type { Clock, Log, Workers } from '../../ports/index.ts';
@@ -131,7 +131,7 @@ export class RuleService {
     this.#worker.peer().notify('follow', { documents, addedNames, alerting: this.#alerting, externalUrl });
     if (hasWork) return void this.#worker.hold(this);
     // The series of the last group are ended later. If the worker dies first, they end without a marker.
-    this.#worker.use((peer) => peer.call('removalsEnded', undefined)).catch(() => undefined);
+    this.#worker.use((peer) => peer.call('removalsEnded', undefined)).catch(reportIfBug);
     this.#worker.letGo(this);
   }
 
@@ -171,9 +171,9 @@ export class RuleService {
   }
 
   async problems(): Promise<Problem[]> {
-    const troubles = await this.#ask([], (peer) => peer.call('troubles', undefined)).catch(() => [
-      'The rules worker has ended.',
-    ]);
+    const troubles = await this.#ask([], (peer) => peer.call('troubles', undefined)).catch(
+      fallBackTo(['The rules worker has ended.']),
+    );
     const remedy = 'Remove the cause; the log has more. The node tries again by itself.';
     return troubles.map((what) => ({ level: 'warning', what, remedy }));
   }
@@ -181,7 +181,7 @@ export class RuleService {
   /** `problems` tells of a worker that has ended. */
   delivery(tenants: Tenants): Promise<AlertDelivery> {
     const none: AlertDelivery = { hasAlertingRules: false, queues: [] };
-    return this.#ask(none, (peer) => peer.call('delivery', tenants)).catch(() => none);
+    return this.#ask(none, (peer) => peer.call('delivery', tenants)).catch(fallBackTo(none));
   }
 
   async backfill(call: BackfillCall): Promise<BackfillPart | PreviewedPart> {

@@ -16,6 +16,8 @@ const storage = {
 
 const well: ProblemSources = {
   isReady: true,
+  nowMs: 0,
+  bugs: { count: 0, lastMs: 0 },
   storage,
   generationsCount: 2,
   pairLabels: { found: ['replica'], given: ['replica'] },

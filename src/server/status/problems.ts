@@ -3,6 +3,7 @@
 import type { Problem, StorageStatusPage } from '../../api/index.ts';
 import type { ClusterEvent, RepairFailure } from '../../cluster/index.ts';
 import { dayMs } from '../../base/index.ts';
+import type { BugTally } from '../../ports/index.ts';
 import type { ReplayReport } from '../../storage/index.ts';
 import { bucketProblems } from '../bucket/status.ts';
 import type { FileInForce } from '../config-files/configuration.ts';
@@ -11,6 +12,8 @@ import { sizeProblems, unreadableProblems } from './sample-problems.ts';
 
 export interface ProblemSources {
   readonly isReady: boolean;
+  readonly nowMs: number;
+  readonly bugs: BugTally;
   /** Why an active member is not ready. */
   readonly hindrance?: string | undefined;
   readonly repairFailures?: readonly RepairFailure[] | undefined;
@@ -29,6 +32,7 @@ export interface ProblemSources {
   readonly ruleProblems?: readonly Problem[];
   readonly scrapeProblems?: readonly Problem[];
   readonly limitProblems?: readonly Problem[];
+  readonly workProblems?: readonly Problem[];
 }
 
 /** Long enough to buy another disk. */
@@ -42,6 +46,8 @@ export function problemsOf(sources: ProblemSources): Problem[] {
     ...readiness(sources),
     ...disk(sources),
     ...damage(sources),
+    ...internalErrors(sources),
+    ...(sources.workProblems ?? []),
     ...repair(sources),
     ...(sources.storage ? sizeProblems(sources.storage) : []),
     ...memory(sources),
@@ -135,6 +141,17 @@ function damage({ storage, replay, file }: ProblemSources): Problem[] {
     });
   }
   return problems;
+}
+
+function internalErrors({ bugs, nowMs }: ProblemSources): Problem[] {
+  if (bugs.count === 0 || nowMs - bugs.lastMs > dayMs) return [];
+  return [
+    {
+      level: 'warning',
+      what: 'The node has had an internal error in the last day. This is a bug in Timbala, and some work may have failed.',
+      remedy: 'Please report it, with the lines internal-error of the log and the file that timbala report makes.',
+    },
+  ];
 }
 
 function repair({ repairFailures = [] }: ProblemSources): Problem[] {

@@ -1,4 +1,5 @@
 // Gathers the figures of a node's threads, for its metrics and its status pages.
+import { fallBackTo, reportIfBug } from '../../base/index.ts';
 import {
   type NodeStatusPage,
   type Problem,
@@ -10,7 +11,7 @@ import {
 import type { ScheduleStatus } from '../../backup/index.ts';
 import type { RpcPeer } from '../../base/index.ts';
 import type { Tenants } from '../../model/index.ts';
-import type { Clock, ProcessUsage, Threads } from '../../ports/index.ts';
+import type { BugTally, Clock, ProcessUsage, Threads } from '../../ports/index.ts';
 import type { CompactorReport, IngesterStatus, ReplayReport } from '../../storage/index.ts';
 import type { BodyRoom } from '../body-room.ts';
 import type { BucketConnection } from '../bucket/service.ts';
@@ -19,6 +20,7 @@ import type { ClusterMember } from '../cluster/member.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from '../config.ts';
 import { withSettingNotes } from '../setting-notes.ts';
 import type { NodeConfiguration } from '../config-files/configuration.ts';
+import type { FailingWork } from '../failing-work.ts';
 import type { OpenPort } from '../http/open-ports.ts';
 import type { FollowedLimits } from '../limits/followed-limits.ts';
 import type { SeriesService } from '../limits/series-service.ts';
@@ -67,7 +69,9 @@ export interface ReporterSources {
   readonly limits: FollowedLimits;
   readonly writeRoom: BodyRoom;
   readonly threads: Threads;
+  readonly failingWork: FailingWork;
   usage(): ProcessUsage;
+  bugs(): BugTally;
   condition(): NodeCondition;
 }
 
@@ -95,11 +99,11 @@ export class NodeReporter {
     const { clock, compactorReports, queries, writeRoom, usage, condition } = this.#sources;
     const [cluster, ingester, compactor, ofRules, ofScraping, ofSeries, threads] = await Promise.all([
       condition().member?.collect(),
-      this.#ingesterStatus().catch(() => undefined),
-      compactorReports.latest().catch((): CompactorReport | undefined => undefined),
-      this.#sources.rules.metrics().catch(() => []),
-      this.#sources.scraping.metrics().catch(() => []),
-      this.#sources.series.metrics().catch(() => []),
+      this.#ingesterStatus().catch(reportIfBug),
+      compactorReports.latest().catch(reportIfBug),
+      this.#sources.rules.metrics().catch(fallBackTo([])),
+      this.#sources.scraping.metrics().catch(fallBackTo([])),
+      this.#sources.series.metrics().catch(fallBackTo([])),
       this.#sources.threads.usage(),
     ]);
     const { isReady, replay, backups } = condition();
@@ -110,6 +114,7 @@ export class NodeReporter {
       replay,
       backups,
       usage: usage(),
+      bugsCount: this.#sources.bugs().count,
       memoryBytes: this.#sources.plan.memoryBytes,
       isReady,
       queriesActiveCount: queries.activeCount,
@@ -187,7 +192,7 @@ export class NodeReporter {
     const { config, facts, plan, startMs, clock, writeRoom, usage, condition } = this.#sources;
     const [own, ingester, cluster, ofSeries] = await Promise.all([
       this.#ownProblems(tenants),
-      this.#ingesterStatus().catch(() => undefined),
+      this.#ingesterStatus().catch(reportIfBug),
       condition().member?.status(),
       this.#seriesProblems({ tenants, seesNodes: true }),
     ]);
@@ -213,17 +218,20 @@ export class NodeReporter {
   /** Asks no other member. */
   async #ownProblems(tenants: Tenants): Promise<OwnProblems> {
     const { config, plan, queries, configuration, rules, scraping, retention, usage, condition } = this.#sources;
+    const { clock, bugs, failingWork } = this.#sources;
     const [storage, ingester, ruleProblems, delivery, scrapeProblems] = await Promise.all([
-      this.storageStatus().catch(() => undefined),
-      this.#ingesterStatus().catch(() => undefined),
+      this.storageStatus().catch(reportIfBug),
+      this.#ingesterStatus().catch(reportIfBug),
       rules.problems(),
       rules.delivery(tenants),
-      tenants === 'all' ? scraping.problems().catch(() => []) : [],
+      tenants === 'all' ? scraping.problems().catch(fallBackTo([])) : [],
     ]);
     const { isReady, member, replay, openPort } = condition();
     const file = configuration.inForce;
     const problems = problemsOf({
       isReady,
+      nowMs: clock.nowMs(),
+      bugs: bugs(),
       hindrance: member?.hindrance,
       repairFailures: member?.repairFailures,
       storage,
@@ -238,6 +246,8 @@ export class NodeReporter {
       configProblems: configuration.problems(),
       ruleProblems: [...ruleProblems, ...alertProblems(delivery, file, tenants === 'all')],
       scrapeProblems,
+      // A reason may name a rule or a series of any tenant.
+      workProblems: tenants === 'all' ? failingWork.problems() : [],
       limitProblems: retention.problems(storage, ingester?.headMinMs),
     });
     return { problems: this.#withNotes(problems), alerting: alertingStateOf(delivery, file) };
@@ -248,7 +258,7 @@ export class NodeReporter {
     const found = seesNodes
       ? series.problems(tenants).then((problems) => this.#withNotes(problems))
       : series.page(tenants).then(refusalsForTenants);
-    return found.catch(() => []);
+    return found.catch(fallBackTo([]));
   }
 
   #withNotes(problems: readonly Problem[]): Problem[] {

@@ -1,6 +1,6 @@
 // Threads that work for the ingester, and that it asks for when it needs them. The main thread starts them, so that they have the heap
 // limits of their role and end with the node. Each gets a channel `ingester`, whose other end the ingester has.
-import { errorMessage, RpcPeer, TimbalaError } from '../../base/index.ts';
+import { errorMessage, reportIfBug, RpcPeer, TimbalaError } from '../../base/index.ts';
 import type { Channel, WorkerHandle, Workers } from '../../ports/index.ts';
 import type { StorageStart } from '../role.ts';
 
@@ -57,7 +57,7 @@ export function threadStarter(main: Channel, createChannel: Workers['createChann
     const [ownEnd, channel] = createChannel();
     const ended = peer
       .call('run', { id, role, channel }, [channel])
-      .catch(errorMessage)
+      .catch((error: unknown) => reportIfBug(error) ?? errorMessage(error))
       .then((reason) => {
         ownEnd.close();
         return reason === undefined ? undefined : new TimbalaError('WORKER_DIED', `a ${role} has ended: ${reason}`);

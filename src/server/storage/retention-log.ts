@@ -1,6 +1,6 @@
 // Logs a `--retention` that differs from that of the last start, which the file `retention-option` keeps
 // (docs/formats/state.md). No decision depends on the file, so its loss costs only a line.
-import { errorMessage } from '../../base/index.ts';
+import { errorMessage, reportIfBug } from '../../base/index.ts';
 import type { Disk, Log } from '../../ports/index.ts';
 import { StateFiles } from '../../storage/index.ts';
 import { formatHostPort, type NodeConfig } from '../config.ts';
@@ -17,6 +17,7 @@ export function logRetentionChange({ given, httpAdvertise }: NodeConfig, disk: D
   try {
     files.save(fileName, new TextEncoder().encode(retention));
   } catch (error) {
+    reportIfBug(error);
     log.debug('retention-option-not-saved', { reason: errorMessage(error) });
   }
 }
@@ -26,7 +27,7 @@ function previousOption(files: StateFiles): string | undefined {
   try {
     const bytes = files.load(fileName);
     return bytes && new TextDecoder().decode(bytes);
-  } catch {
-    return undefined;
+  } catch (error) {
+    return reportIfBug(error);
   }
 }

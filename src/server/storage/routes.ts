@@ -7,7 +7,7 @@ import {
   readChangeParameters,
   snapshotHandler,
 } from '../../api/index.ts';
-import { errorMessage, type RpcPeer } from '../../base/index.ts';
+import { errorMessage, reportIfBug, type RpcPeer } from '../../base/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
 import { noAnswer, type NodeRoute, route } from '../route.ts';
 import type { CompactorHandlers, IngesterHandlers } from './ingester-protocol.ts';
@@ -78,6 +78,7 @@ function maintenance(run: () => Promise<void>): HttpHandler {
       await run();
       return { status: 204, headers: {} };
     } catch (error) {
+      reportIfBug(error);
       return {
         status: 500,
         headers: { 'content-type': 'text/plain; charset=utf-8' },

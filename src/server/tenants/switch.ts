@@ -1,6 +1,6 @@
 // Turns tenants on, for ever. Earlier releases would show the series of all tenants to everybody. So before the first of these series is
 // stored, the cluster and each data directory get versions that those releases refuse.
-import { errorMessage, TimbalaError } from '../../base/index.ts';
+import { errorMessage, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { Log } from '../../ports/index.ts';
 
 export interface TenantSwitchOptions {
@@ -34,7 +34,7 @@ export class TenantSwitch {
   /** The cluster state has it. That file keeps earlier releases out already, so a failure may wait for the next call. */
   noteHeard(): void {
     this.#isOn = true;
-    if (!this.#isSaved) this.#save().catch(() => undefined);
+    if (!this.#isSaved) this.#save().catch(reportIfBug);
   }
 
   /** Resolves when tenants may be stored. Throws TENANTS_UNAVAILABLE. */
@@ -43,6 +43,7 @@ export class TenantSwitch {
       await this.#options.inCluster?.();
       if (!this.#isSaved) await this.#save();
     } catch (cause) {
+      reportIfBug(cause);
       throw new TimbalaError('TENANTS_UNAVAILABLE', `tenants can't be used yet: ${errorMessage(cause)}`, { cause });
     }
   }

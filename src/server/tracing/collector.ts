@@ -2,7 +2,7 @@
 // batch is sent again, as OTLP/HTTP asks. Only a limited number of traces wait meanwhile. Further ones are dropped, so
 // that traces never delay requests.
 import * as z from 'zod';
-import { errorMessage, hasCode, minuteMs, secondMs, withoutPassword } from '../../base/index.ts';
+import { errorMessage, hasCode, minuteMs, reportIfBug, secondMs, withoutPassword } from '../../base/index.ts';
 import {
   type ClientOptions,
   type Clock,
@@ -101,6 +101,7 @@ export class Collector {
     try {
       answer = await this.#ports.client.post(this.#url, 'application/json', body, timeoutMs, this.#options);
     } catch (error) {
+      reportIfBug(error);
       // A mistake in a file is logged at once, and not after minutes of attempts.
       return { reason: errorMessage(error), waitMs: hasCode(error, 'HTTP_TLS') ? Number.POSITIVE_INFINITY : 0 };
     }

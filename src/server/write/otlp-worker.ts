@@ -1,6 +1,7 @@
 // The main thread's client of the OTLP worker, which also translates the text format. The worker starts with the first
 // such request, because many nodes get none. It ends after an hour without one. It translates one request at
 // a time, and pauses while earlier translations use too much memory.
+import { reportIfBug } from '../../base/index.ts';
 import type { TranslatedWrites, WriteTranslator } from '../../api/index.ts';
 import type { Clock, Workers } from '../../ports/index.ts';
 import { threadIdleMsMax } from '../bounds.ts';
@@ -34,7 +35,7 @@ export class OtlpWorker implements WriteTranslator<UntranslatedBody> {
     write: (translated: TranslatedWrites) => Promise<Result>,
   ): Promise<Result> {
     const translating = this.#turn.then(() => this.#translate(body));
-    this.#turn = translating.catch(() => undefined);
+    this.#turn = translating.catch(reportIfBug);
     const { translated, sizeBytes } = await translating;
     try {
       return await write(translated);

@@ -1,6 +1,6 @@
 // Stores the node's own metrics, as if a Prometheus had scraped it: through the ordinary write path, with the labels
 // job and instance, and with `up`. So a new node has data to query, and every node has its own history.
-import { errorMessage } from '../../base/index.ts';
+import { errorMessage, reportIfBug } from '../../base/index.ts';
 import { Labels, metricNameLabel, ownJob } from '../../model/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../wire/index.ts';
@@ -47,6 +47,7 @@ export class SelfScrape {
     try {
       await this.#write(await this.#collect(), startedMs);
     } catch (error) {
+      reportIfBug(error);
       this.#log.warn('self-scrape-failed', { reason: errorMessage(error) });
     }
     if (this.#isStopped) return;

@@ -1,7 +1,7 @@
 // Keeps the active series in the file `active-series` while there are limits of series (docs/formats/active-series.md). After a restart
 // the WAL may hold only seconds, and a flood would take the places of the series that it lacks. No write waits for the file, and a node
 // also runs without it. It is saved at every stop, because the first limit may come with the next start.
-import { discard, errorMessage, secondMs } from '../../base/index.ts';
+import { discard, errorMessage, reportIfBug, secondMs } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { StoragePorts } from '../contracts.ts';
 import { hasRoom } from '../space/reserve.ts';
@@ -35,6 +35,7 @@ export class ActiveSeriesFile {
       const content = this.#files.load(activeSeriesStateName);
       if (content) series.restore(content);
     } catch (error) {
+      reportIfBug(error);
       ports.log.warn('active-series-not-read', { file: activeSeriesStateName, reason: errorMessage(error) });
     }
   }
@@ -70,6 +71,7 @@ export class ActiveSeriesFile {
         discard(content);
       }
     } catch (error) {
+      reportIfBug(error);
       log.warn('active-series-not-saved', { file: activeSeriesStateName, reason: errorMessage(error) });
     }
   }

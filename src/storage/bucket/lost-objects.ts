@@ -1,6 +1,6 @@
 // Finds the moved parts whose objects the bucket does not have, by a listing. It reads no values, so it misses objects that have the
 // right size and wrong bytes.
-import { errorMessage, hasCode } from '../../base/index.ts';
+import { errorMessage, hasCode, reportIfBug } from '../../base/index.ts';
 import { getIfThere } from '../../ports/index.ts';
 import { type BucketPort, cutsOf, objectKey, partPrefix, storeOf, storePrefix, unavailable } from './layout.ts';
 
@@ -27,6 +27,7 @@ export async function findLostObjects<Moved extends MovedObjects>(
       }
     }
   } catch (error) {
+    reportIfBug(error);
     throw hasCode(error, 'BUCKET_UNAVAILABLE') ? error : unavailable(errorMessage(error));
   }
   return lost;

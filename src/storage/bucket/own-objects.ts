@@ -3,7 +3,7 @@
 // An object is needed while a part in this directory or in one of its snapshots names it or a takeover claims it, for a rest after that,
 // and while another store's registration names it. The bucket is listed only after a start and after such a change: an idle store just
 // reads its registration.
-import { TimbalaError } from '../../base/index.ts';
+import { reportIfBug, TimbalaError } from '../../base/index.ts';
 import { type Disk, randomHex } from '../../ports/index.ts';
 import type { BucketSettings } from '../contracts.ts';
 import { isPartDamage, readMeta } from '../part/index.ts';
@@ -78,7 +78,7 @@ export class OwnObjects {
   look(settings: BucketSettings, isLossAccepted = false): Promise<void> {
     // One at a time, so that an older registration never replaces a newer one.
     const looked = this.#looking.then(() => this.#look(settings, isLossAccepted));
-    this.#looking = looked.catch(() => undefined);
+    this.#looking = looked.catch(reportIfBug);
     return looked;
   }
 

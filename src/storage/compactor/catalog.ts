@@ -1,6 +1,6 @@
 // Keeps track of the versions of the part catalog and of the readers that use them. Every committed change makes a new version, which all
 // readers receive. A removed part is deleted from disk when no reader uses a version that still lists it.
-import { RpcPeer, type Served } from '../../base/index.ts';
+import { reportIfBug, RpcPeer, type Served } from '../../base/index.ts';
 import type { Channel, Disk, Log } from '../../ports/index.ts';
 import type { Catalog, CompactorForReader, ReaderForCompactor } from '../protocol.ts';
 
@@ -76,6 +76,7 @@ export class CatalogVersions {
         if (this.#disk.exists(partPath(id))) this.#disk.removeTree(partPath(id));
         this.deletedTotal++;
       } catch (error) {
+        reportIfBug(error);
         this.#log.warn('part-not-removed', { part: id, reason: String(error) });
       }
     }

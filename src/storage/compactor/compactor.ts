@@ -9,7 +9,7 @@
 // retention.
 import { isDeepStrictEqual } from 'node:util';
 import type { PastRetention, SelectorRetention, WantedRetention } from '../../model/index.ts';
-import { dayMs, hasCode, RpcPeer, secondMs, TimbalaError, type Served } from '../../base/index.ts';
+import { dayMs, hasCode, reportIfBug, RpcPeer, secondMs, type Served, TimbalaError } from '../../base/index.ts';
 import { type Channel, sleep, type Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
 import { sizeOf } from '../compact/plan.ts';
@@ -240,7 +240,7 @@ export class Compactor {
   /** For jobs that must not run during a merge. They run one after another. */
   #exclusive<Result>(job: () => Result | Promise<Result>): Promise<Result> {
     const done = this.#jobs.then(() => this.#whileOpen(job));
-    this.#jobs = done.catch(() => undefined);
+    this.#jobs = done.catch(reportIfBug);
     return done;
   }
 
@@ -305,6 +305,7 @@ export class Compactor {
       this.#exclusive(() => this.#maintain(false)).then(
         (worked) => this.#schedule(worked ? 0 : maintenanceIntervalMs),
         (error: unknown) => {
+          reportIfBug(error);
           if (this.#closing || this.#options.isInterrupted?.()) return;
           if (hasCode(error, 'BUCKET_UNAVAILABLE')) this.#choice.noteBucketFailed();
           else this.#options.log.error('maintenance-failed', { reason: String(error) });
@@ -339,6 +340,7 @@ export class Compactor {
     try {
       renewReserve(disk, 2 * Math.max(this.#lastFlushBytes, ...flushed.map(({ sizeBytes }) => sizeBytes)));
     } catch (error) {
+      reportIfBug(error);
       log.warn('reserve-not-made', { reason: String(error) });
     }
   }
@@ -457,6 +459,7 @@ export class Compactor {
       try {
         if (await this.#listener.mayAbandon(id)) await this.#exclusive(() => this.#replacements.quarantine(id, reason));
       } catch (error) {
+        reportIfBug(error);
         if (!this.#closing) log.error('damaged-part-not-moved', { part: id, reason: String(error) });
       }
     }
@@ -570,6 +573,7 @@ export class Compactor {
       try {
         listener(this.report());
       } catch (error) {
+        reportIfBug(error);
         this.#options.log.warn('work-not-reported', { reason: String(error) });
       }
     };

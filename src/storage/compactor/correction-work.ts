@@ -1,6 +1,6 @@
 // Computes the corrections of digests in the background, for a member of a cluster (partitions/correction.ts). Without the file of a group,
 // a reader computes the correction of its partitions for each question again.
-import { dayMs, errorMessage, hasCode, mib, minuteMs, type Steps } from '../../base/index.ts';
+import { dayMs, errorMessage, hasCode, mib, minuteMs, reportIfBug, type Steps } from '../../base/index.ts';
 import type { SampleBuffer } from '../../model/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
@@ -83,6 +83,7 @@ export class CorrectionWork {
         }
       }
     } catch (error) {
+      reportIfBug(error);
       const damagedId = damagedPartId(error);
       if (damagedId === undefined) log.warn('correction-not-saved', { reason: errorMessage(error) });
       else checks.suspect(damagedId);

@@ -8,7 +8,7 @@
 // The limit by size waits during its day of rest (retention/size-rest.ts), and while parts are due for the bucket. If the disk is short of
 // space, it waits only for moves that succeed.
 import type { PastRetention } from '../../model/index.ts';
-import { gib, hourMs, minuteMs } from '../../base/index.ts';
+import { gib, hourMs, minuteMs, reportIfBug } from '../../base/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import type { RequestedDelete, Retention, SizeExcess, StoreReach } from '../contracts.ts';
@@ -159,6 +159,7 @@ export class Expiry {
       const bytes = this.#files.load(retentionStateName);
       return bytes ? RestingHorizon.decode(bytes) : new RestingHorizon();
     } catch (error) {
+      reportIfBug(error);
       const consequence = 'samples that are past retention wait another day for deletion';
       this.#options.log.warn('retention-state-lost', { reason: String(error), consequence });
       return new RestingHorizon();
@@ -340,6 +341,7 @@ export class Expiry {
     try {
       this.#files.save(retentionStateName, this.#resting.encode());
     } catch (error) {
+      reportIfBug(error);
       this.#options.log.warn('retention-state-not-saved', { reason: String(error) });
     }
   }

@@ -1,5 +1,6 @@
 // Before a start changes anything, finds out whether a later release wrote the WAL or the state files. MANIFEST and parts are checked when
 // they are read, which is also before the first change.
+import { reportIfBug } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import { bucketStateName } from '../bucket/registration.ts';
 import { parseSegmentName } from '../log/frame.ts';
@@ -25,5 +26,6 @@ function refuseNewerState(files: StateFiles, name: string): void {
     files.load(name);
   } catch (error) {
     if (isNewerFormat(error)) throw error;
+    reportIfBug(error);
   }
 }

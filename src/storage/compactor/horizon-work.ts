@@ -4,7 +4,7 @@
 // them in a state file. MANIFEST knows nothing of them.
 //
 // Merges leave out what is before `removedBeforeMs`. Beyond that, a part is rewritten once for an entry: when all of its time has passed.
-import { errorMessage, mib, type Steps } from '../../base/index.ts';
+import { errorMessage, mib, reportIfBug, type Steps } from '../../base/index.ts';
 import {
   areInForce,
   decodeRetention,
@@ -56,6 +56,7 @@ export class HorizonWork {
       const bytes = options.isReplica ? undefined : this.#files.load(horizonsStateName);
       if (bytes) this.#current = decodeRetention(bytes);
     } catch (error) {
+      reportIfBug(error);
       const consequence = 'samples that retention by selector hides wait another day for deletion';
       options.log.warn('retention-state-lost', { reason: errorMessage(error), consequence });
     }
@@ -99,6 +100,7 @@ export class HorizonWork {
     try {
       this.#files.save(horizonsStateName, encodeRetention(next));
     } catch (error) {
+      reportIfBug(error);
       log.warn('retention-state-not-saved', { reason: errorMessage(error) });
       return false;
     }

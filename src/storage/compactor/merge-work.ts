@@ -3,7 +3,7 @@
 // Nothing removes the inputs of a running merge. Its result has the tombstone number of its beginning, so later deletes and drops apply to
 // it. All its parts name all inputs in meta.json, and a start deletes whatever a committed part names there. So a range cannot be committed
 // before the others unless it has inputs of its own: the planner then makes it a merge of its own.
-import { hasCode, type Steps, TimbalaError } from '../../base/index.ts';
+import { hasCode, settleAll, type Steps, TimbalaError } from '../../base/index.ts';
 import { isRelaxed, type SelectorRetention } from '../../model/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
@@ -60,7 +60,7 @@ export class MergeWork {
   /** Runs merges that share no input, and waits for all of them. Throws the first error, unless it is damage of an input. */
   async run(plans: readonly MergePlan[]): Promise<void> {
     this.inputs = plans.flatMap(({ inputs }) => inputs);
-    const results = await Promise.allSettled(plans.map((plan) => this.#merge(plan)));
+    const results = await settleAll(plans.map((plan) => this.#merge(plan)));
     this.inputs = [];
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }

@@ -3,7 +3,16 @@
 //
 // A move changes no part. Its output (bucket/part-transfer.ts) replaces the part in one edit of MANIFEST, as the output of a
 // merge does. If a merge or retention has taken the part meanwhile, the output is thrown away.
-import { errorMessage, hasCode, hourMs, minuteMs, present, secondMs, TimbalaError } from '../../base/index.ts';
+import {
+  errorMessage,
+  hasCode,
+  hourMs,
+  minuteMs,
+  present,
+  reportIfBug,
+  secondMs,
+  TimbalaError,
+} from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { type BucketPort, storeOf, unavailable } from '../bucket/layout.ts';
@@ -184,6 +193,7 @@ export class MoveWork {
       [this.#failure, this.#retryMs] = ['', retryMsMin];
       return part || this.#settings !== settings ? 0 : turnMs;
     } catch (error) {
+      reportIfBug(error);
       if (hasCode(error, 'MERGE_OUTDATED', 'STORAGE_CLOSED') || this.#settings !== settings) return secondMs;
       const retryMs = this.#retryMs;
       [this.#failure, this.#retryMs] = [errorMessage(error), Math.min(2 * retryMs, retryMsMax)];
@@ -315,6 +325,7 @@ export class MoveWork {
       const moved = state.parts.values().filter(isMoved);
       this.#cache = trimCache(disk, new Set(moved.flatMap((part) => this.#objectsOf(part))));
     } catch (error) {
+      reportIfBug(error);
       log.warn('cache-not-trimmed', { reason: errorMessage(error) });
     }
     if (this.#settings && !this.#isClosed) this.#trimTimer = clock.setTimer(turnMs, () => this.#trim());

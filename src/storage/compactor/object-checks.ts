@@ -1,6 +1,6 @@
 // Lists the bucket to find the moved parts whose objects are missing, and again until they are back. Objects are usually lost together,
 // so one listing covers all parts. Findings that come from reading a part are left to part-checks.ts.
-import { errorMessage, secondMs } from '../../base/index.ts';
+import { errorMessage, reportIfBug, secondMs } from '../../base/index.ts';
 import type { Clock, Disk, Timer } from '../../ports/index.ts';
 import { type BucketPort, unavailable } from '../bucket/layout.ts';
 import { findLostObjects, type MovedObjects } from '../bucket/lost-objects.ts';
@@ -44,7 +44,7 @@ export class ObjectChecks {
   listSoon(delayMs = 0): void {
     this.#timer?.cancel();
     if (this.#isClosed) return;
-    this.#timer = this.#options.clock.setTimer(delayMs, () => void this.#queue(false).catch(() => undefined));
+    this.#timer = this.#options.clock.setTimer(delayMs, () => void this.#queue(false).catch(reportIfBug));
   }
 
   close(): void {
@@ -55,7 +55,7 @@ export class ObjectChecks {
   /** One listing at a time, so that an older result never replaces a newer one. */
   #queue(isReliedOn: boolean): Promise<void> {
     const listed = this.#listing.then(() => this.#list(isReliedOn)).finally(() => this.#watch());
-    this.#listing = listed.catch(() => undefined);
+    this.#listing = listed.catch(reportIfBug);
     return listed;
   }
 
@@ -77,6 +77,7 @@ export class ObjectChecks {
         findings.set(part.entry, reason === undefined ? undefined : { cause: 'missing', reason });
       }
     } catch (error) {
+      reportIfBug(error);
       const reason = errorMessage(error).replace(/^BUCKET_UNAVAILABLE: /, '');
       for (const { entry } of isReliedOn ? moved : []) {
         if (unreadable.causeOf(entry.id) !== 'missing') findings.set(entry, { cause: 'away', reason });

@@ -4,7 +4,18 @@
 //
 // The monthly check of a moved part lists its objects, and downloads only a few blocks. Only what is on the disk can be damaged. If its
 // objects are at fault, the part is unavailable, and is tried again: several nodes may lose theirs together, and get them back.
-import { dayMs, errorMessage, errorText, hasCode, hourMs, kib, mib, minuteMs, secondMs } from '../../base/index.ts';
+import {
+  dayMs,
+  errorMessage,
+  errorText,
+  hasCode,
+  hourMs,
+  kib,
+  mib,
+  minuteMs,
+  reportIfBug,
+  secondMs,
+} from '../../base/index.ts';
 import { type Clock, type Disk, type Log, type Random, sleep, type Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
 import { type BucketPort, unavailable } from '../bucket/layout.ts';
@@ -157,6 +168,7 @@ export class PartChecks {
     try {
       finding = await this.#check(part, isUrgent);
     } catch (error) {
+      reportIfBug(error);
       if (isOver()) return;
       if (!isPartDamage(error)) return this.#noteFailure(id, error);
       finding = { cause: 'damaged', reason: errorMessage(error) };

@@ -3,6 +3,7 @@
 // flush the head first if they need its samples.
 //
 // The node never reads, merges or removes snapshots. Only unfinished ones are removed, after a crash.
+import { reportIfBug } from '../../base/index.ts';
 import { type Clock, type Disk, type Log, type Random, randomHex } from '../../ports/index.ts';
 import { metadataStateName } from '../ingester/metadata-file.ts';
 import { manifestPath } from '../manifest/manifest-reader.ts';
@@ -56,6 +57,7 @@ function removeWhere(disk: Disk, log: Log, isChosen: (name: string) => boolean):
       if (isChosen(name)) disk.removeTree(`${root}/${name}`);
     }
   } catch (error) {
+    reportIfBug(error);
     log.warn('snapshot-not-removed', { reason: String(error) });
   }
 }

@@ -2,7 +2,7 @@
 //
 // They are kept in a state file (docs/formats/state.md), so that a restore after a restart does not count on them. The checks confirm or
 // clear each entry after a start. So the loss of the file costs only the time until a query or a check finds the part again.
-import { errorMessage, utf8Text } from '../../base/index.ts';
+import { errorMessage, reportIfBug, utf8Text } from '../../base/index.ts';
 import type { Disk, Log } from '../../ports/index.ts';
 import type { UnreadablePart } from '../contracts.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
@@ -39,6 +39,7 @@ export class UnreadableParts {
       const bytes = this.#files.load(stateName);
       return new Map(bytes ? (JSON.parse(utf8Text(bytes)) as [number, PartFinding][]) : []);
     } catch (error) {
+      reportIfBug(error);
       this.#options.log.warn('unreadable-state-lost', { reason: errorMessage(error) });
       return new Map();
     }
@@ -89,6 +90,7 @@ export class UnreadableParts {
       else if (disk.exists(stateName)) disk.removeFile(stateName);
       this.#savedText = text;
     } catch (error) {
+      reportIfBug(error);
       log.warn('unreadable-state-lost', { reason: errorMessage(error) });
     }
   }

@@ -1,6 +1,6 @@
 // Has the jobs of a flush or a merge written, and commits their parts with one edit of MANIFEST: all or none. Jobs go to the pool of
 // writers (writer-pool.ts). On a small machine they run in the compactor's own thread, where a merge pauses for all other work.
-import { RpcPeer, runWithoutPause } from '../../base/index.ts';
+import { reportIfBug, RpcPeer, runWithoutPause } from '../../base/index.ts';
 import type { Channel, Clock, Disk, Log } from '../../ports/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { removeUnfinishedParts } from '../part/index.ts';
@@ -63,6 +63,7 @@ export class Writers {
       try {
         if (errors.length === 0) return await this.#run(jobId, job, onProgress);
       } catch (error) {
+        reportIfBug(error);
         errors.push(error);
       }
       return [];
@@ -95,6 +96,7 @@ export class Writers {
     try {
       removeUnfinishedParts(this.#options.disk, jobId);
     } catch (error) {
+      reportIfBug(error);
       this.#options.log.warn('part-not-removed', { reason: String(error) });
     }
   }

@@ -1,6 +1,6 @@
 // The generation that accepts writes: opens it in the head and in the WAL, freezes it when it has reached a limit, and hands it to the
 // flusher. There is none while the memory or the disk is full; the next write then tries to open one.
-import { hasCode, TimbalaError } from '../../base/index.ts';
+import { hasCode, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
 import type { Generation, GenerationEnd, Generations } from '../head/generations.ts';
 import type { LogWriter } from '../log/log-writer.ts';
@@ -121,7 +121,7 @@ export class ActiveGeneration {
     const { generations, writer, flusher, log } = this.#options;
     this.#generation = undefined;
     // Writers that wait for its last frames get a failure from their own commit.
-    writer.endGeneration().catch(() => undefined);
+    writer.endGeneration().catch(reportIfBug);
     generations.freeze(active);
     const { bytes, samplesCount, seriesCount } = active.live.head.generationStats(active.slot);
     log.info('generation-frozen', { generation: active.number, reason, bytes, samplesCount, seriesCount });
@@ -130,6 +130,7 @@ export class ActiveGeneration {
     try {
       this.ensure();
     } catch (error) {
+      reportIfBug(error);
       // Until the flush has freed memory, writes are refused with the reason.
       if (!hasCode(error, 'HEAD_MEMORY_FULL')) log.warn('generation-not-opened', { reason: String(error) });
     }

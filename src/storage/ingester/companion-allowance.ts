@@ -1,6 +1,6 @@
 // Keeps earlier releases out of a directory that holds companions (src/model/companions.ts). They would lose histograms and exemplars, and
 // show start timestamps as series. So before the first companion is written, MANIFEST gets a version that they refuse to open.
-import { hasCode, type TimbalaError } from '../../base/index.ts';
+import { hasCode, reportIfBug, type TimbalaError } from '../../base/index.ts';
 
 export class CompanionAllowance {
   #isGiven: boolean;
@@ -28,7 +28,7 @@ export class CompanionAllowance {
   /** Throws LANE_BUSY until companions may be written. */
   assert(): void {
     if (this.#isGiven) return;
-    this.request().catch(() => undefined); // the next write asks again
+    this.request().catch(reportIfBug); // the next write asks again
     throw this.#busy('the data directory is being made ready for its first histograms, start timestamps or exemplars');
   }
 
@@ -47,6 +47,7 @@ export class CompanionAllowance {
       await this.#ask();
       this.#isGiven = true;
     } catch (error) {
+      reportIfBug(error);
       throw this.#busy(
         `the data directory could not be made ready for histograms, start timestamps and exemplars (${String(error)})`,
       );

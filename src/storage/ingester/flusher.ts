@@ -2,7 +2,7 @@
 //
 // A drop of partitions waits for the flush of all earlier generations, and later generations wait for the drop. If one were flushed before,
 // the drop would hide its samples too.
-import { hasCode, type RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
+import { hasCode, reportIfBug, type RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
 import { type Clock, type Disk, type Log, sleep } from '../../ports/index.ts';
 import { type Generation, type Generations, handlesOf } from '../head/generations.ts';
 import { listSegments } from '../log/log-reader.ts';
@@ -42,19 +42,19 @@ export class Flusher {
   /** Makes all flushes wait for the replay. */
   beginAfter(replayed: Promise<void>): void {
     this.#done = replayed;
-    replayed.catch(() => undefined); // the ingester reports the error
+    replayed.catch(reportIfBug); // the ingester reports the error
   }
 
   /** Flushes a frozen generation after all earlier ones. */
   enqueue(generation: Generation): void {
     this.#done = this.#done.then(() => this.flush(generation, true));
-    this.#done.catch(() => undefined); // only a failed replay ends the chain of flushes
+    this.#done.catch(reportIfBug); // only a failed replay ends the chain of flushes
   }
 
   /** Hides partitions in all parts, after everything frozen so far has been written to parts. */
   async drop(partitions: Uint16Array): Promise<void> {
     const dropped = this.#dropAfter(this.#done, partitions);
-    this.#done = dropped.catch(() => undefined);
+    this.#done = dropped.catch(reportIfBug);
     await dropped;
   }
 
@@ -70,7 +70,7 @@ export class Flusher {
    */
   async settle(throughSeq: number): Promise<void> {
     const settled = this.#settleAfter(this.#done, throughSeq);
-    this.#done = settled.catch(() => undefined);
+    this.#done = settled.catch(reportIfBug);
     await settled;
   }
 
@@ -103,6 +103,7 @@ export class Flusher {
         this.catalogVersionMin = catalogVersion;
         break;
       } catch (error) {
+        reportIfBug(error);
         if (hasCode(error, 'RPC_CLOSED', 'STORAGE_CLOSED') || isClosing()) return;
         if (hasCode(error, 'WRITER_DIED')) generations.readerDied();
         log.error('flush-failed', { generation: number, reason: String(error), retryMs });
@@ -129,6 +130,7 @@ export class Flusher {
       for (const { path } of obsolete) removeSegment(disk, path);
       noteProgress(disk, ingester, { flushedGeneration });
     } catch (error) {
+      reportIfBug(error);
       log.warn('log-not-removed', { flushedGeneration, reason: String(error) });
     }
   }

@@ -1,6 +1,6 @@
 // The fronts of an ingester (front.ts): starts them when it is busy, keeps their caches like its own, and ends them when they have had
 // little to do for a while. A front gets jobs only when it has a copy of the ingester's cache.
-import { errorMessage, kib, minuteMs, RpcPeer, secondMs } from '../../base/index.ts';
+import { errorMessage, kib, minuteMs, reportIfBug, RpcPeer, secondMs } from '../../base/index.ts';
 import type { Clock, Log, Timer, WorkerHandle } from '../../ports/index.ts';
 import type { WireKernel } from '../../wasm/index.ts';
 import type { BusyShare } from './busy-share.ts';
@@ -96,6 +96,7 @@ export class FrontPool {
       this.#wereNeeded ||= share * this.#fronts.size >= keepShareMin;
       return batch;
     } catch (error) {
+      reportIfBug(error);
       this.#lose(front, error);
       return undefined;
     }
@@ -107,7 +108,9 @@ export class FrontPool {
     if (!entries) return;
     for (const front of this.#fronts) {
       if (front.news.push(entries) < newsCountMax) continue;
-      front.peer.call('learn', front.news.splice(0)).catch((error: unknown) => this.#lose(front, error));
+      front.peer
+        .call('learn', front.news.splice(0))
+        .catch((error: unknown) => this.#lose(front, reportIfBug(error) ?? error));
     }
   }
 
@@ -123,7 +126,7 @@ export class FrontPool {
     const front: Front = { handle, peer: new RpcPeer(handle.channel), isReady: false, jobsCount: 0, news: [] };
     this.#fronts.add(front);
     void handle.ended.then((cause) => this.#lose(front, cause));
-    this.#prepare(front).catch((error: unknown) => this.#lose(front, error));
+    this.#prepare(front).catch((error: unknown) => this.#lose(front, reportIfBug(error) ?? error));
   }
 
   /** The cache may change between steps: entries only move to later pages, and new ones are announced. */

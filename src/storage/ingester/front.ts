@@ -2,7 +2,7 @@
 // if it ends. Its cache has only the references that the ingester has sent, and it handles messages in their order. So a batch has
 // references of the head that was the present one when its job was sent.
 import { storedTenant } from '../../model/index.ts';
-import { present, RpcPeer, type Served, Transferred } from '../../base/index.ts';
+import { present, reportIfBug, RpcPeer, type Served, Transferred } from '../../base/index.ts';
 import type { Channel, Clock } from '../../ports/index.ts';
 import { WireKernel, type WriteVersion } from '../../wasm/index.ts';
 import { BusyShare } from './busy-share.ts';
@@ -42,7 +42,8 @@ export function serveFront(ingester: Channel, module: WebAssembly.Module, clock:
     try {
       wire().bodyBuffer(body.length).set(body);
       wire().decode(body.length, minMs, maxMs, version, storedTenant(tenant));
-    } catch {
+    } catch (error) {
+      reportIfBug(error);
       return undefined;
     }
     return wire().copyBatch();

@@ -4,7 +4,15 @@
 // - Generations are flushed in order, so one number says which part of the WAL is still needed.
 // - If a write to the WAL fails, its samples stay in the head. Queries may show them although they were never acknowledged.
 import { defaultTenant, type WriteSender, type WriteTerms } from '../../model/index.ts';
-import { type ErrorCode, hasCode, RpcPeer, secondMs, type Served, TimbalaError } from '../../base/index.ts';
+import {
+  type ErrorCode,
+  hasCode,
+  reportIfBug,
+  RpcPeer,
+  secondMs,
+  type Served,
+  TimbalaError,
+} from '../../base/index.ts';
 import { type Channel, sleep, type Timer } from '../../ports/index.ts';
 import type { WireBatch, WriteVersion } from '../../wasm/index.ts';
 import { ActiveSeries } from '../active-series/active-series.ts';
@@ -178,7 +186,7 @@ export class Ingester {
       options.log.warn('generation-not-opened', { reason: String(error) });
     }
     this.replayed = this.#replay(segments, missing);
-    this.replayed.catch(() => undefined); // onFatal reports it, and callers that await `replayed` get it too
+    this.replayed.catch(reportIfBug); // onFatal reports it, and callers that await `replayed` get it too
     this.#flusher.beginAfter(
       this.replayed.then(() => this.#replayTarget && this.#flusher.flush(this.#replayTarget, true)),
     );
@@ -530,9 +538,10 @@ export class Ingester {
     this.#timer?.cancel();
     this.#decoder.close();
     await this.#log.endGeneration().catch((error: unknown) => {
+      reportIfBug(error);
       this.#options.log.error('log-not-closed', { reason: String(error) });
     });
-    await this.replayed.catch(() => undefined);
+    await this.replayed.catch(reportIfBug);
     this.#laneThreads?.stop();
     this.#compactor.close('the ingester has been closed');
   }

@@ -1,6 +1,6 @@
 // Keeps a MetadataStore in the file `metadata` (docs/formats/metadata.md). No write waits for the file: it follows a change within
 // seconds. A node also runs if it can't read or save the file, because senders and other members bring most of it again.
-import { errorMessage, hasCode, mib, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
+import { errorMessage, hasCode, mib, minuteMs, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { StoragePorts } from '../contracts.ts';
 import { isNewerFormat } from '../newer-format.ts';
@@ -42,6 +42,7 @@ export class MetadataFile {
       if (content) this.#store.merge(content);
       return true;
     } catch (error) {
+      reportIfBug(error);
       const isDamaged = hasCode(error, 'STATE_CORRUPT');
       const isNewer = isNewerFormat(error) || hasCode(error, 'METADATA_VERSION');
       const reason = isDamaged ? 'it is damaged' : isNewer ? 'a later release wrote it' : errorMessage(error);
@@ -68,6 +69,7 @@ export class MetadataFile {
         return this.#files.save(metadataStateName, this.#store.encode());
       }
     } catch (error) {
+      reportIfBug(error);
       log.warn('metadata-not-saved', { file: metadataStateName, reason: errorMessage(error) });
     }
     this.#saveWithin(longDelayMs);

@@ -12,7 +12,7 @@
 // The writer regularly stores in the segment's header how far its frames are durable. This shows later if the file was cut.
 //
 // Buffers: `append` copies payloads; the buffer of a group belongs to the disk from the write to the end of the sync.
-import { assert, discard, errorMessage, hasCode, secondMs, TimbalaError } from '../../base/index.ts';
+import { assert, discard, errorMessage, hasCode, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Clock, Disk, DiskFile, Random } from '../../ports/index.ts';
 import {
   encodeSegmentHeader,
@@ -148,7 +148,8 @@ export class LogWriter {
   #removeUnbegun(path: string): void {
     try {
       this.#options.disk.removeFile(path);
-    } catch {
+    } catch (error) {
+      reportIfBug(error);
       // The caller gets the first error, and the replay skips files without frames.
     }
   }
@@ -175,7 +176,8 @@ export class LogWriter {
     noteProgress(disk, ingester, { durable: this.#durable });
     try {
       file.write(encodeSegmentHeader({ ...header, durable: this.#durable }), 0);
-    } catch {
+    } catch (error) {
+      reportIfBug(error);
       // If the disk has a problem, the next write of frames reports it.
     }
   }
@@ -260,6 +262,7 @@ export class LogWriter {
       this.generationBytes += segmentHeaderBytes;
       return segment;
     } catch (error) {
+      reportIfBug(error);
       throw this.#failGeneration(full.generation, error);
     }
   }
@@ -325,6 +328,7 @@ export class LogWriter {
       else await file.writeAsync([bytes], group.offset);
       return true;
     } catch (error) {
+      reportIfBug(error);
       this.#failGeneration(group.segment.generation, error, group);
       return false;
     }
@@ -335,6 +339,7 @@ export class LogWriter {
       await group.segment.file.syncAsync();
       return true;
     } catch (cause) {
+      reportIfBug(cause);
       this.#failSync(group.segment.file.path, cause);
       return false;
     }

@@ -5,6 +5,7 @@
 //
 // Neither file is synced. An old version is still true, and nothing depends on them.
 import { crc32 } from 'node:zlib';
+import { reportIfBug } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import { readFile } from '../read-file.ts';
 import { withReserve } from '../space/reserve.ts';
@@ -49,7 +50,8 @@ function changeNote(disk: Disk, ingester: number, change: (noted: Note) => Note 
   try {
     const note = change(readNote(disk, ingester));
     if (note) writeNote(disk, ingester, note);
-  } catch {
+  } catch (error) {
+    reportIfBug(error);
     // If the disk cannot be written, more important writes report it.
   }
 }

@@ -8,7 +8,7 @@
 // written, the node continues without it, and creates a new one with the next commit.
 //
 // After a failed write, the file is rewritten before the next commit. A failed sync is fatal.
-import { hasCode, kib, TimbalaError } from '../../base/index.ts';
+import { hasCode, kib, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { Disk, DiskFile, Random } from '../../ports/index.ts';
 import type { DamageReport } from '../contracts.ts';
 import { withReserve } from '../space/reserve.ts';
@@ -171,7 +171,8 @@ export class Manifest {
     try {
       file.truncate(this.#endOffset);
       return true;
-    } catch {
+    } catch (error) {
+      reportIfBug(error);
       return false;
     }
   }
@@ -187,7 +188,8 @@ export class Manifest {
     try {
       this.#copy.write(record, this.#endOffset);
       this.#copy.sync();
-    } catch {
+    } catch (error) {
+      reportIfBug(error);
       this.#closeCopy();
     }
   }
@@ -208,7 +210,8 @@ export class Manifest {
   #tryRewrite(): void {
     try {
       this.#rewrite();
-    } catch {
+    } catch (error) {
+      reportIfBug(error);
       // The caller gets the first error; the next commit tries again.
     }
   }
@@ -262,7 +265,8 @@ export class Manifest {
       this.#copy.write(bytes, 0);
       this.#copy.sync();
       disk.rename(temporaryCopyPath, copyPath);
-    } catch {
+    } catch (error) {
+      reportIfBug(error);
       this.#closeCopy();
     }
   }

@@ -1,6 +1,6 @@
 // Writes a part while its series arrive. Samples go to disk tile by tile; only the index stays in memory, with some ten bytes for each
 // series. See docs/formats/part.md.
-import { assert, present, type Steps } from '../../base/index.ts';
+import { assert, present, reportIfBug, type Steps } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { BlockFileWriter } from '../index/block-file.ts';
@@ -243,5 +243,7 @@ export class PartWriter {
 function removeLeftovers(remove: () => void): void {
   try {
     remove();
-  } catch {}
+  } catch (error) {
+    reportIfBug(error);
+  }
 }

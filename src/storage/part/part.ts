@@ -1,6 +1,6 @@
 // Reads a part. Opening it reads only meta.json and the footer of the index. The fences in the footer stay in memory (at most 64 KiB);
 // everything else is read block by block through the shared cache. See docs/formats/part.md.
-import { assert, hasCode, type Steps } from '../../base/index.ts';
+import { assert, hasCode, reportIfBug, type Steps } from '../../base/index.ts';
 import {
   addBodies,
   type Labels,
@@ -446,7 +446,8 @@ export class Part implements Holder, Disposable {
         // The cache may have a good copy of what the bucket has lost. A wrong answer is asked for again before it counts.
         try {
           this.#moved?.readUncached(kind, pointer);
-        } catch {
+        } catch (error) {
+          reportIfBug(error);
           this.#moved?.readUncached(kind, pointer);
         }
       }

@@ -4,7 +4,7 @@
 // A file holds its *basis*: the parts, deletes and drops from which it was computed. It is only used for a group with the same basis. So
 // nothing depends on when files are written or removed, and a release that knows nothing of them may change the directory meanwhile. A file
 // that is lost, damaged or outdated only costs time.
-import { ByteReader, ByteWriter } from '../../base/index.ts';
+import { ByteReader, ByteWriter, reportIfBug } from '../../base/index.ts';
 import type { Digest } from '../../model/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import { encodeEdit, type PartEntry } from '../manifest/manifest-edit.ts';
@@ -90,7 +90,8 @@ export class CorrectionFiles {
       const bytes = this.#files.load(name);
       const reader = bytes && new ByteReader(bytes);
       return reader?.u8() === formatVersion ? new StoredCorrection(reader) : undefined;
-    } catch {
+    } catch (error) {
+      reportIfBug(error);
       // The file is damaged, or the compactor has just removed it. The correction can be computed again.
       return undefined;
     }

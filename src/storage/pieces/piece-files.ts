@@ -2,7 +2,7 @@
 //
 // This runs outside the compactor, so that flushes and merges go on. Files are read and written in chunks, and only one piece is made or
 // checked at a time. So the memory is that of one index and two caches, whatever the size of a part.
-import { discardIfLarge, present, type Steps, TimbalaError } from '../../base/index.ts';
+import { discardIfLarge, present, reportIfBug, type Steps, TimbalaError } from '../../base/index.ts';
 import type { DiskFile } from '../../ports/index.ts';
 import type { CheckedPiece, PieceChunk, PieceExtent } from '../../model/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
@@ -175,12 +175,12 @@ export class PieceFiles {
 
   #inTurn<Result>(piece: OpenPiece, work: () => Promise<Result>): Promise<Result> {
     const done = this.#turns.then(() => refuseReleased(piece)).then(work);
-    this.#turns = done.catch(() => undefined);
+    this.#turns = done.catch(reportIfBug);
     return this.#workOn(piece, done);
   }
 
   #workOn<Result>(piece: OpenPiece, work: Promise<Result>): Promise<Result> {
-    piece.work = work.catch(() => undefined);
+    piece.work = work.catch(reportIfBug);
     return work;
   }
 

@@ -3,7 +3,7 @@
 //
 // A session pins the generations of the head *before* it takes the catalog. A flush between the two can then only make samples appear
 // twice, and merging removes duplicates. In the other order, the session could miss a generation.
-import { addPartition, assert, holdsPartition, partitionsBytes } from '../../base/index.ts';
+import { addPartition, assert, holdsPartition, partitionsBytes, reportIfBug } from '../../base/index.ts';
 import { type Labels, type Matcher, TimestampKeys } from '../../model/index.ts';
 import type { HeadFrame } from '../../wasm/index.ts';
 import type { HeadExtent } from '../head/head-postings.ts';
@@ -133,7 +133,7 @@ export class ReadSession {
   }
 
   async #release(taken: Promise<View> | undefined): Promise<void> {
-    const view = await taken?.catch(() => undefined); // a view that failed pins nothing
+    const view = await taken?.catch(reportIfBug); // a view that failed pins nothing
     if (!view) return;
     this.#store.ingester.notify('release', { snapshotId: view.snapshot.snapshotId });
     this.#store.leaveCatalog(view.catalog);

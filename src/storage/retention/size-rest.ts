@@ -3,7 +3,7 @@
 //
 // As in resting.ts, only the time in which the node runs counts. The state file (docs/formats/state.md) exists only while there is a
 // size. If it is lost, the size counts as new.
-import { errorMessage, hourMs, utf8Text } from '../../base/index.ts';
+import { errorMessage, hourMs, reportIfBug, utf8Text } from '../../base/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { restMs } from './retention.ts';
@@ -50,6 +50,7 @@ export class SizeRest {
       const bytes = this.#files.load(stateName);
       this.#saved = bytes && (JSON.parse(utf8Text(bytes), (_key, value: unknown) => value ?? Infinity) as Saved);
     } catch (error) {
+      reportIfBug(error);
       options.log.warn('retention-state-lost', {
         reason: errorMessage(error),
         consequence: 'the size limit deletes nothing during a grace period of one day',
@@ -100,6 +101,7 @@ export class SizeRest {
         disk.syncDirectory('.');
       }
     } catch (error) {
+      reportIfBug(error);
       log.warn('retention-state-not-saved', { reason: errorMessage(error) });
     }
   }

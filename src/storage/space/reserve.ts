@@ -6,7 +6,7 @@
 // there is almost no free space besides it, writes are refused.
 //
 // Other releases ignore the file. All state is on the disk itself, so every thread can check it.
-import { hasCode, kib, mib, TimbalaError } from '../../base/index.ts';
+import { hasCode, kib, mib, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 
 const path = 'reserve';
@@ -26,7 +26,8 @@ export function hasRoom(disk: Disk): boolean {
   if (disk.freeBytes() < freeBytesMin) return false;
   try {
     return sizeOf(disk) >= reserveBytesMin;
-  } catch {
+  } catch (error) {
+    reportIfBug(error);
     // Another thread has just removed it, or the process has no file descriptor left, which does not make the disk full.
     return disk.exists(path);
   }
@@ -47,6 +48,7 @@ export function withReserve<Result>(disk: Disk, work: () => Result): Result {
     try {
       return work();
     } catch (error) {
+      reportIfBug(error);
       loan.growFor(error);
     }
   }
@@ -59,6 +61,7 @@ export async function awaitWithReserve<Result>(disk: Disk, work: () => Promise<R
     try {
       return await work();
     } catch (error) {
+      reportIfBug(error);
       loan.growFor(error);
     }
   }
@@ -105,7 +108,8 @@ function takeBack(disk: Disk, wantedBytes: number): void {
     const sizeBytes = sizeOf(disk);
     const takenBytes = Math.min(wantedBytes - sizeBytes, disk.freeBytes() - leftFreeBytes);
     if (takenBytes > 0) disk.allocate(path, sizeBytes + takenBytes);
-  } catch {
+  } catch (error) {
+    reportIfBug(error);
     // Another program or thread was faster. `renewReserve` tries again, and reports other errors.
   }
 }

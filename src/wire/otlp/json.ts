@@ -272,6 +272,8 @@ function writeVarint(writer: ByteWriter, value: bigint): void {
 }
 
 function wrong(name: string, expected: string, value: unknown): TimbalaError {
-  const found = String(JSON.stringify(value)).slice(0, 50);
+  // A list or an object may be nested too deeply to be printed.
+  const isNested = typeof value === 'object' && value !== null;
+  const found = isNested ? (Array.isArray(value) ? 'a list' : 'an object') : String(JSON.stringify(value)).slice(0, 50);
   return new TimbalaError('WIRE_CORRUPT', `${name} must be ${expected}, but it is ${found}; nothing was stored`);
 }

@@ -187,7 +187,7 @@ test('JSON may use the field names of the schema, and numbers or strings for int
   assert.deepEqual(samplesOf(gauge(camel)), [`g{${target}} NaN @1766257200123`]);
   for (const [json, reason] of [
     ['{', /the body is not JSON/],
-    ['[]', /the request must be an object, but it is \[\]/],
+    ['[]', /the request must be an object, but it is a list/],
     ['{"resourceMetrics":[{"scopeMetrics":[{"metrics":[{"name":5}]}]}]}', /name must be a text, but it is 5/],
   ] as const) {
     assert.throws(() => protobufOfJson(new TextEncoder().encode(json)), { code: 'WIRE_CORRUPT', message: reason });

@@ -1,0 +1,131 @@
+// Finds background work that keeps failing, in any thread, for the page Status. Such work logs each failure and tries again. So this
+// watches the log for the events of one table, and the work itself needs no way to the main thread.
+//
+// Work that knows its own state is not listed, because it reports a better problem: backups, the bucket, repair, fills, rules, scraping.
+// All threads share the board without a lock. A race can only garble a count or a reason.
+import type { Problem } from '../api/index.ts';
+import { type ErrorCode, hourMs, minuteMs, secondMs } from '../base/index.ts';
+import type { Clock, Log, LogFields, Workers } from '../ports/index.ts';
+
+/** Each pause is longer than that between two attempts of the work. After such a pause without a failure, the work counts as well. */
+const [often, rarely, atFlushes] = [minuteMs, 5 * minuteMs, 3 * hourMs];
+
+/** By log event: the work, and its pause. */
+export const watchedWork: ReadonlyMap<string, readonly [work: string, pauseMs: number]> = new Map([
+  ['flush-failed', ['Writing recent samples to data files', often]],
+  ['log-write-failed', ['Writing the WAL', often]],
+  ['generation-not-opened', ['Starting a new file of the WAL', often]],
+  ['log-not-removed', ['Removing old files of the WAL', atFlushes]],
+  ['maintenance-failed', ['Merging or expiring data files', rarely]],
+  ['part-check-failed', ['Checking data files', rarely]],
+  ['part-not-removed', ['Removing old data files', atFlushes]],
+  ['damaged-part-not-moved', ['Setting a damaged data file aside', often]],
+  ['reserve-not-made', ['Reserving disk space', atFlushes]],
+  ['cache-not-trimmed', ["Trimming the bucket's cache", often]],
+  ['delete-not-settled', ['Applying a delete', often]],
+  ['correction-not-saved', ['Preparing data files for comparisons', rarely]],
+  ['retention-state-not-saved', ['Saving the state of retention', atFlushes]],
+  ['metadata-not-saved', ['Saving the metadata of metrics', rarely]],
+  ['active-series-not-saved', ['Saving the list of active series', atFlushes]],
+  ['self-scrape-failed', ["Storing the node's own metrics", often]],
+  ['traces-not-sent', ['Sending traces', 2 * rarely]],
+  ['removed-rule-not-ended', ['Marking the series of a removed rule as stale', rarely]],
+  ['front-ended', ['A thread for writes', rarely]],
+  ['lane-thread-ended', ['A thread for writes', rarely]],
+  ['rules-worker-died', ['The thread for rules', rarely]],
+  ['piece-worker-died', ['The thread that fills a node', rarely]],
+  ['hello-failed', ['Exchanging the cluster state', often]],
+  ['documents-not-exchanged', ['Exchanging rules and limits with other members', often]],
+  ['metadata-not-exchanged', ['Exchanging the metadata of metrics with other members', often]],
+  ['active-series-not-fetched', ['Fetching counts of active series from other members', often]],
+  ['audit-failed', ['The daily comparison of copies', hourMs]],
+  ['drop-failed', ['Removing samples that other members now own', often]],
+  ['window-not-fetched', ['Fetching a good copy of a damaged data file', atFlushes]],
+]);
+const events = [...watchedWork.keys()];
+
+/** The status names these causes by itself: a member that is away, starting or busy, a full disk, and a bucket that is away. */
+// prettier-ignore
+const shownCauses: readonly ErrorCode[] = [
+  'PEER_UNREACHABLE', 'PEER_TIMEOUT', 'PEER_SILENT', 'PEER_CLOSED', 'PEER_WRONG_NODE', 'PEER_OTHER_CLUSTER', 'PEER_TOO_OLD',
+  'PEER_STARTING', 'PEER_REPLAYING', 'PEER_CHANGED', 'PEER_DROPPED', 'PEER_BUSY', 'STORE_BUSY', 'WRITE_UNAVAILABLE',
+  'CLUSTER_OTHER', 'CLUSTER_NONE', 'CLUSTER_FOUNDING', 'CLUSTER_NOT_JOINED', 'DISK_FULL', 'STORE_FULL', 'BUCKET_UNAVAILABLE',
+];
+
+const failuresCountMin = 3;
+const lastingMsMin = 15 * secondMs;
+
+const field = { firstMs: 0, lastMs: 1, count: 2, reasonBytes: 3 } as const;
+const fieldsCount = 4;
+const slotBytes = 512;
+
+export class FailingWork {
+  readonly #clock: Clock;
+  readonly #board: SharedArrayBuffer;
+
+  constructor(clock: Clock, board = new SharedArrayBuffer(events.length * slotBytes)) {
+    this.#clock = clock;
+    this.#board = board;
+  }
+
+  /** In a worker: the log for its role. `start` has the board if the worker came from `spawning`. */
+  static logOfWorker(start: unknown, clock: Clock, log: Log): Log {
+    const { failureBoard } = (start ?? {}) as { readonly failureBoard?: SharedArrayBuffer };
+    return failureBoard ? new FailingWork(clock, failureBoard).watching(log) : log;
+  }
+
+  /** The same workers, whose start data also have the board. */
+  spawning(workers: Workers): Workers {
+    return {
+      spawn: (role, start, channels) =>
+        workers.spawn(role, { ...(start as object), failureBoard: this.#board }, channels),
+      createChannel: () => workers.createChannel(),
+    };
+  }
+
+  /** The same log. It notes a failure at any level, also if that level is not printed. */
+  watching(log: Log): Log {
+    const at = (level: 'debug' | 'info' | 'warn' | 'error') => (event: string, fields?: LogFields) => {
+      if (watchedWork.has(event)) this.#note(event, fields ?? {});
+      log[level](event, fields);
+    };
+    const child = (fields: LogFields): Log => this.watching(log.child(fields));
+    return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error'), child };
+  }
+
+  problems(): Problem[] {
+    return [...watchedWork].flatMap(([event, [work]]) => {
+      const { numbers, text, isRecent } = this.#slotOf(event);
+      const [firstMs = 0, lastMs = 0, count = 0, reasonBytes = 0] = numbers;
+      if (!isRecent || count < failuresCountMin || lastMs - firstMs < lastingMsMin) return [];
+      const reason = Buffer.from(text.slice(0, reasonBytes)).toString().replace(/\.$/, '');
+      return {
+        level: 'warning',
+        what: `${work} keeps failing: ${reason}.`,
+        remedy: `Remove the cause. The node tries again by itself. In the log, this is the event ${event}.`,
+      };
+    });
+  }
+
+  #note(event: string, fields: LogFields): void {
+    // Some events have an error, or its text with the name of its class.
+    const reason = String(fields.reason ?? fields.error).replace(/^(?:Timbala)?Error: /, '');
+    if (shownCauses.some((code) => reason.includes(`${code}: `))) return;
+    const { numbers, text, isRecent } = this.#slotOf(event);
+    const nowMs = this.#clock.nowMs();
+    if (!isRecent) numbers[field.firstMs] = nowMs;
+    numbers[field.lastMs] = nowMs;
+    numbers[field.count] = isRecent ? (numbers[field.count] ?? 0) + 1 : 1;
+    const peer = fields.peer ?? fields.owner;
+    const told = typeof peer === 'string' ? `with ${peer}, ${reason}` : reason;
+    numbers[field.reasonBytes] = new TextEncoder().encodeInto(told, text).written;
+  }
+
+  #slotOf(event: string): { numbers: Float64Array; text: Uint8Array; isRecent: boolean } {
+    const numbers = new Float64Array(this.#board, events.indexOf(event) * slotBytes, fieldsCount);
+    const text = new Uint8Array(this.#board, numbers.byteOffset + numbers.byteLength, slotBytes - numbers.byteLength);
+    // Threads share only the wall clock, which may be set back.
+    const sinceMs = Math.abs(this.#clock.nowMs() - (numbers[field.lastMs] ?? 0));
+    return { numbers, text, isRecent: numbers[field.count] !== 0 && sinceMs < (watchedWork.get(event)?.[1] ?? 0) };
+  }
+}
