@@ -86,6 +86,8 @@ export interface ApiCall {
   readonly startTimestampsHeader?: string | undefined;
   /** The header `Accept`, for answers with several formats. */
   readonly acceptHeader?: string | undefined;
+  /** Names and values in turn. /federate adds these labels to each series that lacks them. */
+  readonly federatedLabels?: readonly string[] | undefined;
   /** Wall clock time at arrival. A query without a time is evaluated at this time. */
   readonly nowMs: number;
   /** How long the call waited in the queue. */

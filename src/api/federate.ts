@@ -49,7 +49,7 @@ export async function answerFederate(
 ): Promise<{ readonly chunks: AnswerChunks; readonly headers: Readonly<Record<string, string>> }> {
   call.parameters.checkForm();
   const format = chooseExposition(call.acceptHeader);
-  const found = await latestSamples(context, call);
+  const found = withLabels(await latestSamples(context, call), new Labels(call.federatedLabels ?? []));
   // Throws if the client demands a complete answer. Otherwise missing samples can't be told: the format has no warnings.
   completeness(context, call);
   const families = familiesOf(found, format);
@@ -81,6 +81,17 @@ async function latestSamples(context: QueryContext, call: ApiCall): Promise<Late
     }
   }
   return [...found.values()].filter((latest) => latest !== undefined);
+}
+
+/** A series that was stored with these labels, and goes on without them, is one. Its newer sample counts. */
+function withLabels(found: LatestSample[], added: Labels): LatestSample[] {
+  if (added.size === 0) return found;
+  const labelled = found.map((each) => ({
+    ...each,
+    labels: Labels.of([...added.entries(), ...each.labels.entries()]),
+  }));
+  const oldestFirst = labelled.sort((a, b) => a.timeMs - b.timeMs);
+  return [...new Map(oldestFirst.map((each) => [each.labels.key(), each])).values()];
 }
 
 /** Undefined if there is no sample, if the series has ended, or if it has no name. */

@@ -18,6 +18,8 @@ interface ShownRuleBase {
   readonly labels: Texts;
   readonly health: 'ok' | 'err' | 'unknown';
   readonly lastError?: string;
+  /** Why it may give other results than in Prometheus. Prometheus does not have this field. */
+  readonly warning?: string;
   /** Durations are in seconds. */
   readonly evaluationTime: number;
   /** In the year 1 if there was none. */

@@ -5,9 +5,10 @@ import { errorMessage, TimbalaError } from '../base/index.ts';
 import { type DocumentChange, groupOfName, limitsName } from '../documents/index.ts';
 import { compileRegex, defaultTenant } from '../model/index.ts';
 import { findFiles, operatorFiles, readText, settingChecks } from '../node/index.ts';
-import { changeOf, documentsOfFiles, groupsOfFile, parseRuleFile } from '../rules/index.ts';
+import { changeOf, documentsOfFiles, externalLabelHazards, groupsOfFile, parseRuleFile } from '../rules/index.ts';
+import { storedLabelsOf } from '../rules/settings/index.ts';
 import { runUnitTests } from '../rules/unit/index.ts';
-import { loadNodeFile, loadScrapingReader } from '../server/index.ts';
+import { loadNodeFile, loadScrapingReader, type NodeFile } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
 import { changeDocuments } from './change-documents.ts';
 import type { ConfirmPorts } from './confirm.ts';
@@ -41,6 +42,20 @@ async function check({ words }: RuleCommand, { print, tell }: Ports): Promise<vo
     throw new TimbalaError('RULES_INVALID', `${wrongCount} of ${count(words.length, 'file')} can't be used`);
 }
 
+function tellHazards({ ruleFiles = [], externalLabels }: NodeFile, { tell }: Ports): void {
+  const placed = ruleFiles.flatMap((file) =>
+    groupsOfFile(file).flatMap(({ group, rules }) => rules.map((rule) => ({ path: file.path, group, rule }))),
+  );
+  const hazards = externalLabelHazards(
+    placed.map(({ rule }) => rule),
+    storedLabelsOf(externalLabels.labels, []),
+  );
+  for (const { path, group, rule } of placed.filter((each) => hazards.has(each.rule))) {
+    const place = `${path}, group ${JSON.stringify(group)}, rule ${JSON.stringify(rule.name)}`;
+    tell(`External labels can break a rule: ${place}: ${hazards.get(rule)}.\n`);
+  }
+}
+
 async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: Ports): Promise<void> {
   const { parseNodeFile, checkNodeFile } = await loadNodeFile();
   const readScraping =
@@ -64,6 +79,7 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
       );
   }
   for (const warning of [...warnings, ...(scraping?.idle ?? [])]) ports.tell(`A setting has no effect: ${warning}.\n`);
+  if (scraping?.jobs.length && file.externalLabels.areStored) tellHazards(file, ports);
 }
 
 async function test({ words, options }: RuleCommand, { print, clock }: Ports): Promise<void> {

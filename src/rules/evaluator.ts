@@ -28,6 +28,8 @@ export interface RuleOutcome {
   readonly durationMs: number;
   /** Empty after a success. */
   readonly error: string;
+  /** After a failure: the first slot since which all evaluations have failed. */
+  readonly failingSinceMs?: number;
 }
 
 /** What a rule is about to store. Without a state it has failed. */
@@ -215,7 +217,8 @@ export class GroupEvaluator {
         reason,
       });
     this.#ports.room?.settle(group, rule, state);
-    this.#outcomes.set(rule.id, outcome);
+    const failingSinceMs = this.outcomeOf(rule)?.failingSinceMs ?? outcome.slotMs;
+    this.#outcomes.set(rule.id, reason === '' ? outcome : { ...outcome, failingSinceMs });
     if (state) this.#states.set(rule.id, state);
     this.counts.evaluations++;
     this.counts.failures += Number(reason !== '');

@@ -10,9 +10,10 @@ export {
   slotName,
   withGlobal,
 } from './definitions.ts';
+export { externalLabelHazards } from './external-labels.ts';
 export { type DocumentText, RuleManager } from './manager.ts';
 export type * from './ports.ts';
-export { groupReport, listedAlerts } from './report.ts';
+export { groupReport, lastingFailures, listedAlerts, type ReportTerms } from './report.ts';
 export { notAVector } from './results.ts';
 export { RuleRoom } from './room.ts';
 export { changeOf, documentsOfFiles, groupsOfFile, parseGroup, parseRuleFile, type RuleFileText } from './rule-file.ts';

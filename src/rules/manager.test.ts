@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SimClock } from '../../sim/clock.ts';
 import { SimWorld } from '../../sim/world.ts';
 import { TestLog } from '../server/test-node.ts';
 import { RuleManager } from './manager.ts';
+import { lastingFailures } from './report.ts';
 import { MemoryStorage } from './unit/memory-storage.ts';
 
 test('settings that a later version has written leave those in force that this one could read last', (t) => {
@@ -24,4 +26,38 @@ test('settings that a later version has written leave those in force that this o
   assert.deepEqual(settingsAfter(known), [15_000, { site: 'north' }, 0]);
   assert.deepEqual(settingsAfter(`${known}later_key: 1\n`), [15_000, { site: 'north' }, 1]);
   assert.deepEqual(settingsAfter(''), [60_000, {}, 0]);
+});
+
+test('a rule is a lasting failure from its third failed evaluation on, and until it is mended', async (t) => {
+  const clock = new SimClock(1_700_000_000_000);
+  const manager = new RuleManager(() => ({
+    storage: new MemoryStorage(60_000),
+    clock,
+    log: new TestLog(),
+    duty: async () => ({ rank: 0, areDead: [false] }),
+    notify: async () => 'taken',
+  }));
+  t.after(() => manager.stop());
+  const follow = (expr: string): void => {
+    const text = JSON.stringify({
+      name: 'g',
+      rules: [
+        { record: 'good', expr: 'vector(1)' },
+        { record: 'twins', expr },
+      ],
+    });
+    manager.follow([{ name: 'rules/default/n/g', text }], '');
+  };
+  const failuresAfter = async (secondsCount: number): Promise<string> => {
+    for (let second = 0; second < secondsCount; second++) await clock.advance(1000);
+    return lastingFailures([...manager.runners.values()], clock.nowMs()).join();
+  };
+  follow('vector(1) + on () (vector(1) or label_replace(vector(1), "a", "b", "", ""))');
+  assert.equal(await failuresAfter(55), '');
+  assert.match(
+    await failuresAfter(180),
+    /^A rule keeps failing. It is "twins" in the group "g": found duplicate series/,
+  );
+  follow('vector(1)');
+  assert.equal(await failuresAfter(60), '');
 });

@@ -27,6 +27,7 @@ function alertReport({ labels, annotations, state, activeAtMs, absentSinceMs, va
 export interface ReportTerms {
   /** The alerts that it lists, for the rules that have more. */
   readonly listed?: ReadonlyMap<Rule, readonly Alert[]>;
+  readonly warnings?: ReadonlyMap<Rule, string> | undefined;
   hasRefused?(tenant: string, alertName: string): boolean;
 }
 
@@ -66,12 +67,14 @@ function ruleReport(rule: Rule, { group, evaluator, trouble }: GroupRunner, term
   const active = evaluator.activeAlertsOf(rule);
   const isRefused = active.length > 0 && terms.hasRefused?.(group.tenant, rule.name);
   const lastError = trouble || outcome?.error || (isRefused ? refusedText : '');
+  const warning = terms.warnings?.get(rule);
   const common = {
     name: rule.name,
     query: rule.expression,
     labels: Object.fromEntries(rule.labels),
     health: lastError ? 'err' : outcome ? 'ok' : 'unknown',
     ...(lastError && { lastError }),
+    ...(warning && { warning }),
     evaluationTime: (outcome?.durationMs ?? 0) / secondMs,
     lastEvaluation: timeText(outcome?.slotMs),
   } as const;
@@ -102,4 +105,28 @@ export function groupReport(runner: GroupRunner, terms: ReportTerms = {}): Shown
     evaluationTime: (last?.durationMs ?? 0) / secondMs,
     lastEvaluation: timeText(last?.slotMs),
   };
+}
+
+/** A failure may pass by itself, as while a rollout gives a join two series, or while a member restarts. */
+const failuresCountMin = 3;
+const lastingMsMin = 30 * secondMs;
+
+/** A sentence about the rules that keep failing on this node, if there are any. */
+export function lastingFailures(runners: readonly GroupRunner[], nowMs: number): string[] {
+  const failing = runners.flatMap(({ group, evaluator, trouble, troubleSinceMs }) => {
+    const lastingMs = Math.max(lastingMsMin, (failuresCountMin - 1) * group.intervalMs);
+    return group.rules.flatMap((rule) => {
+      const { error = '', slotMs = 0, failingSinceMs = slotMs } = evaluator.outcomeOf(rule) ?? {};
+      // The last evaluation of a member that has stood in for another one may be long ago.
+      const isRecent = nowMs - slotMs <= lastingMs + group.queryOffsetMs;
+      const lasts = trouble ? nowMs - troubleSinceMs >= lastingMs : isRecent && slotMs - failingSinceMs >= lastingMs;
+      return lasts
+        ? `${JSON.stringify(rule.name)} in the group ${JSON.stringify(group.group)}: ${trouble || error}`
+        : [];
+    });
+  });
+  const [first, ...others] = failing;
+  const subject =
+    others.length === 0 ? 'A rule keeps failing. It is' : `${failing.length} rules keep failing. The first is`;
+  return first === undefined ? [] : [`${subject} ${first}.`];
 }

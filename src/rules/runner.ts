@@ -46,6 +46,7 @@ export class GroupRunner {
   last: { readonly slotMs: number; readonly durationMs: number } | undefined;
   /** Why the last attempt has failed. Empty if it has not. */
   trouble = '';
+  troubleSinceMs = 0;
   readonly #ports: RulePorts;
   readonly #catchUp: CatchUp;
   #group: RuleGroup;
@@ -158,6 +159,7 @@ export class GroupRunner {
       const reason = errorMessage(error);
       if (this.trouble === '' && !this.#isStopped)
         log.warn('rule-slot-failed', { tenant: group.tenant, namespace: group.namespace, group: group.group, reason });
+      if (this.trouble === '') this.troubleSinceMs = clock.nowMs();
       this.trouble = reason;
       this.#healthySinceMs = Number.POSITIVE_INFINITY;
       wakeMs = clock.nowMs() + turnMsOf(group);

@@ -29,3 +29,4 @@ export type { RemovedStore, WriteRejection } from '../storage/index.ts';
 export { profileSecondsMax } from './bounds.ts';
 export { withSettingNotes } from './setting-notes.ts';
 export type { ProblemsPage } from '../api/index.ts';
+export type { NodeFile } from './config-files/node-file.ts';

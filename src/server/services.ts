@@ -173,7 +173,7 @@ export class NodeServices {
       ...ports,
       tenantSwitch,
       documents,
-      start: { logLevel, rulesBytesMax: start.memory.rulesBytesMax },
+      start: { logLevel, replicaLabels, rulesBytesMax: start.memory.rulesBytesMax },
       queries: this.queries,
       queue: this.queue,
       keptOf: (tenant) => this.retention.keptOf(tenant),
@@ -310,14 +310,16 @@ export class NodeServices {
   }
 
   /** The sections that stay on this node. The bucket comes first, because only it can still fail, as for keys of the environment. */
-  async #applyFile({ bucket, alerting, scraping, backup }: CheckedFile): Promise<void> {
+  async #applyFile({ bucket, alerting, scraping, externalLabels, backup }: CheckedFile): Promise<void> {
     if (backup && !this.#ownBackups) {
       const { OwnBackups: Backups } = await import('./backups/own-backups.ts');
       this.#ownBackups = new Backups(this.#ports, this.backups, () => this.isReady);
     }
     await this.bucket.apply(bucket);
-    this.rules.setAlerting(alerting);
-    this.scraping.setJobs(scraping?.jobs ?? []);
+    const jobs = scraping?.jobs ?? [];
+    this.rules.setFile(alerting, externalLabels.areStored && jobs.length > 0);
+    this.scraping.setJobs(jobs, externalLabels.areStored);
+    this.queries.federatedLabels = externalLabels.areStored ? [] : externalLabels.labels.pairs;
     if (!this.#progress.isClosing) this.#ownBackups?.apply(backup);
   }
 

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { dayMs, minuteMs } from '../../src/base/index.ts';
 import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
 import { quickGroup, Scratch } from '../rules/support.ts';
+import { scratchFolder } from '../scrape/support.ts';
 import { startTimbala } from '../support/servers.ts';
 import { openBrowser, WatchedPage } from './watched-page.ts';
 
@@ -49,5 +50,25 @@ test('the page Rules shows alerts and errors, and what an alert would have done 
 
   await page.getByRole('button', { name: '1 pending' }).click();
   assert.deepEqual(await page.locator('summary bdi').allTextContents(), ['DiskFilling']);
+  await site.close();
+});
+
+test('the page Rules names a rule that external labels can break', async (t) => {
+  const browser = await openBrowser();
+  if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
+  t.after(() => browser.close());
+  const config = '{global: {external_labels: {site: north}}, alerting: null, scrape_configs: [{job_name: none}]}';
+  const node = await startTimbala({ directory: scratchFolder(), config, extraArguments: ['--scrape=on'] });
+  t.after(() => node.kill());
+  const rules = [
+    { alert: 'Plain', expr: 'load > 2' },
+    { alert: 'LoadAboveCores', expr: 'load > count by (job, instance) (cpu)' },
+  ];
+  await fetch(`${node.url}/config/v1/rules/hosts`, { method: 'POST', body: JSON.stringify(quickGroup(rules, 'load')) });
+  const site = await WatchedPage.open(browser, `${node.url}/rules`);
+  await site.page.getByText(/what to change: LoadAboveCores$/).waitFor();
+  await site.page.locator('summary', { hasText: 'warning' }).click();
+  await site.page.getByText(/Only one side of > has the external label site/).waitFor();
+  await site.takeScreenshots('rules-external-labels');
   await site.close();
 });

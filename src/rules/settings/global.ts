@@ -34,6 +34,10 @@ export function parseGlobal(yaml: string, place: string): GlobalSettings {
   };
 }
 
+/** Those of the external labels that scraped series can get. Members are no pair, so these series have no replica label. */
+export const storedLabelsOf = (externalLabels: Labels, replicaLabels: readonly string[]): Labels =>
+  externalLabels.without('__replica__', ...replicaLabels);
+
 /**
  * The document for the section of a configuration file, without the settings for scraping. Empty if nothing is left. As in Prometheus,
  * external labels may name environment variables.

@@ -1,2 +1,2 @@
 export { type AlertingSettings, alertingAt, type AlertmanagerSettings } from './alerting.ts';
-export { globalAt, interval, namedTexts, parseGlobal, usualGlobal } from './global.ts';
+export { globalAt, interval, namedTexts, parseGlobal, storedLabelsOf, usualGlobal } from './global.ts';

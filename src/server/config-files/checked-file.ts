@@ -14,7 +14,10 @@ export interface FileChecks {
   readRuleFiles(files: readonly RuleFileText[]): Promise<DocumentChange[]>;
 }
 
-export interface CheckedFile extends Pick<NodeFile, 'alerting' | 'scraping' | 'backup' | 'bucket' | 'declined'> {
+export interface CheckedFile extends Pick<
+  NodeFile,
+  'alerting' | 'scraping' | 'externalLabels' | 'backup' | 'bucket' | 'declined'
+> {
   /** Each is undefined if the file lacks the section. */
   readonly documents: Readonly<Record<'global' | 'limits' | 'rules', readonly DocumentChange[] | undefined>>;
   /** It refuses the file, except at a start: a node that takes no writes loses more than one that lacks a setting. */
@@ -35,7 +38,7 @@ export async function checkNodeFile(
   file: NodeFile,
   { settingChecks, readRuleFiles }: FileChecks,
 ): Promise<CheckedFile> {
-  const { source, ruleFiles, alerting, scraping, backup, bucket, declined } = file;
+  const { source, ruleFiles, alerting, scraping, externalLabels, backup, bucket, declined } = file;
   const documents = {
     global: documentsOf(globalName, file.global),
     limits: documentsOf(limitsName, file.limits),
@@ -69,6 +72,7 @@ export async function checkNodeFile(
     documents,
     alerting,
     scraping,
+    externalLabels,
     backup,
     bucket,
     declined,

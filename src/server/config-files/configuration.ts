@@ -6,7 +6,7 @@
 import type { Problem } from '../../api/index.ts';
 import { type ErrorCode, hasCode, secondMs } from '../../base/index.ts';
 import { limitsName } from '../../documents/index.ts';
-import type { FileLines } from '../../model/index.ts';
+import { type FileLines, Labels } from '../../model/index.ts';
 import type { Clock, Log, OperatorFiles, SettingChecks } from '../../ports/index.ts';
 import type { DocumentService } from '../documents/document-service.ts';
 import { type MetricFamily, single } from '../metrics/registry.ts';
@@ -34,7 +34,10 @@ export interface ConfigurationOptions extends Pick<FileChecks, 'readRuleFiles'> 
 }
 
 /** The configuration file as the node applies it, for the status pages. */
-export interface FileInForce extends Pick<CheckedFile, 'alerting' | 'backup' | 'bucket' | 'declined'> {
+export interface FileInForce extends Pick<
+  CheckedFile,
+  'alerting' | 'externalLabels' | 'backup' | 'bucket' | 'declined'
+> {
   /** Undefined: the node has no file. */
   readonly path: string | undefined;
   /** Why the file as it is now is not in force. Empty if it is. */
@@ -56,6 +59,7 @@ const noFile: CheckedFile = {
   documents: { global: undefined, limits: undefined, rules: undefined },
   alerting: undefined,
   scraping: undefined,
+  externalLabels: { labels: Labels.empty, areStored: true },
   backup: undefined,
   bucket: undefined,
   declined: [],
@@ -211,7 +215,7 @@ export class NodeConfiguration {
 
   get inForce(): FileInForce {
     const { path, documents } = this.#options;
-    const { alerting, backup, bucket, declined, documents: given } = this.#inForce ?? noFile;
+    const { alerting, externalLabels, backup, bucket, declined, documents: given } = this.#inForce ?? noFile;
     const { text = '', isFromFile } = documents.own.get(limitsName) ?? {};
     const ofFile = text === given.limits?.[0]?.text ? 'own-file' : 'other-file';
     const source = this.#source;
@@ -222,6 +226,7 @@ export class NodeConfiguration {
       limitsSource: text === '' ? 'none' : isFromFile ? ofFile : 'api',
       otherLimitsFile: typeof limitsFile !== 'string' && limitsFile.member ? limitsFile : undefined,
       alerting,
+      externalLabels,
       backup,
       bucket,
       declined,

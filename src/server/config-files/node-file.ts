@@ -3,14 +3,21 @@ import * as z from 'zod';
 import { type BackupSettings, usualKeepRule } from '../../backup/index.ts';
 import { beside, dayMs, errorText, hourMs, minuteMs, reportIfBug, type TimbalaError } from '../../base/index.ts';
 import { limitsAt } from '../../limits/index.ts';
+import type { Labels } from '../../model/index.ts';
 import type { ObjectPlace, OperatorFiles } from '../../ports/index.ts';
 import type { RuleFileText } from '../../rules/index.ts';
-import { type AlertingSettings, alertingAt, globalAt } from '../../rules/settings/index.ts';
+import { type AlertingSettings, alertingAt, globalAt, parseGlobal } from '../../rules/settings/index.ts';
 import type { ScrapeSettings } from '../../scrape/settings/index.ts';
 import type { BucketSection } from '../bucket/service.ts';
 import { parseDurationMs } from '../options.ts';
-import { ConfigFile, list, section } from '../../documents/yaml/index.ts';
+import { ConfigFile, flag, list, section } from '../../documents/yaml/index.ts';
 import { misnamedSectionIn, ownSections, readSections, scrapeSections } from './section-names.ts';
+
+export interface ExternalLabels {
+  readonly labels: Labels;
+  /** Whether scraped series get them. Otherwise they are added where Prometheus adds them: to alerts, and in /federate. */
+  readonly areStored: boolean;
+}
 
 export interface NodeFile {
   /** The document `global`; empty if nothing is set. Each of these four is undefined if the file lacks its section. */
@@ -21,6 +28,7 @@ export interface NodeFile {
   readonly alerting: AlertingSettings | undefined;
   /** Undefined: this node does not scrape. */
   readonly scraping: ScrapeSettings | undefined;
+  readonly externalLabels: ExternalLabels;
   /** Undefined: this node makes no backups. */
   readonly backup: BackupSettings | undefined;
   /** Undefined: all parts stay on the disk. */
@@ -84,6 +92,7 @@ export const timbalaKeys = {
   backup: backupSection.nullish(),
   bucket: bucketSection.nullish(),
   limits: z.unknown().optional(),
+  store_external_labels: flag.optional(),
 };
 export const ruleFileKeys = { rule_files: list(text) };
 const fileSchema = z.looseObject({ timbala: section(timbalaKeys).nullish() }, 'expected sections such as timbala:');
@@ -128,8 +137,13 @@ export function parseNodeFile(path: string, files: OperatorFiles, readScraping?:
     const found = beside(path, namespace);
     return { namespace, path: found, text: readText(found) };
   });
+  const globalText = global === undefined && patterns === undefined ? undefined : globalAt(file, variable);
   return {
-    global: global === undefined && patterns === undefined ? undefined : globalAt(file, variable),
+    global: globalText,
+    externalLabels: {
+      labels: parseGlobal(globalText ?? '', path).externalLabels,
+      areStored: timbala?.store_external_labels ?? true,
+    },
     limits: timbala?.limits === undefined ? undefined : limitsAt(file, ['timbala', 'limits']),
     ruleFiles: patterns === undefined ? undefined : ruleFiles,
     alerting: alerting === undefined ? undefined : alertingAt(file, (other) => readText(beside(path, other))),

@@ -70,6 +70,8 @@ export class QueryPool {
   #nextCallId = 1;
   #isClosed = false;
   respawnsCount = 0;
+  /** As in ApiCall. */
+  federatedLabels: readonly string[] = [];
   /** Parts of range queries that another worker has evaluated. */
   partsSharedCount = 0;
 
@@ -220,6 +222,7 @@ export class QueryPool {
       labelName: request.parameters['name'] ?? '',
       startTimestampsHeader: request.header('x-prometheus-use-start-timestamps'),
       acceptHeader: request.header('accept'),
+      federatedLabels: endpoint === 'federate' ? this.federatedLabels : undefined,
       // Answers of remote read are compressed already.
       encoding: endpoint === 'remote_read' ? 'identity' : chooseEncoding(request.header('accept-encoding')),
       receivedMs,

@@ -18,6 +18,7 @@ export interface QueryCall {
   /** As in ApiCall. */
   readonly startTimestampsHeader: string | undefined;
   readonly acceptHeader: string | undefined;
+  readonly federatedLabels?: readonly string[] | undefined;
   readonly encoding: ContentEncoding;
   readonly receivedMs: number;
   readonly queuedMs: number;

@@ -201,6 +201,7 @@ class QueryRole {
       labelName: call.labelName,
       startTimestampsHeader: call.startTimestampsHeader,
       acceptHeader: call.acceptHeader,
+      federatedLabels: call.federatedLabels,
       nowMs: call.receivedMs,
       queuedMs: call.queuedMs,
       control: (timeoutMs) => {

@@ -9,7 +9,8 @@ import type { TypedQuery, TypedResult } from '../query/typed-query.ts';
 import type { StorageStart } from '../role.ts';
 import type { BackfillOrder } from './backfill-calls.ts';
 
-export type RulesStart = Pick<StorageStart, 'logLevel'> & Pick<StorageStart['memory'], 'rulesBytesMax'>;
+export type RulesStart = Pick<StorageStart, 'logLevel' | 'replicaLabels'> &
+  Pick<StorageStart['memory'], 'rulesBytesMax'>;
 
 export interface RulesState {
   /** All that are not removed. */
@@ -18,6 +19,8 @@ export interface RulesState {
   readonly addedNames: readonly string[];
   readonly alerting: AlertingSettings | undefined;
   readonly externalUrl: string;
+  /** Whether this node scrapes, and gives the series its external labels. */
+  readonly storesExternalLabels: boolean;
 }
 
 export interface AlertDelivery {
@@ -38,8 +41,8 @@ export type RulesHandlers = {
   /** A RuleReport as JSON. `isForPeer` leaves out the groups that this node has not evaluated. */
   readonly report: (argument: { readonly isForPeer: boolean }) => string;
   readonly metrics: () => MetricFamily[];
-  /** What is wrong on this node, as sentences. */
-  readonly troubles: () => string[];
+  /** What is wrong on this node, as sentences. They name only the rules of these tenants. */
+  readonly troubles: (tenants: Tenants) => string[];
   readonly delivery: (tenants: Tenants) => AlertDelivery;
   readonly backfill: (order: BackfillOrder) => Promise<BackfillPart | PreviewedPart>;
   /** Resolves when the series of the rules that were removed until now need nothing more. */

@@ -5,21 +5,24 @@ import type { RuleReport } from '../../api/index.ts';
 import { kib, mib, minuteMs, RpcPeer, TimbalaError } from '../../base/index.ts';
 import { type DocumentChange, globalName, groupDocumentName, groupOfName } from '../../documents/index.ts';
 import { portableText } from '../../documents/yaml/index.ts';
-import { hasTenant, type Tenants } from '../../model/index.ts';
+import { hasTenant, Labels, type Tenants } from '../../model/index.ts';
 import {
   changeOf,
   documentsOfFiles,
   type DocumentText,
+  externalLabelHazards,
   groupReport,
+  lastingFailures,
   listedAlerts,
   Notifier,
   parseGroup,
+  type ReportTerms,
   RuleManager,
   type RuleGroup,
   RuleRoom,
   type RuleStorage,
 } from '../../rules/index.ts';
-import { parseGlobal } from '../../rules/settings/index.ts';
+import { parseGlobal, storedLabelsOf } from '../../rules/settings/index.ts';
 import type { RoleContext, ThreadPorts } from '../role.ts';
 import { BodyEncoder } from '../write/typed-append.ts';
 import { answerBackfill } from './backfill-calls.ts';
@@ -49,8 +52,13 @@ class RulesRole {
   readonly #clock: ThreadPorts['clock'];
   /** By the name of the document, the tenants of the groups that have found no room. */
   #unfitting = new Map<string, string>();
+  readonly #replicaLabels: readonly string[];
+  #storesExternalLabels = false;
+  /** Undefined until a report needs them. */
+  #warnings: ReportTerms['warnings'];
   readonly #handlers: RulesHandlers = {
-    follow: ({ documents, addedNames, alerting, externalUrl }) => {
+    follow: ({ documents, addedNames, alerting, externalUrl, storesExternalLabels }) => {
+      [this.#storesExternalLabels, this.#warnings] = [storesExternalLabels, undefined];
       this.#notifier.configure(alerting ?? { relabeling: [], alertmanagers: [] });
       this.#manager.follow(this.#fitting(documents), externalUrl, new Set(addedNames));
       this.#room.keepOnly(this.#groups);
@@ -65,7 +73,11 @@ class RulesRole {
     },
     report: ({ isForPeer }) => JSON.stringify(this.#report(isForPeer)),
     metrics: () => ruleFamilies([...this.#manager.runners.values()], this.#notifier.queues),
-    troubles: () => [
+    troubles: (tenants) => [
+      ...lastingFailures(
+        [...this.#manager.runners.values()].filter(({ group }) => hasTenant(tenants, group.tenant)),
+        this.#clock.nowMs(),
+      ),
       ...this.#manager.mistakes.map((mistake) => `A stored setting can't be read: ${mistake}.`),
       ...new Set(
         this.#unfitting.values().map((tenant) => `This node has no memory for some groups of the tenant ${tenant}.`),
@@ -80,7 +92,8 @@ class RulesRole {
     },
   };
 
-  constructor(channel: Channel, ports: ThreadPorts, { rulesBytesMax }: RulesStart) {
+  constructor(channel: Channel, ports: ThreadPorts, { rulesBytesMax, replicaLabels = [] }: RulesStart) {
+    this.#replicaLabels = replicaLabels;
     const { clock, log } = ports;
     const notifier = new Notifier({ ...ports, alertsMax: rulesBytesMax / alertBytesMin });
     const main = new RpcPeer<RulesListener>(channel, this.#handlers);
@@ -139,6 +152,16 @@ class RulesRole {
     };
   }
 
+  #hazards(): ReportTerms['warnings'] {
+    const byTenant = Map.groupBy(this.#storesExternalLabels ? this.#groups : [], ({ tenant }) => tenant);
+    const hazardsOf = (groups: readonly RuleGroup[]) =>
+      externalLabelHazards(
+        groups.flatMap(({ rules }) => rules),
+        storedLabelsOf(groups[0]?.externalLabels ?? Labels.empty, this.#replicaLabels),
+      );
+    return new Map(byTenant.values().flatMap(hazardsOf));
+  }
+
   #report(isForPeer: boolean): RuleReport {
     const runners = [...this.#manager.runners].filter(([, { last }]) => last !== undefined || !isForPeer).sort(byName);
     const { queues, droppedUrls: dropped } = this.#notifier;
@@ -146,8 +169,9 @@ class RulesRole {
     const listed = listedAlerts(shown, Math.min(reportLengthMax, reportShareOfRoom * this.#room.bytesMax));
     const hasRefused = (tenant: string, name: string): boolean =>
       queues.some((queue) => queue.hasRefused(tenant, name));
+    const warnings = (this.#warnings ??= this.#hazards());
     return {
-      groups: shown.map((runner) => groupReport(runner, { listed, hasRefused })),
+      groups: shown.map((runner) => groupReport(runner, { listed, hasRefused, warnings })),
       active: queues.map(({ url }) => url),
       dropped,
     };

@@ -40,6 +40,7 @@ export class RuleService {
   readonly #checker: RequestWorker;
   readonly #backfiller: RequestWorker;
   #alerting: AlertingSettings | undefined;
+  #storesExternalLabels = false;
   /** Undefined until the node is ready. */
   #externalUrl: string | undefined;
   /** True while the worker has groups or Alertmanagers. */
@@ -107,8 +108,9 @@ export class RuleService {
     return this.#checker.run(check, `reading ${names.join(', ')}`, remedy);
   }
 
-  setAlerting(alerting: AlertingSettings | undefined): void {
+  setFile(alerting: AlertingSettings | undefined, storesExternalLabels: boolean): void {
     this.#alerting = alerting;
+    this.#storesExternalLabels = storesExternalLabels;
     this.#follow();
   }
 
@@ -128,7 +130,8 @@ export class RuleService {
     this.#knownNames = new Set(documents.map(({ name }) => name));
     if (!hasWork && !this.#isAtWork) return;
     this.#isAtWork = hasWork;
-    this.#worker.peer().notify('follow', { documents, addedNames, alerting: this.#alerting, externalUrl });
+    const file = { alerting: this.#alerting, storesExternalLabels: this.#storesExternalLabels };
+    this.#worker.peer().notify('follow', { documents, addedNames, externalUrl, ...file });
     if (hasWork) return void this.#worker.hold(this);
     // The series of the last group are ended later. If the worker dies first, they end without a marker.
     this.#worker.use((peer) => peer.call('removalsEnded', undefined)).catch(reportIfBug);
@@ -170,8 +173,8 @@ export class RuleService {
     return this.#ask([], (peer) => peer.call('metrics', undefined));
   }
 
-  async problems(): Promise<Problem[]> {
-    const troubles = await this.#ask([], (peer) => peer.call('troubles', undefined)).catch(
+  async problems(tenants: Tenants): Promise<Problem[]> {
+    const troubles = await this.#ask([], (peer) => peer.call('troubles', tenants)).catch(
       fallBackTo(['The rules worker has ended.']),
     );
     const remedy = 'Remove the cause; the log has more. The node tries again by itself.';

@@ -2,7 +2,7 @@
 import { errorMessage, RpcPeer } from '../../base/index.ts';
 import { globalName } from '../../documents/index.ts';
 import { Labels } from '../../model/index.ts';
-import { parseGlobal } from '../../rules/settings/index.ts';
+import { parseGlobal, storedLabelsOf } from '../../rules/settings/index.ts';
 import { answerQuestion, Scraper } from '../../scrape/index.ts';
 import { storedSamplesQuery, unpackSamples } from '../query/typed-query.ts';
 import type { RoleContext } from '../role.ts';
@@ -15,7 +15,7 @@ export async function startScrapeRole({ ports, channel, start }: RoleContext): P
   const handlers: ScrapeHandlers = {
     follow({ jobs, global }) {
       try {
-        externalLabels = parseGlobal(global, globalName).externalLabels.without('__replica__', ...replicaLabels);
+        externalLabels = storedLabelsOf(parseGlobal(global, globalName).externalLabels, replicaLabels);
       } catch (error) {
         ports.log.error('document-not-read', { reason: errorMessage(error) });
       }

@@ -42,6 +42,7 @@ export class ScrapeService {
   readonly #worker: OnDemandWorker<ScrapeHandlers>;
   #peer: RpcPeer<ScrapeHandlers> | undefined;
   #jobs: readonly ScrapeJob[] = [];
+  #storesExternalLabels = true;
   #state: 'starting' | 'started' | 'closed' = 'starting';
   #followed: Promise<unknown> = Promise.resolve();
 
@@ -83,7 +84,8 @@ export class ScrapeService {
     this.#follow();
   }
 
-  setJobs(jobs: readonly ScrapeJob[]): void {
+  setJobs(jobs: readonly ScrapeJob[], storesExternalLabels: boolean): void {
+    this.#storesExternalLabels = storesExternalLabels;
     this.#jobs = jobs;
     this.#follow();
   }
@@ -92,7 +94,7 @@ export class ScrapeService {
     if (this.#state !== 'started') return;
     if (this.#jobs.length === 0) this.#options.limitPresent(Infinity);
     else this.#peer ??= this.#worker.peer();
-    const global = this.#options.documents.get(globalName)?.text ?? '';
+    const global = (this.#storesExternalLabels && this.#options.documents.get(globalName)?.text) || '';
     // It fails only if the worker dies.
     if (this.#peer) this.#followed = this.#peer.call('follow', { jobs: this.#jobs, global }).catch(() => undefined);
   }

@@ -25,6 +25,18 @@ test('a member that responds but does not tell its problems is one', () => {
   );
 });
 
+test('members that differ in storing external labels are a problem, also beside one that does not tell', () => {
+  const nodesOf = (...values: (boolean | undefined)[]): unknown => {
+    const members = values.map((value, index): MemberProblems => [
+      `n${index}`,
+      { alerting: 'unneeded', problems: [], ...(value !== undefined && { storesExternalLabels: value }) },
+    ]);
+    return problemsPage([], members, [], true).problems.map(({ nodes }) => nodes);
+  };
+  assert.deepEqual([nodesOf(false, false), nodesOf(true, undefined), nodesOf(false)], [[], [], []]);
+  assert.deepEqual([nodesOf(true, false, false), nodesOf(false, undefined)], [[['n1', 'n2']], [['n0']]]);
+});
+
 test('alerts reach nobody only if no member can be sending them', () => {
   const cases: [MemberProblems[], earlierNodes: string[], expected: boolean][] = [
     [membersIn('failing', 'untried'), [], true],

@@ -16,6 +16,8 @@ const freshMs = 2 * secondMs;
 export interface OwnProblems {
   readonly problems: readonly Problem[];
   readonly alerting: AlertingState;
+  /** `timbala.store_external_labels`. Release 0.4.0 does not tell it, and stores them. */
+  readonly storesExternalLabels?: boolean;
 }
 
 export interface ProblemReader {
@@ -121,6 +123,20 @@ function reachNobody(members: readonly MemberProblems[]): boolean {
   return states.includes('failing') || states.every((state) => state === 'unset');
 }
 
+function externalLabelProblems(members: readonly MemberProblems[]): ListedProblem[] {
+  const heard = members.filter(([, told]) => told !== undefined);
+  const nodes = heard.flatMap(([node, told]) => (told?.storesExternalLabels === false ? node : [])).sort();
+  if (nodes.length === 0 || nodes.length === heard.length) return [];
+  return [
+    {
+      level: 'warning',
+      what: 'Only some members have timbala.store_external_labels: false. The series of a target change with the member that scrapes it.',
+      remedy: 'Give this key the same value in the configuration files of all members.',
+      nodes,
+    },
+  ];
+}
+
 /** `shared`: the problems that are not those of one member. A problem that several members have is listed once. */
 export function problemsPage(
   shared: readonly Problem[],
@@ -142,5 +158,6 @@ export function problemsPage(
       listed.set(key, { ...problem, ...worse, nodes });
     }
   }
-  return { problems: bySeverity([...shared.map(ofNoNode), ...listed.values()]), earlierNodes };
+  const all = [...shared.map(ofNoNode), ...listed.values(), ...externalLabelProblems(members)];
+  return { problems: bySeverity(all), earlierNodes };
 }

@@ -222,7 +222,7 @@ export class NodeReporter {
     const [storage, ingester, ruleProblems, delivery, scrapeProblems] = await Promise.all([
       this.storageStatus().catch(reportIfBug),
       this.#ingesterStatus().catch(reportIfBug),
-      rules.problems(),
+      rules.problems(tenants),
       rules.delivery(tenants),
       tenants === 'all' ? scraping.problems().catch(fallBackTo([])) : [],
     ]);
@@ -250,7 +250,11 @@ export class NodeReporter {
       workProblems: tenants === 'all' ? failingWork.problems() : [],
       limitProblems: retention.problems(storage, ingester?.headMinMs),
     });
-    return { problems: this.#withNotes(problems), alerting: alertingStateOf(delivery, file) };
+    return {
+      problems: this.#withNotes(problems),
+      alerting: alertingStateOf(delivery, file),
+      storesExternalLabels: file.externalLabels.areStored,
+    };
   }
 
   #seriesProblems({ tenants, seesNodes }: ProblemReader): Promise<Problem[]> {

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { dayMs } from '../../base/index.ts';
 import { parseLimits } from '../../limits/index.ts';
 import { parseConfig } from '../config.ts';
+import { Labels } from '../../model/index.ts';
 import type { FileInForce } from '../config-files/configuration.ts';
 import { type SettingsInForce, settingsPage } from './settings.ts';
 
@@ -12,6 +13,7 @@ const file: FileInForce = {
   limitsSource: 'none',
   otherLimitsFile: undefined,
   alerting: undefined,
+  externalLabels: { labels: Labels.empty, areStored: true },
   backup: undefined,
   bucket: undefined,
   declined: [],

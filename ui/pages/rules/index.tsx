@@ -89,12 +89,20 @@ export default function RulesPage() {
   const { value, error } = useLoaded('rules', load, refreshMs, 1);
   const hasAlerts = value?.groups.some(({ rules }) => rules.some(({ type }) => type === 'alerting'));
   const unsent = problems.value.page?.problems.filter(({ topic }) => topic === 'alerts') ?? [];
+  const warned =
+    value?.groups.flatMap(({ rules }) => rules.flatMap(({ name, warning }) => (warning ? name : []))) ?? [];
   return (
     <>
       <h1>Rules</h1>
       {error && <FailureNotice failure={error} />}
       {value && <Annotations warnings={value.warnings} infos={[]} />}
       <ProblemList problems={unsent} />
+      {warned.length > 0 && (
+        <Notice kind="warning" title="External labels can break some rules">
+          Scraped series have the <code>external_labels</code> here, but not in Prometheus. Open these rules to see what
+          to change: <bdi>{visible([...new Set(warned)].join(', '))}</bdi>
+        </Notice>
+      )}
       {/* That is no problem if the file says `alerting: null`. */}
       {hasAlerts && !value?.hasAlertmanagers && problems.value.page && unsent.length === 0 && (
         <Notice kind="info" title="Alerts are shown here, but sent to nobody">

@@ -44,6 +44,8 @@ const alertColumns: readonly Column<ShownAlert>[] = [
   { title: 'Value', cell: ({ value }) => shortNumber(parseValue(value)), isNumber: true, isExtra: true },
 ];
 
+const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${visible(text.slice(1))}.`;
+
 function RuleDetails({ rule, group }: { readonly rule: ShownRule; readonly group: ShownGroup }) {
   const [showsWeek, setShowsWeek] = useState(false);
   const alerts = (rule.type === 'alerting' && rule.alerts) || [];
@@ -52,6 +54,11 @@ function RuleDetails({ rule, group }: { readonly rule: ShownRule; readonly group
       {rule.lastError && (
         <Notice kind="error" title="The last evaluation has failed">
           <p class="notice-text">{visible(rule.lastError)}</p>
+        </Notice>
+      )}
+      {rule.warning && (
+        <Notice kind="warning" title="External labels can break this rule">
+          <p class="notice-text">{sentence(rule.warning)}</p>
         </Notice>
       )}
       <p>
@@ -94,6 +101,7 @@ export function RuleLine({ rule, group }: { readonly rule: ShownRule; readonly g
           {alertsCount > 0 && `${alertsCount} `}
           {condition === 'unknown' ? 'not evaluated yet' : condition}
         </span>
+        {rule.warning && <span class="rules-state rules-warned">warning</span>}
       </summary>
       {isOpen && <RuleDetails rule={rule} group={group} />}
     </details>
