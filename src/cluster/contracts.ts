@@ -74,10 +74,12 @@ export interface DecodedWrite {
   readonly rejection: string | undefined;
   /** The samples of these partitions for another node. */
   payloadFor(partitions: ReadonlySet<number>): Promise<SamplesPayload>;
-  /** Appends the samples of these partitions to the own store; like `LocalStore.append` with origin `written`. */
-  append(partitions: ReadonlySet<number>): Promise<Float64Array>;
+  /** Appends the samples of these partitions to the own store; like `LocalStore.append`, by default as `written`. */
+  append(partitions: ReadonlySet<number>, origin?: WriteOrigin): Promise<Float64Array>;
   release(): void;
 }
+
+export type WriteOrigin = Exclude<SampleOrigin, 'copied'>;
 
 /** A delete: matching series lose what they have in the closed range, and what is older and comes later. */
 export interface DeleteRequest {

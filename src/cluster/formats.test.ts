@@ -22,6 +22,7 @@ const allFormats = {
   tenants: 1,
   scraping: 1,
   problems: 1,
+  scraped: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

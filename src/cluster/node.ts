@@ -4,7 +4,7 @@ import { errorMessage, reportIfBug, secondMs, type Span, TimbalaError } from '..
 import type { Random, Timer } from '../ports/index.ts';
 import { MemberForLimits } from './active-series.ts';
 import { MemberForBackups } from './backups.ts';
-import type { DecodedWrite, DeleteRequest, Liveness, NodeName, ReadSelection } from './contracts.ts';
+import type { DecodedWrite, DeleteRequest, Liveness, NodeName, ReadSelection, WriteOrigin } from './contracts.ts';
 import type { OwnerToken } from './decisions.ts';
 import { Deleter, refuseProposals } from './deletes.ts';
 import { Departures, forgetWishToLeave } from './departures.ts';
@@ -121,7 +121,7 @@ export class ClusterNode {
     });
     this.#deleter = new Deleter(this.state, this.#greeter, this.#toldFormats);
     this.#departures = new Departures(this.state, this.#greeter);
-    this.writer = new Writer(this.state, this.#exchange, timing);
+    this.writer = new Writer(this.state, this.#exchange, timing, this.#toldFormats);
     this.reader = new ClusterReader(
       this.state,
       this.#exchange,
@@ -376,19 +376,21 @@ export class ClusterNode {
   }
 
   /** `decoded` must have been decoded with `takesCompanions`. */
-  write(decoded: DecodedWrite, span?: Span): Promise<void> {
+  write(decoded: DecodedWrite, span?: Span, origin: WriteOrigin = 'written'): Promise<void> {
     const isFirstCompanion = decoded.hasCompanions === true && !this.#storesCompanions;
-    return isFirstCompanion ? this.#writeFirstCompanions(decoded, span) : this.writer.write(decoded, span);
+    return isFirstCompanion
+      ? this.#writeFirstCompanions(decoded, span, origin)
+      : this.writer.write(decoded, span, origin);
   }
 
-  async #writeFirstCompanions(decoded: DecodedWrite, span: Span | undefined): Promise<void> {
+  async #writeFirstCompanions(decoded: DecodedWrite, span: Span | undefined, origin: WriteOrigin): Promise<void> {
     try {
       await this.state.change((clusterState) => clusterState.withEditionInUse(companionsEdition));
     } catch (error) {
       decoded.release();
       throw error;
     }
-    await this.writer.write(decoded, span);
+    await this.writer.write(decoded, span, origin);
   }
 
   get #storesCompanions(): boolean {

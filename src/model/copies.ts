@@ -1,10 +1,10 @@
 // Types for copies of samples, shared by a node's storage and the protocols of a cluster.
 
 /**
- * `written`: samples from a client. Their cells get dirty marks, also when the WAL is replayed. `copied`: samples that
- * nodes copy among each other.
+ * `written`: samples from a client. Their cells get dirty marks, also when the WAL is replayed. `scraped`: the same, from
+ * the scraping of a member. `copied`: samples that nodes copy among each other.
  */
-export type SampleOrigin = 'written' | 'copied';
+export type SampleOrigin = 'written' | 'scraped' | 'copied';
 
 /** A closed range of the 32 bits that follow the partition in a fingerprint: bytes 2 to 5, big-endian. */
 export interface FingerprintRange {

@@ -50,3 +50,4 @@ export type { Channel, WorkerHandle, Workers } from './workers.ts';
 export { createInlineChannel } from './inline-channel.ts';
 export type { IdleSettings, SettingChecks } from './setting-checks.ts';
 export type { OperatorFiles } from './operator-files.ts';
+export { StartGrace, startGraceMs } from './start-grace.ts';

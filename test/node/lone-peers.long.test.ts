@@ -62,7 +62,7 @@ test('a node whose --peers name only itself works alone, reports it, and later j
   const names = `${first},${second}`;
   const others = await Promise.all([start(first, names), start(second, names)]);
   await until(async () => (await Promise.all(others.map(isReady))).every(Boolean), 'the right cluster');
-  await until(() => mistaken.log.lines.some(({ event }) => event === 'cluster-alone'), 'a warning');
+  await until(() => mistaken.log.infos.some(({ event }) => event === 'cluster-alone'), 'the log tells it');
   const corrected = await start(address, names, await stop(mistaken));
   await until(() => isReady(corrected), 'it has joined');
   const [other] = others;

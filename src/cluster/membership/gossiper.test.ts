@@ -19,6 +19,7 @@ class Bench {
   readonly world = new SimWorld(1);
   readonly network = new SimNetwork(this.world);
   readonly logged: string[] = [];
+  readonly warned: string[] = [];
 
   start(
     name: string,
@@ -27,7 +28,8 @@ class Bench {
     network: Network = this.network.at(host),
   ): Promise<Gossiper> {
     const note = (event: string): void => void this.logged.push(event);
-    const log: Log = { debug: note, info: note, warn: note, error: note, child: () => log };
+    const warn = (event: string): void => void [this.logged, this.warned].map((events) => events.push(event));
+    const log: Log = { debug: note, info: note, warn, error: note, child: () => log };
     const ports = { clock: this.world.clock, network, random: new SimRandom(host.length), log };
     return Gossiper.start(ports, { name, bind: { host, port }, ...options });
   }
@@ -240,6 +242,25 @@ suite('the gossip driver', () => {
       await bench.run(150);
     }
     assert.equal(bench.logged.filter((event) => event === 'death-refuted').length, 2, '100 accusations in 15 seconds');
+  });
+
+  test('does not warn in its first minute of peers without an address, or of being taken for dead', async () => {
+    const bench = new Bench();
+    const resolve = (): Promise<string[]> => Promise.reject(new Error('no such name'));
+    const a = await bench.start('a', '1.0.0.1', {}, { ...bench.network.at('1.0.0.1'), resolve });
+    const socket = await bench.network
+      .at('9.9.9.9')
+      .bindDatagrams({ host: '9.9.9.9', port: 1 }, { onDatagram: () => {} });
+    for (const [incarnation, expected] of [
+      [100, []],
+      [200, ['death-refuted', 'peer-not-resolved']],
+    ] as const) {
+      socket.send(a.advertised, encodeMessage({ kind: 'dead', node: 'a', incarnation, from: 'b' }));
+      void a.join([{ host: 'not-started-yet', port }]);
+      for (let step = 0; step < 5; step++) await bench.run(10_000);
+      assert.deepEqual(new Set(bench.warned), new Set(expected));
+      await bench.run(20_000);
+    }
   });
 
   test('logs a warning about a node that has no key or a different one', async () => {

@@ -2,17 +2,18 @@
 // it can't read, and carries out the effects of `step` in order. It runs in a thread of its own. Otherwise, long work could delay its
 // answers, and other nodes would declare this node dead.
 import { errorMessage, hasCode, reportIfBug, TimbalaError } from '../../base/index.ts';
-import type {
-  Clock,
-  DatagramSocket,
-  Log,
-  Network,
-  NetworkAddress,
-  NetworkStream,
-  Random,
-  StreamHandlers,
-  StreamListener,
-  Timer,
+import {
+  type Clock,
+  type DatagramSocket,
+  type Log,
+  type Network,
+  type NetworkAddress,
+  type NetworkStream,
+  type Random,
+  StartGrace,
+  type StreamHandlers,
+  type StreamListener,
+  type Timer,
 } from '../../ports/index.ts';
 import { addressText } from './address.ts';
 import { counterOfNotice, createCounters, type GossipCounters } from './counters.ts';
@@ -93,6 +94,7 @@ export class Gossiper {
   readonly #peers = new Map<string, GossipPeer>();
   /** The addresses of `#peers` when they were last resolved. */
   #named: readonly NetworkAddress[] = [];
+  readonly #grace: StartGrace;
   #resolveTimer: Timer | undefined;
   #isStopped = false;
 
@@ -123,6 +125,7 @@ export class Gossiper {
     datagrams: DatagramSocket,
   ) {
     this.#ports = ports;
+    this.#grace = new StartGrace(ports.clock);
     this.#options = options;
     this.#listener = listener;
     this.#datagrams = datagrams;
@@ -263,7 +266,7 @@ export class Gossiper {
           return hosts.map((resolved) => ({ host: resolved, port }));
         } catch (error) {
           reportIfBug(error);
-          this.#ports.log.warn('peer-not-resolved', { peer: host, error: errorMessage(error) });
+          this.#ports.log[this.#grace.level]('peer-not-resolved', { peer: host, error: errorMessage(error) });
           return [];
         }
       }),
@@ -366,7 +369,8 @@ export class Gossiper {
     }
     const suppressed = previous?.suppressedCount ? { suppressedCount: previous.suppressedCount } : {};
     this.#notices.set(event, { nextMs: nowMs + noticeIntervalMs, suppressedCount: 0 });
-    this.#ports.log.warn(event, { ...fields, ...suppressed });
+    // After a start, the others may still take this node for dead.
+    this.#ports.log[counter === 'refutations' ? this.#grace.level : 'warn'](event, { ...fields, ...suppressed });
     return true;
   }
 

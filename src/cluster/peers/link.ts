@@ -2,7 +2,7 @@
 // ended, but no sooner than a back-off with jitter allows. Meanwhile requests fail at once, so that a coordinator can use other
 // nodes.
 import { errorMessage, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
-import type { Network, NetworkAddress, Random } from '../../ports/index.ts';
+import { type Network, type NetworkAddress, type Random, StartGrace } from '../../ports/index.ts';
 import type { PeerFailure } from '../../wire/index.ts';
 import type { NodeName, PeerFrame, ReceivedFrame } from '../contracts.ts';
 import type { ConnectionClass } from './classes.ts';
@@ -45,6 +45,8 @@ export class PeerLink {
   /** The earliest time of the next attempt to connect, by the monotonic clock. */
   #retryMs = Number.NEGATIVE_INFINITY;
   #lastError: TimbalaError | undefined;
+  /** Undefined unless the last attempt to connect has failed. */
+  #absence: StartGrace | undefined;
 
   constructor(options: LinkOptions, address: string) {
     this.#options = options;
@@ -130,25 +132,31 @@ export class PeerLink {
     const { clock, log, node, connectionClass } = this.#options;
     this.#openedMs = clock.monotonicMs();
     this.obstacle = undefined;
+    this.#absence = undefined;
     log.info('peer-connected', { node, connectionClass, address: this.#address });
   }
 
   #onEnded(error: TimbalaError, cause: PeerFailure): void {
     const { log, node, connectionClass } = this.#options;
-    // Not every attempt is logged, because a peer may be down for days.
-    if (this.#openedMs !== undefined || this.#failures === 0) {
-      const fields = { node, connectionClass, address: this.#address, error: error.message };
-      if (cause.code === closedCode) log.info('peer-disconnected', fields);
-      else log.warn('peer-disconnected', fields);
-    }
+    this.obstacle = obstacleAfter(cause, this.#openedMs !== undefined);
+    const level = this.#levelOfEnd(cause);
+    if (level) log[level]('peer-disconnected', { node, connectionClass, address: this.#address, error: error.message });
     const nowMs = this.#options.clock.monotonicMs();
     this.#connection = undefined;
     this.#lastError = error;
-    this.obstacle = obstacleAfter(cause, this.#openedMs !== undefined);
     const hasLived = this.#openedMs !== undefined && nowMs - this.#openedMs >= livedMsMin;
     this.#failures = hasLived ? 0 : this.#failures + 1;
     const backoffMs = hasLived ? 0 : Math.min(backoffMsMax, backoffMsMin * 2 ** (this.#failures - 1));
     this.#retryMs = nowMs + backoffMs * (0.5 + this.#options.random.float());
+  }
+
+  /** Undefined: no line. Not every attempt is logged, because a peer may be down for days. */
+  #levelOfEnd(cause: PeerFailure): 'info' | 'warn' | undefined {
+    const usual = cause.code === closedCode ? 'info' : 'warn';
+    if (this.#openedMs !== undefined) return usual;
+    const absence = (this.#absence ??= new StartGrace(this.#options.clock));
+    const mayBeStarting = this.obstacle !== undefined && this.obstacle.kind !== 'certificate';
+    return absence.newLevel(mayBeStarting ? absence.level : usual);
   }
 }
 

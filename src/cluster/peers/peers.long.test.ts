@@ -517,13 +517,15 @@ suite('openings', () => {
     await assert.rejects(settled(world, a.peers.request('b', hello(), 60 * secondMs)), /no opening within/);
   });
 
-  test('that fail are logged once for each peer, and refused connections once in ten seconds', async () => {
+  test('that fail for a minute cause one warning for each peer, and refused connections one in ten seconds', async () => {
     const world = new SimWorld(1);
     const network = new SimNetwork(world);
     const events: string[] = [];
     const a = await simulatedNode(world, network.at('a'), 'a', {}, recordingLog(events));
     a.peers.setAddresses(new Map([['b', 'b:9095']]));
-    for (let i = 0; i < 5; i++) {
+    for (let i = 0; i < 20; i++) {
+      // The peer may still be starting.
+      if (i === 7) assert.equal(events.length, 0);
       await assert.rejects(settled(world, a.peers.request('b', hello(), secondMs)), rejectsWith('PEER_UNREACHABLE'));
       await pass(world, 8 * secondMs);
     }

@@ -10,17 +10,34 @@
 // what stores took before.
 import { discard, errorMessage, hasCode, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
-import { type DecodedWrite, type NodeName, cellPartition, type StateHash, type StoreId } from '../contracts.ts';
+import {
+  type DecodedWrite,
+  type NodeName,
+  cellPartition,
+  type StateHash,
+  type StoreId,
+  type WriteOrigin,
+} from '../contracts.ts';
 import { defineQuestion, type Exchange } from '../exchange.ts';
+import type { ToldFormats } from '../formats.ts';
 import { nothing, writeRequest } from '../messages.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
 import type { OwnerSet } from '../topology.ts';
 
-const writeQuestion = defineQuestion('write', 'write', writeRequest, nothing);
+const writeQuestions = {
+  written: defineQuestion('write', 'write', writeRequest, nothing),
+  scraped: defineQuestion('write', 'write-scraped', writeRequest, nothing),
+};
 
 /** After this many busy fallback replicas the write fails: to ask more would only add to the load. */
 const busyFallbacksMax = 3;
+
+interface ClientWrite {
+  readonly decoded: DecodedWrite;
+  readonly origin: WriteOrigin;
+  readonly span: Span | undefined;
+}
 
 /** Samples on their way to one node. All their groups share it, so that an answer is noted once. */
 interface Delivery {
@@ -52,12 +69,20 @@ export class Writer {
   readonly #state: NodeState;
   readonly #exchange: Exchange;
   readonly #timing: ClusterTiming;
+  readonly #toldFormats: ToldFormats;
 
-  constructor(state: NodeState, exchange: Exchange, timing: ClusterTiming) {
+  constructor(state: NodeState, exchange: Exchange, timing: ClusterTiming, toldFormats: ToldFormats) {
     this.#state = state;
     this.#exchange = exchange;
     this.#timing = timing;
-    exchange.answer(writeQuestion, async ({ body, samples }) => {
+    this.#toldFormats = toldFormats;
+    this.#answer('written');
+    this.#answer('scraped');
+  }
+
+  #answer(origin: WriteOrigin): void {
+    const state = this.#state;
+    this.#exchange.answer(writeQuestions[origin], async ({ body, samples }) => {
       if (!state.isMember)
         throw new TimbalaError('PEER_NOT_MEMBER', `${state.name} is not a member of the cluster, or not any more`);
       if (body.isHint && state.store.isBusy) {
@@ -69,7 +94,7 @@ export class Writer {
       }
       // Both nodes have this cluster state now.
       const takenUnder = state.clusterState.deletesHash;
-      if (samples) await this.#append(takenUnder, () => state.store.append(samples, 'written'));
+      if (samples) await this.#append(takenUnder, () => state.store.append(samples, origin));
       return { body: {} };
     });
   }
@@ -98,7 +123,7 @@ export class Writer {
    * again). The decoded write is released in any case: what owners are still being sent was encoded before, and no more hints
    * are sent.
    */
-  async write(decoded: DecodedWrite, span?: Span): Promise<void> {
+  async write(decoded: DecodedWrite, span?: Span, origin: WriteOrigin = 'written'): Promise<void> {
     const state = this.#state.self?.state;
     try {
       if (state !== 'active' && state !== 'leaving') {
@@ -109,10 +134,10 @@ export class Writer {
       }
       const { clock } = this.#state;
       const endMs = clock.monotonicMs() + this.#timing.writeDeadlineMs;
+      const deliver: Deliver = (delivery, takenUnder) => this.#deliver({ decoded, origin, span }, delivery, takenUnder);
       let isStored = false;
       while (!isStored) {
-        const append: Append = (...all) => this.#append(...all);
-        const attempt = new Attempt(this.#state, this.#exchange, this.#timing, this.counters, decoded, append, span);
+        const attempt = new Attempt(this.#state, this.#timing, decoded.partitions, deliver);
         isStored = await attempt.run(endMs - clock.monotonicMs());
       }
       this.counters.acknowledged++;
@@ -123,22 +148,37 @@ export class Writer {
       decoded.release();
     }
   }
+
+  async #deliver(
+    { decoded, origin, span }: ClientWrite,
+    { to, partitions, isHint }: Delivery,
+    takenUnder: StateHash,
+  ): Promise<StoreId> {
+    if (to === this.#state.name) {
+      const appending = span?.begin('append');
+      await this.#append(takenUnder, () => decoded.append(partitions, origin));
+      appending?.end();
+      return this.#state.store.id;
+    }
+    if (isHint) this.counters.hintsSent++;
+    const samples = { payload: await decoded.payloadFor(partitions), takenUnder };
+    const question = writeQuestions[this.#toldFormats(to)?.has('scraped') ? origin : 'written'];
+    const answer = await this.#exchange.ask(to, question, { isHint }, this.#timing.writeDeadlineMs, { samples, span });
+    return answer.store;
+  }
 }
 
 function* partitionsOf(cells: Float64Array): Generator<number> {
   for (const cell of cells) yield cellPartition(cell);
 }
 
-type Append = (takenUnder: StateHash, append: () => Promise<Float64Array>) => Promise<void>;
+/** Resolves to the store that has synced the samples. */
+type Deliver = (delivery: Delivery, takenUnder: StateHash) => Promise<StoreId>;
 
 class Attempt {
   readonly #state: NodeState;
-  readonly #exchange: Exchange;
   readonly #timing: ClusterTiming;
-  readonly #counters: WriteCounters;
-  readonly #decoded: DecodedWrite;
-  readonly #append: Append;
-  readonly #span: Span | undefined;
+  readonly #deliver: Deliver;
   /** Hash of the deletes that were known when the write began: its samples are newer than those. */
   readonly #takenUnder: StateHash;
   readonly #groups: Group[];
@@ -149,24 +189,12 @@ class Attempt {
   #late: Timer | undefined;
   #settled: { resolve: (isStored: boolean) => void; reject: (error: Error) => void } | undefined;
 
-  constructor(
-    state: NodeState,
-    exchange: Exchange,
-    timing: ClusterTiming,
-    counters: WriteCounters,
-    decoded: DecodedWrite,
-    append: Append,
-    span: Span | undefined,
-  ) {
+  constructor(state: NodeState, timing: ClusterTiming, partitions: Uint32Array, deliver: Deliver) {
     this.#state = state;
-    this.#exchange = exchange;
     this.#timing = timing;
-    this.#counters = counters;
-    this.#decoded = decoded;
-    this.#append = append;
-    this.#span = span;
+    this.#deliver = deliver;
     this.#takenUnder = state.clusterState.deletesHash;
-    this.#groups = groupByOwners(state, decoded.partitions);
+    this.#groups = groupByOwners(state, partitions);
   }
 
   /** Resolves with false if series were deleted meanwhile: the write must be sent again. */
@@ -211,7 +239,7 @@ class Attempt {
   async #send(delivery: Delivery): Promise<void> {
     this.#openCount++;
     try {
-      delivery.store = await this.#deliver(delivery);
+      delivery.store = await this.#deliver(delivery, this.#takenUnder);
       delivery.outcome = 'stored';
     } catch (error) {
       reportIfBug(error);
@@ -221,20 +249,6 @@ class Attempt {
     }
     this.#openCount--;
     this.#check();
-  }
-
-  async #deliver({ to, partitions, isHint }: Delivery): Promise<StoreId> {
-    if (to === this.#state.name) {
-      const span = this.#span?.begin('append');
-      await this.#append(this.#takenUnder, () => this.#decoded.append(partitions));
-      span?.end();
-      return this.#state.store.id;
-    }
-    if (isHint) this.#counters.hintsSent++;
-    const samples = { payload: await this.#decoded.payloadFor(partitions), takenUnder: this.#takenUnder };
-    const options = { samples, span: this.#span };
-    const answer = await this.#exchange.ask(to, writeQuestion, { isHint }, this.#timing.writeDeadlineMs, options);
-    return answer.store;
   }
 
   #countedAcks(group: Group): number {

@@ -40,7 +40,7 @@ type IngesterMethods = {
   readonly setGroups: (groups: WriteGroups) => void;
   readonly decode: (argument: { readonly body: Uint8Array; readonly taken: WriteTerms }) => DecodedRequest;
   readonly payloadOf: (argument: OfWrite) => SamplesPayload;
-  readonly appendKept: (argument: OfWrite) => AppendedCells;
+  readonly appendKept: (argument: OfWrite & { readonly origin: SampleOrigin }) => AppendedCells;
   readonly release: (argument: { readonly writeId: number }) => void;
   readonly register: (definitions: Uint8Array) => RegisteredSeries;
   readonly definitionsOf: (argument: { readonly dictionary: number; readonly refs: Uint32Array }) => Uint8Array;
@@ -117,7 +117,8 @@ export function serveReplicaIngester(channel: Channel, ingester: ReplicaIngester
       ]);
     },
     payloadOf: async ({ writeId, groups }) => transferPayload(await ingester.payloadOf(writeId, groups)),
-    appendKept: async ({ writeId, groups }) => transferCells(await ingester.appendKept(writeId, groups)),
+    appendKept: async ({ writeId, groups, origin }) =>
+      transferCells(await ingester.appendKept(writeId, groups, origin)),
     release: ({ writeId }) => ingester.release(writeId),
     register: (definitions) => ingester.register(definitions),
     definitionsOf: ({ dictionary, refs }) => ingester.definitionsOf(dictionary, refs),
@@ -156,7 +157,7 @@ export function connectReplicaIngester(channel: Channel, marks: () => Promise<Ui
     setGroups: (groups) => peer.notify('setGroups', groups),
     decode: (body, taken) => peer.call('decode', { body, taken }),
     payloadOf: (writeId, groups) => peer.call('payloadOf', { writeId, groups }),
-    appendKept: (writeId, groups) => peer.call('appendKept', { writeId, groups }),
+    appendKept: (writeId, groups, origin) => peer.call('appendKept', { writeId, groups, origin }),
     release: (writeId) => peer.notify('release', { writeId }),
     register: (definitions) => peer.call('register', definitions),
     definitionsOf: (dictionary, refs) => peer.call('definitionsOf', { dictionary, refs }),

@@ -14,7 +14,7 @@ export class IngesterGate {
 
   constructor(ingester: ReplicaIngester) {
     const appendReceived: ReplicaIngester['appendReceived'] = async (samples, origin) => {
-      const bytesMax = origin === 'written' ? peerAppendBytesMax : peerAppendBytesMax / 2;
+      const bytesMax = origin === 'copied' ? peerAppendBytesMax / 2 : peerAppendBytesMax;
       const { length } = samples.bytes;
       // A payload larger than the limit is accepted if nothing else waits.
       if (this.#waitingBytes > 0 && this.#waitingBytes + length > bytesMax) {

@@ -12,7 +12,7 @@ export function ingesterForReplica(ingester: Ingester): ReplicaIngester {
     setGroups: (groups) => replication.setGroups(groups),
     decode: (body, taken) => replication.decodeWhenAllowed(body, taken),
     payloadOf: (writeId, groups) => replication.payloadOf(writeId, groups),
-    appendKept: (writeId, groups) => replication.appendKept(writeId, groups),
+    appendKept: (writeId, groups, origin) => replication.appendKept(writeId, groups, origin),
     release: (writeId) => replication.release(writeId),
     register: (definitions) => replication.register(definitions),
     definitionsOf: (dictionary, refs) => replication.definitionsOf(dictionary, refs),

@@ -41,7 +41,7 @@ export interface ReplicaIngester {
   setGroups(groups: WriteGroups): void;
   decode(body: Uint8Array, taken: WriteTerms): Eventually<DecodedRequest>;
   payloadOf(writeId: number, groups: Uint16Array): Eventually<SamplesPayload>;
-  appendKept(writeId: number, groups: Uint16Array): Promise<AppendedCells>;
+  appendKept(writeId: number, groups: Uint16Array, origin: SampleOrigin): Promise<AppendedCells>;
   release(writeId: number): void;
   register(definitions: Uint8Array): Eventually<RegisteredSeries>;
   definitionsOf(dictionary: number, refs: Uint32Array): Eventually<Uint8Array>;
@@ -386,8 +386,8 @@ class ReplicaWrite {
     return refusing(() => this.#ingester.payloadOf(this.#writeId, Uint16Array.from(partitions)));
   }
 
-  append(partitions: ReadonlySet<number>): Promise<Float64Array> {
-    return this.#appended(() => this.#ingester.appendKept(this.#writeId, Uint16Array.from(partitions)));
+  append(partitions: ReadonlySet<number>, origin: SampleOrigin = 'written'): Promise<Float64Array> {
+    return this.#appended(() => this.#ingester.appendKept(this.#writeId, Uint16Array.from(partitions), origin));
   }
 }
 

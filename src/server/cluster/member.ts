@@ -30,12 +30,14 @@ import type { WriteOutcome } from '../../storage/index.ts';
 import type { WriteVersion } from '../../wire/index.ts';
 import { type ClusterConfig, formatHostPort } from '../config.ts';
 import { GossipClient } from './gossip-client.ts';
-import { clusterQuietMs, clusterRetryLogMs, clusterRetryMs, gossipLeaveMs } from '../bounds.ts';
+import { clusterRetryMs, gossipLeaveMs } from '../bounds.ts';
 import type { ClusterCollected } from '../metrics/cluster-metrics.ts';
 import type { RetentionOption } from '../options.ts';
 import type { StorageStart } from '../role.ts';
+import { scrapeSender } from '../write/body-queue.ts';
 import { explainBindFailure, gossipAddressOf, peerAddressOf, peerAddressText } from './addresses.ts';
 import { ClusterStateLog } from './cluster-state-log.ts';
+import { FormingLog } from './forming-log.ts';
 import { type ClusterStatusPage, clusterStatusPage } from './status.ts';
 import { type OpenedStore, openReplicaStore, type StorageActors } from './store.ts';
 
@@ -234,7 +236,7 @@ export class ClusterMember {
     };
     // The content of the store is known only after the replay.
     await store.ready();
-    let nextLogMs = this.#ports.clock.monotonicMs() + clusterQuietMs;
+    const forming = new FormingLog(this.#ports);
     for (;;) {
       try {
         const node = await this.#startNode();
@@ -251,17 +253,13 @@ export class ClusterMember {
         this.#ports.log.info('cluster-joined', { clusterId: node.state.clusterState.clusterId, node: this.#name });
         this.#noteActive();
         this.#noteFixed(node);
-        this.#noteAlone(node);
+        this.#retry = forming.watchAlone(() => whyAlone(node.state.clusterState));
         return node;
       } catch (error) {
         if (this.#isClosed) return new Promise(() => {});
         if (!hasCode(error, ...passingCodes)) throw error;
         this.#searching = errorMessage(error);
-        const nowMs = this.#ports.clock.monotonicMs();
-        if (nowMs >= nextLogMs) {
-          this.#ports.log.warn('cluster-not-joined', { reason: this.#searching });
-          nextLogMs = nowMs + clusterRetryLogMs;
-        }
+        forming.notJoined(this.#searching);
         await new Promise<void>((resolve) => {
           this.#retry = this.#ports.clock.setTimer(clusterRetryMs, resolve);
         });
@@ -331,14 +329,6 @@ export class ClusterMember {
     this.#ports.log.warn('cluster-zone-fixed', { zone: self.zone, ignored: zone });
   }
 
-  /** When nodes start together, each is alone for a moment, so this does not warn at once. */
-  #noteAlone({ state }: ClusterNode): void {
-    this.#retry = this.#ports.clock.setTimer(clusterQuietMs, () => {
-      const reason = whyAlone(state.clusterState);
-      if (reason !== undefined) this.#ports.log.warn('cluster-alone', { reason });
-    });
-  }
-
   /**
    * Resolves when the valid samples of a body are on the disks of a quorum. Whether a sample is in the future is
    * decided by the clocks of most members, so that one wrong clock does not refuse valid samples. `version`: of remote
@@ -366,7 +356,7 @@ export class ClusterMember {
         'the samples are in the future, or the clock of this node is slow, which it has not checked yet; send them again',
       );
     }
-    await node.write(decoded, span);
+    await node.write(decoded, span, sender === scrapeSender ? 'scraped' : 'written');
     return decoded;
   }
 

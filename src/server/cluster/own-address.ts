@@ -38,7 +38,7 @@ export class OwnAddress {
         reportIfBug(error);
         const text = `${host} has no address: ${errorMessage(error)}; say with --gossip-advertise-addr where others reach us`;
         if (tries === resolveTriesMax) throw new TimbalaError('GOSSIP_ADDRESS', text, { cause: error });
-        if (tries === 1) log.warn('gossip-address-unknown', { host, error: errorMessage(error) });
+        if (tries === 1) log.info('gossip-address-unknown', { host, error: errorMessage(error) });
         await new Promise<void>((resolve) => clock.setTimer(secondMs, resolve));
       }
     }

@@ -22,7 +22,7 @@ import {
   planRestore,
 } from '../../documents/index.ts';
 import { defaultTenant, placeIn } from '../../model/index.ts';
-import type { Clock, Log, Timer } from '../../ports/index.ts';
+import { type Clock, type Log, StartGrace, type Timer } from '../../ports/index.ts';
 import { entryFor, type MemberFiles, type SettingSources } from './setting-sources.ts';
 
 const retryMs = secondMs;
@@ -58,6 +58,8 @@ export class DocumentService implements DocumentControl {
   #files: FileDocuments = { global: undefined, rules: undefined };
   /** Why the files are not published yet. Empty if they are. */
   #hindrance = '';
+  /** Of the hindrance: other members may only be starting. */
+  #grace: StartGrace | undefined;
   #differsSinceMs: number | undefined;
   #retry: Timer | undefined;
   /** A member can publish only when it has joined. */
@@ -137,10 +139,12 @@ export class DocumentService implements DocumentControl {
         log.warn('config-section-ended', { section: 'timbala.limits', consequence });
       }
       this.#hindrance = '';
+      this.#grace = undefined;
     } catch (error) {
       reportIfBug(error);
-      if (this.#hindrance === '') log.warn('rules-not-published', { reason: errorMessage(error) });
       this.#hindrance = errorMessage(error);
+      const level = (this.#grace ??= new StartGrace(clock)).newLevel();
+      if (level) log[level]('rules-not-published', { reason: this.#hindrance });
       this.#retry?.cancel();
       this.#retry = clock.setTimer(retryMs, () => void this.#publish());
     }

@@ -12,7 +12,7 @@ import type { MetricFamily } from '../metrics/registry.ts';
 import { OnDemandWorker } from '../on-demand-worker.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
-import type { BodyQueue } from '../write/body-queue.ts';
+import { type BodyQueue, scrapeSender } from '../write/body-queue.ts';
 import type { ScrapeHandlers, ScrapeListener, ScrapeStart } from './protocol.ts';
 
 export interface ScrapeServiceOptions {
@@ -30,8 +30,6 @@ export interface ScrapeServiceOptions {
   limitPresent(timeMs: number): void;
 }
 
-/** Without a sender, a target could pass its series off as the node's own, which no limit refuses. */
-export const scrapeSender = { user: '', address: 'scraping' };
 const alone = { hash: 'alone', self: '', orders: [['']] };
 const noReport = '{"rows":[],"warnings":[]}';
 /** A little longer than the worker waits for its scrapes. */

@@ -11,6 +11,9 @@ import { type SettingOrigins, withSettingNotes } from '../setting-notes.ts';
 
 const pauseMs = 250;
 
+/** Without a sender, a target could pass its series off as the node's own, which no limit refuses. */
+export const scrapeSender = { user: '', address: 'scraping' };
+
 export abstract class BodyQueue implements WriteQueue {
   readonly #buffers = new BodyBuffers();
   /** Memory of bodies that are being read or wait for their answer. */

@@ -226,13 +226,13 @@ export class Ingest {
     if (bodies.length > 0) live.head.keepBodies(generation.slot, bodies);
     const { appended, duplicates, firstUsed, lateRows } = live.head.append(generation.slot);
     if (firstUsed.length > 0) this.#logSeries(live, firstUsed);
-    if (origin === 'written') this.#active.noteWritten(live);
-    else this.#active.noteCopied(live);
-    const type = origin === 'written' ? frameTypes.samples : frameTypes.copiedSamples;
+    if (origin === 'copied') this.#active.noteCopied(live);
+    else this.#active.noteWritten(live);
+    const type = origin === 'copied' ? frameTypes.copiedSamples : frameTypes.samples;
     if (appended + duplicates > 0) {
       this.#log.append(type, record ?? joinSampleRecord(live.head.encodeSamples(), bodies));
     }
-    // What nodes copy among each other was examined where it was written.
+    // What nodes copy among each other was examined where it was written. Two members may scrape one slot, and either value is right.
     if (lateRows.length > 0 && origin === 'written') this.conflicts.examine(generation, lateRows);
     return { appended, duplicates };
   }

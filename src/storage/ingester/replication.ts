@@ -186,9 +186,9 @@ export class IngesterReplication {
   }
 
   /** Appends the samples of a kept request in some groups. Resolves with their cells when they are on disk. */
-  appendKept(writeId: number, groups: Uint16Array): Promise<AppendedCells> {
+  appendKept(writeId: number, groups: Uint16Array, origin: SampleOrigin = 'written'): Promise<AppendedCells> {
     return this.#append(
-      'written',
+      origin,
       ({ live }) => {
         if (!this.#kept.has(writeId)) {
           throw new TimbalaError('LANE_BUSY', 'the request waited too long for a delete; send it again');
