@@ -17,7 +17,10 @@ export const ciStages = [['test:long', 'trial install', 'site']];
 
 export const nightlyStages = (seed) => [
   [
+    `trial day long ${seed}`,
     `trial cluster alerts ${seed}`,
+    `trial day ${seed} 10`,
+    'trial day leaks',
     'test:lanes',
     `trial cluster long ${seed}`,
     'trial bucket',

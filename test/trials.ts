@@ -9,6 +9,12 @@ export interface Trial {
 }
 
 export const trials: Readonly<Record<string, Trial>> = {
+  day: {
+    entry: 'day/main.ts',
+    usage: '[long|leaks] [FIRST_SEED [COUNT]] [OPTION…]',
+    proves:
+      'on an ordinary day, a node and a cluster answer and alert as Prometheus does, stay quiet, and leak nothing',
+  },
   cluster: {
     entry: 'cluster/main.ts',
     usage: '[COURSE [SEED [FAULT]]]',

@@ -22,12 +22,16 @@ const ip = (line: string): string => run('ip', line.split(' '));
 
 /** The flags under which `unshare` may make namespaces here; undefined where it may not. */
 function unshareFlags(): readonly string[] | undefined {
+  if (process.env['TIMBALA_TEST_NAMESPACES'] === '0') return undefined;
   const flags = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
   const candidates = [flags, ['--user', '--map-root-user', ...flags]];
   return candidates.find(
     (each) => spawnSync('unshare', [...each, 'ip', 'link', 'add', 'probe', 'type', 'bridge']).status === 0,
   );
 }
+
+/** Whether `runInside` can give a process namespaces of its own. */
+export const hasNamespaces = (): boolean => unshareFlags() !== undefined;
 
 /** Whether this process was started by `runInside`. */
 export const isStarted = process.env[insideVariable] !== undefined;
@@ -41,7 +45,7 @@ export function runInside(
   fileArguments: readonly string[],
   onOutput?: (text: string) => void,
 ): Promise<number> {
-  const flags = process.env['TIMBALA_TEST_NAMESPACES'] === '0' ? undefined : unshareFlags();
+  const flags = unshareFlags();
   const node = [process.execPath, file, ...fileArguments];
   const [command = '', ...rest] = flags ? ['unshare', ...flags, ...node] : node;
   const child = spawn(command, rest, {

@@ -1,0 +1,160 @@
+// A day of a single node and a cluster beside Prometheus, in rounds: the events of the last round end, new ones happen, and the servers are
+// compared. The seed decides all events, and their order.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SeededRandom } from '../../src/base/index.ts';
+import type { Ending } from '../scrape/support.ts';
+import { compare } from './comparison.ts';
+import { type DayEvent, deckOf, type Happening, memberEvents, type Scene, worldEvents } from './events.ts';
+import { type Finding, type Findings, keyOf } from './findings.ts';
+import { Load, type LoadSize } from './load.ts';
+import type { NameServer } from './network.ts';
+import { QuietWatch } from './quiet.ts';
+import { Sender } from './sender.ts';
+import { type NodeSettings, type Server, ServerRoom, startAll } from './servers.ts';
+
+/** What each form of the trial is given. */
+export interface Setting {
+  readonly t: Ending;
+  readonly folder: string;
+  readonly names: NameServer;
+  readonly findings: Findings;
+  readonly seed: number;
+  readonly checkout: string;
+  /** In the place of the form's own, for a machine that is slow. */
+  readonly patienceMs: number | undefined;
+}
+
+/** A comparison begins so many scrape intervals after the events. Prometheus needs over two of them to mark a target that is gone. */
+const settleIntervals = 4;
+const eventsPerRound = 4;
+
+export interface DayOptions {
+  readonly size: LoadSize;
+  /** A difference is a finding if every look shows it until this time after the events. Far below five minutes, when series end anyway. */
+  readonly patienceMs: number;
+  readonly shiftMs?: number;
+}
+
+export class Day {
+  readonly load: Load;
+  readonly prometheus: Server;
+  readonly members: readonly Server[];
+  /** The single node and the members. */
+  readonly nodes: readonly Server[];
+  readonly #findings: Findings;
+  readonly #patienceMs: number;
+  readonly #scene: Scene;
+  readonly #watches: ReadonlyMap<Server, QuietWatch>;
+  readonly #worldDeck: Generator<DayEvent, never>;
+  readonly #memberDeck: Generator<DayEvent, never>;
+  #ofWorld: Happening[] = [];
+  #ofMembers: Happening | undefined;
+  #isDisturbed = false;
+
+  private constructor(
+    { t, findings, seed, patienceMs }: Setting,
+    options: DayOptions,
+    load: Load,
+    [prometheus, single, members]: readonly [Server, Server, Server[]],
+  ) {
+    this.load = load;
+    this.prometheus = prometheus;
+    this.members = members;
+    this.nodes = [single, ...members];
+    this.#findings = findings;
+    this.#patienceMs = patienceMs ?? options.patienceMs;
+    const random = new SeededRandom(seed);
+    const sender = new Sender(t, [[prometheus], [single], members], load.size.scrapeIntervalMs);
+    this.#scene = { random, load, sender, members };
+    this.#watches = new Map(this.nodes.map((node) => [node, new QuietWatch(node)]));
+    this.#worldDeck = deckOf(random, worldEvents);
+    this.#memberDeck = deckOf(random, memberEvents);
+  }
+
+  /** Starts all servers at once, and compares them for the first time. */
+  static async begin(setting: Setting, options: DayOptions): Promise<Day> {
+    const { t, folder, names, checkout, findings } = setting;
+    const load = await Load.start(options.size, names);
+    const room = new ServerRoom(t, folder, names);
+    const nodes: NodeSettings = { checkout, shiftMs: options.shiftMs ?? 0, extraArguments: ['--log-level=debug'] };
+    const day = new Day(
+      setting,
+      options,
+      load,
+      await Promise.all([room.prometheus(), room.singleNode(nodes), room.cluster(nodes)]),
+    );
+    await startAll([day.prometheus, ...day.nodes], load);
+    findings.note('all servers are ready');
+    await day.#judge();
+    return day;
+  }
+
+  /** A rollout beside the rounds. */
+  async replacePod(): Promise<void> {
+    const old = await this.load.replacePod();
+    await this.#publish();
+    old.stop();
+  }
+
+  async #publish(): Promise<void> {
+    await Promise.all(
+      [this.prometheus, ...this.nodes].map(async (server) => {
+        await sleep(this.#ofMembers?.fileDelaysMs?.get(server) ?? 0);
+        server.takeFiles(this.load);
+      }),
+    );
+  }
+
+  /**
+   * A member is stopped before any series ends. The manual allows a series to stay for five minutes if a process ends before it has written
+   * the marker.
+   */
+  async round(hasMemberEvent: boolean): Promise<void> {
+    const wasDisturbed = this.#ofMembers?.isFault === true;
+    await this.#ofMembers?.end?.();
+    this.#ofMembers = hasMemberEvent ? await this.#happen(this.#memberDeck) : undefined;
+    this.#isDisturbed = wasDisturbed || this.#ofMembers?.isFault === true;
+    for (const { end } of this.#ofWorld.reverse()) await end?.();
+    this.#ofWorld = [];
+    while (this.#ofWorld.length < eventsPerRound) this.#ofWorld.push(await this.#happen(this.#worldDeck));
+    await this.#publish();
+    await this.#judge();
+  }
+
+  async #happen(deck: Generator<DayEvent, never>): Promise<Happening> {
+    const happening = await deck.next().value(this.#scene);
+    this.#findings.note(happening.text);
+    return happening;
+  }
+
+  #isCalm(node: Server): boolean {
+    return !(this.#isDisturbed && this.members.includes(node));
+  }
+
+  async #look(): Promise<Finding[]> {
+    const nodes = this.nodes.filter(({ isExpectedUp }) => isExpectedUp);
+    const watches = nodes.filter((node) => this.#isCalm(node)).flatMap((node) => this.#watches.get(node) ?? []);
+    const seen = await Promise.all([
+      compare(this.prometheus, nodes, this.load),
+      ...watches.map((watch) => watch.complaints()),
+    ]);
+    return seen.flat().filter((finding) => this.#findings.isNew(finding));
+  }
+
+  async #judge(): Promise<void> {
+    const { scrapeIntervalMs } = this.load.size;
+    const endMs = performance.now() + this.#patienceMs;
+    await sleep(settleIntervals * scrapeIntervalMs);
+    let lasting = await this.#look();
+    while (lasting.length > 0 && performance.now() < endMs) {
+      await sleep(scrapeIntervalMs);
+      const before = new Set(lasting.map(keyOf));
+      lasting = (await this.#look()).filter((finding) => before.has(keyOf(finding)));
+    }
+    if (lasting.length === 0) this.#findings.note(`no ${this.#findings.count > 0 ? 'further ' : ''}difference`);
+    this.#findings.add([
+      ...lasting,
+      ...this.#watches.entries().flatMap(([node, watch]) => watch.readLog(!this.#isCalm(node))),
+    ]);
+  }
+}

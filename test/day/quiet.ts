@@ -1,0 +1,70 @@
+// A healthy day is quiet: a node has no warning in its log, no problem on its page Status, and none of its own alerts fires. A target that
+// fails is part of a healthy day. While a member is disturbed, the cluster may warn of that, but of nothing else. An error is never
+// allowed, and neither is a bug at any level of the log.
+import { availableParallelism, loadavg } from 'node:os';
+import type { ProblemsPage } from '../../src/api/index.ts';
+import { dataAt } from '../scrape/support.ts';
+import { PrometheusApi } from '../support/prometheus-api.ts';
+import type { Finding } from './findings.ts';
+import type { Server } from './servers.ts';
+
+/** Releases before 0.5.0 have no event for bugs, and often log only the message. */
+const bugTexts = [
+  /"internal-error"|\b(?:Type|Range|Reference)Error\b|ASSERTION_FAILED/,
+  /Cannot (?:read|set) properties|is not (?:a function|iterable)|cannot be converted/,
+];
+/** The manual blames these on a lack of CPU time. */
+const ofBusyMachine = ['gossip-paused', 'suspicion-refuted', 'death-refuted', 'member-datagrams-lost'];
+const ofDisturbedCluster = [...ofBusyMachine, 'peer-disconnected'];
+
+/** `allowed`: events that may be warnings. */
+export function logFinding(line: string, allowed: readonly string[]): Omit<Finding, 'server'> | undefined {
+  const { level, event = '' } = (line.startsWith('{') ? JSON.parse(line) : {}) as { level?: string; event?: string };
+  if (bugTexts.some((text) => text.test(line))) return { kind: 'bugs in the log', subject: event, detail: line };
+  if (level === 'debug' || level === 'info' || (level === 'warn' && allowed.includes(event))) return undefined;
+  return { kind: 'warnings and errors in the log', subject: event, detail: line };
+}
+
+export class QuietWatch {
+  readonly #node: Server;
+  #readLinesCount = 0;
+
+  constructor(node: Server) {
+    this.#node = node;
+  }
+
+  /** Of the lines since the last call. */
+  readLog(isDisturbed: boolean): Finding[] {
+    const lines = this.#node.logLines().slice(this.#readLinesCount);
+    this.#readLinesCount += lines.length;
+    const isBusy = (loadavg()[0] ?? 0) > availableParallelism();
+    const allowed = isDisturbed ? ofDisturbedCluster : isBusy ? ofBusyMachine : [];
+    return lines
+      .flatMap((line) => logFinding(line, allowed) ?? [])
+      .map((each) => ({ server: this.#node.name, ...each }));
+  }
+
+  /** The problems that it lists now, and its own alerts that fire. */
+  async complaints(): Promise<Finding[]> {
+    const { name: server, url } = this.#node;
+    const { problems } = await dataAt<ProblemsPage>(url, 'status/problems');
+    const query = 'ALERTS{alertstate="firing", alertname=~"Timbala.*", alertname!="TimbalaWatchdog"}';
+    const { data } = await new PrometheusApi(url).query({ query, timeMs: this.#node.nowMs() });
+    const alerts = data?.resultType === 'vector' ? data.result : [];
+    return [
+      // A text may count seconds or samples.
+      ...problems.map(({ what }) => ({
+        server,
+        kind: 'problems on the page Status',
+        subject: what.replaceAll(/\d+/g, 'N').slice(0, 60),
+        detail: what,
+      })),
+      ...alerts.map(({ metric }) => ({
+        server,
+        kind: 'alerts of Timbala',
+        subject: `${metric['alertname']}`,
+        detail: JSON.stringify(metric),
+      })),
+    ];
+  }
+}

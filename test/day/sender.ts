@@ -1,0 +1,57 @@
+// A sender by remote write, which gives each system the same samples. As Prometheus does, it keeps them in order, and repeats a write until
+// it is taken.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { writeBody, writeHeaders } from '../../src/server/test-node.ts';
+import type { Ending } from '../scrape/support.ts';
+import type { Server } from './servers.ts';
+
+const tills = ['1', '2', '3'];
+
+export class Sender {
+  /** It still takes samples then, and sends them when it is back. */
+  isAway = false;
+  readonly #timesMs: number[] = [];
+  readonly #intervalMs: number;
+  #isEnded = false;
+
+  /** Each of `systems` is a single server, or the members of a cluster. */
+  constructor(t: Ending, systems: readonly (readonly Server[])[], intervalMs: number) {
+    this.#intervalMs = intervalMs;
+    const timer = setInterval(() => this.#timesMs.push(Date.now()), intervalMs);
+    for (const servers of systems) void this.#feed(servers);
+    t.after(() => {
+      clearInterval(timer);
+      this.#isEnded = true;
+    });
+  }
+
+  async #feed(servers: readonly Server[]): Promise<void> {
+    for (let sentCount = 0, turn = 0; !this.#isEnded; await sleep(this.#intervalMs / 4)) {
+      const timesMs = this.#timesMs.slice(sentCount);
+      if (this.isAway || timesMs.length === 0) continue;
+      const server = servers[turn++ % servers.length];
+      if (server?.isExpectedUp && (await this.#write(server, timesMs))) sentCount += timesMs.length;
+    }
+  }
+
+  async #write({ url, shiftMs }: Server, timesMs: readonly number[]): Promise<boolean> {
+    const series = tills.map((till) => ({
+      labels: ['__name__', 'till_open', 'job', 'tills', 'till', till],
+      timestampsMs: timesMs.map((timeMs) => timeMs + shiftMs),
+      values: Float64Array.from(timesMs, () => 1),
+    }));
+    try {
+      const signal = AbortSignal.timeout(2 * this.#intervalMs);
+      const response = await fetch(`${url}/api/v1/write`, {
+        method: 'POST',
+        headers: writeHeaders,
+        body: writeBody(series),
+        signal,
+      });
+      await response.text();
+      return response.status < 500 && response.status !== 429;
+    } catch {
+      return false;
+    }
+  }
+}
