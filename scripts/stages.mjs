@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
 const commandsAtOnce = 2;
-const progress = /^\d+ of \d+ |^failed: /;
+/** Of test-reporter.mjs, and the line of Node's own reporter for a test, with its time. */
+const progress = /^\d+ of \d+ |^failed: |^The slowest files|^ {2}\S+: [\d.]+ s\b|^\d+ passed, |^[✔✖] .*ms\)$/;
 /** The list of test-reporter.mjs, and what other commands say. */
 const skips = /(?<=^Skipped, and so not proved.*\n)(?: {2}.*\n)+|^.*NOT PROVED.*\n/gm;
 

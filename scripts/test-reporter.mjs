@@ -1,15 +1,21 @@
 // The output of a whole run of tests: progress, then each failure in full with the command that repeats it, then what was skipped and
-// why. A test that passes gets no line, and what a file prints is shown only if one of its tests fails.
+// why. A test that passes gets no line, and what a file prints is shown only if one of its tests fails. In CI, the progress is a line
+// for each file, with its time.
 import { relative, resolve } from 'node:path';
 import { inspect } from 'node:util';
+import { cpuSecondsOf } from './test-times.mjs';
 
 const progressLinesCount = 10;
-const slowestShownCount = 3;
+const slowestShownCount = 10;
 /** Settings that a repetition needs too. */
 const variables = ['TIMBALA_TEST_SEED', 'TIMBALA_TEST_LANES'];
 
 const indented = (text) => text.trimEnd().replaceAll(/^(?=.)/gm, '    ');
 const secondsText = (durationMs) => `${Math.round(durationMs / 1000)} s`;
+function timeText(path, { durationMs }) {
+  const cpuSeconds = cpuSecondsOf(path);
+  return `${path}: ${(durationMs / 1000).toFixed(1)} s${cpuSeconds ? `, ${cpuSeconds.toFixed(1)} s of CPU time` : ''}`;
+}
 const countText = (count, noun) => `${count} ${noun}${count === 1 ? '' : 's'}`;
 /** A test may be defined in another file than the one that runs it. */
 const pathOf = ({ entryFile, file }) => relative('.', resolve(entryFile ?? file));
@@ -79,7 +85,9 @@ class Run {
     this.#fileOf(data).durationMs = data.details.duration_ms;
     const stepOf = (count) => Math.floor((progressLinesCount * count) / this.#files.size);
     const isNewStep = stepOf(this.#endedCount) < stepOf(++this.#endedCount);
-    return isNewStep ? `${this.#endedCount} of ${countText(this.#files.size, 'file')}\n` : undefined;
+    const progress = `${this.#endedCount} of ${countText(this.#files.size, 'file')}`;
+    if (process.env.CI) return `${progress}, ${timeText(pathOf(data), this.#fileOf(data))}\n`;
+    return isNewStep ? `${progress}\n` : undefined;
   }
 
   #summary({ counts, duration_ms: durationMs }) {
@@ -88,13 +96,13 @@ class Run {
     const slowest = [...this.#files]
       .sort(([, a], [, b]) => b.durationMs - a.durationMs)
       .slice(0, slowestShownCount)
-      .map(([path, file]) => `${path} (${secondsText(file.durationMs)})`);
+      .map(([path, file]) => `  ${timeText(path, file)}\n`);
     return [
       '\n',
       failed.length > 0 ? '✖ failing tests:\n\n' : '',
       ...failed.map(([path, file]) => failuresText(path, file)),
       this.#skips.length > 0 ? skipsText(this.#skips) : '',
-      `The slowest: ${slowest.join(', ')}.\n`,
+      `The slowest files:\n${slowest.join('')}\n`,
       `${counts.passed} passed, ${failedCount} failed, ${this.#skips.length} skipped, in ${secondsText(durationMs)}.\n`,
     ].join('');
   }

@@ -33,5 +33,6 @@ test('a run shows its failures and skips in full, and nothing of what has passed
   assert.match(stdout, /✖ stray\.test\.mjs[^]*Error: too late[^]*npm test -- stray\./);
   assert.match(stdout, /\n {2}no tool; install it\n +1 test in good\.test\.mjs\n/);
   assert.match(stdout, /\n2 passed, 3 failed, 1 skipped, in \d+ s\.\n$/);
+  assert.match(stdout, /The slowest files:\n(?: {2}\w+\.test\.mjs: [\d.]+ s\n){4}/);
   assert.doesNotMatch(stdout, /fine|chatter|outer/);
 });

@@ -3,11 +3,13 @@ import { enableCompileCache } from 'node:module';
 import { join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 import { root } from './runtime.mjs';
+import { noteCpuTimeAtExit } from './test-times.mjs';
 
 // Otherwise each of hundreds of processes strips the types of the same sources again.
 enableCompileCache(join(root, 'build', 'test-compile-cache'));
 
 if (isMainThread) {
+  noteCpuTimeAtExit();
   const [{ configureGlobal }, { testSeed }, { bugTally }] = await Promise.all([
     import('fast-check'),
     import('../test/support/seeds.ts'),

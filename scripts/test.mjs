@@ -3,17 +3,12 @@
 // `npm test -- src/model`. Each test then gets a line.
 // `npm run test:lanes`: the tests of storage and the comparisons with Prometheus, with four lanes and with another number at every start.
 import { spawnSync } from 'node:child_process';
-import { availableParallelism } from 'node:os';
 import { buildInterface } from './build-interface.mjs';
 import { buildKernels } from './build-kernels.mjs';
 import { buildProgram } from './build-program.mjs';
 import { root } from './runtime.mjs';
-import { isLong, testFilesIn, testFolders } from './tiers.mjs';
+import { hangMs, isLong, slowestFirst, testFilesIn, testFolders } from './tiers.mjs';
 
-/** Only a test that hangs takes so long, also on a slow machine. */
-const hangMs = 20 * 60_000;
-/** Tests wait for timers and processes a third of their time. Some take gigabytes. */
-const filesAtOnce = Math.min(availableParallelism() + 1, 6);
 const lanesFolders = ['test/engine', 'test/crash', 'test/differential'];
 
 const words = process.argv.slice(2);
@@ -45,14 +40,14 @@ buildKernels();
 await buildInterface();
 buildProgram();
 if (isWhole && !mode) runOrExit(['scripts/check.mjs']);
-const options = [
-  ...(isWhole ? [`--import=${import.meta.resolve('./untracked-promises.mjs')}`] : []),
+const withEachTest = [
   `--import=${import.meta.resolve('./test-setup.mjs')}`,
   '--test',
-  `--test-concurrency=${filesAtOnce}`,
   `--test-timeout=${hangMs}`,
-  `--test-reporter=${isWhole ? import.meta.resolve('./test-reporter.mjs') : 'spec'}`,
+  '--test-concurrency=3',
+  '--test-reporter=spec',
 ];
+const runner = isWhole ? ['scripts/run-test-files.mjs'] : withEachTest;
 for (const lanes of mode === '--lanes' ? ['4', 'changing'] : [process.env.TIMBALA_TEST_LANES]) {
-  runOrExit([...options, ...files.sort()], { TIMBALA_TEST_LANES: lanes });
+  runOrExit([...runner, ...slowestFirst(files)], { TIMBALA_TEST_LANES: lanes });
 }

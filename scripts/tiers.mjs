@@ -10,10 +10,20 @@ export const testFilesIn = (folder) => globSync(`${folder}/**/*.test.{ts,mjs}`, 
 /** Such a file is left to `npm run test:long`. */
 export const isLong = (file) => file.includes('.long.test.');
 
+/** Only a test that hangs takes so long, also on a slow machine. */
+export const hangMs = 20 * 60_000;
+
+/** These begin first, so that a run does not end with one of them alone. A run names its slowest files. */
+export const slowFiles = [];
+
+export const slowestFirst = (files) => [
+  ...new Set([...slowFiles.filter((file) => files.includes(file)), ...files.toSorted()]),
+];
+
 /** Each command is a script of package.json and its arguments. The commands of a stage run two at a time, and stages one after another. */
 export const quickStages = [['test']];
 
-export const ciStages = [['test:long', 'trial install', 'site']];
+export const ciStages = [['earlier-releases'], ['test:long', 'trial install', 'site']];
 
 export const nightlyStages = (seed) => [
   [

@@ -8,7 +8,7 @@ import { courses } from '../test/cluster/course.ts';
 import { parts } from '../test/install/parts.ts';
 import { trials } from '../test/trials.ts';
 import { root } from './runtime.mjs';
-import { ciStages, nightlyStages, quickStages, testFilesIn, testFolders } from './tiers.mjs';
+import { ciStages, nightlyStages, quickStages, slowFiles, testFilesIn, testFolders } from './tiers.mjs';
 
 const read = (file) => readFileSync(join(root, file), 'utf8');
 const commands = [...quickStages, ...ciStages, ...nightlyStages(1)].flat().map((command) => command.split(' '));
@@ -49,8 +49,12 @@ test('every file with tests is in a tier', () => {
   );
 });
 
+test('the files that begin first exist', () => {
+  for (const file of slowFiles) assert.ok(existsSync(join(root, file)), file);
+});
+
 test('the workflows run the tiers', () => {
-  assert.match(read('.ci/run'), /^ {2}npm run test:all\nelse\n {2}npm test\n {2}npm run test:ci\n/m);
+  assert.match(read('.ci/run'), /^ {2}step npm run test:all\nelse\n {2}step npm test\n {2}step npm run test:ci\n/m);
   assert.match(read('.github/workflows/ci.yml'), /bash \.ci\/run$/m);
   assert.match(read('.github/workflows/nightly.yml'), /bash \.ci\/run all$/m);
 });

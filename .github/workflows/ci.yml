@@ -20,5 +20,18 @@ jobs:
           # The tests of versions take earlier releases from the history.
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
+      # What .ci/run compiles: Prometheus, VictoriaMetrics, further senders, the kernels, and the Go programs of tests.
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ${{ runner.temp }}/cache/timbala-ci/prometheus-*
+            ${{ runner.temp }}/cache/timbala-ci/victoriametrics-*
+            ${{ runner.temp }}/cache/timbala-ci/senders-*
+            ${{ runner.temp }}/cache/timbala-ci/kernels
+            ${{ runner.temp }}/cache/go-build
+          key: ${{ github.workflow }}-${{ runner.arch }}-${{ hashFiles('.ci/*', 'test/**/go.sum', 'kernels/**', 'test/support/last-release.ts') }}
+          restore-keys: ${{ github.workflow }}-${{ runner.arch }}-
       # As root, because it installs packages and makes network namespaces.
-      - run: sudo --preserve-env=CI env "PATH=$PATH" bash .ci/run
+      - run: sudo --preserve-env=CI env "PATH=$PATH" "XDG_CACHE_HOME=$RUNNER_TEMP/cache" bash .ci/run
+      # The cache is saved by the runner's own user.
+      - run: sudo chown -R "$USER" "$RUNNER_TEMP/cache"

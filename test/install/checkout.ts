@@ -5,7 +5,8 @@ import { newFolder, repository, run, shellEnvironment, startWriteQueryStop } fro
 test('npm ci --omit=dev', async () => {
   const folder = newFolder('omit-dev');
   run(folder, `git clone --quiet ${repository} .`);
-  run(folder, 'npm ci --omit=dev');
+  // The other installations may share the kernels of this checkout.
+  run(folder, 'npm ci --omit=dev', shellEnvironment({ KERNEL_CACHE: '' }));
   await startWriteQueryStop(folder, ['npm', 'start', '--', '--data-directory=data']);
 });
 

@@ -1,7 +1,7 @@
 // The versions that operators upgrade from, as programs beside this one. They are taken from this repository's own history, so that
 // they can run in one cluster with the checkout, and on its directories.
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryRoot } from './servers.ts';
 
@@ -17,6 +17,8 @@ const releaseCommits = {
 } as const;
 
 export type ReleaseVersion = keyof typeof releaseCommits;
+
+export const releaseVersions = Object.keys(releaseCommits) as ReleaseVersion[];
 
 export const lastReleaseVersion: ReleaseVersion = '0.4.0';
 
@@ -40,6 +42,17 @@ export function unpackRelease(version: ReleaseVersion, directory: string, ...pat
   run('tar', ['-x', '-f', '-'], directory, archive);
 }
 
+/** A release does not know KERNEL_CACHE, but takes kernels that are newer than its sources. */
+function buildKernels(version: ReleaseVersion, directory: string): void {
+  const cache = process.env['KERNEL_CACHE'];
+  const [cached, built] = [cache && join(cache, `release-${version}`), join(directory, 'build', 'kernels')];
+  if (cached && existsSync(cached)) cpSync(cached, built, { recursive: true });
+  run(process.execPath, ['scripts/build-kernels.mjs'], directory);
+  if (!cached || existsSync(cached)) return;
+  cpSync(built, `${cached}.${process.pid}`, { recursive: true });
+  renameSync(`${cached}.${process.pid}`, cached);
+}
+
 /**
  * The directory of a release, ready to run with the packages of this checkout. The first call makes it below `build/`. If the history
  * is missing, it throws and says what to do.
@@ -51,7 +64,7 @@ export function release(version: ReleaseVersion): string {
   const unfinished = mkdtempSync(`${directory}-`);
   unpackRelease(version, unfinished);
   symlinkSync(join(repositoryRoot, 'node_modules'), join(unfinished, 'node_modules'));
-  run(process.execPath, ['scripts/build-kernels.mjs'], unfinished);
+  buildKernels(version, unfinished);
   // Otherwise nodes that start at the same time would all build it.
   for (const script of ['scripts/build-interface.mjs', 'scripts/build-program.mjs']) {
     if (existsSync(join(unfinished, script))) run(process.execPath, [script], unfinished);
