@@ -2,7 +2,7 @@
 // takes known lines with plain values by itself, and stops at any other. The binding is src/wasm/scrape.ts, which describes the calls.
 import {
   entryEnd, findEntry, findExpected, flagsOffset, hashOf, hasSameEntries, idOffset, isNote, isTracked, meet, newEntry, oldEnd, oldStart,
-  usualCount, wasTracked, writeLayout,
+  usualCount, wasTracked,
 } from './layout.ts';
 import {
   afterBlanks, findInLine, findSeriesEnd, lineFeed, numberSign, position, readPlainTail, space, tailTimeMs, tailValue,
@@ -11,9 +11,9 @@ import { digestAddress, scratchAddress } from './memory.ts';
 import { exemplarTag, flushOutput, histogramTag, writeMessage, writeSample } from './output.ts';
 import { addKey, newTable } from './table.ts';
 
-export { metBytes, openLayout } from './layout';
+export { metBytes, openLayout, writeLayout } from './layout';
 export { allocate, freeAll, keyAddress, scratchAddress, scratchBytes } from './memory';
-export { openOutput } from './output';
+export { flushOutput, openOutput } from './output';
 
 const usualNan: u64 = 0x7ff8000000000001;
 const staleMarker: u64 = 0x7ff0000000000002;
@@ -176,8 +176,8 @@ export function addExemplar(length: u32): void {
   writeMessage(current, exemplarTag, length);
 }
 
-/** Returns the address of the next layout, or 0 if it equals the old one. */
-export function finish(marksMissing: bool, keepsMissing: bool): usize {
+/** Returns whether the next layout equals the old one. */
+export function finish(marksMissing: bool, keepsMissing: bool): bool {
   let isSame = true;
   for (let entry = oldStart; entry < oldEnd; entry = entryEnd(entry)) {
     const tracking = load<u8>(entry, flagsOffset) & (wasTracked | isTracked);
@@ -186,5 +186,5 @@ export function finish(marksMissing: bool, keepsMissing: bool): usize {
     if (keepsMissing) meet(entry);
   }
   flushOutput();
-  return isSame && hasSameEntries() ? 0 : writeLayout();
+  return isSame && hasSameEntries();
 }

@@ -7,7 +7,8 @@
 // texts that mean one series. `next` links the entries that this answer has met; it is 0 in a stored layout.
 import { hashedBytesMax, hashLow, hashRaw } from '../common/raw-hash.ts';
 import { sipHash128 } from '../common/siphash.ts';
-import { allocate, digestAddress, keyAddress, longKeyAddress, scratchAddress } from './memory.ts';
+import { takeOutput } from './host.ts';
+import { allocate, digestAddress, keyAddress, longKeyAddress, outputAddress, outputBytesUsual, scratchAddress } from './memory.ts';
 import { addKey, findKey, newTable } from './table.ts';
 
 export const idOffset: usize = 8;
@@ -22,6 +23,8 @@ export const hasCommon: u8 = 2;
 /** The series needs a stale marker when it ends: as of the answer before, and as of this one. */
 export const wasTracked: u8 = 4;
 export const isTracked: u8 = 8;
+/** The series lacks some common labels. Its bytes begin with {count u8, {start u32, end u32} of each gap in their fields}. */
+export const hasGaps: u8 = 16;
 
 export let oldStart: usize = 0;
 export let oldEnd: usize = 0;
@@ -33,7 +36,7 @@ let anchor: usize = 0;
 let lastMet: usize = 0;
 export let metBytes: usize = 0;
 
-export function lengthOf(entry: usize): usize {
+function lengthOf(entry: usize): usize {
   return load<u32>(entry, flagsOffset) >> 8;
 }
 
@@ -115,16 +118,19 @@ export function hasSameEntries(): bool {
   return byHash == 0 && metBytes == oldEnd - oldStart;
 }
 
-/** Returns the address of the next layout, which has `metBytes`. */
-export function writeLayout(): usize {
-  const start = allocate(metBytes);
-  let at = start;
+/** Hands over the next layout, which has `metBytes`, piece by piece. A copy of all of it would double the memory of a large answer. */
+export function writeLayout(): void {
+  let at = outputAddress;
   for (let entry = load<usize>(anchor, nextOffset); entry != anchor; entry = load<usize>(entry, nextOffset)) {
+    if (at - outputAddress >= outputBytesUsual) {
+      takeOutput(outputAddress, at);
+      at = outputAddress;
+    }
     const flags = load<u8>(entry, flagsOffset);
     memory.copy(at, entry, entryEnd(entry) - entry);
     store<usize>(at, 0, nextOffset);
-    store<u8>(at, (flags & (isNote | hasCommon)) | (flags & isTracked ? wasTracked : 0), flagsOffset);
+    store<u8>(at, (flags & (isNote | hasCommon | hasGaps)) | (flags & isTracked ? wasTracked : 0), flagsOffset);
     at = entryEnd(at);
   }
-  return start;
+  takeOutput(outputAddress, at);
 }

@@ -21,16 +21,19 @@ const heapAddress: usize = outputAddress + outputBytesUsual + 3 * scratchBytes +
 const overreadBytes: u64 = 64;
 
 let heapEnd: usize = heapAddress;
+/** Each answer asks anew, so that what it may take does not depend on the answers before it. */
+let grantedBytes: f64 = 0;
 
-export function freeAll(): void {
+export function freeAll(granted: f64): void {
   heapEnd = heapAddress;
+  grantedBytes = granted;
 }
 
 /** The bytes are not cleared. */
 export function allocate(bytesCount: usize): usize {
   const start = heapEnd;
-  const needed = <u64>start + <u64>bytesCount + overreadBytes;
-  if (needed > <u64>memory.size() << 16) growTo(<f64>needed);
+  const needed = <f64>(<u64>start + <u64>bytesCount + overreadBytes);
+  if (needed > grantedBytes) grantedBytes = growTo(needed);
   heapEnd += bytesCount;
   return start;
 }

@@ -1,6 +1,6 @@
 // Writes TimeSeries messages of remote write 1.0, one for each sample. Labels are not sorted: a node sorts those of a new series itself.
 import { takeOutput } from './host.ts';
-import { bytesOffset, flagsOffset, hasCommon, lengthOf } from './layout.ts';
+import { bytesOffset, entryEnd, flagsOffset, hasCommon, hasGaps } from './layout.ts';
 import { outputAddress, outputBytesUsual, scratchAddress } from './memory.ts';
 
 const seriesTag: u8 = 0x0a;
@@ -47,10 +47,21 @@ function copy(target: usize, source: usize, bytesCount: usize): usize {
 /** Writes all but the content of the last field, and returns the place for that. */
 function beginSeries(entry: usize, tag: u8, contentBytes: usize): usize {
   if (end - outputAddress >= outputBytesUsual) flushOutput();
-  const sharedBytes = load<u8>(entry, flagsOffset) & hasCommon ? commonBytes : 0;
+  const flags = load<u8>(entry, flagsOffset);
+  const sharedEnd = flags & hasCommon ? commonBytes : 0;
+  const gaps = entry + bytesOffset + (flags & hasGaps ? 1 : 0);
+  const own = gaps + (flags & hasGaps ? 8 * <usize>load<u8>(entry, bytesOffset) : 0);
+  const ownBytes = entryEnd(entry) - own;
+  let sharedBytes = sharedEnd;
+  for (let gap = gaps; gap < own; gap += 8) sharedBytes -= load<usize>(gap, 4) - load<usize>(gap);
   store<u8>(end, seriesTag);
-  let at = writeVarint(end + 1, lengthOf(entry) + sharedBytes + 1 + varintBytes(contentBytes) + contentBytes);
-  at = copy(copy(at, entry + bytesOffset, lengthOf(entry)), common, sharedBytes);
+  let at = copy(writeVarint(end + 1, ownBytes + sharedBytes + 1 + varintBytes(contentBytes) + contentBytes), own, ownBytes);
+  let from: usize = 0;
+  for (let gap = gaps; gap < own; gap += 8) {
+    at = copy(at, common + from, load<usize>(gap) - from);
+    from = load<usize>(gap, 4);
+  }
+  at = copy(at, common + from, sharedEnd - from);
   store<u8>(at, tag);
   return writeVarint(at + 1, contentBytes);
 }

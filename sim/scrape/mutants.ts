@@ -19,14 +19,18 @@ export const scrapeMutants: Readonly<Record<string, ScrapeMutant>> = {
   },
   'stale markers at a handover': {
     sign: /handover writes a marker/,
-    meddle({ runs, context: { team, outbox, reader } }) {
-      for (const { target, layout, slots } of runs.values().filter((run) => run.last && team.rankOf(run.target) !== 0))
-        outbox.send(target.tenant, reader.markAll(target, layout, slots.timeOf(slots.from(team.clock.nowMs()))).chunks);
+    meddle({ runs, context: { team, outbox, stored } }) {
+      for (const { target, layout, slots } of runs
+        .values()
+        .filter((run) => run.last && team.rankOf(run.target) !== 0)) {
+        const timeMs = slots.timeOf(slots.from(team.clock.nowMs()));
+        void stored.markers(target, { layout }, {}, timeMs).then((markers) => outbox.send(target.tenant, markers));
+      }
     },
   },
   'a takeover that does not ask storage': {
     sign: /has no marker/,
-    meddle: ({ context }) => void (context.stored.markersFor = async () => []),
+    meddle: ({ context }) => void (context.stored.markersFor = async () => undefined),
   },
   'a time with a fraction': {
     sign: /storage is asked for the times/,

@@ -186,10 +186,10 @@ export class SimMember {
         await reach();
         return [];
       },
-      async read(_, wanted, fromMs, toMs) {
+      async *read(_, wanted, fromMs, toMs) {
         site.checkTimes(fromMs, toMs);
         await reach();
-        return [...site.series.values()]
+        yield [...site.series.values()]
           .filter(({ labels }) => wanted.entries().every(([name, value]) => labels.get(name) === value))
           .flatMap(({ labels, values }) =>
             [...values].flatMap(([timeMs, value]) =>

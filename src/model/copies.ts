@@ -55,6 +55,8 @@ export interface WriteGroups {
 export interface WriteSender {
   readonly user: string;
   readonly address: string;
+  /** Only the node's scraper sets it: the request begins with so many series `up` that the node has made itself. Limits spare them. */
+  readonly upsCount?: number | undefined;
 }
 
 /** How to decode a client's request, and which samples to accept. */

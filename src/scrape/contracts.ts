@@ -2,16 +2,17 @@
 import type { Labels } from '../model/index.ts';
 import type { Clock, Hashes, HttpClient, Log, OperatorFiles, Random, StreamingClient } from '../ports/index.ts';
 
+/** Some samples, or why they can never be read. */
+export type StoredPage = readonly { readonly labels: Labels; readonly timeMs: number }[] | { readonly error: string };
+
 export interface ScrapeStorage {
-  /** Stores a body of remote write. Resolves to an example for each reason for which samples were refused. */
-  append(tenant: string, body: Uint8Array): Promise<readonly string[]>;
+  /**
+   * Stores a body of remote write, whose first `upsCount` series are the `up` that this node has made for targets. Resolves to an example
+   * for each reason for which samples were refused.
+   */
+  append(tenant: string, body: Uint8Array, upsCount: number): Promise<readonly string[]>;
   /** The samples of all series that have these labels, in a closed range, without stale markers. Throws if it should be tried again. */
-  read(
-    tenant: string,
-    labels: Labels,
-    fromMs: number,
-    toMs: number,
-  ): Promise<readonly { labels: Labels; timeMs: number }[]>;
+  read(tenant: string, labels: Labels, fromMs: number, toMs: number): AsyncIterable<StoredPage>;
 }
 
 /** A single node is a cluster of one. */

@@ -4,10 +4,11 @@ import { test } from 'node:test';
 import { SimRandom } from '../../sim/random.ts';
 import { filesOf, jobsOf, type WrittenSample, writtenSamples } from '../../sim/scrape/written.ts';
 import { SimWorld } from '../../sim/world.ts';
-import { dayMs, mib, minuteMs, TimbalaError } from '../base/index.ts';
+import { dayMs, gib, hashText, mib, minuteMs, TimbalaError } from '../base/index.ts';
 import { Labels } from '../model/index.ts';
 import { NodeHashes } from '../node/index.ts';
-import type { DnsAddress } from '../ports/index.ts';
+import { type DnsAddress, sleep } from '../ports/index.ts';
+import { planMemory } from '../server/memory-plan.ts';
 import { TestLog } from '../server/test-node.ts';
 import { loadTestModule } from '../wasm/test-modules.ts';
 import { type MetricMetadata, unwrapSnappy } from '../wire/index.ts';
@@ -22,6 +23,10 @@ class Bench {
   records: DnsAddress[] | 'ETIMEOUT' | 'ENOTFOUND' = [];
   answerOf = (_host: string, _path: string): string => 'm 1\n';
   isStorageAway = false;
+  /** Reading large scrapes back takes long. */
+  isDiscarding = false;
+  onWrite = (_samples: readonly WrittenSample[], _upsCount: number): unknown => undefined;
+  readFailure: Error | undefined;
   aheadMs = 0;
   presentMs: number | undefined;
 
@@ -59,21 +64,27 @@ class Bench {
         },
       },
       storage: {
-        read: async (_, wanted, fromMs, toMs) =>
-          this.stored.filter(
-            ({ labels, timeMs, value }) =>
-              value !== 'stale' &&
-              timeMs >= fromMs &&
-              timeMs <= toMs &&
-              wanted.entries().every(([name, text]) => labels.get(name) === text),
-          ),
-        append: async (_, body) => {
+        read: (_, wanted, fromMs, toMs) => this.#read(wanted, fromMs, toMs),
+        append: async (_, body, upsCount) => {
           if (this.isStorageAway) throw new TimbalaError('STORE_FULL', 'the disk is full');
-          this.stored.push(...writtenSamples(unwrapSnappy(body, mib)));
+          const samples = this.isDiscarding ? [] : writtenSamples(unwrapSnappy(body, mib));
+          await this.onWrite(samples, upsCount);
+          for (const sample of samples) this.stored.push(sample);
           return [];
         },
       },
     });
+  }
+
+  async *#read(wanted: Labels, fromMs: number, toMs: number): AsyncGenerator<WrittenSample[]> {
+    if (this.readFailure) throw this.readFailure;
+    yield this.stored.filter(
+      ({ labels, timeMs, value }) =>
+        value !== 'stale' &&
+        timeMs >= fromMs &&
+        timeMs <= toMs &&
+        wanted.entries().every(([name, text]) => labels.get(name) === text),
+    );
   }
 
   async run(durationMs: number, job?: object): Promise<void> {
@@ -191,7 +202,7 @@ test('a target that is down keeps the metadata of its last answer', async () => 
 });
 
 test('scrapes wait for storage, and above their bound the oldest are dropped and counted', async () => {
-  const bench = new Bench(20_000);
+  const bench = new Bench(60_000);
   const { outbox } = bench.scraper.context;
   for (const [minutes, isDropping] of [
     [1, false],
@@ -205,9 +216,101 @@ test('scrapes wait for storage, and above their bound the oldest are dropped and
     await bench.run(minuteMs);
     assert.deepEqual(
       [bench.up().length + outbox.droppedCount, outbox.droppedCount > 0, bench.problems],
-      [6 * (minutes + 1), isDropping, ''],
+      [
+        6 * (minutes + 1),
+        isDropping,
+        isDropping ? 'Scrapes were lost in the last ten minutes: STORE_FULL: the disk is full.' : '',
+      ],
     );
   }
+});
+
+/** With its labels, a scrape takes 2 MB. */
+const large = (...targets: string[]) => ({ static_configs: [{ targets, labels: { long: 'x'.repeat(10_000) } }] });
+const manySeries = Array.from({ length: 200 }, (_, at) => `m${at} 1\n`).join('');
+
+/** Each stored `up` must have all 205 samples of its scrape, from the moment at which it is stored. */
+function demandWholeScrapes(bench: Bench, delayMs: () => number): Map<string, number> {
+  const counts = new Map<string, number>();
+  const keyOf = ({ labels, timeMs }: WrittenSample): string => `${labels.get('instance')} ${timeMs}`;
+  bench.answerOf = () => manySeries;
+  bench.onWrite = async (samples, upsCount) => {
+    await sleep(bench.world.clock, delayMs());
+    for (const sample of samples) counts.set(keyOf(sample), (counts.get(keyOf(sample)) ?? 0) + 1);
+    for (const [at, sample] of samples.entries()) {
+      const isUp = sample.labels.metricName === 'up';
+      if (isUp !== at < upsCount || (isUp && counts.get(keyOf(sample)) !== 205)) counts.set('wrong up', at);
+    }
+  };
+  return counts;
+}
+
+test('scrapes and markers that are larger than the memory for waiting are stored whole, with `up` last', async () => {
+  const bench = new Bench(6 * mib);
+  const counts = demandWholeScrapes(bench, () => bench.world.random.below(2000));
+  await bench.run(20_000, large(...'abc'));
+  await bench.run(40_000, fixed());
+  assert.deepEqual([[...counts.values()], bench.problems], [Array.from({ length: 9 }, () => 205), '']);
+  assert.equal(bench.marked.length, 205);
+});
+
+test('if storage is too slow, whole scrapes are dropped, and the page Status says so', async () => {
+  const bench = new Bench(100_000);
+  let delayMs = 5 * minuteMs;
+  const counts = demandWholeScrapes(bench, () => delayMs);
+  await bench.run(2 * minuteMs, large('a'));
+  assert.match(bench.problems, /Scrapes were lost in the last ten minutes: storage is slower than scraping/);
+  delayMs = 0;
+  await bench.run(5 * minuteMs, fixed());
+  assert.deepEqual(new Set(counts.values()), new Set([205]));
+});
+
+test('a target is not up and down in turn, however near its answer is to the bound', async () => {
+  const outcomes = new Set<string>();
+  for (let count = 200; count <= 300; count += 10) {
+    const bench = new Bench(4 * mib);
+    bench.answerOf = () => Array.from({ length: count }, (_, at) => `m{a="${String(at).padEnd(4000)}"} 1\n`).join('');
+    await bench.run(30_000, fixed('a'));
+    outcomes.add(
+      bench
+        .up()
+        .map(({ value }) => value)
+        .join(''),
+    );
+  }
+  assert.deepEqual([...outcomes], ['111', '000']);
+});
+
+test('a member with 2 GiB has the memory for a kube-state-metrics of 200,000 series, here at a scale of a tenth', async () => {
+  const bench = new Bench(planMemory(2 * gib, 2, true, undefined, true).scrapeBytesMax / 10);
+  const labels = Object.fromEntries(
+    Array.from({ length: 12 }, (_, at) => [`app_kubernetes_io_${at}`, 'kube-state-metrics']),
+  );
+  let first = 0;
+  const line = (pod: number): string =>
+    `kube_pod_status_phase{namespace="team-${pod % 40}",pod="checkout-${pod}",uid="${hashText(String(pod)).padEnd(170, '0')}"} 1\n`;
+  bench.answerOf = () => Array.from({ length: 20_000 }, (_, at) => line(first + at)).join('');
+  bench.isDiscarding = true;
+  await bench.run(10_000, {
+    honor_labels: true,
+    static_configs: [{ targets: ['a'], labels: { ...labels, namespace: 'own' } }],
+  });
+  first += 100;
+  await bench.run(10_000);
+  const { up, down } = bench.scraper.context.counts;
+  assert.deepEqual([up, down, bench.problems], [2, 0, '']);
+});
+
+test('markers for which storage does not answer are a problem, for ten minutes', async () => {
+  const bench = new Bench();
+  bench.readFailure = new TimbalaError('READ_INCOMPLETE', 'too few members answer');
+  await bench.run(30_000, fixed('a'));
+  assert.equal(bench.problems, '');
+  await bench.run(minuteMs);
+  assert.match(bench.problems, /may lack their stale markers.*too few members answer/);
+  bench.readFailure = undefined;
+  await bench.run(10 * minuteMs);
+  assert.equal(bench.problems, '');
 });
 
 test('if the memory for series runs out, the largest target fails, and not a small new one', async () => {

@@ -17,8 +17,8 @@ import { type RunContext, TargetRun } from './target-run.ts';
 import { PreparedJob, type ScrapeTarget } from './target.ts';
 import { ScrapeWatch } from './watch.ts';
 
-/** Of `ScrapePorts.memoryBytes`. */
-const shares = { answers: 0.45, layouts: 0.3, outbox: 0.2, metadata: 0.05 };
+/** Of `ScrapePorts.memoryBytes`, at most. Answers get what the others do not use. A scrape is compressed above `plainBatch`. */
+const shares = { layouts: 0.3, outbox: 0.2, metadata: 0.05, plainBatch: 0.02 };
 /** How long a node that stops waits for its scrapes: the usual scrape_timeout. */
 const stopMsMax = 10 * secondMs;
 
@@ -53,16 +53,22 @@ export class Scraper {
       onNote: (from, id, note) => this.runs.get(id)?.duty.hear(from, note),
       onTopology: () => void this.#updateSoon(),
     });
+    const outbox = new ScrapeOutbox(ports, shares.outbox * memoryBytes);
+    const layouts = new SharedRoom(() => shares.layouts * memoryBytes, 'the series of targets');
+    const answers = new SharedRoom(
+      () => (1 - shares.metadata) * memoryBytes - layouts.usedBytes - outbox.waitingBytes,
+      'answers',
+    );
     this.context = {
       clock,
       team,
-      reader: new ScrapeReader(ports, this.#pacer, shares.metadata * memoryBytes),
-      outbox: new ScrapeOutbox(ports, shares.outbox * memoryBytes),
+      reader: new ScrapeReader(ports, this.#pacer, {
+        metadata: shares.metadata * memoryBytes,
+        plainBatch: shares.plainBatch * memoryBytes,
+      }),
+      outbox,
       stored: new StoredScrapes(ports, this.#pacer),
-      rooms: {
-        answers: new SharedRoom(shares.answers * memoryBytes, 'answers'),
-        layouts: new SharedRoom(shares.layouts * memoryBytes, 'the series of targets'),
-      },
+      rooms: { answers, layouts },
       counts: { up: 0, down: 0, missed: 0, takeovers: 0, samples: 0, underWay: 0 },
       isStopping: false,
       twinsOf: ({ target }) =>

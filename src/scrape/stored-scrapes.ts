@@ -1,35 +1,34 @@
 // Asks storage about a target, for what no layout of this node knows: which series another member or an earlier process has stored last.
 // They are those with the target's labels and a sample exactly at its last slot. Series that have lost these labels are not found.
-import { errorMessage, kib, minuteMs, secondMs, type Steps } from '../base/index.ts';
-import { metricNameLabel, staleMarkerHigh, staleMarkerLow } from '../model/index.ts';
+import { errorText, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
+import { metricNameLabel } from '../model/index.ts';
 import { sleep } from '../ports/index.ts';
 import { type LayoutEntry, layoutEntries } from '../wasm/index.ts';
-import { encodeLabelFields, WriteRequestBuilder } from '../wire/index.ts';
 import type { ScrapePorts } from './contracts.ts';
+import { StaleMarkers } from './markers.ts';
 import type { WorkPacer } from './pacer.ts';
-import { entryOfStored, keyOfEntry } from './reading/series-labels.ts';
+import type { ScrapeBatch } from './reading/batch.ts';
+import { entryOfStored } from './reading/series-labels.ts';
 import { TargetSlots } from './sharing/slots.ts';
 import type { ScrapeTarget } from './target.ts';
 
 /** After this time, queries no longer show a series, so it needs no marker. */
 export const lookBackMs = 5 * minuteMs;
 const repeatMs = 5 * secondMs;
-const staleMarker = new Float64Array(Uint32Array.of(staleMarkerLow, staleMarkerHigh).buffer);
+/** A restart of another member takes less. */
+const patienceMs = minuteMs;
 
-interface TargetEnd {
-  /** Of the last scrape that this node has made. */
-  readonly layout: Uint8Array;
-  /** The time of a later scrape, whose series end too. −∞ if there is none. */
-  readonly lastMs: number;
-  /** The times of later scrapes of targets with the same labels. Their series go on. */
-  readonly twinsMs: readonly number[];
-  /** Of the markers. */
-  readonly timeMs: number;
+/** The series of a layout, and those that storage has at some times. A time of −∞ stands for none. */
+interface ScrapedSeries {
+  readonly layout?: Uint8Array;
+  readonly timesMs?: readonly number[];
 }
 
 type Ports = Pick<ScrapePorts, 'clock' | 'log' | 'storage'>;
 
 export class StoredScrapes {
+  /** The last time that series may have ended without a marker. `atMs` is monotonic. */
+  lastFailure: { readonly atMs: number; readonly reason: string } | undefined;
   readonly #ports: Ports;
   readonly #pacer: WorkPacer;
   /** After a start, every target has a question. One at a time leaves the query workers to clients and rules. */
@@ -40,38 +39,50 @@ export class StoredScrapes {
     this.#pacer = pacer;
   }
 
+  #noteFailure(reason: string): void {
+    const atMs = this.#ports.clock.monotonicMs();
+    if (atMs - (this.lastFailure?.atMs ?? -Infinity) > lookBackMs)
+      this.#ports.log.warn('series-not-marked', { reason });
+    this.lastFailure = { atMs, reason };
+  }
+
   /** Repeats the question while its answer can matter. Resolves to undefined after that. */
   async #ask<Result>(question: () => Promise<Result>): Promise<Result | undefined> {
     const { clock, log } = this.#ports;
-    const endMs = clock.monotonicMs() + lookBackMs;
+    const startMs = clock.monotonicMs();
     for (;;) {
-      const turn = this.#lastTurn.then(() => (clock.monotonicMs() < endMs ? question() : undefined));
-      this.#lastTurn = turn.catch((error: unknown) =>
-        log.debug('scraped-series-not-read', { reason: errorMessage(error) }),
-      );
+      const turn = this.#lastTurn.then(() => (clock.monotonicMs() < startMs + lookBackMs ? question() : undefined));
+      this.#lastTurn = turn.catch(reportIfBug);
       try {
         return await turn;
-      } catch {
+      } catch (error) {
+        reportIfBug(error);
+        log.debug('scraped-series-not-read', { reason: errorText(error) });
+        if (clock.monotonicMs() > startMs + patienceMs) this.#noteFailure(errorText(error));
         await sleep(clock, repeatMs);
       }
     }
   }
 
-  async #timesOfUp({ tenant, storedLabels }: ScrapeTarget, fromMs: number, toMs: number): Promise<number[]> {
-    const up = storedLabels.with(metricNameLabel, 'up');
-    return (await this.#ports.storage.read(tenant, up, fromMs, toMs)).flatMap(({ labels, timeMs }) =>
-      labels.equals(up) ? timeMs : [],
-    );
+  async #samplesOf({ tenant, storedLabels }: ScrapeTarget, metric: string, fromMs: number, toMs: number) {
+    const wanted = storedLabels.with(metricNameLabel, metric);
+    const pages = await Array.fromAsync(this.#ports.storage.read(tenant, wanted, fromMs, toMs));
+    return pages.flatMap((page) => ('error' in page ? [] : page));
   }
 
-  #recentTimesOfUp(target: ScrapeTarget, toMs: number): Promise<number[]> {
-    return this.#timesOfUp(target, toMs - lookBackMs - 4 * target.intervalMs, toMs);
+  async #timesOfUp(target: ScrapeTarget, fromMs: number, toMs: number): Promise<number[]> {
+    const up = target.storedLabels.with(metricNameLabel, 'up');
+    const samples = await this.#samplesOf(target, 'up', fromMs, toMs);
+    return samples.flatMap(({ labels, timeMs }) => (labels.equals(up) ? timeMs : []));
+  }
+
+  async #recentTimesOfUp(target: ScrapeTarget, toMs: number): Promise<number[]> {
+    return (await this.#ask(() => this.#timesOfUp(target, toMs - lookBackMs - 4 * target.intervalMs, toMs))) ?? [];
   }
 
   /** The time of the latest scrape that any member has stored. −∞ if there is none lately. */
   async lastTime(target: ScrapeTarget, toMs: number): Promise<number> {
-    const timesMs = (await this.#ask(() => this.#recentTimesOfUp(target, toMs))) ?? [];
-    return Math.max(...timesMs.filter(isTimeOf(target)));
+    return Math.max(...(await this.#recentTimesOfUp(target, toMs)).filter(isTimeOf(target)));
   }
 
   /** Whether something else writes the series of this target too. */
@@ -81,91 +92,67 @@ export class StoredScrapes {
 
   async countAt(target: ScrapeTarget, metric: string, slotMs: number): Promise<number> {
     const timeMs = new TargetSlots(target).timeOf(slotMs);
-    return (await this.#seriesAt(target, [timeMs], target.storedLabels.with(metricNameLabel, metric))).length;
-  }
-
-  async #seriesAt(
-    target: ScrapeTarget,
-    timesMs: readonly number[],
-    wanted = target.storedLabels,
-  ): Promise<LayoutEntry[]> {
-    const entries: LayoutEntry[] = [];
-    for (const timeMs of timesMs.filter(Number.isFinite))
-      for (const { labels } of await this.#ports.storage.read(target.tenant, wanted, timeMs, timeMs))
-        entries.push(entryOfStored(target, labels));
-    return entries;
+    return (await this.#samplesOf(target, metric, timeMs, timeMs)).length;
   }
 
   /**
-   * WriteRequests with a stale marker at this slot for each series of the last scrape before it that `present` lacks. That scrape may be
-   * of a predecessor: a target with the same labels that ended while this process did not run. `twins` mark their series themselves.
+   * A stale marker at this slot for each series of the last scrape before it that the layout lacks. That scrape may be of a predecessor:
+   * a target with the same labels that ended while this process did not run. `twins` mark their series themselves.
    */
   async markersFor(
     target: ScrapeTarget,
     slotMs: number,
-    present: Uint8Array,
+    layout: Uint8Array,
     twins: readonly ScrapeTarget[],
-  ): Promise<Uint8Array[]> {
+  ): Promise<ScrapeBatch | undefined> {
     const timeMs = new TargetSlots(target).timeOf(slotMs);
-    const markers = await this.#ask(async () => {
-      const timesMs = await this.#recentTimesOfUp(target, timeMs - 1);
-      const ownMs = Math.max(...timesMs.filter(isTimeOf(target)));
-      const ofOthers = timesMs.filter((each) => each > ownMs && !twins.some((twin) => isTimeOf(twin)(each)));
-      const hasGap = ownMs < timeMs - target.intervalMs;
-      const found = await this.#seriesAt(target, hasGap ? [ownMs, Math.max(...ofOthers)] : [ownMs]);
-      return found.length === 0 ? [] : this.#pacer.run(markMissing(target, [found], livingIn(present), timeMs));
-    });
-    return markers ?? [];
+    const timesMs = await this.#recentTimesOfUp(target, timeMs - 1);
+    const ownMs = Math.max(...timesMs.filter(isTimeOf(target)));
+    const ofOthers = timesMs.filter((each) => each > ownMs && !twins.some((twin) => isTimeOf(twin)(each)));
+    const predecessorMs = ownMs < timeMs - target.intervalMs ? Math.max(...ofOthers) : -Infinity;
+    if (Math.max(ownMs, predecessorMs) === -Infinity) return undefined;
+    return this.markers(target, { timesMs: [ownMs, predecessorMs] }, { layout }, timeMs);
   }
 
   /** The same for the series of this slot that the next one lacks, if that is stored. */
-  async markersAfter(target: ScrapeTarget, slotMs: number): Promise<Uint8Array[]> {
+  async markersAfter(target: ScrapeTarget, slotMs: number): Promise<ScrapeBatch | undefined> {
     const timeMs = new TargetSlots(target).timeOf(slotMs);
     const nextMs = timeMs + target.intervalMs;
-    const markers = await this.#ask(async () => {
-      const next = await this.#seriesAt(target, [nextMs]);
-      if (next.length === 0) return [];
-      return this.#pacer.run(markMissing(target, [await this.#seriesAt(target, [timeMs])], next, nextMs));
-    });
-    return markers ?? [];
+    if ((await this.lastTime(target, nextMs)) < nextMs) return undefined;
+    return this.markers(target, { timesMs: [timeMs] }, { timesMs: [nextMs] }, nextMs);
   }
 
-  /** The same for a target that is gone. */
-  async markersAtEnd(target: ScrapeTarget, { layout, lastMs, twinsMs, timeMs }: TargetEnd): Promise<Uint8Array[]> {
-    const ask = (timesMs: readonly number[]): Promise<LayoutEntry[] | undefined> | [] =>
-      timesMs.some(Number.isFinite) ? this.#ask(() => this.#seriesAt(target, timesMs)) : [];
-    const [found = [], living = []] = [await ask([lastMs]), await ask(twinsMs)];
-    return this.#pacer.run(markMissing(target, [livingIn(layout), found], living, timeMs));
+  /** A stale marker at this time for each series of `ended` that is not `living`. Undefined if storage has not answered in time. */
+  markers(
+    target: ScrapeTarget,
+    ended: ScrapedSeries,
+    living: ScrapedSeries,
+    timeMs: number,
+  ): Promise<ScrapeBatch | undefined> {
+    const make = async (): Promise<ScrapeBatch> => {
+      const markers = new StaleMarkers(target.storedLabels, timeMs);
+      for await (const entries of this.#entriesOf(target, living)) await this.#pacer.run(markers.spare(entries));
+      for await (const entries of this.#entriesOf(target, ended)) await this.#pacer.run(markers.mark(entries));
+      return markers.finish();
+    };
+    const needsStorage = [ended, living].some(({ timesMs }) => timesMs?.some(Number.isFinite));
+    return needsStorage ? this.#ask(make) : make();
+  }
+
+  async *#entriesOf(
+    target: ScrapeTarget,
+    { layout, timesMs = [] }: ScrapedSeries,
+  ): AsyncGenerator<Iterable<LayoutEntry>> {
+    if (layout) yield layoutEntries(layout).filter(({ isLiving }) => isLiving);
+    for (const timeMs of timesMs.filter(Number.isFinite))
+      for await (const page of this.#ports.storage.read(target.tenant, target.storedLabels, timeMs, timeMs)) {
+        if ('error' in page) this.#noteFailure(`target ${target.labels}: ${page.error}`);
+        else yield page.values().map(({ labels }) => entryOfStored(target, labels));
+      }
   }
 }
-
-const livingIn = (layout: Uint8Array): Iterable<LayoutEntry> =>
-  layoutEntries(layout).filter(({ isLiving }) => isLiving);
 
 function isTimeOf(target: ScrapeTarget): (timeMs: number) => boolean {
   const slots = new TargetSlots(target);
   return (timeMs) => slots.slotOf(timeMs) !== undefined;
-}
-
-function* markMissing(
-  { storedLabels }: ScrapeTarget,
-  lists: readonly Iterable<LayoutEntry>[],
-  living: Iterable<LayoutEntry>,
-  timeMs: number,
-): Steps<Uint8Array[]> {
-  const settled = new Set<string>();
-  for (const entry of living) yield void settled.add(keyOfEntry(entry));
-  const commonFields = encodeLabelFields(storedLabels.entries());
-  const builder = new WriteRequestBuilder();
-  const chunks: Uint8Array[] = [];
-  for (const list of lists)
-    for (const entry of list) {
-      const key = keyOfEntry(entry);
-      const fields = entry.kind === 'own' ? [entry.bytes, commonFields] : [entry.bytes];
-      if (!settled.has(key)) builder.addSeries(Buffer.concat(fields), [timeMs], staleMarker);
-      settled.add(key);
-      if (builder.sizeBytes > 256 * kib) chunks.push(builder.take().slice());
-      yield;
-    }
-  return builder.sizeBytes > 0 ? [...chunks, builder.take().slice()] : chunks;
 }

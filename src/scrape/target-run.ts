@@ -122,9 +122,12 @@ export class TargetRun {
     try {
       if (!(await this.#request(request, slotMs))) return;
       const { layout } = this;
-      const admit = (next: Uint8Array): void =>
-        rooms.layouts.take(this.#layoutHolder, next.length - this.layout.length);
-      this.#store(request, slotMs, await reader.read({ request, layout, admit, timeMs: this.slots.timeOf(slotMs) }));
+      const holder = this.#layoutHolder;
+      const admit = (bytes: number): void => rooms.layouts.take(holder, bytes - rooms.layouts.heldBy(holder));
+      const result = await reader.read({ request, layout, admit, timeMs: this.slots.timeOf(slotMs) });
+      // A scrape that has failed may have forgotten its series.
+      admit(Math.min(result.layout.length, rooms.layouts.heldBy(holder)));
+      this.#store(request, slotMs, result);
     } finally {
       request.release();
       counts.underWay--;
@@ -155,7 +158,7 @@ export class TargetRun {
   #store(
     { target, durationMs, dateMs }: ScrapeRequest,
     slotMs: number,
-    { chunks, layout, ...outcome }: ScrapeResult,
+    { batch, layout, ...outcome }: ScrapeResult,
   ): void {
     const { team, outbox, stored, counts, twinsOf } = this.#context;
     if (!this.#knowsSlotBefore(slotMs, outcome.seriesHash)) {
@@ -173,7 +176,7 @@ export class TargetRun {
     counts.takeovers += Number(this.duty.rank !== 0);
     const written = Promise.withResolvers<void>();
     this.#written = written.promise;
-    outbox.send(target.tenant, chunks, {
+    outbox.send(target.tenant, batch, {
       onDelayed: () => team.note(target, 'failed', slotMs),
       onStored: (reasons) => {
         last.refused = reasons.length > 0 ? { slotMs, reasons } : undefined;
@@ -213,10 +216,9 @@ export class TargetRun {
     const twinsMs = await this.#timesOfTwins(endMs - target.intervalMs);
     if (!twinsMs) return;
     const timeMs = twinsMs.length > 0 ? Math.max(...twinsMs) : endMs;
-    const end = { layout, lastMs: isLayoutEnough ? -Infinity : lastMs, twinsMs, timeMs };
-    outbox.send(target.tenant, await stored.markersAtEnd(target, end), {
-      onStored: () => team.note(target, 'ended', goneMs),
-    });
+    const ended = { layout, timesMs: isLayoutEnough ? [] : [lastMs] };
+    const markers = await stored.markers(target, ended, { timesMs: twinsMs }, timeMs);
+    outbox.send(target.tenant, markers, { onStored: () => team.note(target, 'ended', goneMs) });
   }
 
   /** Waits until each twin that is not gone has stored a later scrape. Undefined if markers no longer matter by then. */

@@ -17,7 +17,7 @@ const clock = new SystemClock();
 const reader = new ScrapeReader(
   { clock, kernel: loadTestModule('scrape'), random: new SimRandom(1) },
   new WorkPacer(clock),
-  mib,
+  { metadata: mib, plainBatch: mib / 4 },
 );
 
 /** The target `i` of the job `j`. */
@@ -52,11 +52,11 @@ export function readingOf(job: object = {}, externalLabels = Labels.empty) {
   const target = targetOf(job, externalLabels, get);
   return async (body: string | Uint8Array, layout = noLayout, type = 'text/plain') => {
     answer = { body: Buffer.from(body), type };
-    const request = new ScrapeRequest(target, new SharedRoom(256 * mib, 'answers'));
+    const request = new ScrapeRequest(target, new SharedRoom(() => 256 * mib, 'answers'));
     await request.send(clock, 1000, () => {});
     const result = await reader.read({ request, layout, timeMs: 1, admit() {} });
-    const samples = result.chunks
-      .flatMap(writtenSamples)
+    const samples = result.batch.chunks
+      .flatMap(({ request }) => writtenSamples(request))
       .filter(({ labels }) => !/^(?:scrape_|up$)/.test(labels.metricName));
     const lines = samples.map(({ labels, value, timeMs }) => `${labels} ${value}${timeMs === 1 ? '' : ` ${timeMs}`}`);
     return {

@@ -1,7 +1,7 @@
 // Looks now and then for what is wrong with scraping as a whole, and words it for the page Status. A target that is down is no problem of
 // the node: `up` and the page Targets show it.
 import type { Problem } from '../api/index.ts';
-import { hourMs, minuteMs, secondMs } from '../base/index.ts';
+import { fallBackTo, hourMs, minuteMs, secondMs } from '../base/index.ts';
 import type { Timer } from '../ports/index.ts';
 import type { ScrapePorts } from './contracts.ts';
 import type { ScrapePool } from './pool.ts';
@@ -83,7 +83,7 @@ export class ScrapeWatch {
       !run.isGone &&
       fromMs < nowMs &&
       twinsOf(run).length === 0 &&
-      (await stored.hasOtherWriter(run.target, fromMs, nowMs).catch(() => false));
+      (await stored.hasOtherWriter(run.target, fromMs, nowMs).catch(fallBackTo(false)));
     this.#doubled = isDoubled ? run : undefined;
   }
 
@@ -108,7 +108,7 @@ export class ScrapeWatch {
 
   /** They name jobs and addresses of all tenants. */
   problems(): Problem[] {
-    const { team, outbox } = this.#state.context;
+    const { team, outbox, stored } = this.#state.context;
     const problems: Problem[] = [];
     const warn = (what: string, remedy: string): number => problems.push({ level: 'warning', what, remedy });
     if (!team.hasClock)
@@ -118,6 +118,17 @@ export class ScrapeWatch {
       );
     for (const failure of outbox.failures)
       warn(`Scraped samples wait for storage: ${failure}.`, 'Remove the cause. The node tries again by itself.');
+    const recentMs = this.#ports.clock.monotonicMs() - patienceMs;
+    if (outbox.lastDrop && outbox.lastDrop.atMs > recentMs)
+      warn(
+        `Scrapes were lost in the last ten minutes: ${outbox.lastDrop.reason}.`,
+        'Remove the cause, scrape less often, or raise --memory.',
+      );
+    if (stored.lastFailure && stored.lastFailure.atMs > recentMs)
+      warn(
+        `Series that have ended may lack their stale markers, so queries show them for five more minutes: ${stored.lastFailure.reason}.`,
+        'Remove the cause. This problem ends ten minutes after the last failure.',
+      );
     for (const pool of this.#state.pools.values()) problems.push(...this.problemsOf(pool));
     if (this.#doubled) {
       warn(

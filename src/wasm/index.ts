@@ -20,7 +20,10 @@ export { HistogramsKernel } from './histograms.ts';
 export type { GroupedBatch, SampleBatch } from './sample-batch.ts';
 export {
   type LayoutEntry,
+  gapsCountMax,
+  labelFieldsOf,
   layoutEntries,
+  partialEntry,
   type OwnTimes,
   type ScannedLine,
   ScrapeKernel,

@@ -10,7 +10,8 @@ const pageBytes = 64 * kib;
 /** Addresses above this would be negative in JavaScript. */
 const memoryBytesMax = 2 * gib - pageBytes;
 /** As in kernels/scrape/layout.ts. */
-const entry = { flagsOffset: 20, bytesOffset: 24, isNote: 1, hasCommon: 2, wasTracked: 4 };
+const entry = { flagsOffset: 20, bytesOffset: 24, isNote: 1, hasCommon: 2, wasTracked: 4, hasGaps: 16 };
+const kindFlags = { note: entry.isNote, whole: 0, own: entry.hasCommon, partial: entry.hasCommon | entry.hasGaps };
 
 const ownTimesModes = ['ignored', 'honored', 'tracked', 'asked'] as const;
 /** What becomes of a sample's own time. With `tracked`, such series get stale markers too. With `asked`, `scan` stops at their lines. */
@@ -21,7 +22,7 @@ type Count = 'scratchBytes' | 'metBytes' | `${'comments' | 'otherLines' | 'sampl
 
 interface ScrapeExports extends Record<Position | Count, { readonly value: number }> {
   readonly livingSum: { readonly value: bigint };
-  freeAll(): void;
+  freeAll(grantedBytes: number): void;
   allocate(bytesCount: number): number;
   openText(start: number, end: number, isOpenMetrics: boolean): void;
   openLayout(start: number, bytesCount: number, edition: number): void;
@@ -39,11 +40,16 @@ interface ScrapeExports extends Record<Position | Count, { readonly value: numbe
   isNewExemplar(length: number): number;
   addExemplar(length: number): void;
   finish(marksMissing: boolean, keepsMissing: boolean): number;
+  flushOutput(): void;
+  writeLayout(): void;
 }
 
 export interface LayoutEntry {
-  /** A `note` stands for no series. The labels of a series are `whole`, or only its `own` without the common ones. */
-  readonly kind: 'note' | 'own' | 'whole';
+  /**
+   * A `note` stands for no series. The labels of a series are `whole`, or only its `own` without the common ones. One that is `partial`
+   * lacks some of the common ones (`partialEntry`).
+   */
+  readonly kind: keyof typeof kindFlags;
   readonly bytes: Uint8Array;
 }
 
@@ -56,6 +62,9 @@ export interface ScannedLine {
   readonly commentsCount: number;
 }
 
+/** Gets a WriteRequest as a view, which is valid only during the call. It may throw. */
+type Output = (request: Uint8Array) => void;
+
 interface Beginning {
   /** Empty for the first answer. */
   readonly layout: Uint8Array;
@@ -64,6 +73,7 @@ interface Beginning {
   readonly commonFields: Uint8Array;
   readonly timeMs: number;
   readonly ownTimes: OwnTimes;
+  readonly output: Output;
 }
 
 export class ScrapeKernel {
@@ -72,15 +82,16 @@ export class ScrapeKernel {
   readonly #scratch: number;
   readonly #scratchBytes: number;
   #bytes = Buffer.from(this.#memory.buffer);
+  #grantedBytes = 0;
   #textStart = 0;
   #layout: Uint8Array = new Uint8Array();
-  #chunks: Uint8Array[] = [];
+  #output: Output = () => {};
   #demand: (bytes: number) => void = () => {};
 
   constructor(module: WebAssembly.Module, key: Uint8Array) {
     const host = {
       growTo: (bytesCount: number) => this.#growTo(bytesCount),
-      takeOutput: (start: number, end: number) => this.#chunks.push(this.#copy(start, end)),
+      takeOutput: (start: number, end: number) => this.#output(this.#bytes.subarray(start, end)),
       nearestDouble: (start: number, end: number) => Number(this.#bytes.toString('latin1', start, end)),
     };
     const { exports } = new WebAssembly.Instance(module, { env: { memory: this.#memory }, host });
@@ -95,20 +106,16 @@ export class ScrapeKernel {
     return this.#bytes.length;
   }
 
-  #growTo(bytesCount: number): void {
-    const pages = Math.ceil((1.125 * bytesCount - this.memoryBytes) / pageBytes);
-    if (this.memoryBytes + pages * pageBytes > memoryBytesMax)
+  #growTo(bytesCount: number): number {
+    const grantedBytes = Math.ceil((1.03 * bytesCount) / pageBytes) * pageBytes;
+    if (grantedBytes > memoryBytesMax)
       throw new TimbalaError('WIRE_TOO_LARGE', 'the answer needs more than 2 GiB of memory');
-    this.#demand(pages * pageBytes);
-    this.#memory.grow(pages);
-    this.#bytes = Buffer.from(this.#memory.buffer);
-  }
-
-  #copy(start: number, end: number): Uint8Array {
-    this.#demand(end - start);
-    const copy = Buffer.allocUnsafeSlow(end - start);
-    this.#bytes.copy(copy, 0, start, end);
-    return copy;
+    this.#demand(grantedBytes - this.#grantedBytes);
+    if (grantedBytes > this.memoryBytes) {
+      this.#memory.grow((grantedBytes - this.memoryBytes) / pageBytes);
+      this.#bytes = Buffer.from(this.#memory.buffer);
+    }
+    return (this.#grantedBytes = grantedBytes);
   }
 
   /** One more byte after it is free. */
@@ -136,8 +143,8 @@ export class ScrapeKernel {
   /** Forgets the answer before. `demand` is called before more memory is taken, and may throw. */
   load(text: Uint8Array, isOpenMetrics: boolean, demand: (bytes: number) => void): void {
     this.#demand = demand;
-    this.#chunks = [];
-    this.#exports.freeAll();
+    this.#grantedBytes = pagesCount * pageBytes;
+    this.#exports.freeAll(this.#grantedBytes);
     this.#textStart = this.#put(text);
     this.#exports.openText(this.#textStart, this.#textStart + text.length, isOpenMetrics);
   }
@@ -165,9 +172,10 @@ export class ScrapeKernel {
     };
   }
 
-  begin({ layout, edition, commonFields, timeMs, ownTimes }: Beginning): void {
+  begin({ layout, edition, commonFields, timeMs, ownTimes, output }: Beginning): void {
     this.#checkLength(commonFields.length);
     this.#layout = layout;
+    this.#output = output;
     this.#exports.openLayout(this.#put(layout), layout.length, edition);
     this.#exports.openOutput(this.#put(commonFields), commonFields.length);
     this.#exports.begin(timeMs, ownTimesModes.indexOf(ownTimes));
@@ -196,10 +204,7 @@ export class ScrapeKernel {
   }
 
   define({ kind, bytes }: LayoutEntry): void {
-    this.#exports.define(
-      this.#putInScratch(bytes),
-      kind === 'note' ? entry.isNote : kind === 'own' ? entry.hasCommon : 0,
-    );
+    this.#exports.define(this.#putInScratch(bytes), kindFlags[kind]);
   }
 
   /** False if the series is dropped, or has a sample already. */
@@ -222,18 +227,44 @@ export class ScrapeKernel {
     return { samplesCount: samplesCount.value, keptCount: keptCount.value, repeatsCount: repeatsCount.value };
   }
 
+  /** The samples that `add` adds go to another output. */
+  divert(output: Output, add: () => void): void {
+    const usual = this.#output;
+    this.#exports.flushOutput();
+    this.#output = output;
+    add();
+    this.#exports.flushOutput();
+    this.#output = usual;
+  }
+
+  /** Of the next layout, with the series so far. */
+  get layoutBytes(): number {
+    return this.#exports.metBytes.value;
+  }
+
   /**
-   * Series that the answer lacks are `forgotten`, or `marked` as stale first, or marked and `kept` in the layout. Each chunk is a valid
-   * WriteRequest. `seriesHash` is equal on all nodes for equal sets of series.
+   * Series that the answer lacks are `forgotten`, or `marked` as stale first, or marked and `kept` in the layout. `seriesHash` is equal on
+   * all nodes for equal sets of series.
    */
-  finish(missing: 'forgotten' | 'marked' | 'kept'): { chunks: Uint8Array[]; layout: Uint8Array; seriesHash: number } {
-    const start = this.#exports.finish(missing !== 'forgotten', missing === 'kept');
-    const layout = start === 0 ? this.#layout : this.#copy(start, start + this.#exports.metBytes.value);
-    return {
-      chunks: this.#chunks.splice(0),
-      layout,
-      seriesHash: Number(BigInt.asUintN(48, this.#exports.livingSum.value)),
+  finish(missing: 'forgotten' | 'marked' | 'kept'): { layout: Uint8Array; seriesHash: number } {
+    const isSame = this.#exports.finish(missing !== 'forgotten', missing === 'kept');
+    const layout = isSame ? this.#layout : this.#nextLayout();
+    // An idle kernel must not keep what it has made alive.
+    this.#layout = new Uint8Array();
+    this.#output = () => {};
+    return { layout, seriesHash: Number(BigInt.asUintN(48, this.#exports.livingSum.value)) };
+  }
+
+  #nextLayout(): Uint8Array {
+    this.#demand(this.layoutBytes);
+    const layout = Buffer.allocUnsafeSlow(this.layoutBytes);
+    let at = 0;
+    this.#output = (entries) => {
+      layout.set(entries, at);
+      at += entries.length;
     };
+    this.#exports.writeLayout();
+    return layout;
   }
 }
 
@@ -245,9 +276,37 @@ export function* layoutEntries(layout: Uint8Array): Generator<LayoutEntry & { re
     const start = at + entry.bytesOffset;
     at = start + (word >>> 8);
     yield {
-      kind: word & entry.isNote ? 'note' : word & entry.hasCommon ? 'own' : 'whole',
+      kind: word & entry.isNote ? 'note' : word & entry.hasGaps ? 'partial' : word & entry.hasCommon ? 'own' : 'whole',
       bytes: layout.subarray(start, at),
       isLiving: (word & entry.wasTracked) !== 0,
     };
   }
+}
+
+export const gapsCountMax = 255;
+
+/** `gaps`: the ranges of the common fields that the series lacks, in their order. */
+export function partialEntry(
+  ownFields: Uint8Array,
+  gaps: readonly (readonly [start: number, end: number])[],
+): LayoutEntry {
+  const bytes = Buffer.allocUnsafe(1 + 8 * gaps.length + ownFields.length);
+  let at = bytes.writeUInt8(gaps.length);
+  for (const [start, end] of gaps) at = bytes.writeUInt32LE(end, bytes.writeUInt32LE(start, at));
+  bytes.set(ownFields, at);
+  return { kind: 'partial', bytes };
+}
+
+/** The Label fields of a series, as the kernel writes them. */
+export function labelFieldsOf({ kind, bytes }: LayoutEntry, commonFields: Uint8Array): Uint8Array {
+  if (kind !== 'partial') return kind === 'own' ? Buffer.concat([bytes, commonFields]) : bytes;
+  const view = new DataView(bytes.buffer, bytes.byteOffset);
+  const ownStart = 1 + 8 * view.getUint8(0);
+  const pieces = [bytes.subarray(ownStart)];
+  let from = 0;
+  for (let at = 1; at < ownStart; at += 8) {
+    pieces.push(commonFields.subarray(from, view.getUint32(at, true)));
+    from = view.getUint32(at + 4, true);
+  }
+  return Buffer.concat([...pieces, commonFields.subarray(from)]);
 }

@@ -251,8 +251,28 @@ test('tenants see only their own targets, nobody sees a secret, and a missing me
   }
 });
 
+test('at a limit, a new target keeps the `up` that the node makes, but none of its answer or of a sender', async (t) => {
+  const address = await serve(t, (_, response) =>
+    response.writeHead(200, textType).end('m 1\nup{a="1"} 1\nup{a="2"} 1\n'),
+  );
+  const timbala = { limits: { metrics: { up: 1 }, drop: ['{job="dropped"}'] } };
+  const directory = scratchFolder();
+  const { url } = await start(t, configOf([], { timbala }), undefined, directory);
+  const push = (body: string) => fetch(`${url}/api/v1/import/prometheus`, { method: 'POST', body });
+  await push('up{job="first"} 1');
+  const jobs = [jobOf('a', address), jobOf('dropped', address), jobOf('closed', await freeAddress())];
+  writeFileSync(join(directory, 'prometheus.yml'), configOf(jobs, { timbala }));
+  await valuesAre(url, 'sort(up{job=~"a|dropped|closed"})', [0, 1, 1]);
+  assert.match(await (await push('up{job="a",instance="other"} 1')).text(), /has reached its limit of 1 active/);
+  assert.deepEqual(await valuesAt(url, 'count(m)'), [1]);
+  writeFileSync(join(directory, 'prometheus.yml'), configOf([], { timbala }));
+  await valuesAre(url, 'count(up{job!="timbala"})', [1]);
+});
+
 test('series continue those of a Prometheus, and what ends during a restart is marked, also a histogram', async (t) => {
-  let body = 'lasting 1\nbrief 1\n# TYPE h histogram\nh_bucket{le="+Inf"} 2\nh_count 2\n';
+  // So many series are read in several queries.
+  const many = Array.from({ length: 6000 }, (_, at) => `{"many(${at % 4})",at="${at}"} 1\n`).join('');
+  let body = many + 'lasting 1\nbrief 1\n# TYPE h histogram\nh_bucket{le="+Inf"} 2\nh_count 2\n';
   const address = await serve(t, (_, response) => response.writeHead(200, textType).end(body));
   const global = {
     scrape_interval: '1s',
@@ -269,7 +289,7 @@ test('series continue those of a Prometheus, and what ends during a restart is m
   await first.stop();
   body = 'lasting 2\n';
   const second = await start(t, config, undefined, directory);
-  await valuesAre(second.url, 'count(h or brief) or lasting{__replica__=""}', [2]);
+  await valuesAre(second.url, 'count(h or brief or {at!=""}) or lasting{__replica__=""}', [2]);
 });
 
 test('members share targets, answer for all, go on for one that is killed, and end the series of removed targets', async (t) => {

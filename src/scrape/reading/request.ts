@@ -1,6 +1,6 @@
 // One request to a target. The target is not trusted: its answer is bounded in time, and in size both before and after decompression.
 import { createGunzip, gunzipSync } from 'node:zlib';
-import { discardUnlessPooled, errorText, kib, mib, secondMs } from '../../base/index.ts';
+import { discardUnlessPooled, errorText, kib, mib, reportIfBug, secondMs } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import { protocolTypes } from '../settings/index.ts';
 import { limitRemedy, type ScrapeTarget } from '../target.ts';
@@ -41,7 +41,7 @@ export class ScrapeRequest {
     return this.#controller.signal;
   }
 
-  /** Throws if the scrape may not take so much more memory. */
+  /** Throws if the scrape may not take so much more memory. A negative number gives some back. */
   readonly demand = (bytes: number): void => {
     this.signal.throwIfAborted();
     this.#room.take(this.#controller, bytes);
@@ -81,6 +81,7 @@ export class ScrapeRequest {
         onData: (piece) => this.#add(piece),
       });
     } catch (error) {
+      reportIfBug(error);
       this.failure = errorText(error) || 'the request has failed';
       this.release();
     }
@@ -134,13 +135,13 @@ export class ScrapeRequest {
 
 /** Gzip ends with the size of its content. Undefined if that is large, or wrong. */
 function unpackedIfSmall(packed: Buffer): Buffer | undefined {
+  const sizeBytes = packed.length < 4 ? Infinity : packed.readUInt32LE(packed.length - 4);
   try {
-    const sizeBytes = packed.readUInt32LE(packed.length - 4);
     return sizeBytes > smallBytes
       ? undefined
       : gunzipSync(packed, { maxOutputLength: sizeBytes + 1, chunkSize: sizeBytes + 64 });
-  } catch {
-    return undefined;
+  } catch (error) {
+    return reportIfBug(error);
   }
 }
 

@@ -1,10 +1,13 @@
 // The kernel and the parsers together. Without a layout, JavaScript reads every line; with one, the kernel does. So each checks the other.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { writtenSamples } from '../../../sim/scrape/written.ts';
 import { contentTypes, damaged, RandomExporter, randomNumber } from '../../../test/scrape/random-answers.ts';
 import { randomJob } from '../../../test/scrape/random-jobs.ts';
 import { testRandom } from '../../../test/support/seeds.ts';
 import { Labels } from '../../model/index.ts';
+import { layoutEntries } from '../../wasm/index.ts';
+import { StaleMarkers } from '../markers.ts';
 import { readingOf } from '../test-reading.ts';
 
 for (const [stream, format] of (['text', 'openmetrics', 'protobuf'] as const).entries()) {
@@ -40,12 +43,12 @@ test('the kernel reads numbers to the last bit, in an answer of many chunks', as
   const read = readingOf();
   const numbers = Array.from({ length: 6000 }, () => randomNumber(random).replace(/inf$/i, 'Infinity'));
   const { layout } = await read(numbers.map((_, at) => `m${at} 0\n`).join(''));
-  const { samples, chunks, layout: next } = await read(numbers.map((text, at) => `m${at} ${text}\n`).join(''), layout);
+  const { samples, batch, layout: next } = await read(numbers.map((text, at) => `m${at} ${text}\n`).join(''), layout);
   assert.deepEqual(
     samples.map(({ value }) => value),
     numbers.map(Number),
   );
-  assert.ok(chunks.length > 1 && next === layout);
+  assert.ok(batch.chunks.length > 1 && next === layout);
   for (const text of ['1e', '1e999', '0x10', '1_0', '-', '.', '+nan', '1 -5', '1 2 3', '1\r'])
     assert.match((await read(`m0 ${text}\n`, layout)).failure, /^line 1: /, text);
 });
@@ -66,6 +69,27 @@ test('external labels yield to those of a series, and nothing in a scrape choose
   const steps = [{ source_labels: ['a'], regex: '(.+)', target_label: '__tenant__' }];
   const read = readingOf({ metric_relabel_configs: steps }, Labels.of({ a: 'site' }));
   assert.deepEqual((await read('m{__tenant__="bank"} 1\nn{a="bank"} 2\n')).lines, ['m{a="site"} 1', 'n{a="bank"} 2']);
+});
+
+test('a series that lacks some labels of its target does not hold the others in the layout', async () => {
+  const common = Labels.of({ a: 'first', m: 'x'.repeat(1000), z: 'last' });
+  const read = readingOf({ honor_labels: true }, common);
+  const text = 'm{a="1"} 1\nm{z="2",job=""} 2\nm{a="3",instance="own",z="3"} 3\n';
+  const { layout, samples } = await read(text);
+  const expected = [
+    common.with('a', '1').with('instance', 'i').with('job', 'j'),
+    common.with('z', '2').with('instance', 'i'),
+    common.with('a', '3').with('z', '3').with('instance', 'own').with('job', 'j'),
+  ].map((labels) => String(labels.with('__name__', 'm')));
+  const markers = new StaleMarkers(common.with('instance', 'i').with('job', 'j'), 1);
+  Array.from(markers.mark(layoutEntries(layout)));
+  const marked = markers.finish().chunks.flatMap(({ request }) => writtenSamples(request));
+  for (const written of [samples, (await read(text, layout)).samples, marked.slice(0, 3)])
+    assert.deepEqual(
+      written.map(({ labels }) => String(labels)),
+      expected,
+    );
+  assert.ok(layout.length < 1000);
 });
 
 test('lines longer than the key of the hash are told apart, and longer than a node stores fail', async () => {

@@ -1,6 +1,6 @@
 // Makes the samples of one scrape: those of the answer, stale markers, and `up` with its siblings. A scrape is stored whole or not at all.
-import { discardUnlessPooled, errorText, hashText, mib, secondMs, type Steps } from '../../base/index.ts';
-import { metricNameLabel, schemaMax, schemaMin } from '../../model/index.ts';
+import { discardUnlessPooled, errorText, hashText, mib, reportIfBug, secondMs, type Steps } from '../../base/index.ts';
+import { schemaMax, schemaMin } from '../../model/index.ts';
 import { ScrapeKernel, scrapeKeyBytes } from '../../wasm/index.ts';
 import { ExposedSamples, readComments, readProtobuf, readTextLines } from '../../wire/exposition/index.ts';
 import { encodeLabelFields } from '../../wire/index.ts';
@@ -9,9 +9,11 @@ import type { ScrapePorts } from '../contracts.ts';
 import type { WorkPacer } from '../pacer.ts';
 import { protocolTypes } from '../settings/index.ts';
 import { limitRemedy, type ScrapeTarget } from '../target.ts';
+import { ScrapeBatch } from './batch.ts';
 import { type Description, Descriptions } from './descriptions.ts';
 import type { ScrapeRequest } from './request.ts';
-import { entryOfExposed } from './series-labels.ts';
+import { NoRoom } from './room.ts';
+import { entryOfExposed, entryOfReport } from './series-labels.ts';
 
 /** Of an answer before relabeling, unless `sample_limit` is higher. */
 const samplesMaxUsual = 1_000_000;
@@ -20,6 +22,7 @@ const keptKernelBytesMax = 16 * mib;
 export const noLayout: Uint8Array = new Uint8Array();
 
 export interface ScrapeResult extends ReturnType<ScrapeKernel['finish']> {
+  readonly batch: ScrapeBatch;
   /** Empty if the target is up. */
   readonly failure: string;
   readonly samplesCount: number;
@@ -30,8 +33,8 @@ export interface ReadingOrder {
   readonly request: ScrapeRequest;
   readonly timeMs: number;
   readonly layout: Uint8Array;
-  /** Throws if there is no room for the next layout. */
-  admit(layout: Uint8Array): void;
+  /** Throws NoRoom if the next layout is too large. */
+  admit(layoutBytes: number): void;
 }
 
 interface Figures {
@@ -45,6 +48,7 @@ export class ScrapeReader {
   readonly descriptions: Descriptions;
   readonly #module: WebAssembly.Module;
   readonly #pacer: WorkPacer;
+  readonly #plainBytesMax: number;
   readonly #key = new Uint8Array(scrapeKeyBytes);
   /** A second one is needed only while a long answer pauses. */
   readonly #idle: ScrapeKernel[] = [];
@@ -52,11 +56,12 @@ export class ScrapeReader {
   constructor(
     { kernel, random, clock }: Pick<ScrapePorts, 'kernel' | 'random' | 'clock'>,
     pacer: WorkPacer,
-    metadataBytesMax: number,
+    bytesMax: Readonly<Record<'metadata' | 'plainBatch', number>>,
   ) {
+    this.#plainBytesMax = bytesMax.plainBatch;
     this.#module = kernel;
     this.#pacer = pacer;
-    this.descriptions = new Descriptions(clock, metadataBytesMax);
+    this.descriptions = new Descriptions(clock, bytesMax.metadata);
     random.fill(this.#key);
   }
 
@@ -70,36 +75,39 @@ export class ScrapeReader {
 
   /** Never rejects. */
   async read(order: ReadingOrder): Promise<ScrapeResult> {
-    const { request, timeMs, layout } = order;
+    const { request } = order;
     const figures = { samplesCount: 0, keptCount: 0, newCount: 0, bodyBytes: 0 };
     try {
       return await this.#pacer.run(this.#readBody(order, await request.body(), figures), request.signal);
     } catch (error) {
-      const marked = this.markAll(request.target, layout, timeMs, (kernel) => addReport(kernel, request, 0, figures));
-      return { ...marked, failure: errorText(error), samplesCount: figures.samplesCount, descriptionKey: '' };
+      reportIfBug(error);
+      return this.#failed(order, figures, error);
     }
   }
 
-  /** Stale markers for all series of a layout that `add` gives no sample. */
-  markAll(target: ScrapeTarget, layout: Uint8Array, timeMs: number, add?: (kernel: ScrapeKernel) => void) {
+  /** Marks all series. The layout keeps them for the next answer, unless they could keep new series out for good. */
+  #failed(order: ReadingOrder, figures: Figures, error: unknown): ScrapeResult {
+    const batch = new ScrapeBatch(this.#plainBytesMax);
     const kernel = this.#takeKernel();
     kernel.load(noLayout, false, () => {});
-    begin(kernel, target, layout, timeMs);
-    add?.(kernel);
-    const result = kernel.finish('kept');
+    begin(kernel, order, batch);
+    addReport(kernel, order.request, 0, figures, batch);
+    const result = kernel.finish(error instanceof NoRoom ? 'marked' : 'kept');
     this.#giveKernel(kernel);
-    return result;
+    return { ...result, batch, failure: errorText(error), samplesCount: figures.samplesCount, descriptionKey: '' };
   }
 
-  *#readBody({ request, timeMs, layout, admit }: ReadingOrder, body: Buffer, figures: Figures): Steps<ScrapeResult> {
+  *#readBody(order: ReadingOrder, body: Buffer, figures: Figures): Steps<ScrapeResult> {
+    const { request, timeMs, layout, admit } = order;
     const { target } = request;
     const { sample_limit: sampleLimit, native_histogram_bucket_limit: bucketLimit } = target.job.settings;
     figures.bodyBytes = body.length;
     const format = body.length === 0 ? 'text' : formatOf(request);
+    const batch = new ScrapeBatch(this.#plainBytesMax, request.demand);
     const kernel = this.#takeKernel();
     try {
       kernel.load(linesOf(body, format), format === 'openmetrics', request.demand);
-      begin(kernel, target, layout, timeMs);
+      begin(kernel, order, batch);
       const samples = samplesOf(kernel, target, timeMs);
       const description = yield* this.#addSamples(samples, body, format, target, figures);
       if (figures.keptCount - kernel.counts.repeatsCount > (sampleLimit || Infinity))
@@ -110,11 +118,16 @@ export class ScrapeReader {
         const key = 'native_histogram_bucket_limit';
         throw new Error(`a histogram is over the ${key} of ${bucketLimit}; ${limitRemedy(target, key)}`);
       }
-      addReport(kernel, request, 1, figures);
+      addReport(kernel, request, 1, figures, batch);
+      // The next scrape holds this layout as well. A target that would fail then must fail now, or it would be up and down in turn.
+      request.demand(Math.max(0, kernel.layoutBytes - layout.length));
+      // The text is no longer needed, and makes room for the next layout.
+      request.demand(-body.length);
+      discardUnlessPooled(body);
       const result = kernel.finish('marked');
-      admit(result.layout);
-      result.chunks.push(...this.descriptions.toStore(description, target.tenant));
-      return { ...result, failure: '', samplesCount: figures.samplesCount, descriptionKey: description.key };
+      for (const metadata of this.descriptions.toStore(description, target.tenant)) batch.add(metadata);
+      admit(result.layout.length);
+      return { ...result, batch, failure: '', samplesCount: figures.samplesCount, descriptionKey: description.key };
     } finally {
       this.#giveKernel(kernel);
       discardUnlessPooled(body);
@@ -160,7 +173,8 @@ function checkCount(target: ScrapeTarget, samplesCount: number): void {
     );
 }
 
-function begin(kernel: ScrapeKernel, { job, storedLabels }: ScrapeTarget, layout: Uint8Array, timeMs: number): void {
+function begin(kernel: ScrapeKernel, { request, layout, timeMs }: ReadingOrder, batch: ScrapeBatch): void {
+  const { job, storedLabels } = request.target;
   const { honor_timestamps: honors, track_timestamps_staleness: tracks } = job.settings;
   const ownTimes = honors ? (tracks ? 'tracked' : 'honored') : 'ignored';
   kernel.begin({
@@ -169,6 +183,7 @@ function begin(kernel: ScrapeKernel, { job, storedLabels }: ScrapeTarget, layout
     ownTimes,
     edition: job.edition,
     commonFields: encodeLabelFields(storedLabels.entries()),
+    output: batch.add,
   });
 }
 
@@ -220,20 +235,22 @@ function addReport(
   { target, durationMs, isTooLarge }: ScrapeRequest,
   up: 0 | 1,
   figures: Figures,
+  batch: ScrapeBatch,
 ): void {
   const add = (name: string, value: number): void => {
     kernel.select(name);
-    if (!kernel.isKnown) kernel.define({ kind: 'own', bytes: encodeLabelFields([[metricNameLabel, name]]) });
+    if (!kernel.isKnown) kernel.define(entryOfReport(name));
     kernel.addSample(value);
   };
-  add('up', up);
   // Whole microseconds take less disk than all digits would.
   add('scrape_duration_seconds', Math.round(1000 * durationMs) / 1e6);
   add('scrape_samples_scraped', figures.samplesCount);
   add('scrape_samples_post_metric_relabeling', figures.keptCount);
   add('scrape_series_added', figures.newCount);
-  if (!target.job.settings.extra_scrape_metrics) return;
-  add('scrape_timeout_seconds', target.timeoutMs / secondMs);
-  add('scrape_sample_limit', target.job.settings.sample_limit);
-  add('scrape_body_size_bytes', isTooLarge ? -1 : figures.bodyBytes);
+  if (target.job.settings.extra_scrape_metrics) {
+    add('scrape_timeout_seconds', target.timeoutMs / secondMs);
+    add('scrape_sample_limit', target.job.settings.sample_limit);
+    add('scrape_body_size_bytes', isTooLarge ? -1 : figures.bodyBytes);
+  }
+  kernel.divert(batch.setUp, () => add('up', up));
 }

@@ -2,7 +2,7 @@
 // layout. That of a dropped series notes the step and the metric, so that the page Targets can say why it is missing.
 import { utf8Text } from '../../base/index.ts';
 import { Labels, metricNameLabel, tenantLabel } from '../../model/index.ts';
-import { type LayoutEntry, layoutEntries } from '../../wasm/index.ts';
+import { gapsCountMax, type LayoutEntry, layoutEntries, partialEntry } from '../../wasm/index.ts';
 import { encodeLabelFields, isClassicMetricName } from '../../wire/index.ts';
 import { inQuotes, shortened, type TextLabels, TextProblem } from '../../wire/text/index.ts';
 import type { ScrapeJob } from '../settings/index.ts';
@@ -32,8 +32,32 @@ export function entryOfExposed(target: ScrapeTarget, exposed: TextLabels): Layou
 export function entryOfStored({ storedLabels: common }: ScrapeTarget, labels: Labels): LayoutEntry {
   const all = labels.entries();
   const own = all.filter(([name, value]) => common.get(name) !== value);
-  const hasCommon = own.length + common.size === all.length;
-  return { kind: hasCommon ? 'own' : 'whole', bytes: encodeLabelFields(hasCommon ? own : all) };
+  if (own.length + common.size === all.length) return { kind: 'own', bytes: encodeLabelFields(own) };
+  // With `honor_labels`, nearly every series of kube-state-metrics has another namespace than its target, but all its other labels.
+  const gaps = fieldsOf(common).flatMap(({ name, value, range }) => (labels.get(name) === value ? [] : [range]));
+  if (gaps.length > gapsCountMax) return { kind: 'whole', bytes: encodeLabelFields(all) };
+  return partialEntry(encodeLabelFields(own), gaps);
+}
+
+const knownFields = new WeakMap<Labels, { name: string; value: string; range: [start: number, end: number] }[]>();
+
+/** Where each label lies among the encoded ones. */
+function fieldsOf(common: Labels) {
+  let end = 0;
+  const fields =
+    knownFields.get(common) ??
+    common.entries().map(([name, value]) => ({
+      name,
+      value,
+      range: [end, (end += encodeLabelFields([[name, value]]).length)] satisfies [number, number],
+    }));
+  knownFields.set(common, fields);
+  return fields;
+}
+
+/** Of `up`, or one of its siblings. */
+export function entryOfReport(metric: string): LayoutEntry {
+  return { kind: 'own', bytes: encodeLabelFields([[metricNameLabel, metric]]) };
 }
 
 function withTargetLabels(exposed: TextLabels, { labels, job }: ScrapeTarget): Labels {

@@ -1,7 +1,7 @@
 // The members that scrape, as this one hears them, and the owners of each target. Twice in a turn, every member tells the others which
 // jobs it has, and sends a target's owners its note about the latest slot (docs/formats/scraping.md). Nothing is elected or acknowledged:
 // a lost note costs a second scrape, which gives the same sample.
-import { errorMessage } from '../../base/index.ts';
+import { errorMessage, reportIfBug } from '../../base/index.ts';
 import { randomHex, type Timer } from '../../ports/index.ts';
 import type { ScrapePorts, ScrapeTopology } from '../contracts.ts';
 import { loopbackHost, type ScrapeTarget } from '../target.ts';
@@ -110,6 +110,7 @@ export class ScrapeTeam {
       for (const name of this.heard.keys()) if (!this.#members.includes(name)) this.heard.delete(name);
       this.#listener.onTopology();
     } catch (error) {
+      reportIfBug(error);
       this.#ports.log.debug('scrape-members-unknown', { reason: errorMessage(error) });
     }
   }

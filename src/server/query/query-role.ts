@@ -5,11 +5,14 @@ import { answerCall, type ApiCall, evaluateSteps, Parameters, type QueryContext,
 import { discardIfLarge, mib, minuteMs, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
 import type { ClusterReadHandlers } from '../../distributed/index.ts';
 import { ClusterSession, type ClusterSessionOptions, ReadIds } from '../../distributed/read/index.ts';
+import { Labels, metricNameLabel } from '../../model/index.ts';
 import type { Channel, Clock } from '../../ports/index.ts';
 import {
   KnownSelectors,
   type Others,
   PromqlEngine,
+  type QueryControl,
+  type QueryValue,
   ReplicaLabels,
   type SeriesView,
   seriesView,
@@ -361,7 +364,6 @@ class QueryRole {
   }
 
   async #evaluateTyped(call: TypedCall, query: TypedQuery, isFirst: boolean): Promise<TypedResult | 'slow'> {
-    const { text, timeMs, until } = query;
     const control = this.#control(
       call,
       new QueryProgress(call.progress),
@@ -371,10 +373,7 @@ class QueryRole {
     );
     const session = this.#openSession(call);
     try {
-      const view = this.#view(session, call);
-      const { value } = await (until
-        ? this.#engine.rangeQuery({ text, startMs: timeMs, ...until }, view, control)
-        : this.#engine.instantQuery(query, view, control));
+      const value = await this.#valueOf(query, this.#view(session, call), control);
       if (session instanceof ClusterSession && session.isOfMinority) {
         throw new TimbalaError('READ_INCOMPLETE', session.warnings().join('; '));
       }
@@ -393,6 +392,17 @@ class QueryRole {
       control.release();
     }
     return this.#evaluateTyped(call, query, false);
+  }
+
+  async #valueOf(query: TypedQuery, view: SeriesView, control: QueryControl): Promise<QueryValue> {
+    const { text, timeMs, until, metricsFromMs } = query;
+    if (until) return (await this.#engine.rangeQuery({ text, startMs: timeMs, ...until }, view, control)).value;
+    if (metricsFromMs === undefined) return (await this.#engine.instantQuery(query, view, control)).value;
+    const request = { selectors: [parse.parseSelector(text)], startMs: metricsFromMs, endMs: timeMs };
+    const labels = (await view.labelValues(metricNameLabel, request, control)).map((name) =>
+      Labels.of({ [metricNameLabel]: name }),
+    );
+    return { kind: 'vector', timeMs, labels, values: new Float64Array(labels.length) };
   }
 
   #pull(id: number): Transferred<AnswerChunk> {

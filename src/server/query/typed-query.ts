@@ -5,12 +5,20 @@ import type { FloatHistogram, QueryValue } from '../../promql/index.ts';
 import type { ResultSize, RuleQuery, RuleSample } from '../../rules/index.ts';
 import { labelsBytes, tooLarge } from '../../rules/size/index.ts';
 
-export type TypedQuery = Omit<RuleQuery, 'admit'>;
+export interface TypedQuery extends Omit<RuleQuery, 'admit'> {
+  /** If it is given, `text` is a selector, and the result has one series for each metric that may match it since this time. */
+  readonly metricsFromMs?: number;
+}
 
-/** For a closed range. A selector that names a replica label gets each series as it is stored, and not those of several servers as one. */
-export function storedSamplesQuery(labels: Labels, fromMs: number, toMs: number): TypedQuery {
+/** `more`: further matchers. Naming a replica label, it gets each series as it is stored, and not those of several servers as one. */
+export function storedSelector(labels: Labels, ...more: string[]): string {
   const matchers = labels.entries().map(([name, value]) => `${JSON.stringify(name)}=${JSON.stringify(value)}`);
-  return { text: `{${[...matchers, '__replica__=~".*"'].join()}}[${Math.max(1, toMs - fromMs + 1)}ms]`, timeMs: toMs };
+  return `{${[...matchers, ...more, '__replica__=~".*"'].join()}}`;
+}
+
+/** For a closed range. */
+export function storedSamplesQuery(labels: Labels, fromMs: number, toMs: number, ...more: string[]): TypedQuery {
+  return { text: `${storedSelector(labels, ...more)}[${Math.max(1, toMs - fromMs + 1)}ms]`, timeMs: toMs };
 }
 
 /** Samples in a form that crosses threads quickly. */

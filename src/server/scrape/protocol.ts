@@ -27,8 +27,12 @@ export type ScrapeHandlers = {
 
 /** Calls that the main thread serves for the worker. ScrapePorts describes them. */
 export type ScrapeListener = {
-  readonly append: (argument: { readonly tenant: string; readonly body: Uint8Array }) => Promise<string[]>;
-  readonly query: (argument: { readonly tenant: string; readonly query: TypedQuery }) => Promise<TypedResult[]>;
+  readonly append: (argument: {
+    readonly tenant: string;
+    readonly body: Uint8Array;
+    readonly upsCount: number;
+  }) => Promise<string[]>;
+  readonly query: (argument: { readonly tenant: string; readonly query: TypedQuery }) => Promise<TypedResult>;
   readonly view: (knownHash: string) => ClusterView;
   readonly tell: (messages: ReadonlyMap<string, string>) => void;
   readonly limitPresent: (timeMs: number) => void;

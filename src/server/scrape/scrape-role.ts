@@ -1,12 +1,12 @@
 // The scrape worker: discovers targets, scrapes them, and makes bodies of remote write. The main thread stores these like any write.
-import { errorMessage, RpcPeer } from '../../base/index.ts';
+import { errorMessage, reportIfBug, RpcPeer } from '../../base/index.ts';
 import { globalName } from '../../documents/index.ts';
 import { Labels } from '../../model/index.ts';
 import { parseGlobal, storedLabelsOf } from '../../rules/settings/index.ts';
 import { answerQuestion, Scraper } from '../../scrape/index.ts';
-import { storedSamplesQuery, unpackSamples } from '../query/typed-query.ts';
 import type { RoleContext } from '../role.ts';
 import { scrapeFamilies } from './metrics.ts';
+import { readInPages } from './paged-reads.ts';
 import type { ScrapeHandlers, ScrapeListener, ScrapeStart } from './protocol.ts';
 
 export async function startScrapeRole({ ports, channel, start }: RoleContext): Promise<void> {
@@ -17,6 +17,7 @@ export async function startScrapeRole({ ports, channel, start }: RoleContext): P
       try {
         externalLabels = storedLabelsOf(parseGlobal(global, globalName).externalLabels, replicaLabels);
       } catch (error) {
+        reportIfBug(error);
         ports.log.error('document-not-read', { reason: errorMessage(error) });
       }
       return scraper.follow(jobs, externalLabels);
@@ -32,12 +33,8 @@ export async function startScrapeRole({ ports, channel, start }: RoleContext): P
     ...ports,
     ...given,
     storage: {
-      append: (tenant, body) => main.call('append', { tenant, body }, [body.buffer]),
-      async read(tenant, labels, fromMs, toMs) {
-        const [result] = await main.call('query', { tenant, query: storedSamplesQuery(labels, fromMs, toMs) });
-        // Too many series for a query. They end without a marker.
-        return !result || 'error' in result ? [] : unpackSamples(result);
-      },
+      append: (tenant, body, upsCount) => main.call('append', { tenant, body, upsCount }, [body.buffer]),
+      read: (tenant, ...what) => readInPages((query) => main.call('query', { tenant, query }), ...what),
     },
     members: { view: (knownHash) => main.call('view', knownHash), tell: (messages) => main.notify('tell', messages) },
     limitPresent: (timeMs) => main.notify('limitPresent', timeMs),

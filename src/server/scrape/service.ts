@@ -1,7 +1,16 @@
 // The main thread's side of scraping. It gives the scrape worker its jobs, and serves its writes, its queries and its way to the other
 // members. The worker starts with the first job. If it dies, the other members step in, and another one starts.
 import type { Problem, TargetQuestion, TargetReport } from '../../api/index.ts';
-import { discardIfLarge, type RpcPeer, secondMs } from '../../base/index.ts';
+import {
+  discardIfLarge,
+  errorText,
+  fallBackTo,
+  minuteMs,
+  present,
+  reportIfBug,
+  type RpcPeer,
+  secondMs,
+} from '../../base/index.ts';
 import { type DocumentSet, globalName } from '../../documents/index.ts';
 import { defaultTenant } from '../../model/index.ts';
 import { type Clock, type Log, waitAtMost, type Workers } from '../../ports/index.ts';
@@ -34,6 +43,8 @@ const alone = { hash: 'alone', self: '', orders: [['']] };
 const noReport = '{"rows":[],"warnings":[]}';
 /** A little longer than the worker waits for its scrapes. */
 const stopMsMax = 12 * secondMs;
+/** A second death within this time is a problem. */
+const deathsMs = 10 * minuteMs;
 
 export class ScrapeService {
   readonly #options: ScrapeServiceOptions;
@@ -41,6 +52,8 @@ export class ScrapeService {
   #peer: RpcPeer<ScrapeHandlers> | undefined;
   #jobs: readonly ScrapeJob[] = [];
   #storesExternalLabels = true;
+  /** The last two. `atMs` is monotonic. */
+  #deaths: readonly { readonly atMs: number; readonly reason: string }[] = [];
   #state: 'starting' | 'started' | 'closed' = 'starting';
   #followed: Promise<unknown> = Promise.resolve();
 
@@ -48,8 +61,8 @@ export class ScrapeService {
     const { clock, log, workers, start, documents, queries, members, limitPresent } = options;
     this.#options = options;
     const listener: ScrapeListener = {
-      append: ({ tenant, body }) => this.#append(tenant, body),
-      query: ({ tenant, query }) => queries.evaluate([query], tenant),
+      append: ({ tenant, body, upsCount }) => this.#append(tenant, body, upsCount),
+      query: async ({ tenant, query }) => present((await queries.evaluate([query], tenant))[0], 'a result'),
       view: (knownHash) =>
         members()?.view(knownHash) ?? { topology: knownHash === alone.hash ? undefined : alone, aheadMs: 0 },
       tell: (messages) => members()?.tell(messages),
@@ -62,16 +75,19 @@ export class ScrapeService {
       start: () => ({ worker: workers.spawn('scrape', start), listener, disconnect: () => (this.#peer = undefined) }),
       onDeath: (error) => {
         log.error('scrape-worker-died', { error });
+        this.#deaths = [...this.#deaths.slice(-1), { atMs: clock.monotonicMs(), reason: errorText(error) }];
         clock.setTimer(secondMs, () => this.#follow());
       },
     });
     documents.onChange(() => this.#follow());
   }
 
-  async #append(tenant: string, body: Uint8Array): Promise<string[]> {
+  async #append(tenant: string, body: Uint8Array, upsCount: number): Promise<string[]> {
     const { tenantSwitch, queue, onSkipped } = this.#options;
     if (tenant !== defaultTenant) await tenantSwitch.turnOn();
-    const rejections = await queue.appendFor(scrapeSender, body, tenant).finally(() => discardIfLarge(body));
+    const rejections = await queue
+      .appendFor({ ...scrapeSender, upsCount }, body, tenant)
+      .finally(() => discardIfLarge(body));
     onSkipped(rejections);
     return rejections.map(({ reason, text }) => `${reason}: ${text}`);
   }
@@ -94,7 +110,7 @@ export class ScrapeService {
     else this.#peer ??= this.#worker.peer();
     const global = (this.#storesExternalLabels && this.#options.documents.get(globalName)?.text) || '';
     // It fails only if the worker dies.
-    if (this.#peer) this.#followed = this.#peer.call('follow', { jobs: this.#jobs, global }).catch(() => undefined);
+    if (this.#peer) this.#followed = this.#peer.call('follow', { jobs: this.#jobs, global }).catch(reportIfBug);
   }
 
   readonly hear = (from: string, notes: string): void => this.#peer?.notify('hear', { from, notes });
@@ -123,18 +139,20 @@ export class ScrapeService {
   }
 
   async problems(): Promise<Problem[]> {
-    return (await this.#peer?.call('problems', undefined)) ?? [];
+    const problems = (await this.#peer?.call('problems', undefined).catch(fallBackTo([]))) ?? [];
+    const [, death] = this.#deaths.filter(({ atMs }) => this.#options.clock.monotonicMs() - atMs < deathsMs);
+    if (!death) return problems;
+    const what = `The scrape worker keeps dying, so this node misses scrapes: ${death.reason}.`;
+    const remedy =
+      'If it lacks memory, raise --memory. Otherwise report the event scrape-worker-died of the log as a bug.';
+    return [{ level: 'error', what, remedy }, ...problems];
   }
 
   /** Finishes the scrapes that are under way, so it needs storage and the cluster. */
   async close(): Promise<void> {
     this.#state = 'closed';
     if (this.#peer)
-      await waitAtMost(
-        this.#options.clock,
-        stopMsMax,
-        this.#peer.call('stop', undefined).catch(() => undefined),
-      );
+      await waitAtMost(this.#options.clock, stopMsMax, this.#peer.call('stop', undefined).catch(reportIfBug));
     await this.#worker.close();
   }
 }

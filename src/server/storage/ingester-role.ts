@@ -65,8 +65,9 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     tenant,
     user = '',
     address,
+    upsCount,
   ]: BodyMessage): Promise<ResultMessage> => {
-    const sender = address === undefined ? undefined : { user, address };
+    const sender = address === undefined ? undefined : { user, address, upsCount };
     try {
       return packResult({
         outcome: await ingester.write(new Uint8Array(buffer, 0, lengthBytes), version, tenant, sender),

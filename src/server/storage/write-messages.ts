@@ -8,13 +8,14 @@ export type BodyMessage = readonly [
   tenant: WriteBody['tenant'],
   user: string | undefined,
   address: string | undefined,
+  upsCount: number | undefined,
 ];
 
 /** The usual result is only a number: so many samples were stored, and there is nothing else to report. */
 export type ResultMessage = number | WriteResult;
 
 export function packBody({ buffer, lengthBytes, version, tenant, sender }: WriteBody): BodyMessage {
-  return [buffer, lengthBytes, version, tenant, sender?.user, sender?.address];
+  return [buffer, lengthBytes, version, tenant, sender?.user, sender?.address, sender?.upsCount];
 }
 
 export function packResult(result: WriteResult): ResultMessage {

@@ -99,8 +99,9 @@ export class SeriesAdmission {
     const fingerprint = this.fingerprints[index] as Uint8Array;
     const row = this.#batch.newSeriesRow(index);
     const isOfAlert = sender === undefined && ruleNames.ofAlerts.includes(name.metric);
-    const isSpared =
-      isOfAlert || (sender === undefined && (!name.isCounted || ruleNames.ofEvaluations.includes(name.metric)));
+    const isSpared = sender
+      ? row < (sender.upsCount ?? 0)
+      : isOfAlert || !name.isCounted || ruleNames.ofEvaluations.includes(name.metric);
     if (rules.hasDrops && !isSpared && rules.isDropped(name, labels)) {
       this.droppedRows.add(row);
       this.#firstDroppedIndex ??= index;

@@ -41,7 +41,7 @@ export class Examples {
     if (!known && pressure <= this.#pressureMin) return;
     const examples = known ?? [];
     this.#byMetric.set(metric, examples);
-    examples.push({ labels: labels.slice(), sender });
+    examples.push({ labels: labels.slice(), sender: sender && { user: sender.user, address: sender.address } });
     this.#bytes += labels.length + exampleBytes - bytesOf(examples.splice(0, examples.length - examplesPerMetric));
     if (this.#bytes > bytesMax) this.#shrink();
   }

@@ -47,18 +47,19 @@ export class KnownTexts {
     const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     if (text.length > textBytesMax || text.includes('\r') || !isUtf8(text)) return undefined;
     let leftBytes = this.#bytesMax;
+    const demand = (moreBytes: number): void => {
+      if ((leftBytes -= moreBytes) < 0) throw new TextProblem('too large');
+    };
     try {
-      this.#kernel.load(text, false, (moreBytes) => {
-        if ((leftBytes -= moreBytes) < 0) throw new TextProblem('too large');
-      });
-      return this.#translate(text, terms);
+      this.#kernel.load(text, false, demand);
+      return this.#translate(text, terms, demand);
     } catch (error) {
       if (error instanceof TextProblem || error instanceof TimbalaError) return undefined;
       throw error;
     }
   }
 
-  #translate(text: Buffer, { labels, timeMs }: TextTerms): TranslatedText | undefined {
+  #translate(text: Buffer, { labels, timeMs }: TextTerms, demand: (bytes: number) => void): TranslatedText | undefined {
     const kernel = this.#kernel;
     const [first] = /^[^#\s]\S*/m.exec(text.toString('latin1', 0, 2 * kib)) ?? [];
     const key = hashText(JSON.stringify([kernel.survey(textBytesMax).commentsKey, first, labels]));
@@ -73,7 +74,19 @@ export class KnownTexts {
       readCount = count;
     };
     const times = new TimeReader({}, 'openmetrics');
-    kernel.begin({ layout: known?.layout ?? nothing, edition: 0, commonFields: nothing, timeMs, ownTimes: 'asked' });
+    const chunks: Uint8Array[] = [];
+    const output = (chunk: Uint8Array): void => {
+      demand(chunk.length);
+      chunks.push(Buffer.from(chunk));
+    };
+    kernel.begin({
+      layout: known?.layout ?? nothing,
+      edition: 0,
+      commonFields: nothing,
+      timeMs,
+      ownTimes: 'asked',
+      output,
+    });
     for (const { start, seriesEnd, end, commentsCount } of kernel.scan()) {
       const [, valueText = '', time] =
         /^ ([\w.+-]+)(?: ([\d.]+))?$/.exec(text.toString('latin1', seriesEnd, end)) ?? [];
@@ -93,7 +106,7 @@ export class KnownTexts {
     if (!known) readComments(comments.length);
     const metadata = known?.metadata ?? encodeWriteRequest([], described.values());
     if (samplesCount === 0 || repeatsCount > 0 || metadata.length > metadataBytesMax) return undefined;
-    const { chunks, layout } = kernel.finish('forgotten');
+    const { layout } = kernel.finish('forgotten');
     this.#known.set(key, { layout, metadata });
     return { bodies: chunks.map((chunk, at) => wrapSnappy(at === 0 ? [chunk, metadata] : chunk)), samplesCount };
   }
