@@ -45,7 +45,7 @@ test('a rule that stored external labels silence is named, and fires when they a
   assert.deepEqual(await valuesAt(url, 'load{site="north"}'), [9]);
   assert.match(
     await checked(),
-    /rules.yml, group \"hosts\", rule \"Silenced\": only one side of > has the external label site/,
+    /rules.yml, group "hosts", rule "Silenced": only one side of > has the external label site/,
   );
   assert.doesNotMatch(await checked(), /Plain/);
 
