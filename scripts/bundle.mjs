@@ -3,6 +3,7 @@
 // Functions and classes keep their names, for stack traces and profiles.
 //
 //   main.js, and what it loads later    src/cli/main.ts
+//   helper.js                           src/node/helpers/helper.ts
 //   worker.js                           chooses the folder of its role
 //   ROLE/worker.js                      src/cli/worker.ts, without the other roles
 //
@@ -61,6 +62,7 @@ async function bundle(directory) {
   const { build } = await import('esbuild');
   const results = await Promise.all([
     build({ ...common, entryPoints: ['src/cli/main.ts'], outdir: directory }),
+    build({ ...common, entryPoints: ['src/node/helpers/helper.ts'], outdir: directory }),
     ...roleNames().map((role) =>
       build({
         ...common,

@@ -9,7 +9,7 @@ import { entryOf, type FileKey, fileKeys, stagesOf } from '../scripts/config-sch
 import { jsonSchemaText, schemaFile } from '../scripts/config-schema/json-schema.ts';
 import { referenceRows, referenceText } from '../scripts/config-schema/reference.ts';
 import { parseLimits } from '../src/limits/index.ts';
-import type { OperatorFiles } from '../src/ports/index.ts';
+import type { FilesAtHand } from '../src/ports/index.ts';
 import { parseGlobal } from '../src/rules/settings/index.ts';
 import { scrapingAt } from '../src/scrape/settings/index.ts';
 import { parseNodeFile } from '../src/server/config-files/node-file.ts';
@@ -18,7 +18,7 @@ import { blocksOf, pages } from './support/documented-commands.ts';
 
 /** What a node makes of a file, without the parts that only repeat its text. Throws its mistake. */
 function settingsOf(yaml: string) {
-  const files: OperatorFiles = {
+  const files: FilesAtHand = {
     readText: (path) => (path === 'timbala.yml' ? yaml : 'content'),
     findFiles: () => [],
     variable: () => undefined,

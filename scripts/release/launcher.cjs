@@ -79,4 +79,7 @@ function unpackedProgram() {
 
 // Until the program has loaded and decides what SIGHUP means (src/cli/main.ts).
 process.on('SIGHUP', () => {});
-createRequire(join(unpackedProgram(), '/'))('./start.cjs');
+// A node starts its helper processes as it would with a plain Node: with the path of their module (src/node/helpers/helpers.ts).
+const isHelper = process.send !== undefined && process.argv[2]?.endsWith('/helper.js');
+const entry = isHelper ? process.argv[2] : join(unpackedProgram(), 'start.cjs');
+createRequire(entry)(entry);

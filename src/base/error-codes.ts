@@ -58,5 +58,5 @@ export type ErrorCode =
 export type SystemCode =
   | `ERR_${string}`
   | `ZSTD_${string}`
-  | `E${'ACCES' | 'ADDRNOTAVAIL' | 'AFNOSUPPORT' | 'AGAIN' | 'CONNRESET' | 'DQUOT' | 'EXIST'}`
-  | `E${'ISDIR' | 'NODATA' | 'NOENT' | 'NOSPC' | 'INVAL' | 'NOTFOUND' | 'NOTSUP' | 'NOTDIR' | 'PERM' | 'ROFS'}`;
+  | `E${'ACCES' | 'ADDRNOTAVAIL' | 'AFNOSUPPORT' | 'AGAIN' | 'CONNRESET' | 'DQUOT' | 'EXIST' | 'NETUNREACH'}`
+  | `E${'ISDIR' | 'NODATA' | 'NOENT' | 'NOSPC' | 'INVAL' | 'NOTFOUND' | 'NOTSUP' | 'NOTDIR' | 'PERM' | 'ROFS' | 'TIMEDOUT'}`;

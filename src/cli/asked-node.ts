@@ -1,6 +1,6 @@
 // The node to which a `timbala` command connects: its URL, log-in and certificates, and why a request to it has failed. No proxy is taken.
 import { errorMessage, isBug, receivedCode, TimbalaError } from '../base/index.ts';
-import { type OutgoingRequest, readTlsFiles, requestHttp } from '../node/index.ts';
+import { type OutgoingRequest, readTextSync, readTlsFiles, requestHttp } from '../node/index.ts';
 import { httpAddressVariable, tlsVariables } from './command-options.ts';
 
 export interface AskedNode {
@@ -30,7 +30,7 @@ export function nodeAt(address: string): AskedNode {
   const fileOf = (name: keyof typeof tlsVariables): string | undefined =>
     url.searchParams.get(name) ?? process.env[tlsVariables[name]];
   const files = { caFile: fileOf('ca_file'), certFile: fileOf('cert_file'), keyFile: fileOf('key_file') };
-  const tls = url.protocol === 'https:' ? readTlsFiles(files, 'CLUSTER_NOT_REACHED') : undefined;
+  const tls = url.protocol === 'https:' ? readTlsFiles(files, 'CLUSTER_NOT_REACHED', readTextSync) : undefined;
   return { url: `${url.origin}${url.pathname.replace(/\/$/, '')}`, host: url.host, headers, tls };
 }
 
@@ -72,10 +72,8 @@ const tlsRemedies: readonly (readonly [code: RegExp, remedy: string])[] = [
 /** Explains why a request got no answer. */
 export function connectionFailure(error: unknown): RequestFailure {
   if (isBug(error)) throw error;
-  // A name with several addresses fails once for each.
-  const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
-  const reason = errorMessage(first).trim();
-  const code = first instanceof Error && 'code' in first ? String(first.code) : '';
+  const reason = errorMessage(error).trim();
+  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   // Other messages have the name of the host, which may be any text.
   const cause = code === 'EPROTO' ? `${code} ${reason}` : code;
   return { reason, remedy: tlsRemedies.find(([pattern]) => pattern.test(cause))?.[1] };

@@ -2,7 +2,7 @@
 // after SIGTERM or SIGINT, 1 if the node could not start or continue, 2 for invalid options.
 import { flushCompileCache } from 'node:module';
 import { extname } from 'node:path';
-import { type ErrorCode, errorMessage, gib, onBug, reportIfBug, secondMs } from '../base/index.ts';
+import { errorMessage, gib, onBug, reportIfBug, secondMs } from '../base/index.ts';
 import { SocketHttp } from '../node/http/index.ts';
 import {
   bugTally,
@@ -10,7 +10,6 @@ import {
   collectStartGarbage,
   NodeHttpClient,
   endOnHangUp,
-  findFiles,
   hostName,
   keepProcessAlive,
   loadKernels,
@@ -24,6 +23,8 @@ import {
   onUncaughtError,
   openInputFile,
   openObjectStore,
+  openObjectStoreOfNode,
+  operatorFiles,
   ownAddresses,
   packageVersion,
   PinoLog,
@@ -33,7 +34,6 @@ import {
   readFolder,
   readGossipKeys,
   readStreamSecurity,
-  readText,
   scratchDisk,
   settingChecks,
   SystemClock,
@@ -112,7 +112,7 @@ async function start(
 ): Promise<StartedNode> {
   const { gossipKeyFile, peerTls } = config.cluster ?? {};
   const clock = new SystemClock();
-  const { security, doubts = [] } = peerTls ? readStreamSecurity(peerTls, clock.nowMs()) : {};
+  const { security, doubts = [] } = peerTls ? await readStreamSecurity(peerTls, clock.nowMs()) : {};
   for (const reason of doubts) log.warn('peer-certificate-doubtful', { reason });
   const network = security ? await NodeNetwork.secured(security) : new NodeNetwork();
   const modules = await loadKernels(kernelDirectory, ['wire', 'head', 'pages', 'histograms', 'text', 'scrape']);
@@ -131,14 +131,12 @@ async function start(
     http: new SocketHttp(log),
     workers,
     network,
-    gossipKeys: () => (gossipKeyFile === undefined ? [] : readGossipKeys(gossipKeyFile)),
+    gossipKeys: async () => (gossipKeyFile === undefined ? [] : await readGossipKeys(gossipKeyFile)),
     hashes: new NodeHashes(),
     client: new NodeHttpClient(),
-    readText: (path: string, code: ErrorCode = 'WEB_CONFIG') => readText(path, code),
-    findFiles,
+    files: operatorFiles,
     settingChecks,
-    variable: (name: string) => process.env[name],
-    openObjects: openObjectStore,
+    openObjects: openObjectStoreOfNode,
     random: new SystemRandom(),
     disk: new NodeDisk(config.dataDirectory),
     usage: processUsage,
@@ -252,7 +250,7 @@ async function runBackups(backupCommand: BackupCommand): Promise<void> {
     import('../wasm/index.ts'),
   ]);
   const ports = { ...progressPorts(), ...confirmPorts(), random: new SystemRandom(), openObjects: openObjectStore };
-  checkObjectOptions(placesOf(backupCommand), settingChecks, ports.tell);
+  await checkObjectOptions(placesOf(backupCommand), settingChecks, ports.tell);
   await runBackupCommand(backupCommand, {
     ...ports,
     connect: (httpAddress) => connectRunning(httpAddress, ports.clock, ports.random),

@@ -52,12 +52,12 @@ export function objectArguments(urlOption: string, place: ObjectPlace): string[]
  * The options are for all places of a command, so they have no effect only if none is a bucket. Throws COMMAND_INVALID if one of the
  * folders then holds nothing, and otherwise warns.
  */
-export function checkObjectOptions(
+export async function checkObjectOptions(
   places: readonly ObjectPlace[],
   checks: SettingChecks,
   tell: (text: string) => void,
-): void {
-  const idle = places.flatMap((place) => checks.idleSettings(place) ?? []);
+): Promise<void> {
+  const idle = (await Promise.all(places.map((place) => checks.idleSettings(place)))).flatMap((each) => each ?? []);
   const named = idle.find(({ isInUse }) => !isInUse) ?? idle[0];
   if (!named || idle.length < places.length) return;
   const what = `${named.folder} is a folder on this machine, so the options --s3-… have no effect. ${named.remedy}`;

@@ -4,7 +4,7 @@ import { text as textOf } from 'node:stream/consumers';
 import { errorMessage, TimbalaError } from '../base/index.ts';
 import { type DocumentChange, groupOfName, limitsName } from '../documents/index.ts';
 import { compileRegex, defaultTenant } from '../model/index.ts';
-import { findFiles, operatorFiles, readText, settingChecks } from '../node/index.ts';
+import { findFiles, operatorFiles, readTextSync, settingChecks } from '../node/index.ts';
 import { changeOf, documentsOfFiles, externalLabelHazards, groupsOfFile, parseRuleFile } from '../rules/index.ts';
 import { storedLabelsOf } from '../rules/settings/index.ts';
 import { runUnitTests } from '../rules/unit/index.ts';
@@ -21,7 +21,7 @@ import { tenantNode, tenantsAt } from './tenant-node.ts';
 
 type Ports = ProgressPorts & ConfirmPorts;
 
-const read = (path: string): string => readText(path, 'FILE_UNREADABLE');
+const read = (path: string): string => readTextSync(path, 'FILE_UNREADABLE');
 const rulesOf = (path: string, text: string): ReturnType<typeof parseRuleFile> =>
   parseRuleFile(text, path, (given) => given || path.replace(/^\.\//, ''));
 
@@ -60,7 +60,7 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
   const { parseNodeFile, checkNodeFile } = await loadNodeFile();
   const readScraping =
     options.choice('scrape', ['on', 'off']) === 'on' ? await loadScrapingReader(settingChecks) : undefined;
-  const file = parseNodeFile(path, { ...operatorFiles, readText: read }, readScraping);
+  const file = parseNodeFile(path, { ...operatorFiles, readText: read, findFiles }, readScraping);
   const { mistake, warnings } = await checkNodeFile(file, {
     settingChecks,
     readRuleFiles: async (files) => documentsOfFiles(files),

@@ -3,9 +3,18 @@
 // An object is written to a temporary file at the top, synced, and renamed. So what a crash leaves is in one folder,
 // where a later `put` removes it. Other folders exist only while they have objects.
 import { randomUUID } from 'node:crypto';
-import { mkdir, open, readdir, rename, rm, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { dayMs, errorMessage, hasCode, hourMs, type SystemCode, TimbalaError } from '../base/index.ts';
+import {
+  dayMs,
+  errorMessage,
+  hasCode,
+  hourMs,
+  minuteMs,
+  reportIfBug,
+  secondMs,
+  type SystemCode,
+  TimbalaError,
+} from '../base/index.ts';
 import {
   checkObjectKey,
   checkObjectPrefix,
@@ -15,12 +24,18 @@ import {
   type ObjectUse,
   type StoredObject,
 } from '../ports/index.ts';
+import type { BlockingCaller } from './helpers/blocking-calls.ts';
 
 const temporaryName = /^\.timbala-[\da-f-]{36}\.tmp$/;
 /** Far above the time of any `put`, and above the difference between the clocks of two machines. */
 const abandonedAfterMs = dayMs;
 const sweepIntervalMs = hourMs;
 const renameAttemptsMax = 20;
+/** How long one call may take. A change may have to wait for all that a busy disk has not yet written. */
+const readMs = 30 * secondMs;
+const changeMs = 5 * minuteMs;
+/** The slowest transfer that still succeeds, as with a bucket. */
+const bytesPerMsMin = 20;
 
 /** A path has no object if nothing is there, if it leads through a file, or if it is a folder. */
 const noObject: readonly SystemCode[] = ['ENOENT', 'ENOTDIR', 'EISDIR'];
@@ -36,17 +51,19 @@ const failures = [
 export class DirectoryObjects implements ObjectStore {
   readonly place: string;
   readonly #use: ObjectUse;
+  readonly #call: BlockingCaller;
   #sweptMs = -Infinity;
   /** The file system on which this store has last had objects. */
   #device: number | undefined;
 
-  private constructor(directory: string, use: ObjectUse) {
+  private constructor(directory: string, use: ObjectUse, call: BlockingCaller) {
     this.place = resolve(directory);
     this.#use = use;
+    this.#call = call;
   }
 
-  static async open(directory: string, use: ObjectUse): Promise<DirectoryObjects> {
-    const objects = new DirectoryObjects(directory, use);
+  static async open(directory: string, use: ObjectUse, call: BlockingCaller): Promise<DirectoryObjects> {
+    const objects = new DirectoryObjects(directory, use, call);
     await objects.#attempt('open', '', async () => {
       if (use === 'create') await objects.#makeDirectory();
       await (use === 'read' ? objects.#demandDirectory() : objects.#writableDevice());
@@ -63,15 +80,15 @@ export class DirectoryObjects implements ObjectStore {
       await this.#sweep();
       const temporary = join(this.place, `.timbala-${randomUUID()}.tmp`);
       try {
-        await writeSynced(temporary, bytes);
-        await moveIntoFolder(temporary, join(this.place, key));
+        await this.#call(changeMs + bytes.length / bytesPerMsMin, 'writeSynced', temporary, bytes);
+        await this.#moveIntoFolder(temporary, join(this.place, key));
       } catch (error) {
-        await rm(temporary, { force: true }).catch(() => undefined);
+        await this.#call(readMs, 'unlink', temporary).catch(reportIfBug);
         throw error;
       }
       this.#device = device;
       // Also folders that were there: the `put` that has made them may not have synced them yet.
-      for (const folder of [...this.#foldersOf(key), this.place]) await syncFolder(folder);
+      for (const folder of [...this.#foldersOf(key), this.place]) await this.#syncFolder(folder);
     });
   }
 
@@ -79,8 +96,11 @@ export class DirectoryObjects implements ObjectStore {
     checkObjectKey(this.place, key);
     const path = join(this.place, key);
     return await this.#attempt('read', key, async () => {
-      const bytes = await readRange(path, range).catch(ignore(noObject));
-      if (bytes) return bytes;
+      const { sizeBytes = 0 } = range ?? (await this.#stat(path).catch(ignore(noObject))) ?? {};
+      const patienceMs = Math.min(hourMs, readMs + sizeBytes / bytesPerMsMin);
+      const bytes = await this.#call(patienceMs, 'readRange', path, range).catch(ignore(noObject));
+      // From a helper, they are part of a larger message.
+      if (bytes) return bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
       if (this.#use === 'read') await this.#demandDirectory();
       throw new TimbalaError('OBJECT_NOT_FOUND', `${path} does not exist`);
     });
@@ -89,15 +109,15 @@ export class DirectoryObjects implements ObjectStore {
   async *list(prefix: string): AsyncGenerator<StoredObject> {
     checkObjectPrefix(this.place, prefix);
     const names = await this.#attempt('list', prefix, async () => {
-      const found = await readdir(join(this.place, prefix)).catch(ignore(noObject));
+      const found = await this.#call(readMs, 'readdir', join(this.place, prefix)).catch(ignore(noObject));
       if (!found && this.#use === 'read') await this.#demandDirectory();
       return found ?? [];
     });
     for (const key of names.map((name) => prefix + name)) {
       if (temporaryName.test(key) || !isObjectKey(key)) continue;
-      const found = await this.#attempt('list', key, () => stat(join(this.place, key)).catch(ignore(noObject)));
-      if (found?.isDirectory()) yield* this.list(`${key}/`);
-      else if (found?.isFile()) yield { key, sizeBytes: found.size, writtenMs: found.mtimeMs };
+      const found = await this.#attempt('list', key, () => this.#stat(join(this.place, key)).catch(ignore(noObject)));
+      if (found?.isFolder) yield* this.list(`${key}/`);
+      else if (found?.isFile) yield { key, sizeBytes: found.sizeBytes, writtenMs: found.writtenMs };
     }
   }
 
@@ -105,12 +125,12 @@ export class DirectoryObjects implements ObjectStore {
     checkObjectKey(this.place, key);
     const path = join(this.place, key);
     await this.#attempt('remove', key, async () => {
-      await unlink(path).catch(ignore(noObject));
+      await this.#call(changeMs, 'unlink', path).catch(ignore(noObject));
       // Otherwise a crash could bring back a list whose pieces were removed after it.
-      await syncFolder(dirname(path));
+      await this.#syncFolder(dirname(path));
     });
     // Fails unless the folder is empty.
-    for (const folder of this.#foldersOf(key)) await rmdir(folder).catch(() => undefined);
+    for (const folder of this.#foldersOf(key)) await this.#call(changeMs, 'rmdir', folder).catch(reportIfBug);
   }
 
   /** The innermost first, and without the place itself. */
@@ -120,8 +140,8 @@ export class DirectoryObjects implements ObjectStore {
 
   /** A reader must not take a lost mount for an empty store. */
   async #demandDirectory(): Promise<void> {
-    const found = await stat(this.place).catch(ignore(noObject));
-    if (found?.isDirectory()) return;
+    const found = await this.#stat(this.place).catch(ignore(noObject));
+    if (found?.isFolder) return;
     throw new TimbalaError(
       'OBJECTS_MISSING',
       `${this.place} ${found ? 'is a file, not a directory' : 'does not exist'}; check the path, and that its file system is mounted`,
@@ -131,14 +151,14 @@ export class DirectoryObjects implements ObjectStore {
   /** Nor must a writer fill the disk below a mount point. A file system that is mounted again may have another number, but not be empty. */
   async #writableDevice(): Promise<number> {
     const parent = dirname(this.place);
-    const found = await stat(this.place).catch(ignore(['ENOENT']));
-    const device = (found ?? (await stat(parent).catch(ignore(['ENOENT']))))?.dev;
+    const found = await this.#stat(this.place).catch(ignore(['ENOENT']));
+    const device = (found ?? (await this.#stat(parent).catch(ignore(['ENOENT']))))?.device;
     if (device === undefined) {
       const remedy = 'check the path, and that its file system is mounted. If both are right, create that folder';
       throw new TimbalaError('OBJECTS_MISSING', `${parent} does not exist, so ${this.place} is not made; ${remedy}`);
     }
-    if (found?.isDirectory() && device === this.#device) return device;
-    if (found && (await readdir(this.place)).length > 0) return (this.#device = device);
+    if (found?.isFolder && device === this.#device) return device;
+    if (found && (await this.#call(readMs, 'readdir', this.place)).length > 0) return (this.#device = device);
     if ((this.#device ?? device) === device) return device;
     const remedy = 'mount that again. If the change is meant, start this program again';
     throw new TimbalaError(
@@ -148,30 +168,55 @@ export class DirectoryObjects implements ObjectStore {
   }
 
   async #makeDirectory(): Promise<void> {
-    const first = await mkdir(this.place, { recursive: true });
+    const first = await this.#call(changeMs, 'mkdir', this.place);
     if (first === undefined) return;
-    for (let made = this.place; made.length >= first.length; made = dirname(made)) await syncFolder(dirname(made));
+    for (let made = this.place; made.length >= first.length; made = dirname(made))
+      await this.#syncFolder(dirname(made));
   }
 
   async #sweep(): Promise<void> {
     if (Date.now() - this.#sweptMs < sweepIntervalMs) return;
     this.#sweptMs = Date.now();
-    for (const name of await readdir(this.place)) {
+    for (const name of await this.#call(readMs, 'readdir', this.place)) {
       if (!temporaryName.test(name)) continue;
       const path = join(this.place, name);
       try {
-        if (Date.now() - (await stat(path)).mtimeMs > abandonedAfterMs) await unlink(path);
-      } catch {
+        if (Date.now() - (await this.#stat(path)).writtenMs > abandonedAfterMs)
+          await this.#call(changeMs, 'unlink', path);
+      } catch (error) {
         // It has been renamed meanwhile, or belongs to another user. Neither stands in the way of this `put`.
+        reportIfBug(error);
       }
     }
+  }
+
+  async #moveIntoFolder(from: string, to: string): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await this.#call(changeMs, 'mkdir', dirname(to));
+        return await this.#call(changeMs, 'rename', from, to);
+      } catch (error) {
+        // A `remove` beside us has found a folder empty, and has taken it away.
+        if (!hasCode(error, 'ENOENT') || attempt === renameAttemptsMax) throw error;
+      }
+    }
+  }
+
+  async #syncFolder(path: string): Promise<void> {
+    // The folder is gone with its last object, or its file system does not sync folders, as with SMB and on Windows.
+    await this.#call(changeMs, 'syncFolder', path).catch(ignore([...noObject, 'EINVAL', 'ENOTSUP', 'EPERM']));
+  }
+
+  #stat(path: string) {
+    return this.#call(readMs, 'stat', path);
   }
 
   async #attempt<Result>(action: string, key: string, call: () => Promise<Result>): Promise<Result> {
     try {
       return await call();
     } catch (cause) {
-      if (cause instanceof TimbalaError) throw cause;
+      reportIfBug(cause);
+      if (hasCode(cause, 'OBJECT_NOT_FOUND', 'OBJECTS_MISSING')) throw cause;
       const [, code = 'OBJECTS_FAILED', remedy = 'check its disk or its mount, and try again'] =
         failures.find(([errnos]) => hasCode(cause, ...errnos)) ?? [];
       const text = `can't ${action} ${join(this.place, key)}: ${errorMessage(cause)}; ${remedy}`;
@@ -184,46 +229,4 @@ function ignore(errnos: readonly SystemCode[]): (error: unknown) => undefined {
   return (error) => {
     if (!hasCode(error, ...errnos)) throw error;
   };
-}
-
-async function writeSynced(path: string, bytes: Uint8Array): Promise<void> {
-  await using file = await open(path, 'wx');
-  await file.writeFile(bytes);
-  await file.sync();
-}
-
-async function moveIntoFolder(from: string, to: string): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      await mkdir(dirname(to), { recursive: true });
-      return await rename(from, to);
-    } catch (error) {
-      // A `remove` beside us has found a folder empty, and has taken it away.
-      if (!hasCode(error, 'ENOENT') || attempt === renameAttemptsMax) throw error;
-    }
-  }
-}
-
-async function syncFolder(path: string): Promise<void> {
-  try {
-    await using folder = await open(path);
-    await folder.sync();
-  } catch (error) {
-    // The folder is gone with its last object, or its file system does not sync folders, as with SMB and on Windows.
-    ignore([...noObject, 'EINVAL', 'ENOTSUP', 'EPERM'])(error);
-  }
-}
-
-async function readRange(path: string, range: ObjectRange | undefined): Promise<Uint8Array | undefined> {
-  await using file = await open(path);
-  const found = await file.stat();
-  if (!found.isFile()) return undefined;
-  const { offset, sizeBytes } = range ?? { offset: 0, sizeBytes: found.size };
-  const bytes = new Uint8Array(Math.max(0, Math.min(sizeBytes, found.size - offset)));
-  for (let filled = 0; filled < bytes.length;) {
-    const { bytesRead } = await file.read(bytes, filled, bytes.length - filled, offset + filled);
-    if (bytesRead === 0) return bytes.slice(0, filled);
-    filled += bytesRead;
-  }
-  return bytes;
 }

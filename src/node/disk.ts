@@ -1,5 +1,6 @@
 // The disk port over node:fs. Paths are relative to the data directory. Synchronous calls block only the worker that
-// makes them. The two asynchronous calls run on the thread pool of libuv, which is reserved for the WAL.
+// makes them. The two asynchronous calls run on the thread pool of libuv, which is reserved for the WAL: calls that
+// may hang go to helper processes (helpers/).
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { join, posix } from 'node:path';

@@ -1,7 +1,9 @@
 // Lists of files: those of the web interface, and those that a pattern names.
 import { existsSync, globSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { glob, stat } from 'node:fs/promises';
 import { join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { reportIfBug } from '../base/index.ts';
 
 /** All files below a folder, by their relative path with `/`. Empty if the folder does not exist. */
 export function readFolder(folder: URL): Map<string, Uint8Array> {
@@ -16,12 +18,22 @@ export function readFolder(folder: URL): Map<string, Uint8Array> {
   );
 }
 
+export const hasWildcard = (pattern: string): boolean => /[*?[]/.test(pattern);
+
 /**
  * The files that match a pattern such as `rules/*.yml`, sorted, and written as the pattern writes them. A pattern without a wildcard
  * names its file even if that is missing, so that reading it fails.
  */
 export function findFiles(pattern: string, folder: string): string[] {
-  if (!/[*?[]/.test(pattern)) return [pattern];
+  if (!hasWildcard(pattern)) return [pattern];
   const found = globSync(pattern, { cwd: resolve(folder) }).map((path) => path.replaceAll(sep, '/'));
   return found.filter((path) => statSync(resolve(folder, path), { throwIfNoEntry: false })?.isFile()).sort();
+}
+
+/** The same for a pattern with a wildcard, without blocking the thread. */
+export async function findFilesAsync(pattern: string, folder: string): Promise<string[]> {
+  const files: string[] = [];
+  for await (const path of glob(pattern, { cwd: resolve(folder) }))
+    if ((await stat(resolve(folder, path)).catch(reportIfBug))?.isFile()) files.push(path.replaceAll(sep, '/'));
+  return files.sort();
 }

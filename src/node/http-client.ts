@@ -1,6 +1,14 @@
 // HTTP requests that a node sends itself. It does not follow redirects, so that data go only to the address that an operator has named.
-import { errorText, kib, TimbalaError, withoutPassword } from '../base/index.ts';
-import type { ClientOptions, DnsAddress, HttpClient, HttpClientAnswer, StreamingClient } from '../ports/index.ts';
+import { errorText, kib, reportIfBug, TimbalaError, withoutPassword } from '../base/index.ts';
+import {
+  type ClientOptions,
+  type DnsAddress,
+  type HttpClient,
+  type HttpClientAnswer,
+  type StreamingClient,
+  withFiles,
+} from '../ports/index.ts';
+import { operatorFiles } from './operator-files.ts';
 import { readTlsFiles } from './outgoing/tls.ts';
 
 const bodyLengthMax = 64 * kib;
@@ -28,7 +36,11 @@ export class NodeHttpClient implements HttpClient, StreamingClient {
     options: ClientOptions = {},
   ): Promise<HttpClientAnswer> {
     const [{ sendHttp }, { proxyFor, through }] = await Promise.all([loadRequests(), import('./outgoing/proxies.ts')]);
-    const tls = options.tlsFiles && /^https:/i.test(url) ? readTlsFiles(options.tlsFiles, 'HTTP_TLS') : options.tls;
+    const { tlsFiles } = options;
+    const tls =
+      tlsFiles && /^https:/i.test(url)
+        ? await withFiles(operatorFiles, ({ readText }) => readTlsFiles(tlsFiles, 'HTTP_TLS', readText))
+        : options.tls;
     let proxy: ReturnType<typeof proxyFor>;
     try {
       const target = new URL(url);
@@ -46,9 +58,8 @@ export class NodeHttpClient implements HttpClient, StreamingClient {
       const given = Object.entries(answer.headers).map(([name, value]) => [name, String(value)]);
       return { status: answer.statusCode ?? 0, headers: Object.fromEntries(given), body: text.slice(0, bodyLengthMax) };
     } catch (cause) {
-      // A name with several addresses fails once for each.
-      const reason: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
-      throw new TimbalaError('HTTP_NOT_SENT', `${withoutPassword(url)}${through(proxy)}: ${errorText(reason)}`, {
+      reportIfBug(cause);
+      throw new TimbalaError('HTTP_NOT_SENT', `${withoutPassword(url)}${through(proxy)}: ${errorText(cause)}`, {
         cause,
       });
     }

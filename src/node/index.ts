@@ -26,12 +26,12 @@ export {
   processUsage,
 } from './process.ts';
 export { SystemRandom } from './random.ts';
-export { readGossipKeys, readStreamSecurity, readText } from './secrets.ts';
+export { readGossipKeys, readStreamSecurity } from './secrets.ts';
 export { ProcessThreads } from './threads.ts';
 export { createChannel, ThreadWorkers, waitWhileZero, workerStart } from './workers.ts';
 export { memoryBytes } from './memory-limit.ts';
-export { openObjectStore } from './objects.ts';
+export { openObjectStore, openObjectStoreOfNode } from './objects.ts';
 export { collectStartGarbage } from './start-garbage.ts';
 export { scratchDisk } from './scratch.ts';
 export { settingChecks } from './setting-checks.ts';
-export { operatorFiles } from './operator-files.ts';
+export { operatorFiles, readTextSync } from './operator-files.ts';

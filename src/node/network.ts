@@ -1,10 +1,9 @@
 // The real network: UDP with node:dgram, TCP with node:net, and TLS with node:tls. Open sockets keep the process alive.
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
-import { lookup } from 'node:dns/promises';
 import { connect, createServer, isIP, isIPv6, type Server, type Socket as TcpSocket } from 'node:net';
 import { once } from 'node:events';
 import type { TLSSocket } from 'node:tls';
-import { discard, errorMessage, TimbalaError } from '../base/index.ts';
+import { discard, errorMessage, reportIfBug, TimbalaError } from '../base/index.ts';
 import type {
   DatagramHandlers,
   DatagramSocket,
@@ -270,9 +269,9 @@ export class NodeNetwork implements Network {
   async resolve(host: string): Promise<string[]> {
     if (isIP(host)) return [host];
     try {
-      const found = await lookup(host, { all: true });
-      return found.map(({ address }) => address);
+      return await (await import('./outgoing/names.ts')).addressesOf(host);
     } catch (cause) {
+      reportIfBug(cause);
       throw new TimbalaError('NETWORK_NAME_UNKNOWN', `${host}: ${errorMessage(cause)}`, { cause });
     }
   }

@@ -3,13 +3,26 @@ import { fileURLToPath } from 'node:url';
 import { errorMessage, TimbalaError } from '../base/index.ts';
 import { isBucketUrl, type OpenObjectStore } from '../ports/index.ts';
 import { DirectoryObjects } from './directory-objects.ts';
+import { type BlockingCaller, callHere } from './helpers/blocking-calls.ts';
+import { helperFor } from './helpers/helpers.ts';
 
-export const openObjectStore: OpenObjectStore = async (place, use) => {
-  if (!isBucketUrl(place.url)) return await DirectoryObjects.open(directoryOf(place.url), use);
-  // Most nodes have no bucket, and do not need the memory of this code.
-  const { S3Objects } = await import('./s3/s3-objects.ts');
-  return await S3Objects.open(place, process.env);
-};
+const opener =
+  (callerFor: (directory: string) => BlockingCaller): OpenObjectStore =>
+  async (place, use) => {
+    if (isBucketUrl(place.url)) {
+      // Most nodes have no bucket, and do not need the memory of this code.
+      const { S3Objects } = await import('./s3/s3-objects.ts');
+      return await S3Objects.open(place, process.env);
+    }
+    const directory = directoryOf(place.url);
+    return await DirectoryObjects.open(directory, use, callerFor(directory));
+  };
+
+/** For commands. */
+export const openObjectStore = opener(() => callHere);
+
+/** The threads of a node belong to its WAL. So a directory gets a helper process, even if it is on a local disk. */
+export const openObjectStoreOfNode = opener((directory) => helperFor(`objects: ${directory}`));
 
 /** Throws OBJECTS_INVALID. */
 export function directoryOf(url: string): string {

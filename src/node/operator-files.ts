@@ -1,10 +1,77 @@
-// The files and the environment of this machine.
+// The files that an operator names, and the environment. A local file is read at once. One on a share is read by a helper process,
+// so that a share that hangs holds up only those who need it.
+import { readFileSync } from 'node:fs';
+import { type ErrorCode, errorMessage, hasCode, reportIfBug, secondMs, TimbalaError } from '../base/index.ts';
 import type { OperatorFiles } from '../ports/index.ts';
-import { findFiles } from './folder.ts';
-import { readText } from './secrets.ts';
+import { findFiles, hasWildcard } from './folder.ts';
+import type { BlockingCall } from './helpers/blocking-calls.ts';
+import { helperFor } from './helpers/helpers.ts';
+import { shareOf, shareOfPattern } from './shares.ts';
+
+const patienceMs = 10 * secondMs;
+
+const running = new Map<string, Promise<unknown>>();
+/** The calls that have timed out the last time, with that error. */
+const late = new Map<string, unknown>();
+
+/** Equal calls share one thread. A call that has timed out fails at once until the share responds again, so nobody waits for it twice. */
+export function callOnShare<Result>(share: string, ...call: BlockingCall): Promise<Result> {
+  const key = JSON.stringify(call);
+  let result = running.get(key);
+  if (!result) {
+    running.set(key, (result = helperFor(share)(patienceMs, ...call)));
+    const end = (outcome: unknown): void => {
+      running.delete(key);
+      if (hasCode(outcome, 'ETIMEDOUT')) late.set(key, outcome);
+      else late.delete(key);
+    };
+    result.then(end, end);
+  }
+  return late.has(key) ? Promise.reject(late.get(key)) : (result as Promise<Result>);
+}
+
+const failing =
+  (path: string, code: ErrorCode) =>
+  (cause: unknown): never => {
+    reportIfBug(cause);
+    const remedy = hasCode(cause, 'ETIMEDOUT') ? '; check the server of its file system' : '';
+    throw new TimbalaError(code, `${path} can't be read: ${errorMessage(cause)}${remedy}`, { cause });
+  };
+
+/** UTF-8, or UTF-16 with a byte-order mark, as some editors save it. */
+function textOf(bytes: Uint8Array, path: string, code: ErrorCode): string {
+  const mark = String.fromCharCode(...bytes.subarray(0, 2));
+  const encoding = mark === '\xff\xfe' ? 'utf-16le' : mark === '\xfe\xff' ? 'utf-16be' : 'utf-8';
+  // Removes the byte-order mark.
+  const text = new TextDecoder(encoding).decode(bytes);
+  if (!text.includes('\0')) return text;
+  throw new TimbalaError(code, `${path} is not text in UTF-8, or in UTF-16 with a byte-order mark; save it as UTF-8`);
+}
+
+/** Blocks the thread for as long as a share hangs, which only a command may do. Throws `code`. */
+export function readTextSync(path: string, code: ErrorCode): string {
+  let bytes: Uint8Array;
+  try {
+    bytes = readFileSync(path);
+  } catch (cause) {
+    return failing(path, code)(cause);
+  }
+  return textOf(bytes, path, code);
+}
 
 export const operatorFiles: OperatorFiles = {
-  readText: (path) => readText(path, 'CONFIG_FILE'),
-  findFiles,
+  readText(path, code = 'CONFIG_FILE') {
+    const share = shareOf(path);
+    if (share === undefined) return readTextSync(path, code);
+    const decode = (bytes: Uint8Array): string => textOf(bytes, path, code);
+    return callOnShare<Uint8Array>(share, 'readFile', path).then(decode, failing(path, code));
+  },
+
+  findFiles(pattern, folder) {
+    const share = hasWildcard(pattern) ? shareOfPattern(pattern, folder) : undefined;
+    if (share === undefined) return findFiles(pattern, folder);
+    return callOnShare<string[]>(share, 'findFiles', pattern, folder).catch(failing(pattern, 'CONFIG_FILE'));
+  },
+
   variable: (name) => process.env[name],
 };

@@ -38,10 +38,10 @@ function file(content: string | Uint8Array): string {
 
 const base64 = (length: number, fill: number): string => Buffer.alloc(length, fill).toString('base64');
 
-test('gossip keys are read one per line, in order, with every key length of AES', () => {
+test('gossip keys are read one per line, in order, with every key length of AES', async () => {
   const path = file(`${base64(32, 1)}\n\n  ${base64(16, 2)}\r\n${base64(24, 3)}`);
   assert.deepEqual(
-    readGossipKeys(path).map((key) => [key.length, key[0]]),
+    (await readGossipKeys(path)).map((key) => [key.length, key[0]]),
     [
       [32, 1],
       [16, 2],
@@ -50,71 +50,77 @@ test('gossip keys are read one per line, in order, with every key length of AES'
   );
 });
 
-test('keys are read from files with comments, byte-order marks and line ends of any system', () => {
+test('keys are read from files with comments, byte-order marks and line ends of any system', async () => {
   const text = `# made in May\r\n${base64(32, 1)} # the new one\r\n\r\n${base64(16, 2)}\r\n`;
   const utf16 = Buffer.from(`\ufeff${text}`, 'utf16le');
   for (const content of [text, `\ufeff${text}`, utf16, Buffer.from(utf16).swap16()]) {
     assert.deepEqual(
-      readGossipKeys(file(content)).map((key) => [key.length, key[0]]),
+      (await readGossipKeys(file(content))).map((key) => [key.length, key[0]]),
       [
         [32, 1],
         [16, 2],
       ],
     );
   }
-  assert.throws(() => readGossipKeys(file(utf16.subarray(2))), /GOSSIP_KEY: .*save it as UTF-8/);
+  await assert.rejects(() => readGossipKeys(file(utf16.subarray(2))), /GOSSIP_KEY: .*save it as UTF-8/);
 });
 
-test('an invalid key is refused with its file and line, but not shown', () => {
+test('an invalid key is refused with its file and line, but not shown', async () => {
   for (const wrong of [base64(31, 7), 'secret!!', `${base64(32, 1)} x`, `${base64(32, 1)}=`]) {
     const path = file(`${base64(32, 1)}\n${wrong}\n`);
-    assert.throws(
+    await assert.rejects(
       () => readGossipKeys(path),
       ({ message }) => /^GOSSIP_KEY: .*file, line 2: .*openssl rand/.test(message) && !message.includes(wrong),
     );
   }
-  assert.throws(() => readGossipKeys(file('\n')), /GOSSIP_KEY: .* has no key/);
-  assert.throws(() => readGossipKeys(join(directory, 'none')), /GOSSIP_KEY: .*none can't be read: ENOENT/);
+  await assert.rejects(() => readGossipKeys(file('\n')), /GOSSIP_KEY: .* has no key/);
+  await assert.rejects(() => readGossipKeys(join(directory, 'none')), /GOSSIP_KEY: .*none can't be read: ENOENT/);
 });
 
-test('missing, empty and invalid certificate files are refused by name', () => {
+test('missing, empty and invalid certificate files are refused by name', async () => {
   const path = (name: string, content: string): string => {
     writeFileSync(join(directory, name), content);
     return join(directory, name);
   };
   const [certificate, key] = [path('crt', testCertificate), path('key', testKey)];
-  const readAll = (changed: object): unknown =>
+  const readAll = (changed: object): Promise<unknown> =>
     readStreamSecurity({ certificate, key, authority: certificate, ...changed }, 0);
   const missing = join(directory, 'none');
-  assert.throws(() => readAll({ authority: missing }), /PEER_TLS: .*none can't be read: ENOENT/);
+  await assert.rejects(() => readAll({ authority: missing }), /PEER_TLS: .*none can't be read: ENOENT/);
   const empty = path('empty', '\n');
-  assert.throws(() => readAll({ authority: empty }), /PEER_TLS: --peer-tls-ca .*empty has no certificate in PEM/);
-  assert.throws(() => readAll({ certificate: empty }), /PEER_TLS: --peer-tls-cert .*empty has no certificate in PEM/);
-  assert.throws(() => readAll({ key: empty }), /PEER_TLS: --peer-tls-key .*empty has no private key in PEM/);
-  assert.throws(() => readAll({ authority: key }), /PEER_TLS: --peer-tls-ca .*key has no certificate/);
+  await assert.rejects(
+    () => readAll({ authority: empty }),
+    /PEER_TLS: --peer-tls-ca .*empty has no certificate in PEM/,
+  );
+  await assert.rejects(
+    () => readAll({ certificate: empty }),
+    /PEER_TLS: --peer-tls-cert .*empty has no certificate in PEM/,
+  );
+  await assert.rejects(() => readAll({ key: empty }), /PEER_TLS: --peer-tls-key .*empty has no private key in PEM/);
+  await assert.rejects(() => readAll({ authority: key }), /PEER_TLS: --peer-tls-ca .*key has no certificate/);
   const damaged = path('damaged', testCertificate.replace('MII', 'AAA'));
-  assert.throws(() => readAll({ authority: damaged }), /PEER_TLS: --peer-tls-ca .*damaged certificate/);
+  await assert.rejects(() => readAll({ authority: damaged }), /PEER_TLS: --peer-tls-ca .*damaged certificate/);
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   const other = path('other', String(privateKey.export({ type: 'pkcs8', format: 'pem' })));
-  assert.throws(() => readAll({ key: other }), /PEER_TLS: --peer-tls-key .*the key of another certificate/);
-  readAll({});
+  await assert.rejects(() => readAll({ key: other }), /PEER_TLS: --peer-tls-key .*the key of another certificate/);
+  await readAll({});
 });
 
-test('there is a warning if the own certificate can sign others, or expires soon', () => {
+test('there is a warning if the own certificate can sign others, or expires soon', async () => {
   const path = file(testCertificate);
   const keyPath = join(directory, 'its-key');
   writeFileSync(keyPath, testKey);
   const { validFromDate, validToDate } = new X509Certificate(testCertificate);
-  const doubts = (date: Date, addedMs: number): string =>
-    readStreamSecurity({ certificate: path, key: keyPath, authority: path }, date.getTime() + addedMs).doubts.join(
-      '\n',
-    );
+  const doubts = async (date: Date, addedMs: number): Promise<string> =>
+    (
+      await readStreamSecurity({ certificate: path, key: keyPath, authority: path }, date.getTime() + addedMs)
+    ).doubts.join('\n');
   assert.match(
-    doubts(validFromDate, 1),
+    await doubts(validFromDate, 1),
     /^the certificate of this node can sign .*basicConstraints=critical,CA:FALSE$/,
   );
-  assert.match(doubts(validFromDate, -1), /look at the clock/);
-  assert.match(doubts(validToDate, -1), /make a new one/);
+  assert.match(await doubts(validFromDate, -1), /look at the clock/);
+  assert.match(await doubts(validToDate, -1), /make a new one/);
 });
 
 test('an empty authority is refused, because it would mean all that browsers trust', async () => {

@@ -1,33 +1,17 @@
 // Reads keys and certificates from the files that options name. Their content is never logged.
-import { readFileSync } from 'node:fs';
-import { type ErrorCode, errorMessage, TimbalaError } from '../base/index.ts';
+import { TimbalaError } from '../base/index.ts';
 import { Authority, checkKey, parseCertificates } from './certificates.ts';
 import type { StreamSecurity } from './network.ts';
+import { operatorFiles } from './operator-files.ts';
 
 const base64Key = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 /** For AES-128, AES-192 and AES-256. */
 const keyLengths = [16, 24, 32];
 
-/** Reads a text file in UTF-8, or in UTF-16 with a byte-order mark, as some editors save it. Throws `code`. */
-export function readText(path: string, code: ErrorCode): string {
-  let bytes: Buffer;
-  try {
-    bytes = readFileSync(path);
-  } catch (cause) {
-    throw new TimbalaError(code, `${path} can't be read: ${errorMessage(cause)}`, { cause });
-  }
-  const mark = bytes.toString('latin1', 0, 2);
-  const encoding = mark === '\xff\xfe' ? 'utf-16le' : mark === '\xfe\xff' ? 'utf-16be' : 'utf-8';
-  // Removes the byte-order mark.
-  const text = new TextDecoder(encoding).decode(bytes);
-  if (!text.includes('\0')) return text;
-  throw new TimbalaError(code, `${path} is not text in UTF-8, or in UTF-16 with a byte-order mark; save it as UTF-8`);
-}
-
 /** Reads gossip keys: one per line, in base64. Skips empty lines and comments after #. Throws GOSSIP_KEY. */
-export function readGossipKeys(path: string): Uint8Array[] {
+export async function readGossipKeys(path: string): Promise<Uint8Array[]> {
   const keys: Uint8Array[] = [];
-  for (const [index, line] of readText(path, 'GOSSIP_KEY').split('\n').entries()) {
+  for (const [index, line] of (await operatorFiles.readText(path, 'GOSSIP_KEY')).split('\n').entries()) {
     const text = line.replace(/#.*/, '').trim();
     if (text === '') continue;
     const key = Buffer.from(text, 'base64');
@@ -52,15 +36,15 @@ export interface StreamSecurityFiles {
  * Throws PEER_TLS, which names the invalid file. `doubts`: problems of the certificates that do not prevent a start,
  * each with a remedy.
  */
-export function readStreamSecurity(
+export async function readStreamSecurity(
   files: StreamSecurityFiles,
   nowMs: number,
-): { readonly security: StreamSecurity; readonly doubts: readonly string[] } {
+): Promise<{ readonly security: StreamSecurity; readonly doubts: readonly string[] }> {
   const { certificate, key, authority } = files;
   const security = {
-    certificate: readText(certificate, 'PEER_TLS'),
-    key: readText(key, 'PEER_TLS'),
-    authority: readText(authority, 'PEER_TLS'),
+    certificate: await operatorFiles.readText(certificate, 'PEER_TLS'),
+    key: await operatorFiles.readText(key, 'PEER_TLS'),
+    authority: await operatorFiles.readText(authority, 'PEER_TLS'),
   };
   const authorities = parseCertificates(security.authority, `--peer-tls-ca ${authority}`);
   const chain = parseCertificates(security.certificate, `--peer-tls-cert ${certificate}`);

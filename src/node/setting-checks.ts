@@ -1,19 +1,24 @@
 // SettingChecks, by the code that will later use the settings.
 import { readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { hasCode } from '../base/index.ts';
+import { hasCode, reportIfBug } from '../base/index.ts';
 import { isBucketUrl, type SettingChecks } from '../ports/index.ts';
 import { parseCertificates } from './certificates.ts';
 import { directoryOf } from './objects.ts';
+import { callOnShare } from './operator-files.ts';
 import { checkKeyPair } from './outgoing/tls.ts';
+import { shareOf } from './shares.ts';
 
 /** They stand for keys that come from the environment or from a role. Nothing is signed with them. */
 const anyKeys = { AWS_ACCESS_KEY_ID: 'any', AWS_SECRET_ACCESS_KEY: 'any' };
 
-function holdsSomething(folder: string): boolean {
+async function holdsSomething(folder: string): Promise<boolean> {
+  const share = shareOf(folder);
   try {
-    return readdirSync(folder).some((name) => name !== 'lost+found');
+    const names = share === undefined ? readdirSync(folder) : await callOnShare<string[]>(share, 'readdir', folder);
+    return names.some((name) => name !== 'lost+found');
   } catch (error) {
+    reportIfBug(error);
     return !hasCode(error, 'ENOENT', 'ENOTDIR');
   }
 }
@@ -27,7 +32,7 @@ export const settingChecks: SettingChecks = {
     await S3Objects.open({ ...place, credentials }, { ...anyKeys, AWS_PROFILE: process.env['AWS_PROFILE'] });
   },
 
-  idleSettings({ url, endpoint, region, credentials, credentialsFile, caFile, certFile, keyFile }) {
+  async idleSettings({ url, endpoint, region, credentials, credentialsFile, caFile, certFile, keyFile }) {
     if (isBucketUrl(url) || !(endpoint || region || credentials || credentialsFile || caFile || certFile || keyFile))
       return undefined;
     let folder: string;
@@ -37,7 +42,7 @@ export const settingChecks: SettingChecks = {
       // It is no folder either, which `checkPlace` reports.
       return undefined;
     }
-    const isInUse = holdsSomething(folder);
+    const isInUse = await holdsSomething(folder);
     const toBucket = isInUse ? 'copy its files there, then write' : 'write';
     return { folder, isInUse, remedy: `For a bucket, ${toBucket} s3://BUCKET/PREFIX. For the folder, remove them` };
   },

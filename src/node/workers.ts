@@ -7,6 +7,7 @@ import { MessageChannel, MessagePort, parentPort, Worker, workerData } from 'nod
 import type { ResourceLimits } from 'node:worker_threads';
 import { secondMs, TimbalaError } from '../base/index.ts';
 import type { Channel, WorkerHandle, Workers } from '../ports/index.ts';
+import { reachHelpersBy, serveHelpers } from './helpers/helpers.ts';
 import { newGaugeMemory, serveGauge } from './thread-gauges.ts';
 import type { ProcessThreads } from './threads.ts';
 
@@ -99,6 +100,7 @@ interface WorkerData {
   readonly role: string;
   readonly start: unknown;
   readonly port: MessagePort;
+  readonly toHelpers: MessagePort;
   readonly channels: Readonly<Record<string, MessagePort>>;
 }
 
@@ -122,10 +124,20 @@ export class ThreadWorkers implements Workers {
     );
     const interrupted = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT);
     const gaugeMemory = newGaugeMemory();
+    const { port1: fromWorker, port2: toHelpers } = new MessageChannel();
+    serveHelpers(new PortChannel(fromWorker));
     const worker = new Worker(this.#entry, {
       name: role,
-      workerData: { role, start, port: workerEnd.port, channels: ports, interrupted, gaugeMemory } satisfies WorkerData,
-      transferList: [workerEnd.port, ...Object.values(ports)],
+      workerData: {
+        role,
+        start,
+        port: workerEnd.port,
+        toHelpers,
+        channels: ports,
+        interrupted,
+        gaugeMemory,
+      } satisfies WorkerData,
+      transferList: [workerEnd.port, toHelpers, ...Object.values(ports)],
       resourceLimits: this.#resourceLimits[role] ?? {},
     });
     const beforeEnd = this.#threads?.watch(role, worker, gaugeMemory);
@@ -192,7 +204,8 @@ export interface WorkerStart {
  * nothing to do.
  */
 export function workerStart(): WorkerStart {
-  const { role, start, port, channels, interrupted, gaugeMemory } = workerData as WorkerData;
+  const { role, start, port, toHelpers, channels, interrupted, gaugeMemory } = workerData as WorkerData;
+  reachHelpersBy(new PortChannel(toHelpers));
   const flag = new Int32Array(interrupted);
   const answerProbe = serveGauge(gaugeMemory);
   parentPort?.on('message', (message: 'end' | bigint | MessagePort) => {

@@ -49,5 +49,5 @@ export type { ProfileCall, ProfileKind, ThreadName, ThreadProfile, Threads, Thre
 export type { Channel, WorkerHandle, Workers } from './workers.ts';
 export { createInlineChannel } from './inline-channel.ts';
 export type { IdleSettings, SettingChecks } from './setting-checks.ts';
-export type { OperatorFiles } from './operator-files.ts';
 export { StartGrace, startGraceMs } from './start-grace.ts';
+export { type FilesAtHand, type OperatorFiles, withFiles } from './operator-files.ts';

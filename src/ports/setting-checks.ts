@@ -13,7 +13,7 @@ export interface IdleSettings {
 export interface SettingChecks {
   /** The address, and the files that the place names. Not the environment: a check may run elsewhere. Throws OBJECTS_INVALID. */
   checkPlace(place: ObjectPlace): Promise<void>;
-  idleSettings(place: ObjectPlace): IdleSettings | undefined;
+  idleSettings(place: ObjectPlace): Promise<IdleSettings | undefined>;
   /** Throws if a certificate or the key is unfit. */
   checkTls(tls: ClientTls): void;
 }

@@ -1,6 +1,6 @@
 // The requests of a job or of a discovery: log-in, certificates, proxy and redirects. No error has a secret, or a parameter of the URL.
 import { beside, errorText, mib, minuteMs, secondMs, utf8Text } from '../base/index.ts';
-import type { AnswerListener } from '../ports/index.ts';
+import { type AnswerListener, withFiles } from '../ports/index.ts';
 import { type ClientSettings, clientSettingsOf } from '../targets/index.ts';
 import type { ScrapePorts } from './contracts.ts';
 import { type LogInSettings, maskedUrl } from './settings/index.ts';
@@ -43,19 +43,23 @@ export class JobClient {
     this.#ports = ports;
   }
 
-  readonly #read = (named: string): string => this.#ports.files.readText(beside(this.#path, named));
-
-  #settingsOf(given: LogInSettings): ClientSettings {
-    return clientSettingsOf(given, this.#read, (key, what) => {
-      throw new Error(`${key}: ${what}`);
-    });
+  #settingsOf(given: LogInSettings): Promise<ClientSettings> {
+    return withFiles(this.#ports.files, ({ readText }) =>
+      clientSettingsOf(
+        given,
+        (named) => readText(beside(this.#path, named)),
+        (key, what) => {
+          throw new Error(`${key}: ${what}`);
+        },
+      ),
+    );
   }
 
   /** The listener gets only an answer with the status 200. Throws StatusError for any other. */
   async get(first: URL, headers: Headers, signal: AbortSignal, listener: AnswerListener): Promise<void> {
     const { client, clock, userAgent } = this.#ports;
     if (!this.#settings || clock.monotonicMs() - this.#settings.readMs > settingsAgeMsMax)
-      this.#settings = { ...this.#settingsOf(this.#given), readMs: clock.monotonicMs() };
+      this.#settings = { ...(await untilAborted(this.#settingsOf(this.#given), signal)), readMs: clock.monotonicMs() };
     const { tls, proxy, headers: own } = this.#settings;
     const { oauth2, follow_redirects: follows } = this.#given;
     const plain = { 'user-agent': userAgent, ...headers };
@@ -129,8 +133,8 @@ export class JobClient {
   /** Servers want the secret either in a header or in the form (RFC 6749, 2.3.1). */
   async #fetchToken(oauth2: NonNullable<LogInSettings['oauth2']>): Promise<Record<string, unknown>> {
     const { client_id: id, client_secret_file: file, scopes, token_url: url } = oauth2;
-    const secret = file ? this.#read(file).trim() : oauth2.client_secret;
-    const settings = this.#settingsOf(oauth2);
+    const secret = file ? (await this.#ports.files.readText(beside(this.#path, file))).trim() : oauth2.client_secret;
+    const settings = await this.#settingsOf(oauth2);
     const common = { grant_type: 'client_credentials', ...(scopes.length > 0 && { scope: scopes.join(' ') }) };
     const post = (fields: Headers, headers: Headers) => {
       const form = new URLSearchParams({ ...common, ...Object.fromEntries(oauth2.endpoint_params), ...fields });

@@ -144,7 +144,7 @@ class Node implements StartedNode, NodeProgress {
   async reloadKeys(): Promise<void> {
     const { gossipKeys, log } = this.#ports;
     try {
-      const keys = gossipKeys();
+      const keys = await gossipKeys();
       await this.#services.member?.setGossipKeys(keys);
       this.front?.setSessionKeys(keys);
       log.info('gossip-keys-read', { keysCount: keys.length });

@@ -1,7 +1,7 @@
 // Makes the services of a node's main thread, and connects them with each other. node.ts starts and stops them. The code of the cluster and
 // of backups is loaded only when it is used, so that a single node starts faster.
 import type { DocumentSet } from '../documents/index.ts';
-import { type ErrorCode, present, TimbalaError, yearMs } from '../base/index.ts';
+import { present, TimbalaError, yearMs } from '../base/index.ts';
 import type { BugTally, Disk, Network, OpenObjectStore, ProcessUsage, Threads } from '../ports/index.ts';
 import type { ReplayReport } from '../storage/index.ts';
 import { BackupService } from './backups/service.ts';
@@ -34,15 +34,13 @@ import { SelfScrape } from './write/self-scrape.ts';
 import { NodeReporter } from './status/reporter.ts';
 import { TenantSwitch } from './tenants/switch.ts';
 
-export interface NodePorts extends HttpFrontPorts, Omit<ConfigurationPorts, 'readText'> {
+export interface NodePorts extends HttpFrontPorts, ConfigurationPorts {
   readonly network: Network;
   /** For the main thread, which touches no samples on it. Each worker opens its own. */
   readonly disk: Disk;
   readonly usage: () => ProcessUsage;
   readonly bugs: () => BugTally;
   readonly threads: Threads;
-  /** Its errors have this code; by default WEB_CONFIG. */
-  readonly readText: (path: string, code?: ErrorCode) => string;
   readonly openObjects: OpenObjectStore;
 }
 

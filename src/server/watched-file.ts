@@ -1,7 +1,7 @@
 // Reads a configuration file again while the node runs: within two seconds of a change of it, or of a file that it names, and at once on
 // request. A file with a mistake is logged once, and the old configuration stays. One reading ends before the next begins.
 import { errorMessage, reportIfBug, secondMs } from '../base/index.ts';
-import type { Clock, Timer } from '../ports/index.ts';
+import { type Clock, type FilesAtHand, type OperatorFiles, type Timer, withFiles } from '../ports/index.ts';
 
 const lookMs = secondMs;
 
@@ -23,30 +23,32 @@ export interface WatchedFile<Config> {
 
 export interface FileWatch<Config> {
   readonly clock: Clock;
-  /** Reads everything through `watched`, which calls its argument now and at every later look. So changes are noticed without parsing. */
-  readonly parse: (watched: (read: () => string) => string) => Config;
+  readonly files: OperatorFiles;
+  /** Must have no effect but its result. What it reads is read again at every look, so changes are noticed without parsing. */
+  readonly parse: (files: FilesAtHand) => Config;
   /** Whether an error of the taker would come again with the same files. */
   readonly isLasting?: (error: unknown) => boolean;
   /** Called once for each mistake, until the files have been in force again. */
   readonly onMistake: (fields: { readonly reason: string; readonly consequence: string }) => void;
 }
 
-function outcomeOf(read: () => string): string {
-  try {
-    return read();
-  } catch (error) {
-    reportIfBug(error);
-    return `\0${errorMessage(error)}`;
-  }
+/** Something that `parse` has read, and the result or the error that it has last given. */
+interface Input {
+  readonly read: (files: OperatorFiles) => unknown;
+  outcome: string;
 }
 
+const failureOf = (error: unknown): string => reportIfBug(error) ?? `\0${errorMessage(error)}`;
+const outcomeOf = (result: unknown): string => (typeof result === 'string' ? result : JSON.stringify(result));
+
 /** Throws the errors of `parse`. */
-export const openWatchedFile = <Config>(options: FileWatch<Config>): WatchedFile<Config> => new Watcher(options);
+export const openWatchedFile = <Config>(options: FileWatch<Config>): Promise<WatchedFile<Config>> =>
+  new Watcher(options).open();
 
 class Watcher<Config> implements WatchedFile<Config> {
-  readonly config: Config;
+  config!: Config;
   readonly #options: FileWatch<Config>;
-  #inputs: { readonly read: () => string; text: string }[] = [];
+  #inputs: Input[] = [];
   #take: ConfigTaker<Config> | undefined;
   #pending: { readonly config: Config } | undefined;
   #complaint = '';
@@ -55,7 +57,11 @@ class Watcher<Config> implements WatchedFile<Config> {
 
   constructor(options: FileWatch<Config>) {
     this.#options = options;
-    this.config = this.#parse();
+  }
+
+  async open(): Promise<this> {
+    this.config = await this.#parse();
+    return this;
   }
 
   watch(take: ConfigTaker<Config>, isPending = false): void {
@@ -65,9 +71,9 @@ class Watcher<Config> implements WatchedFile<Config> {
   }
 
   reload(): Promise<void> {
-    return this.#inTurn(() => {
-      this.#read();
-      return this.#offer(true);
+    return this.#inTurn(async () => {
+      await this.#read();
+      await this.#offer(true);
     });
   }
 
@@ -79,27 +85,44 @@ class Watcher<Config> implements WatchedFile<Config> {
   #lookLater(): void {
     if (!this.#take) return;
     // The content must be the same twice: a file that is still being written may lack its roles, which would make every user admin.
-    const look = async (): Promise<void> => (this.#hasChanged() ? this.#read() : this.#offer(false));
+    const look = async (): Promise<void> => ((await this.#hasChanged()) ? this.#read() : this.#offer(false));
     const again = (): void => this.#lookLater();
     this.#timer = this.#options.clock.setTimer(lookMs, () => void this.#inTurn(look).then(again, again));
   }
 
-  #parse(): Config {
-    this.#inputs = [];
-    return this.#options.parse((read) => {
-      const input = { read, text: outcomeOf(read) };
-      this.#inputs.push(input);
-      return input.text.startsWith('\0') ? read() : input.text;
+  #parse(): Promise<Config> {
+    return withFiles(this.#options.files, (files) => {
+      this.#inputs = [];
+      const watched = <Result>(read: (from: OperatorFiles) => Result | Promise<Result>): Result => {
+        try {
+          const result = read(files) as Result;
+          this.#inputs.push({ read, outcome: outcomeOf(result) });
+          return result;
+        } catch (error) {
+          this.#inputs.push({ read, outcome: failureOf(error) });
+          throw error;
+        }
+      };
+      return this.#options.parse({
+        readText: (path, code) => watched((from) => from.readText(path, code)),
+        findFiles: (pattern, folder) => watched((from) => from.findFiles(pattern, folder)),
+        variable: files.variable,
+      });
     });
   }
 
-  #hasChanged(): boolean {
-    return this.#inputs.filter((input) => input.text !== (input.text = outcomeOf(input.read))).length > 0;
+  async #hasChanged(): Promise<boolean> {
+    const changes = this.#inputs.map(async (input) => {
+      const before = input.outcome;
+      input.outcome = await Promise.resolve(this.#options.files).then(input.read).then(outcomeOf, failureOf);
+      return input.outcome !== before;
+    });
+    return (await Promise.all(changes)).includes(true);
   }
 
-  #read(): void {
+  async #read(): Promise<void> {
     this.#pending = undefined;
-    this.#pending = { config: this.#parse() };
+    this.#pending = { config: await this.#parse() };
   }
 
   async #offer(isAsked: boolean): Promise<void> {

@@ -4,9 +4,10 @@ import { execFile, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, globSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { before, test } from 'node:test';
 import { promisify } from 'node:util';
+import { until } from '../../src/server/test-node.ts';
 import { command } from '../support/documented-commands.ts';
 import { freeAddress, freePort } from '../support/ports.ts';
 import { findProgram } from '../support/servers.ts';
@@ -39,6 +40,16 @@ test('the executable runs without Node, also after its unpacked files were damag
   rmSync(join(unpacked, 'build/kernels'), { recursive: true });
   const node = await start(...launch);
   await findSample(node);
+  await node.stop();
+});
+
+test('the executable can start helper processes, which write its backups', async () => {
+  const config = join(newFolder('backups'), 'timbala.yml');
+  writeFileSync(config, 'timbala: {backup: {url: saved}}');
+  const words = [timbala, '--data-directory=helped', `--config-file=${config}`];
+  const node = await start(folder, words, user(newFolder('helped-home')));
+  await writeSample(node);
+  await until(() => globSync('saved/*', { cwd: dirname(config) }).length > 0, 'a backup has begun');
   await node.stop();
 });
 

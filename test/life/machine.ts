@@ -84,14 +84,16 @@ export class Machine {
         disk,
         http: around.web.at(host),
         workers: new BlockingWorkers(threadPorts, objects),
-        gossipKeys: () => [],
-        readText(path, code = 'WEB_CONFIG') {
-          const text = files.get(path);
-          if (text === undefined) throw new TimbalaError(code, `${path} does not exist`);
-          return text;
+        gossipKeys: async () => [],
+        files: {
+          readText(path, code = 'CONFIG_FILE') {
+            const text = files.get(path);
+            if (text === undefined) throw new TimbalaError(code, `${path} does not exist`);
+            return text;
+          },
+          findFiles: (pattern) => [pattern],
+          variable: () => undefined,
         },
-        findFiles: (pattern) => [pattern],
-        variable: () => undefined,
         settingChecks,
         openObjects: objects.open,
         usage: () => ({ cpuSeconds: 1, residentBytes: 1 }),

@@ -72,7 +72,7 @@ async function keysIn(
   place: Partial<ObjectPlace> = { credentialsFile },
 ): Promise<AccessKeys> {
   writeFileSync(credentialsFile, text);
-  return await (await accessKeySource({ url: 's3://b', ...place }, 'region', variables, () => ({}))).read();
+  return await (await accessKeySource({ url: 's3://b', ...place }, 'region', variables, async () => ({}))).read();
 }
 
 test('keys come from the file, however it was saved, or else from variables', async () => {

@@ -1,46 +1,133 @@
-// Look-ups in DNS that apply the search domains of the machine, so that the short names of Kubernetes work.
-import { lookup, Resolver } from 'node:dns/promises';
-import { readFile } from 'node:fs/promises';
-import { errorMessage, hasCode, secondMs, TimbalaError } from '../../base/index.ts';
-import type { DnsAddress } from '../../ports/index.ts';
+// Finds the addresses of names, so that a name that hangs holds up no other (docs/decisions/0047-helper-processes.md).
+//
+// The system's resolver needs a thread for each name, and can't be interrupted. So the hosts file and DNS are asked here, without one. The
+// system is asked, in a helper process, if they find nothing, or if nsswitch.conf puts another source before them.
+import { createSocket } from 'node:dgram';
+import { getDefaultResultOrder, Resolver } from 'node:dns/promises';
+import { readFileSync } from 'node:fs';
+import { isIP, isIPv4, isIPv6 } from 'node:net';
+import { errorMessage, errorText, fallBackTo, hasCode, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
+import { type DnsAddress, waitAtMost } from '../../ports/index.ts';
+import { SystemClock } from '../clock.ts';
+import { helperFor } from '../helpers/helpers.ts';
+import { findAddresses, findService } from './dns.ts';
 
-/** Throws DNS_FAILED. */
+type Family = 0 | 4 | 6;
+
+/** After this time, another source is asked beside the first. */
+const headStartMs = secondMs;
+/** The system tries three name servers twice, for five seconds each. */
+const systemPatienceMs = 35 * secondMs;
+const namesOfSystemMax = 10_000;
+
+const clock = new SystemClock();
+const askedOfSystem = new Map<string, Promise<string[]>>();
+/** The system has found them at once, and DNS has not. */
+const namesOfSystem = new Set<string>();
+
+/** Empty if it can't be read, as on Windows. */
+function systemFile(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    return reportIfBug(error) ?? '';
+  }
+}
+
+function dnsSettings(): [settings: string, resolver: Resolver] {
+  const { LOCALDOMAIN: domains, RES_OPTIONS: options = '' } = process.env;
+  const lines = [
+    systemFile('/etc/resolv.conf'),
+    domains === undefined ? '' : `search ${domains}`,
+    `options ${options}`,
+  ];
+  // A resolver that is used again would shorten its timeouts to the pace of earlier names.
+  return [lines.join('\n'), new Resolver({ timeout: 2 * secondMs, tries: 2 })];
+}
+
+/** Where the system looks for names, in its order. Other systems than Linux have sources that no file names. */
+function sourcesOfNames(): string[] {
+  if (process.platform !== 'linux') return ['system', 'dns'];
+  const [, line = 'files dns'] = /^[ \t]*hosts[ \t]*:([^#\n]*)/m.exec(systemFile('/etc/nsswitch.conf')) ?? [];
+  return line.trim().split(/\s+/);
+}
+
+function inHostsFile(name: string, family: Family): string[] {
+  const wanted = name.toLowerCase();
+  return systemFile('/etc/hosts')
+    .toLowerCase()
+    .split('\n')
+    .filter((line) => line.includes(wanted))
+    .flatMap((line) => {
+      const [address = '', ...names] = line.replace(/#.*/, '').trim().split(/\s+/);
+      return names.includes(wanted) && isIP(address) > 0 && [0, isIP(address)].includes(family) ? [address] : [];
+    });
+}
+
+/** Connecting a socket of UDP sends nothing. */
+function hasRouteTo(ipv6Address: string): Promise<boolean> {
+  const socket = createSocket('udp6');
+  return new Promise<boolean>((resolve) => {
+    socket.on('error', () => resolve(false)).connect(9, ipv6Address, (error?: Error) => resolve(!error));
+  }).finally(() => socket.close());
+}
+
+/** IPv6 comes first if this machine can reach it, as with the system's resolver. */
+async function inOrder(addresses: readonly string[]): Promise<string[]> {
+  const [four, six] = [addresses.filter(isIPv4), addresses.filter(isIPv6)];
+  const mayPreferSix = four.length > 0 && getDefaultResultOrder() !== 'ipv4first';
+  return mayPreferSix && six[0] && (await hasRouteTo(six[0])) ? [...six, ...four] : [...four, ...six];
+}
+
+/** Each `kind` has its own helper, so the names that are likely to hang take no thread from the others. */
+function askSystem(name: string, family: Family, kind: 'found before' | 'new' | 'silent in DNS'): Promise<string[]> {
+  const key = `${name} ${family} ${kind}`;
+  const asked =
+    askedOfSystem.get(key) ??
+    helperFor(`names: ${kind}`)(systemPatienceMs, 'lookUp', name, family).finally(() => askedOfSystem.delete(key));
+  askedOfSystem.set(key, asked);
+  return asked;
+}
+
+/** Notes whether only the system knows the name. */
+async function note(name: string, bySystem: Promise<unknown>, byDns: Promise<unknown> | undefined): Promise<void> {
+  const isOfSystem =
+    (await waitAtMost(clock, headStartMs, bySystem.catch(reportIfBug))) && !(byDns && (await byDns.catch(reportIfBug)));
+  if (namesOfSystem.size === namesOfSystemMax) namesOfSystem.clear();
+  if (isOfSystem) namesOfSystem.add(name);
+  else namesOfSystem.delete(name);
+}
+
+/** At least one address, the best first. If the name does not exist, the error has the code ENOTFOUND. */
+export async function addressesOf(name: string, family: Family = 0): Promise<string[]> {
+  if (isIP(name)) return [name];
+  const sources = sourcesOfNames();
+  const listed = sources[0] === 'files' ? inHostsFile(name, family) : [];
+  if (listed.length > 0) return await inOrder(listed);
+  // systemd's `resolve` asks DNS too.
+  const usesDns = sources.includes('dns') || sources.includes('resolve');
+  const byDns = usesDns ? findAddresses(name, family, ...dnsSettings()).then(inOrder) : undefined;
+  const isOfSystem = namesOfSystem.has(name);
+  // Undefined: DNS is silent so far.
+  const early = byDns ? await waitAtMost(clock, isOfSystem ? 0 : headStartMs, byDns.catch(fallBackTo([]))) : [];
+  if (early?.length && sources[sources[0] === 'files' ? 1 : 0] === 'dns') return early;
+  const bySystem = askSystem(name, family, isOfSystem ? 'found before' : early ? 'new' : 'silent in DNS');
+  if (early?.length) return (await waitAtMost(clock, headStartMs, bySystem.catch(reportIfBug))) ?? early;
+  void note(name, bySystem, byDns);
+  return await Promise.any([bySystem, ...(byDns ? [byDns] : [])]).catch(({ errors }: AggregateError) => {
+    const [ofSystem, ofDns = ofSystem] = errors as [NodeJS.ErrnoException, NodeJS.ErrnoException?];
+    const { code, message } = hasCode(ofSystem, 'ETIMEDOUT', 'RPC_CLOSED') ? ofDns : ofSystem;
+    throw Object.assign(new Error(errorText(message)), { code });
+  });
+}
+
+/** For discoveries. Throws DNS_FAILED. */
 export async function lookUp(name: string, type: 'SRV' | 'A' | 'AAAA'): Promise<DnsAddress[]> {
   try {
-    if (type === 'SRV') {
-      // Windows has no such file.
-      const settings = await readFile('/etc/resolv.conf', 'utf8').catch(() => '');
-      return await findService(name, settings, new Resolver({ timeout: 2 * secondMs, tries: 2 }));
-    }
-    // The system's resolver knows the search domains itself, and the hosts file. It can't find SRV records.
-    const found = await lookup(name, { all: true, family: type === 'A' ? 4 : 6 });
-    return found.map(({ address: host }) => ({ host }));
+    if (type === 'SRV') return await findService(name, ...dnsSettings());
+    return (await addressesOf(name, type === 'A' ? 4 : 6)).map((host) => ({ host }));
   } catch (cause) {
+    reportIfBug(cause);
     throw new TimbalaError('DNS_FAILED', errorMessage(cause), { cause });
   }
-}
-
-/** The records of the first full name that has any. A failure does not end the search, as in Prometheus. `settings`: resolv.conf. */
-export async function findService(name: string, settings: string, resolver: Resolver): Promise<DnsAddress[]> {
-  const names = fullNames(name, settings);
-  let failure: unknown;
-  for (const each of names) {
-    try {
-      return (await resolver.resolveSrv(each)).map(({ name: host, port }) => ({ host, port }));
-    } catch (error) {
-      if (!hasCode(error, 'ENOTFOUND', 'ENODATA')) failure ??= error;
-    }
-  }
-  const missing = new Error(`there is no SRV record for ${names.join(', ')}; check the name`);
-  throw failure ?? Object.assign(missing, { code: 'ENOTFOUND' });
-}
-
-/** In the order of resolv.conf(5): a name with fewer than `ndots` dots is tried by itself last. */
-function fullNames(name: string, settings: string): string[] {
-  if (name.endsWith('.')) return [name];
-  const last = (pattern: RegExp): string | undefined => [...settings.matchAll(pattern)].at(-1)?.[1];
-  const domains = last(/^[ \t]*(?:search|domain)\b([^#;\n]*)/gm)?.match(/[^\s.]\S*/g) ?? [];
-  const dotsMin = Number(last(/^[ \t]*options\b[^#;\n]*\bndots:(\d+)/gm) ?? 1);
-  const completed = domains.map((domain) => `${name}.${domain}`);
-  return name.split('.').length > dotsMin ? [name, ...completed] : [...completed, name];
 }

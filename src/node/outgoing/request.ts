@@ -3,11 +3,12 @@
 // docs/operating/network.md tells operators what follows from it.
 import { Agent, type ClientRequest, type OutgoingHttpHeaders, request, STATUS_CODES } from 'node:http';
 import type { RequestOptions } from 'node:https';
-import { isIP } from 'node:net';
+import { isIP, type Socket, type TcpNetConnectOpts } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { urlToHttpOptions } from 'node:url';
 import { minuteMs, secondMs } from '../../base/index.ts';
 import type { ClientTls } from '../../ports/index.ts';
+import { connectByName } from './connect.ts';
 import type { ChosenProxy } from './proxies.ts';
 import { secureContextOf } from './tls.ts';
 
@@ -40,7 +41,9 @@ export class TunnelRefused extends Error {
 }
 
 interface ConnectionOptions extends RequestOptions {
-  readonly openTunnel?: (() => Promise<Duplex>) | undefined;
+  readonly openTunnel?: ((signal: AbortSignal) => Promise<Socket>) | undefined;
+  /** Returns a signal that ends with the request. */
+  readonly whileWanted?: () => AbortSignal;
 }
 
 /** Node's own choice: most servers keep an idle connection for longer. */
@@ -49,8 +52,8 @@ const keeping = { keepAlive: true, keepAliveMsecs: minuteMs, timeout: 5 * minute
 /** Certificates are renewed, and an agent with the authorities of the system holds some megabytes. */
 const unusedAgentMsMax = 10 * minuteMs;
 
-export const plainAgent = new Agent(pooling);
-const keepingAgent = new Agent(keeping);
+export const plainAgent = connecting(new Agent(pooling));
+const keepingAgent = connecting(new Agent(keeping));
 /** A connection is used again only with the trust, the certificate and the proxy with which it was made. */
 const secureAgents = new Map<string, { readonly agent: Agent; readonly expiry: NodeJS.Timeout }>();
 
@@ -62,7 +65,7 @@ export function startRequest(url: URL, head: RequestHead, { tls, proxy, isKept }
       ...target,
       agent: secureAgent({ tls, proxy, isKept }),
       servername: tls?.servername,
-      openTunnel: proxy && (() => openTunnel(url, head, proxy, tls)),
+      openTunnel: proxy && ((signal) => openTunnel(url, { ...head, signal }, proxy, tls)),
     });
   }
   if (!proxy) return open(head, { ...target, agent: isKept ? keepingAgent : plainAgent });
@@ -72,8 +75,39 @@ export function startRequest(url: URL, head: RequestHead, { tls, proxy, isKept }
 }
 
 function open({ method, headers, signal, idleMs }: RequestHead, options: ConnectionOptions): ClientRequest {
-  const sent = request({ ...options, method, headers, signal, timeout: idleMs });
-  return sent.on('timeout', () => sent.destroy(new Error(`no answer for ${idleMs / secondMs} s`)));
+  let connection: AbortController | undefined;
+  const whileWanted = (): AbortSignal => (connection = new AbortController()).signal;
+  const sent = request({ ...options, whileWanted, method, headers, signal, timeout: idleMs } as ConnectionOptions);
+  const giveUp = (): void => void sent.destroy(new Error(`no answer for ${idleMs / secondMs} s`));
+  if (connection) {
+    // Until a request has a socket, Node neither counts its time nor reports that it was destroyed.
+    const timer = setTimeout(giveUp, idleMs);
+    const stopTimer = (): void => clearTimeout(timer);
+    const destroy = sent.once('socket', stopTimer).once('close', stopTimer).destroy.bind(sent);
+    sent.destroy = (error) => {
+      connection?.abort(error);
+      return destroy(error);
+    };
+  }
+  return sent.on('timeout', giveUp);
+}
+
+/** Lets the agent connect through tunnels, and to names without Node's own look-up. `isSecure`: it then adds its TLS. */
+function connecting(agent: Agent, isSecure = false): Agent {
+  const own = agent.createConnection.bind(agent);
+  agent.createConnection = (options: ConnectionOptions, done: (error: Error | null, socket?: Duplex) => void) => {
+    const { openTunnel: tunnel, whileWanted, timeout = 0 } = options;
+    const host = options.host ?? '';
+    if (!whileWanted || (!tunnel && isIP(host))) return own(options);
+    const signal = whileWanted();
+    const finish = (socket: Socket): void => done(null, socket.setTimeout(timeout));
+    const fail = (error: Error): void => done(signal.aborted ? signal.reason : error);
+    (tunnel?.(signal) ?? connectByName(host, { ...options, timeout: 0 } as TcpNetConnectOpts, signal))
+      .then((socket) => (isSecure ? (own({ ...options, socket } as RequestOptions) as Socket) : socket))
+      .then(finish, fail);
+    return undefined;
+  };
+  return agent;
 }
 
 function toProxy({ origin }: ChosenProxy, tls: Route['tls']): ConnectionOptions {
@@ -84,7 +118,7 @@ function toProxy({ origin }: ChosenProxy, tls: Route['tls']): ConnectionOptions 
 }
 
 /** The agents of Node can do this too, but they send no headers of ours, and no signal stops them while the proxy is silent. */
-function openTunnel(url: URL, head: RequestHead, proxy: ChosenProxy, tls: Route['tls']): Promise<Duplex> {
+function openTunnel(url: URL, head: RequestHead, proxy: ChosenProxy, tls: Route['tls']): Promise<Socket> {
   const host = `${url.hostname}:${url.port || 443}`;
   const headers = { ...proxy.connectHeaders, host, ...proxy.logIn };
   return new Promise((resolve, reject) => {
@@ -117,18 +151,5 @@ function newSecureAgent(tls: Partial<ClientTls>, pool: typeof pooling): Agent {
     secureContext: secureContextOf(tls),
     ...(tls.rejectUnauthorized !== undefined && { rejectUnauthorized: tls.rejectUnauthorized }),
   });
-  const connect = agent.createConnection.bind(agent);
-  agent.createConnection = (
-    options: ConnectionOptions,
-    done: (error: Error | null, socket?: Duplex | null) => void,
-  ) => {
-    if (!options.openTunnel) return connect(options);
-    const finish = (secured: Duplex | null | undefined): void => done(null, secured);
-    options
-      .openTunnel()
-      .then((socket) => connect({ ...options, socket } as RequestOptions))
-      .then(finish, done);
-    return undefined;
-  };
-  return agent;
+  return connecting(agent, true);
 }

@@ -1,5 +1,5 @@
 // StreamingClient.get. It listens to events, because a stream with an iterator would cost more than reading a usual scrape.
-import { errorText, hasCode, hourMs, TimbalaError } from '../../base/index.ts';
+import { errorText, hasCode, hourMs, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { StreamingClient } from '../../ports/index.ts';
 import { proxyFor, through } from './proxies.ts';
 import { startRequest } from './request.ts';
@@ -19,9 +19,8 @@ export const streamedGet: StreamingClient['get'] = (url, options, signal, listen
       sent.destroy();
     };
     const fail = (cause: unknown): void => {
-      // A name with several addresses fails once for each.
-      const reason: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
-      const text = isAnswered ? `the answer broke off: ${errorText(reason)}` : errorText(reason);
+      reportIfBug(cause);
+      const text = isAnswered ? `the answer broke off: ${errorText(cause)}` : errorText(cause);
       end(new TimbalaError('HTTP_NOT_SENT', `${text}${through(proxy)}`, { cause }));
     };
     const guarded =

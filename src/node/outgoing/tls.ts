@@ -2,7 +2,6 @@
 import type { SecureContext } from 'node:tls';
 import { type ErrorCode, errorMessage, TimbalaError } from '../../base/index.ts';
 import type { ClientTls, TlsFiles } from '../../ports/index.ts';
-import { readText } from '../secrets.ts';
 
 type PemTexts = Pick<ClientTls, 'ca' | 'cert' | 'key'>;
 
@@ -27,7 +26,11 @@ export function checkKeyPair({ cert, key }: PemTexts, what: string, code: ErrorC
 }
 
 /** An empty path counts as none, as a variable that is set to nothing does. Throws `code`. */
-export function readTlsFiles({ caFile, certFile, keyFile }: TlsFiles, code: ErrorCode): PemTexts {
+export function readTlsFiles(
+  { caFile, certFile, keyFile }: TlsFiles,
+  code: ErrorCode,
+  readText: (path: string, code: ErrorCode) => string,
+): PemTexts {
   const read = (path: string | undefined, kind: 'certificate' | 'private key'): string | undefined => {
     const text = path ? readText(path, code) : undefined;
     if (text?.includes(`${kind.toUpperCase()}-----`) !== false) return text;

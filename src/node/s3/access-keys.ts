@@ -1,8 +1,8 @@
 // The keys that sign requests to a bucket. No error shows a key, or a line of the file.
 import { errorText, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
 import type { ObjectPlace } from '../../ports/index.ts';
+import { operatorFiles } from '../operator-files.ts';
 import type { Route } from '../outgoing/request.ts';
-import { readText } from '../secrets.ts';
 import type { AwsVariables } from './bucket-address.ts';
 import { exchange } from './exchange.ts';
 
@@ -38,7 +38,7 @@ export async function accessKeySource(
   place: ObjectPlace,
   region: string,
   variables: AwsVariables,
-  routeTo: (url: string) => Route,
+  routeTo: (url: string) => Promise<Route>,
 ): Promise<AccessKeySource> {
   if (place.credentials === 'aws') {
     if (place.credentialsFile === undefined) return await providersOfAws(region, routeTo);
@@ -49,14 +49,14 @@ export async function accessKeySource(
   if (path) {
     const profile = variables['AWS_PROFILE'] || 'default';
     const remedy = `write aws_access_key_id = … and aws_secret_access_key = … below [${profile}]`;
-    return { name: path, read: async () => keysOf(readProfile(path, profile), path, remedy) };
+    return { name: path, read: async () => keysOf(await readProfile(path, profile), path, remedy) };
   }
   const remedy =
     'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, name a credentials file, or set the credentials to "aws" to use a role';
   return { name: 'the environment', read: async () => keysOf(variables, 'the environment', remedy) };
 }
 
-async function providersOfAws(region: string, routeTo: (url: string) => Route): Promise<AccessKeySource> {
+async function providersOfAws(region: string, routeTo: (url: string) => Promise<Route>): Promise<AccessKeySource> {
   // It takes 20 MB of memory, and may ask the cloud's metadata address. It renews keys before they expire.
   const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
   // STS and single sign-on use this handler. The metadata addresses of machines and containers do not: a proxy would ask its own.
@@ -64,7 +64,7 @@ async function providersOfAws(region: string, routeTo: (url: string) => Route): 
     const search = new URLSearchParams(query).toString();
     const url = `${protocol}//${hostname}${port ? `:${port}` : ''}${path}${search && `?${search}`}`;
     const request = { method, url, headers, ...(body && { body: Buffer.from(body) }) };
-    const { status: statusCode, ...answer } = await exchange(request, providerDeadlines, routeTo(url));
+    const { status: statusCode, ...answer } = await exchange(request, providerDeadlines, await routeTo(url));
     return { response: { statusCode, ...answer } };
   };
   const provide = defaultProvider({ clientConfig: { region, requestHandler: { handle } } });
@@ -79,10 +79,10 @@ async function providersOfAws(region: string, routeTo: (url: string) => Route): 
 }
 
 /** Reads AWS's INI form, with names in capitals. Lines before the first section belong to every profile. */
-function readProfile(path: string, profile: string): AwsVariables {
+async function readProfile(path: string, profile: string): Promise<AwsVariables> {
   const values = new Map<string, string | undefined>();
   let section = profile;
-  for (const line of readText(path, 'OBJECTS_INVALID').split('\n')) {
+  for (const line of (await operatorFiles.readText(path, 'OBJECTS_INVALID')).split('\n')) {
     section = /^\s*\[\s*(?:profile\s+)?(.*?)\s*\]/.exec(line)?.[1] ?? section;
     const [, name, , value] = /^(?:export\s+)?(\w+)\s*=\s*(["']?)(.*?)\2(?:\s+[#;].*)?$/.exec(line.trim()) ?? [];
     if (name !== undefined && section === profile) values.set(name.toUpperCase(), value);

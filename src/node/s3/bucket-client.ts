@@ -2,8 +2,9 @@
 // Its errors have no `cause` and no key, because they go to logs and status pages.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AwsV4Signer } from 'aws4fetch';
-import { minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
-import type { ObjectPlace } from '../../ports/index.ts';
+import { minuteMs, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
+import { type ObjectPlace, withFiles } from '../../ports/index.ts';
+import { operatorFiles } from '../operator-files.ts';
 import { proxyFor, through } from '../outgoing/proxies.ts';
 import type { Route } from '../outgoing/request.ts';
 import { readTlsFiles } from '../outgoing/tls.ts';
@@ -46,13 +47,13 @@ export class BucketClient {
   readonly address: BucketAddress;
   readonly #keys: AccessKeySource;
   /** Reads the files each time, so that new certificates apply at once. Throws OBJECTS_INVALID. */
-  readonly #routeTo: (url: string) => Route;
+  readonly #routeTo: (url: string) => Promise<Route>;
   readonly #patience: BucketPatience;
 
   private constructor(
     address: BucketAddress,
     keys: AccessKeySource,
-    routeTo: (url: string) => Route,
+    routeTo: (url: string) => Promise<Route>,
     patience: BucketPatience,
   ) {
     this.address = address;
@@ -65,8 +66,8 @@ export class BucketClient {
   static async open(place: ObjectPlace, variables: AwsVariables, patience = usualPatience): Promise<BucketClient> {
     const address = bucketAddress(place, variables);
     const files = { ...place, caFile: place.caFile ?? variables['AWS_CA_BUNDLE'] };
-    const routeTo = (url: string): Route => ({
-      tls: readTlsFiles(files, 'OBJECTS_INVALID'),
+    const routeTo = async (url: string): Promise<Route> => ({
+      tls: await withFiles(operatorFiles, ({ readText }) => readTlsFiles(files, 'OBJECTS_INVALID', readText)),
       proxy: proxyFor(new URL(url), {}, variables, 'OBJECTS_INVALID'),
     });
     const keys = await accessKeySource(place, address.region, variables, routeTo);
@@ -79,6 +80,7 @@ export class BucketClient {
     for (let attempt = 1; ; attempt++) {
       const pauseMs = this.#patience.pausesMs[attempt - 1];
       const secrets = await this.#secrets().catch((error: unknown) => {
+        reportIfBug(error);
         // They were good at the start, so a file is probably being replaced.
         if (pauseMs === undefined) throw error;
       });
@@ -95,7 +97,7 @@ export class BucketClient {
   }
 
   async #secrets(): Promise<Secrets> {
-    return { route: this.#routeTo(this.address.url), keys: await this.#keys.read() };
+    return { route: await this.#routeTo(this.address.url), keys: await this.#keys.read() };
   }
 
   async #attempt<Result>(

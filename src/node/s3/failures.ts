@@ -1,5 +1,5 @@
 // What a failed request to a bucket means: the code of the port, a remedy, and whether another attempt may succeed.
-import { errorMessage, kib } from '../../base/index.ts';
+import { errorMessage, kib, reportIfBug } from '../../base/index.ts';
 import { TunnelRefused } from '../outgoing/request.ts';
 import type { BucketAddress } from './bucket-address.ts';
 import type { BucketAnswer } from './exchange.ts';
@@ -98,14 +98,13 @@ export function listFailure(failure: BucketFailure, { bucket, prefix, repeatsBuc
 }
 
 export function connectionFailure(error: unknown): BucketFailure {
-  // If a host has several addresses, the error has no text of its own.
-  const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
-  const errno = first instanceof Error && 'code' in first ? String(first.code) : '';
-  const failure = { code: 'OBJECTS_FAILED', reason: errorMessage(first), mayPass: false } as const;
-  if (first instanceof TunnelRefused && first.status < 500) {
+  reportIfBug(error);
+  const errno = error instanceof Error && 'code' in error ? String(error.code) : '';
+  const failure = { code: 'OBJECTS_FAILED', reason: errorMessage(error), mayPass: false } as const;
+  if (error instanceof TunnelRefused && error.status < 500) {
     return {
       ...failure,
-      remedy: first.status === 407 ? proxyLogInRemedy : 'check that the proxy allows this host and port',
+      remedy: error.status === 407 ? proxyLogInRemedy : 'check that the proxy allows this host and port',
     };
   }
   if (/alert (?:certificate|bad certificate|unknown ca|handshake failure)/.test(failure.reason)) {

@@ -1,5 +1,5 @@
 // Discovery by files, HTTP and DNS.
-import { beside, errorText, hasCode, secondMs } from '../../base/index.ts';
+import { beside, errorText, hasCode, reportIfBug, secondMs } from '../../base/index.ts';
 import { ConfigFile } from '../../documents/yaml/index.ts';
 import type { Labels } from '../../model/index.ts';
 import { dnsTarget } from '../../targets/index.ts';
@@ -40,11 +40,13 @@ export function fileSource(
   let known:
     | Map<string, { readonly text?: string; readonly found: readonly Labels[]; readonly failure?: string }>
     | undefined;
-  const read = (path: string) => {
+  /** By pattern. A folder that can't be listed keeps its last files. */
+  const listed = new Map<string, readonly string[]>();
+  const read = async (path: string) => {
     const before = known?.get(path);
     let text: string | undefined;
     try {
-      text = ports.files.readText(path);
+      text = await ports.files.readText(path);
       return text === before?.text
         ? before
         : { text, found: targetsOfGroups(groupsOfFile(path, text), { __meta_filepath: path }) };
@@ -58,8 +60,17 @@ export function fileSource(
     }
   };
   const poll: Poll = async (_, fail) => {
-    const paths = patterns.flatMap((pattern) => ports.files.findFiles(pattern, beside(jobPath, '.')));
-    const files = new Map(paths.map((named) => beside(jobPath, named)).map((path) => [path, read(path)]));
+    const list = async (pattern: string): Promise<void> => {
+      try {
+        listed.set(pattern, await ports.files.findFiles(pattern, beside(jobPath, '.')));
+      } catch (error) {
+        reportIfBug(error);
+        fail(errorText(error));
+      }
+    };
+    await Promise.all(patterns.map(list));
+    const paths = patterns.flatMap((pattern) => listed.get(pattern) ?? []).map((named) => beside(jobPath, named));
+    const files = new Map(await Promise.all(paths.map(async (path) => [path, await read(path)] as const)));
     const isSame = files.size === known?.size && files.entries().every(([path, file]) => file === known?.get(path));
     known = files;
     for (const { failure } of known.values()) if (failure) fail(failure);

@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { beside, editDistance, errorText, minuteMs, secondMs } from '../../base/index.ts';
 import { anyText, ConfigFile, list, printYaml, section } from '../../documents/yaml/index.ts';
-import type { OperatorFiles, SettingChecks } from '../../ports/index.ts';
+import type { FilesAtHand, SettingChecks } from '../../ports/index.ts';
 import { clientSettingsOf } from '../../targets/index.ts';
 import { inheritedKeys, jobShape, protocolNames } from './job-shape.ts';
 import type { LogInSettings } from './log-in.ts';
@@ -11,7 +11,7 @@ import { maskedSettings } from './secrets.ts';
 
 type Defaults = z.output<z.ZodObject<typeof inheritedKeys>>;
 type GivenJob = z.output<typeof jobShape>;
-type Surroundings = OperatorFiles & Pick<SettingChecks, 'checkTls'>;
+type Surroundings = FilesAtHand & Pick<SettingChecks, 'checkTls'>;
 type Refuse = (keys: readonly string[], what: string) => never;
 
 /** Plain data with its defaults filled in, which a worker can receive. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import { secondMs } from '../../base/index.ts';
+import { operatorFiles } from '../../node/index.ts';
 import { TestLog } from '../test-node.ts';
 import { openWebConfig } from './watched-config.ts';
 
@@ -10,7 +11,11 @@ const hash = '$2y$10$X0h1gDsPszWURQaxFh.zoubFi6DXncSjhoQNJgRrnGs7EsimhC7zG';
 test('a file that is still being written is not applied: without its users, everyone would have access', async () => {
   const clock = new SimClock(0);
   let yaml = `basic_auth_users: {alice: ${hash}}`;
-  const watched = openWebConfig('web.yml', () => yaml, { clock, log: new TestLog() });
+  const watched = await openWebConfig('web.yml', {
+    clock,
+    log: new TestLog(),
+    files: { ...operatorFiles, readText: () => yaml },
+  });
   const changes: string[][] = [];
   watched.watch(({ users }) => changes.push([...users.keys()]));
   yaml = '';
@@ -27,7 +32,7 @@ test('a file that has lost all users and tokens is reported, and never turns the
   const clock = new SimClock(0);
   const log = new TestLog();
   let yaml = '';
-  const watched = openWebConfig('web.yml', () => yaml, { clock, log });
+  const watched = await openWebConfig('web.yml', { clock, log, files: { ...operatorFiles, readText: () => yaml } });
   const changes: string[][] = [];
   watched.watch(({ users }) => changes.push([...users.keys()]));
   const users = (name: string): string => `basic_auth_users: {${name}: ${hash}}`;

@@ -1,7 +1,7 @@
 // The web configuration file while the node runs. A new content without any log-in is a mistake: the file may have been
 // cut off, or have come from a template that failed.
 import { TimbalaError } from '../../base/index.ts';
-import type { Clock, Log } from '../../ports/index.ts';
+import type { Clock, Log, OperatorFiles } from '../../ports/index.ts';
 import { beside } from '../../base/index.ts';
 import { openWatchedFile, type WatchedFile } from '../watched-file.ts';
 import { hasLogIn, parseWebConfig, type WebConfig } from './web-config.ts';
@@ -10,16 +10,16 @@ export interface WatchedWebConfig extends Pick<WatchedFile<WebConfig>, 'config' 
   watch(onChange: (config: WebConfig) => void): void;
 }
 
-/** Throws WEB_CONFIG, and the errors of `readText`. */
-export function openWebConfig(
+/** Throws WEB_CONFIG. */
+export async function openWebConfig(
   path: string,
-  readText: (path: string) => string,
-  { clock, log }: { readonly clock: Clock; readonly log: Log },
-): WatchedWebConfig {
-  const file = openWatchedFile({
+  { clock, log, files }: { readonly clock: Clock; readonly log: Log; readonly files: OperatorFiles },
+): Promise<WatchedWebConfig> {
+  const file = await openWatchedFile({
     clock,
-    parse: (watched) => {
-      const read = (named: string): string => watched(() => readText(named));
+    files,
+    parse: ({ readText }) => {
+      const read = (named: string): string => readText(named, 'WEB_CONFIG');
       return parseWebConfig(read(path), path, (named) => read(beside(path, named)));
     },
     onMistake: (fields) => log.error('web-config-not-read', fields),

@@ -1,7 +1,7 @@
 // Applies the web configuration file to the HTTP server: log-in, headers and certificates, also after changes of the
 // file.
 import type { LogInControl } from '../../api/index.ts';
-import type { HttpServer, HttpTls, Log } from '../../ports/index.ts';
+import type { HttpServer, HttpTls, Log, OperatorFiles } from '../../ports/index.ts';
 import type { Origins } from '../origins.ts';
 import { Gate, type GatePorts } from './gate.ts';
 import { openWebConfig, type WatchedWebConfig } from './watched-config.ts';
@@ -9,8 +9,7 @@ import type { WebConfig } from './web-config.ts';
 
 export interface WebAccessPorts extends GatePorts {
   readonly log: Log;
-  /** Reads the web configuration file and the files that it names. Throws WEB_CONFIG. */
-  readonly readText: (path: string) => string;
+  readonly files: OperatorFiles;
 }
 
 /** Rules that let in clients without any certificate are equal: showing none is always possible. */
@@ -29,9 +28,13 @@ export class WebAccess {
   #config: WebConfig;
 
   /** Throws WEB_CONFIG. */
-  constructor(path: string, ports: WebAccessPorts, sessionKeys: readonly Uint8Array[]) {
+  static async open(path: string, ports: WebAccessPorts, sessionKeys: readonly Uint8Array[]): Promise<WebAccess> {
+    return new WebAccess(await openWebConfig(path, ports), ports, sessionKeys);
+  }
+
+  private constructor(watched: WatchedWebConfig, ports: WebAccessPorts, sessionKeys: readonly Uint8Array[]) {
     this.#log = ports.log;
-    this.#watched = openWebConfig(path, ports.readText, ports);
+    this.#watched = watched;
     this.#config = this.#watched.config;
     this.gate = new Gate(this.#config, ports, sessionKeys);
   }

@@ -46,7 +46,7 @@ export interface ClusterMemberPorts {
   readonly random: Random;
   readonly log: Log;
   readonly network: Network;
-  readonly gossipKeys: () => readonly Uint8Array[];
+  readonly gossipKeys: () => Promise<readonly Uint8Array[]>;
   readonly workers: Workers;
 }
 
@@ -142,7 +142,7 @@ export class ClusterMember {
           bind: config.gossipBind,
           advertise: config.gossipAdvertise,
           peers: config.peers,
-          keys: ports.gossipKeys(),
+          keys: await ports.gossipKeys(),
           metadata: { clusterId: '', stateHash: '', peerAddress: peerAddressText(config.gossipAdvertise), formats },
           logLevel: start.logLevel,
         },

@@ -57,7 +57,7 @@ export async function checkNodeFile(
   for (const [name, section] of Object.entries({ bucket, backup })) {
     if (!section) continue;
     await attempt(['timbala', name], () => settingChecks.checkPlace(section.place));
-    const idle = settingChecks.idleSettings(section.place);
+    const idle = await settingChecks.idleSettings(section.place);
     if (!idle) continue;
     const what = `${idle.folder} is a folder on this machine, so the endpoint, region and keys beside it have no effect`;
     const error = source.mistake(['timbala', name, 'url'], `${what}. ${idle.remedy}`);

@@ -66,7 +66,7 @@ class Host {
     const findFiles = (pattern: string): string[] =>
       [...files.keys()].filter((path) => posix.matchesGlob(path, posix.normalize(pattern)));
     this.configuration = new NodeConfiguration(
-      { clock, log, readText, findFiles, variable: () => undefined, settingChecks },
+      { clock, log, files: { readText, findFiles, variable: () => undefined }, settingChecks },
       {
         path: text === undefined ? undefined : 'c.yml',
         documents: this.documents,

@@ -4,7 +4,7 @@
 // A start is the exception, because it has no earlier file to keep. After a mistake that leaves the rest readable, it applies the rest.
 // It then removes no limits, and reports the mistake like a reload.
 import type { Problem } from '../../api/index.ts';
-import { type ErrorCode, hasCode, secondMs } from '../../base/index.ts';
+import { hasCode, secondMs } from '../../base/index.ts';
 import { limitsName } from '../../documents/index.ts';
 import { type FileLines, Labels } from '../../model/index.ts';
 import type { Clock, Log, OperatorFiles, SettingChecks } from '../../ports/index.ts';
@@ -15,10 +15,10 @@ import { EndedSections } from './ended-sections.ts';
 import type { NodeFile, ScrapingReader } from './node-file.ts';
 import { openWatchedFile, type WatchedFile } from '../watched-file.ts';
 
-export interface ConfigurationPorts extends Omit<OperatorFiles, 'readText'> {
+export interface ConfigurationPorts {
   readonly clock: Clock;
   readonly log: Log;
-  readonly readText: (path: string, code: ErrorCode) => string;
+  readonly files: OperatorFiles;
   readonly settingChecks: SettingChecks;
 }
 
@@ -105,24 +105,15 @@ export class NodeConfiguration {
 
   /** Throws CONFIG_FILE and RULES_INVALID. */
   async start(): Promise<void> {
-    const { clock, log, variable, readText, findFiles } = this.#ports;
+    const { clock, log, files } = this.#ports;
     const { path, followLimits } = this.#options;
     if (path === undefined) return this.#apply(noFile);
     const { parseNodeFile } = await loadNodeFile();
     const readScraping = this.#options.isScraping ? await loadScrapingReader(this.#ports.settingChecks) : undefined;
-    const watched = openWatchedFile({
+    const watched = await openWatchedFile({
       clock,
-      parse: (watch) =>
-        parseNodeFile(
-          path,
-          {
-            variable,
-            readText: (named) => watch(() => readText(named, 'CONFIG_FILE')),
-            findFiles: (pattern, folder) =>
-              JSON.parse(watch(() => JSON.stringify(findFiles(pattern, folder)))) as string[],
-          },
-          readScraping,
-        ),
+      files,
+      parse: (atHand) => parseNodeFile(path, atHand, readScraping),
       isLasting: (error) => hasCode(error, 'RULES_INVALID', 'CONFIG_FILE'),
       onMistake: (fields) => {
         this.#refusal = fields.reason;

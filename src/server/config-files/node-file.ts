@@ -4,7 +4,7 @@ import { type BackupSettings, usualKeepRule } from '../../backup/index.ts';
 import { beside, dayMs, errorText, hourMs, minuteMs, reportIfBug, type TimbalaError } from '../../base/index.ts';
 import { limitsAt } from '../../limits/index.ts';
 import type { Labels } from '../../model/index.ts';
-import type { ObjectPlace, OperatorFiles } from '../../ports/index.ts';
+import type { FilesAtHand, ObjectPlace } from '../../ports/index.ts';
 import type { RuleFileText } from '../../rules/index.ts';
 import { type AlertingSettings, alertingAt, globalAt, parseGlobal } from '../../rules/settings/index.ts';
 import type { ScrapeSettings } from '../../scrape/settings/index.ts';
@@ -100,10 +100,10 @@ const fileSchema = z.looseObject({ timbala: section(timbalaKeys).nullish() }, 'e
 const unread = 'only the first YAML document of the file is read; remove the --- above this section';
 
 /** Reads the jobs, which count only with --scrape=on. */
-export type ScrapingReader = (file: ConfigFile, path: string, files: OperatorFiles) => ScrapeSettings;
+export type ScrapingReader = (file: ConfigFile, path: string, files: FilesAtHand) => ScrapeSettings;
 
 /** Throws CONFIG_FILE, which names the line. The rule files are read, but not parsed. */
-export function parseNodeFile(path: string, files: OperatorFiles, readScraping?: ScrapingReader): NodeFile {
+export function parseNodeFile(path: string, files: FilesAtHand, readScraping?: ScrapingReader): NodeFile {
   const { readText, findFiles, variable } = files;
   const known = readScraping ? [...readSections, ...scrapeSections] : readSections;
   const [file, ...later] = ConfigFile.each(readText(path), path, 'CONFIG_FILE');

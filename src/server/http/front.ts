@@ -16,9 +16,8 @@ import { openTraces, type Traces } from '../tracing/index.ts';
 export interface HttpFrontPorts extends WebAccessPorts {
   readonly http: Http;
   readonly client: HttpClient;
-  variable(name: string): string | undefined;
   /** Reads the keys for gossip; the first encrypts. Empty: gossip is not encrypted. Throws GOSSIP_KEY. */
-  readonly gossipKeys: () => readonly Uint8Array[];
+  readonly gossipKeys: () => Promise<readonly Uint8Array[]>;
 }
 
 export interface HttpFrontFacts {
@@ -43,7 +42,7 @@ export class HttpFront {
     if (webConfigFile === undefined) return new HttpFront(config, ports, facts, undefined);
     // Loaded only if it is used: most nodes run without a log-in.
     const { WebAccess: Access } = await import('../access/index.ts');
-    return new HttpFront(config, ports, facts, new Access(webConfigFile, ports, ports.gossipKeys()));
+    return new HttpFront(config, ports, facts, await Access.open(webConfigFile, ports, await ports.gossipKeys()));
   }
 
   private constructor(

@@ -28,7 +28,7 @@ async function sendTo(answers: readonly (Partial<HttpClientAnswer> | Error)[], t
     clock,
     log,
     random: new SystemRandom(),
-    variable: () => undefined,
+    files: { variable: () => undefined },
   });
   const context = { traceId: 'a'.repeat(32), parentId: '', isSampled: true };
   const trace = new Trace(() => 0, 'GET /', context.traceId, 'b'.repeat(16));

@@ -9,6 +9,7 @@ import {
   type HttpClient,
   type HttpClientAnswer,
   type Log,
+  type OperatorFiles,
   type Random,
   randomHex,
 } from '../../ports/index.ts';
@@ -29,7 +30,7 @@ export interface CollectorPorts {
   readonly clock: Clock;
   readonly log: Log;
   readonly random: Random;
-  variable(name: string): string | undefined;
+  readonly files: Pick<OperatorFiles, 'variable'>;
 }
 
 interface Failure {
@@ -55,7 +56,8 @@ export class Collector {
     this.#ports = ports;
     // The variables with which every exporter of OpenTelemetry is given these files.
     const [caFile, certFile, keyFile] = ['CERTIFICATE', 'CLIENT_CERTIFICATE', 'CLIENT_KEY'].map(
-      (name) => ports.variable(`OTEL_EXPORTER_OTLP_TRACES_${name}`) || ports.variable(`OTEL_EXPORTER_OTLP_${name}`),
+      (name) =>
+        ports.files.variable(`OTEL_EXPORTER_OTLP_TRACES_${name}`) || ports.files.variable(`OTEL_EXPORTER_OTLP_${name}`),
     );
     this.#options = { tlsFiles: { caFile, certFile, keyFile }, proxy: {} };
   }

@@ -79,13 +79,13 @@ export class ObjectWatch {
     }
   }
 
-  #urlOf(parameters: Readonly<Record<string, string>>): URL {
+  async #urlOf(parameters: Readonly<Record<string, string>>): Promise<URL> {
     const { variable, readText } = this.#ports.files;
     const host = variable('KUBERNETES_SERVICE_HOST');
     const server =
       this.order.server ?? (host && `https://${hostAndPort(host, Number(variable('KUBERNETES_SERVICE_PORT') ?? 443))}`);
     if (!server) throw new Error('this node does not run in a pod; set api_server');
-    const { kind, selectors, namespace = readText(`${accountFolder}/namespace`).trim() } = this.order;
+    const { kind, selectors, namespace = (await readText(`${accountFolder}/namespace`)).trim() } = this.order;
     const { api, plural } = objectKinds[kind];
     const query = new URLSearchParams(
       Object.entries({ ...selectors, ...parameters }).filter(([, value]) => value !== ''),
@@ -106,7 +106,7 @@ export class ObjectWatch {
     const objects = new Map<string, KubernetesObject>();
     let page: (Versioned & { readonly items: readonly unknown[] | null }) | undefined;
     while (!page || page.metadata.continue) {
-      const url = this.#urlOf({ limit: String(objectsPerPage), continue: page?.metadata.continue ?? '' });
+      const url = await this.#urlOf({ limit: String(objectsPerPage), continue: page?.metadata.continue ?? '' });
       page = Object(await this.#client.getJson(url, this.#stop.signal));
       if (!page?.metadata) throw new Error('the answer is not a list of objects; check api_server');
       for (const item of page.items ?? []) objects.set(...this.#read(item));
@@ -118,7 +118,7 @@ export class ObjectWatch {
 
   async #watch(onOpen: () => void): Promise<void> {
     const timeoutSeconds = String(watchMs / secondMs);
-    const url = this.#urlOf({
+    const url = await this.#urlOf({
       watch: 'true',
       allowWatchBookmarks: 'true',
       resourceVersion: this.#version,

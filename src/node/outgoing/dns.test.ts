@@ -4,7 +4,7 @@ import { createSocket } from 'node:dgram';
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import { after, test } from 'node:test';
-import { findService } from './names.ts';
+import { findService } from './dns.ts';
 
 const asked: string[] = [];
 const words = (...all: number[]): Buffer => Buffer.from(Uint16Array.from(all).buffer).swap16();

@@ -1,0 +1,71 @@
+// The calls that may never return: those on the files of a share, and the system's resolver. A node runs them in helper processes
+// (helpers.ts), so their arguments and results are plain data, and they keep no state. None may block the helper's
+// own thread, which must notice the end of its parent.
+import { mkdir, open, readdir, readFile, rename, rmdir, stat, unlink } from 'node:fs/promises';
+import type { ObjectRange } from '../../ports/index.ts';
+import { findFilesAsync } from '../folder.ts';
+
+export const blockingCalls = {
+  async lookUp(name: string, family: 0 | 4 | 6): Promise<string[]> {
+    const found = await process.getBuiltinModule('node:dns/promises').lookup(name, { all: true, family });
+    return found.map(({ address }) => address);
+  },
+
+  findFiles: findFilesAsync,
+  readFile: (path: string): Promise<Uint8Array> => readFile(path),
+  readdir: (path: string) => readdir(path),
+  /** Returns the first folder that it has made. */
+  mkdir: (path: string) => mkdir(path, { recursive: true }),
+  rmdir: (path: string) => rmdir(path),
+  unlink: (path: string) => unlink(path),
+  rename: (from: string, to: string) => rename(from, to),
+
+  async stat(path: string) {
+    const found = await stat(path);
+    const { size: sizeBytes, mtimeMs: writtenMs, dev: device } = found;
+    return { isFile: found.isFile(), isFolder: found.isDirectory(), sizeBytes, writtenMs, device };
+  },
+
+  async writeSynced(path: string, bytes: Uint8Array): Promise<void> {
+    await using file = await open(path, 'wx');
+    await file.writeFile(bytes);
+    await file.sync();
+  },
+
+  async syncFolder(path: string): Promise<void> {
+    await using folder = await open(path);
+    await folder.sync();
+  },
+
+  /** Undefined if it is not a file. */
+  async readRange(path: string, range: ObjectRange | undefined): Promise<Uint8Array | undefined> {
+    await using file = await open(path);
+    const found = await file.stat();
+    if (!found.isFile()) return undefined;
+    const { offset, sizeBytes } = range ?? { offset: 0, sizeBytes: found.size };
+    const bytes = new Uint8Array(Math.max(0, Math.min(sizeBytes, found.size - offset)));
+    for (let filled = 0; filled < bytes.length;) {
+      const { bytesRead } = await file.read(bytes, filled, bytes.length - filled, offset + filled);
+      if (bytesRead === 0) return bytes.slice(0, filled);
+      filled += bytesRead;
+    }
+    return bytes;
+  },
+};
+
+type Calls = typeof blockingCalls;
+
+/** The name of a call, and its arguments. */
+export type BlockingCall = { [Name in keyof Calls]: [Name, ...Parameters<Calls[Name]>] }[keyof Calls];
+
+/** Makes a call somewhere. If that is in a helper, it throws ETIMEDOUT after `patienceMs`. */
+export type BlockingCaller = <Call extends BlockingCall>(
+  patienceMs: number,
+  ...call: Call
+) => Promise<Awaited<ReturnType<Calls[Call[0]]>>>;
+
+export const runBlocking = async ([name, ...given]: BlockingCall): Promise<unknown> =>
+  (blockingCalls[name] as (...all: unknown[]) => unknown)(...given);
+
+/** On the threads of this process, and without a limit of time. For commands, which have nothing else to do. */
+export const callHere = ((_, ...call) => runBlocking(call)) as BlockingCaller;

@@ -1,0 +1,51 @@
+// /sys plays the share: it is mounted on every Linux, and its type is not among the local ones.
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { after, test } from 'node:test';
+import { withFiles } from '../ports/index.ts';
+import { operatorFiles } from './operator-files.ts';
+import { shareOf, shareOfPattern } from './shares.ts';
+
+const skip = shareOf('/sys/kernel') !== '/sys' && 'SKIPPED, NOT PROVED: /sys is not mounted';
+const folder = mkdtempSync(join(tmpdir(), 'timbala-shares-'));
+after(() => rmSync(folder, { recursive: true }));
+const at = (path: string): string => `${folder}/${path}`;
+
+if (!skip) {
+  mkdirSync(at('rules/deep'), { recursive: true });
+  writeFileSync(at('rules/a.yml'), '/sys/devices/system/cpu/onl*');
+  const links = { near: 'rules', far: '/sys/kernel', 'rules/deep/far.json': '../../far/x', circle: 'circle' };
+  for (const [name, target] of Object.entries(links)) symlinkSync(target, at(name));
+  execFileSync('mkfifo', [at('pipe')]);
+}
+
+test('a path is on a share if it leads through one, also by links', { skip }, () => {
+  for (const path of ['rules/a.yml', 'near/a.yml', 'none/a.yml', 'rules/a.yml/b', 'circle'])
+    assert.equal(shareOf(at(path)), undefined, path);
+  for (const path of [at('far'), at('near/deep/far.json'), at('far/../x'), relative('.', at('far/x'))])
+    assert.equal(shareOf(path), '/sys', path);
+  assert.equal(shareOf(at('pipe')), 'pipes');
+  assert.equal(shareOf('/proc/self/stat'), undefined, 'a helper would read its own');
+});
+
+test('a pattern is on a share if one of its matches could be', { skip }, () => {
+  for (const pattern of ['rules/*.yml', 'n*/*.yml', 'rules/deep/../*.yml', at('rules/*.yml'), 'none/*'])
+    assert.equal(shareOfPattern(pattern, folder), undefined, pattern);
+  for (const pattern of ['far/*.yml', '*/*.yml', 'rules/*/*.json', 'rules/**/*.json', '/sys/*/x'])
+    assert.equal(shareOfPattern(pattern, folder), '/sys', pattern);
+});
+
+test('a parser gets local files at once, and those of a share when they have been read', { skip }, async () => {
+  assert.equal(typeof operatorFiles.readText(at('rules/a.yml')), 'string');
+  const texts = await withFiles(operatorFiles, ({ readText, findFiles }) =>
+    findFiles(readText(at('rules/a.yml')), folder).map((path) => readText(path)),
+  );
+  assert.match(texts.join(), /^\d[\d,-]*\n$/);
+  await assert.rejects(
+    withFiles(operatorFiles, ({ readText }) => readText(at('far/none'), 'WEB_CONFIG')),
+    /WEB_CONFIG: \S+far\/none can't be read: ENOENT/,
+  );
+});
