@@ -22,10 +22,10 @@ test('a worker that keeps dying is a problem, until it has lived for ten minutes
     await world.runSettledUntil(() => false, durationMs);
     return (await service.problems()).map(({ what }) => what).join();
   };
-  service.setJobs(jobsOf('scrape_configs: [{job_name: a}]'));
+  service.setJobs(jobsOf('scrape_configs: [{job_name: a}]'), true);
   service.start();
   assert.equal(await problemsAfter(500), '');
   assert.match(await problemsAfter(1000), /keeps dying.*out of memory/);
-  service.setJobs([]);
+  service.setJobs([], true);
   assert.equal(await problemsAfter(10 * minuteMs), '');
 });
