@@ -67,6 +67,7 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
   });
   if (mistake) throw mistake;
   const { ruleFiles = [], ignored, scraping } = file;
+  if (scraping?.unusable.length) throw new TimbalaError('CONFIG_FILE', scraping.unusable.join('\n'));
   const jobs = scraping ? `${count(scraping.jobs.length, 'job')}, ` : '';
   ports.print(
     `${path}: ${jobs}${count(ruleFiles.length, 'rule file')}${ignored.length > 0 ? `; ignored: ${ignored.join(', ')}` : ''}\n`,

@@ -63,10 +63,15 @@ export interface AnswerListener {
   onData(piece: Uint8Array): void;
 }
 
+export interface StreamingOptions extends Omit<ClientOptions, 'tlsFiles'> {
+  /** The response may break the rules of HTTP as far as Prometheus allows. */
+  readonly isLenient?: boolean;
+}
+
 /** For requests that are repeated: their connections stay open for minutes. */
 export interface StreamingClient {
   /** Follows no redirect. Resolves at the end of the answer. Throws the reason of the signal, or HTTP_NOT_SENT without the URL. */
-  get(url: URL, options: Omit<ClientOptions, 'tlsFiles'>, signal: AbortSignal, listener: AnswerListener): Promise<void>;
+  get(url: URL, options: StreamingOptions, signal: AbortSignal, listener: AnswerListener): Promise<void>;
 }
 
 export interface HttpClient {

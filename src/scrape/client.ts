@@ -3,7 +3,9 @@ import { beside, errorText, mib, minuteMs, secondMs, utf8Text } from '../base/in
 import { type AnswerListener, withFiles } from '../ports/index.ts';
 import { type ClientSettings, clientSettingsOf } from '../targets/index.ts';
 import type { ScrapePorts } from './contracts.ts';
-import { type LogInSettings, maskedUrl } from './settings/index.ts';
+import { SharedToken } from './oauth2.ts';
+import type { LogInSettings } from './settings/index.ts';
+import { redirectedUrl } from './target-url.ts';
 
 export type ClientPorts = Pick<ScrapePorts, 'client' | 'clock' | 'files' | 'userAgent' | 'memoryBytes'>;
 type Headers = Readonly<Record<string, string>>;
@@ -12,7 +14,6 @@ type Headers = Readonly<Record<string, string>>;
 const settingsAgeMsMax = 2 * secondMs;
 const redirectsMax = 10;
 const redirects = new Set([301, 302, 303, 307, 308]);
-const tokenTimeoutMs = 10 * secondMs;
 
 /** An answer other than 200. */
 export class StatusError extends Error {
@@ -34,13 +35,23 @@ export class JobClient {
   readonly #path: string;
   readonly #ports: ClientPorts;
   #settings: (ClientSettings & { readonly readMs: number }) | undefined;
-  #token: { readonly header: Promise<string>; endMs: number } | undefined;
+  readonly #token: SharedToken | undefined;
+  readonly #isLenient: boolean;
 
-  /** `path`: of the file that has the settings. */
-  constructor(given: LogInSettings, path: string, ports: ClientPorts) {
+  /** `path`: of the file that has the settings. `isLenient`: for targets, whose HTTP may be written by hand. */
+  constructor(given: LogInSettings, path: string, ports: ClientPorts, isLenient = false) {
     this.#given = given;
     this.#path = path;
     this.#ports = ports;
+    this.#isLenient = isLenient;
+    const { oauth2 } = given;
+    if (!oauth2) return;
+    const { client_secret: inline, client_secret_file: file } = oauth2;
+    const read = async () => ({
+      secret: file ? (await ports.files.readText(beside(path, file))).trim() : inline,
+      settings: await this.#settingsOf(oauth2),
+    });
+    this.#token = new SharedToken(oauth2, { ...ports, read });
   }
 
   #settingsOf(given: LogInSettings): Promise<ClientSettings> {
@@ -61,24 +72,24 @@ export class JobClient {
     if (!this.#settings || clock.monotonicMs() - this.#settings.readMs > settingsAgeMsMax)
       this.#settings = { ...(await untilAborted(this.#settingsOf(this.#given), signal)), readMs: clock.monotonicMs() };
     const { tls, proxy, headers: own } = this.#settings;
-    const { oauth2, follow_redirects: follows } = this.#given;
+    const { follow_redirects: follows } = this.#given;
     const plain = { 'user-agent': userAgent, ...headers };
-    const token = oauth2 && { authorization: await untilAborted(this.#tokenHeader(oauth2), signal) };
+    const token = this.#token && { authorization: await untilAborted(this.#token.header(), signal) };
     let options = { tls, proxy, headers: { ...plain, ...own, ...token } };
     for (let url = first, count = 0; count <= redirectsMax; count++) {
       let location = '';
-      await client.get(url, options, signal, {
+      await client.get(url, { ...options, isLenient: this.#isLenient }, signal, {
         ...listener,
         onHead: (status, header) => {
           if (status === 200) return listener.onHead(status, header);
-          if (status === 401) this.#token = undefined;
+          if (status === 401 && token) this.#token?.noteRefusal(token.authorization);
           if (follows && redirects.has(status)) location = header('location');
           if (location === '') throw new StatusError(status);
           return false;
         },
       });
       if (location === '') return;
-      const next = URL.parse(location, url.href);
+      const next = redirectedUrl(location, url);
       if (!next || !/^https?:$/.test(next.protocol)) throw new Error('the server redirects to an invalid URL');
       if (next.hostname !== url.hostname || (next.origin !== url.origin && next.protocol !== 'https:'))
         options = {
@@ -109,42 +120,6 @@ export class JobClient {
       () => timer.cancel(),
     );
     return parseJson(utf8Text(Buffer.concat(pieces)));
-  }
-
-  /** All targets share one request for a token, and for some seconds also its failure. */
-  #tokenHeader(oauth2: NonNullable<LogInSettings['oauth2']>): Promise<string> {
-    const nowMs = this.#ports.clock.monotonicMs();
-    if (this.#token && nowMs < this.#token.endMs) return this.#token.header;
-    const fetch = async (): Promise<string> => {
-      try {
-        const { access_token: text, expires_in: seconds } = await this.#fetchToken(oauth2);
-        if (typeof text !== 'string') throw new Error('the answer has no access_token');
-        token.endMs = nowMs + 0.9 * secondMs * (Number(seconds) || Infinity);
-        return `Bearer ${text}`;
-      } catch (cause) {
-        const reason = errorText(cause).replace(/^https?:\S+ /, '');
-        throw new Error(`no token from ${maskedUrl(oauth2.token_url)}: ${reason}`, { cause });
-      }
-    };
-    const token = { header: fetch(), endMs: nowMs + tokenTimeoutMs };
-    return (this.#token = token).header;
-  }
-
-  /** Servers want the secret either in a header or in the form (RFC 6749, 2.3.1). */
-  async #fetchToken(oauth2: NonNullable<LogInSettings['oauth2']>): Promise<Record<string, unknown>> {
-    const { client_id: id, client_secret_file: file, scopes, token_url: url } = oauth2;
-    const secret = file ? (await this.#ports.files.readText(beside(this.#path, file))).trim() : oauth2.client_secret;
-    const settings = await this.#settingsOf(oauth2);
-    const common = { grant_type: 'client_credentials', ...(scopes.length > 0 && { scope: scopes.join(' ') }) };
-    const post = (fields: Headers, headers: Headers) => {
-      const form = new URLSearchParams({ ...common, ...Object.fromEntries(oauth2.endpoint_params), ...fields });
-      const options = { ...settings, headers: { accept: 'application/json', ...settings.headers, ...headers } };
-      return this.#ports.client.post(url, 'application/x-www-form-urlencoded', String(form), tokenTimeoutMs, options);
-    };
-    let answer = await post({}, { authorization: `Basic ${btoa([id, secret].map(encodeURIComponent).join(':'))}` });
-    if (answer.status !== 200) answer = await post({ client_id: id, client_secret: secret }, {});
-    if (answer.status !== 200) throw new StatusError(answer.status);
-    return Object(parseJson(answer.body));
   }
 }
 

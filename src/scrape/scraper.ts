@@ -121,7 +121,11 @@ export class Scraper {
       this.pools.set(pool.job.name, pool);
       const { refusal } = pool;
       for (const target of pool.targets.values())
-        Object.assign(this.runs.get(target.id) ?? this.#start(target), { target, refusal, isGone: false });
+        Object.assign(this.runs.get(target.id) ?? this.#start(target), {
+          target,
+          refusal: refusal || target.mistake,
+          isGone: false,
+        });
     }
     this.#bySeries = Map.groupBy(this.runs.values(), ({ target }) => seriesKeyOf(target));
     team.beat(this.runs.values().reduce((shortest, { target }) => Math.min(shortest, target.intervalMs), Infinity));

@@ -1,11 +1,12 @@
 // Makes a target of discovered labels, as Prometheus does: the job's defaults, relabeling, checks.
 import { errorMessage, hashText } from '../base/index.ts';
-import { compareUtf8, defaultTenant, isTenantName, Labels, tenantLabel, tenantNameExpected } from '../model/index.ts';
+import { defaultTenant, isTenantName, Labels, tenantLabel, tenantNameExpected } from '../model/index.ts';
 import { formatDuration, parseDuration } from '../promql/numbers/index.ts';
 import { type Relabeling, relabelingOfStep } from '../relabel/index.ts';
 import { type ClientPorts, JobClient } from './client.ts';
 import type { ScrapePorts } from './contracts.ts';
-import { intervalMsMin, maskedUrl, type ScrapeJob } from './settings/index.ts';
+import { intervalMsMin, type ScrapeJob } from './settings/index.ts';
+import { parameterPrefix, targetUrlOf } from './target-url.ts';
 
 export interface ScrapeTarget {
   /** Equal on all members. Another URL or interval makes another target. */
@@ -18,6 +19,8 @@ export interface ScrapeTarget {
   /** With the external labels: those of its `up`. */
   readonly storedLabels: Labels;
   readonly url: URL;
+  /** Why it can't be scraped, and is always down. Empty if it can. */
+  readonly mistake: string;
   readonly intervalMs: number;
   readonly timeoutMs: number;
   /** As they were written. */
@@ -45,7 +48,6 @@ const histogramKeys = {
   convertsClassicHistograms: 'convert_classic_histograms_to_nhcb',
 } as const;
 const labelsBytesMax = 64 * 1024;
-const parameterPrefix = '__param_';
 
 /** Matches the host at the beginning of an address. */
 export const loopbackHost = /^(?:localhost|127(?:\.\d+){3}|\[::1\]|0\.0\.0\.0)(?=:\d+$|$)/i;
@@ -65,7 +67,7 @@ export class PreparedJob {
   constructor(settings: ScrapeJob, around: JobSurroundings, ports: ClientPorts & Pick<ScrapePorts, 'hashes'>) {
     this.settings = settings;
     this.around = around;
-    this.client = new JobClient(settings, settings.path, ports);
+    this.client = new JobClient(settings, settings.path, ports, true);
     this.targetSteps = settings.relabel_configs.map((step) => relabelingOfStep(step, ports.hashes));
     this.metricSteps = settings.metric_relabel_configs.map((step) => relabelingOfStep(step, ports.hashes));
     const ofLines = Object.entries(settings).filter(([key]) => /^(?:metric_|label_|honor_labels)/.test(key));
@@ -112,7 +114,7 @@ export class PreparedJob {
 
   #checked(all: Labels, found: Labels): ScrapeTarget {
     const { externalLabels, ownHost } = this.around;
-    const url = urlOf(all, this.settings.params);
+    const { url, address, mistake } = targetUrlOf(all, this.settings.params);
     const times = { scrapeInterval: all.get('__scrape_interval__'), scrapeTimeout: all.get('__scrape_timeout__') };
     const [intervalMs, timeoutMs] = [parseDuration(times.scrapeInterval), parseDuration(times.scrapeTimeout)];
     if (intervalMs < intervalMsMin) throw new Error(`__scrape_interval__ must be at least ${intervalMsMin}ms`);
@@ -120,7 +122,7 @@ export class PreparedJob {
       throw new Error('__scrape_timeout__ must be above 0, and at most __scrape_interval__');
     const tenant = all.get(tenantLabel) || defaultTenant;
     if (!isTenantName(tenant)) throw new Error(`${tenantLabel} is ${JSON.stringify(tenant)}; ${tenantNameExpected}`);
-    const instance = all.get('instance') || all.get('__address__');
+    const instance = all.get('instance') || address;
     const isLocal = ownHost !== undefined && loopbackHost.test(instance);
     const labels = all
       .filter((name) => !name.startsWith('__'))
@@ -142,6 +144,7 @@ export class PreparedJob {
       labels,
       storedLabels,
       url,
+      mistake,
       intervalMs,
       timeoutMs,
       times,
@@ -156,27 +159,6 @@ function flagOf(labels: Labels, name: string): boolean | undefined {
   if (!/^(?:[01tf]|true|false|)$/i.test(text))
     throw new Error(`${name} is ${JSON.stringify(text)}; expected true or false`);
   return text === '' ? undefined : /^[1t]/i.test(text);
-}
-
-function urlOf(labels: Labels, given: ScrapeJob['params']): URL {
-  const [scheme, address] = [labels.get('__scheme__'), labels.get('__address__')];
-  if (labels.has('__unix_socket__'))
-    throw new Error('__unix_socket__ is not supported; let the exporter listen on a port');
-  if (!/^https?$/i.test(scheme)) throw new Error(`__scheme__ is ${JSON.stringify(scheme)}; expected http or https`);
-  const url = /^[^/\\@?#\s]+$/.test(address) && URL.parse(`${scheme}://${address.replace(/^:(?=\d+$)/, 'localhost:')}`);
-  if (!url)
-    throw new Error(
-      `__address__ is ${JSON.stringify(maskedUrl(address).replace(/^[^/]*@/, '…@'))}; expected HOST:PORT`,
-    );
-  url.pathname = labels.get('__metrics_path__').replaceAll(/[%\\]/g, encodeURIComponent);
-  const parameters = new Map(given);
-  for (const [label, value] of labels.filter((name) => name.startsWith(parameterPrefix)).entries()) {
-    const name = label.slice(parameterPrefix.length);
-    parameters.set(name, [value, ...(given.get(name)?.slice(1) ?? [])]);
-  }
-  for (const [name, values] of [...parameters].sort(([a], [b]) => compareUtf8(a, b)))
-    for (const value of values) url.searchParams.append(name, value);
-  return url;
 }
 
 /** Ends the error of a target that is over a limit. The users of other tenants read it too, and do not learn the paths of the node. */

@@ -9,6 +9,8 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NodeHttpClient, NodeNetwork, requestHttp } from '../../src/node/index.ts';
+import { Labels } from '../../src/model/index.ts';
+import { targetUrlOf } from '../../src/scrape/target-url.ts';
 import { addressesOf } from '../../src/node/outgoing/names.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 
@@ -18,7 +20,8 @@ run('ip', 'link', 'set', 'lo', 'up');
 const folder = temporaryDirectory('names');
 process.on('exit', () => removeDirectory(folder));
 const etc = {
-  hosts: '127.0.0.7 other LISTED # 127.0.0.8\n127.0.0.9 both.main.test\n127.0.0.1 far\n127.0.0.2 far\n',
+  hosts:
+    '127.0.0.7 other LISTED # 127.0.0.8\n127.0.0.9 both.main.test\n127.0.0.1 far\n127.0.0.2 far\n127.0.0.1 web.1\n',
   'resolv.conf': 'nameserver 127.0.0.1\nsearch none.test main.test\n',
   'nsswitch.conf': 'hosts: files dns\n',
 };
@@ -82,6 +85,19 @@ const rule = 'ip daddr 127.0.0.1 tcp dport 80 tcp flags syn numgen inc mod 2 0 d
 run('nft', `table ip far { chain in { type filter hook input priority 0; ${rule}; }; }`);
 assert.equal(await textAt('http://far/'), 'here');
 await assert.rejects(textAt('http://far:81/'), { code: 'ECONNREFUSED' });
+
+// Targets whose hosts the class URL refuses.
+run('ip', 'address', 'add', 'fe80::1/64', 'dev', 'lo', 'nodad');
+await once(createServer(({ headers }, answer) => answer.end(headers.host)).listen(82, '::'), 'listening');
+for (const [address, host] of Object.entries({ 'web.1:82': 'web.1:82', '[fe80::1%lo]:82': '[fe80::1]:82' })) {
+  const { url } = targetUrlOf(Labels.of({ __address__: address, __scheme__: 'http' }), new Map());
+  const pieces: Uint8Array[] = [];
+  await client.get(url, {}, new AbortController().signal, {
+    onHead: () => true,
+    onData: (piece) => pieces.push(piece),
+  });
+  assert.equal(String(Buffer.concat(pieces)), host);
+}
 
 console.log('all checks have passed');
 // Look-ups still hang, and must not keep the process from ending.

@@ -191,6 +191,26 @@ test('log-ins: a token that rotates, OAuth 2, a certificate, a proxy; none follo
   assert.match(await (await fetch(`${url}/-/reload`, { method: 'POST' })).text(), /job broken: colour: is unknown/);
 });
 
+test('a missing secret or a wrong certificate fails only its job, at a start and at a reload', async (t) => {
+  const address = await serve(t, (_, response) => response.writeHead(200, textType).end());
+  const directory = scratchFolder();
+  writeFileSync(join(directory, 'wrong.pem'), 'text');
+  const jobs = [
+    jobOf('open', address),
+    jobOf('password', address, { basic_auth: { username: 'a', password_file: 'password' } }),
+    jobOf('pair', address, { scheme: 'https', tls_config: { cert_file: 'wrong.pem', key_file: 'wrong.pem' } }),
+  ];
+  const { url } = await start(t, configOf(jobs), undefined, directory);
+  const problems = async (): Promise<string> => JSON.stringify(await dataAt(url, 'status/problems'));
+  await outcomesAre(url, { open: /^up/, password: /password can't be read: ENOENT/, pair: /must be in PEM format/ });
+  assert.match(await problems(), /A job can't use one of its files: [^"]*line \d+: job password: /);
+  writeFileSync(join(directory, 'prometheus.yml'), configOf([...jobs, jobOf('new', address)]));
+  assert.equal((await fetch(`${url}/-/reload`, { method: 'POST' })).status, 200);
+  writeFileSync(join(directory, 'password'), 'word');
+  await outcomesAre(url, { new: /^up/, password: /^up/ });
+  await eventually(async () => assert.doesNotMatch(await problems(), /job password/));
+});
+
 test('tenants see only their own targets, nobody sees a secret, and a missing metric is explained', async (t) => {
   const body = 'kept 1\ngone 1\nold 1\nunwanted 1\nwide{a="1"} 1\nwide{a="2"} 1\nwide{a="3"} 1\n';
   const address = await serve(t, (_, response) => response.writeHead(200, textType).end(`# HELP kept Kept.\n${body}`));

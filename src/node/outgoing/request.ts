@@ -9,6 +9,7 @@ import { urlToHttpOptions } from 'node:url';
 import { minuteMs, secondMs } from '../../base/index.ts';
 import type { ClientTls } from '../../ports/index.ts';
 import { connectByName } from './connect.ts';
+import { correctNextHead, headBytesMax } from './lenient-head.ts';
 import type { ChosenProxy } from './proxies.ts';
 import { secureContextOf } from './tls.ts';
 
@@ -28,6 +29,7 @@ export interface RequestHead {
   readonly signal?: AbortSignal | undefined;
   /** The request fails after this time without a byte in either direction. */
   readonly idleMs: number;
+  readonly isLenient?: boolean | undefined;
 }
 
 /** A proxy has not opened a connection to the server. */
@@ -49,6 +51,7 @@ interface ConnectionOptions extends RequestOptions {
 /** Node's own choice: most servers keep an idle connection for longer. */
 const pooling = { keepAlive: true, timeout: 5 * secondMs };
 const keeping = { keepAlive: true, keepAliveMsecs: minuteMs, timeout: 5 * minuteMs };
+const lenience = { insecureHTTPParser: true, maxHeaderSize: headBytesMax };
 /** Certificates are renewed, and an agent with the authorities of the system holds some megabytes. */
 const unusedAgentMsMax = 10 * minuteMs;
 
@@ -60,6 +63,8 @@ const secureAgents = new Map<string, { readonly agent: Agent; readonly expiry: N
 /** The caller listens for `error`, and ends the request. A user and a password in the URL become the log-in. */
 export function startRequest(url: URL, head: RequestHead, { tls, proxy, isKept }: Route): ClientRequest {
   const target = urlToHttpOptions(url);
+  // The zone of an IPv6 address means nothing to the server.
+  if (url.hostname.includes('%')) head = { ...head, headers: { ...head.headers, host: url.host.replace(/%.*]/, ']') } };
   if (url.protocol === 'https:') {
     return open(head, {
       ...target,
@@ -74,10 +79,19 @@ export function startRequest(url: URL, head: RequestHead, { tls, proxy, isKept }
   return open({ ...head, headers }, { ...target, ...toProxy(proxy, tls), path: `${url.origin}${target.path}` });
 }
 
-function open({ method, headers, signal, idleMs }: RequestHead, options: ConnectionOptions): ClientRequest {
+function open({ method, headers, signal, idleMs, isLenient }: RequestHead, options: ConnectionOptions): ClientRequest {
   let connection: AbortController | undefined;
   const whileWanted = (): AbortSignal => (connection = new AbortController()).signal;
-  const sent = request({ ...options, whileWanted, method, headers, signal, timeout: idleMs } as ConnectionOptions);
+  const sent = request({
+    ...options,
+    ...(isLenient && lenience),
+    whileWanted,
+    method,
+    headers,
+    signal,
+    timeout: idleMs,
+  } as ConnectionOptions);
+  if (isLenient) sent.once('socket', correctNextHead).maxHeadersCount = 0;
   const giveUp = (): void => void sent.destroy(new Error(`no answer for ${idleMs / secondMs} s`));
   if (connection) {
     // Until a request has a socket, Node neither counts its time nor reports that it was destroyed.
@@ -122,7 +136,7 @@ function openTunnel(url: URL, head: RequestHead, proxy: ChosenProxy, tls: Route[
   const host = `${url.hostname}:${url.port || 443}`;
   const headers = { ...proxy.connectHeaders, host, ...proxy.logIn };
   return new Promise((resolve, reject) => {
-    open({ ...head, method: 'CONNECT', headers }, { ...toProxy(proxy, tls), path: host })
+    open({ ...head, method: 'CONNECT', headers, isLenient: false }, { ...toProxy(proxy, tls), path: host })
       .on('error', reject)
       .on('connect', ({ statusCode: status = 0 }, socket) => {
         if (status >= 200 && status < 300) return resolve(socket.setTimeout(0));

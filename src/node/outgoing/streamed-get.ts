@@ -1,4 +1,5 @@
 // StreamingClient.get. It listens to events, because a stream with an iterator would cost more than reading a usual scrape.
+import type { IncomingMessage } from 'node:http';
 import { errorText, hasCode, hourMs, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { StreamingClient } from '../../ports/index.ts';
 import { proxyFor, through } from './proxies.ts';
@@ -10,17 +11,17 @@ export const streamedGet: StreamingClient['get'] = (url, options, signal, listen
     const proxy = options.proxy && proxyFor(url, options.proxy, process.env, 'HTTP_NOT_SENT');
     const sent = startRequest(
       url,
-      { headers: options.headers, idleMs: hourMs },
+      { headers: options.headers, idleMs: hourMs, isLenient: options.isLenient },
       { tls: options.tls, proxy, isKept: true },
     );
-    let isAnswered = false;
+    let received: IncomingMessage | undefined;
     const end = (error: unknown): void => {
       reject(error);
       sent.destroy();
     };
     const fail = (cause: unknown): void => {
       reportIfBug(cause);
-      const text = isAnswered ? `the answer broke off: ${errorText(cause)}` : errorText(cause);
+      const text = received ? `the answer broke off: ${errorText(cause)}` : errorText(cause);
       end(new TimbalaError('HTTP_NOT_SENT', `${text}${through(proxy)}`, { cause }));
     };
     const guarded =
@@ -37,19 +38,20 @@ export const streamedGet: StreamingClient['get'] = (url, options, signal, listen
     sent.on('close', () => {
       signal.removeEventListener('abort', abort);
       // Node reports no error for an answer that changes the protocol.
-      if (!isAnswered) fail('the connection was closed without an answer');
+      if (!received) fail('the connection was closed without an answer');
     });
     sent.on('finish', () => !sent.socket?.destroyed && listener.onSent?.());
     sent.on('error', (error) => {
       // The server may close an idle connection at the moment in which it is used again.
-      const isRepeated = sent.reusedSocket && !isAnswered && !signal.aborted && hasCode(error, 'ECONNRESET');
+      const isRepeated = sent.reusedSocket && !received && !signal.aborted && hasCode(error, 'ECONNRESET');
       if (isRepeated) resolve(streamedGet(url, options, signal, listener));
-      else fail(error);
+      // What follows a whole answer only ends the connection.
+      else if (!received?.complete) fail(error);
     });
     sent.on(
       'response',
       guarded((answer) => {
-        isAnswered = true;
+        received = answer;
         answer.on('error', fail).on('end', resolve);
         if (listener.onHead(answer.statusCode ?? 0, (name) => String(answer.headers[name] ?? '')))
           return answer.on('data', guarded(listener.onData));

@@ -222,7 +222,9 @@ const formatsByType = new Map<string, Format>([
 
 function formatOf({ contentType, target }: ScrapeRequest): Format {
   const ofType = (type: string): Format | undefined =>
-    /version="?2\./.test(type) ? undefined : formatsByType.get(type.replace(/;.*/s, '').trim().toLowerCase());
+    /openmetrics.*version="?2\./i.test(type)
+      ? undefined
+      : formatsByType.get(type.replace(/;.*/s, '').trim().toLowerCase());
   const fallback = target.job.settings.fallback_scrape_protocol;
   const format = ofType(contentType) ?? (fallback && ofType(protocolTypes[fallback]));
   if (format) return format;

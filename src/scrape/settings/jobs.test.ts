@@ -22,7 +22,10 @@ test('a mistake names the file, the line, the job and the remedy', () => {
     assert.throws(() => jobsOf(withJob(line)), /CONFIG_FILE: prometheus.yml, line 3: job shop: /);
     assert.throws(() => jobsOf(withJob(line)), expected);
   }
-  assert.throws(() => jobsOf(withJob('bearer_token_file: token')), /line 2: job shop: token can't be read/);
+  assert.throws(
+    () => jobsOf(withJob('bearer_token_file: missing', 'basic_auth: {username: a}')),
+    /only one of basic_auth/,
+  );
   const twice = `${withJob()}scrape_config_files: [jobs/more.yml]`;
   assert.throws(
     () => jobsOf(twice, filesOf({ 'jobs/more.yml': withJob() })),

@@ -1,7 +1,7 @@
 // Reads `scrape_configs` and `scrape_config_files`. Jobs have addresses and secrets, so they stay on their node and never become a
 // document. An unsupported key is a mistake: a skipped job would have no `up`, so no alert would notice.
 import * as z from 'zod';
-import { beside, editDistance, errorText, minuteMs, secondMs } from '../../base/index.ts';
+import { beside, editDistance, errorText, minuteMs, reportIfBug, secondMs } from '../../base/index.ts';
 import { anyText, ConfigFile, list, printYaml, section } from '../../documents/yaml/index.ts';
 import type { FilesAtHand, SettingChecks } from '../../ports/index.ts';
 import { clientSettingsOf } from '../../targets/index.ts';
@@ -12,6 +12,8 @@ import { maskedSettings } from './secrets.ts';
 type Defaults = z.output<z.ZodObject<typeof inheritedKeys>>;
 type GivenJob = z.output<typeof jobShape>;
 type Surroundings = FilesAtHand & Pick<SettingChecks, 'checkTls'>;
+/** Takes the error for a file of secrets or certificates. */
+type Tolerate = (error: unknown) => void;
 type Refuse = (keys: readonly string[], what: string) => never;
 
 /** Plain data with its defaults filled in, which a worker can receive. */
@@ -31,6 +33,8 @@ export interface ScrapeSettings {
   readonly jobs: readonly ScrapeJob[];
   /** The keys that have no effect here, each with its line. */
   readonly idle: readonly string[];
+  /** Files of secrets and certificates that can't be used now, each with its job and line. Only these jobs fail. */
+  readonly unusable: readonly string[];
 }
 
 const jobLists = { scrape_configs: list(z.unknown()) };
@@ -51,11 +55,13 @@ export function scrapingAt(file: ConfigFile, path: string, around: Surroundings)
     sources.push({ file: other, path: beside(path, found) });
   }
   const jobs = new Map<string, ScrapeJob>();
+  const unusable: string[] = [];
+  const tolerate: Tolerate = (error) => void unusable.push(errorText(error));
   const idle = idleAmong(file, [['remote_write'], ['global', 'scrape_failure_log_file']]);
   for (const source of sources) {
     for (const index of Object.keys(source.file.valueAt(['scrape_configs']) || [])) {
       const at = ['scrape_configs', index];
-      const job = jobAt(source.file, source.path, at, { file, defaults }, around);
+      const job = jobAt(source.file, source.path, at, { file, defaults }, around, tolerate);
       const twin = jobs.get(job.job_name);
       if (twin) throw source.file.mistake(at, `the job in ${twin.places.job} has this name too`, `job ${job.job_name}`);
       jobs.set(job.job_name, job);
@@ -67,7 +73,7 @@ export function scrapingAt(file: ConfigFile, path: string, around: Surroundings)
       );
     }
   }
-  return { jobs: [...jobs.values()], idle };
+  return { jobs: [...jobs.values()], idle, unusable };
 }
 
 const idleAmong = (file: ConfigFile, entries: readonly string[][]): string[] =>
@@ -79,6 +85,7 @@ function jobAt(
   at: readonly string[],
   { file: mainFile, defaults }: { readonly file: ConfigFile; readonly defaults: Defaults },
   around: Surroundings,
+  tolerate: Tolerate,
 ): ScrapeJob {
   const name = `job ${String(file.valueAt([...at, 'job_name']) || 'without a name')}`;
   const subjectOf = (names: readonly string[]): string =>
@@ -90,10 +97,20 @@ function jobAt(
   for (const key of typeof written === 'object' ? Object.keys(written ?? {}) : []) checkKey(key, refuse);
   const given = file.parseLaxly(jobShape, at, subjectOf);
   const job = withDefaults(given, defaults, refuse);
-  checkLogIn(job, path, around, refuse);
+  const check = (logIn: LogInSettings, refuseKey: Refuse): void => {
+    try {
+      checkLogIn(logIn, path, around, refuseKey);
+    } catch (error) {
+      reportIfBug(error);
+      // An error that comes with any files is a mistake of the configuration.
+      checkLogIn(logIn, path, withAnyFiles(around), refuseKey);
+      tolerate(error);
+    }
+  };
+  check(job, refuse);
   for (const kind of ['http_sd_configs', 'kubernetes_sd_configs', 'consul_sd_configs'] as const) {
     for (const [index, each] of job[kind].entries())
-      checkLogIn(each, path, around, (keys, what) => refuse([kind, `${index}`, ...keys], what));
+      check(each, (keys, what) => refuse([kind, `${index}`, ...keys], what));
   }
   // With relabeling, a target may be anything, such as the URL for a probe.
   const withPath = job.static_configs.findIndex(({ targets }) => targets.some((address) => address.includes('/')));
@@ -150,6 +167,16 @@ function withDefaults(given: GivenJob, defaults: Defaults, refuse: Refuse): Give
     refuse(['metric_name_escaping_scheme'], 'needs metric_name_validation_scheme: utf8');
   job.metric_name_escaping_scheme = escaping ?? (isLegacy ? 'underscores' : 'allow-utf-8');
   return job;
+}
+
+/** Every file is there, and fits. */
+function withAnyFiles(around: Surroundings): Surroundings {
+  const content = 'any';
+  return {
+    ...around,
+    readText: () => content,
+    checkTls: (tls) => ([tls.ca, tls.cert, tls.key].includes(content) ? undefined : around.checkTls(tls)),
+  };
 }
 
 function checkLogIn(given: LogInSettings, path: string, around: Surroundings, refuse: Refuse): void {

@@ -175,6 +175,8 @@ export class NodeConfiguration {
     await apply(file);
     for (const reason of file.warnings)
       if (!this.#inForce?.warnings.includes(reason)) this.#ports.log.warn('config-doubtful', { reason });
+    for (const reason of file.scraping?.unusable ?? [])
+      if (!this.#inForce?.scraping?.unusable.includes(reason)) this.#ports.log.error('job-file-unusable', { reason });
     [this.#inForce, this.#refusal] = [file, ''];
     documents.sources.setOwn(file.lines && { ...file.lines, limitsText: limits?.[0]?.text });
     await this.#sections.follow(file);
@@ -246,6 +248,10 @@ export class NodeConfiguration {
     }
     for (const warning of warnings)
       problems.push({ level: 'warning', what: `A setting has no effect: ${warning}.`, remedy: 'Correct the file.' });
+    for (const reason of this.#inForce?.scraping?.unusable ?? []) {
+      const remedy = 'Put the file back, or correct it. The job then recovers by itself; other jobs are not affected.';
+      problems.push({ level: 'error', what: `A job can't use one of its files: ${reason}.`, remedy });
+    }
     if (this.#options.isScraping && this.#inForce && !this.#inForce.scraping?.jobs.length) {
       const remedy = `Add scrape_configs to ${this.#options.path ?? 'a file, and name it in --config-file'}.`;
       problems.push({ level: 'warning', what: 'This node has --scrape=on, but no job.', remedy });
