@@ -240,6 +240,7 @@ export class NodeServices {
         backups: this.#ownBackups?.status(),
         bucket: this.bucket.status(),
         openPort: progress.front?.openPort,
+        hasAuthentication: progress.front?.hasAuthentication,
       }),
     });
     this.writeReport = new WriteReport(clock, log, this.reporter.metrics);

@@ -109,12 +109,16 @@ test('a node dies while the page is open: what happened, what is at risk, and wh
 
 test('a single node says what it holds, that there is one copy, and how to add nodes', async (t) => {
   if (!browser) return skip(t);
-  const node = await startTimbala({ directory: join(directory, "Anna's $metrics") });
+  const node = await startTimbala({ directory: join(directory, "Anna's $metrics"), config: '{}' });
   try {
     const site = await WatchedPage.open(browser, `${node.url}/cluster`);
     await site.page.getByText('there is only one copy of each sample').waitFor();
-    await site.page.getByText('--peers=10.0.0.1:7946').waitFor();
-    await site.page.getByText(`--data-directory='${directory}/Anna'\\''s $metrics/data' --gossip-bind-addr`).waitFor();
+    const commands = site.page.locator('pre', { hasText: '--peers' });
+    await commands.first().waitFor();
+    for (const command of await commands.allTextContents()) {
+      assert.ok(command.startsWith(`timbala --data-directory='${directory}/Anna'\\''s $metrics/data' `), command);
+      assert.match(command, / --config-file=.* --retention=100y .*--peers=10.0.0.1,10.0.0.2,10.0.0.3$/);
+    }
     await site.takeScreenshots('cluster-single');
     await site.close();
   } finally {

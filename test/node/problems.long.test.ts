@@ -1,9 +1,11 @@
-// The problems of all members, in a cluster in which one member runs the last release.
+// The problems of all members, in clusters whose members differ.
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import type { ProblemsPage } from '../../src/api/index.ts';
+import { TestCluster } from '../../src/server/test-cluster.ts';
 import { until } from '../../src/server/test-node.ts';
 import { quickGroup, Scratch } from '../rules/support.ts';
 import { release } from '../support/last-release.ts';
@@ -43,4 +45,18 @@ test('a member of release 0.3.0 is named as one that does not tell its problems,
     (await pageOf()).problems.map(({ what, nodes: names }) => [what, names]),
     [['There are alerting rules, but no Alertmanager is configured.', [a.gossipAddress, b.gossipAddress].toSorted()]],
   );
+});
+
+test('a member without authentication is a problem if another member has it', async (t) => {
+  const path = join(scratch.directory, 'web.yml');
+  writeFileSync(path, 'basic_auth_users: {alice: $2y$10$X0h1gDsPszWURQaxFh.zoubFi6DXncSjhoQNJgRrnGs7EsimhC7zG}');
+  const cluster = new TestCluster(await freePorts(2), [], (index) => (index === 0 ? { 'web-config-file': path } : {}));
+  t.after(() => cluster.close());
+  await cluster.start();
+  await cluster.ready();
+  const named = async (): Promise<unknown> => {
+    const { problems } = await dataOf<ProblemsPage>(cluster.at(1), 'status/problems');
+    return problems.find(({ what }) => what.includes('no authentication'))?.nodes;
+  };
+  await until(async () => isDeepStrictEqual(await named(), [cluster.names[1]]), 'the open member is named');
 });

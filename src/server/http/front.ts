@@ -7,7 +7,7 @@ import { AuditLog } from './audit-log.ts';
 import { formatHostPort, type NodeConfig } from '../config.ts';
 import { browserUrl, externalRoutes, webUrlForPeers } from './external-url.ts';
 import { byPath, commonHeaders, guarded, type Guards, newFormRoom } from './middleware.ts';
-import { openPort, type OpenPort } from './open-ports.ts';
+import { authenticates, openPort, type OpenPort } from './open-ports.ts';
 import { Origins } from '../origins.ts';
 import type { NodeRoute } from '../route.ts';
 import type { PageRouteDependencies } from './routes.ts';
@@ -111,6 +111,10 @@ export class HttpFront {
   /** Undefined until it listens. */
   get address(): HttpServer['address'] | undefined {
     return this.#server?.address;
+  }
+
+  get hasAuthentication(): boolean {
+    return authenticates(this.#access);
   }
 
   /** Set if anyone on the network can use the API without a log-in. */

@@ -11,14 +11,20 @@ export interface OpenPort {
   readonly remedy: string;
 }
 
+type Access = Pick<WebAccess, 'gate' | 'tls'> | undefined;
+
+/** By a log-in, or by the certificates of clients. */
+export const authenticates = (access: Access): boolean =>
+  access !== undefined && (access.gate.isLogInOn || access.tls?.clients === 'verified');
+
 /** `address`: where HTTP listens. Returns undefined if every reachable port asks for a log-in or a key. */
 export function openPort(
   { cluster }: Pick<NodeConfig, 'cluster'>,
   address: HttpServer['address'],
-  access: Pick<WebAccess, 'gate' | 'tls'> | undefined,
+  access: Access,
 ): OpenPort | undefined {
   if (/^(?:127\.|::1$|::ffff:127\.)/.test(address.host)) return undefined;
-  if (!access || !(access.gate.isLogInOn || access.tls?.clients === 'verified')) {
+  if (!authenticates(access)) {
     return {
       event: 'http-open-to-network',
       address: formatHostPort(address),

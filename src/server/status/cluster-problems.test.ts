@@ -37,6 +37,18 @@ test('members that differ in storing external labels are a problem, also beside 
   assert.deepEqual([nodesOf(true, false, false), nodesOf(false, undefined)], [[['n1', 'n2']], [['n0']]]);
 });
 
+test('a member without authentication is named if another has it, and one that does not tell counts as neither', () => {
+  const nodesOf = (...values: (boolean | undefined)[]): unknown => {
+    const members = values.map((hasAuthentication, index): MemberProblems => [
+      `n${index}`,
+      { alerting: 'unneeded', problems: [], hasAuthentication },
+    ]);
+    return problemsPage([], members, [], true).problems.map(({ nodes }) => nodes);
+  };
+  assert.deepEqual([nodesOf(false, false), nodesOf(true, undefined), nodesOf(false, undefined)], [[], [], []]);
+  assert.deepEqual(nodesOf(false, true, undefined, false), [['n0', 'n3']]);
+});
+
 test('alerts reach nobody only if no member can be sending them', () => {
   const cases: [MemberProblems[], earlierNodes: string[], expected: boolean][] = [
     [membersIn('failing', 'untried'), [], true],

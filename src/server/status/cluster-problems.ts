@@ -18,6 +18,8 @@ export interface OwnProblems {
   readonly alerting: AlertingState;
   /** `timbala.store_external_labels`. Release 0.4.0 does not tell it, and stores them. */
   readonly storesExternalLabels?: boolean;
+  /** Of its HTTP API. Release 0.4.0 does not tell it. */
+  readonly hasAuthentication?: boolean | undefined;
 }
 
 export interface ProblemReader {
@@ -137,6 +139,19 @@ function externalLabelProblems(members: readonly MemberProblems[]): ListedProble
   ];
 }
 
+function authenticationProblems(members: readonly MemberProblems[]): ListedProblem[] {
+  const nodes = members.flatMap(([node, told]) => (told?.hasAuthentication === false ? node : [])).sort();
+  if (nodes.length === 0 || !members.some(([, told]) => told?.hasAuthentication)) return [];
+  return [
+    {
+      level: 'error',
+      what: 'The node has no authentication, unlike other members. Anyone who reaches it can read, write and delete in the whole cluster.',
+      remedy: 'Copy the file of --web-config-file from another member, and restart the node with that option.',
+      nodes,
+    },
+  ];
+}
+
 /** `shared`: the problems that are not those of one member. A problem that several members have is listed once. */
 export function problemsPage(
   shared: readonly Problem[],
@@ -158,6 +173,11 @@ export function problemsPage(
       listed.set(key, { ...problem, ...worse, nodes });
     }
   }
-  const all = [...shared.map(ofNoNode), ...listed.values(), ...externalLabelProblems(members)];
+  const all = [
+    ...shared.map(ofNoNode),
+    ...listed.values(),
+    ...authenticationProblems(members),
+    ...externalLabelProblems(members),
+  ];
   return { problems: bySeverity(all), earlierNodes };
 }

@@ -50,6 +50,8 @@ export interface NodeCondition {
   readonly backups: ScheduleStatus | undefined;
   readonly bucket: BucketConnection;
   readonly openPort: OpenPort | undefined;
+  /** Undefined until the node listens. */
+  readonly hasAuthentication: boolean | undefined;
 }
 
 export interface ReporterSources {
@@ -226,7 +228,7 @@ export class NodeReporter {
       rules.delivery(tenants),
       tenants === 'all' ? scraping.problems().catch(fallBackTo([])) : [],
     ]);
-    const { isReady, member, replay, openPort } = condition();
+    const { isReady, member, replay, openPort, hasAuthentication } = condition();
     const file = configuration.inForce;
     const problems = problemsOf({
       isReady,
@@ -253,6 +255,7 @@ export class NodeReporter {
     return {
       problems: this.#withNotes(problems),
       alerting: alertingStateOf(delivery, file),
+      hasAuthentication,
       storesExternalLabels: file.externalLabels.areStored,
     };
   }

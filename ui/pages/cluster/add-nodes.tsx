@@ -1,53 +1,84 @@
-// How the cluster gets more nodes, with the command to copy. Open where there are too few.
+// How the cluster gets more nodes, with the commands to copy. Open where there are too few. The steps are those of "From a single node" in
+// docs/operating/cluster.md.
+import type { NodeStatusPage } from '../../../src/api/status-pages.ts';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask } from '../../base/node-api.ts';
 import { FailureNotice } from '../../parts/notice.tsx';
 import { type ClusterStatus, isMember } from './cluster-status.ts';
-import { absolutePath, nodeCommand } from './command.ts';
+import { exampleHosts, type Recipe, recipeOf } from './recipe.ts';
 
 /** From so many on, one may fail without a refused write. */
 const nodesMin = 3;
 
-const exampleHost = '10.0.0.1';
-
-/** Where other machines may find this one, as far as the browser can tell. */
-function ownHost(): string {
-  const { hostname } = location;
-  return /^(?:localhost|127\.|\[::1\])/.test(hostname) ? exampleHost : hostname;
-}
+const variableMeanings = { ADDRESS: 'the address of that machine', ZONE: 'its zone, which is fixed from then on' };
 
 /** Lines break between the words, not at the hyphens in them. */
-function Command({ options }: { readonly options: Readonly<Record<string, string>> }) {
-  return <pre>{nodeCommand(options).map((word, index) => [index > 0 && ' ', <span key={word}>{word}</span>])}</pre>;
+function Command({ words }: { readonly words: readonly string[] }) {
+  return <pre>{words.map((word, index) => [index > 0 && ' ', <span key={word}>{word}</span>])}</pre>;
 }
 
-async function askDataDirectory(signal: AbortSignal): Promise<string> {
-  const [flags, runtime] = await Promise.all([
-    ask<{ readonly 'data-directory': string }>('status/flags', {}, signal),
+const listOf = (texts: readonly string[]) =>
+  texts.map((text, index) => [index > 0 && ', ', <code key={text}>{text}</code>]);
+
+async function askOptions(signal: AbortSignal) {
+  const [node, runtime] = await Promise.all([
+    ask<NodeStatusPage>('status/node', {}, signal),
     ask<{ readonly CWD: string }>('status/runtimeinfo', {}, signal),
   ]);
-  return absolutePath(flags.data['data-directory'], runtime.data.CWD);
+  return { options: node.data.options, workingDirectory: runtime.data.CWD };
 }
 
-/** Shows no command before it knows the directory: with another one, the node would start empty. */
-function RestartStep() {
-  const { value: directory, error } = useLoaded('data directory', askDataDirectory);
+function Steps({ recipe }: { readonly recipe: Recipe }) {
+  const { keyCommand, copiedFiles, ownFiles, newNode, variables, omittedOptions, restart } = recipe;
+  const [ownHost, ...otherHosts] = exampleHosts;
   return (
-    <li>
-      Start this node again with an address for others, and with the other options that it has now. It keeps its data,
-      which spreads to them.{ownHost() === exampleHost && ` Replace ${exampleHost} by the address of its machine.`}
-      {error && <FailureNotice failure={error} />}
-      {directory !== undefined && (
-        <Command options={{ 'data-directory': directory, 'gossip-bind-addr': `${ownHost()}:7946` }} />
+    <ol>
+      {keyCommand && (
+        <li>
+          Make a gossip key. It keeps strangers from joining, and makes one log-in valid at all nodes.
+          <Command words={keyCommand} />
+        </li>
       )}
-    </li>
+      {copiedFiles.length > 0 && (
+        <li>
+          Copy {listOf(copiedFiles)} to the same paths on each new machine, with the rules, secrets and certificates
+          that they name. Do not copy the data directory. Addresses in the files, and the place of backups, must be
+          right for every machine.
+          {ownFiles.length > 0 && <> Give each machine a certificate and a key of its own: {listOf(ownFiles)}.</>}
+        </li>
+      )}
+      <li>
+        Start {restart ? 'two new nodes' : 'each new node'} with an empty data directory, each on a machine of its own.
+        {restart && ` Replace ${ownHost} by the address of this machine, and ${otherHosts.join(' and ')} by theirs.`}
+        {variables.map((name) => ` Set the variable ${name} to ${variableMeanings[name]}.`)}
+        {omittedOptions.length > 0 && <> Choose {listOf(omittedOptions)} for each machine.</>}
+        {newNode.some((word) => word.startsWith('--trace-url=')) &&
+          ' If the URL for traces has a password, put it back.'}
+        <Command words={newNode} />
+      </li>
+      {restart && (
+        <>
+          <li>
+            Restart this node with the same addresses. It keeps its data, and the others get copies.
+            <Command words={restart} />
+          </li>
+          <li>Wait until this page says that any one node may fail. Until then, queries need this node.</li>
+          <li>
+            If this node makes backups, hand them over to the cluster:{' '}
+            <code>timbala backup --to=LOCATION --take-over</code>.
+          </li>
+        </>
+      )}
+    </ol>
   );
 }
 
 export function AddNodes({ status: { state, members } }: { readonly status: ClusterStatus }) {
+  // No command is shown before the options are known: without them, a node would start empty, or without a log-in.
+  const { value, error } = useLoaded('options', askOptions);
   const present = members.filter(isMember);
   const isAlone = state === 'standalone';
-  const peers = isAlone ? [`${ownHost()}:7946`] : present.slice(0, 3).map(({ name }) => name);
+  const peers = isAlone ? undefined : present.slice(0, nodesMin).map(({ name }) => name);
   return (
     <details class="cluster-section" open={isAlone || present.length < nodesMin}>
       <summary>Add nodes</summary>
@@ -56,16 +87,11 @@ export function AddNodes({ status: { state, members } }: { readonly status: Clus
           ? 'With three nodes or more each sample is kept three times: any one of them may fail, and nothing is lost or refused.'
           : 'A new node takes its share of new samples at once, and is sent its share of the old ones.'}
       </p>
-      <ol>
-        {isAlone && <RestartStep />}
-        <li>
-          Start each new node with an empty directory, on a machine of its own.
-          <Command options={{ 'data-directory': '/var/lib/timbala', peers: peers.join(',') }} />
-        </li>
-      </ol>
+      {error && <FailureNotice failure={error} />}
+      {value && <Steps recipe={recipeOf(value.options, value.workingDirectory, peers)} />}
       <p class="quiet-text">
         Nodes reach each other at ports 7946 (UDP and TCP) and 7947 (TCP). Add two at once if there is one now: two
-        nodes take no writes while one is down.
+        nodes take no writes while one is down. With the Helm chart, raise <code>replicas</code> instead of these steps.
       </p>
     </details>
   );

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { absolutePath, nodeCommand } from './command.ts';
+import { absolutePath, shellWord } from './command.ts';
 
 test('a shell passes every value of a command on as it is', () => {
   for (const value of [
@@ -12,10 +12,10 @@ test('a shell passes every value of a command on as it is', () => {
     '[::1]:7946',
     '',
   ]) {
-    const script = `timbala() { printf '%s|' "$@"; }; ${nodeCommand({ a: value, b: '1' }).join(' ')}`;
+    const script = `timbala() { printf '%s|' "$@"; }; timbala --a=${shellWord(value)} --b=1`;
     assert.equal(execFileSync('sh', ['-c', script], { encoding: 'utf8' }), `--a=${value}|--b=1|`);
   }
-  assert.deepEqual(nodeCommand({ peers: 'a:1,b:2' }), ['timbala', '--peers=a:1,b:2']);
+  assert.equal(shellWord('a:1,b:2'), 'a:1,b:2');
 });
 
 test('a relative path begins at the working directory of the node', () => {
