@@ -166,6 +166,7 @@ export class SimMember {
       kernel: this.#setup.kernel,
       userAgent: 'simulator',
       memoryBytes: gib,
+      discoveryBytes: gib,
       limitPresent() {},
     };
   }

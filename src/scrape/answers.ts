@@ -63,17 +63,17 @@ function* aboutPool(
   watch: ScrapeWatch,
   { kind, isOperator, labels = {} }: TargetQuestion,
 ): Generator<unknown> {
-  const { job, dropped } = pool;
+  const { job } = pool;
   const { name, settings } = job;
   if (kind === 'jobs') {
     const forOperator = isOperator && {
-      droppedCount: dropped.length,
+      droppedCount: pool.rest.droppedCount,
       place: settings.places.job,
       problems: watch.problemsOf(pool),
     };
     yield { name, upCount: 0, downCount: 0, unknownCount: 0, ...forOperator } satisfies ShownJob;
   } else if (kind === 'dropped') {
-    for (const { found, reason } of isOperator ? dropped.slice(0, settings.keep_dropped_targets || Infinity) : [])
+    for (const { found, reason } of isOperator ? pool.dropped().take(settings.keep_dropped_targets || Infinity) : [])
       yield {
         discoveredLabels: maskedLabels(job.discoveredLabels(found)),
         scrapePool: name,

@@ -18,8 +18,10 @@ const redirects = new Set([301, 302, 303, 307, 308]);
 /** An answer other than 200. */
 export class StatusError extends Error {
   readonly status: number;
+  /** From the header Retry-After; 0 without one. */
+  readonly retryAfterMs: number;
 
-  constructor(status: number) {
+  constructor(status: number, retryAfter = '') {
     const advice = {
       401: '; check the log-in',
       403: '; check the log-in and its permissions',
@@ -27,6 +29,7 @@ export class StatusError extends Error {
     }[status];
     super(`server returned HTTP status ${status}${advice ?? ''}`);
     this.status = status;
+    this.retryAfterMs = secondMs * Number(retryAfter) || 0;
   }
 }
 
@@ -84,7 +87,7 @@ export class JobClient {
           if (status === 200) return listener.onHead(status, header);
           if (status === 401 && token) this.#token?.noteRefusal(token.authorization);
           if (follows && redirects.has(status)) location = header('location');
-          if (location === '') throw new StatusError(status);
+          if (location === '') throw new StatusError(status, header('retry-after'));
           return false;
         },
       });
@@ -112,7 +115,7 @@ export class JobClient {
     let sizeBytes = 0;
     const onData = (piece: Uint8Array): void => {
       if ((sizeBytes += piece.length) > bytesMax)
-        throw new Error(`the answer has more than ${Math.floor(bytesMax / mib)} MiB`);
+        throw new Error(`the answer has more than ${Math.floor(bytesMax / mib)} MiB, the most for this node's memory`);
       pieces.push(piece);
     };
     const signal = AbortSignal.any([stop, late.signal]);

@@ -49,6 +49,8 @@ export interface ScrapePorts {
   readonly userAgent: string;
   /** For layouts, answers, and samples that wait for storage. */
   readonly memoryBytes: number;
+  /** Of the heap: for what discoveries hold, and for targets. */
+  readonly discoveryBytes: number;
   /** Retention must not take the present for later than this. Infinite if the targets agree with the clock. */
   limitPresent(timeMs: number): void;
 }

@@ -1,125 +1,18 @@
 // One scraper in virtual time: discovery that fails, changed jobs, storage that is away, wrong clocks. sim/scrape/ has the cluster.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SimRandom } from '../../sim/random.ts';
-import { filesOf, jobsOf, type WrittenSample, writtenSamples } from '../../sim/scrape/written.ts';
-import { SimWorld } from '../../sim/world.ts';
+import type { WrittenSample } from '../../sim/scrape/written.ts';
 import { dayMs, gib, hashText, mib, minuteMs, TimbalaError } from '../base/index.ts';
-import { Labels } from '../model/index.ts';
-import { NodeHashes } from '../node/index.ts';
-import { type DnsAddress, sleep } from '../ports/index.ts';
+import { sleep } from '../ports/index.ts';
 import { planMemory } from '../server/memory-plan.ts';
-import { TestLog } from '../server/test-node.ts';
-import { loadTestModule } from '../wasm/test-modules.ts';
-import { type MetricMetadata, unwrapSnappy } from '../wire/index.ts';
+import type { MetricMetadata } from '../wire/index.ts';
 import { answerQuestion } from './answers.ts';
-import { Scraper } from './scraper.ts';
-
-class Bench {
-  readonly world = new SimWorld(1);
-  readonly files: Record<string, string> = {};
-  readonly stored: WrittenSample[] = [];
-  readonly scraper: Scraper;
-  records: DnsAddress[] | 'ETIMEOUT' | 'ENOTFOUND' = [];
-  answerOf = (_host: string, _path: string): string => 'm 1\n';
-  isStorageAway = false;
-  /** Reading large scrapes back takes long. */
-  isDiscarding = false;
-  onWrite = (_samples: readonly WrittenSample[], _upsCount: number): unknown => undefined;
-  readFailure: Error | undefined;
-  aheadMs = 0;
-  presentMs: number | undefined;
-
-  constructor(memoryBytes = 64 * mib, members = ['']) {
-    const { clock } = this.world;
-    this.scraper = new Scraper({
-      clock: { ...clock, nowMs: () => clock.nowMs() + this.aheadMs },
-      log: new TestLog(),
-      random: new SimRandom(1),
-      hashes: new NodeHashes(),
-      files: filesOf(this.files),
-      kernel: loadTestModule('scrape'),
-      userAgent: '',
-      memoryBytes,
-      limitPresent: (timeMs) => (this.presentMs = timeMs),
-      members: {
-        view: async (known) => ({
-          aheadMs: 0,
-          topology: known ? undefined : { hash: 'h', self: members[0] ?? '', orders: [members] },
-        }),
-        tell() {},
-      },
-      client: {
-        post: () => assert.fail(),
-        lookUp: async () =>
-          Array.isArray(this.records)
-            ? this.records
-            : Promise.reject(new Error('no answer', { cause: { code: this.records } })),
-        get: async ({ host, pathname }, _options, _signal, listener) => {
-          listener.onHead(
-            200,
-            (name) => ({ 'content-type': 'text/plain', date: new Date(clock.nowMs()).toUTCString() })[name] ?? '',
-          );
-          listener.onData(Buffer.from(this.answerOf(host, pathname)));
-        },
-      },
-      storage: {
-        read: (_, wanted, fromMs, toMs) => this.#read(wanted, fromMs, toMs),
-        append: async (_, body, upsCount) => {
-          if (this.isStorageAway) throw new TimbalaError('STORE_FULL', 'the disk is full');
-          const samples = this.isDiscarding ? [] : writtenSamples(unwrapSnappy(body, mib));
-          await this.onWrite(samples, upsCount);
-          for (const sample of samples) this.stored.push(sample);
-          return [];
-        },
-      },
-    });
-  }
-
-  async *#read(wanted: Labels, fromMs: number, toMs: number): AsyncGenerator<WrittenSample[]> {
-    if (this.readFailure) throw this.readFailure;
-    yield this.stored.filter(
-      ({ labels, timeMs, value }) =>
-        value !== 'stale' &&
-        timeMs >= fromMs &&
-        timeMs <= toMs &&
-        wanted.entries().every(([name, text]) => labels.get(name) === text),
-    );
-  }
-
-  async run(durationMs: number, job?: object): Promise<void> {
-    if (job)
-      void this.scraper.follow(
-        jobsOf(JSON.stringify({ scrape_configs: [{ job_name: 'j', scrape_interval: '10s', ...job }] })),
-        Labels.empty,
-      );
-    await this.world.runSettledUntil(() => false, durationMs);
-  }
-
-  get instances(): string[] {
-    return [...(this.scraper.pools.get('j')?.targets.values() ?? [])].map(({ labels }) => labels.get('instance'));
-  }
-
-  get problems(): string {
-    return this.scraper.watch
-      .problems()
-      .map(({ what }) => what)
-      .join('\n');
-  }
-
-  get marked(): string[] {
-    return [...new Set(this.stored.filter(({ value }) => value === 'stale').map(({ labels }) => labels.metricName))];
-  }
-
-  up(instance = 'a'): WrittenSample[] {
-    return this.stored.filter(({ labels }) => labels.metricName === 'up' && labels.get('instance') === instance);
-  }
-}
+import { ScrapeBench } from './test-bench.ts';
 
 const fixed = (...targets: string[]) => ({ static_configs: [{ targets }] });
 
 test('a discovery that fails keeps its targets and says why; one that finds none ends them', async () => {
-  const bench = new Bench();
+  const bench = new ScrapeBench();
   Object.assign(bench.files, { 'a.json': '[{"targets": ["a"]}]', 'b.yml': '- targets: [b]' });
   bench.records = [{ host: 'c', port: 1 }];
   await bench.run(minuteMs, {
@@ -143,7 +36,7 @@ test('a discovery that fails keeps its targets and says why; one that finds none
 });
 
 test('a changed interval writes no marker, and target_limit fails all targets', async () => {
-  const bench = new Bench();
+  const bench = new ScrapeBench();
   await bench.run(minuteMs, fixed('a'));
   await bench.run(minuteMs, { ...fixed('a'), scrape_interval: '7s' });
   assert.ok(bench.up().length > 12 && bench.stored.every(({ value }) => value !== 'stale'));
@@ -163,12 +56,12 @@ for (const [change, job] of Object.entries({
 })) {
   test(`a target with another ${change} and the same labels ends only the series that it has lost`, async () => {
     for (const isRestarted of [false, true]) {
-      let bench = new Bench();
+      let bench = new ScrapeBench();
       bench.answerOf = byPlace;
       await bench.run(minuteMs, named('x'));
       if (isRestarted) {
         const { stored } = bench;
-        bench = Object.assign(new Bench(), { answerOf: byPlace, aheadMs: minuteMs });
+        bench = Object.assign(new ScrapeBench(), { answerOf: byPlace, aheadMs: minuteMs });
         bench.stored.push(...stored);
       }
       await bench.run(minuteMs, job);
@@ -178,7 +71,7 @@ for (const [change, job] of Object.entries({
 }
 
 test('two targets with the same labels do not mark each other, until one is gone', async () => {
-  const bench = new Bench();
+  const bench = new ScrapeBench();
   bench.answerOf = byPlace;
   await bench.run(minuteMs, named('x'));
   await bench.run(minuteMs, named('x', 'y'));
@@ -188,7 +81,7 @@ test('two targets with the same labels do not mark each other, until one is gone
 });
 
 test('a target that is down keeps the metadata of its last answer', async () => {
-  const bench = new Bench();
+  const bench = new ScrapeBench();
   const helps = async (answer: string): Promise<string[]> => {
     bench.answerOf = () => answer;
     await bench.run(minuteMs, fixed('a'));
@@ -202,7 +95,7 @@ test('a target that is down keeps the metadata of its last answer', async () => 
 });
 
 test('scrapes wait for storage, and above their bound the oldest are dropped and counted', async () => {
-  const bench = new Bench(60_000);
+  const bench = new ScrapeBench(60_000);
   const { outbox } = bench.scraper.context;
   for (const [minutes, isDropping] of [
     [1, false],
@@ -230,7 +123,7 @@ const large = (...targets: string[]) => ({ static_configs: [{ targets, labels: {
 const manySeries = Array.from({ length: 200 }, (_, at) => `m${at} 1\n`).join('');
 
 /** Each stored `up` must have all 205 samples of its scrape, from the moment at which it is stored. */
-function demandWholeScrapes(bench: Bench, delayMs: () => number): Map<string, number> {
+function demandWholeScrapes(bench: ScrapeBench, delayMs: () => number): Map<string, number> {
   const counts = new Map<string, number>();
   const keyOf = ({ labels, timeMs }: WrittenSample): string => `${labels.get('instance')} ${timeMs}`;
   bench.answerOf = () => manySeries;
@@ -246,7 +139,7 @@ function demandWholeScrapes(bench: Bench, delayMs: () => number): Map<string, nu
 }
 
 test('scrapes and markers that are larger than the memory for waiting are stored whole, with `up` last', async () => {
-  const bench = new Bench(6 * mib);
+  const bench = new ScrapeBench(6 * mib);
   const counts = demandWholeScrapes(bench, () => bench.world.random.below(2000));
   await bench.run(20_000, large(...'abc'));
   await bench.run(40_000, fixed());
@@ -255,7 +148,7 @@ test('scrapes and markers that are larger than the memory for waiting are stored
 });
 
 test('if storage is too slow, whole scrapes are dropped, and the page Status says so', async () => {
-  const bench = new Bench(100_000);
+  const bench = new ScrapeBench(100_000);
   let delayMs = 5 * minuteMs;
   const counts = demandWholeScrapes(bench, () => delayMs);
   await bench.run(2 * minuteMs, large('a'));
@@ -268,7 +161,7 @@ test('if storage is too slow, whole scrapes are dropped, and the page Status say
 test('a target is not up and down in turn, however near its answer is to the bound', async () => {
   const outcomes = new Set<string>();
   for (let count = 200; count <= 300; count += 10) {
-    const bench = new Bench(4 * mib);
+    const bench = new ScrapeBench(4 * mib);
     bench.answerOf = () => Array.from({ length: count }, (_, at) => `m{a="${String(at).padEnd(4000)}"} 1\n`).join('');
     await bench.run(30_000, fixed('a'));
     outcomes.add(
@@ -282,7 +175,7 @@ test('a target is not up and down in turn, however near its answer is to the bou
 });
 
 test('a member with 2 GiB has the memory for a kube-state-metrics of 200,000 series, here at a scale of a tenth', async () => {
-  const bench = new Bench(planMemory(2 * gib, 2, true, undefined, true).scrapeBytesMax / 10);
+  const bench = new ScrapeBench(planMemory(2 * gib, 2, true, undefined, true).scrapeBytesMax / 10);
   const labels = Object.fromEntries(
     Array.from({ length: 12 }, (_, at) => [`app_kubernetes_io_${at}`, 'kube-state-metrics']),
   );
@@ -301,8 +194,29 @@ test('a member with 2 GiB has the memory for a kube-state-metrics of 200,000 ser
   assert.deepEqual([up, down, bench.problems], [2, 0, '']);
 });
 
+test('a target is told how long the node really waits, so a probe that gives up just before that is stored', async () => {
+  const bench = new ScrapeBench();
+  const told: number[] = [];
+  let marginMs = 50;
+  bench.servers.set('a', async (_, { headers = {} }, signal, listener) => {
+    told.push(1000 * Number(headers['x-prometheus-scrape-timeout-seconds']));
+    await sleep(bench.world.clock, (told.at(-1) ?? 0) - marginMs);
+    signal.throwIfAborted();
+    listener.onHead(200, () => 'text/plain');
+  });
+  await bench.run(30_000, { ...fixed('a'), scrape_timeout: '9s' });
+  assert.deepEqual(new Set(told.splice(0)), new Set([9000]));
+  await bench.run(30_000, { ...fixed('a'), scrape_timeout: '10s' });
+  assert.ok(told.every((timeoutMs) => timeoutMs > 9700) && bench.up().length >= 5);
+  assert.ok(bench.up().every(({ value }) => value === 1));
+  marginMs = -50;
+  await bench.run(30_000);
+  const [run] = bench.scraper.runs.values();
+  assert.match(run?.last?.failure ?? '', /within 9.7\d+s, which the next scrape leaves of the scrape_timeout of 10s/);
+});
+
 test('markers for which storage does not answer are a problem, for ten minutes', async () => {
-  const bench = new Bench();
+  const bench = new ScrapeBench();
   bench.readFailure = new TimbalaError('READ_INCOMPLETE', 'too few members answer');
   await bench.run(30_000, fixed('a'));
   assert.equal(bench.problems, '');
@@ -314,7 +228,7 @@ test('markers for which storage does not answer are a problem, for ten minutes',
 });
 
 test('if the memory for series runs out, the largest target fails, and not a small new one', async () => {
-  const bench = new Bench(4 * mib);
+  const bench = new ScrapeBench(4 * mib);
   const series = (count: number): string =>
     Array.from({ length: count }, (_, at) => `m{a="${String(at).padEnd(5000)}"} 1\n`).join('');
   bench.answerOf = (host) => series(host === 'a' ? 70 : 20);
@@ -325,7 +239,7 @@ test('if the memory for series runs out, the largest target fails, and not a sma
 });
 
 test('a clock that is far ahead of the targets holds retention, and scraping goes on when it is set right', async () => {
-  const bench = new Bench();
+  const bench = new ScrapeBench();
   bench.aheadMs = 400 * dayMs;
   await bench.run(minuteMs, fixed('a'));
   assert.ok(Math.abs((bench.presentMs ?? 0) - bench.world.clock.nowMs()) < minuteMs);
@@ -344,7 +258,7 @@ test('a clock that is far ahead of the targets holds retention, and scraping goe
 });
 
 test('a second writer of a target is reported, and so is a member with other targets', async () => {
-  const bench = new Bench(undefined, ['one:1', 'two:1']);
+  const bench = new ScrapeBench(undefined, ['one:1', 'two:1']);
   await bench.run(minuteMs, fixed('a'));
   bench.stored.push(...bench.up().map((sample) => ({ ...sample, timeMs: sample.timeMs + 1234 })));
   await bench.run(20_000);
@@ -364,7 +278,7 @@ test('on members with different hosts, a target on loopback gets the name of its
     ['two:1', 'one:9100'],
     ['one:3', 'localhost:9100'],
   ] as const) {
-    const bench = new Bench(undefined, ['one:1', other]);
+    const bench = new ScrapeBench(undefined, ['one:1', other]);
     await bench.run(1000, fixed('localhost:9100', 'localhost.example:1'));
     assert.deepEqual(bench.instances, [expected, 'localhost.example:1']);
   }

@@ -4,7 +4,7 @@ import { secondMs } from '../base/index.ts';
 import { Labels } from '../model/index.ts';
 import { sleep } from '../ports/index.ts';
 import type { ScrapePorts } from './contracts.ts';
-import { Discoveries } from './discovery/index.ts';
+import { Discoveries, DiscoveryMemory } from './discovery/index.ts';
 import { ScrapeOutbox } from './outbox.ts';
 import { WorkPacer } from './pacer.ts';
 import { ScrapePool } from './pool.ts';
@@ -31,6 +31,7 @@ export class Scraper {
   readonly runs = new Map<string, TargetRun>();
   readonly context: RunContext;
   readonly watch: ScrapeWatch;
+  readonly memory: DiscoveryMemory;
   readonly #ports: ScrapePorts;
   readonly #pacer: WorkPacer;
   readonly #discoveries: Discoveries;
@@ -44,7 +45,13 @@ export class Scraper {
     const { clock, memoryBytes } = ports;
     this.#ports = ports;
     this.#pacer = new WorkPacer(clock);
-    this.#discoveries = new Discoveries({ ...ports, pacer: this.#pacer, onChange: () => void this.#updateSoon() });
+    this.memory = new DiscoveryMemory(ports.discoveryBytes);
+    this.#discoveries = new Discoveries({
+      ...ports,
+      pacer: this.#pacer,
+      memory: this.memory,
+      onChange: () => void this.#updateSoon(),
+    });
     const team = new ScrapeTeam(ports, {
       brief: () => ({
         jobs: this.context.isStopping ? [] : Array.from(this.pools, ([name, { digest }]) => [name, digest]),
@@ -110,9 +117,11 @@ export class Scraper {
         new PreparedJob(settings, around, this.#ports),
         this.#discoveries.sourcesOf(settings),
         before,
+        this.memory,
       );
     });
     this.#discoveries.keepOnly(pools.flatMap(({ sources }) => sources));
+    for (const name of this.pools.keys()) if (!pools.some(({ job }) => job.name === name)) this.memory.set(name, 0);
     for (const pool of pools) await this.#pacer.run(pool.update());
     if (this.context.isStopping) return;
     this.pools.clear();

@@ -140,7 +140,7 @@ export class TargetRun {
     const { target } = request;
     request.failure = this.refusal;
     if (this.refusal) return true;
-    const leftMs = this.slots.endOf(slotMs) - team.clock.nowMs();
+    const leftMs = Math.floor(this.slots.endOf(slotMs) - team.clock.nowMs());
     const { stalledMs } = team;
     await request.send(clock, Math.min(target.timeoutMs, leftMs), () => {
       this.duty.noteReached(slotMs);

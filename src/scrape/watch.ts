@@ -4,6 +4,7 @@ import type { Problem } from '../api/index.ts';
 import { fallBackTo, hourMs, minuteMs, secondMs } from '../base/index.ts';
 import type { Timer } from '../ports/index.ts';
 import type { ScrapePorts } from './contracts.ts';
+import type { DiscoveryMemory } from './discovery/index.ts';
 import type { ScrapePool } from './pool.ts';
 import type { MemberBrief } from './sharing/team.ts';
 import type { RunContext, TargetRun } from './target-run.ts';
@@ -16,6 +17,7 @@ interface ScrapeState {
   readonly pools: ReadonlyMap<string, ScrapePool>;
   readonly runs: ReadonlyMap<string, TargetRun>;
   readonly context: RunContext;
+  readonly memory: DiscoveryMemory;
 }
 
 export class ScrapeWatch {
@@ -93,12 +95,12 @@ export class ScrapeWatch {
     return this.#ports.clock.monotonicMs() - sinceMs >= patienceMs ? members : [];
   }
 
-  problemsOf({ job, sources, dropped, refusal }: ScrapePool): Problem[] {
-    const invalid = dropped.filter(({ isMistake }) => isMistake);
+  problemsOf({ job, sources, rest, refusal }: ScrapePool): Problem[] {
     const members = this.differingMembers(job.name).join(', ');
     const texts = [
       ...sources.map(({ failure }) => failure && `can't discover targets, and keeps its last ones: ${failure}`),
-      invalid[0] && `skips invalid targets (${invalid.length}): ${invalid[0].reason}`,
+      rest.invalidCount > 0 && `skips invalid targets (${rest.invalidCount}): ${rest.mistake}`,
+      rest.skippedCount > 0 && `skips ${rest.skippedCount} of its targets: ${this.#state.memory.shortage}`,
       refusal && `scrapes nothing: ${refusal}`,
       members && `has had other targets on ${members} for ten minutes`,
     ];

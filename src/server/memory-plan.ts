@@ -64,6 +64,8 @@ export interface MemoryPlan {
   readonly rulesBytesMax: number;
   /** Answers of targets, their layouts, and samples that wait for storage. 0 if the node does not scrape. */
   readonly scrapeBytesMax: number;
+  /** Discovered objects and targets. It is a part of the heap of the scrape worker. */
+  readonly discoveryBytesMax: number;
   readonly heaps: Readonly<Record<HeapRole, HeapLimits>>;
 }
 
@@ -102,6 +104,8 @@ const largeShares = { head: 0.3, queries: 0.2 };
 
 /** The rest is for code, for a result that has just arrived, and for a report. */
 const rulesShareOfHeap = 0.75;
+/** The rest is for code, for a list that is being parsed, and for the series of a target that get stale markers. */
+const discoveryShareOfHeap = 0.6;
 
 const processorsPerLaneThread = 4;
 
@@ -220,6 +224,7 @@ export function planMemory(
   const decoderBytes = decoderBytesPerRequestByte * requestBytesMax + fronts.seriesCacheBytesMax;
   const pieceIndexBytesMax = part(shares.pieceIndex, 2 * gib);
   const rules = heap(2048, 8);
+  const scrape = heap(4096, 8, scrapeBytesMax);
   return {
     memoryBytes,
     ...lanes,
@@ -238,6 +243,7 @@ export function planMemory(
     queryMemoryBytesMax,
     rulesBytesMax: rulesShareOfHeap * rules.maxOldGenerationSizeMb * mib,
     scrapeBytesMax,
+    discoveryBytesMax: discoveryShareOfHeap * scrape.maxOldGenerationSizeMb * mib,
     heaps: {
       ingester: heap(512, 6, decoderBytes),
       front: heap(128, 6, decoderBytes),
@@ -251,7 +257,7 @@ export function planMemory(
       query: heap(2048, 24),
       otlp: heap(512, 16),
       rules,
-      scrape: heap(4096, 8, scrapeBytesMax),
+      scrape,
       passwords: heap(128, 4),
     },
   };

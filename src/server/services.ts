@@ -187,6 +187,7 @@ export class NodeServices {
         replicaLabels,
         kernel: modules.scrape,
         memoryBytes: memory.scrapeBytesMax,
+        discoveryBytes: memory.discoveryBytesMax,
         userAgent: `Timbala/${facts.version}`,
       },
       queries: this.queries,

@@ -61,6 +61,7 @@ test('the targets from Consul are those of Prometheus', { skip }, async (t) => {
   const choices = [
     {},
     { services: ['shop'], tag_separator: ';' },
+    { services: ['SHOP', 'unknown'] },
     { tags: ['a', 'b'] },
     { node_meta: { 'rack-name': 'r1' } },
     { health_filter: 'Service.ID == id2' },

@@ -111,7 +111,9 @@ export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]
     const count = log[headers['user-agent']?.startsWith('Timbala') ? 'ours' : 'theirs'].push(Date.now());
     const { status, contentType, body } = script.answers[Math.min(count, script.answers.length) - 1] as ScriptedAnswer;
     const isPacked = headers['accept-encoding'] === 'gzip';
-    log.headers.add([headers.accept, isPacked, headers['x-prometheus-scrape-timeout-seconds']].join(' '));
+    // The timeout is the whole interval, of which a node tells what is left.
+    const timeoutSeconds = Math.ceil(Number(headers['x-prometheus-scrape-timeout-seconds']));
+    log.headers.add([headers.accept, isPacked, timeoutSeconds].join(' '));
     response.writeHead(status, { 'content-type': contentType, ...(isPacked && { 'content-encoding': 'gzip' }) });
     response.end(isPacked ? gzipSync(body) : body);
   });

@@ -5,7 +5,7 @@ import { consulSource } from './consul.ts';
 import { KubernetesSource } from './kubernetes/source.ts';
 import { ObjectWatches } from './kubernetes/watches.ts';
 import { dnsSource, fileSource, httpSource } from './lists.ts';
-import { type SourcePorts, type TargetSource, targetsOfGroups } from './source.ts';
+import { listedGroups, type SourcePorts, type TargetSource } from './source.ts';
 
 export class Discoveries {
   readonly #ports: SourcePorts;
@@ -32,7 +32,7 @@ export class Discoveries {
         return source;
       });
     return [
-      { found: targetsOfGroups(job.static_configs), failure: '' },
+      { found: listedGroups(job.static_configs), failure: '' },
       ...shared(job.file_sd_configs, fileSource),
       ...shared(job.dns_sd_configs, dnsSource),
       ...shared(job.http_sd_configs, httpSource),

@@ -1,2 +1,3 @@
 export { Discoveries } from './discoveries.ts';
-export type { TargetSource } from './source.ts';
+export { DiscoveryMemory, textBytes } from './memory.ts';
+export type { FoundGroup, TargetSource } from './source.ts';

@@ -1,34 +1,52 @@
 // Discovery by files, HTTP and DNS.
+import * as z from 'zod';
 import { beside, errorText, hasCode, reportIfBug, secondMs } from '../../base/index.ts';
-import { ConfigFile } from '../../documents/yaml/index.ts';
-import type { Labels } from '../../model/index.ts';
+import { ConfigFile, list, mapOf, section } from '../../documents/yaml/index.ts';
 import { dnsTarget } from '../../targets/index.ts';
 import { JobClient, parseJson } from '../client.ts';
 import { maskedUrl, type ScrapeJob, targetGroups } from '../settings/index.ts';
-import { type Poll, PolledSource, type SourcePorts, type TargetSource, targetsOfGroups } from './source.ts';
+import { type DiscoveryMemory, NoDiscoveryMemory } from './memory.ts';
+import { ListedGroup, listedGroups, type Poll, PolledSource, type SourcePorts, type TargetSource } from './source.ts';
 
 /** Prometheus notices a change at once, and `refresh_interval` is only its fallback. */
 const fileLookMs = 2 * secondMs;
 
-function groupsOfJson(content: unknown): ScrapeJob['static_configs'] {
-  const parsed = targetGroups.safeParse(content);
-  if (parsed.success) return parsed.data;
-  const [issue] = parsed.error.issues;
-  throw new Error(
-    `at [${issue?.path.join('.')}], it is not like [{"targets": ["HOST:PORT"], "labels": {"NAME": "VALUE"}}]`,
-  );
+/** Of the heap for each character, while a list is parsed. */
+const parsingBytes = { json: 12, yaml: 100 };
+
+const jsonText = z.preprocess((given) => given ?? '', z.string());
+/** As Go reads it: keys may have any case, and null is like nothing. */
+const jsonGroup = z.preprocess(
+  (given) =>
+    given instanceof Object && !Array.isArray(given)
+      ? Object.fromEntries(Object.entries(given).map(([key, value]) => [key.toLowerCase(), value]))
+      : given,
+  section({ targets: list(jsonText), labels: mapOf(z.string(), jsonText).transform((labels) => [...labels]) }),
+);
+
+function groupsOfJson(content: unknown, origin: Readonly<Record<string, string>>): ListedGroup[] {
+  const mistake = (...path: readonly PropertyKey[]): Error =>
+    new Error(`at [${path.join('.')}], it is not like [{"targets": ["HOST:PORT"], "labels": {"NAME": "VALUE"}}]`);
+  if (content !== null && !Array.isArray(content)) throw mistake();
+  return (content ?? []).flatMap((given: unknown, index) => {
+    const { data, error } = jsonGroup.safeParse(given ?? {});
+    if (error) throw mistake(index, ...(error.issues[0]?.path ?? []));
+    return listedGroups([data], origin);
+  });
 }
 
-function groupsOfFile(path: string, text: string): ScrapeJob['static_configs'] {
-  if (!/\.json$/i.test(path)) {
-    const file = new ConfigFile(text, path, 'CONFIG_FILE');
-    return file.content ? file.parseLaxly(targetGroups) : [];
-  }
+function groupsOfFile(path: string, text: string, memory: DiscoveryMemory): ListedGroup[] {
+  const origin = { __meta_filepath: path };
+  const format = /\.json$/i.test(path) ? 'json' : 'yaml';
+  memory.checkBrief(parsingBytes[format] * text.length, path);
   try {
-    return groupsOfJson(parseJson(text));
+    if (format === 'json') return groupsOfJson(parseJson(text), origin);
   } catch (cause) {
+    reportIfBug(cause);
     throw new Error(`${path}: ${errorText(cause)}`, { cause });
   }
+  const file = new ConfigFile(text, path, 'CONFIG_FILE');
+  return file.content ? listedGroups(file.parseLaxly(targetGroups), origin) : [];
 }
 
 /** A file with a mistake keeps its own last targets. One that does not exist has none. */
@@ -38,7 +56,7 @@ export function fileSource(
   ports: SourcePorts,
 ): TargetSource {
   let known:
-    | Map<string, { readonly text?: string; readonly found: readonly Labels[]; readonly failure?: string }>
+    | Map<string, { readonly text?: string; readonly found: readonly ListedGroup[]; readonly failure?: string }>
     | undefined;
   /** By pattern. A folder that can't be listed keeps its last files. */
   const listed = new Map<string, readonly string[]>();
@@ -47,20 +65,20 @@ export function fileSource(
     let text: string | undefined;
     try {
       text = await ports.files.readText(path);
-      return text === before?.text
-        ? before
-        : { text, found: targetsOfGroups(groupsOfFile(path, text), { __meta_filepath: path }) };
+      return text === before?.text ? before : { text, found: groupsOfFile(path, text, ports.memory) };
     } catch (error) {
+      reportIfBug(error);
       const isMissing = error instanceof Error && hasCode(error.cause, 'ENOENT');
       return {
-        ...(text !== undefined && { text }),
+        // A mistake stays while the text does, but memory may become free.
+        ...(text !== undefined && !(error instanceof NoDiscoveryMemory) && { text }),
         found: isMissing ? [] : (before?.found ?? []),
         failure: errorText(error),
       };
     }
   };
   const poll: Poll = async (_, fail) => {
-    const list = async (pattern: string): Promise<void> => {
+    const find = async (pattern: string): Promise<void> => {
       try {
         listed.set(pattern, await ports.files.findFiles(pattern, beside(jobPath, '.')));
       } catch (error) {
@@ -68,7 +86,7 @@ export function fileSource(
         fail(errorText(error));
       }
     };
-    await Promise.all(patterns.map(list));
+    await Promise.all(patterns.map(find));
     const paths = patterns.flatMap((pattern) => listed.get(pattern) ?? []).map((named) => beside(jobPath, named));
     const files = new Map(await Promise.all(paths.map(async (path) => [path, await read(path)] as const)));
     const isSame = files.size === known?.size && files.entries().every(([path, file]) => file === known?.get(path));
@@ -88,7 +106,7 @@ export function httpSource(
   const everyMs = given.refresh_interval;
   const headers = { 'x-prometheus-refresh-interval-seconds': String(everyMs / secondMs) };
   const poll: Poll = async (stop) =>
-    targetsOfGroups(groupsOfJson(await client.getJson(new URL(given.url), stop, headers)), { __meta_url: given.url });
+    groupsOfJson(await client.getJson(new URL(given.url), stop, headers), { __meta_url: given.url });
   return new PolledSource(maskedUrl(given.url), everyMs, poll, ports);
 }
 
@@ -98,15 +116,18 @@ export function dnsSource(
   _jobPath: string,
   ports: SourcePorts,
 ): TargetSource {
-  const known = new Map<string, Labels[]>();
+  const known = new Map<string, ListedGroup[]>();
   const poll: Poll = async (_, fail) => {
     const lookUp = async (name: string): Promise<void> => {
       try {
         known.set(
           name,
-          (await ports.client.lookUp(name, given.type)).map((found) => dnsTarget(name, found, given.port)),
+          (await ports.client.lookUp(name, given.type)).map((found) =>
+            ListedGroup.of(dnsTarget(name, found, given.port)),
+          ),
         );
       } catch (error) {
+        reportIfBug(error);
         if (error instanceof Error && hasCode(error.cause, 'ENOTFOUND')) known.delete(name);
         else fail(`${name}: ${errorText(error)}`);
       }

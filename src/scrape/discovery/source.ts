@@ -1,55 +1,85 @@
 // What all discoveries share. A source that fails keeps its last targets.
-import { errorText } from '../../base/index.ts';
+import { errorText, reportIfBug } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import { sleep } from '../../ports/index.ts';
 import type { ClientPorts } from '../client.ts';
 import type { ScrapePorts } from '../contracts.ts';
 import type { WorkPacer } from '../pacer.ts';
 import type { ScrapeJob } from '../settings/index.ts';
+import { type DiscoveryMemory, textBytes } from './memory.ts';
+
+/** Targets that are found together. Their labels are many times larger than what they are made of, so they are made only on demand. */
+export interface FoundGroup {
+  members(): Iterable<Labels>;
+}
 
 export interface TargetSource {
   /** Undefined until its first answer. The list and each item stay the same objects while they do not change. */
-  readonly found: readonly Labels[] | undefined;
+  readonly found: readonly FoundGroup[] | undefined;
   /** Empty if its last attempt has worked. Has no secret. */
   readonly failure: string;
   stop?(): void;
 }
 
-export interface SourcePorts extends ClientPorts, Pick<ScrapePorts, 'log'> {
+export interface SourcePorts extends ClientPorts, Pick<ScrapePorts, 'log' | 'random'> {
+  readonly memory: DiscoveryMemory;
   readonly pacer: WorkPacer;
   onChange(): void;
 }
 
-export const targetsOfGroups = (
+/** Addresses with common labels. */
+export class ListedGroup implements FoundGroup {
+  readonly json: string;
+
+  constructor(addresses: readonly string[], labels: Labels) {
+    this.json = JSON.stringify([addresses, labels.pairs]);
+  }
+
+  static of(target: Labels): ListedGroup {
+    return new ListedGroup([target.get('__address__')], target);
+  }
+
+  *members(): Generator<Labels> {
+    const [addresses, pairs] = JSON.parse(this.json) as [string[], string[]];
+    const common = new Labels(pairs);
+    for (const address of addresses) yield common.with('__address__', address);
+  }
+}
+
+export const listedGroups = (
   groups: ScrapeJob['static_configs'],
   origin: Readonly<Record<string, string>> = {},
-): Labels[] =>
-  groups.flatMap(({ targets, labels }) => {
-    const common = Labels.of([...labels, ...Object.entries(origin)]);
-    return targets.map((address) => common.with('__address__', address));
-  });
+): ListedGroup[] =>
+  groups.map(({ targets, labels }) => new ListedGroup(targets, Labels.of([...labels, ...Object.entries(origin)])));
 
 /** For a part of the name of a label. */
 export const sanitized = (text: string): string => text.replaceAll(/\W/gu, '_');
 
 /** Resolves to undefined if nothing has changed. It may report a failure of a part, and still return targets. */
-export type Poll = (stop: AbortSignal, fail: (reason: string) => void) => Promise<readonly Labels[] | undefined>;
+export type Poll = (stop: AbortSignal, fail: (reason: string) => void) => Promise<readonly ListedGroup[] | undefined>;
 
 /** Sooner than usual after a failure. */
 const repeatMsMax = 15_000;
+/** What jobs note about a group. Its text counts twice, because that of a file is kept too. */
+const groupBytes = 200;
 
 export class PolledSource implements TargetSource {
-  found: readonly Labels[] | undefined;
+  found: readonly ListedGroup[] | undefined;
   failure = '';
+  readonly #memory: DiscoveryMemory;
+  /** The latest answer, while there is no memory for it. */
+  #refused: readonly ListedGroup[] | undefined;
   readonly #stop = new AbortController();
 
   /** `name`: for failures. */
   constructor(name: string, everyMs: number, poll: Poll, ports: SourcePorts) {
+    this.#memory = ports.memory;
     void this.#run(name, everyMs, poll, ports);
   }
 
   stop(): void {
     this.#stop.abort();
+    this.#memory.set(this, 0);
   }
 
   async #run(name: string, everyMs: number, poll: Poll, { clock, log, onChange }: SourcePorts): Promise<void> {
@@ -57,9 +87,12 @@ export class PolledSource implements TargetSource {
     while (!signal.aborted) {
       let failure = '';
       const fail = (reason: unknown): undefined => void (failure ||= `${name}: ${errorText(reason)}`);
-      const found = await poll(signal, fail).catch(fail);
+      const found =
+        (await poll(signal, fail).catch((error: unknown) => reportIfBug(error) ?? fail(error))) ?? this.#refused;
       if (signal.aborted) return;
-      const hasChanged = (found !== undefined && this.#take(found)) || failure !== this.failure;
+      const isNew = found !== undefined && this.#take(found);
+      if (this.#refused) fail(this.#memory.shortage);
+      const hasChanged = isNew || failure !== this.failure;
       if (failure && failure !== this.failure) log.warn('targets-not-discovered', { reason: failure });
       this.failure = failure;
       if (hasChanged) onChange();
@@ -68,11 +101,14 @@ export class PolledSource implements TargetSource {
   }
 
   /** Returns whether they differ from the last ones. */
-  #take(found: readonly Labels[]): boolean {
-    const known = new Map(this.found?.map((labels) => [labels.key(), labels]));
-    const next = found.map((labels) => known.get(labels.key()) ?? labels);
-    if (next.length === this.found?.length && next.every((labels, index) => labels === this.found?.[index]))
-      return false;
+  #take(found: readonly ListedGroup[]): boolean {
+    const bytes = found.reduce((sum, { json }) => sum + groupBytes + 2 * textBytes(json), 0);
+    this.#refused = this.#memory.fits(bytes - this.#memory.heldBy(this)) ? undefined : found;
+    if (this.#refused) return false;
+    this.#memory.set(this, bytes);
+    const known = new Map(this.found?.map((group) => [group.json, group]));
+    const next = found.map((group) => known.get(group.json) ?? group);
+    if (next.length === this.found?.length && next.every((group, index) => group === this.found?.[index])) return false;
     this.found = next;
     return true;
   }

@@ -52,22 +52,23 @@ export class ScrapeRequest {
     this.#room.release(this.#controller);
   }
 
-  /** Never rejects. */
+  /** `timeoutMs` is less than the job's if the next scrape is due before that. The target is told. Never rejects. */
   async send(clock: Clock, timeoutMs: number, onSent: () => void): Promise<void> {
     const { job, url, times } = this.target;
     const startMs = clock.monotonicMs();
     const expire = (): void => {
       this.isTimedOut = true;
-      this.#controller.abort(
-        new Error(
-          `no ${this.isSent ? 'whole answer' : 'connection'} within the scrape_timeout of ${times.scrapeTimeout}`,
-        ),
-      );
+      const limit = `the scrape_timeout of ${times.scrapeTimeout}`;
+      const time =
+        timeoutMs < this.target.timeoutMs
+          ? `${timeoutMs / secondMs}s, which the next scrape leaves of ${limit}`
+          : limit;
+      this.#controller.abort(new Error(`no ${this.isSent ? 'whole answer' : 'connection'} within ${time}`));
     };
     // Timers run before sockets are read, so an answer may be waiting.
     let timer = clock.setTimer(timeoutMs, () => (timer = clock.setTimer(0, expire)));
     try {
-      await job.client.get(url, headersOf(this.target), this.signal, {
+      await job.client.get(url, headersOf(this.target, timeoutMs), this.signal, {
         onSent: () => {
           this.isSent = true;
           onSent();
@@ -145,7 +146,7 @@ function unpackedIfSmall(packed: Buffer): Buffer | undefined {
   }
 }
 
-function headersOf({ job: { settings }, timeoutMs }: ScrapeTarget): Record<string, string> {
+function headersOf({ job: { settings } }: ScrapeTarget, timeoutMs: number): Record<string, string> {
   const types = [...new Set(settings.scrape_protocols)].map(
     (name) => protocolTypes[name] + (name.endsWith('1.0.0') ? `;escaping=${settings.metric_name_escaping_scheme}` : ''),
   );

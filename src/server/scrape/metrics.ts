@@ -2,7 +2,13 @@
 import type { Scraper } from '../../scrape/index.ts';
 import { Metric, type MetricFamily, single } from '../metrics/registry.ts';
 
-export function scrapeFamilies({ pools, runs, watch, context: { counts, outbox, rooms } }: Scraper): MetricFamily[] {
+export function scrapeFamilies({
+  pools,
+  runs,
+  watch,
+  memory: discovery,
+  context: { counts, outbox, rooms },
+}: Scraper): MetricFamily[] {
   const byJob = (name: string, help: string, ...more: string[]): Metric =>
     new Metric(name, 'gauge', help, ['scrape_job', ...more]);
   const targets = byJob(
@@ -17,10 +23,10 @@ export function scrapeFamilies({ pools, runs, watch, context: { counts, outbox, 
   );
   for (const [name, pool] of pools) {
     const own = [...pool.targets.keys()].filter((id) => runs.get(id)?.last).length;
-    const invalid = pool.dropped.filter(({ isMistake }) => isMistake).length;
-    const byState = { own, other: pool.targets.size - own, dropped: pool.dropped.length - invalid, invalid };
+    const { droppedCount, invalidCount: invalid } = pool.rest;
+    const byState = { own, other: pool.targets.size - own, dropped: droppedCount - invalid, invalid };
     for (const [state, count] of Object.entries(byState)) targets.set(count, name, state);
-    failing.set(pool.sources.filter(({ failure }) => failure).length, name);
+    failing.set(pool.sources.filter(({ failure }) => failure).length + Math.sign(pool.rest.skippedCount), name);
     differing.set(watch.differingMembers(name).length, name);
   }
   const scrapes = new Metric(
@@ -33,12 +39,13 @@ export function scrapeFamilies({ pools, runs, watch, context: { counts, outbox, 
   const memory = new Metric(
     'timbala_scrape_memory_bytes',
     'gauge',
-    'Memory for answers, known series, and samples waiting for storage.',
+    'Memory for answers, known series, samples waiting for storage, and discovery.',
     ['use'],
   );
   memory.set(rooms.answers.usedBytes, 'answers');
   memory.set(rooms.layouts.usedBytes, 'series');
   memory.set(outbox.waitingBytes, 'waiting');
+  memory.set(discovery.usedBytes, 'discovery');
   return [
     ...[targets, failing, differing, scrapes, memory].map((metric) => metric.family()),
     single(

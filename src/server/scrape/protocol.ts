@@ -9,6 +9,7 @@ import type { StorageStart } from '../role.ts';
 export interface ScrapeStart extends Pick<StorageStart, 'logLevel'> {
   readonly kernel: WebAssembly.Module;
   readonly memoryBytes: number;
+  readonly discoveryBytes: number;
   readonly userAgent: string;
   readonly replicaLabels: readonly string[];
 }

@@ -100,3 +100,18 @@ export type KubernetesObject<Kind extends ObjectKind = ObjectKind> = z.output<(t
 
 export const objectKey = ({ namespace, name }: { readonly namespace: string; readonly name: string }): string =>
   `${namespace}/${name}`;
+
+/** As JSON, an object takes a third of the memory, and its size is known. It is read only when targets are made of it. */
+export class HeldObject {
+  readonly json: string;
+  /** False once it has changed or gone. */
+  isCurrent = true;
+
+  constructor(object: KubernetesObject) {
+    this.json = JSON.stringify(object);
+  }
+
+  read<Kind extends ObjectKind>(): KubernetesObject<Kind> {
+    return JSON.parse(this.json) as KubernetesObject<Kind>;
+  }
+}

@@ -10,7 +10,7 @@ export interface RelatedObjects {
   /** Nodes are watched, so a pod on an unknown one is left out. */
   readonly needsNode: boolean;
   readonly namesJob: boolean;
-  /** Undefined also if the kind is not watched. */
+  /** Undefined also if the kind is not watched. Equal questions get the same object. */
   find<Kind extends ObjectKind>(kind: Kind, namespace: string, name: string): KubernetesObject<Kind> | undefined;
 }
 

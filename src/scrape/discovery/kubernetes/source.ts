@@ -1,21 +1,41 @@
-// One entry of `kubernetes_sd_configs`: watches the objects that its role needs, and makes targets of them. After a change, only the
-// targets of those objects are made again that depend on it.
+// One entry of `kubernetes_sd_configs`: watches the objects that its role needs, and offers a group of targets for each. After a
+// change, only those groups are replaced that depend on it.
 import { secondMs, type Steps } from '../../../base/index.ts';
 import type { Labels } from '../../../model/index.ts';
 import { sleep } from '../../../ports/index.ts';
 import type { KubernetesSettings } from '../../settings/index.ts';
-import type { SourcePorts, TargetSource } from '../source.ts';
-import { type KubernetesObject, objectKey, type ObjectKind, objectKinds } from './objects.ts';
+import type { FoundGroup, SourcePorts, TargetSource } from '../source.ts';
+import { type HeldObject, type KubernetesObject, objectKey, type ObjectKind, objectKinds } from './objects.ts';
 import { type RelatedObjects, targetsOfObject } from './roles.ts';
 import type { ObjectWatch, ObjectWatches } from './watches.ts';
 
 /** A rollout changes many objects in a row. */
 const gatherMs = secondMs;
 
-interface Made {
-  readonly targets: readonly Labels[];
-  /** Each tells whether an object that was looked up is still the same. */
-  readonly checks: readonly (() => boolean)[];
+/** A related object that was found, or a test of whether one is still missing. */
+type Dependence = HeldObject | (() => boolean);
+
+class ObjectGroup implements FoundGroup {
+  readonly #object: HeldObject;
+  readonly #make: (object: HeldObject, dependences: Dependence[]) => Labels[];
+  /** As of the first time that its targets were made. */
+  #dependences: readonly Dependence[] | undefined;
+
+  constructor(object: HeldObject, make: (object: HeldObject, dependences: Dependence[]) => Labels[]) {
+    this.#object = object;
+    this.#make = make;
+  }
+
+  get isCurrent(): boolean {
+    return this.#dependences?.every((each) => (typeof each === 'function' ? each() : each.isCurrent)) ?? true;
+  }
+
+  members(): Labels[] {
+    const dependences: Dependence[] = [];
+    const members = this.#make(this.#object, dependences);
+    this.#dependences ??= dependences.slice();
+    return members;
+  }
 }
 
 function kindsOf({ role, attach_metadata: attached, selectors }: KubernetesSettings): Set<ObjectKind> {
@@ -33,12 +53,13 @@ function kindsOf({ role, attach_metadata: attached, selectors }: KubernetesSetti
 }
 
 export class KubernetesSource implements TargetSource {
-  found: readonly Labels[] | undefined;
+  found: readonly FoundGroup[] | undefined;
   readonly stop: () => void;
   readonly #given: KubernetesSettings;
   readonly #ports: SourcePorts;
   readonly #watches: readonly ObjectWatch[];
-  readonly #made = new WeakMap<KubernetesObject, Made>();
+  readonly #watchesByKind: ReadonlyMap<ObjectKind, readonly ObjectWatch[]>;
+  readonly #groups = new WeakMap<HeldObject, ObjectGroup>();
   #updated: Promise<void> = Promise.resolve();
   #isDue = false;
 
@@ -61,6 +82,7 @@ export class KubernetesSource implements TargetSource {
         watches.join({ ...order, namespace }, this.#onChange),
       );
     });
+    this.#watchesByKind = Map.groupBy(this.#watches, ({ order }) => order.kind);
     this.stop = () => watches.leave(this.#onChange);
     this.#onChange();
   }
@@ -78,40 +100,47 @@ export class KubernetesSource implements TargetSource {
     const { clock, pacer, onChange } = this.#ports;
     await sleep(clock, gatherMs);
     this.#isDue = false;
-    this.found = await pacer.run(this.#targets());
+    this.found = await pacer.run(this.#currentGroups());
     onChange();
   }
 
   /** A namespace has targets once all of its kinds are listed: earlier, they would lack labels, and be other targets. */
-  *#targets(): Steps<Labels[] | undefined> {
+  *#currentGroups(): Steps<FoundGroup[] | undefined> {
     const isListed = (namespace: string | undefined): boolean =>
       this.#watches.every(({ order, objects }) => objects || (order.namespace !== namespace && order.namespace !== ''));
     const listed = this.#watches.filter(({ order }) => order.kind === this.#given.role && isListed(order.namespace));
-    const all: (readonly Labels[])[] = [];
+    const all: FoundGroup[] = [];
     for (const object of listed.flatMap(({ objects }) => [...(objects?.values() ?? [])])) {
-      const known = this.#made.get(object);
-      all.push((known?.checks.every((isSame) => isSame()) ? known : this.#make(object)).targets);
+      const known = this.#groups.get(object);
+      const group = known?.isCurrent ? known : new ObjectGroup(object, this.#make);
+      this.#groups.set(object, group);
+      all.push(group);
       yield;
     }
-    return listed.length > 0 ? all.flat() : undefined;
+    return listed.length > 0 ? all : undefined;
   }
 
-  #make(object: KubernetesObject): Made {
-    const checks: (() => boolean)[] = [];
+  readonly #make = (object: HeldObject, dependences: Dependence[]): Labels[] => {
+    const read = new Map<string, KubernetesObject | undefined>();
     const related: RelatedObjects = {
       needsNode: this.#watches.some(({ order }) => order.kind === 'node'),
       namesJob: this.#given.attach_metadata?.job ?? false,
       find: <Kind extends ObjectKind>(kind: Kind, namespace: string, name: string) => {
-        const key = objectKey({ namespace, name });
-        const lookUp = () =>
-          this.#watches.find(({ order, objects }) => order.kind === kind && objects?.has(key))?.objects?.get(key);
-        const found = lookUp();
-        checks.push(() => lookUp() === found);
-        return found as KubernetesObject<Kind> | undefined;
+        const [watches, key] = [this.#watchesByKind.get(kind), objectKey({ namespace, name })];
+        if (watches && !read.has(kind + key)) {
+          const found = lookUp(watches, key);
+          dependences.push(found ?? isMissing(watches, key));
+          read.set(kind + key, found?.read());
+        }
+        return read.get(kind + key) as KubernetesObject<Kind> | undefined;
       },
     };
-    const made = { targets: targetsOfObject(this.#given.role, object, related), checks };
-    this.#made.set(object, made);
-    return made;
-  }
+    return targetsOfObject(this.#given.role, object.read(), related);
+  };
 }
+
+const lookUp = (watches: readonly ObjectWatch[], key: string): HeldObject | undefined =>
+  watches.find(({ objects }) => objects?.has(key))?.objects?.get(key);
+
+/** Outside the class, so that the result keeps no parsed object alive. */
+const isMissing = (watches: readonly ObjectWatch[], key: string) => (): boolean => !lookUp(watches, key);
