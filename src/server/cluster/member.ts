@@ -356,7 +356,7 @@ export class ClusterMember {
         'the samples are in the future, or the clock of this node is slow, which it has not checked yet; send them again',
       );
     }
-    await node.write(decoded, span, sender === scrapeSender ? 'scraped' : 'written');
+    await node.write(decoded, span, sender?.address === scrapeSender.address ? 'scraped' : 'written');
     return decoded;
   }
 
