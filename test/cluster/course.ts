@@ -62,6 +62,7 @@ function upgradeFrom(version: ReleaseVersion): Course {
     nodesCount: 3,
     load: lightLoad,
     beginsWith: version,
+    scrapes: 'scraping' in formats,
     faults: [
       nothing(5 * secondMs, `all of ${version}`),
       ...(hasRules ? [rulesSet(0), alerts.begin(0)] : []),

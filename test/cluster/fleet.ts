@@ -47,14 +47,15 @@ export class FleetNode {
   program = repositoryRoot;
   /** Its option `--lanes`, if it runs this version. */
   lanes = nextLanesOption().lanes;
-  readonly #peers: readonly string[];
+  readonly #options: readonly string[];
 
-  constructor(index: number, machine: Machine, peers: readonly string[]) {
+  /** `options`: those that all nodes share, as they are at each start. */
+  constructor(index: number, machine: Machine, options: readonly string[]) {
     this.index = index;
     this.machine = machine;
     this.name = `${machine.address}:${gossipPort}`;
     this.url = `http://${machine.address}:${httpPort}`;
-    this.#peers = peers;
+    this.#options = options;
   }
 
   get condition(): Condition {
@@ -87,7 +88,7 @@ export class FleetNode {
       `--data-directory=${this.dataDirectory}`,
       `--http-bind-addr=${address}:${httpPort}`,
       `--gossip-bind-addr=${address}:${gossipPort}`,
-      `--peers=${this.#peers.join(',')}`,
+      ...this.#options,
       '--retention=100y',
       ...(this.lanes && this.program === repositoryRoot ? [`--lanes=${this.lanes}`] : []),
     ];
@@ -187,9 +188,10 @@ export class FleetNode {
 export class Fleet {
   /** All that were ever made, those that left too. */
   readonly nodes: FleetNode[] = [];
+  /** Of all nodes. */
+  readonly options: string[];
   readonly #room: MachineRoom;
   readonly #journal: Journal;
-  readonly #peers: readonly string[];
   /** Stores given up and not made good for yet: each may hold what is nowhere else. */
   #unhealedCount = 0;
 
@@ -197,8 +199,9 @@ export class Fleet {
   constructor(room: MachineRoom, journal: Journal, machines: readonly Machine[]) {
     this.#room = room;
     this.#journal = journal;
-    this.#peers = machines.slice(0, 3).map(({ address }) => `${address}:${gossipPort}`);
-    for (const [index, machine] of machines.entries()) this.nodes.push(new FleetNode(index, machine, this.#peers));
+    const peers = machines.slice(0, 3).map(({ address }) => `${address}:${gossipPort}`);
+    this.options = [`--peers=${peers.join(',')}`];
+    for (const [index, machine] of machines.entries()) this.nodes.push(new FleetNode(index, machine, this.options));
   }
 
   node(index: number): FleetNode {
@@ -210,7 +213,7 @@ export class Fleet {
   /** A further machine with a node that is not started. */
   add(): FleetNode {
     const index = this.nodes.length;
-    const node = new FleetNode(index, this.#room.machine(index), this.#peers);
+    const node = new FleetNode(index, this.#room.machine(index), this.options);
     this.nodes.push(node);
     return node;
   }

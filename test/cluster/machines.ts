@@ -86,6 +86,8 @@ export interface Machine {
 export interface MachineRoom {
   readonly canCut: boolean;
   readonly canFill: boolean;
+  /** Where machines reach the test. */
+  readonly hostAddress: string;
   /** What is missing here, in words; empty where all works. */
   readonly missing: string;
   /** `diskBytes`: a file system of its own, of this size. */
@@ -102,6 +104,7 @@ export function openMachineRoom(root: string): MachineRoom {
 class LoopbackRoom implements MachineRoom {
   readonly canCut = false;
   readonly canFill = false;
+  readonly hostAddress = '127.0.0.1';
   readonly missing = 'namespaces are not permitted here: nobody is cut off, no disk is filled';
   readonly #root: string;
   /** Machines have the same ports, so other runs need other addresses. */
@@ -127,6 +130,7 @@ class LoopbackRoom implements MachineRoom {
 class NamespaceRoom implements MachineRoom {
   readonly canCut = findProgram('nft') !== undefined;
   readonly canFill = true;
+  readonly hostAddress = hostAddress;
   readonly missing = this.canCut ? '' : 'the program `nft` (package nftables) is missing: nobody is cut off';
   readonly #root: string;
   readonly #mounted: string[] = [];

@@ -8,6 +8,7 @@ import { compareCopies } from './copies.ts';
 import { Fleet, type FleetNode } from './fleet.ts';
 import { Journal } from './journal.ts';
 import type { MachineRoom } from './machines.ts';
+import { ScrapedTargets } from './scraped-targets.ts';
 import { Scraper } from './scraper.ts';
 import { Writer } from './writers.ts';
 
@@ -33,6 +34,8 @@ export interface Cast {
   readonly load: Load;
   /** All nodes are of this release at first, and nothing may be lost or set aside. */
   readonly beginsWith?: ReleaseVersion;
+  /** The members also scrape, and must miss nothing. */
+  readonly scrapes?: boolean;
   /** The node whose disk can be filled. */
   readonly smallDisk?: number;
 }
@@ -45,6 +48,8 @@ export class Stage {
   readonly #load: Load;
   readonly #beginsWith: ReleaseVersion | undefined;
   readonly #root: string;
+  readonly #hostAddress: string;
+  readonly #targets: ScrapedTargets | undefined;
   readonly #startedMs = Date.now();
   /** Asked once more of the mended cluster. */
   readonly lastChecks: (() => Promise<void>)[] = [];
@@ -57,6 +62,8 @@ export class Stage {
     this.#beginsWith = cast.beginsWith;
     this.#root = root;
     this.journal = new Journal((line) => console.log(line));
+    this.#hostAddress = room.hostAddress;
+    this.#targets = cast.scrapes ? new ScrapedTargets(this.journal) : undefined;
     const machines = Array.from({ length: nodesCount }, (_, index) =>
       room.machine(index, index === smallDisk ? smallDiskBytes : undefined),
     );
@@ -92,9 +99,11 @@ export class Stage {
   /** Starts all nodes at once, then the load. */
   async begin(): Promise<void> {
     if (this.#beginsWith) for (const node of this.fleet.nodes) node.program = release(this.#beginsWith);
+    if (this.#targets) this.fleet.options.push(...(await this.#targets.listen(this.#hostAddress, this.#root)));
     this.journal.begin('all start at once');
     await Promise.all(this.fleet.nodes.map((node) => node.start()));
     await this.fleet.whole('members', wholeTimeoutMs);
+    await this.#targets?.begin(this.fleet.node(0));
     if (this.#load.hasPrometheus) this.#scraper = await Scraper.start(this.#root, this.fleet.nodes);
     this.#running = Promise.all([
       ...this.writers.map((writer) => writer.run()),
@@ -119,6 +128,7 @@ export class Stage {
     this.journal.begin('everything, everywhere');
     await Promise.all(this.checkers.slice(0, 1).map((checker) => checker.everything()));
     for (const check of this.lastChecks) await check();
+    for (const node of this.fleet.members) await this.#targets?.verify(node);
     await this.#scraper?.verify(this.fleet, this.journal);
     await this.#scraper?.stop();
     this.journal.begin('comparison of the stores');
