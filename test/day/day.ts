@@ -109,16 +109,21 @@ export class Day {
    * A member is stopped before any series ends. The manual allows a series to stay for five minutes if a process ends before it has written
    * the marker.
    */
-  async round(hasMemberEvent: boolean): Promise<void> {
+  async round(hasMemberEvent: boolean, worldEventsCount = eventsPerRound): Promise<void> {
     const wasDisturbed = this.#ofMembers?.isFault === true;
     await this.#ofMembers?.end?.();
     this.#ofMembers = hasMemberEvent ? await this.#happen(this.#memberDeck) : undefined;
     this.#isDisturbed = wasDisturbed || this.#ofMembers?.isFault === true;
     for (const { end } of this.#ofWorld.reverse()) await end?.();
     this.#ofWorld = [];
-    while (this.#ofWorld.length < eventsPerRound) this.#ofWorld.push(await this.#happen(this.#worldDeck));
+    while (this.#ofWorld.length < worldEventsCount) this.#ofWorld.push(await this.#happen(this.#worldDeck));
     await this.#publish();
     await this.#judge();
+  }
+
+  /** Ends the events of the last round, and compares once more. */
+  end(): Promise<void> {
+    return this.round(false, 0);
   }
 
   async #happen(deck: Generator<DayEvent, never>): Promise<Happening> {

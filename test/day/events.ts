@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { present, type SeededRandom } from '../../src/base/index.ts';
 import { pick } from '../scrape/random-answers.ts';
 import { eventually } from '../scrape/support.ts';
-import { type Exporter, nextLoopbackAddress } from './exporter.ts';
+import type { Exporter } from './exporter.ts';
 import { branchZone, type Load } from './load.ts';
 import type { Sender } from './sender.ts';
 import type { Server } from './servers.ts';
@@ -73,11 +73,11 @@ const ofTargets: readonly DayEvent[] = [
   },
   async (scene) => ({ text: `${(await anyTarget(scene).start()).name} restarts` }),
   async ({ random, load }) => {
-    const pod = serving(random, load.pods);
-    pod.ip = nextLoopbackAddress();
-    pod.version++;
-    await pod.start();
-    return { text: `${pod.name} is upgraded, and moves to ${pod.ip}` };
+    const old = serving(random, load.pods);
+    const pod = await load.startExporter(old.name);
+    pod.version = old.version + 1;
+    load.pods[load.pods.indexOf(old)] = pod;
+    return { text: `${pod.name} is upgraded, and moves to ${pod.ip}`, end: () => old.stop() };
   },
   passing('hangs', 'isHanging', () => true),
   passing('grows tenfold', 'queuesCount', (count) => 10 * count),

@@ -22,14 +22,14 @@ export interface ExporterOptions {
 let addressesCount = 0;
 
 /** No two calls give the same one. */
-export function nextLoopbackAddress(): string {
+function nextLoopbackAddress(): string {
   const number = addressesCount++;
   return `127.1.${Math.floor(number / 250)}.${1 + (number % 250)}`;
 }
 
 export class Exporter {
   readonly name: string;
-  ip = nextLoopbackAddress();
+  readonly ip = nextLoopbackAddress();
   version = 1;
   queuesCount: number;
   /** Alerts fire while it is set. */

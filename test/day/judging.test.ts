@@ -35,13 +35,13 @@ test('gauges must be equal, and counters may differ by what they have lately mov
 });
 
 test('a bug is a finding at every level of the log, and an error even if its event may warn', () => {
-  const isFound = (line: object): boolean => logFinding(JSON.stringify(line), ['peer-disconnected']) !== undefined;
+  const isFound = (line: object): boolean => logFinding(JSON.stringify(line), /peer-disconnected/) !== undefined;
   assert.ok(
     isFound({ level: 'debug', event: 'a', reason: "TypeError: Cannot read properties of undefined (reading 'b')" }),
   );
   assert.ok(isFound({ level: 'warn', event: 'a' }));
   assert.ok(isFound({ level: 'error', event: 'peer-disconnected' }));
-  assert.ok(logFinding('(node:7) MaxListenersExceededWarning: Possible EventEmitter memory leak detected', []));
+  assert.ok(logFinding('(node:7) MaxListenersExceededWarning: Possible EventEmitter memory leak detected'));
   assert.ok(!isFound({ level: 'warn', event: 'peer-disconnected' }));
   assert.ok(!isFound({ level: 'debug', event: 'a', reason: 'PEER_TIMEOUT' }));
 });

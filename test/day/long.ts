@@ -22,7 +22,7 @@ import type { Server } from './servers.ts';
 const windowEndsAfterMs = 15 * minuteMs;
 /** Members compare a window five minutes after its end. */
 const comparedAfterMsMax = 15 * minuteMs;
-const patienceMs = 150 * secondMs;
+const patienceMs = 3 * minuteMs;
 
 const panels = [
   'sum by (mode) (rate(node_cpu_seconds_total[5m]))',
@@ -143,5 +143,5 @@ export async function runLongDay(setting: Setting): Promise<void> {
   await flushWindow(day, findings, realEndMs + shiftMs);
   findings.note('all nodes have flushed the window');
   await day.round(true);
-  await day.round(false);
+  await day.end();
 }

@@ -1,7 +1,8 @@
 // An ordinary day beside Prometheus (README.md). Each seed runs in a process and in namespaces of its own. The exit status is 1 if anything
 // is found.
+import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { parseDuration } from '../../src/promql/numbers/index.ts';
@@ -70,6 +71,8 @@ async function runSeeds(): Promise<number> {
     return 0;
   }
   const checkout = existsSync(values.program) ? resolve(values.program) : release(values.program as ReleaseVersion);
+  // A checkout builds itself at its first start, which would say so in the log of a node.
+  execFileSync(process.execPath, [join(checkout, 'scripts', 'timbala.mjs'), '--version']);
   const left = Array.from({ length: seedsCount }, (_, index) => firstSeed + index);
   const failed: number[] = [];
   const work = async (): Promise<void> => {

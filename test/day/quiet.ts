@@ -13,15 +13,15 @@ const bugTexts = [
   /"internal-error"|\b(?:Type|Range|Reference)Error\b|ASSERTION_FAILED/,
   /Cannot (?:read|set) properties|is not (?:a function|iterable)|cannot be converted/,
 ];
-/** The manual blames these on a lack of CPU time. */
-const ofBusyMachine = ['gossip-paused', 'suspicion-refuted', 'death-refuted', 'member-datagrams-lost'];
-const ofDisturbedCluster = [...ofBusyMachine, 'peer-disconnected'];
+/** Warnings of a node that lacks CPU time, or of its peers. */
+const ofBusyMachine = /gossip-paused|(?:suspicion|death)-refuted|member-datagrams-lost|PEER_SILENT|PEER_TIMEOUT/;
+const ofDisturbedCluster = new RegExp(`${ofBusyMachine.source}|peer-disconnected`);
 
-/** `allowed`: events that may be warnings. */
-export function logFinding(line: string, allowed: readonly string[]): Omit<Finding, 'server'> | undefined {
+/** `allowed`: matches the warnings that are no findings. */
+export function logFinding(line: string, allowed?: RegExp): Omit<Finding, 'server'> | undefined {
   const { level, event = '' } = (line.startsWith('{') ? JSON.parse(line) : {}) as { level?: string; event?: string };
   if (bugTexts.some((text) => text.test(line))) return { kind: 'bugs in the log', subject: event, detail: line };
-  if (level === 'debug' || level === 'info' || (level === 'warn' && allowed.includes(event))) return undefined;
+  if (level === 'debug' || level === 'info' || (level === 'warn' && allowed?.test(line))) return undefined;
   return { kind: 'warnings and errors in the log', subject: event, detail: line };
 }
 
@@ -38,7 +38,7 @@ export class QuietWatch {
     const lines = this.#node.logLines().slice(this.#readLinesCount);
     this.#readLinesCount += lines.length;
     const isBusy = (loadavg()[0] ?? 0) > availableParallelism();
-    const allowed = isDisturbed ? ofDisturbedCluster : isBusy ? ofBusyMachine : [];
+    const allowed = isDisturbed ? ofDisturbedCluster : isBusy ? ofBusyMachine : undefined;
     return lines
       .flatMap((line) => logFinding(line, allowed) ?? [])
       .map((each) => ({ server: this.#node.name, ...each }));

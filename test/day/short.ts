@@ -1,4 +1,4 @@
-// The short form: ten scripted targets of 50 series and twenty rules, every two seconds, for two minutes at most.
+// The short form: ten scripted targets of 50 series and twenty rules, every two seconds.
 import { secondMs } from '../../src/base/index.ts';
 import { Day, type Setting } from './day.ts';
 import type { LoadSize } from './load.ts';
@@ -13,11 +13,19 @@ const size: LoadSize = {
   moreRules: {},
 };
 const patienceMs = 30 * secondMs;
-/** A round that begins now ends within the two minutes, also if it restarts all members and then needs all its patience. */
+/** Enough for every event of the world. */
+const roundsCount = 4;
+/** A round with a finding takes all its patience. A later one would not end within the two minutes. */
 const lastBeginMs = 65 * secondMs;
 
 export async function runShortDay(setting: Setting): Promise<void> {
+  const { findings } = setting;
   const day = await Day.begin(setting, { size, patienceMs });
-  // Every other round leaves the members alone. Even a machine that is slow to start the servers gets a round of each kind.
-  for (let round = 0; round < 2 || setting.findings.elapsedMs < lastBeginMs; round++) await day.round(round % 2 === 1);
+  const isOutOfTime = (): boolean => findings.count > 0 && findings.elapsedMs > lastBeginMs;
+  for (let round = 0; round < roundsCount; round++) {
+    // Every other round leaves the members alone. Each day has a round of both kinds.
+    await day.round(round % 2 === 1);
+    if (round > 0 && isOutOfTime()) return;
+  }
+  await day.end();
 }
