@@ -11,13 +11,18 @@ export class Sender {
   /** It still takes samples then, and sends them when it is back. */
   isAway = false;
   readonly #timesMs: number[] = [];
+  /** How many of them may be sent. It is the same for all systems, so they also agree while it is away. */
+  #dueCount = 0;
   readonly #intervalMs: number;
   #isEnded = false;
 
   /** Each of `systems` is a single server, or the members of a cluster. */
   constructor(t: Ending, systems: readonly (readonly Server[])[], intervalMs: number) {
     this.#intervalMs = intervalMs;
-    const timer = setInterval(() => this.#timesMs.push(Date.now()), intervalMs);
+    const timer = setInterval(() => {
+      this.#timesMs.push(Date.now());
+      if (!this.isAway) this.#dueCount = this.#timesMs.length;
+    }, intervalMs);
     for (const servers of systems) void this.#feed(servers);
     t.after(() => {
       clearInterval(timer);
@@ -27,8 +32,8 @@ export class Sender {
 
   async #feed(servers: readonly Server[]): Promise<void> {
     for (let sentCount = 0, turn = 0; !this.#isEnded; await sleep(this.#intervalMs / 4)) {
-      const timesMs = this.#timesMs.slice(sentCount);
-      if (this.isAway || timesMs.length === 0) continue;
+      const timesMs = this.#timesMs.slice(sentCount, this.#dueCount);
+      if (timesMs.length === 0) continue;
       const server = servers[turn++ % servers.length];
       if (server?.isExpectedUp && (await this.#write(server, timesMs))) sentCount += timesMs.length;
     }
