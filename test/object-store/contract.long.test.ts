@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { SimObjectStore } from '../../sim/object-store.ts';
 import { mib, minuteMs } from '../../src/base/index.ts';
-import { openObjectStore, SystemClock } from '../../src/node/index.ts';
+import { openObjectStore, openObjectStoreOfNode, SystemClock } from '../../src/node/index.ts';
 import { S3Objects } from '../../src/node/s3/s3-objects.ts';
 import type { ObjectStore } from '../../src/ports/index.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
@@ -28,6 +28,11 @@ async function openBucket(url: string, variables: Record<string, string> = {}): 
 const stores: [string, string | false, () => Promise<ObjectStore>][] = [
   ['simulated', false, async () => new SimObjectStore(new SystemClock())],
   ['directory', false, () => openObjectStore({ url: join(directory, `new-${placesCount++}`) }, 'write')],
+  [
+    'directory of a node',
+    false,
+    () => openObjectStoreOfNode({ url: join(directory, `new-${placesCount++}`) }, 'write'),
+  ],
   ['bucket', withoutS3, () => openBucket(`s3://BUCKET/site a/${placesCount++}`)],
 ];
 

@@ -165,3 +165,19 @@ test('a full disk keeps the old object, and no part of the new one', { skip: wit
     console.log((await objects.get('key')).length, ...(await import('node:fs')).readdirSync('${url}'));`;
   assert.match(await runProgram(program, {}, unshare), /^OBJECTS_FULL: can't write .*\/key: .*make room.*\n3 key\n$/);
 });
+
+test("objects that hang take none of a node's threads, and do not keep it from ending", async () => {
+  const url = newPath();
+  mkdirSync(url);
+  assert.equal(spawnSync('mkfifo', [join(url, 'hung')]).status, 0);
+  const program = `
+    const { NodeDisk, openObjectStoreOfNode } = await import('${import.meta.resolve('../../src/node/index.ts')}');
+    const objects = await openObjectStoreOfNode({ url: '${url}' }, 'write');
+    for (let count = 0; count < 200; count++) objects.get('hung', { offset: 0, sizeBytes: 1 });
+    const wal = new NodeDisk('${newPath()}').open('wal', 'create');
+    await wal.writeAsync([new Uint8Array(1)], 0);
+    await wal.syncAsync();
+    console.log('synced');
+    process.exit();`;
+  assert.equal(await runProgram(program), 'synced\n');
+});

@@ -21,6 +21,8 @@ const systemPatienceMs = 35 * secondMs;
 const namesOfSystemMax = 10_000;
 
 const clock = new SystemClock();
+/** Resolvers are used again, because the garbage collector does not see their memory, and would free it late. */
+let idle = { settings: '', resolvers: [] as Resolver[] };
 const askedOfSystem = new Map<string, Promise<string[]>>();
 /** The system has found them at once, and DNS has not. */
 const namesOfSystem = new Set<string>();
@@ -34,15 +36,28 @@ function systemFile(path: string): string {
   }
 }
 
-function dnsSettings(): [settings: string, resolver: Resolver] {
+function dnsSettings(): string {
   const { LOCALDOMAIN: domains, RES_OPTIONS: options = '' } = process.env;
-  const lines = [
-    systemFile('/etc/resolv.conf'),
-    domains === undefined ? '' : `search ${domains}`,
-    `options ${options}`,
-  ];
-  // A resolver that is used again would shorten its timeouts to the pace of earlier names.
-  return [lines.join('\n'), new Resolver({ timeout: 2 * secondMs, tries: 2 })];
+  return `${systemFile('/etc/resolv.conf')}\n${domains === undefined ? '' : `search ${domains}`}\noptions ${options}`;
+}
+
+const newResolver = (): Resolver => new Resolver({ timeout: 2 * secondMs, tries: 2 });
+
+/** Each look-up has a resolver to itself: one that is shared would turn away from a name server because of a silent zone. */
+async function askDns(name: string, family: Family): Promise<string[]> {
+  const settings = dnsSettings();
+  if (settings !== idle.settings) idle = { settings, resolvers: [] };
+  const { resolvers } = idle;
+  const resolver = resolvers.pop() ?? newResolver();
+  try {
+    return await inOrder(await findAddresses(name, family, settings, resolver));
+  } catch (error) {
+    // So that it forgets which servers have failed.
+    if (!hasCode(error, 'ENOTFOUND')) for (const servers of [[], resolver.getServers()]) resolver.setServers(servers);
+    throw error;
+  } finally {
+    resolvers.push(resolver);
+  }
 }
 
 /** Where the system looks for names, in its order. Other systems than Linux have sources that no file names. */
@@ -106,7 +121,7 @@ export async function addressesOf(name: string, family: Family = 0): Promise<str
   if (listed.length > 0) return await inOrder(listed);
   // systemd's `resolve` asks DNS too.
   const usesDns = sources.includes('dns') || sources.includes('resolve');
-  const byDns = usesDns ? findAddresses(name, family, ...dnsSettings()).then(inOrder) : undefined;
+  const byDns = usesDns ? askDns(name, family) : undefined;
   const isOfSystem = namesOfSystem.has(name);
   // Undefined: DNS is silent so far.
   const early = byDns ? await waitAtMost(clock, isOfSystem ? 0 : headStartMs, byDns.catch(fallBackTo([]))) : [];
@@ -116,15 +131,17 @@ export async function addressesOf(name: string, family: Family = 0): Promise<str
   void note(name, bySystem, byDns);
   return await Promise.any([bySystem, ...(byDns ? [byDns] : [])]).catch(({ errors }: AggregateError) => {
     const [ofSystem, ofDns = ofSystem] = errors as [NodeJS.ErrnoException, NodeJS.ErrnoException?];
-    const { code, message } = hasCode(ofSystem, 'ETIMEDOUT', 'RPC_CLOSED') ? ofDns : ofSystem;
-    throw Object.assign(new Error(errorText(message)), { code });
+    const { code, message } = hasCode(ofSystem, 'RPC_CLOSED') ? ofDns : ofSystem;
+    const text =
+      code === 'ETIMEDOUT' ? `the look-up of ${name} gets no response; check the name servers` : errorText(message);
+    throw Object.assign(new Error(text), { code });
   });
 }
 
 /** For discoveries. Throws DNS_FAILED. */
 export async function lookUp(name: string, type: 'SRV' | 'A' | 'AAAA'): Promise<DnsAddress[]> {
   try {
-    if (type === 'SRV') return await findService(name, ...dnsSettings());
+    if (type === 'SRV') return await findService(name, dnsSettings(), newResolver());
     return (await addressesOf(name, type === 'A' ? 4 : 6)).map((host) => ({ host }));
   } catch (cause) {
     reportIfBug(cause);
