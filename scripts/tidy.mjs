@@ -4,6 +4,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize, relative } from 'node:path';
+import { catchProblems } from './catches.mjs';
 import { linkProblems } from './links.mjs';
 import { root } from './runtime.mjs';
 import { wordProblems } from './words.mjs';
@@ -147,6 +148,7 @@ function* fileProblems(file) {
   }
   if (!isTest) yield* importProblems(file, module, text);
   if (file.startsWith('src/') && !isTest) {
+    yield* catchProblems(file, lines);
     for (const { pattern, modules, what } of bannedOutside) {
       if (modules.includes(module)) continue;
       const at = lines.findIndex((line) => pattern.test(line.replace(/\/\/.*$/, '')));

@@ -2,7 +2,7 @@
 // itself, in case somebody removes the file. The kernel releases both locks when the process ends.
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import { hasCode, TimbalaError } from '../base/index.ts';
+import { hasCode, reportIfBug, TimbalaError } from '../base/index.ts';
 import type { DiskLock } from '../ports/index.ts';
 import { attempt, diskError } from './disk-errors.ts';
 
@@ -89,6 +89,7 @@ function isAlive(processId: number): boolean {
     process.kill(processId, 0);
     return true;
   } catch (error) {
+    reportIfBug(error);
     return hasCode(error, 'EPERM');
   }
 }

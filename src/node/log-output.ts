@@ -1,7 +1,7 @@
 // Writes log lines to a file descriptor, synchronously, so that none is lost when the process ends. Lines that can't be
 // written are dropped and counted. A full disk or a missing reader must neither end the node nor fill its memory.
 import fs from 'node:fs';
-import { errorMessage, hasCode, secondMs } from '../base/index.ts';
+import { errorMessage, hasCode, reportIfBug, secondMs } from '../base/index.ts';
 
 /** How long a line waits for a slow reader. */
 const patienceMs = secondMs;
@@ -28,6 +28,7 @@ export class LogOutput {
       this.#writeAll(Buffer.from(text));
       this.#lostCount = 0;
     } catch (error) {
+      reportIfBug(error);
       this.#lostCount++;
       this.#reason = errorMessage(error);
     }

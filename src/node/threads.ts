@@ -1,7 +1,7 @@
 // Watches the main thread and the workers that it is told of: their figures for the metrics, and profiles of them all.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
-import { secondMs, TimbalaError } from '../base/index.ts';
+import { reportIfBug, secondMs, TimbalaError } from '../base/index.ts';
 import type { ProfileCall, ProfileKind, ThreadName, ThreadProfile, Threads, ThreadUsage } from '../ports/index.ts';
 import { MainGauge, type ThreadGauge, WorkerGauge } from './thread-gauges.ts';
 import type { StopSampler } from './thread-samplers.ts';
@@ -101,7 +101,7 @@ export class ProcessThreads implements Threads {
     this.#recording = recording;
     try {
       for (const thread of this.#running) recording.begin(thread);
-      await sleep(durationMs, undefined, { signal: AbortSignal.any([signal, this.#closed.signal]) }).catch(() => {});
+      await sleep(durationMs, undefined, { signal: AbortSignal.any([signal, this.#closed.signal]) }).catch(reportIfBug);
       return await recording.finish();
     } finally {
       this.#recording = undefined;
@@ -127,13 +127,13 @@ class Recording {
 
   begin(thread: Thread): void {
     if (this.#isFinished || this.#samplers.has(thread) || this.#results.has(thread)) return;
-    const sampler = this.#start(thread.worker).catch(() => undefined);
+    const sampler = this.#start(thread.worker).catch(reportIfBug);
     this.#samplers.set(thread, sampler);
   }
 
   end(thread: Thread): Promise<readonly ProfileCall[] | undefined> {
     const stop = async (): Promise<readonly ProfileCall[] | undefined> => (await this.#samplers.get(thread))?.();
-    const result = this.#results.get(thread) ?? Promise.race([stop().catch(() => undefined), thread.ended]);
+    const result = this.#results.get(thread) ?? Promise.race([stop().catch(reportIfBug), thread.ended]);
     this.#results.set(thread, result);
     return result;
   }

@@ -5,7 +5,7 @@
 // last resort.
 import { MessageChannel, MessagePort, parentPort, Worker, workerData } from 'node:worker_threads';
 import type { ResourceLimits } from 'node:worker_threads';
-import { secondMs, TimbalaError } from '../base/index.ts';
+import { reportIfBug, secondMs, TimbalaError } from '../base/index.ts';
 import type { Channel, WorkerHandle, Workers } from '../ports/index.ts';
 import { reachHelpersBy, serveHelpers } from './helpers/helpers.ts';
 import { newGaugeMemory, serveGauge } from './thread-gauges.ts';
@@ -214,7 +214,7 @@ export function workerStart(): WorkerStart {
     // A profile that fails must not end the thread.
     import('./thread-samplers.ts')
       .then(({ serveHeapSampler }) => serveHeapSampler(message))
-      .catch(() => message.close());
+      .catch((error: unknown) => reportIfBug(error) ?? message.close());
   });
   return {
     role,

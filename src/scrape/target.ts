@@ -1,5 +1,5 @@
 // Makes a target of discovered labels, as Prometheus does: the job's defaults, relabeling, checks.
-import { errorMessage, hashText } from '../base/index.ts';
+import { errorMessage, hashText, reportIfBug } from '../base/index.ts';
 import { defaultTenant, isTenantName, Labels, tenantLabel, tenantNameExpected } from '../model/index.ts';
 import { formatDuration, parseDuration } from '../promql/numbers/index.ts';
 import { type Relabeling, relabelingOfStep } from '../relabel/index.ts';
@@ -104,6 +104,7 @@ export class PreparedJob {
     try {
       return this.#checked(labels, found);
     } catch (error) {
+      reportIfBug(error);
       return { reason: errorMessage(error), isMistake: true };
     }
   }

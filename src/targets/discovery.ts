@@ -1,6 +1,6 @@
 // Finds the targets of a client: fixed addresses, and those that DNS gives. A target is a set of labels with `__address__`.
 import * as z from 'zod';
-import { errorMessage, secondMs } from '../base/index.ts';
+import { errorMessage, reportIfBug, secondMs } from '../base/index.ts';
 import { anyText, durationOr, list, section, textMap, wholeNumber } from '../documents/yaml/index.ts';
 import { Labels } from '../model/index.ts';
 import type { DnsAddress, HttpClient } from '../ports/index.ts';
@@ -64,6 +64,7 @@ export class TargetDiscovery {
     try {
       this.#found.set(key, await this.#ports.client.lookUp(name, type));
     } catch (error) {
+      reportIfBug(error);
       this.#ports.onFailure({ name, type, reason: errorMessage(error) });
     }
     return (this.#found.get(key) ?? []).map((found) => dnsTarget(name, found, usualPort));

@@ -4,7 +4,17 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { fastify, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
-import { discard, errorMessage, hasCode, kib, mib, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
+import {
+  discard,
+  errorMessage,
+  hasCode,
+  kib,
+  mib,
+  minuteMs,
+  reportIfBug,
+  secondMs,
+  TimbalaError,
+} from '../../base/index.ts';
 import type {
   BodyReservation,
   Http,
@@ -237,6 +247,7 @@ export class SocketHttp implements Http {
         reply.hijack();
         for (const [name, value] of Object.entries(headers())) reply.raw.setHeader(name, value);
         this.#serve(route, request, reply).catch((error: unknown) => {
+          reportIfBug(error);
           this.#log.error('http-handler-failed', { path: request.url, error });
           reply.raw.destroy();
         });
@@ -269,6 +280,7 @@ export class SocketHttp implements Http {
     try {
       await this.#answers.write(message, response, await answerRequest(route, request, reply));
     } catch (error) {
+      reportIfBug(error);
       // If the client has disconnected, the error has no consequences.
       if (response.headersSent && response.destroyed) return;
       if (hasCode(error, 'HTTP_READER_SLOW')) return this.#answers.cut(response, errorMessage(error));

@@ -1,7 +1,7 @@
 // Asks name servers, with the search domains of the machine, so that the short names of Kubernetes work. It waits on sockets and needs no
 // thread, so any number of names may be waiting.
 import type { Resolver } from 'node:dns/promises';
-import { hasCode, settleAll } from '../../base/index.ts';
+import { hasCode, reportIfBug, settleAll } from '../../base/index.ts';
 import type { DnsAddress } from '../../ports/index.ts';
 
 const isMissing = (error: unknown): boolean => hasCode(error, 'ENOTFOUND', 'ENODATA');
@@ -17,6 +17,7 @@ export async function findService(name: string, settings: string, resolver: Reso
     try {
       return (await resolver.resolveSrv(each)).map(({ name: host, port }) => ({ host, port }));
     } catch (error) {
+      reportIfBug(error);
       if (!isMissing(error)) failure ??= error;
     }
   }

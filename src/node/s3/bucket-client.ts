@@ -117,6 +117,7 @@ export class BucketClient {
       }).sign();
       answer = await exchange({ ...call, headers: Object.fromEntries(signed.headers) }, this.#patience, route);
     } catch (error) {
+      reportIfBug(error);
       return connectionFailure(error);
     }
     const isRefused = answer.status >= 300 && answer.status !== call.alsoStatus;

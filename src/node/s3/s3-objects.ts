@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { unescape } from 'node:querystring';
 import { setImmediate as yieldToEvents } from 'node:timers/promises';
-import { hasCode, mib } from '../../base/index.ts';
+import { hasCode, mib, reportIfBug } from '../../base/index.ts';
 import {
   checkObjectKey,
   checkObjectPrefix,
@@ -52,7 +52,7 @@ export class S3Objects implements ObjectStore {
       body: bytes,
       read: ({ headers }) => (headers.etag ? { result: undefined } : 'the answer has no ETag'),
       earlierOutcome: async () => {
-        const found = await this.get(key).catch(() => undefined);
+        const found = await this.get(key).catch(reportIfBug);
         return found && Buffer.compare(found, bytes) === 0 ? { result: undefined } : undefined;
       },
     });

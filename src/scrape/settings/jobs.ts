@@ -184,6 +184,7 @@ function checkLogIn(given: LogInSettings, path: string, around: Surroundings, re
     try {
       return work();
     } catch (error) {
+      reportIfBug(error);
       return refuse(keys, errorText(error));
     }
   };
