@@ -7,8 +7,8 @@ export interface Problem {
   readonly remedy: string;
   /** Text for the operator to copy. */
   readonly line?: string;
-  /** `alerts`: it keeps alerts from an Alertmanager. */
-  readonly topic?: 'alerts';
+  /** `alerts`: it keeps alerts from an Alertmanager. `scraping`: jobs pause while its one node is down. */
+  readonly topic?: 'alerts' | 'scraping';
 }
 
 /** The series of a tenant, or of one of its metrics. */

@@ -8,7 +8,8 @@ import type { ShownJob, ShownTarget } from './target-pages.ts';
 import { overseenBy } from './tenants.ts';
 
 export interface TargetQuestion {
-  readonly kind: 'jobs' | 'health' | 'active' | 'dropped' | 'metadata' | 'metric' | 'config' | 'steps';
+  /** `writer`: the health of the target whose series have just these `labels`. */
+  readonly kind: 'jobs' | 'health' | 'active' | 'dropped' | 'metadata' | 'metric' | 'config' | 'steps' | 'writer';
   readonly tenants: Tenants;
   readonly isOperator: boolean;
   /** Not set, or empty: all. */

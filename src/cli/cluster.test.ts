@@ -134,7 +134,7 @@ test('may-stop waits for a yes, gives the reason for a no, and also works with a
   let answers: string[] = [];
   const server = createServer(({ url }, response) => {
     if (url === '/-/may-stop') response.end(answers.shift() ?? 'Not Found\n');
-    else response.end(JSON.stringify({ data: { state: 'active', members, tolerance } }));
+    else response.end(JSON.stringify({ data: { state: 'active', members, tolerance, problems: [] } }));
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const httpAddress = `127.0.0.1:${(server.address() as AddressInfo).port}`;

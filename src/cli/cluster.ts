@@ -1,6 +1,6 @@
 // `timbala cluster …`: sends a request to a running node, and describes its answer.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { retentionText, secondMs, TimbalaError } from '../base/index.ts';
+import { reportIfBug, retentionText, secondMs, TimbalaError } from '../base/index.ts';
 import { SystemClock } from '../node/index.ts';
 import { type ClusterStatusPage, mayStop, type ProblemsPage } from '../server/index.ts';
 import type { ClusterCommand } from './arguments.ts';
@@ -21,7 +21,8 @@ export async function runClusterCommand(
   timeoutMs = patienceMs,
 ): Promise<string> {
   const node = nodeAt(httpAddress);
-  if (action === 'status') return statusText(await statusOf(node, timeoutMs)) + (await problemsText(node, timeoutMs));
+  if (action === 'status')
+    return statusText(await statusOf(node, timeoutMs)) + problemsText(await problemsOf(node, timeoutMs));
   if (action === 'may-stop') return awaitMayStop(node, waitMs, timeoutMs);
   if (action === 'decommission') {
     await ask(node, `admin/cluster/decommission?force=${isForced}`, 'POST', timeoutMs);
@@ -57,7 +58,15 @@ async function awaitMayStop(node: AskedNode, waitMs: number, timeoutMs: number):
     }
     await sleep(mayStopPauseMs);
   }
-  return `The node at ${node.host} may stop. Stop no other node until it is back.\n`;
+  return `The node at ${node.host} may stop. Stop no other node until it is back.\n${await pausedJobsText(node, timeoutMs)}`;
+}
+
+/** Waiting would not help these jobs, so they are no reason for a no. Empty without a log-in. */
+async function pausedJobsText(node: AskedNode, timeoutMs: number): Promise<string> {
+  const problems = (await problemsOf(node, timeoutMs)).filter(({ topic }) => topic === 'scraping');
+  const status = problems.length > 0 ? await statusOf(node, timeoutMs).catch(reportIfBug) : undefined;
+  const self = status?.members.find(({ isSelf }) => isSelf);
+  return problemsText(problems.filter(({ nodes }) => nodes[0] === self?.name));
 }
 
 async function askMayStop(node: AskedNode, timeoutMs: number): Promise<boolean> {
@@ -72,12 +81,15 @@ async function statusOf(node: AskedNode, timeoutMs: number): Promise<ClusterStat
 }
 
 /** The problems of single members. The status itself tells those of the cluster. Empty if the node, like 0.3.0, does not list them. */
-async function problemsText(node: AskedNode, timeoutMs: number): Promise<string> {
-  const problems = await ask(node, 'status/problems', 'GET', timeoutMs)
+function problemsOf(node: AskedNode, timeoutMs: number): Promise<ProblemsPage['problems']> {
+  return ask(node, 'status/problems', 'GET', timeoutMs)
     .then((answer) =>
       (JSON.parse(answer) as { data: ProblemsPage }).data.problems.filter(({ nodes }) => nodes.length > 0),
     )
     .catch(() => []);
+}
+
+function problemsText(problems: ProblemsPage['problems']): string {
   return problems
     .map(
       ({ level, nodes, what, remedy, line }) =>

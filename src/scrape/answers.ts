@@ -108,6 +108,7 @@ async function aboutTarget(run: TargetRun, context: RunContext, question: Target
   const { target, last } = run;
   const { kind, metric = '' } = question;
   if (kind === 'health') return [[target.job.name, healthOf(last)]];
+  if (kind === 'writer') return target.storedLabels.equals(Labels.of(question.labels ?? {})) ? [healthOf(last)] : [];
   if (kind === 'active') return [shownTarget(run, context)];
   if (!last) return [];
   const labels = target.labels.toObject();

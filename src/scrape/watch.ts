@@ -2,6 +2,7 @@
 // the node: `up` and the page Targets show it.
 import type { Problem } from '../api/index.ts';
 import { fallBackTo, hourMs, minuteMs, secondMs } from '../base/index.ts';
+import { isOwnMetric } from '../model/index.ts';
 import type { Timer } from '../ports/index.ts';
 import type { ScrapePorts } from './contracts.ts';
 import type { DiscoveryMemory } from './discovery/index.ts';
@@ -83,6 +84,8 @@ export class ScrapeWatch {
     const isDoubled =
       run &&
       !run.isGone &&
+      // A node writes these series itself until it has learnt of the job, and one of 0.4.0 always does.
+      !isOwnMetric(run.target.storedLabels) &&
       fromMs < nowMs &&
       twinsOf(run).length === 0 &&
       (await stored.hasOtherWriter(run.target, fromMs, nowMs).catch(fallBackTo(false)));

@@ -251,6 +251,7 @@ export class NodeServices {
       log,
       instance: formatHostPort(config.httpAdvertise),
       collect: () => this.reporter.collect(),
+      askJobs: (labels) => this.scraping.healthOf(labels),
     });
     this.backups = new BackupService({
       ...ports,

@@ -23,6 +23,8 @@ export type ScrapeHandlers = {
   readonly report: (question: TargetQuestion) => Promise<string>;
   readonly metrics: () => MetricFamily[];
   readonly problems: () => Problem[];
+  /** The names of the jobs with a target that other members could scrape too. */
+  readonly sharedJobs: () => string[];
   readonly stop: () => Promise<void>;
 };
 

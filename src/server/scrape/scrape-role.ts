@@ -26,6 +26,10 @@ export async function startScrapeRole({ ports, channel, start }: RoleContext): P
     report: async (question) => JSON.stringify(await answerQuestion(scraper, question)),
     metrics: () => scrapeFamilies(scraper),
     problems: () => scraper.watch.problems(),
+    sharedJobs: () =>
+      [...scraper.pools].flatMap(([name, { targets }]) =>
+        targets.values().some(({ isLocal }) => !isLocal) ? name : [],
+      ),
     stop: () => scraper.stop(),
   };
   const main = new RpcPeer<ScrapeListener>(channel, handlers);

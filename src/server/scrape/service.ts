@@ -1,6 +1,6 @@
 // The main thread's side of scraping. It gives the scrape worker its jobs, and serves its writes, its queries and its way to the other
 // members. The worker starts with the first job. If it dies, the other members step in, and another one starts.
-import type { Problem, TargetQuestion, TargetReport } from '../../api/index.ts';
+import type { Problem, ShownTarget, TargetQuestion, TargetReport } from '../../api/index.ts';
 import {
   discardIfLarge,
   errorText,
@@ -12,7 +12,7 @@ import {
   secondMs,
 } from '../../base/index.ts';
 import { type DocumentSet, globalName } from '../../documents/index.ts';
-import { defaultTenant } from '../../model/index.ts';
+import { defaultTenant, type Labels } from '../../model/index.ts';
 import { type Clock, type Log, waitAtMost, type Workers } from '../../ports/index.ts';
 import type { ScrapeJob } from '../../scrape/settings/index.ts';
 import type { WriteRejection } from '../../storage/index.ts';
@@ -23,6 +23,14 @@ import type { QueryPool } from '../query/pool.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 import { type BodyQueue, scrapeSender } from '../write/body-queue.ts';
 import type { ScrapeHandlers, ScrapeListener, ScrapeStart } from './protocol.ts';
+
+/** The names of a member's jobs. */
+export interface MemberJobs {
+  /** Those that need a second member. */
+  readonly shared: readonly string[];
+  /** Those that have just come or gone, and those whose targets are all on this machine. */
+  readonly exempt: readonly string[];
+}
 
 export interface ScrapeServiceOptions {
   readonly clock: Clock;
@@ -45,6 +53,10 @@ const noReport = '{"rows":[],"warnings":[]}';
 const stopMsMax = 12 * secondMs;
 /** A second death within this time is a problem. */
 const deathsMs = 10 * minuteMs;
+/** A new file does not reach all members at once. */
+const rolloutMs = 20 * secondMs;
+
+const namesOf = (jobs: readonly ScrapeJob[]): string[] => jobs.map(({ job_name: name }) => name);
 
 export class ScrapeService {
   readonly #options: ScrapeServiceOptions;
@@ -54,6 +66,11 @@ export class ScrapeService {
   #storesExternalLabels = true;
   /** The last two. `atMs` is monotonic. */
   #deaths: readonly { readonly atMs: number; readonly reason: string }[] = [];
+  /** By name, when a job has come or gone. Monotonic, like the next. */
+  readonly #changedMs = new Map<string, number>();
+  /** When another member has last said that it scrapes. */
+  #heardMs = -Infinity;
+  readonly #started = Promise.withResolvers<void>();
   #state: 'starting' | 'started' | 'closed' = 'starting';
   #followed: Promise<unknown> = Promise.resolve();
 
@@ -96,10 +113,13 @@ export class ScrapeService {
   start(): void {
     if (this.#state === 'starting') this.#state = 'started';
     this.#follow();
+    this.#started.resolve();
   }
 
   setJobs(jobs: readonly ScrapeJob[], storesExternalLabels: boolean): void {
     this.#storesExternalLabels = storesExternalLabels;
+    for (const name of new Set(namesOf(jobs)).symmetricDifference(new Set(namesOf(this.#jobs))))
+      this.#changedMs.set(name, this.#options.clock.monotonicMs());
     this.#jobs = jobs;
     this.#follow();
   }
@@ -113,7 +133,10 @@ export class ScrapeService {
     if (this.#peer) this.#followed = this.#peer.call('follow', { jobs: this.#jobs, global }).catch(reportIfBug);
   }
 
-  readonly hear = (from: string, notes: string): void => this.#peer?.notify('hear', { from, notes });
+  readonly hear = (from: string, notes: string): void => {
+    this.#heardMs = this.#options.clock.monotonicMs();
+    this.#peer?.notify('hear', { from, notes });
+  };
 
   readonly report = async (question: string): Promise<string> => {
     await this.#followed;
@@ -121,7 +144,7 @@ export class ScrapeService {
   };
 
   async ask(question: TargetQuestion): Promise<TargetReport[]> {
-    const knownPools = this.#peer ? this.#jobs.map(({ job_name: name }) => name) : [];
+    const knownPools = this.#peer ? namesOf(this.#jobs) : [];
     const [own, others = []] = await Promise.all([
       this.report(JSON.stringify(question)),
       this.#options.members()?.gather(JSON.stringify({ ...question, knownPools })),
@@ -132,6 +155,33 @@ export class ScrapeService {
       ...reports,
       { rows: [], warnings: unheard.map(([node]) => `no answer from ${node}; its latest scrapes may be missing`) },
     ];
+  }
+
+  async jobs(): Promise<MemberJobs> {
+    const settledMs = this.#options.clock.monotonicMs() - rolloutMs;
+    for (const [name, atMs] of this.#changedMs) if (atMs < settledMs) this.#changedMs.delete(name);
+    const shared = (await this.#peer?.call('sharedJobs', undefined)) ?? [];
+    return {
+      shared,
+      exempt: [...this.#changedMs.keys(), ...namesOf(this.#jobs).filter((name) => !shared.includes(name))],
+    };
+  }
+
+  /** How the last scrape went of the target whose series have these labels, on any member. Undefined if no job has it. */
+  async healthOf(labels: Labels): Promise<ShownTarget['health'] | undefined> {
+    if (this.#jobs.length === 0 && this.#options.clock.monotonicMs() - this.#heardMs > minuteMs) return undefined;
+    await this.#started.promise;
+    const reports = await this.ask({
+      kind: 'writer',
+      tenants: [defaultTenant],
+      isOperator: false,
+      match: String(labels),
+      labels: labels.toObject(),
+    });
+    // A member of 0.4.0 takes this question for one about metadata.
+    const rows = reports.flatMap((report) => report.rows).filter(([, , json]) => json.startsWith('"'));
+    const [latest] = rows.sort(([, a], [, b]) => b - a);
+    return latest && (JSON.parse(latest[2]) as ShownTarget['health']);
   }
 
   async metrics(): Promise<MetricFamily[]> {

@@ -7,7 +7,9 @@ import { secondMs } from '../../base/index.ts';
 import type { Tenants } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
+import type { MemberJobs } from '../scrape/service.ts';
 import type { AlertingState } from './alert-problems.ts';
+import { jobProblems } from './job-problems.ts';
 import { bySeverity, eventProblems } from './problems.ts';
 
 const freshMs = 2 * secondMs;
@@ -18,6 +20,8 @@ export interface OwnProblems {
   readonly alerting: AlertingState;
   /** `timbala.store_external_labels`. Release 0.4.0 does not tell it, and stores them. */
   readonly storesExternalLabels?: boolean;
+  /** Only for a reader of all tenants. Release 0.4.0 does not tell them. */
+  readonly jobs?: MemberJobs | undefined;
   /** Of its HTTP API. Release 0.4.0 does not tell it. */
   readonly hasAuthentication?: boolean | undefined;
 }
@@ -87,7 +91,14 @@ export class ClusterProblems {
       ...others.filter((name) => !earlierNodes.includes(name)).map(ask),
     ]);
     const members = [[member?.name ?? '', own] as const, ...ofOthers];
-    const shared = [...(reader.seesNodes ? eventProblems(cluster?.events ?? []) : []), ...ofSeries];
+    const told = new Map(members);
+    const actives = (cluster?.members ?? []).flatMap(({ name, state, zone }) =>
+      state === 'active' ? { name, zone, jobs: told.get(name)?.jobs } : [],
+    );
+    const shared = [
+      ...(reader.seesNodes ? [...eventProblems(cluster?.events ?? []), ...jobProblems(actives)] : []),
+      ...ofSeries,
+    ];
     return problemsPage(shared, members, earlierNodes, reader.seesNodes);
   }
 }
@@ -152,7 +163,7 @@ function authenticationProblems(members: readonly MemberProblems[]): ListedProbl
   ];
 }
 
-/** `shared`: the problems that are not those of one member. A problem that several members have is listed once. */
+/** `shared`: the problems that no member has told. A problem that several members have is listed once. */
 export function problemsPage(
   shared: readonly Problem[],
   members: readonly MemberProblems[],
@@ -160,7 +171,7 @@ export function problemsPage(
   seesNodes: boolean,
 ): ProblemsPage {
   const areUnsent = earlierNodes.length === 0 && reachNobody(members);
-  const ofNoNode = (problem: Problem): ListedProblem => ({ ...problem, nodes: [] });
+  const ofNoNode = (problem: Problem): ListedProblem => ({ nodes: [], ...problem });
   if (!seesNodes)
     return { problems: [...(areUnsent ? [unsentForTenant] : []), ...shared].map(ofNoNode), earlierNodes: [] };
   const listed = new Map<string, ListedProblem>();

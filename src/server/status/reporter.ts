@@ -221,12 +221,13 @@ export class NodeReporter {
   async #ownProblems(tenants: Tenants): Promise<OwnProblems> {
     const { config, plan, queries, configuration, rules, scraping, retention, usage, condition } = this.#sources;
     const { clock, bugs, failingWork } = this.#sources;
-    const [storage, ingester, ruleProblems, delivery, scrapeProblems] = await Promise.all([
+    const [storage, ingester, ruleProblems, delivery, scrapeProblems, jobs] = await Promise.all([
       this.storageStatus().catch(reportIfBug),
       this.#ingesterStatus().catch(reportIfBug),
       rules.problems(tenants),
       rules.delivery(tenants),
       tenants === 'all' ? scraping.problems().catch(fallBackTo([])) : [],
+      tenants === 'all' ? scraping.jobs().catch(reportIfBug) : undefined,
     ]);
     const { isReady, member, replay, openPort, hasAuthentication } = condition();
     const file = configuration.inForce;
@@ -257,6 +258,7 @@ export class NodeReporter {
       alerting: alertingStateOf(delivery, file),
       hasAuthentication,
       storesExternalLabels: file.externalLabels.areStored,
+      jobs,
     };
   }
 

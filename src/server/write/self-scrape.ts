@@ -1,13 +1,22 @@
 // Stores the node's own metrics, as if a Prometheus had scraped it: through the ordinary write path, with the labels
 // job and instance, and with `up`. So a new node has data to query, and every node has its own history.
-import { errorMessage, reportIfBug } from '../../base/index.ts';
+//
+// A job of the cluster may scrape this node under the same labels. A series must have one writer, so the node leaves `up` to that job,
+// and while the job's scrapes work, all other series too.
+import type { ShownTarget } from '../../api/index.ts';
+import { errorMessage, reportIfBug, secondMs } from '../../base/index.ts';
 import { Labels, metricNameLabel, ownJob } from '../../model/index.ts';
-import type { Clock, Log, Timer } from '../../ports/index.ts';
+import { type Clock, type Log, type Timer, waitAtMost } from '../../ports/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../wire/index.ts';
 import type { BodyQueue } from './body-queue.ts';
 import { selfScrapeIntervalMs } from '../bounds.ts';
 import { familySeries } from '../metrics/exposition.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
+
+type JobHealth = ShownTarget['health'] | undefined;
+
+/** For a member that does not answer. The last answer then counts. */
+const patienceMs = 2 * secondMs;
 
 export class SelfScrape {
   readonly #queue: BodyQueue;
@@ -15,6 +24,8 @@ export class SelfScrape {
   readonly #log: Log;
   readonly #target: Readonly<Record<string, string>>;
   readonly #collect: () => Promise<readonly MetricFamily[]>;
+  readonly #askJobs: (labels: Labels) => Promise<JobHealth>;
+  #health: JobHealth;
   #timer: Timer | undefined;
   #isStopped = false;
 
@@ -24,12 +35,15 @@ export class SelfScrape {
     log: Log;
     instance: string;
     collect: () => Promise<readonly MetricFamily[]>;
+    /** Resolves to the health of the target with these labels, or to undefined if there is none. */
+    askJobs: (labels: Labels) => Promise<JobHealth>;
   }) {
     this.#queue = options.queue;
     this.#clock = options.clock;
     this.#log = options.log;
     this.#target = { job: ownJob, instance: options.instance };
     this.#collect = options.collect;
+    this.#askJobs = options.askJobs;
   }
 
   /** The first scrape is immediate. */
@@ -45,7 +59,9 @@ export class SelfScrape {
   async #scrape(): Promise<void> {
     const startedMs = this.#clock.nowMs();
     try {
-      await this.#write(await this.#collect(), startedMs);
+      const asked = this.#askJobs(Labels.of(this.#target)).then((health) => (this.#health = health), reportIfBug);
+      await waitAtMost(this.#clock, patienceMs, asked);
+      if (this.#health !== 'up') await this.#write(await this.#collect(), startedMs);
     } catch (error) {
       reportIfBug(error);
       this.#log.warn('self-scrape-failed', { reason: errorMessage(error) });
@@ -59,11 +75,13 @@ export class SelfScrape {
 
   async #write(families: readonly MetricFamily[], timestampMs: number): Promise<void> {
     const up = { labels: Labels.of({ [metricNameLabel]: 'up', ...this.#target }), value: 1 };
-    const series = [...familySeries(families, this.#target), up].map(({ labels, value }) => ({
-      labels: labels.pairs,
-      timestampsMs: [timestampMs],
-      values: Float64Array.of(value),
-    }));
+    const series = [...familySeries(families, this.#target), ...(this.#health ? [] : [up])].map(
+      ({ labels, value }) => ({
+        labels: labels.pairs,
+        timestampsMs: [timestampMs],
+        values: Float64Array.of(value),
+      }),
+    );
     const metadata = families.map(({ name, type, help }) => ({ metric: name, type, help, unit: '' }));
     await this.#queue.append(wrapSnappy(encodeWriteRequest(series, metadata)));
   }
