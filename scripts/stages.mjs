@@ -49,9 +49,10 @@ export async function runStages(stages, { folder, seed, print }) {
     };
     await Promise.all(Array.from({ length: commandsAtOnce }, work));
   }
+  const settings = `${env.TIMBALA_TEST_ALL ? 'TIMBALA_TEST_ALL=1 ' : ''}TIMBALA_TEST_SEED=${seed}`;
   const failed = results.filter(({ isPassed }) => !isPassed);
   for (const { command, output } of failed) {
-    print(`\n✖ ${command}\n${output}\nTo repeat it: TIMBALA_TEST_SEED=${seed} npm ${npmArguments(command).join(' ')}`);
+    print(`\n✖ ${command}\n${output}\nTo repeat it: ${settings} npm ${npmArguments(command).join(' ')}`);
   }
   const skipped = new Set(results.flatMap(({ output }) => output.match(skips) ?? []));
   if (skipped.size > 0) print(`\nSkipped, and so not proved:\n${[...skipped].join('').trimEnd()}`);

@@ -19,7 +19,7 @@ test('a failed command is shown in full and stops no other, and one that passes 
   const print = (line) => (text += `${line}\n`);
   assert.equal(await runStages([['bad word'], ['good']], { folder, seed: 7, print }), false);
   assert.match(text, /^✖ bad word .*\n {2}good: 1 of 2 files *\n✔ good /);
-  assert.match(text, /a clue 7 word\n[^]*To repeat it: TIMBALA_TEST_SEED=7 npm run bad -- word\n/);
+  assert.match(text, /a clue 7 word\n[^]*To repeat it: .*TIMBALA_TEST_SEED=7 npm run bad -- word\n/);
   assert.match(text, /not proved:\nNOT PROVED: no tool\n\n1 of 2 commands passed, with seed 7/);
   assert.doesNotMatch(text, /chatter/);
   assert.match(readFileSync(join(folder, 'build', 'test-logs', 'good.log'), 'utf8'), /chatter/);

@@ -8,7 +8,7 @@ import { cpuSecondsOf } from './test-times.mjs';
 const progressLinesCount = 10;
 const slowestShownCount = 10;
 /** Settings that a repetition needs too. */
-const variables = ['TIMBALA_TEST_SEED', 'TIMBALA_TEST_LANES'];
+const variables = ['TIMBALA_TEST_SEED', 'TIMBALA_TEST_ALL', 'TIMBALA_TEST_LANES'];
 
 const indented = (text) => text.trimEnd().replaceAll(/^(?=.)/gm, '    ');
 const secondsText = (durationMs) => `${Math.round(durationMs / 1000)} s`;

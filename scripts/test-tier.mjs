@@ -7,6 +7,7 @@ import { ciStages, nightlyStages, quickStages } from './tiers.mjs';
 
 const isAll = process.argv[2] === 'all';
 const seed = process.env.TIMBALA_TEST_SEED ?? (isAll ? randomInt(2, 1_000_000) : 1);
+if (isAll) process.env.TIMBALA_TEST_ALL = '1';
 const stages = isAll ? [...quickStages, ...ciStages, ...nightlyStages(seed)] : ciStages;
 console.log(`${stages.flat().length} commands, with TIMBALA_TEST_SEED=${seed}`);
 process.exitCode = (await runStages(stages, { folder: root, seed, print: console.log })) ? 0 : 1;

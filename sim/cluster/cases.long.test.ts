@@ -1,14 +1,14 @@
 // Some simulated clusters under faults, and all cases. cluster.long.test.ts runs many more.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { testSeeds } from '../../test/support/seeds.ts';
+import { casesCount, testSeeds } from '../../test/support/seeds.ts';
 import { cases } from './cases.ts';
 import { operatorCases } from './operator-cases.ts';
 import { runScenario } from './run.ts';
 
-test('ten clusters keep every promise under faults', async () => {
+test('clusters keep every promise under faults', async () => {
   let samplesCount = 0;
-  for (const seed of testSeeds(10)) {
+  for (const seed of testSeeds(casesCount(4, 10))) {
     const { violations, samplesChecked } = await runScenario(seed, { durationMs: 12_000 });
     assert.deepEqual(violations, [], `npm run sim -- ${seed} 12`);
     samplesCount += samplesChecked;
@@ -26,6 +26,6 @@ test('the same seed gives the same trace', async () => {
 
 test('all written cases end without a violation', async () => {
   for (const [name, run] of Object.entries({ ...cases, ...operatorCases })) {
-    for (const seed of testSeeds(3)) assert.deepEqual(await run(seed), [], `${name}, seed ${seed}`);
+    for (const seed of testSeeds(casesCount(1, 3))) assert.deepEqual(await run(seed), [], `${name}, seed ${seed}`);
   }
 });

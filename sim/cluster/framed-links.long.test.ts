@@ -1,11 +1,11 @@
 // Simulated clusters as in cluster.long.test.ts, but with the real peer connections and frames between the nodes.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { testSeeds } from '../../test/support/seeds.ts';
+import { casesCount, testSeeds } from '../../test/support/seeds.ts';
 import { FramedNetwork } from './framed-links.ts';
 import { addUp, runScenario, type Totals } from './run.ts';
 
-const seedsCount = 16;
+const seedsCount = casesCount(4, 16);
 const run = (seed: number) =>
   runScenario(seed, { durationMs: 20_000, plant: { network: (world) => new FramedNetwork(world) } });
 

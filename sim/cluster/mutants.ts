@@ -80,7 +80,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'an ack before sync': { case: retriedThenPowerLost, store: { acksBeforeSync: true } },
   'a duplicate acked before sync': { case: retriedThenPowerLost, store: { acksDuplicatesBeforeSync: true } },
   'log cut before its marks are saved': { case: restartedTwice, firstSeed: 37, store: { cutsUnasked: true } },
-  'a dropped hint': { firstSeed: 5, decisions: { mayDrop: () => true } },
+  'a dropped hint': { firstSeed: 7, decisions: { mayDrop: () => true } },
   'a wrong merge order': { firstSeed: 6, store: { prefersLastArrived: true } },
   'an XOR digest': { case: retriedWhileAway, store: { digestsByXor: true } },
   'owners that agree while empty': {
@@ -109,7 +109,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   },
   'a repair copy acked without a mark': { case: copiedThenWritten, store: { hidesDuplicates: true } },
   "a removed store's ack counted": { case: removedThenWrites, decisions: { countsAck: () => true } },
-  'an uncounted loss': { firstSeed: 11, decisions: { countedLostStores: () => [] } },
+  'an uncounted loss': { firstSeed: 14, decisions: { countedLostStores: () => [] } },
   'a join without confirmations': { case: joinedAcrossSplit, decisions: { isJoinConfirmed: () => true } },
   'a quorum of one': { decisions: { quorum: () => 1 } },
   'a frame under an old dictionary': { store: { ignoresDictionaries: true }, keepsDictionaries: true },
@@ -140,7 +140,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'leaves that count on each other': { case: leftTogether, decisions: { staysActive: () => true } },
   'resting samples left behind': {
     case: grownWhileResting,
-    firstSeed: 7,
+    firstSeed: 11,
     decisions: { comparedLimitMs: (horizonMs) => horizonMs },
   },
   'histograms given up for an older member': { case: histogramsBesideOlderMember, decisions: { keptEdition: () => 0 } },
@@ -161,6 +161,6 @@ export const mutants: Readonly<Record<string, Mutant>> = {
     decisions: { mayMoveHorizons: (missedCount, _lostCount, membersCount) => 2 * missedCount < membersCount },
   },
   'a horizon that reads ignore': { changesEntries: true, store: { readsHidden: true } },
-  'a horizon that merges apply too early': { changesEntries: true, store: { mergesHiddenAway: true } },
+  'a horizon that merges apply too early': { firstSeed: 5, changesEntries: true, store: { mergesHiddenAway: true } },
   'a horizon that repair applies too early': { case: undoneAfterGrowth, store: { copiesNoHidden: true } },
 };

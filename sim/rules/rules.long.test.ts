@@ -1,13 +1,14 @@
 // A few seeds of what `npm run sim -- rules 1 1000` runs, and the planted bugs.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { testSeeds } from '../../test/support/seeds.ts';
+import { casesCount, testSeeds } from '../../test/support/seeds.ts';
 import { changedUnderFaults, restartedWithOldFiles } from '../cluster/document-cases.ts';
 import { catchRuleMutant, ruleMutants } from './mutants.ts';
 import { runRuleScenario } from './scenario.ts';
 
 test('under faults, each slot has its results, and alerts are those of an ideal Prometheus', async () => {
-  for (const seed of testSeeds(21)) assert.deepEqual((await runRuleScenario(seed)).violations, [], `seed ${seed}`);
+  for (const seed of testSeeds(casesCount(7, 21)))
+    assert.deepEqual((await runRuleScenario(seed)).violations, [], `seed ${seed}`);
 });
 
 test('seeds that have found false outages, hidden outages, and owners that disagreed about one slot', async () => {

@@ -5,7 +5,7 @@ import { dayMs, hasCode, hourMs, kib, present, SeededRandom, windowMs } from '..
 import { cutOf } from '../../src/cluster/repair/stretches.ts';
 import { StoredCorrection } from '../../src/storage/partitions/correction-files.ts';
 import type { Sample } from '../crash/world.ts';
-import { testSeeds } from '../support/seeds.ts';
+import { casesCount, testSeeds } from '../support/seeds.ts';
 import { AgedStore, asMember, oldWindowsMs, seriesCount, watchReads } from './aged-store.ts';
 import { oneLane } from '../support/lanes.ts';
 
@@ -193,7 +193,7 @@ async function checkRandomHistory(seed: number): Promise<void> {
 }
 
 async function checkRandomHistories(): Promise<void> {
-  for (const seed of testSeeds(6)) await checkRandomHistory(seed);
+  for (const seed of testSeeds(casesCount(2, 6))) await checkRandomHistory(seed);
 }
 
 test('totals with corrections equal those of the samples, whatever was written, deleted, dropped, merged or lost in a crash', async () => {

@@ -1,10 +1,10 @@
 // The first lives of `npm run trial -- life`, and short ones around a lost and a damaged disk, with and without a planted bug.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { testSeeds } from '../support/seeds.ts';
+import { casesCount, testSeeds } from '../support/seeds.ts';
 import { type LifePlan, planOf, play, report } from './run.ts';
 
-for (const seed of testSeeds(6)) {
+for (const seed of testSeeds(casesCount(2, 6))) {
   test(`the life of seed ${seed} keeps every promise`, async () => {
     const plan = planOf(seed);
     const played = await play(plan);

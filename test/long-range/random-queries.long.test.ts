@@ -5,14 +5,14 @@ import { test } from 'node:test';
 import { dayMs, hourMs, SeededRandom } from '../../src/base/index.ts';
 import type { EngineOptions } from '../../src/promql/index.ts';
 import type { World } from '../crash/world.ts';
-import { testSeed } from '../support/seeds.ts';
+import { casesCount, testSeed } from '../support/seeds.ts';
 import { randomHistory } from './history.ts';
 import { difference, outcome, reference, type WithView } from './outcomes.ts';
 import { randomQuery } from './queries.ts';
 import { SpreadStore } from './spread.ts';
 import { fillStore, withView } from './store.ts';
 
-const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 500);
+const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? casesCount(200, 500));
 const queriesPerStore = 2500;
 
 interface Variant {

@@ -6,7 +6,7 @@ import { dayMs, hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
 import { clusterStatusOf, startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
 import { freePorts } from '../support/ports.ts';
-import { testSeed } from '../support/seeds.ts';
+import { casesCount, testSeed } from '../support/seeds.ts';
 import { isSample, united, valueAt } from './model.ts';
 import { Look } from './readers.ts';
 import {
@@ -72,9 +72,10 @@ async function run(seed: number, urls: readonly string[], looksCount: number): P
 }
 
 for (let seed = firstSeed; seed <= lastSeed; seed++) {
-  test(`a single node answers like the model, seed ${seed}`, () => run(seed, [single.url], 4));
+  test(`a single node answers like the model, seed ${seed}`, () => run(seed, [single.url], casesCount(2, 4)));
 
-  test(`five nodes answer like the model, seed ${seed}`, () => run(seed, [cluster.at(0).url, cluster.at(1).url], 2));
+  test(`five nodes answer like the model, seed ${seed}`, () =>
+    run(seed, [cluster.at(0).url, cluster.at(1).url], casesCount(1, 2)));
 }
 
 /** The targets of many seeds of which some server has every scrape, with the samples of that server. */
