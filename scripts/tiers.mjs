@@ -14,7 +14,11 @@ export const isLong = (file) => file.includes('.long.test.');
 export const hangMs = 20 * 60_000;
 
 /** These begin first, so that a run does not end with one of them alone. A run names its slowest files. */
-export const slowFiles = [];
+export const slowFiles = [
+  'test/life/life.long.test.ts',
+  'sim/cluster/cluster.long.test.ts',
+  'test/cluster/cluster.long.test.ts',
+];
 
 export const slowestFirst = (files) => [
   ...new Set([...slowFiles.filter((file) => files.includes(file)), ...files.toSorted()]),

@@ -1,4 +1,5 @@
 // Planted bugs in scraping. The simulator must catch each, by the promise that it breaks.
+import { onBug } from '../../src/base/index.ts';
 import { runScrapeScenario } from './scenario.ts';
 import type { ScrapePlant } from './site.ts';
 
@@ -47,6 +48,8 @@ export const scrapeMutants: Readonly<Record<string, ScrapeMutant>> = {
 
 /** Returns the first violation as text, or undefined if no seed has one. */
 export async function catchScrapeMutant(mutant: ScrapeMutant, seedsMax: number): Promise<string | undefined> {
+  // A planted bug may also show as an error of programming.
+  using _ = onBug(() => {});
   for (let seed = 1; seed <= seedsMax; seed++) {
     const first = (await runScrapeScenario(seed, mutant)).violations.find((what) => mutant.sign.test(what));
     if (first) return `seed ${seed}: ${first}`;
