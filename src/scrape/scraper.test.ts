@@ -70,6 +70,18 @@ for (const [change, job] of Object.entries({
   });
 }
 
+test('after a restart, a series that has ended is found although it has kept its own namespace', async () => {
+  const job = { honor_labels: true, static_configs: [{ targets: ['a'], labels: { namespace: 'monitoring' } }] };
+  const before = Object.assign(new ScrapeBench(), {
+    answerOf: () => 'ended{namespace="shop"} 1\nm{namespace="shop"} 1\n',
+  });
+  await before.run(minuteMs, job);
+  const after = Object.assign(new ScrapeBench(), { answerOf: () => 'm{namespace="shop"} 1\n', aheadMs: minuteMs });
+  after.stored.push(...before.stored);
+  await after.run(minuteMs, job);
+  assert.deepEqual(after.marked, ['ended']);
+});
+
 test('two targets with the same labels do not mark each other, until one is gone', async () => {
   const bench = new ScrapeBench();
   bench.answerOf = byPlace;

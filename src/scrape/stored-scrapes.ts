@@ -1,7 +1,7 @@
 // Asks storage about a target, for what no layout of this node knows: which series another member or an earlier process has stored last.
 // They are those with the target's labels and a sample exactly at its last slot. Series that have lost these labels are not found.
 import { errorText, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
-import { metricNameLabel } from '../model/index.ts';
+import { type Labels, metricNameLabel } from '../model/index.ts';
 import { sleep } from '../ports/index.ts';
 import { type LayoutEntry, layoutEntries } from '../wasm/index.ts';
 import type { ScrapePorts } from './contracts.ts';
@@ -50,24 +50,36 @@ export class StoredScrapes {
   async #ask<Result>(question: () => Promise<Result>): Promise<Result | undefined> {
     const { clock, log } = this.#ports;
     const startMs = clock.monotonicMs();
-    for (;;) {
-      const turn = this.#lastTurn.then(() => (clock.monotonicMs() < startMs + lookBackMs ? question() : undefined));
+    const isLate = (): boolean => clock.monotonicMs() > startMs + lookBackMs;
+    let reason = 'storage is too slow';
+    while (!isLate()) {
+      const turn = this.#lastTurn.then(() => (isLate() ? undefined : question()));
       this.#lastTurn = turn.catch(reportIfBug);
       try {
-        return await turn;
+        const result = await turn;
+        if (result !== undefined) return result;
       } catch (error) {
         reportIfBug(error);
-        log.debug('scraped-series-not-read', { reason: errorText(error) });
-        if (clock.monotonicMs() > startMs + patienceMs) this.#noteFailure(errorText(error));
+        reason = errorText(error);
+        log.debug('scraped-series-not-read', { reason });
+        if (clock.monotonicMs() > startMs + patienceMs) this.#noteFailure(reason);
         await sleep(clock, repeatMs);
       }
     }
+    this.#noteFailure(reason);
+    return undefined;
   }
 
-  async #samplesOf({ tenant, storedLabels }: ScrapeTarget, metric: string, fromMs: number, toMs: number) {
-    const wanted = storedLabels.with(metricNameLabel, metric);
-    const pages = await Array.fromAsync(this.#ports.storage.read(tenant, wanted, fromMs, toMs));
-    return pages.flatMap((page) => ('error' in page ? [] : page));
+  async *#read({ tenant, labels }: ScrapeTarget, wanted: Labels, fromMs: number, toMs: number) {
+    for await (const page of this.#ports.storage.read(tenant, wanted, fromMs, toMs)) {
+      if ('error' in page) this.#noteFailure(`target ${labels}: ${page.error}`);
+      else yield page;
+    }
+  }
+
+  async #samplesOf(target: ScrapeTarget, metric: string, fromMs: number, toMs: number) {
+    const wanted = target.storedLabels.with(metricNameLabel, metric);
+    return (await Array.fromAsync(this.#read(target, wanted, fromMs, toMs))).flat();
   }
 
   async #timesOfUp(target: ScrapeTarget, fromMs: number, toMs: number): Promise<number[]> {
@@ -145,11 +157,18 @@ export class StoredScrapes {
   ): AsyncGenerator<Iterable<LayoutEntry>> {
     if (layout) yield layoutEntries(layout).filter(({ isLiving }) => isLiving);
     for (const timeMs of timesMs.filter(Number.isFinite))
-      for await (const page of this.#ports.storage.read(target.tenant, target.storedLabels, timeMs, timeMs)) {
-        if ('error' in page) this.#noteFailure(`target ${target.labels}: ${page.error}`);
-        else yield page.values().map(({ labels }) => entryOfStored(target, labels));
-      }
+      for await (const page of this.#read(target, keptLabelsOf(target), timeMs, timeMs))
+        yield page.values().map(({ labels }) => entryOfStored(target, labels));
   }
+}
+
+/**
+ * With `honor_labels`, series often have their own namespace or pod, as those of kube-state-metrics. If fewer labels also find another
+ * target, that has the same slots, so its values win against the markers.
+ */
+function keptLabelsOf({ job, labels, storedLabels }: ScrapeTarget): Labels {
+  if (!job.settings.honor_labels) return storedLabels;
+  return storedLabels.filter((name) => name === 'job' || name === 'instance' || !labels.has(name));
 }
 
 function isTimeOf(target: ScrapeTarget): (timeMs: number) => boolean {

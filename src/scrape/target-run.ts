@@ -196,13 +196,18 @@ export class TargetRun {
   }
 
   #end(goneMs: number): void {
+    const { team, twinsOf } = this.#context;
     const { rank, endedMs, stored } = this.duty;
     // Another member's markers may lack series that only this one has seen.
     const isOwed = this.last !== undefined || (rank !== undefined && endedMs <= stored.slotMs);
-    const { team, twinsOf } = this.#context;
     // Other members may learn much later that it is gone.
     for (const twin of twinsOf(this)) twin.aloneSinceMs = team.clock.nowMs() + (team.isAlone ? 0 : lookBackMs);
-    if (isOwed) void this.#markAll(goneMs, this.layout, this.#knowsSlotBefore(goneMs, undefined));
+    const isLayoutEnough = this.#knowsSlotBefore(goneMs, undefined);
+    // A new interval replaces every target of a job. Nearly all keep their series, and storage need not be asked about those.
+    const hasSameSeries = ({ isGone, last, duty }: TargetRun): boolean =>
+      !isGone && (last ?? duty.stored).seriesHash === this.last?.seriesHash;
+    if (isLayoutEnough && this.last && twinsOf(this).some(hasSameSeries)) team.note(this.target, 'ended', goneMs);
+    else if (isOwed) void this.#markAll(goneMs, this.layout, isLayoutEnough);
     this.#forget();
   }
 
