@@ -13,7 +13,15 @@ import { withMovedAlerts } from './moved-alerts.ts';
 import type { EvaluationPorts } from './ports.ts';
 import { endsOf, overLimit, recorded, sighted } from './results.ts';
 import { othersOf } from './sources.ts';
-import { agreed, completionOf, newestCompletions, noState, type RuleState, statesBefore } from './stored-state.ts';
+import {
+  agreed,
+  completionOf,
+  newestCompletions,
+  noState,
+  type RuleState,
+  seriesAt,
+  statesBefore,
+} from './stored-state.ts';
 
 export interface SlotTerms {
   readonly slotMs: number;
@@ -48,6 +56,7 @@ export class GroupEvaluator {
   readonly #allGroups: () => readonly RuleGroup[];
   readonly #states = new Map<string, RuleState>();
   readonly #outcomes = new Map<string, RuleOutcome>();
+  readonly #handedOver = new WeakSet<RuleState>();
   #batches: { readonly of: readonly Rule[]; readonly rules: readonly (readonly Rule[])[] } = { of: [], rules: [] };
 
   /** `allGroups`: those that run on this node, between which rules may move. */
@@ -101,6 +110,31 @@ export class GroupEvaluator {
     const states = await statesBefore(group, rules, terms.slotMs - group.queryOffsetMs + 1, known, this.#ports);
     for (const [id, state] of states) if (this.#states.get(id) === known.get(id)) this.#states.set(id, state);
     return this.#send(group, rules, terms);
+  }
+
+  /**
+   * To be called when another node has stored a later slot. It may have gone on without the last results of this node, because both
+   * evaluated a slot, or this one was late. It then can't end the series that only this node has written.
+   */
+  async handOver(group: RuleGroup): Promise<void> {
+    const { storage, clock, room } = this.#ports;
+    const open = group.rules.flatMap((rule) => {
+      const state = this.#states.get(rule.id) ?? noState;
+      return state.outputs.length > 0 && !this.#handedOver.has(state) ? { rule, state } : [];
+    });
+    const searches = open.map(({ rule, state }) => ({ id: rule.id, fromMs: state.timeMs + 1 }));
+    const completions = await newestCompletions(group, searches, clock.nowMs(), this.#ports);
+    for (const [index, { rule, state }] of open.entries()) {
+      const timeMs = completions[index]?.timeMs;
+      if (timeMs !== undefined) {
+        const continued = await seriesAt(group, rule, timeMs, this.#ports).finally(() =>
+          room?.settle(group, rule, undefined),
+        );
+        const ends = endsOf(state.outputs, continued, timeMs);
+        if (ends.length > 0) await storage.append(ends);
+      }
+      this.#handedOver.add(state);
+    }
   }
 
   /**

@@ -215,6 +215,7 @@ export class GroupRunner {
     this.#notePause();
     const progress = await this.#readProgress(group, nowMs);
     const newestMs = this.#noteGaps(group, progress, nowMs);
+    if (this.last && (newestMs ?? 0) > this.last.slotMs) await this.evaluator.handOver(group);
     const [oldestMs = dueMs] = progress.keys();
     const firstMs =
       newestMs === undefined ? this.#slotAt(Math.min(oldestMs, dueMs)) : this.#slotAt(newestMs) + intervalMs;

@@ -80,6 +80,20 @@ export async function statesBefore(
   return states;
 }
 
+/** The series that a rule has written at the time of a completion. */
+export async function seriesAt(
+  group: RuleGroup,
+  rule: Rule,
+  timeMs: number,
+  ports: EvaluationPorts,
+): Promise<RuleSample[]> {
+  const stored = await outputsOf(group, rule, timeMs, ports);
+  if (rule.kind === 'recording') return stored.flat();
+  const slotMs = timeMs + group.queryOffsetMs;
+  const alerts = new Map(storedAlerts(rule, stored, slotMs).map((alert) => [alert.labels.key(), alert]));
+  return samplesOf(rule, alerts, timeMs, slotMs);
+}
+
 async function stateAt(group: RuleGroup, rule: Rule, timeMs: number, ports: EvaluationPorts): Promise<RuleState> {
   const stored = await outputsOf(group, rule, timeMs, ports);
   if (rule.kind === 'recording') return { ...noState, timeMs, outputs: stored.flat().map(({ labels }) => labels) };
