@@ -50,6 +50,8 @@ export class Day {
   #ofWorld: Happening[] = [];
   #ofMembers: Happening | undefined;
   #isDisturbed = false;
+  #isMemberEventNear = false;
+  #rolloutEnded = Promise.resolve();
 
   private constructor(
     { t, findings, seed, patienceMs }: Setting,
@@ -89,8 +91,10 @@ export class Day {
     return day;
   }
 
-  /** A rollout beside the rounds. */
+  /** A rollout beside the rounds. It is left out if a member is about to stop, for the reason that `round` gives. */
   async replacePod(): Promise<void> {
+    if (this.#isMemberEventNear) return;
+    this.#rolloutEnded = sleep(settleIntervals * this.load.size.scrapeIntervalMs);
     const old = await this.load.replacePod();
     await this.#publish();
     old.stop();
@@ -112,7 +116,10 @@ export class Day {
   async round(hasMemberEvent: boolean, worldEventsCount = eventsPerRound): Promise<void> {
     const wasDisturbed = this.#ofMembers?.isFault === true;
     await this.#ofMembers?.end?.();
+    this.#isMemberEventNear = hasMemberEvent;
+    if (hasMemberEvent) await this.#rolloutEnded;
     this.#ofMembers = hasMemberEvent ? await this.#happen(this.#memberDeck) : undefined;
+    this.#isMemberEventNear = false;
     this.#isDisturbed = wasDisturbed || this.#ofMembers?.isFault === true;
     for (const { end } of this.#ofWorld.reverse()) await end?.();
     this.#ofWorld = [];

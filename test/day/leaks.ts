@@ -14,9 +14,9 @@ import { QuietWatch } from './quiet.ts';
 import { type Server, ServerRoom, startAll } from './servers.ts';
 
 const size: LoadSize = {
-  scrapeIntervalMs: 2 * secondMs,
+  scrapeIntervalMs: 5 * secondMs,
   ruleIntervalMs: 10 * secondMs,
-  podsCount: 400,
+  podsCount: 1000,
   hostsCount: 2,
   queuesCount: 1,
   moreText: () => '',
