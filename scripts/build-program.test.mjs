@@ -1,4 +1,4 @@
-// The launcher and the bundler, in a checkout whose program is three small files.
+// The launcher and the bundler, in a checkout whose program is a few small files.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import {
@@ -24,6 +24,7 @@ const sources = {
   'cli/worker.ts': `import { workerData } from 'node:worker_threads';
     import { startRole } from '../server/roles.ts';
     await startRole(workerData.role);`,
+  'node/helpers/helper.ts': '',
   'server/roles.ts': `export const startRole = async (name: string) =>
     (await (name === 'first' ? import('./some/first-role.ts') : import('./some/second-role.ts'))).start();`,
   'server/some/first-role.ts': `export function start() { inner(); }
