@@ -41,6 +41,9 @@ import { ModelPieces, type PieceBugs, type PieceHost } from './model-pieces.ts';
 import { type BucketHost, ModelTakeover } from './model-takeover.ts';
 import type { ModelDisk } from './model-disk.ts';
 
+/** Each partition is its own group. */
+const ungrouped = Uint16Array.from({ length: partitionsCount }, (_, partition) => partition);
+
 export interface StoreBugs extends PieceBugs, HorizonBugs {
   readonly acksBeforeSync?: boolean;
   readonly acksDuplicatesBeforeSync?: boolean;
@@ -128,7 +131,7 @@ export class ModelStore implements LocalStore {
   readonly #arrivedMs = new Map<string, number>();
   /** Changes with every start, because references then get new meanings. */
   readonly dictionary: number;
-  #groupOf: Uint16Array = Uint16Array.from({ length: partitionsCount }, (_, partition) => partition);
+  #groupOf: Uint16Array = ungrouped;
   readonly #seriesOfRef: number[] = [];
   readonly #refs = new Map<number, number>();
 

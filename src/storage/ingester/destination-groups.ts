@@ -18,7 +18,8 @@ export class DestinationGroups {
 
   /** Each partition as its own group, without destinations. Used until the placement is known. */
   static ofPartitions(): DestinationGroups {
-    const groupOf = Uint16Array.from({ length: partitionsCount }, (_, partition) => partition);
+    const groupOf = new Uint16Array(partitionsCount);
+    for (let partition = 0; partition < partitionsCount; partition++) groupOf[partition] = partition;
     return new DestinationGroups({ groupOf, own: new Uint8Array(partitionsBytes), others: [] });
   }
 

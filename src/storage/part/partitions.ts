@@ -26,13 +26,23 @@ export class PartitionColumn {
    * Yields each partition that has series, ascending, with their positions, ascending. The positions are a view, valid until the next step.
    */
   *groups(): Generator<{ readonly partition: number; readonly positions: Uint32Array }> {
-    const starts = new Uint32Array(partitionsCount + 1);
+    const positions = this.#sortedPositions();
+    const partitionAt = (index: number): number => this.#partitions[positions[index] as number] as number;
+    for (let start = 0, end = 0; start < positions.length; start = end) {
+      const partition = partitionAt(start);
+      while (end < positions.length && partitionAt(end) === partition) end++;
+      yield { partition, positions: positions.subarray(start, end) };
+    }
+  }
+
+  /** By partition, with a counting sort. */
+  #sortedPositions(): Uint32Array {
+    const next = new Uint32Array(partitionsCount + 1);
     for (let position = 0; position < this.#count; position++) {
       const after = (this.#partitions[position] as number) + 1;
-      starts[after] = (starts[after] as number) + 1;
+      next[after] = (next[after] as number) + 1;
     }
-    for (let i = 1; i < starts.length; i++) starts[i] = (starts[i] as number) + (starts[i - 1] as number);
-    const next = starts.slice();
+    for (let i = 1; i < next.length; i++) next[i] = (next[i] as number) + (next[i - 1] as number);
     const positions = new Uint32Array(this.#count);
     for (let position = 0; position < this.#count; position++) {
       const partition = this.#partitions[position] as number;
@@ -40,10 +50,7 @@ export class PartitionColumn {
       positions[at] = position;
       next[partition] = at + 1;
     }
-    for (let partition = 0; partition < partitionsCount; partition++) {
-      const [start, end] = [starts[partition] as number, starts[partition + 1] as number];
-      if (end > start) yield { partition, positions: positions.subarray(start, end) };
-    }
+    return positions;
   }
 }
 
