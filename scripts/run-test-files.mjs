@@ -1,20 +1,51 @@
-// Runs many test files, with the output of test-reporter.mjs. `node --test` would sort them by name, and end with a few slow files on an
-// idle machine. This keeps the order that it is given.
-import { availableParallelism } from 'node:os';
+// Runs many test files in the order that it is given, with the output of test-reporter.mjs. Some files only wait, and others keep several
+// nodes busy. A fixed number at once would leave the machine idle at times, and starve the nodes at others. So a further file begins
+// while the processors have time to spare.
+import { availableParallelism, cpus } from 'node:os';
+import { PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { run } from 'node:test';
 import report from './test-reporter.mjs';
 import { collectCpuTimes } from './test-times.mjs';
-import { hangMs, isLong } from './tiers.mjs';
+import { hangMs } from './tiers.mjs';
 
-const files = process.argv.slice(2);
-/** Long tests wait for timers and processes half of their time. Some take gigabytes. */
-const concurrency = Math.min((files.some(isLong) ? 2 : 1) * availableParallelism() + 1, 8);
+const runningMin = Math.min(availableParallelism(), 6);
+/** Some files take gigabytes. */
+const runningMax = 7;
+const lookMs = 500;
+const spareShareMin = 0.12;
+
+const waiting = process.argv.slice(2);
 const execArgv = ['./untracked-promises.mjs', './test-setup.mjs'].map(
   (file) => `--import=${import.meta.resolve(file)}`,
 );
+const events = new PassThrough({ objectMode: true });
+const counts = { passed: 0 };
+let runningCount = 0;
+
+async function runNext() {
+  runningCount++;
+  for await (const event of run({ files: [waiting.shift()], timeout: hangMs, execArgv })) {
+    if (event.type === 'test:fail') process.exitCode = 1;
+    if (event.type === 'test:summary' && !event.data.file) counts.passed += event.data.counts.passed;
+    else events.write(event);
+  }
+  runningCount--;
+  if (waiting.length > 0 && runningCount < runningMin) void runNext();
+  if (runningCount === 0) events.end({ type: 'test:summary', data: { counts, duration_ms: performance.now() } });
+}
+
+/** Of an average processor. */
+const idleMs = () => cpus().reduce((sum, { times }, _, { length }) => sum + times.idle / length, 0);
+let lastIdleMs = idleMs();
+setInterval(() => {
+  const spareMs = idleMs() - lastIdleMs;
+  lastIdleMs += spareMs;
+  if (waiting.length > 0 && runningCount < runningMax && spareMs > spareShareMin * lookMs) void runNext();
+}, lookMs).unref();
 
 collectCpuTimes();
-const events = run({ files, concurrency, timeout: hangMs, execArgv });
-events.on('test:fail', () => (process.exitCode = 1));
+// The reporter counts the files by these events.
+for (const file of waiting) events.write({ type: 'test:enqueue', data: { file } });
+for (let count = Math.min(runningMin, waiting.length); count > 0; count--) void runNext();
 await pipeline(events, report, process.stdout, { end: false });

@@ -17,8 +17,8 @@ test('a run shows its failures and skips in full, and nothing of what has passed
   context.after(() => rmSync(cwd, { recursive: true }));
   for (const [name, text] of Object.entries(files))
     writeFileSync(join(cwd, name), `import { test } from 'node:test';\n${text}`);
-  const reporter = `--test-reporter=${import.meta.resolve('./test-reporter.mjs')}`;
-  const { status, stdout } = spawnSync(process.execPath, ['--test', reporter, ...Object.keys(files)], {
+  const runner = join(import.meta.dirname, 'run-test-files.mjs');
+  const { status, stdout } = spawnSync(process.execPath, [runner, ...Object.keys(files)], {
     cwd,
     encoding: 'utf8',
     env: { TIMBALA_TEST_SEED: '7' },
@@ -33,6 +33,6 @@ test('a run shows its failures and skips in full, and nothing of what has passed
   assert.match(stdout, /✖ stray\.test\.mjs[^]*Error: too late[^]*npm test -- stray\./);
   assert.match(stdout, /\n {2}no tool; install it\n +1 test in good\.test\.mjs\n/);
   assert.match(stdout, /\n2 passed, 3 failed, 1 skipped, in \d+ s\.\n$/);
-  assert.match(stdout, /The slowest files:\n(?: {2}\w+\.test\.mjs: [\d.]+ s\n){4}/);
+  assert.match(stdout, /The slowest files:\n(?: {2}\w+\.test\.mjs: [\d.]+ s.*\n){4}/);
   assert.doesNotMatch(stdout, /fine|chatter|outer/);
 });

@@ -1,5 +1,5 @@
-// The CPU time of each test file, with that of the processes that it has waited for. The file's process leaves it in a folder, because
-// the runner hands on what a file prints only when all earlier files have ended.
+// The CPU time of each test file, with that of the processes that it has waited for. The file's process leaves it in a folder for
+// the reporter.
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

@@ -15,6 +15,10 @@ export const hangMs = 20 * 60_000;
 
 /** These begin first, so that a run does not end with one of them alone. A run names its slowest files. */
 export const slowFiles = [
+  'test/crash/crash.long.test.ts',
+  'test/bucket/faults.long.test.ts',
+  'test/watch/dashboard.long.test.ts',
+  'test/watch/profiles.long.test.ts',
   'test/life/life.long.test.ts',
   'sim/cluster/cluster.long.test.ts',
   'test/cluster/cluster.long.test.ts',

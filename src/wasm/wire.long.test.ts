@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import snappy from 'snappyjs';
+import { onBug } from '../base/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../wire/index.ts';
 import { assertDamageIsJudgedAlike } from './test-wire-damage.ts';
 import { Corrupt, referenceRequest, referenceSipHash } from './test-wire-reference.ts';
@@ -238,9 +239,12 @@ test('a batch contains metadata', () => {
 });
 
 test('after a trap, the instance is replaced, and the request fails with an error', () => {
+  const bugs: Error[] = [];
+  using _ = onBug((bug) => bugs.push(bug));
   const kernel = new WireKernel(trappingModule(), { fill: () => undefined });
   assert.throws(() => kernel.decode(0, 0, 1), { code: 'WIRE_KERNEL_FAILED' });
   assert.throws(() => kernel.decode(0, 0, 1), { code: 'WIRE_KERNEL_FAILED' });
+  assert.equal(bugs.length, 2);
 });
 
 /** A kernel whose `decode` traps: initialize(i32, i32, i32) returns 1, and decode(i32, f64, f64) is unreachable. */

@@ -5,10 +5,10 @@ import { test } from 'node:test';
 import { dayMs, hourMs, SeededRandom } from '../../src/base/index.ts';
 import { movedUntilMs, waitingBytes } from '../../src/storage/index.ts';
 import { bucketFaults } from '../../sim/bucket.ts';
-import { testSeeds } from '../support/seeds.ts';
+import { casesCount, testSeeds } from '../support/seeds.ts';
 import { BucketStore, oldMs, usualAfterMs } from './store.ts';
 
-const seedsCount = Number(process.env['TIMBALA_TEST_SEEDS'] ?? 6);
+const seedsCount = Number(process.env['TIMBALA_TEST_SEEDS'] ?? casesCount(2, 6));
 
 /** Lets the store finish with a bucket that works. */
 async function assertSettles(store: BucketStore, afterMs: number, text: string): Promise<void> {
