@@ -162,7 +162,7 @@ export class PeerConnections implements PeerLinks {
       ...this.#shared,
       dialed: undefined,
       onOpen: (peer, connectionClass) => this.#onAccepted(connection, peer, connectionClass),
-      onEnded: (error) => this.#onAcceptedEnded(connection, error),
+      onEnded: (error, { code }) => this.#onAcceptedEnded(connection, error, code),
     });
     this.#accepted.add(connection);
     connection.start(stream);
@@ -193,10 +193,11 @@ export class PeerConnections implements PeerLinks {
     this.retry(node);
   }
 
-  #onAcceptedEnded(connection: PeerConnection, { message }: TimbalaError): void {
+  #onAcceptedEnded(connection: PeerConnection, { message }: TimbalaError, code: string): void {
     this.#accepted.delete(connection);
     for (const [key, newest] of this.#newest) if (newest === connection) this.#newest.delete(key);
-    if (connection.wasOpened || this.#isClosed) return;
+    // A peer that stops while it connects, or a check of the port, ends the connection itself. Nothing was refused then.
+    if (connection.wasOpened || this.#isClosed || code === 'NETWORK_RESET') return;
     this.#refusedSinceLog++;
     const nowMs = this.#ports.clock.monotonicMs();
     if (nowMs < this.#nextRefusalLogMs) return;

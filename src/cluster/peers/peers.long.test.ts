@@ -529,6 +529,10 @@ suite('openings', () => {
       await assert.rejects(settled(world, a.peers.request('b', hello(), secondMs)), rejectsWith('PEER_UNREACHABLE'));
       await pass(world, 8 * secondMs);
     }
+    const leaving = network.at('c').connect({ host: 'a', port: 9_095 }, { onBytes: () => {}, onEnd: () => {} });
+    await pass(world, secondMs);
+    leaving.close();
+    await pass(world, secondMs);
     assert.deepEqual(events, ['peer-disconnected']);
     for (let i = 0; i < 5; i++) {
       network
