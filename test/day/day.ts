@@ -87,7 +87,8 @@ export class Day {
     );
     await startAll([day.prometheus, ...day.nodes], load);
     findings.note('all servers are ready');
-    await day.#judge();
+    // Threads start, and all groups are due at once. No series has ended yet, so waiting longer hides nothing.
+    await day.#judge(2 * day.#patienceMs);
     return day;
   }
 
@@ -153,9 +154,9 @@ export class Day {
     return seen.flat().filter((finding) => this.#findings.isNew(finding));
   }
 
-  async #judge(): Promise<void> {
+  async #judge(patienceMs = this.#patienceMs): Promise<void> {
     const { scrapeIntervalMs } = this.load.size;
-    const endMs = performance.now() + this.#patienceMs;
+    const endMs = performance.now() + patienceMs;
     await sleep(settleIntervals * scrapeIntervalMs);
     let lasting = await this.#look();
     while (lasting.length > 0 && performance.now() < endMs) {

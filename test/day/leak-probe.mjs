@@ -8,7 +8,9 @@ const Timeout = setTimeout(() => {}).constructor;
 
 function report(file) {
   // Node lists only timers that keep the process alive, and those of a node do not. This call also collects.
-  const timersCount = queryObjects(Timeout, { format: 'count' });
+  const timersCount = queryObjects(Timeout, { format: 'summary' }).filter((text) =>
+    text.includes('_destroyed: false'),
+  ).length;
   const role = isMainThread ? 'main' : workerData.role;
   appendFileSync(file, `${JSON.stringify({ role, heapBytes: getHeapStatistics().used_heap_size, timersCount })}\n`);
 }

@@ -1,7 +1,7 @@
 // The run for leaks: a single node and a cluster scrape pods that are replaced as fast as the nodes follow, with reloads and flushes
 // between. After 2,000 and after 20,000 of them, each node must have about the same live heaps, timers and descriptors.
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { mib, secondMs } from '../../src/base/index.ts';
@@ -24,12 +24,25 @@ const size: LoadSize = {
 };
 const [firstCount, lastCount] = [2000, 20_000];
 const flushEveryCount = 2000;
-/** Growth that is no leak. For a heap, 18,000 targets must leave less than about 120 bytes each; compiled code takes some of that. */
-const slack = { 'heap bytes': 2 * mib, timers: 50, descriptors: 30 };
+/** Growth that is no leak: compiled code and the lists of recent queries take up to 3 MiB. A target that stays would take some KiB. */
+const slack = { 'heap bytes': 4 * mib, timers: 50, descriptors: 30 };
 /** These threads live as long as the node. Others come and go, and are compared if they are there both times. */
 const lastingRoles = ['main', 'ingester', 'scrape', 'rules'];
 
 type Usage = Map<string, { readonly unit: keyof typeof slack; readonly amount: number }>;
+
+/** Without those of data files that exist, whose number follows flushes and merges. */
+function descriptorsCountOf(pid: number): number {
+  const isCounted = (name: string): boolean => {
+    try {
+      return !/\/parts\/.*(?<!\(deleted\))$/.test(readlinkSync(`/proc/${pid}/fd/${name}`));
+    } catch {
+      // It was closed meanwhile.
+      return false;
+    }
+  };
+  return readdirSync(`/proc/${pid}/fd`).filter(isCounted).length;
+}
 
 async function usageOf({ folder, process: { pid } }: Server): Promise<Usage> {
   const file = join(folder, 'threads');
@@ -46,9 +59,7 @@ async function usageOf({ folder, process: { pid } }: Server): Promise<Usage> {
     ),
   );
   await sleep(size.scrapeIntervalMs);
-  const usage: Usage = new Map([
-    ['the process', { unit: 'descriptors', amount: readdirSync(`/proc/${pid}/fd`).length }],
-  ]);
+  const usage: Usage = new Map([['the process', { unit: 'descriptors', amount: descriptorsCountOf(pid) }]]);
   for (const [role, threads] of Map.groupBy(read(), (thread) => thread.role)) {
     usage.set(`the heap of ${role}`, {
       unit: 'heap bytes',

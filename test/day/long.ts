@@ -1,5 +1,5 @@
 // The long form: thirty targets with the text of a real node exporter, the rules of kube-prometheus, a new pod and three panels a minute.
-// The nodes' clocks are set back, so that a window of two hours ends after a quarter of an hour. The day lasts until the members have
+// The nodes' clocks are set back, so that a window of two hours ends after ten minutes. The day lasts until the members have
 // compared their copies of it, and all nodes have flushed it.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -19,7 +19,7 @@ import type { Findings } from './findings.ts';
 import type { LoadSize, RuleGroup } from './load.ts';
 import type { Server } from './servers.ts';
 
-const windowEndsAfterMs = 15 * minuteMs;
+const windowEndsAfterMs = 10 * minuteMs;
 /** Members compare a window five minutes after its end. */
 const comparedAfterMsMax = 15 * minuteMs;
 const patienceMs = 3 * minuteMs;

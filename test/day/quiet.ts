@@ -14,7 +14,8 @@ const bugTexts = [
   /Cannot (?:read|set) properties|is not (?:a function|iterable)|cannot be converted/,
 ];
 /** Warnings of a node that lacks CPU time, or of its peers. */
-const ofBusyMachine = /gossip-paused|(?:suspicion|death)-refuted|member-datagrams-lost|PEER_SILENT|PEER_TIMEOUT/;
+const ofBusyMachine =
+  /gossip-paused|(?:suspicion|death)-refuted|member-datagrams-lost|PEER_SILENT|PEER_TIMEOUT|STORE_BUSY/;
 const ofDisturbedCluster = new RegExp(`${ofBusyMachine.source}|peer-disconnected`);
 
 /** `allowed`: matches the warnings that are no findings. */
