@@ -82,6 +82,17 @@ test('after a restart, a series that has ended is found although it has kept its
   assert.deepEqual(after.marked, ['ended']);
 });
 
+test('a target that goes between a restart and its first scrape is marked', async () => {
+  const before = new ScrapeBench();
+  await before.run(minuteMs, fixed('a'));
+  const after = Object.assign(new ScrapeBench(), { aheadMs: minuteMs });
+  after.stored.push(...before.stored);
+  await after.run(1, fixed('a'));
+  assert.deepEqual([after.instances, after.stored.length], [['a'], before.stored.length]);
+  await after.run(minuteMs, fixed('b'));
+  assert.ok(after.marked.includes('m') && after.up().at(-1)?.value === 'stale');
+});
+
 test('two targets with the same labels do not mark each other, until one is gone', async () => {
   const bench = new ScrapeBench();
   bench.answerOf = byPlace;

@@ -89,6 +89,8 @@ export class TargetRun {
       if (this.isGone) {
         // Each member discovers for itself, so another may still have it.
         goneMs = Math.min(slotMs, Math.max(goneMs ?? slotMs, this.duty.stored.slotMs + intervalMs));
+        // After a restart, it may go before this node has had a slot of it.
+        this.duty.rank ??= team.rankOf(this.target);
         if (slotMs > goneMs + (this.duty.rank ?? 0) * intervalMs) return this.#end(goneMs);
         continue;
       }
