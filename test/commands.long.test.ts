@@ -94,7 +94,7 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
 
 /** Commands that run in another way: the file, and what shows there that it runs them. */
 const otherwise: Readonly<Record<string, readonly [file: string, ...texts: string[]]>> = {
-  'npm ci && npm test': ['.ci/run', '\nnpm ci\n', ' npm test\n'],
+  'npm ci && npm test': ['.ci/run', 'step npm ci\n', ' npm test\n'],
   'vmagent -promscrape.config=vmagent.yaml': ['test/e2e/senders.test.ts', "page: 'vmagent.md'"],
 };
 
