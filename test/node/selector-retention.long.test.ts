@@ -21,8 +21,9 @@ const shell = new Shell();
 after(() => shell.close());
 
 const ago = (days: number): number => nowMs - days * dayMs;
+/** The oldest lie more than a window of 32 days before the others, so that they have their own part on any date. */
 const samples = writeBody(
-  ['test', 'prod'].flatMap((env) => [50, 40, 0].map((days) => oneSample({ __name__: 'm', env }, ago(days), 1))),
+  ['test', 'prod'].flatMap((env) => [80, 40, 0].map((days) => oneSample({ __name__: 'm', env }, ago(days), 1))),
 );
 
 async function countAt(url: string, headers: Record<string, string> = {}): Promise<number> {
