@@ -7,40 +7,40 @@ import type { Problem } from '../api/index.ts';
 import { type ErrorCode, hourMs, minuteMs, secondMs } from '../base/index.ts';
 import type { Clock, Log, LogFields, Workers } from '../ports/index.ts';
 
-/** Each pause is longer than that between two attempts of the work. After such a pause without a failure, the work counts as well. */
-const [often, rarely, atFlushes] = [minuteMs, 5 * minuteMs, 3 * hourMs];
+/** The problem ends after such a pause without a failure. So each is longer than the time between two attempts of its work. */
+const [shortMs, mediumMs, longMs] = [minuteMs, 5 * minuteMs, 3 * hourMs];
 
 /** By log event: the work, and its pause. */
 export const watchedWork: ReadonlyMap<string, readonly [work: string, pauseMs: number]> = new Map([
-  ['flush-failed', ['Writing recent samples to data files', often]],
-  ['log-write-failed', ['Writing the WAL', often]],
-  ['generation-not-opened', ['Starting a new file of the WAL', often]],
-  ['log-not-removed', ['Removing old files of the WAL', atFlushes]],
-  ['maintenance-failed', ['Merging or expiring data files', rarely]],
-  ['part-check-failed', ['Checking data files', rarely]],
-  ['part-not-removed', ['Removing old data files', atFlushes]],
-  ['damaged-part-not-moved', ['Setting a damaged data file aside', often]],
-  ['reserve-not-made', ['Reserving disk space', atFlushes]],
-  ['cache-not-trimmed', ["Trimming the bucket's cache", often]],
-  ['delete-not-settled', ['Applying a delete', often]],
-  ['correction-not-saved', ['Preparing data files for comparisons', rarely]],
-  ['retention-state-not-saved', ['Saving the state of retention', atFlushes]],
-  ['metadata-not-saved', ['Saving the metadata of metrics', rarely]],
-  ['active-series-not-saved', ['Saving the list of active series', atFlushes]],
-  ['self-scrape-failed', ["Storing the node's own metrics", often]],
-  ['traces-not-sent', ['Sending traces', 2 * rarely]],
-  ['removed-rule-not-ended', ['Marking the series of a removed rule as stale', rarely]],
-  ['front-ended', ['A thread for writes', rarely]],
-  ['lane-thread-ended', ['A thread for writes', rarely]],
-  ['rules-worker-died', ['The thread for rules', rarely]],
-  ['piece-worker-died', ['The thread that fills a node', rarely]],
-  ['hello-failed', ['Exchanging the cluster state', often]],
-  ['documents-not-exchanged', ['Exchanging rules and limits with other members', often]],
-  ['metadata-not-exchanged', ['Exchanging the metadata of metrics with other members', often]],
-  ['active-series-not-fetched', ['Fetching counts of active series from other members', often]],
+  ['flush-failed', ['Writing recent samples to data files', shortMs]],
+  ['log-write-failed', ['Writing the WAL', shortMs]],
+  ['generation-not-opened', ['Starting a new file of the WAL', shortMs]],
+  ['log-not-removed', ['Removing old files of the WAL', longMs]],
+  ['maintenance-failed', ['Merging or expiring data files', mediumMs]],
+  ['part-check-failed', ['Checking data files', mediumMs]],
+  ['part-not-removed', ['Removing old data files', longMs]],
+  ['damaged-part-not-moved', ['Setting a damaged data file aside', shortMs]],
+  ['reserve-not-made', ['Reserving disk space', longMs]],
+  ['cache-not-trimmed', ["Trimming the bucket's cache", shortMs]],
+  ['delete-not-settled', ['Applying a delete', shortMs]],
+  ['correction-not-saved', ['Preparing data files for comparisons', mediumMs]],
+  ['retention-state-not-saved', ['Saving the state of retention', longMs]],
+  ['metadata-not-saved', ['Saving the metadata of metrics', mediumMs]],
+  ['active-series-not-saved', ['Saving the list of active series', longMs]],
+  ['self-scrape-failed', ["Storing the node's own metrics", shortMs]],
+  ['traces-not-sent', ['Sending traces', 2 * mediumMs]],
+  ['removed-rule-not-ended', ['Marking the series of a removed rule as stale', mediumMs]],
+  ['front-ended', ['A thread for writes', mediumMs]],
+  ['lane-thread-ended', ['A thread for writes', mediumMs]],
+  ['rules-worker-died', ['The thread for rules', mediumMs]],
+  ['piece-worker-died', ['The thread that fills a node', mediumMs]],
+  ['hello-failed', ['Exchanging the cluster state', shortMs]],
+  ['documents-not-exchanged', ['Exchanging rules and limits with other members', shortMs]],
+  ['metadata-not-exchanged', ['Exchanging the metadata of metrics with other members', shortMs]],
+  ['active-series-not-fetched', ['Fetching counts of active series from other members', shortMs]],
   ['audit-failed', ['The daily comparison of copies', hourMs]],
-  ['drop-failed', ['Removing samples that other members now own', often]],
-  ['window-not-fetched', ['Fetching a good copy of a damaged data file', atFlushes]],
+  ['drop-failed', ['Removing samples that other members now own', shortMs]],
+  ['window-not-fetched', ['Fetching a good copy of a damaged data file', longMs]],
 ]);
 const events = [...watchedWork.keys()];
 
