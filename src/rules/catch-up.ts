@@ -9,6 +9,7 @@ import type { EvaluationPorts } from './ports.ts';
 import { readProgress, writeProgress } from './progress.ts';
 import { type Rule, type RuleGroup, slotsOf } from './definitions.ts';
 import { GroupEvaluator } from './evaluator.ts';
+import type { OpenSeries } from './open-series.ts';
 import { sourcesDelayMs, sourcesOf } from './sources.ts';
 import { lookBackMs } from './stored-state.ts';
 
@@ -41,6 +42,8 @@ export class CatchUp {
   #missedFromMs = Number.POSITIVE_INFINITY;
   #earlyFromMs = Number.POSITIVE_INFINITY;
   #backlog: Backlog | undefined;
+  /** The slot that was last made up for, until its series are handed over to the slots after it. */
+  #last: { readonly slotMs: number; readonly openSeries: OpenSeries } | undefined;
   /** By id: when a rule has come, or has got another expression. */
   #changedMs = new Map<string, number>();
 
@@ -102,9 +105,18 @@ export class CatchUp {
     return this.#holdUntilMs;
   }
 
+  get openSeries(): OpenSeries | undefined {
+    return this.#last?.openSeries;
+  }
+
   /** Makes up for one slot, if one is due. Returns false if there was nothing to do. `newestMs`: no later slot is touched. */
   async step(group: RuleGroup, rank: number, newestMs: number): Promise<boolean> {
     const { storage, clock } = this.#ports;
+    const last = this.#last;
+    if (last && last.slotMs < newestMs && this.#backlog?.slotsMs[0] !== last.slotMs + group.intervalMs) {
+      await last.openSeries.handOver(group, newestMs - group.queryOffsetMs, this.#ports);
+      this.#last = undefined;
+    }
     if (clock.nowMs() < this.#recoveryUntilMs + rank * turnMs) return false;
     if (!this.#backlog?.slotsMs.length) this.#backlog = await this.#plan(group, newestMs);
     const backlog = this.#backlog;
@@ -120,6 +132,7 @@ export class CatchUp {
       return false;
     const startedMs = clock.monotonicMs();
     const rules = work.group.rules.filter(({ id }) => (this.#changedMs.get(id) ?? 0) < slotMs);
+    this.#last = { slotMs, openSeries: work.evaluator.openSeries };
     await work.evaluator.evaluate(
       { ...work.group, rules },
       { slotMs, isRecovering: false, notify: async () => 'taken' },

@@ -9,19 +9,13 @@ import { type Alert, isActive, isDue, nextAlerts, noticeOf, samplesOf, stateSamp
 import { confirmed } from './confirmed.ts';
 import type { AlertNotice, Delivery, RuleResult, RuleSample } from './contracts.ts';
 import { type AlertingRule, batchesOf, type Rule, type RuleGroup, rulesBeyond, slotsOf } from './definitions.ts';
+import { unionOf } from './labels-set.ts';
 import { withMovedAlerts } from './moved-alerts.ts';
+import { OpenSeries } from './open-series.ts';
 import type { EvaluationPorts } from './ports.ts';
 import { endsOf, overLimit, recorded, sighted } from './results.ts';
 import { othersOf } from './sources.ts';
-import {
-  agreed,
-  completionOf,
-  newestCompletions,
-  noState,
-  type RuleState,
-  seriesAt,
-  statesBefore,
-} from './stored-state.ts';
+import { agreed, completionOf, newestCompletions, noState, type RuleState, statesBefore } from './stored-state.ts';
 
 export interface SlotTerms {
   readonly slotMs: number;
@@ -52,11 +46,11 @@ interface Step {
 export class GroupEvaluator {
   /** Since the start of the node. */
   readonly counts = { evaluations: 0, failures: 0, samples: 0 };
+  readonly openSeries = new OpenSeries();
   readonly #ports: EvaluationPorts;
   readonly #allGroups: () => readonly RuleGroup[];
   readonly #states = new Map<string, RuleState>();
   readonly #outcomes = new Map<string, RuleOutcome>();
-  readonly #handedOver = new WeakSet<RuleState>();
   #batches: { readonly of: readonly Rule[]; readonly rules: readonly (readonly Rule[])[] } = { of: [], rules: [] };
 
   /** `allGroups`: those that run on this node, between which rules may move. */
@@ -113,31 +107,6 @@ export class GroupEvaluator {
   }
 
   /**
-   * To be called when another node has stored a later slot. It may have gone on without the last results of this node, because both
-   * evaluated a slot, or this one was late. It then can't end the series that only this node has written.
-   */
-  async handOver(group: RuleGroup): Promise<void> {
-    const { storage, clock, room } = this.#ports;
-    const open = group.rules.flatMap((rule) => {
-      const state = this.#states.get(rule.id) ?? noState;
-      return state.outputs.length > 0 && !this.#handedOver.has(state) ? { rule, state } : [];
-    });
-    const searches = open.map(({ rule, state }) => ({ id: rule.id, fromMs: state.timeMs + 1 }));
-    const completions = await newestCompletions(group, searches, clock.nowMs(), this.#ports);
-    for (const [index, { rule, state }] of open.entries()) {
-      const timeMs = completions[index]?.timeMs;
-      if (timeMs !== undefined) {
-        const continued = await seriesAt(group, rule, timeMs, this.#ports).finally(() =>
-          room?.settle(group, rule, undefined),
-        );
-        const ends = endsOf(state.outputs, continued, timeMs);
-        if (ends.length > 0) await storage.append(ends);
-      }
-      this.#handedOver.add(state);
-    }
-  }
-
-  /**
    * Forgets the rules that have left the group, and returns the samples that end their series at this time. If another group has such a
    * rule, or this node has no recent state of it, removals.ts ends them.
    */
@@ -149,6 +118,7 @@ export class GroupEvaluator {
       const state = this.#states.get(rule.id) ?? noState;
       this.#states.delete(rule.id);
       this.#outcomes.delete(rule.id);
+      this.openSeries.forget(rule.id);
       const isRecent = state.timeMs < timeMs && state.timeMs >= timeMs - 2 * group.intervalMs;
       if (!isRecent || moved.has(identityOf(rule))) return [];
       return [...endsOf(state.outputs, [], timeMs), completionOf(group, rule.id, timeMs, 0)];
@@ -171,7 +141,19 @@ export class GroupEvaluator {
       const step = result instanceof Error ? result : await this.#step(group, rule, result, before, terms);
       steps.push(step instanceof Error ? { rule, samples: [], resultsCount: 0, error: step.message } : step);
     }
-    await this.#append(steps.filter(({ samples }) => samples.length > 0));
+    await this.#append(steps.filter(({ samples }) => samples.length > 0)).catch((error: unknown) => {
+      // Any of the values may be stored, and any of the markers may be missing.
+      for (const { rule, samples, state } of steps)
+        if (state)
+          this.openSeries.note(rule.id, {
+            timeMs,
+            outputs: unionOf(
+              samples.map(({ labels }) => labels),
+              state.outputs,
+            ),
+          });
+      throw error;
+    });
     const durationMs = (clock.monotonicMs() - startedMs) / rules.length;
     for (const step of steps) this.#note(group, step, { slotMs: terms.slotMs, durationMs, error: step.error });
     return steps;
@@ -186,14 +168,19 @@ export class GroupEvaluator {
   ): Promise<Step | Error> {
     const { slotMs, isRecovering } = terms;
     const timeMs = slotMs - group.queryOffsetMs;
+    const unended = unionOf(before.outputs, this.openSeries.of(rule.id));
     if (result.lack !== undefined) {
       const error = `RULE_FAILED: ${result.lack}`;
       if (rule.kind === 'recording') return new Error(error);
       const samples = stateSamplesOf(rule, before.alerts, timeMs, slotMs);
-      const outputs = new Map(
-        [...before.outputs, ...samples.map(({ labels }) => labels)].map((each) => [each.key(), each]),
-      );
-      const state = { timeMs, alerts: before.alerts, outputs: [...outputs.values()] };
+      const state = {
+        timeMs,
+        alerts: before.alerts,
+        outputs: unionOf(
+          unended,
+          samples.map(({ labels }) => labels),
+        ),
+      };
       return { rule, samples, state, resultsCount: [...before.alerts.values()].filter(isActive).length, error };
     }
     const stepOf = (
@@ -203,7 +190,7 @@ export class GroupEvaluator {
       error = '',
     ): Step => ({
       rule,
-      samples: [...samples, ...endsOf(before.outputs, samples, timeMs)],
+      samples: [...samples, ...endsOf(unended, samples, timeMs)],
       state: { timeMs, alerts, outputs: samples.map(({ labels }) => labels) },
       resultsCount,
       error,
@@ -253,7 +240,10 @@ export class GroupEvaluator {
     this.#ports.room?.settle(group, rule, state);
     const failingSinceMs = this.outcomeOf(rule)?.failingSinceMs ?? outcome.slotMs;
     this.#outcomes.set(rule.id, reason === '' ? outcome : { ...outcome, failingSinceMs });
-    if (state) this.#states.set(rule.id, state);
+    if (state) {
+      this.#states.set(rule.id, state);
+      this.openSeries.note(rule.id, state);
+    }
     this.counts.evaluations++;
     this.counts.failures += Number(reason !== '');
     this.counts.samples += resultsCount;

@@ -34,3 +34,10 @@ export class LabelsSet {
     return known !== undefined && (areEqual(known, labels) || this.#others.has(labels.key()));
   }
 }
+
+/** `some`, and then those of `more` that are not among them. */
+export function unionOf(some: readonly Labels[], more: readonly Labels[]): readonly Labels[] {
+  if (some === more || more.length === 0) return some;
+  const set = new LabelsSet();
+  return [...some, ...more].filter((labels) => set.add(labels));
+}

@@ -82,7 +82,7 @@ export class RuleManager {
     const lately = isAdding ? this.#ruleNames() : undefined;
     for (const [name, runner] of this.runners) {
       const group = groups.get(name);
-      this.#remove(runner.group, rulesBeyond(runner.group.rules, group?.rules ?? []));
+      this.#remove(runner, rulesBeyond(runner.group.rules, group?.rules ?? []));
       if (group) runner.update(group);
       else {
         runner.stop();
@@ -105,13 +105,14 @@ export class RuleManager {
     ]);
   }
 
-  #remove(group: RuleGroup, removed: readonly Rule[]): void {
+  #remove(runner: GroupRunner, removed: readonly Rule[]): void {
+    const { group } = runner;
     const { tenant } = group;
     if (removed.length === 0) return;
     const groups = (): RuleGroup[] => this.#allGroups().filter((other) => other.tenant === tenant);
     const removals = this.#removals.get(tenant) ?? new Removals(this.#portsOf(tenant), groups);
     this.#removals.set(tenant, removals);
-    const ending = removals.add(group, removed);
+    const ending = removals.add(group, removed, runner.openTimesMs(removed));
     this.#removed = this.#removed.then(() => ending);
   }
 

@@ -3,13 +3,13 @@
 //
 // So a removal waits for two intervals, as in Prometheus, and until each group with a rule of that name has done a slot. Then the series
 // that nobody has continued get a marker, dated at the removal. All of this is read from storage, so any owner can do it, and a
-// completion of 0 tells the others. If none does, the series end with the look-back of queries.
+// completion of 0 tells the others. If none does, the series end with the look-back of queries. Each owner also ends the series that it
+// has left open (open-series.ts).
 import { errorMessage, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
 import { Labels, metricNameLabel } from '../model/index.ts';
 import { ruleIdLabel, storedIdsOf } from './alerts.ts';
 import type { RulePorts } from './ports.ts';
 import { readProgress } from './progress.ts';
-import type { RuleSample } from './contracts.ts';
 import {
   alertsName,
   forStateName,
@@ -19,6 +19,7 @@ import {
   type RuleGroup,
   sinceName,
 } from './definitions.ts';
+import { unionOf } from './labels-set.ts';
 import { endsOf } from './results.ts';
 import { lookBackMs, completionOf, newestCompletions } from './stored-state.ts';
 
@@ -32,6 +33,8 @@ const rulesMax = 20_000;
 interface RemovedRule extends RecordingRule {
   /** Each of its series has the labels of one of these. */
   readonly outputs: readonly Labels[];
+  /** When this node has written series that it has left open. Known once its last evaluation has ended. */
+  readonly openTimesMs: Promise<readonly number[]>;
 }
 
 interface Removal {
@@ -42,7 +45,7 @@ interface Removal {
   readonly rules: Set<RemovedRule>;
 }
 
-function removedRuleOf(rule: Rule): RemovedRule {
+function removedRuleOf(rule: Rule, openTimesMs: RemovedRule['openTimesMs']): RemovedRule {
   const { id, name, labels } = rule;
   const outputs =
     rule.kind === 'recording'
@@ -51,7 +54,7 @@ function removedRuleOf(rule: Rule): RemovedRule {
           ...[alertsName, forStateName].map((each) => Labels.of({ [metricNameLabel]: each, alertname: name })),
           ...storedIdsOf(rule).map((each) => Labels.of({ [metricNameLabel]: sinceName, [ruleIdLabel]: each })),
         ];
-  return { kind: 'recording', id, name, expression: '', labels: [], selectors: [], outputs };
+  return { kind: 'recording', id, name, expression: '', labels: [], selectors: [], outputs, openTimesMs };
 }
 
 /** Of one tenant. */
@@ -72,13 +75,20 @@ export class Removals {
     return [...this.#waiting.keys()].flatMap(({ rules }) => [...rules].map(({ name }) => name));
   }
 
-  /** Resolves when nothing more will be done for these rules. Never rejects. */
-  async add(group: RuleGroup, rules: readonly Rule[]): Promise<void> {
+  /** Resolves when nothing more will be done for these rules. Never rejects. `openTimesMs`: for each rule. */
+  async add(group: RuleGroup, rules: readonly Rule[], openTimesMs: Promise<readonly number[][]>): Promise<void> {
     const { clock } = this.#ports;
     const removal = {
       group: { ...group, rules: [], text: '' },
       atMs: clock.nowMs(),
-      rules: new Set(rules.map(removedRuleOf)),
+      rules: new Set(
+        rules.map((rule, index) =>
+          removedRuleOf(
+            rule,
+            openTimesMs.then((all) => all[index] ?? []),
+          ),
+        ),
+      ),
     };
     let excess = this.#waiting.keys().reduce((sum, each) => sum + each.rules.size, rules.length - rulesMax);
     for (const [oldest, callOff] of this.#waiting) {
@@ -143,6 +153,7 @@ export class Removals {
   async #end(group: RuleGroup, rule: RemovedRule, removedMs: number): Promise<void> {
     const { storage, clock, room } = this.#ports;
     const { id } = rule;
+    const openTimesMs = await rule.openTimesMs;
     const toMs = clock.nowMs();
     const [completion] = await newestCompletions(
       group,
@@ -152,25 +163,23 @@ export class Removals {
     );
     const own = this.#groups().find((other) => other.namespace === group.namespace && other.group === group.group);
     // A rule that was put back ends its series itself.
-    if (!completion?.value || own?.rules.some((other) => other.id === id)) return;
-    // Another owner may have heard of the change later.
-    const endMs = Math.max(removedMs, completion.timeMs + 1);
+    if (own?.rules.some((other) => other.id === id)) return;
+    const lastMs = completion?.value ? completion.timeMs : undefined;
+    const timesMs = lastMs === undefined ? openTimesMs : [...openTimesMs, lastMs];
+    if (timesMs.length === 0) return;
+    // Another owner may have heard of the change later, or have ended the other series already.
+    const endMs = Math.max(removedMs, completion?.timeMs ?? 0, Math.max(...timesMs) + 1);
     const admit = room?.admission(group, rule, 'state');
     try {
       for (const labels of rule.outputs) {
-        const [samples = []] = await storage.read([{ labels, fromMs: completion.timeMs, toMs, admit }]);
-        await storage.append(markersOf(samples, completion.timeMs, endMs));
+        const [samples = []] = await storage.read([{ labels, fromMs: Math.min(...timesMs), toMs, admit }]);
+        const written = samples.filter(({ timeMs }) => timesMs.includes(timeMs)).map((sample) => sample.labels);
+        const later = samples.filter(({ timeMs }) => timeMs > (lastMs === undefined ? removedMs : endMs));
+        await storage.append(endsOf(unionOf([], written), later, endMs));
       }
     } finally {
       room?.settle(group, rule, undefined);
     }
-    await storage.append([completionOf(group, id, endMs, 0)]);
+    if (lastMs !== undefined) await storage.append([completionOf(group, id, endMs, 0)]);
   }
-}
-
-/** For the series that have a sample at `lastMs`, and none after `endMs`. */
-function markersOf(samples: readonly RuleSample[], lastMs: number, endMs: number): RuleSample[] {
-  const written = samples.filter(({ timeMs }) => timeMs === lastMs).map(({ labels }) => labels);
-  const later = samples.filter(({ timeMs }) => timeMs > endMs);
-  return endsOf(written, later, endMs);
 }

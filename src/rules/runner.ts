@@ -10,7 +10,7 @@ import type { Duty, RulePorts } from './ports.ts';
 import { type SlotProgress, Claims, isStored, noRank, readProgress, writeProgress } from './progress.ts';
 import { CatchUp, outageMsMin } from './catch-up.ts';
 import type { AlertNotice, Delivery } from './contracts.ts';
-import { partitionOf, type RuleGroup, slotsOf } from './definitions.ts';
+import { partitionOf, type Rule, type RuleGroup, slotsOf } from './definitions.ts';
 import { GroupEvaluator } from './evaluator.ts';
 import { lookBackMs } from './stored-state.ts';
 
@@ -102,6 +102,13 @@ export class GroupRunner {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#heartbeat?.timer.cancel();
+  }
+
+  /** For each of these rules, which are being removed, the times at which this node has written series that nobody has ended. */
+  async openTimesMs(rules: readonly Rule[]): Promise<number[][]> {
+    await this.#running;
+    const all = [this.evaluator.openSeries, this.#catchUp.openSeries];
+    return rules.map(({ id }) => all.flatMap((open) => open?.timeMsOf(id) ?? []));
   }
 
   #sleep(delayMs: number): void {
@@ -215,7 +222,8 @@ export class GroupRunner {
     this.#notePause();
     const progress = await this.#readProgress(group, nowMs);
     const newestMs = this.#noteGaps(group, progress, nowMs);
-    if (this.last && (newestMs ?? 0) > this.last.slotMs) await this.evaluator.handOver(group);
+    if (newestMs !== undefined)
+      await this.evaluator.openSeries.handOver(group, newestMs - group.queryOffsetMs, this.#ports);
     const [oldestMs = dueMs] = progress.keys();
     const firstMs =
       newestMs === undefined ? this.#slotAt(Math.min(oldestMs, dueMs)) : this.#slotAt(newestMs) + intervalMs;

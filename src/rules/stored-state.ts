@@ -177,16 +177,27 @@ async function annotated(
   return alerts;
 }
 
-/** For each rule its newest completion from `fromMs` to `toMs`. */
-export async function newestCompletions(
+interface CompletionSearch {
+  readonly id: string;
+  readonly fromMs: number;
+}
+
+/** For each rule its completions from `fromMs` to `toMs`, the oldest first. */
+export async function completionsOf(
   group: RuleGroup,
-  searches: readonly { readonly id: string; readonly fromMs: number }[],
+  searches: readonly CompletionSearch[],
   toMs: number,
   { storage }: EvaluationPorts,
-): Promise<(RuleSample | undefined)[]> {
+): ReturnType<RuleStorage['read']> {
   if (searches.length === 0) return [];
-  const all = await storage.read(
+  return storage.read(
     searches.map(({ id, fromMs }) => ({ labels: completionOf(group, id, 0, 0).labels, fromMs, toMs })),
   );
+}
+
+export async function newestCompletions(
+  ...search: Parameters<typeof completionsOf>
+): Promise<(RuleSample | undefined)[]> {
+  const all = await completionsOf(...search);
   return all.map((completions) => completions.at(-1));
 }
