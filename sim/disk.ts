@@ -323,6 +323,7 @@ export class SimDisk implements Disk {
         change('truncate', { offset: node.allocatedBytes > 0 ? 0 : sizeBytes, bytes: undefined });
         node.allocatedBytes = Math.min(node.allocatedBytes, sizeBytes);
       },
+      hasItsName: () => this.#find(path) === node,
       close: () => undefined,
       writeAsync: async (sources, offset) => {
         // The bytes are read late, as on a thread pool, so that tests notice if the caller changes them in the meantime.

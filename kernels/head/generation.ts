@@ -35,7 +35,7 @@ export const GENERATION_BUFFERS: usize = 60;
 export const GENERATION_CROWDED: usize = 64;
 /** The largest slab that any of its runs may need next. */
 export const GENERATION_SLAB_MAX: usize = 68;
-// bodies.ts uses offset 72.
+// bodies.ts uses offset 72, and sums.ts those from 76 to 96.
 const REF_PAGES: usize = 1024;
 
 export const FREE: u32 = 0;

@@ -248,7 +248,7 @@ export const DECODE_CORRUPT: u32 = 0xffffffff;
 /**
  * Decodes an image into columns with room for `capacity` samples; the spare columns must be as large. The result has the samples within
  * [start, end] in time order, one for each timestamp. Returns their number, or DECODE_CORRUPT. Without `merges`, it has all values of a
- * timestamp, in any order.
+ * timestamp, in any order. `losers`: see sortColumns.
  */
 export function decodeImage(
   image: usize,
@@ -261,6 +261,7 @@ export function decodeImage(
   spareTimestamps: usize,
   spareValues: usize,
   merges: bool,
+  losers: usize,
 ): u32 {
   if (imageBytes < IMAGE_HEADER_BYTES) return DECODE_CORRUPT;
   const chunks = load<u32>(image);
@@ -286,7 +287,7 @@ export function decodeImage(
     count += decoded;
     at += min((streamBytes + 7) & ~7, imageBytes - at);
   }
-  return sorted || !merges ? count : sortColumns(timestamps, values, count, spareTimestamps, spareValues);
+  return sorted || !merges ? count : sortColumns(timestamps, values, count, spareTimestamps, spareValues, losers);
 }
 
 function decodeRaw(header: usize, chunkCount: u32, streamBytes: u32, start: i64, end: i64, timestamps: usize, values: usize): u32 {

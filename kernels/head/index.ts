@@ -123,8 +123,9 @@ export function decodeImage(
   spareTimestamps: usize,
   spareValues: usize,
   merges: bool,
+  losers: usize,
 ): u32 {
-  return decodeImageOf(image, imageBytes, <i64>start, <i64>end, timestamps, values, capacity, spareTimestamps, spareValues, merges);
+  return decodeImageOf(image, imageBytes, <i64>start, <i64>end, timestamps, values, capacity, spareTimestamps, spareValues, merges, losers);
 }
 
 /**

@@ -1,5 +1,6 @@
 // The merge order decides which of two values at one timestamp is kept (docs/formats/samples.md; src/model/samples.ts has the same order).
 // This file compares values and sorts decoded columns.
+import { addLoser } from './sums';
 
 export const STALE_MARKER: u64 = 0x7ff0000000000002;
 
@@ -22,16 +23,16 @@ export function compareValues(a: u64, b: u64): i32 {
 /**
  * Sorts columns of ascending runs by timestamp, in place. If a timestamp occurs more than once, the merge order decides which value stays.
  * This is a natural merge sort, so columns that are in order are only read once. The spare columns must be as large as the others. Returns
- * the number of remaining samples.
+ * the number of remaining samples. `losers`: see sums.ts; 0 if they are of no interest.
  */
-export function sortColumns(timestamps: usize, values: usize, count: u32, spareTimestamps: usize, spareValues: usize): u32 {
+export function sortColumns(timestamps: usize, values: usize, count: u32, spareTimestamps: usize, spareValues: usize, losers: usize): u32 {
   let fromTimestamps = timestamps;
   let fromValues = values;
   let toTimestamps = spareTimestamps;
   let toValues = spareValues;
   let left = count;
   while (runEnd(fromTimestamps, 0, left) < left) {
-    left = mergeRuns(fromTimestamps, fromValues, left, toTimestamps, toValues);
+    left = mergeRuns(fromTimestamps, fromValues, left, toTimestamps, toValues, losers);
     const swapTimestamps = fromTimestamps;
     const swapValues = fromValues;
     fromTimestamps = toTimestamps;
@@ -54,7 +55,7 @@ function runEnd(timestamps: usize, start: u32, count: u32): u32 {
 }
 
 /** Merges each pair of neighbouring runs. Returns the number of samples written. */
-function mergeRuns(timestamps: usize, values: usize, count: u32, toTimestamps: usize, toValues: usize): u32 {
+function mergeRuns(timestamps: usize, values: usize, count: u32, toTimestamps: usize, toValues: usize, losers: usize): u32 {
   let written: usize = 0;
   let start: u32 = 0;
   while (start < count) {
@@ -70,7 +71,9 @@ function mergeRuns(timestamps: usize, values: usize, count: u32, toTimestamps: u
         const difference = load<f64>(timestamps + a) - load<f64>(timestamps + b);
         if (difference == 0) {
           // Skips the value that is not kept.
-          if (compareValues(load<u64>(values + a), load<u64>(values + b)) > 0) b += 8;
+          const loser = compareValues(load<u64>(values + a), load<u64>(values + b)) > 0 ? b : a;
+          if (losers != 0) addLoser(losers, <i64>load<f64>(timestamps + loser), load<u64>(values + loser));
+          if (loser == b) b += 8;
           else a += 8;
           continue;
         }

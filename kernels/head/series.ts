@@ -7,6 +7,7 @@
 // extra run  {run, next u32, buffer u32 (in the first only)}
 // buffer     {run of the chunks written out, count u32, 4 bytes, samples {timestamp i64, value u64}}
 import { Batch } from './batch';
+import { seriesAt } from './entries';
 import {
   ACTIVE,
   addState,
@@ -22,12 +23,14 @@ import {
   generationAt,
   hasRefPage,
   STATE_EXTRA,
+  STATE_REF,
   stateEntry,
   stateOf,
 } from './generation';
 import { CHUNK_BYTES, REF_REJECTED, RUN_BYTES, SERIES_COUNT } from './layout';
 import { compareValues } from './merge';
 import { appendToRun, beginChunk, nextByte, RUN_CHUNK, RUN_LAST, RUN_VALUE } from './run';
+import { addSample, openSums, removeSample, sumsBytesMax } from './sums';
 
 export const EXTRA_NEXT: usize = RUN_BYTES;
 export const EXTRA_BUFFER: usize = RUN_BYTES + 4;
@@ -71,6 +74,7 @@ export function append(slot: u32, batch: Batch): u32 {
   const generation = generationAt(slot);
   const status = reserveAppend(slot, batch);
   if (status != APPENDED) return status;
+  openSums(generation);
 
   let first: u32 = 0;
   let appended: u32 = 0;
@@ -95,6 +99,7 @@ export function append(slot: u32, batch: Batch): u32 {
       store<u32>(batch.list + (<usize>first << 2), ref);
       first++;
     }
+    const series = seriesAt(ref);
     for (; sample < end; sample++) {
       const timestamp = load<i64>(timestamps + (<usize>sample << 3));
       const value = load<u64>(values + (<usize>sample << 3));
@@ -110,6 +115,7 @@ export function append(slot: u32, batch: Batch): u32 {
         duplicates++;
         continue;
       }
+      addSample(generation, series, timestamp, value);
       appended++;
     }
   }
@@ -128,7 +134,7 @@ export function reserveAppend(slot: u32, batch: Batch): u32 {
   if (load<u32>(generation, GENERATION_STATE) != ACTIVE) return APPEND_NOT_ACTIVE;
   const refPages = checkRows(generation, batch);
   if (refPages < 0 || !checkTimestamps(batch)) return APPEND_BAD_BATCH;
-  const bytes = allocatedMax(generation, batch.rowsCount, batch.samplesCount);
+  const bytes = allocatedMax(generation, batch.rowsCount, batch.samplesCount) + sumsBytesMax(generation);
   return ensureGeneration(bytes, batch.rowsCount, refPages) ? APPENDED : APPEND_FULL;
 }
 
@@ -140,15 +146,15 @@ function listLateRow(batch: Batch, row: u32): void {
 }
 
 /**
- * Loads the states and slabs of some rows. In this short loop, the processor waits for many cache misses at once. WebAssembly has no
- * prefetch, so the caller must store the result, or the compiler would remove the loads.
+ * Loads the states, slabs and fingerprints of some rows. In this short loop, the processor waits for many cache misses at once.
+ * WebAssembly has no prefetch, so the caller must store the result, or the compiler would remove the loads.
  */
 function touchRows(slot: u32, refs: usize, count: u32): u32 {
   let bits: u32 = 0;
   for (let at = refs; at < refs + (<usize>count << 2); at += 4) {
     const ref = load<u32>(at);
     const state = ref < REF_REJECTED ? stateOf(slot, ref) : 0;
-    if (state != 0) bits |= nextByte(state);
+    if (state != 0) bits |= nextByte(state) | load<u32>(seriesAt(ref));
   }
   return bits;
 }
@@ -226,7 +232,7 @@ function appendLate(generation: usize, state: usize, timestamp: i64, value: u64)
     if (runs + 1 == EXTRA_RUNS_MAX) addTo(generation + GENERATION_CROWDED, 1);
     return true;
   }
-  return bufferSample(generation, load<u32>(state, STATE_EXTRA), timestamp, value);
+  return bufferSample(generation, state, timestamp, value);
 }
 
 function addTo(count: usize, difference: i32): void {
@@ -234,7 +240,8 @@ function addTo(count: usize, difference: i32): void {
 }
 
 /** Adds a sample to the series' buffer, sorted by timestamp and merge order. Returns false if it is there already. */
-function bufferSample(generation: usize, firstExtra: usize, timestamp: i64, value: u64): bool {
+function bufferSample(generation: usize, state: usize, timestamp: i64, value: u64): bool {
+  const firstExtra = <usize>load<u32>(state, STATE_EXTRA);
   let buffer = <usize>load<u32>(firstExtra, EXTRA_BUFFER);
   if (buffer == 0) {
     buffer = allocate(generation, BUFFER_BYTES);
@@ -261,18 +268,21 @@ function bufferSample(generation: usize, firstExtra: usize, timestamp: i64, valu
   store<i64>(at, timestamp);
   store<u64>(at, value, 8);
   store<u32>(buffer, count + 1, BUFFER_COUNT);
-  if (count + 1 == BUFFER_SAMPLES_MAX) writeBuffer(generation, buffer);
+  if (count + 1 == BUFFER_SAMPLES_MAX) writeBuffer(generation, buffer, seriesAt(load<u32>(state, STATE_REF)));
   return true;
 }
 
 /** Writes a full buffer out as chunks. If a timestamp occurs more than once, the value that the merge order prefers is written. */
-function writeBuffer(generation: usize, buffer: usize): void {
+function writeBuffer(generation: usize, buffer: usize, series: usize): void {
   const count = load<u32>(buffer, BUFFER_COUNT);
   let begun = false;
   for (let i: u32 = 0; i < count; i++) {
     const sample = buffer + BUFFER_SAMPLES + <usize>(i * SAMPLE_BYTES);
     const timestamp = load<i64>(sample);
-    if (i + 1 < count && load<i64>(sample, 16) == timestamp) continue;
+    if (i + 1 < count && load<i64>(sample, 16) == timestamp) {
+      removeSample(generation, series, timestamp, load<u64>(sample, 8));
+      continue;
+    }
     // The next buffer may begin earlier than this one ends, so each begins a new chunk.
     if (begun) appendToRun(generation, buffer, timestamp, load<u64>(sample, 8));
     else beginChunk(generation, buffer, timestamp, load<u64>(sample, 8));

@@ -17,7 +17,7 @@ import {
   valuesAt,
 } from './layout.ts';
 import { decodeTimesPage, encodeTimesPage } from './times.ts';
-import { decodePage, encodePage, findStale } from './values.ts';
+import { decodePage, encodePage, encodePlainPage, findStale } from './values.ts';
 import { fillShuffles } from './varints.ts';
 
 export function initialize(): void {
@@ -55,6 +55,10 @@ function baseAddress(slot: i32): usize {
 /** See encodePage; `baseSlot` is −1 if there is no base. */
 export function encodeValues(count: u32, baseSlot: i32, baseExponent: u32, baseDistance: u32): u32 {
   return encodePage(count, baseAddress(baseSlot), baseExponent, baseDistance);
+}
+
+export function encodePlainValues(count: u32): u32 {
+  return encodePlainPage(count);
 }
 
 /** Keeps the mantissas of the page that was just encoded, so that a later page can be stored as the difference from it. */

@@ -113,6 +113,11 @@ export function encodePage(count: u32, base: usize, baseExponent: u32, baseDista
   return length > 1 + (count << 3) ? encodeRaw(differing, first, count, stale) : length;
 }
 
+/** Like `encodePage`, but stores the bytes of the values as they are. */
+export function encodePlainPage(count: u32): u32 {
+  return encodePlanes(count, findStale(count) ? flagStale : 0);
+}
+
 function encodeRaw(differing: u64, first: u64, count: u32, stale: u32): u32 {
   return differing === 0 ? encodeSame(first, stale) : encodePlanes(count, stale);
 }

@@ -266,8 +266,11 @@ export interface ShownUnreadable {
   readonly minTimeMs: number;
   readonly maxTimeMs: number;
   readonly samplesCount: number;
-  /** `damaged` on the disk; or its objects are `missing` or `wrong`; or the bucket was `away` when a command asked. */
-  readonly cause: 'damaged' | 'missing' | 'wrong' | 'away';
+  /**
+   * `damaged` on the disk; or its objects are `missing` or `wrong`; or the bucket was `away` when a command asked; or a flush could
+   * not write its samples, which are kept `unflushed`.
+   */
+  readonly cause: 'damaged' | 'missing' | 'wrong' | 'away' | 'unflushed';
   readonly reason: string;
 }
 

@@ -22,10 +22,16 @@ export function isBug(error: unknown): error is Error {
 }
 
 /** A test, a simulation or a benchmark has no listener, unless it has planted the bug. So it fails with an uncaught error. */
-let listener = (bug: Error): void =>
+const failTest = (bug: Error): void =>
   queueMicrotask(() => {
     throw bug;
   });
+let listener = failTest;
+
+/** For a fault that no test may meet by itself, but that need not be a bug: bad memory causes it too. A node has its own way to tell it. */
+export function failTestUnlessPlanted(fault: Error): void {
+  if (listener === failTest) failTest(fault);
+}
 
 /** Replaces the listener of this thread until the result is disposed of. */
 export function onBug(next: (bug: Error) => void): Disposable {

@@ -1,6 +1,6 @@
 export { assert, AssertionFailure, present, unreachable } from './assert.ts';
 export { discard, discardIfLarge, discardUnlessPooled, isLarge } from './buffers.ts';
-export { fallBackTo, isBug, onBug, reportIfBug, settleAll } from './bugs.ts';
+export { failTestUnlessPlanted, fallBackTo, isBug, onBug, reportIfBug, settleAll } from './bugs.ts';
 export { ByteReader, ByteWriter, compareBytes, signed, utf8Text } from './bytes.ts';
 export { editDistance } from './edit-distance.ts';
 export type { ErrorCode, SystemCode } from './error-codes.ts';
@@ -10,7 +10,7 @@ export { addPartition, holdsPartition, partitionsBytes, partitionsCount, windowM
 export { beside } from './paths.ts';
 export { type Handlers, RpcPeer, type Served, Transferred } from './rpc.ts';
 export { SeededRandom } from './random.ts';
-export { runWithoutPause, type Steps } from './steps.ts';
+export { checked, runWithoutPause, uncounted, type Steps } from './steps.ts';
 export { type Attributes, Span, Trace } from './trace.ts';
 export { proxyUrlForm, proxyUrlOf, withoutPassword } from './urls.ts';
 export { dayMs, gib, hourMs, kib, mib, minuteMs, retentionText, secondMs, weekMs, yearMs } from './units.ts';

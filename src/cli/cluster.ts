@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reportIfBug, retentionText, secondMs, TimbalaError } from '../base/index.ts';
 import { SystemClock } from '../node/index.ts';
-import { type ClusterStatusPage, mayStop, type ProblemsPage } from '../server/index.ts';
+import { type ClusterStatusPage, mayStop, type ProblemsPage, whyNeededByPeers } from '../server/index.ts';
 import type { ClusterCommand } from './arguments.ts';
 import {
   answerFailure,
@@ -53,7 +53,9 @@ async function awaitMayStop(node: AskedNode, waitMs: number, timeoutMs: number):
       // The reason needs a log-in, which the answer itself does not.
       const page = await statusOf(node, timeoutMs).catch(() => undefined);
       const reason =
-        page?.tolerance?.text ?? `The page Cluster says why. So does this command with a log-in: ${logInOf(node)}`;
+        (page?.tolerance?.level === 'full' ? whyNeededByPeers(page) : undefined) ??
+        page?.tolerance?.text ??
+        `The page Cluster says why. So does this command with a log-in: ${logInOf(node)}`;
       throw new TimbalaError('CLUSTER_NEEDS_NODE', `do not stop the node at ${node.host} now. ${reason}`);
     }
     await sleep(mayStopPauseMs);

@@ -8,6 +8,7 @@ import { tableRows } from './table.ts';
 
 const states: Readonly<Record<LostPart['cause'], string>> = {
   damaged: 'damaged on the disk',
+  unflushed: 'not written by a flush',
   missing: 'objects missing',
   wrong: 'objects wrong',
   away: 'bucket unreachable',

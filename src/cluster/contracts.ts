@@ -179,6 +179,8 @@ export interface LocalStore {
   readonly removableMs?: number;
   /** The oldest first. */
   readonly unreadable?: readonly UnreadableWindow[];
+  /** Where the store has samples that a flush could not write. Digests and copies lack them. */
+  readonly unflushed?: readonly (PieceWindow & { readonly partitions: readonly number[] })[];
   /**
    * Removes those of `unreadable` whose samples from `fromMs` on have arrived in pieces. `confirmedIds`: the senders had confirmed all
    * that this store has, so their values count.

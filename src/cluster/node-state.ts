@@ -540,6 +540,15 @@ export class NodeState {
     return !this.store.unreadable?.some((part) => part.endMs > fromMs && part.startMs < endMs);
   }
 
+  /** True if the store has samples of this partition in [startMs, endMs) that no comparison shows, and that it can't send. */
+  hasUnflushed(partition: number, startMs = Number.NEGATIVE_INFINITY, endMs = Number.POSITIVE_INFINITY): boolean {
+    return (
+      this.store.unflushed?.some(
+        (each) => each.endMs > startMs && each.startMs < endMs && each.partitions.includes(partition),
+      ) ?? false
+    );
+  }
+
   isCompared(windowStartMs: number): boolean {
     return windowStartMs + windowMs > this.#comparedLimitMs;
   }

@@ -64,6 +64,8 @@ import type { ClusterTiming } from './timing.ts';
 const formatsMs = secondMs;
 const companionsEdition = editionOf('histograms');
 
+const reportedWindowsMax = 1024;
+
 export class ClusterNode {
   readonly state: NodeState;
   readonly writer: Writer;
@@ -313,12 +315,17 @@ export class ClusterNode {
   }
 
   #report(): MemberReport {
+    const unreadable = (this.state.store.unreadable ?? [])
+      .filter(({ cause, endMs }) => cause !== 'away' && endMs > this.state.horizonMs)
+      .slice(-reportedWindowsMax)
+      .map(({ startMs, endMs }) => ({ startMs, endMs }));
     return {
       isReplayed: this.state.isReady,
       heldCount: this.state.held.size,
       backlog: this.#backlogStatus(),
       vitals: this.#vitals(),
       fill: this.filler.status(),
+      unreadable: unreadable.length > 0 ? unreadable : undefined,
     };
   }
 

@@ -31,3 +31,9 @@ export function isCompanion(labels: Labels): boolean {
 export function kindOf(labels: Labels): string | undefined {
   return isCompanion(labels) ? labels.get(valueKindLabel) : undefined;
 }
+
+/** Whether the samples of a series stand for histograms or exemplars. */
+export function standsForBodies(labels: Labels): boolean {
+  const kind = kindOf(labels);
+  return kind === 'histogram' || kind === 'exemplar';
+}

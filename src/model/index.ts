@@ -1,4 +1,4 @@
-export { companionOf, isCompanion, kindOf, type ValueKind, valueKindLabel } from './companions.ts';
+export { companionOf, isCompanion, kindOf, standsForBodies, type ValueKind, valueKindLabel } from './companions.ts';
 export type {
   Digest,
   Extent,

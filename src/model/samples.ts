@@ -113,6 +113,12 @@ export class SampleBuffer {
     this.valueHalves = new Uint32Array(values.buffer);
   }
 
+  /** Whether a sample with an index in [from, to) is a stale marker. Does not rely on `mayHoldStale`. */
+  holdsStale(from: number, to: number): boolean {
+    for (let i = from; i < to; i++) if (this.valueHalves[2 * i + 1] === staleMarkerHigh && this.isStale(i)) return true;
+    return false;
+  }
+
   isStale(index: number): boolean {
     return isStaleMarker(this.valueHalves[2 * index + 1] as number, this.valueHalves[2 * index] as number);
   }

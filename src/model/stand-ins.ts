@@ -2,8 +2,9 @@
 // for one histogram, or for all exemplars at its timestamp. Its value is made from their count and a checksum of their
 // canonical bytes. The bytes themselves are stored and sent beside the samples.
 import { crc32 } from 'node:zlib';
+import { reportIfBug } from '../base/index.ts';
 import { areExemplars, encodedExemplarsCount } from './exemplars.ts';
-import { encodedCount } from './histogram-bytes.ts';
+import { decodeHistogram, encodedCount, encodeHistogram } from './histogram-bytes.ts';
 
 /** The upper half of the largest finite double, so that a stand-in is never a NaN. */
 const countHighMax = 0x7fefffff;
@@ -32,6 +33,23 @@ export function standInOf(encoded: Uint8Array): { readonly high: number; readonl
 export function standInBitsOf(encoded: Uint8Array): bigint {
   const { high, low } = standInOf(encoded);
   return (BigInt(high) << 32n) | BigInt(low);
+}
+
+/**
+ * The same histogram with other signs of the zeros in its threshold and its bounds. In the parts of releases up to 0.4.0, a histogram
+ * has the signs of the first one of its run.
+ */
+function withOtherZeros(encoded: Uint8Array): Uint8Array[] {
+  if (areExemplars(encoded)) return [];
+  const turned = (value: number): number => (value === 0 ? -value : value);
+  try {
+    const histogram = decodeHistogram(encoded);
+    const [zeroThreshold, customBounds] = [turned(histogram.zeroThreshold), histogram.customBounds.map(turned)];
+    const changes = [{ customBounds }, { zeroThreshold }, { customBounds, zeroThreshold }];
+    return changes.map((change) => encodeHistogram({ ...histogram, ...change }));
+  } catch (error) {
+    return reportIfBug(error) ?? [];
+  }
 }
 
 interface SampleColumns {
@@ -65,9 +83,12 @@ export class SampleBodies {
       const { timestampMs: foundMs, encoded } = bodies[at] as Body;
       if (foundMs !== timestampMs) break;
       const { high, low } = standInOf(encoded);
-      if (high !== valueHalves[2 * index + 1] || low !== valueHalves[2 * index]) continue;
+      if (high !== valueHalves[2 * index + 1]) continue;
+      const checksum = valueHalves[2 * index];
+      const found = low === checksum ? encoded : withOtherZeros(encoded).find((other) => crc32(other) === checksum);
+      if (!found) continue;
       this.#next = at + 1;
-      return encoded;
+      return found;
     }
     return undefined;
   }

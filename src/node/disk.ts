@@ -11,17 +11,28 @@ import { lockDirectory } from './directory-lock.ts';
 
 class NodeFile implements DiskFile {
   readonly path: string;
+  readonly #fullPath: string;
   readonly #descriptor: number;
+  #own: fs.BigIntStats | undefined;
   #failed: TimbalaError | undefined;
   #closed = false;
 
-  constructor(path: string, descriptor: number) {
+  constructor(path: string, fullPath: string, descriptor: number) {
     this.path = path;
+    this.#fullPath = fullPath;
     this.#descriptor = descriptor;
   }
 
   sizeBytes(): number {
     return attempt('stat', this.path, () => fs.fstatSync(this.#descriptor).size);
+  }
+
+  hasItsName(): boolean {
+    const own = (this.#own ??= attempt('stat', this.path, () => fs.fstatSync(this.#descriptor, { bigint: true })));
+    const named = attempt('stat', this.path, () =>
+      fs.statSync(this.#fullPath, { bigint: true, throwIfNoEntry: false }),
+    );
+    return named?.ino === own.ino && named.dev === own.dev;
   }
 
   read(target: Uint8Array, offset: number): number {
@@ -184,6 +195,7 @@ export class NodeDisk implements Disk {
     if (mode === 'create') this.#holdParent(path);
     return new NodeFile(
       path,
+      this.#resolve(path),
       attempt('open', path, () => fs.openSync(this.#resolve(path), openFlags[mode], 0o640)),
     );
   }

@@ -16,6 +16,8 @@ export interface DiskFile {
   /** Runs fdatasync. A failure is final: the caller must not repeat it, but end the process or abandon the file. */
   sync(): void;
   truncate(sizeBytes: number): void;
+  /** False if `path` no longer leads to this file: it was removed, renamed or replaced, or something was mounted over it. */
+  hasItsName(): boolean;
   close(): void;
   /**
    * Like `write`, but on the thread pool, and for several buffers in a row. They must not be WASM memory, and must not

@@ -128,6 +128,8 @@ export interface Queryable {
   labelValues(name: string, request: LabelRequest, control: QueryControl): Promise<string[]>;
   /** Says which data the answers so far may lack, and why. Called when the query has ended. Left out if answers are always complete. */
   warnings?(): readonly string[];
+  /** Adds a warning of samples that the reader has found to be missing. */
+  noteLack?(warning: string): void;
 }
 
 /** What the evaluation of a query needs of a Queryable. */

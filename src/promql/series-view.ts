@@ -1,10 +1,17 @@
 // The one view of the series that every reader gets: queries, lists of series and labels, exemplars and counts. The storage has series
 // with reserved labels. The view keeps those of the reader's tenants (tenants/). It then unites the kinds of each server's series (kinds/),
 // and last the servers (pairs/). In the other order, a stale marker of one server would end the histograms of the other.
-import { defaultTenants, type Labels, type Tenants } from '../model/index.ts';
+import { defaultTenants, kindOf, type Labels, type Tenants } from '../model/index.ts';
 import { FragmentCoordinator } from './fragments/coordinator.ts';
 import { type ExemplarRequest, findExemplars, type FoundExemplars } from './kinds/find-exemplars.ts';
-import { KindsQueryable, type PlacedSeries, type SampleRequest, type StoredSeries } from './kinds/united-kinds.ts';
+import {
+  KindsQueryable,
+  type OnLack,
+  withoutKind,
+  type PlacedSeries,
+  type SampleRequest,
+  type StoredSeries,
+} from './kinds/united-kinds.ts';
 import { KnownSelectors } from './known-selectors.ts';
 import { PairedQueryable } from './pairs/paired-queryable.ts';
 import type { ReplicaLabels } from './pairs/replica-labels.ts';
@@ -38,7 +45,15 @@ export function seriesView(
   known = new KnownSelectors(),
 ): SeriesView {
   const own = seriesOfTenants(stored, tenants);
-  const ofEachServer = new KindsQueryable(own);
+  let hasLack = false;
+  const onLack: OnLack = (labels) => {
+    if (hasLack) return;
+    hasLack = true;
+    stored.noteLack?.(
+      `some ${kindOf(labels)}s are missing in the data files, among them those of ${withoutKind(labels).toString()}`,
+    );
+  };
+  const ofEachServer = new KindsQueryable(own, onLack);
   const united = new PairedQueryable(ofEachServer, replicaLabels, known.withPairs);
   // The coordinator selects only scattered series, so it needs no first selection to find out if they are pairs.
   const ofPairs = new PairedQueryable(ofEachServer, replicaLabels, { get: () => true, set: () => {} });
@@ -52,7 +67,13 @@ export function seriesView(
     series: (request, control) => united.series(request, control),
     labelNames: (request, control) => united.labelNames(request, control),
     labelValues: (name, request, control) => united.labelValues(name, request, control),
-    exemplars: (request, control) => findExemplars(own, request, control, replicaLabels),
+    exemplars: (request, control) =>
+      findExemplars(
+        { select: own.select.bind(own), series: own.series.bind(own), onLack },
+        request,
+        control,
+        replicaLabels,
+      ),
     warnings: () => stored.warnings?.() ?? [],
     ...(coordinator && { fragments: (request, control) => coordinator.fragments(request, control) }),
   };

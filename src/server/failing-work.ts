@@ -1,10 +1,12 @@
 // Finds background work that keeps failing, in any thread, for the page Status. Such work logs each failure and tries again. So this
 // watches the log for the events of one table, and the work itself needs no way to the main thread.
 //
+// Events that tell of wrong data are a problem at once, and for a day.
+//
 // Work that knows its own state is not listed, because it reports a better problem: backups, the bucket, repair, fills, rules, scraping.
 // All threads share the board without a lock. A race can only garble a count or a reason.
 import type { Problem } from '../api/index.ts';
-import { type ErrorCode, hourMs, minuteMs, secondMs } from '../base/index.ts';
+import { dayMs, type ErrorCode, hourMs, minuteMs, secondMs } from '../base/index.ts';
 import type { Clock, Log, LogFields, Workers } from '../ports/index.ts';
 
 /** The problem ends after such a pause without a failure. So each is longer than the time between two attempts of its work. */
@@ -42,7 +44,15 @@ export const watchedWork: ReadonlyMap<string, readonly [work: string, pauseMs: n
   ['drop-failed', ['Removing samples that other members now own', shortMs]],
   ['window-not-fetched', ['Fetching a good copy of a damaged data file', longMs]],
 ]);
-const events = [...watchedWork.keys()];
+
+/** By log event: what has happened. Its reason follows. */
+export const alarms: ReadonlyMap<string, string> = new Map([
+  ['rewrite-mismatch', 'The node has rewritten samples wrongly, and has discarded the result'],
+  ['merge-given-up', 'A merge has been given up until the next start, and its data files stay as they are'],
+  ['derived-data-wrong', 'A data file had wrong rollups or a wrong index, and is written again from its samples'],
+  ['unflushed-not-read', `A file in unflushed/ can't be read, so its samples are missing`],
+]);
+const events = [...watchedWork.keys(), ...alarms.keys()];
 
 /** The status names these causes by itself: a member that is away, starting or busy, a full disk, and a bucket that is away. */
 // prettier-ignore
@@ -52,11 +62,13 @@ const shownCauses: readonly ErrorCode[] = [
   'CLUSTER_OTHER', 'CLUSTER_NONE', 'CLUSTER_FOUNDING', 'CLUSTER_NOT_JOINED', 'DISK_FULL', 'STORE_FULL', 'BUCKET_UNAVAILABLE',
 ];
 
+/** Memory and WAL grow while it fails, so it is a problem from its first failure on. */
+const urgentEvent = 'flush-failed';
 const failuresCountMin = 3;
 const lastingMsMin = 15 * secondMs;
 
-const field = { firstMs: 0, lastMs: 1, count: 2, reasonBytes: 3 } as const;
-const fieldsCount = 4;
+const field = { firstMs: 0, lastMs: 1, count: 2, reasonBytes: 3, total: 4 } as const;
+const fieldsCount = 5;
 const slotBytes = 512;
 
 export class FailingWork {
@@ -86,36 +98,47 @@ export class FailingWork {
   /** The same log. It notes a failure at any level, also if that level is not printed. */
   watching(log: Log): Log {
     const at = (level: 'debug' | 'info' | 'warn' | 'error') => (event: string, fields?: LogFields) => {
-      if (watchedWork.has(event)) this.#note(event, fields ?? {});
+      if (watchedWork.has(event) || alarms.has(event)) this.#note(event, fields ?? {});
       log[level](event, fields);
     };
     const child = (fields: LogFields): Log => this.watching(log.child(fields));
     return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error'), child };
   }
 
+  /** How often an event has been logged since the start. */
+  totalOf(event: string): number {
+    return this.#slotOf(event).numbers[field.total] ?? 0;
+  }
+
   problems(): Problem[] {
-    return [...watchedWork].flatMap(([event, [work]]) => {
+    return events.flatMap((event): Problem | [] => {
       const { numbers, text, isRecent } = this.#slotOf(event);
+      if (!isRecent) return [];
       const [firstMs = 0, lastMs = 0, count = 0, reasonBytes = 0] = numbers;
-      if (!isRecent || count < failuresCountMin || lastMs - firstMs < lastingMsMin) return [];
       const reason = Buffer.from(text.slice(0, reasonBytes)).toString().replace(/\.$/, '');
-      return {
-        level: 'warning',
-        what: `${work} keeps failing: ${reason}.`,
-        remedy: `Remove the cause. The node tries again by itself. In the log, this is the event ${event}.`,
-      };
+      const inLog = `In the log, this is the event ${event}.`;
+      const [work] = watchedWork.get(event) ?? [];
+      if (work === undefined) {
+        const remedy = `Check the machine's memory, and see docs/operating/integrity.md. ${inLog}`;
+        return { level: 'warning', what: `${alarms.get(event)}: ${reason}.`, remedy };
+      }
+      const isLasting = count >= failuresCountMin && lastMs - firstMs >= lastingMsMin;
+      if (!isLasting && event !== urgentEvent) return [];
+      const what = `${work} ${isLasting ? 'keeps failing' : 'has failed'}: ${reason}.`;
+      return { level: 'warning', what, remedy: `Remove the cause. The node tries again by itself. ${inLog}` };
     });
   }
 
   #note(event: string, fields: LogFields): void {
     // Some events have an error, or its text with the name of its class.
     const reason = String(fields.reason ?? fields.error).replace(/^(?:Timbala)?Error: /, '');
-    if (shownCauses.some((code) => reason.includes(`${code}: `))) return;
+    if (watchedWork.has(event) && shownCauses.some((code) => reason.includes(`${code}: `))) return;
     const { numbers, text, isRecent } = this.#slotOf(event);
     const nowMs = this.#clock.nowMs();
     if (!isRecent) numbers[field.firstMs] = nowMs;
     numbers[field.lastMs] = nowMs;
     numbers[field.count] = isRecent ? (numbers[field.count] ?? 0) + 1 : 1;
+    numbers[field.total] = (numbers[field.total] ?? 0) + 1;
     const peer = fields.peer ?? fields.owner;
     const told = typeof peer === 'string' ? `with ${peer}, ${reason}` : reason;
     numbers[field.reasonBytes] = new TextEncoder().encodeInto(told, text).written;
@@ -126,6 +149,6 @@ export class FailingWork {
     const text = new Uint8Array(this.#board, numbers.byteOffset + numbers.byteLength, slotBytes - numbers.byteLength);
     // Threads share only the wall clock, which may be set back.
     const sinceMs = Math.abs(this.#clock.nowMs() - (numbers[field.lastMs] ?? 0));
-    return { numbers, text, isRecent: numbers[field.count] !== 0 && sinceMs < (watchedWork.get(event)?.[1] ?? 0) };
+    return { numbers, text, isRecent: numbers[field.count] !== 0 && sinceMs < (watchedWork.get(event)?.[1] ?? dayMs) };
   }
 }

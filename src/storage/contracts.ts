@@ -139,10 +139,13 @@ export interface UnreadablePart {
   /**
    * `damaged`: its files on the disk. With the other causes it is *unavailable*: its objects are `missing` or have `wrong` bytes, or the
    * bucket was `away` when a command wanted to rely on it.
+   * `unflushed`: it is no part, but a file of samples that could not be written to one.
    */
-  readonly cause: 'damaged' | 'missing' | 'wrong' | 'away';
+  readonly cause: 'damaged' | 'missing' | 'wrong' | 'away' | 'unflushed';
   readonly reason: string;
 }
+
+export type DamagedPart = UnreadablePart & { readonly cause: Exclude<UnreadablePart['cause'], 'unflushed'> };
 
 /** What a caller knows about the samples that it has brought for unreadable parts. */
 export interface ReplacementTerms {
@@ -160,7 +163,13 @@ export interface StoreReach {
   readonly storedUntilMs: number | undefined;
   /** Samples before this time have been removed, or may be removed at any moment. */
   readonly removableMs: number;
-  readonly unreadable: readonly UnreadablePart[];
+  readonly unreadable: readonly DamagedPart[];
+  /** Where the store has samples that a flush could not write. Digests and copies lack them. The window is half-open. */
+  readonly unflushed: readonly {
+    readonly startMs: number;
+    readonly endMs: number;
+    readonly partitions: readonly number[];
+  }[];
 }
 
 /** How a compactor reports to the protocols of a cluster, and what it asks them. */
@@ -199,6 +208,7 @@ export interface CompactorStatus {
   readonly partsDamagedTotal: number;
   /** Moved parts whose objects are missing or wrong now. */
   readonly partsUnavailableCount: number;
+  readonly unflushedSamplesCount: number;
 }
 
 /** A part that the compactor is writing, from the head or from other parts. */

@@ -18,6 +18,23 @@ export interface Policy extends AgeLimit {
 export interface Catalog extends Policy {
   readonly parts: readonly PartEntry[];
   readonly drops: readonly PartitionDrop[];
+  readonly doubts: readonly PartDoubt[];
+  readonly unflushed: readonly UnflushedEntry[];
+}
+
+/** A part whose blocks are whole, and in which a check has found something wrong. Its rollups are not used. */
+export interface PartDoubt {
+  readonly id: number;
+  /** Those whose series may be read wrongly. */
+  readonly partitions: Uint16Array | 'all';
+}
+
+/** Samples that a flush could not write, and that queries therefore lack. */
+export interface UnflushedEntry {
+  readonly minTimeMs: number;
+  readonly maxTimeMs: number;
+  /** Of their series. Undefined if these are too many. */
+  readonly labelBytes: readonly Uint8Array[] | undefined;
 }
 
 /** The memory of one lane, posted once to each thread that reads it. To readers and writers of parts, each lane is a head. */
@@ -62,6 +79,8 @@ export interface FlushRequest {
   readonly generation: number;
   /** ...unless this is false: then another slot holds more of this generation, and its WAL must stay. */
   readonly final: boolean;
+  /** The WAL has all its samples, so series that can't be written may be left out. Such a flush is never final. */
+  readonly mayLeaveOut: boolean;
   readonly lanes: readonly HeadHandle[];
   readonly slot: number;
   readonly stats: { readonly samplesCount: number; readonly minMs: number; readonly maxMs: number };
@@ -76,8 +95,10 @@ export type CompactorForIngester = {
   };
   /** Resolves when MANIFEST keeps earlier releases out of this directory. Required before the first companion of a series is written. */
   readonly allowCompanions: (argument: Record<string, never>) => Promise<void>;
-  /** Resolves when the generation is in parts and MANIFEST lists them. */
-  readonly flush: (request: FlushRequest) => Promise<{ catalogVersion: number }>;
+  /** Resolves when MANIFEST lists the generation's parts. `leftOut`: the groups of partitions (sumGroupsCount) that they lack. */
+  readonly flush: (request: FlushRequest) => Promise<{ catalogVersion: number; leftOut: readonly number[] }>;
+  /** Resolves when these records of series that were left out are durable. */
+  readonly keepUnflushed: (argument: { records: Uint8Array }) => Promise<void>;
   /** Hides partitions in all existing parts, and resolves when MANIFEST says so. The ingester has flushed its samples of them before. */
   readonly drop: (argument: { partitions: Uint16Array }) => Promise<{ catalogVersion: number }>;
   /** Resolves when MANIFEST has these deletes. */

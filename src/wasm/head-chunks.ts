@@ -2,8 +2,8 @@
 // them there. All threads share the scratch memory, which is small compared to a head, so long series are read in
 // pieces.
 import { assert, kib, TimbalaError, windowMs } from '../base/index.ts';
-import type { SampleSink } from './head-contract.ts';
-import { align8, type HeadKernel, outlineBytesMax, type ScratchRegion } from './head-kernel.ts';
+import type { OnLosers, SampleSink } from './head-contract.ts';
+import { align8, type HeadKernel, outlineBytesMax, type ScratchRegion, sumAt } from './head-kernel.ts';
 
 const decodeCorrupt = 0xffffffff;
 /** The decoder may load this many bytes after an image, but does not use them. */
@@ -15,6 +15,8 @@ const pieceBytesMax = 512 * kib;
 const pieceSamplesMax = 65_536;
 /** With so few chunks, each run has about one, and any division would still read all of them. */
 const pieceChunksMin = 8;
+/** kernels/head/sums.ts has the fields. */
+const losersBytes = 24;
 const loopedCountMax = 32;
 /** Out of shared memory, `set` copies word by word. A Buffer is four times as fast, but needs two views. */
 const setCountMax = 200;
@@ -26,7 +28,7 @@ interface Image {
 }
 
 /**
- * Belongs to one thread. Its region contains an outline, then an image, then the decoded columns. `close` frees the
+ * Belongs to one thread. Its region contains an outline, then an image, the losers, and the decoded columns. `close` frees the
  * region.
  */
 export class ChunkReader {
@@ -36,16 +38,23 @@ export class ChunkReader {
   #bytes: Uint8Array = new Uint8Array();
   #words: Uint32Array = new Uint32Array();
   #floats: Float64Array = new Float64Array();
+  /** Of the read that is running. */
+  #onLosers: OnLosers | undefined;
 
   constructor(kernel: HeadKernel) {
     this.#kernel = kernel;
   }
 
   /** Reads a frozen generation; see HeadReader.readSeries. */
-  readFrozen(slot: number, ref: number, startMs: number, endMs: number, into: SampleSink): number {
+  readFrozen(slot: number, ref: number, startMs: number, endMs: number, into: SampleSink, onLosers?: OnLosers): number {
     const { address } = this.#room(0, outlineBytesMax);
     this.#kernel.exports.writeOutline(slot, ref, address);
-    return this.#readOutlined(slot, startMs, endMs, into);
+    this.#onLosers = onLosers;
+    try {
+      return this.#readOutlined(slot, startMs, endMs, into);
+    } finally {
+      this.#onLosers = undefined;
+    }
   }
 
   /** See HeadReader.readUnmerged. */
@@ -118,11 +127,13 @@ export class ChunkReader {
 
   #decode(slot: number, piece: Image, startMs: number, endMs: number, into: SampleSink, merges: 0 | 1 = 1): number {
     const image = piece.bytes > pieceBytesMax ? this.#writeImage(slot, startMs, endMs, piece.bytes) : piece;
-    const columnsAt = align8(outlineBytesMax + image.bytes + imageSlackBytes);
+    const columnsAt = align8(outlineBytesMax + image.bytes + imageSlackBytes) + losersBytes;
     const columnBytes = image.samplesCount * 8;
     const { address } = this.#room(outlineBytesMax + image.bytes, columnsAt + image.samplesCount * sampleBytes);
     const timestamps = address + columnsAt;
     const values = timestamps + columnBytes;
+    const losers = this.#onLosers ? timestamps - losersBytes : 0;
+    if (losers !== 0) this.#clearLosers(losers, this.#words[address / 4] as number);
     const count =
       this.#kernel.exports.decodeImage(
         address + outlineBytesMax,
@@ -135,12 +146,25 @@ export class ChunkReader {
         values + columnBytes,
         values + 2 * columnBytes,
         merges,
+        losers,
       ) >>> 0;
     if (count === decodeCorrupt) {
       throw frameCorrupt(`a chunk image of ${image.bytes} bytes contradicts itself; memory is damaged`);
     }
+    if (losers !== 0 && count < image.samplesCount) this.#tellLosers(losers);
     this.#append(timestamps, values, count, into);
     return count;
+  }
+
+  #clearLosers(losers: number, ref: number): void {
+    for (let i = 0; i < 4; i++) this.#words[losers / 4 + i] = 0;
+    this.#words[losers / 4 + 4] = ref;
+  }
+
+  #tellLosers(losers: number): void {
+    const [words, at] = [this.#words, losers / 4];
+    if (words[at] || words[at + 1] || words[at + 2] || words[at + 3])
+      this.#onLosers?.(sumAt(new DataView(words.buffer), losers));
   }
 
   #append(timestamps: number, values: number, count: number, into: SampleSink): void {

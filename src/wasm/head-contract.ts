@@ -66,6 +66,19 @@ export interface GenerationStats {
   readonly maxMs: number;
 }
 
+/** The *group* of a partition is its remainder by this number. */
+export const sumGroupsCount = 4096;
+
+/** Of the hashes of all samples that a generation holds (docs/formats/digests.md), as they were when it took them. */
+export interface GenerationSums {
+  readonly sum: bigint;
+  /** For each group of partitions, the lowest 32 bits of its sum. */
+  readonly ofGroups: Uint32Array;
+}
+
+/** Gets the sum of the hashes of values that a read has dropped, because another one at their timestamp wins. */
+export type OnLosers = (sum: bigint) => void;
+
 export interface HeadStats {
   /** Number of registered series, with those that are no longer in use. */
   readonly seriesCount: number;

@@ -2,7 +2,7 @@
 // may use JavaScript views only within a scratch region that it took itself, or within the first 256 KiB. If another
 // thread has grown the memory, the views of this thread may still be too short.
 import { TimbalaError } from '../base/index.ts';
-import type { GenerationStats, HeadStats } from './head-contract.ts';
+import { type GenerationStats, type GenerationSums, type HeadStats, sumGroupsCount } from './head-contract.ts';
 
 /**
  * Exports of kernels/head/index.ts. Unsigned results arrive as signed ones; convert them with `>>> 0`. `batch` is the
@@ -51,6 +51,7 @@ export interface HeadExports {
     spareTimestamps: number,
     spareValues: number,
     merges: 0 | 1,
+    losers: number,
   ): number;
   fetchAhead(slot: number, refs: number, count: number): number;
   holdsStale(values: number, count: number): number;
@@ -246,6 +247,15 @@ export class HeadKernel {
     return Atomics.load(this.#mapWords, (generationsAddress + slot * generationBytes + bodiesOffset) / 4) !== 0;
   }
 
+  generationSums(slot: number): GenerationSums {
+    const base = generationsAddress + slot * generationBytes;
+    const groups = this.#mapBytes.getUint32(base + 76, true) / 4;
+    return {
+      sum: sumAt(this.#mapBytes, base + 80),
+      ofGroups: groups === 0 ? new Uint32Array(sumGroupsCount) : this.words.slice(groups, groups + sumGroupsCount),
+    };
+  }
+
   generationStats(slot: number): GenerationStats {
     const base = generationsAddress + slot * generationBytes;
     const view = this.#mapBytes;
@@ -260,6 +270,9 @@ export class HeadKernel {
     };
   }
 }
+
+export const sumAt = (view: DataView, at: number): bigint =>
+  (view.getBigUint64(at + 8, true) << 64n) | view.getBigUint64(at, true);
 
 export function memoryFull(what: string, kernel: HeadKernel): TimbalaError {
   const { bytes, bytesMax } = kernel.stats();

@@ -4,7 +4,7 @@
 // the scratch.
 import { assert, kib } from '../base/index.ts';
 import { ChunkReader, HeadFrame } from './head-chunks.ts';
-import type { FoundBody, GenerationStats, HeadStats, SampleSink } from './head-contract.ts';
+import type { FoundBody, GenerationStats, GenerationSums, HeadStats, OnLosers, SampleSink } from './head-contract.ts';
 import {
   align4,
   align8,
@@ -46,6 +46,10 @@ export class HeadReader {
 
   generationStats(slot: number): GenerationStats {
     return this.#kernel.generationStats(slot);
+  }
+
+  generationSums(slot: number): GenerationSums {
+    return this.#kernel.generationSums(slot);
   }
 
   /** Canonical label bytes, as a copy. */
@@ -278,10 +282,10 @@ export class HeadReader {
    * timestamp. Returns their number. Sets `into.mayHoldStale` if one is a stale marker, and clears
    * `into.timestampsKey`.
    */
-  readSeries(slot: number, ref: number, startMs: number, endMs: number, into: SampleSink): number {
+  readSeries(slot: number, ref: number, startMs: number, endMs: number, into: SampleSink, onLosers?: OnLosers): number {
     assert(this.#kernel.isFrozen(slot), 'the slot is frozen');
     this.#checkRef(ref);
-    return this.#chunks.readFrozen(slot, ref, startMs, endMs, into);
+    return this.#chunks.readFrozen(slot, ref, startMs, endMs, into, onLosers);
   }
 
   /**

@@ -56,6 +56,7 @@ interface PagesExports {
   fingerprintAddress(): number;
   hashInputAddress(): number;
   encodeValues(count: number, baseSlot: number, baseExponent: number, baseDistance: number): number;
+  encodePlainValues(count: number): number;
   keepBase(slot: number, count: number): void;
   isKept(slot: number, count: number): number;
   decodeValues(length: number, count: number, baseSlot: number, keepSlot: number): number;
@@ -161,6 +162,11 @@ export class PagesKernel {
     return this.#page.subarray(0, length);
   }
 
+  /** Like `encodeValues`, but the page holds the bytes of the values as they are. */
+  encodePlainValues(count: number): Uint8Array<ArrayBuffer> {
+    return this.#page.subarray(0, this.#exports.encodePlainValues(count));
+  }
+
   /** Keeps the mantissas of the last encoded or decoded page in a slot. They belong to `owner` until the slot is used again. */
   keepBase(slot: number, count: number, owner: object): void {
     this.#exports.keepBase(slot, count);
@@ -255,8 +261,8 @@ export class PagesKernel {
     return ((this.#digestHalves[1] as bigint) << 64n) | (this.#digestHalves[0] as bigint);
   }
 
-  /** The digest of the first `count` samples of two columns. */
-  digestOf(fingerprint: Uint8Array, timestampsMs: Float64Array, values: Float64Array, count: number): bigint {
+  /** Computes the digest of the first `count` samples of two columns, and returns `digestWords`. */
+  digestWordsOf(fingerprint: Uint8Array, timestampsMs: Float64Array, values: Float64Array, count: number): Uint32Array {
     this.beginDigest(fingerprint);
     for (let from = 0; from < count; from += pageSamplesMax) {
       const to = Math.min(count, from + pageSamplesMax);
@@ -264,6 +270,12 @@ export class PagesKernel {
       this.setValues(values, from, to);
       this.addDigest(to - from);
     }
+    return this.digestWords;
+  }
+
+  /** The same digest as a number. */
+  digestOf(fingerprint: Uint8Array, timestampsMs: Float64Array, values: Float64Array, count: number): bigint {
+    this.digestWordsOf(fingerprint, timestampsMs, values, count);
     return this.endDigest();
   }
 }

@@ -91,7 +91,11 @@ test('a pool that is closed gives up its job without reporting a death, and star
   const compactor = new RpcPeer<WriterHandlers>(compactorEnd, { progress: () => undefined });
   new NodeDisk(dataDirectory).makeDirectory('parts');
   const nothing = { inputIds: [], tombstones: [], drops: [], tombstoneSeq: 0, range: {}, hull: {} };
-  const order = { jobId: 1, job: { kind: 'merge' as const, window: alignedWindow(startMs, 0), ...nothing } };
+  const order = {
+    jobId: 1,
+    job: { kind: 'merge' as const, window: alignedWindow(startMs, 0), ...nothing },
+    terms: { isRepeated: false, plain: [], leftOut: [] },
+  };
   const refused = assert.rejects(compactor.call('write', order), { code: 'STORAGE_CLOSED' });
   await sleep(0);
   await pool.close();

@@ -5,7 +5,12 @@ import { mutants } from '../../sim/cluster/mutants.ts';
 
 type Bug = readonly [target: object, wrong: object];
 
-const withoutCheck: Pick<Part, 'verifying'> = { *verifying() {} };
+const withoutCheck: Pick<Part, 'verifying'> = {
+  *verifying() {
+    yield 0;
+    return { derived: undefined, lacking: undefined };
+  },
+};
 
 const bugs = new Map<string, Bug>([['a damaged page that is copied on', [Part.prototype, withoutCheck]]]);
 for (const [name, mutant] of Object.entries(mutants))

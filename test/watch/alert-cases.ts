@@ -81,6 +81,16 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
     bad: { timbala_parts_damaged_total: '0 1x10' },
     good: { timbala_parts_damaged_total: '0' },
   },
+  TimbalaRewriteMismatch: {
+    labels: { instance },
+    bad: { timbala_rewrite_mismatches_total: '0 1x10' },
+    good: { timbala_rewrite_mismatches_total: '0' },
+  },
+  TimbalaSamplesUnflushed: {
+    labels: { instance },
+    bad: { timbala_unflushed_samples: '100' },
+    good: { timbala_unflushed_samples: '0' },
+  },
   TimbalaWritesFail: {
     labels: { instance },
     bad: { 'timbala_http_requests_total{handler="/api/v1/write",code="503"}': '0+5x30' },
@@ -156,6 +166,11 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
     labels: { instance },
     bad: { timbala_cluster_marks_due: '9', timbala_cluster_repair_marks_cleared_total: '5' },
     good: { timbala_cluster_marks_due: '9', timbala_cluster_repair_marks_cleared_total: '0+1x400' },
+  },
+  TimbalaCopiesDiffer: {
+    labels: { instance },
+    bad: { timbala_cluster_repair_audits_differing_total: '0 1x10' },
+    good: { timbala_cluster_repair_audits_differing_total: '0' },
   },
   TimbalaPeerUnreachable: {
     labels: { instance, peer: 'b' },

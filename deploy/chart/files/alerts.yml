@@ -144,6 +144,27 @@ groups:
           summary: '{{ $labels.instance }} has found a damaged data file.'
           runbook_url: docs/operating/alerts.md#timbalapartdamaged
 
+      - alert: TimbalaRewriteMismatch
+        expr: |
+          max by (instance) (
+            timbala_rewrite_mismatches_total > 0
+            unless timbala_rewrite_mismatches_total == timbala_rewrite_mismatches_total offset 1d
+          )
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has rewritten samples wrongly, and has discarded the result.'
+          runbook_url: docs/operating/alerts.md#timbalarewritemismatch
+
+      - alert: TimbalaSamplesUnflushed
+        expr: max by (instance) (timbala_unflushed_samples > 0)
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} keeps samples aside that it could not write to a data file.'
+          runbook_url: docs/operating/alerts.md#timbalasamplesunflushed
+
   - name: timbala-requests
     rules:
       - alert: TimbalaWritesFail
@@ -277,6 +298,18 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} makes no progress with its repair backlog.'
           runbook_url: docs/operating/alerts.md#timbalarepairstalled
+
+      - alert: TimbalaCopiesDiffer
+        expr: |
+          max by (instance) (
+            timbala_cluster_repair_audits_differing_total > 0
+            unless timbala_cluster_repair_audits_differing_total == timbala_cluster_repair_audits_differing_total offset 1d
+          )
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has other samples than another owner, and no outage explains it.'
+          runbook_url: docs/operating/alerts.md#timbalacopiesdiffer
 
       - alert: TimbalaPeerUnreachable
         expr: |

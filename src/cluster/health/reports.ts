@@ -1,7 +1,19 @@
-// What members report for operators: version, disk, load, and how much copying is left. No decision depends on it.
+// What members report for operators: version, disk, load, and how much copying is left. No protocol depends on it.
 import { hasCode, reportIfBug, secondMs } from '../../base/index.ts';
+import type { PieceWindow } from '../../model/index.ts';
 import { waitAtMost } from '../../ports/index.ts';
-import { type Codec, type Encoded, boolean, lengthened, optional, struct, text, uvarint } from '../codec.ts';
+import {
+  type Codec,
+  type Encoded,
+  boolean,
+  integer,
+  lengthened,
+  list,
+  optional,
+  struct,
+  text,
+  uvarint,
+} from '../codec.ts';
 import type { NodeName } from '../contracts.ts';
 import { diskFailureCode } from '../disk-failure.ts';
 import { defineQuestion, type Exchange } from '../exchange.ts';
@@ -34,6 +46,25 @@ const vitalsCodec = struct({
 /** What a node reports about its process and its disk. */
 export type MemberVitals = Encoded<typeof vitalsCodec>;
 
+const fillCodec = optional(fillStatusCodec);
+const windowsCodec = list(struct({ startMs: integer, endMs: integer }));
+
+/** What later releases have added. Release 0.4.0 ends after `fill`. */
+const additionsCodec: Codec<{
+  readonly fill?: FillStatus | undefined;
+  /** The windows in which it has parts that it can't read. */
+  readonly unreadable?: readonly PieceWindow[] | undefined;
+}> = {
+  write: (writer, { fill, unreadable }) => {
+    fillCodec.write(writer, fill);
+    if (unreadable) windowsCodec.write(writer, unreadable);
+  },
+  read: (reader) => ({
+    fill: fillCodec.read(reader),
+    unreadable: reader.remaining > 0 ? windowsCodec.read(reader) : undefined,
+  }),
+};
+
 export const reportCodec = lengthened(
   struct({
     /** False while it replays its WAL after a start. */
@@ -43,8 +74,8 @@ export const reportCodec = lengthened(
     backlog: struct({ dueCount: uvarint, doneCount: uvarint, leftMs: optional(uvarint) }),
     vitals: optional(vitalsCodec),
   }),
-  struct({ fill: optional(fillStatusCodec) }) as Codec<{ readonly fill?: FillStatus | undefined }>,
-  { fill: undefined },
+  additionsCodec,
+  { fill: undefined, unreadable: undefined },
 );
 
 export type MemberReport = Omit<Encoded<typeof reportCodec>, 'rest'>;

@@ -67,7 +67,9 @@ export class Dropper {
     const state = this.#state;
     const { marks, decisions, clock } = state;
     const foreign = state.foreignPartitions();
-    const finished = foreign.filter((partition) => decisions.mayDrop(marks.isMarked(partition)));
+    const finished = foreign.filter(
+      (partition) => decisions.mayDrop(marks.isMarked(partition)) && !state.hasUnflushed(partition),
+    );
     if (finished.length > 0 && foreign.some((partition) => marks.get({ partition, windowStartMs: undefined }))) {
       this.#collectingSinceMs ??= clock.monotonicMs();
       if (clock.monotonicMs() - this.#collectingSinceMs < this.#timing.dropDelayMsMax) return [];

@@ -74,8 +74,8 @@ export class RepairAnswerer {
     const own = await (windowStartMs === undefined
       ? state.store.digestsOf(partitions, fromMs ?? Number.NEGATIVE_INFINITY, toMs ?? Number.POSITIVE_INFINITY)
       : this.#context.cellDigests.of(partitions, windowStartMs));
-    const canRead =
-      windowStartMs === undefined ? state.canRead(fromMs, toMs) : state.canRead(windowStartMs, windowStartMs + 1);
+    const [startMs, endMs] = windowStartMs === undefined ? [fromMs, toMs] : [windowStartMs, windowStartMs + 1];
+    const canRead = state.canRead(startMs, endMs);
     return digests.map((theirs, index) => {
       const ours = own[index] ?? empty;
       const { partition } = theirs;
@@ -89,7 +89,7 @@ export class RepairAnswerer {
       }
       if (!isEqual) return this.#differs({ from, store, scope: { partition, windowStartMs }, mark, theirs, ours });
       // The other node must keep its mark, and so its copy, until this one can read its own again.
-      if (!canRead && ours.samplesCount > 0) return 'leased';
+      if ((!canRead && ours.samplesCount > 0) || state.hasUnflushed(partition, startMs, endMs)) return 'leased';
       if (mark && state.topology === topology) this.#confirm({ partition, windowStartMs }, mark.version, from, store);
       // Also if the message that should end its lease was lost. After a range with an end, it goes on with other times.
       if (isAll) this.#leases.end(partition, from);

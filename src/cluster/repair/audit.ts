@@ -81,13 +81,14 @@ export class Auditor {
       digests,
     );
     counters.audited += findings.length;
-    for (const [index, partition] of partitions.entries()) {
-      const finding = findings[index];
-      if (finding === 'equal' || finding === 'leased') continue;
-      // The other node sends what it has more, because the question has set a mark there.
-      counters.auditsDiffering++;
-      state.marks.markPartition(partition);
-    }
+    const differing = partitions.filter((_, index) => findings[index] !== 'equal' && findings[index] !== 'leased');
+    // A mark explains the difference: samples have arrived during the comparison.
+    const unexplained = differing.filter((partition) => !state.marks.isMarkedBefore(partition, toMs));
+    counters.auditsDiffering += unexplained.length;
+    if (unexplained.length > 0)
+      state.log.warn('copies-differ', { owner, partitionsCount: unexplained.length, partition: unexplained[0] });
+    // The other node sends what it has more, because the question has set a mark there.
+    for (const partition of differing) state.marks.markPartition(partition);
   }
 }
 

@@ -65,6 +65,7 @@ export class ClusterSession implements Queryable {
   readonly #sessionsOfSurveys = new Map<number, ReadSession>();
   #surveyId: number | undefined;
   readonly #warnings = new Set<string>();
+  readonly #lacks = new Set<string>();
   #isClosed = false;
   /** Set if the bucket has failed other nodes, which are now asked for what they have without it. */
   #ofOthersBucket: string | undefined;
@@ -83,8 +84,12 @@ export class ClusterSession implements Queryable {
 
   /** Those of the warnings that tell of samples which a node has and can't read. With the others, samples only may be missing. */
   lacks(): readonly string[] {
-    const own = [...this.#sessions].flatMap((session) => session.warnings());
+    const own = [...[...this.#sessions].flatMap((session) => session.warnings()), ...this.#lacks];
     return this.#ofOthersBucket === undefined ? own : [this.#ofOthersBucket, ...own];
+  }
+
+  noteLack(warning: string): void {
+    this.#lacks.add(warning);
   }
 
   /**

@@ -109,6 +109,7 @@ export class ReplicaStore implements LocalStore {
     storedUntilMs: undefined,
     removableMs: Number.NEGATIVE_INFINITY,
     unreadable: [],
+    unflushed: [],
   };
   #applied: AppliedDeletes = { throughSeq: 0, unsettled: [] };
   #dropping: { readonly partitions: Set<number>; readonly done: Promise<void> } | undefined;
@@ -277,6 +278,10 @@ export class ReplicaStore implements LocalStore {
 
   get removableMs(): number {
     return this.#reach.removableMs;
+  }
+
+  get unflushed(): StoreReach['unflushed'] {
+    return this.#reach.unflushed;
   }
 
   get unreadable(): StoreReach['unreadable'] {

@@ -51,7 +51,7 @@ export class ShareSeries {
     if (stored.some(({ labels }) => isCompanion(labels) !== hasHistograms || this.#replica?.areOn(labels)))
       throw scattered();
     this.#name(this.#variantOf(first));
-    return withRollups(uniteKinds(stored), request, control);
+    return withRollups(uniteKinds(stored, refuseLack), request, control);
   }
 
   /** The series whose lead is here, with the labels that queries see. */
@@ -71,7 +71,7 @@ export class ShareSeries {
       const paused = pause();
       if (paused) await paused;
     }
-    const shown = uniteKinds(led).map((series) => relabelled(series, this.#shown(series)));
+    const shown = uniteKinds(led, refuseLack).map((series) => relabelled(series, this.#shown(series)));
     return withRollups(
       shown.sort((a, b) => Labels.compare(a.labels, b.labels)),
       request,
@@ -132,4 +132,9 @@ function relabelled(series: SelectedSeries, labels: Labels): SelectedSeries {
     read: (into, range) => series.read(into, range),
     readRollups: (into, field) => (series.readRollups ? series.readRollups(into, field) : into.clear()),
   };
+}
+
+/** The coordinator then reads the samples itself. Other owners may have the histograms, and otherwise it warns. */
+function refuseLack(): never {
+  throw new TimbalaError('READ_NOT_SHARED', 'some histograms are missing on this node');
 }

@@ -7,6 +7,7 @@ import { dayMs, hasCode, kib, mib, minuteMs, TimbalaError } from '../../base/ind
 import { decodeExemplars, type Matcher, SampleBuffer } from '../../model/index.ts';
 import { CountedControl } from '../query-control.ts';
 import type { Queryable, QueryControl, SelectedSeries, TimeRange } from '../queryable.ts';
+import type { OnLack } from './united-kinds.ts';
 import { ExemplarSieve, type StoredExemplars, type TimedExemplar } from './exemplar-sieve.ts';
 
 export interface ExemplarLimits {
@@ -58,8 +59,12 @@ export interface ReadExemplars {
   readonly isThinned: boolean;
 }
 
+export interface ExemplarSource extends Pick<Queryable, 'select' | 'series'> {
+  readonly onLack?: OnLack;
+}
+
 export class ExemplarReader {
-  readonly #stored: Pick<Queryable, 'select' | 'series'>;
+  readonly #stored: ExemplarSource;
   readonly #selectors: readonly (readonly Matcher[])[];
   readonly #control: QueryControl;
   readonly #limits: ExemplarLimits;
@@ -67,7 +72,7 @@ export class ExemplarReader {
 
   /** `selectors` match the companions that hold exemplars. */
   constructor(
-    stored: Pick<Queryable, 'select' | 'series'>,
+    stored: ExemplarSource,
     selectors: readonly (readonly Matcher[])[],
     control: QueryControl,
     limits: ExemplarLimits,
@@ -195,9 +200,11 @@ export class ExemplarReader {
     series.read(buffer);
     const found: TimedExemplar[] = [];
     for (let i = 0; i < buffer.count; i++) {
-      // A damaged part may have lost the samples. A warning says so.
       const encoded = buffer.bodies?.of(buffer, i);
-      if (!encoded) continue;
+      if (!encoded) {
+        this.#stored.onLack?.(series.labels);
+        continue;
+      }
       control.addBytes(decodedFactor * encoded.length);
       const timestampMs = buffer.timestampsMs[i] as number;
       for (const { labels, value } of decodeExemplars(encoded)) found.push({ labels, value, timestampMs });

@@ -2,8 +2,8 @@
 // only the storage uses.
 import { type Exemplar, Labels, Matcher, valueKindLabel } from '../../model/index.ts';
 import { type Copies, ReplicaLabels } from '../pairs/replica-labels.ts';
-import type { Queryable, QueryControl, TimeRange } from '../queryable.ts';
-import { exemplarLimits, ExemplarReader } from './exemplar-reader.ts';
+import type { QueryControl, TimeRange } from '../queryable.ts';
+import { exemplarLimits, ExemplarReader, type ExemplarSource } from './exemplar-reader.ts';
 import type { StoredExemplars, TimedExemplar } from './exemplar-sieve.ts';
 import { ofKinds, withoutKind } from './united-kinds.ts';
 
@@ -29,7 +29,7 @@ const ofExemplars = new Matcher(valueKindLabel, '=', 'exemplar');
 
 /** `stored`: with a series for each server. */
 export async function findExemplars(
-  stored: Pick<Queryable, 'select' | 'series'>,
+  stored: ExemplarSource,
   { selectors, startMs, endMs }: ExemplarRequest,
   control: QueryControl,
   replica = new ReplicaLabels(),

@@ -53,16 +53,21 @@ interface Listed {
   readonly stored: Labels[];
 }
 
+/** Gets a series with a sample whose histogram or exemplars are missing. */
+export type OnLack = (stored: Labels) => void;
+
 export class KindsQueryable implements Queryable {
   readonly #stored: StoredSeries;
+  readonly #onLack: OnLack;
 
-  constructor(stored: StoredSeries) {
+  constructor(stored: StoredSeries, onLack: OnLack = () => undefined) {
+    this.#onLack = onLack;
     this.#stored = stored;
   }
 
   async select(requests: readonly SelectRequest[], control: QueryControl): Promise<Selection[]> {
     const selections = await this.#stored.select(requests.map(samplesOf), control);
-    return selections.map(({ series }) => ({ series: uniteKinds(series) }));
+    return selections.map(({ series }) => ({ series: uniteKinds(series, this.#onLack) }));
   }
 
   async series(request: LabelRequest, control: QueryControl): Promise<Labels[]> {
@@ -182,7 +187,7 @@ interface Kinds {
 }
 
 /** Sorted, if the stored series are. */
-export function uniteKinds(series: readonly SelectedSeries[]): readonly SelectedSeries[] {
+export function uniteKinds(series: readonly SelectedSeries[], onLack: OnLack): readonly SelectedSeries[] {
   if (!series.some(({ labels }) => isCompanion(labels))) return series;
   const byKey = new Map<string, Kinds>();
   for (const each of series) {
@@ -198,14 +203,20 @@ export function uniteKinds(series: readonly SelectedSeries[]): readonly Selected
     labels: kinds.labels,
     mayHaveHistograms: kinds.histograms !== undefined,
     starts: kinds.starts,
-    read: (into: SampleBuffer, range?: TimeRange) => read(kinds, standIns, into, range),
+    read: (into: SampleBuffer, range?: TimeRange) => read(kinds, standIns, onLack, into, range),
     readRollups: (into: Rollups, field: RollupField) =>
       uniter.unite([kinds.floats ?? [], kinds.histograms ?? []].flat(), field, into),
   }));
   return all.sort((a, b) => Labels.compare(a.labels, b.labels));
 }
 
-function read({ floats, histograms }: Kinds, standIns: SampleBuffer, into: SampleBuffer, range?: TimeRange): void {
+function read(
+  { floats, histograms }: Kinds,
+  standIns: SampleBuffer,
+  onLack: OnLack,
+  into: SampleBuffer,
+  range?: TimeRange,
+): void {
   if (floats) floats.read(into, range);
   else into.clear();
   if (!histograms) return;
@@ -214,12 +225,12 @@ function read({ floats, histograms }: Kinds, standIns: SampleBuffer, into: Sampl
   const timestampsMs: number[] = [];
   const encoded: Uint8Array[] = [];
   for (let i = 0; i < standIns.count; i++) {
-    // A damaged part may have lost the samples. A warning says so.
     const body = standIns.bodies?.of(standIns, i);
     if (!body) continue;
     timestampsMs.push(standIns.timestampsMs[i] as number);
     encoded.push(body);
   }
+  if (encoded.length < standIns.count) onLack(histograms.labels);
   if (encoded.length === 0) return;
   removeTimes(into, timestampsMs);
   into.histograms = { timestampsMs, encoded };

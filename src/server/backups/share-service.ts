@@ -184,7 +184,10 @@ export class ShareService {
     const [part] = await this.#unreadableIn(extent);
     if (!part) return this.#worker.peer().call('total', { extent, of });
     const what = `data file ${part.id} can't be read (${part.reason}); run the command again`;
-    throw new TimbalaError(part.cause === 'damaged' ? 'PART_CORRUPT' : 'BUCKET_UNAVAILABLE', what);
+    throw new TimbalaError(
+      part.cause === 'damaged' || part.cause === 'unflushed' ? 'PART_CORRUPT' : 'BUCKET_UNAVAILABLE',
+      what,
+    );
   }
 
   /** A piece is made of parts, so the head must not have samples of it. */

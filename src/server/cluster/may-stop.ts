@@ -1,6 +1,7 @@
 // Whether a node may be stopped now, for rolling restarts. It is a check and no lock: two nodes that ask at the same time
 // both get a yes.
 import { secondMs } from '../../base/index.ts';
+import { liesIn } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { ClusterStatusPage } from './status.ts';
 
@@ -8,13 +9,24 @@ import type { ClusterStatusPage } from './status.ts';
 const reusedMs = secondMs;
 
 /** `status`: of the node that would stop. */
-export function mayStop({ members, tolerance, hindrance }: ClusterStatusPage): boolean {
+export function mayStop(status: ClusterStatusPage): boolean {
+  const { members, tolerance, hindrance } = status;
   const present = members.filter(({ state }) => state !== 'left' && state !== 'removed');
   const self = present.find(({ isSelf }) => isSelf);
   // The cluster works without such a node already, or there is no other that could take over.
   if (!self || hindrance || self.presence === 'starting' || self.presence === 'behind' || present.length === 1)
     return true;
-  return tolerance?.level === 'full';
+  return tolerance?.level === 'full' && whyNeededByPeers(status) === undefined;
+}
+
+/** A sentence if another member has a time that it can't read, and this one can. */
+export function whyNeededByPeers({ members }: ClusterStatusPage): string | undefined {
+  const own = members.find(({ isSelf }) => isSelf)?.report?.unreadable ?? [];
+  const needy = members.filter(
+    ({ isSelf, report }) => !isSelf && report?.unreadable?.some((window) => !own.some((each) => liesIn(window, each))),
+  );
+  if (needy.length === 0) return undefined;
+  return `${needy.map(({ name }) => name).join(' and ')} can't read some data files, and may still need their samples from this node.`;
 }
 
 /** `status` must contain nothing that was heard before its call. */

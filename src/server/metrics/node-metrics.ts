@@ -28,6 +28,7 @@ export interface CollectedStatus {
   readonly backups?: ScheduleStatus | undefined;
   readonly usage: ProcessUsage;
   readonly bugsCount: number;
+  readonly mismatchesCount: number;
   readonly memoryBytes: number;
   readonly isReady: boolean;
   readonly queriesActiveCount: number;
@@ -121,6 +122,12 @@ export class NodeMetrics {
       single('timbala_memory_limit_bytes', 'gauge', 'Memory that the node may use.', collected.memoryBytes),
       single('timbala_ready', 'gauge', '1 if the node answers queries.', Number(collected.isReady)),
       single('timbala_internal_errors_total', 'counter', 'Errors of programming, in all threads.', collected.bugsCount),
+      single(
+        'timbala_rewrite_mismatches_total',
+        'counter',
+        'Flushes, merges and copies whose result was wrong, and was discarded.',
+        collected.mismatchesCount,
+      ),
       single('timbala_queries_active', 'gauge', 'Queries being evaluated.', collected.queriesActiveCount),
       single('timbala_queries_waiting', 'gauge', 'Queries that wait for their turn.', collected.queriesWaitingCount),
       single(
@@ -224,6 +231,12 @@ function compactorFamilies(compactor: CompactorStatus): MetricFamily[] {
     single('timbala_parts_deleted_total', 'counter', 'Data files deleted.', compactor.partsDeletedTotal),
     single('timbala_parts_checked_total', 'counter', 'Data files checked for damage.', compactor.partsCheckedTotal),
     single('timbala_parts_checked_bytes_total', 'counter', 'Bytes checked for damage.', compactor.bytesCheckedTotal),
+    single(
+      'timbala_unflushed_samples',
+      'gauge',
+      'Samples that a flush could not write, and that the node keeps aside.',
+      compactor.unflushedSamplesCount,
+    ),
     single('timbala_parts_damaged_total', 'counter', 'Data files found damaged.', compactor.partsDamagedTotal),
     single(
       'timbala_parts_unavailable',

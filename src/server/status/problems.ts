@@ -124,7 +124,8 @@ function disk({ storage, generationsCount }: ProblemSources): Problem[] {
     problems.push({
       level: 'error',
       what: 'Recent samples are not written to data files: memory and WAL grow.',
-      remedy: 'Look for flush-failed in the log. The usual cause is the disk.',
+      remedy:
+        'Look for flush-failed in the log, which has the reason. If there is none, the disk or the processors are too slow.',
     });
   }
   return problems;

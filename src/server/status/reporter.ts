@@ -117,6 +117,7 @@ export class NodeReporter {
       backups,
       usage: usage(),
       bugsCount: this.#sources.bugs().count,
+      mismatchesCount: this.#sources.failingWork.totalOf('rewrite-mismatch'),
       memoryBytes: this.#sources.plan.memoryBytes,
       isReady,
       queriesActiveCount: queries.activeCount,

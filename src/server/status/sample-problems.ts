@@ -4,15 +4,17 @@ import type { Problem, ShownUnreadable, StorageStatusPage } from '../../api/inde
 const timeText = (timeMs: number): string => `${new Date(timeMs).toISOString().slice(0, 16)}Z`;
 const wayOut = 'Otherwise run timbala restore, and timbala lost give-up for what no backup has.';
 
-function partsText(parts: readonly ShownUnreadable[]): string {
+function timesText(parts: readonly ShownUnreadable[]): string {
   const from = timeText(Math.min(...parts.map(({ minTimeMs }) => minTimeMs)));
-  const to = timeText(Math.max(...parts.map(({ maxTimeMs }) => maxTimeMs)));
-  return `${parts.length} ${parts.length === 1 ? 'data file' : 'data files'} with samples from ${from} to ${to}`;
+  return `from ${from} to ${timeText(Math.max(...parts.map(({ maxTimeMs }) => maxTimeMs)))}`;
 }
+
+const partsText = (parts: readonly ShownUnreadable[]): string =>
+  `${parts.length} ${parts.length === 1 ? 'data file' : 'data files'} with samples ${timesText(parts)}`;
 
 /** `place`: the file and the line of the section `timbala.bucket`. */
 export function unreadableProblems({ parts: { unreadable }, bucket }: StorageStatusPage, place: string): Problem[] {
-  const { damaged, missing = [], wrong = [], away } = Object.groupBy(unreadable, ({ cause }) => cause);
+  const { damaged, missing = [], wrong = [], away, unflushed } = Object.groupBy(unreadable, ({ cause }) => cause);
   const lost = [...missing, ...wrong];
   const problems: Problem[] = [];
   if (damaged) {
@@ -20,6 +22,15 @@ export function unreadableProblems({ parts: { unreadable }, bucket }: StorageSta
       level: 'error',
       what: `The disk has damaged ${partsText(damaged)}.`,
       remedy: `Look for part-damaged in the log, and check the disk. A member gets the samples from its peers. ${wayOut}`,
+    });
+  }
+  if (unflushed) {
+    problems.push({
+      level: 'error',
+      what: `The node keeps samples ${timesText(unflushed)} aside, and queries lack them: ${unflushed[0]?.reason}.`,
+      remedy:
+        'Please report this bug. The node tries again at each start. Do not go back to an earlier release, ' +
+        'which would apply no deletes to these samples. To do without them, run timbala lost give-up.',
     });
   }
   if (lost.length > 0) {

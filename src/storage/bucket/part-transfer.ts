@@ -1,6 +1,6 @@
 // Makes a moved part from a local one, or the other way round. The output is a new part with the same samples, in a directory that
 // the compactor commits like the result of a merge. It is complete and checked when a call resolves, and the original is never changed.
-import { mib, type Steps } from '../../base/index.ts';
+import { mib, type Steps, TimbalaError, uncounted } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import {
@@ -39,7 +39,9 @@ export async function moveOut(transfer: PartTransfer, objects: string): Promise<
   disk.makeDirectory(to);
   // This is the last time that all of the part is read for a check.
   const kept = await withPart(transfer, from, function* (part) {
-    for (const _ of part.verifying()) yield;
+    const { derived } = yield* uncounted(part.verifying());
+    // The checks then have it written again, while that is still cheap.
+    if (derived) throw new TimbalaError('PART_CORRUPT', `${from}: ${derived.reason}`);
     return yield* part.writeKept(disk, to);
   });
   for (const [key, bytes] of objectsOfPart(disk, from, objects)) {
@@ -61,9 +63,7 @@ export async function bringBack(transfer: PartTransfer): Promise<void> {
   disk.makeDirectory(to);
   await download(transfer, (moved as Moved).objects, 'pages', meta.pagesBytes);
   finish(transfer, { ...meta, format: partFormat });
-  await withPart(transfer, to, function* (part) {
-    for (const _ of part.verifying()) yield;
-  });
+  await withPart(transfer, to, (part) => uncounted(part.verifying()));
 }
 
 /** Joins the objects of one file in `to`, and syncs it. */

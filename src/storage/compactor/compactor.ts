@@ -12,7 +12,6 @@ import type { PastRetention, SelectorRetention, WantedRetention } from '../../mo
 import { dayMs, hasCode, reportIfBug, RpcPeer, secondMs, type Served, TimbalaError } from '../../base/index.ts';
 import { type Channel, sleep, type Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
-import { sizeOf } from '../compact/plan.ts';
 import type {
   AppliedDeletes,
   DamageReport,
@@ -30,14 +29,15 @@ import type {
 import { diskBytesOf, type ManifestEdit, type PartEntry } from '../manifest/manifest-edit.ts';
 import { Manifest } from '../manifest/manifest-file.ts';
 import { manifestPath } from '../manifest/manifest-reader.ts';
-import type { Catalog, FlushRequest, CompactorForIngester, IngesterForCompactor, Policy } from '../protocol.ts';
-import { awaitWithReserve, hasRoom, renewReserve, withReserve } from '../space/reserve.ts';
+import type { Catalog, CompactorForIngester, IngesterForCompactor, Policy } from '../protocol.ts';
+import { hasRoom, withReserve } from '../space/reserve.ts';
 import { StateFiles } from '../state/state-files.ts';
 import { renewStore } from '../state/store-identity.ts';
 import { CatalogVersions } from './catalog.ts';
 import { CorrectionWork } from './correction-work.ts';
 import { DeleteWork } from './delete-work.ts';
 import { Expiry } from './expiry.ts';
+import { FlushWork } from './flush-work.ts';
 import { refuseNewerFormats } from './format-check.ts';
 import { HorizonWork } from './horizon-work.ts';
 import { type CompactorMemory, compactorMemoryUsual, MergeChoice } from './merge-choice.ts';
@@ -55,6 +55,7 @@ import { awaitRoom } from './restore-room.ts';
 import { removeUnfinished, takeSnapshot } from './snapshot.ts';
 import { storeUsage } from './store-usage.ts';
 import { TakeoverWork } from './takeover-work.ts';
+import { UnflushedWork } from './unflushed-work.ts';
 import { WorkUnderWay } from './work-under-way.ts';
 import { type PoolConnection, Writers } from './writers.ts';
 
@@ -96,6 +97,7 @@ export class Compactor {
   readonly #catalog: CatalogVersions;
   readonly #files: PartFiles;
   readonly #writers: Writers;
+  readonly #flushes: FlushWork;
   readonly #merges: MergeWork;
   readonly #ingesters: readonly RpcPeer<IngesterForCompactor>[];
   readonly #drops: PartitionDrops;
@@ -104,6 +106,7 @@ export class Compactor {
   readonly #checks: PartChecks;
   readonly #replacements: ReplacementWork;
   readonly #deletes: DeleteWork;
+  readonly #unflushed: UnflushedWork;
   /** Only members of a cluster compare digests. */
   readonly #corrections: CorrectionWork | undefined;
   readonly #choice: MergeChoice;
@@ -113,12 +116,8 @@ export class Compactor {
   #listener: CompactorListener | undefined;
   #reach: StoreReach | undefined;
   #jobs: Promise<unknown> = Promise.resolve();
-  /** Never rejects. The ingester asks for one flush at a time. */
-  #flushing: Promise<unknown> | undefined;
   #timer: Timer | undefined;
   #closing = false;
-  #flushesTotal = 0;
-  #lastFlushBytes = 0;
 
   /**
    * Recovers the data directory, which the caller must have locked. Throws PART_MISSING. If a later release wrote the directory, throws
@@ -154,33 +153,51 @@ export class Compactor {
     this.#writers = new Writers({ ...options, files, own: new PartJobs({ ...options, memory }, kernel) });
     this.#drops = new PartitionDrops(options.disk, kernel, manifest.state);
     const installedMs = (id: number): number | undefined => this.#files.installedMs(id);
-    this.#expiry = new Expiry({ ...options, installedMs, isNew, moves: () => this.moves }, manifest.state, kernel);
+    const commit = (edit: ManifestEdit): void => this.#commit(edit);
+    const onChange = (): void => this.#onUnreadable();
     this.#horizons = new HorizonWork({ ...options, kernel });
+    const { state } = manifest;
+    this.#unflushed = new UnflushedWork({
+      ...options,
+      kernel,
+      state,
+      horizons: this.#horizons,
+      writers: this.#writers,
+      commit,
+      onChange,
+    });
+    const unflushedBytes = (): number => this.#unflushed.sizeBytes;
+    this.#expiry = new Expiry(
+      { ...options, installedMs, unflushedBytes, isNew, moves: () => this.moves },
+      state,
+      kernel,
+    );
+    this.#checks = new PartChecks({ ...options, pages: options.modules.pages, parts: () => state.parts, onChange });
     this.#catalog = new CatalogVersions(options.disk, options.log, this.#catalogContent());
     this.#ingesters = options.ingesters.map((channel) => this.#serveIngester(channel));
-    this.#checks = new PartChecks({
-      ...options,
-      pages: options.modules.pages,
-      parts: () => manifest.state.parts,
-      onChange: () => this.#onUnreadable(),
-    });
-    const commit = (edit: ManifestEdit): void => this.#commit(edit);
     const shared = {
       ...options,
       kernel,
       memory,
       files,
       commit,
-      state: manifest.state,
+      state,
       expiry: this.#expiry,
       horizons: this.#horizons,
       checks: this.#checks,
     };
     this.#deletes = new DeleteWork(shared);
     this.#corrections = options.isReplica ? new CorrectionWork(shared) : undefined;
+    this.#flushes = new FlushWork({ ...shared, writers: this.#writers, work: this.#work });
     this.#merges = new MergeWork({ ...shared, writers: this.#writers, work: this.#work });
     const isHeld = (part: PartEntry): boolean => this.pieces.isHeld(part);
-    this.#choice = new MergeChoice({ ...shared, isHeld, drops: this.#drops, deletes: this.#deletes });
+    this.#choice = new MergeChoice({
+      ...shared,
+      isHeld,
+      drops: this.#drops,
+      deletes: this.#deletes,
+      merges: this.#merges,
+    });
     this.pieces = new PieceCommits({
       ...shared,
       manifest,
@@ -197,8 +214,9 @@ export class Compactor {
     });
     this.#replacements = new ReplacementWork({ ...shared, onLossAccepted: () => this.moves.acceptLoss() });
     // An ingester may ask soon whether the disk has room.
-    this.#renewReserve();
+    this.#flushes.renewReserve();
     this.#schedule(maintenanceIntervalMs);
+    void this.#flushes.track(this.#unflushed.write());
   }
 
   #serveIngester(channel: Channel): RpcPeer<IngesterForCompactor> {
@@ -210,7 +228,12 @@ export class Compactor {
         return { flushedGeneration, policy: this.#catalog.current, mayHoldCompanions };
       },
       allowCompanions: () => this.#whileOpen(() => withReserve(this.#options.disk, () => manifest.allowCompanions())),
-      flush: (request) => this.#whileOpen(() => this.#noteFlush(this.#flush(request))),
+      flush: (request) =>
+        this.#whileOpen(async () => ({
+          leftOut: await this.#flushes.run(request),
+          catalogVersion: this.#catalog.current.version,
+        })),
+      keepUnflushed: ({ records }) => this.#whileOpen(() => this.#flushes.track(this.#unflushed.keep(records))),
       drop: ({ partitions }) => this.#whileOpen(() => this.#drop(partitions)),
       applyDeletes: (rules) => this.applyDeletes(rules),
       settle: ({ throughSeq }) => this.#whileOpen(() => this.#settle(throughSeq)),
@@ -253,6 +276,12 @@ export class Compactor {
       tombstones: [...tombstones.values()],
       drops: [...drops.values()],
       horizons: this.#horizons.current.entries,
+      doubts: this.#checks.doubts(),
+      unflushed: this.#unflushed.files.map(({ minTimeMs, maxTimeMs, labelBytes }) => ({
+        minTimeMs,
+        maxTimeMs,
+        labelBytes,
+      })),
     };
   }
 
@@ -268,32 +297,6 @@ export class Compactor {
   #tellPolicy(): void {
     const policy: Policy = this.#catalog.current;
     for (const ingester of this.#ingesters) ingester.notify('policy', policy);
-  }
-
-  // ---- flush ----
-
-  #noteFlush<Result>(flush: Promise<Result>): Promise<Result> {
-    this.#flushing = Promise.allSettled([flush]).then(() => (this.#flushing = undefined));
-    return flush;
-  }
-
-  /** Deletes that come meanwhile apply to the result. They are not settled before, and no drop comes: the ingester sees to that. */
-  async #flush({ ingester, generation, final, lanes, slot, stats }: FlushRequest): Promise<{ catalogVersion: number }> {
-    const { clock, log, disk } = this.#options;
-    const startMs = clock.monotonicMs();
-    const { samplesCount, minMs, maxMs } = stats;
-    using report = this.#work.begin({ kind: 'flush', fromMs: minMs, toMs: maxMs, samplesCount });
-    const { tombstones, tombstoneSeq } = this.#manifest.state;
-    const job = { kind: 'flush' as const, slot, generation, tombstones: [...tombstones.values()], tombstoneSeq };
-    const jobs = lanes.map((head) => ({ ...job, head }));
-    const commit = (add: readonly PartEntry[]): void =>
-      this.#commit(final ? { add, flushed: { ingester, generation } } : { add });
-    const parts = await awaitWithReserve(disk, () => this.#writers.write(jobs, report.advance, commit));
-    this.#flushesTotal++;
-    this.#lastFlushBytes = sizeOf(parts);
-    const durationMs = Math.round(clock.monotonicMs() - startMs);
-    log.info('generation-flushed', { generation, parts: parts.length, samplesCount, durationMs });
-    return { catalogVersion: this.#catalog.current.version };
   }
 
   // ---- maintenance ----
@@ -319,8 +322,9 @@ export class Compactor {
   async #maintain(eager: boolean): Promise<boolean> {
     await this.#advanceHorizons();
     this.#applyRetention();
-    if (!this.#flushing) this.#renewReserve();
+    this.#flushes.renewReserve();
     this.#tellReach();
+    this.#unflushed.apply(this.#expiry.removableMs);
     this.#tidyDrops();
     await this.#replacements.replace();
     await runWithPauses(this.#options.clock, this.#deletes.survey());
@@ -331,18 +335,6 @@ export class Compactor {
     if (this.#corrections && !(eager && plans.length > 0))
       await runWithPauses(this.#options.clock, this.#corrections.update(eager));
     return plans.length > 0;
-  }
-
-  /** Reserves space for the next flush, in case the disk becomes full. The estimate comes from earlier flushes. */
-  #renewReserve(): void {
-    const { disk, log } = this.#options;
-    const flushed = [...this.#manifest.state.parts.values()].filter(({ level }) => level === 0);
-    try {
-      renewReserve(disk, 2 * Math.max(this.#lastFlushBytes, ...flushed.map(({ sizeBytes }) => sizeBytes)));
-    } catch (error) {
-      reportIfBug(error);
-      log.warn('reserve-not-made', { reason: String(error) });
-    }
   }
 
   /** Merges until there is nothing left to merge. Old parts then begin to move at once. */
@@ -436,7 +428,8 @@ export class Compactor {
 
   #tellReach(): void {
     if (!this.#listener) return;
-    const reach = { ...this.#expiry.reach(), unreadable: this.#checks.unreadable.list() };
+    const unflushed = this.#unflushed.files.map(({ startMs, endMs, partitions }) => ({ startMs, endMs, partitions }));
+    const reach = { ...this.#expiry.reach(), unreadable: this.#checks.unreadable.list(), unflushed };
     if (isDeepStrictEqual(reach, this.#reach)) return;
     this.#reach = reach;
     this.#listener.reach(reach);
@@ -474,7 +467,9 @@ export class Compactor {
   /** Without the parts that are past retention: nothing reads those, and retention removes them. */
   #retainedUnreadable(): UnreadablePart[] {
     const { horizonMs } = this.#expiry;
-    return this.#checks.unreadable.list().filter(({ maxTimeMs }) => maxTimeMs >= horizonMs);
+    return [...this.#checks.unreadable.list(), ...this.#unflushed.asUnreadable()].filter(
+      ({ maxTimeMs }) => maxTimeMs >= horizonMs,
+    );
   }
 
   /** Removes the unreadable parts whose samples have arrived. */
@@ -484,7 +479,7 @@ export class Compactor {
 
   /** Removes those of these parts that still cannot be read, and resolves with their number. */
   giveUpUnreadable(ids: readonly number[]): Promise<number> {
-    return this.#exclusive(() => this.#replacements.giveUp(ids));
+    return this.#exclusive(() => this.#replacements.giveUp(ids) + this.#unflushed.giveUp(ids));
   }
 
   /** Commits one day of a restore. `awaitRoom` must follow. */
@@ -520,6 +515,7 @@ export class Compactor {
   }
 
   #settle(throughSeq: number): { catalogVersion: number } {
+    this.#unflushed.apply();
     this.#deletes.settle(throughSeq);
     return { catalogVersion: this.#catalog.current.version };
   }
@@ -532,19 +528,20 @@ export class Compactor {
       diskFreeBytes: disk.freeBytes(),
       isDiskFull: !hasRoom(disk),
       partsCount: parts.length,
-      partsBytes: sum(diskBytesOf),
+      partsBytes: sum(diskBytesOf) + this.#unflushed.sizeBytes,
       restingBytes: this.#expiry.resting().reduce((total, part) => total + diskBytesOf(part), 0),
       partSamplesCount: sum(({ samplesCount }) => samplesCount),
       minMs: parts.length > 0 ? Math.min(...parts.map(({ minTimeMs }) => minTimeMs)) : undefined,
       maxMs: parts.length > 0 ? Math.max(...parts.map(({ maxTimeMs }) => maxTimeMs)) : undefined,
       horizonMs: this.#expiry.horizonMs,
-      flushesTotal: this.#flushesTotal,
+      flushesTotal: this.#flushes.flushesTotal,
       compactionsTotal: this.#merges.mergesTotal,
       partsDeletedTotal: this.#catalog.deletedTotal,
       tombstonesCount: this.#manifest.state.tombstones.size,
       dropsCount: this.#manifest.state.drops.size,
       partsCheckedTotal: this.#checks.totals.parts,
       bytesCheckedTotal: this.#checks.totals.bytes,
+      unflushedSamplesCount: this.#unflushed.samplesCount,
       partsDamagedTotal: this.#checks.totals.damaged,
       partsUnavailableCount: this.#retainedUnreadable().filter(({ cause }) => cause === 'missing' || cause === 'wrong')
         .length,
@@ -585,7 +582,7 @@ export class Compactor {
     this.#timer?.cancel();
     this.#checks.close();
     this.moves.close();
-    await Promise.all([this.#jobs, this.#flushing]);
+    await Promise.all([this.#jobs, this.#flushes.ended()]);
     this.#expiry.close();
     this.#manifest.close();
     for (const ingester of this.#ingesters) ingester.close('the compactor has been closed');

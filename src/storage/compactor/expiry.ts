@@ -47,6 +47,8 @@ export interface ExpiryOptions {
   readonly isScraping?: boolean;
   /** Monotonic time at which this process wrote a part; undefined for parts of earlier runs. */
   readonly installedMs: (partId: number) => number | undefined;
+  /** Of the samples that a flush could not write. They count towards the limit by size. */
+  readonly unflushedBytes: () => number;
   /** The directory was empty at this start. */
   readonly isNew: boolean;
   /** With a bucket, the size waits for `setMovesAfter`. */
@@ -114,7 +116,13 @@ export class Expiry {
 
   /** What the limit by size leaves for further parts. Negative above it; infinite without one. */
   get sizeLeftBytes(): number {
-    return (this.#options.retention.sizeBytes ?? Infinity) - this.#partsBytes;
+    return (this.#sizeBytes ?? Infinity) - this.#partsBytes;
+  }
+
+  /** The limit for the parts. */
+  get #sizeBytes(): number | undefined {
+    const { retention, unflushedBytes } = this.#options;
+    return retention.sizeBytes === undefined ? undefined : retention.sizeBytes - unflushedBytes();
   }
 
   get #partsBytes(): number {
@@ -130,8 +138,7 @@ export class Expiry {
 
   /** Undefined if the size deletes none of these parts that is not past retention. */
   #cutOf(parts: Iterable<PartEntry>): number | undefined {
-    const { sizeBytes } = this.#options.retention;
-    return decideRetention({ ...this.#input(), parts, sizeBytes, mayShorten: true }).sizeHorizonMs;
+    return decideRetention({ ...this.#input(), parts, sizeBytes: this.#sizeBytes, mayShorten: true }).sizeHorizonMs;
   }
 
   /** Undefined also while parts move as they should, which soon ends the excess. */
@@ -278,7 +285,7 @@ export class Expiry {
   }
 
   /** The report for the protocols of a cluster. The requested size floor moves back only as long as the cluster has not followed it. */
-  reach(): Omit<StoreReach, 'unreadable'> {
+  reach(): Omit<StoreReach, 'unreadable' | 'unflushed'> {
     // Expired parts are removed first to make room, and only the cluster knows which parts are expired.
     if (this.#told && this.#options.retention.sizeBytes !== undefined) {
       const followedMs = Math.min(this.#wishMs, this.#told.bySizeMs);
@@ -290,13 +297,13 @@ export class Expiry {
   }
 
   #input(): RetentionInput {
-    const { disk, retention, isReplica } = this.#options;
+    const { disk, isReplica } = this.#options;
     const lackedBytes = Math.min(spareBytesMax, this.#partsBytes) - disk.freeBytes();
     return {
       parts: [...this.#state.parts.values()],
       horizonMs: this.horizonMs,
       removableMs: this.removableMs,
-      sizeBytes: this.#isSizeWaiting(lackedBytes > 0) ? undefined : retention.sizeBytes,
+      sizeBytes: this.#isSizeWaiting(lackedBytes > 0) ? undefined : this.#sizeBytes,
       mayShorten: isReplica !== true,
       presentMs: Math.min(this.#options.clock.nowMs(), this.#storedUntilMs ?? Number.POSITIVE_INFINITY),
       lackedBytes,

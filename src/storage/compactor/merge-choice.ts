@@ -10,6 +10,7 @@ import { partPath } from './catalog.ts';
 import type { DeleteWork } from './delete-work.ts';
 import type { Expiry } from './expiry.ts';
 import type { HorizonWork } from './horizon-work.ts';
+import type { MergeWork } from './merge-work.ts';
 import type { PartChecks } from './part-checks.ts';
 import type { JobMemory } from './part-jobs.ts';
 import type { PartitionDrops } from './partition-drops.ts';
@@ -39,6 +40,7 @@ export interface MergeChoiceOptions {
   readonly horizons: HorizonWork;
   /** True for parts to which a restore will add more. */
   readonly isHeld: (part: PartEntry) => boolean;
+  readonly merges: Pick<MergeWork, 'isLeftAlone'>;
 }
 
 /** What the planner needs of a part's meta.json. */
@@ -89,9 +91,9 @@ export class MergeChoice {
   }
 
   #among(ready: readonly PartEntry[], eager: boolean, writersCount: number): MergePlan[] {
-    const { disk, clock, memory, expiry } = this.#options;
+    const { disk, clock, memory, expiry, merges } = this.#options;
     const resting = new Set(expiry.resting());
-    const parts = ready.filter((part) => !resting.has(part));
+    const parts = ready.filter((part) => !resting.has(part) && !merges.isLeftAlone(part));
     // The inputs stay on disk until the output is complete.
     const bytesMax = Math.min(writersCount * memory.mergeBytesMax, disk.freeBytes() * freeShareMax);
     const plans = planMerges({
@@ -102,7 +104,7 @@ export class MergeChoice {
       eager,
       bytesMax,
       layersMax: Math.max(2, Math.floor(memory.mergeCacheBytesMax / mergeInputBytes)),
-      mustRewrite: (part) => this.#hidesEnough(part, eager),
+      mustRewrite: (part) => this.#options.checks.hasWrongDerived(part.id) || this.#hidesEnough(part, eager),
     }).slice(0, writersCount);
     while (plans.length > 1 && sizeOf(plans.flatMap(({ inputs }) => inputs)) > bytesMax) plans.pop();
     // Rollups only make queries faster. So they wait for all other merges, and leave half of the free space.
@@ -129,8 +131,12 @@ export class MergeChoice {
 
   /** The next part that holds deleted samples, including expired parts that have not been removed yet. */
   nextWithDeleted(): MergePlan[] {
-    const { clock, checks, deletes } = this.#options;
-    return planRewrite(checks.sound(), clock.nowMs(), (part) => deletes.hiddenShare(part) > 0);
+    const { clock, checks, deletes, merges } = this.#options;
+    return planRewrite(
+      checks.sound(),
+      clock.nowMs(),
+      (part) => deletes.hiddenShare(part) > 0 && !merges.isLeftAlone(part),
+    );
   }
 
   #hidesEnough(part: PartEntry, eager: boolean): boolean {

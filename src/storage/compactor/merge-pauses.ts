@@ -20,17 +20,3 @@ export async function runWithPauses<Result>(clock: Clock, steps: Steps<Result>):
     turnEndMs = resumedMs + Math.max(mergeTurnMs, resumedMs - pausedMs);
   }
 }
-
-/** Calls `check` before each step. If that throws, the steps end, and close what they have opened. */
-export function* checked<Result>(steps: Steps<Result>, check: () => void): Steps<Result> {
-  try {
-    for (;;) {
-      check();
-      const step = steps.next();
-      if (step.done) return step.value;
-      yield;
-    }
-  } finally {
-    steps.return(undefined as Result);
-  }
-}

@@ -4,6 +4,7 @@
 // A move changes no part. Its output (bucket/part-transfer.ts) replaces the part in one edit of MANIFEST, as the output of a
 // merge does. If a merge or retention has taken the part meanwhile, the output is thrown away.
 import {
+  checked,
   errorMessage,
   hasCode,
   hourMs,
@@ -34,7 +35,7 @@ import { isPartDamage, readMeta, removeUnfinishedParts, unfinishedDirectory } fr
 import { partPath } from './catalog.ts';
 import type { Expiry } from './expiry.ts';
 import type { MergeChoice } from './merge-choice.ts';
-import { checked, runWithPauses } from './merge-pauses.ts';
+import { runWithPauses } from './merge-pauses.ts';
 import type { PartChecks } from './part-checks.ts';
 import type { PartFiles } from './part-files.ts';
 import { stopping } from './writer-protocol.ts';

@@ -22,7 +22,17 @@ import { type BucketPort, unavailable } from '../bucket/layout.ts';
 import { findLostObjects } from '../bucket/lost-objects.ts';
 import { remotePages } from '../bucket/page-cache.ts';
 import { diskBytesOf, type PartEntry } from '../manifest/manifest-edit.ts';
-import { isLostObject, isPartDamage, openPart, type Part, PartCaches } from '../part/index.ts';
+import {
+  type Flaws,
+  isLostObject,
+  isPartDamage,
+  logLacking,
+  openPart,
+  type Part,
+  PartCaches,
+  WrongSamples,
+} from '../part/index.ts';
+import type { PartDoubt } from '../protocol.ts';
 import { partPath } from './catalog.ts';
 import { ObjectChecks } from './object-checks.ts';
 import { type PartFinding, UnreadableParts } from './unreadable-parts.ts';
@@ -67,6 +77,8 @@ export class PartChecks {
   readonly #suspects = new Set<number>();
   /** Parts that the operating system or the bucket did not let us read, with the time of the next attempt. */
   readonly #postponedMs = new Map<number, number>();
+  /** Parts whose samples are right, and which are written again from them. A start finds that again. */
+  readonly #wrongDerived = new Map<number, NonNullable<Flaws['derived']>>();
   readonly #wrongRetriesMs = new Map<number, number>();
   /** Parts with numbers up to this one were written by earlier runs. */
   readonly #lastIdAtStart: number;
@@ -100,6 +112,20 @@ export class PartChecks {
   /** The present parts, without unreadable ones and those that wait for an urgent check. */
   sound(): PartEntry[] {
     return [...this.#options.parts().values()].filter(({ id }) => !this.unreadable.causeOf(id) && !this.isSuspect(id));
+  }
+
+  hasWrongDerived(id: number): boolean {
+    return this.#wrongDerived.has(id);
+  }
+
+  /** What readers can't find out by themselves, because the blocks are whole. */
+  doubts(): PartDoubt[] {
+    return [...this.#options.parts().keys()].flatMap((id) => {
+      const partitions = this.unreadable.wrongPartitionsOf(id);
+      const derived = this.#wrongDerived.get(id);
+      if (!partitions && !derived) return [];
+      return { id, partitions: derived && !derived.ofRollups ? ('all' as const) : Uint16Array.from(partitions ?? []) };
+    });
   }
 
   /** Brings `unreadable` up to date for a caller that is about to rely on the parts: lists the bucket, and ends the urgent checks. */
@@ -166,18 +192,26 @@ export class PartChecks {
     const isOver = (): boolean => this.#isClosed || !parts().has(id);
     let finding: PartFinding | undefined;
     try {
-      finding = await this.#check(part, isUrgent);
+      // Memory may have failed, and not the file.
+      finding = await this.#check(part, isUrgent).catch((error: unknown) => {
+        if (!(error instanceof WrongSamples)) throw error;
+        return this.#check(part, true);
+      });
     } catch (error) {
       reportIfBug(error);
       if (isOver()) return;
       if (!isPartDamage(error)) return this.#noteFailure(id, error);
-      finding = { cause: 'damaged', reason: errorMessage(error) };
+      finding = {
+        cause: 'damaged',
+        reason: errorMessage(error),
+        ...(error instanceof WrongSamples && { partitions: error.partitions }),
+      };
     }
     if (isOver()) return;
     const before = this.unreadable.causeOf(id);
     // A check of a few blocks proves nothing against what was found meanwhile.
     if (!isUrgent && !finding) return this.#noteChecked(id);
-    if (!finding && !before)
+    if (!finding && !before && !this.hasWrongDerived(id))
       log.warn('part-damage-not-found', {
         part: id,
         remedy: 'the file is whole; if this repeats, check the memory and the disk',
@@ -257,13 +291,13 @@ export class PartChecks {
     const caches = new PartCaches({ bytesMax: cacheBytes, remote: remotePages(this.#options) });
     using part = openPart(disk, partPath(entry.id), this.#kernel, caches);
     const { moved, pagesBytes } = part.meta;
-    await this.#read(entry, moved ? part.sampling(() => false) : part.verifying(), isUrgent);
+    await this.#read(entry, moved ? part.sampling(() => false) : this.#verifying(entry, part), isUrgent);
     if (moved) {
       if (!bucket) throw unavailable('the node has no bucket');
       const [reason] = (await findLostObjects(bucket, [{ objects: moved.objects, pagesBytes }])).values();
       if (reason !== undefined) return { cause: 'missing', reason };
       try {
-        await this.#read(entry, isUrgent ? part.verifying() : this.#sampling(part), true);
+        await this.#read(entry, isUrgent ? this.#verifying(entry, part) : this.#sampling(part), true);
       } catch (error) {
         // All that is on the disk has just been found whole.
         if (!isLostObject(error) && !hasCode(error, 'PART_CORRUPT')) throw error;
@@ -272,6 +306,16 @@ export class PartChecks {
     }
     this.#partsTotal++;
     return undefined;
+  }
+
+  *#verifying({ id, minTimeMs: fromMs, maxTimeMs: toMs }: PartEntry, part: Part): Generator<number, void, undefined> {
+    const { log, onChange } = this.#options;
+    const flaws = yield* part.verifying();
+    logLacking(log, part.meta, flaws);
+    if (!flaws.derived || this.hasWrongDerived(id)) return;
+    this.#wrongDerived.set(id, flaws.derived);
+    log.error('derived-data-wrong', { part: id, fromMs, toMs, reason: flaws.derived.reason });
+    onChange();
   }
 
   /** Takes the steps, unless the part goes meanwhile. Each says how many bytes it has read. */
@@ -315,7 +359,7 @@ export class PartChecks {
 
   #forgetGone(): void {
     const parts = this.#options.parts();
-    for (const map of [this.#checkedMs, this.#postponedMs, this.#wrongRetriesMs]) {
+    for (const map of [this.#checkedMs, this.#postponedMs, this.#wrongRetriesMs, this.#wrongDerived]) {
       for (const id of map.keys()) if (!parts.has(id)) map.delete(id);
     }
   }

@@ -10,6 +10,7 @@ import { manifestPath } from '../manifest/manifest-reader.ts';
 import type { Manifest } from '../manifest/manifest-file.ts';
 import { backupMemoryStateName, documentsStateName, StateFiles } from '../state/state-files.ts';
 import { storeStateName } from '../state/store-identity.ts';
+import { unflushedDirectory } from '../unflushed/unflushed-files.ts';
 import { partPath } from './catalog.ts';
 import { retentionStateName } from './expiry.ts';
 import { horizonsStateName } from './horizon-work.ts';
@@ -76,6 +77,7 @@ function fill(disk: Disk, manifest: Manifest, target: string): void {
     if (disk.exists(partPath(id))) linkFiles(disk, partPath(id), `${target}/${partPath(id)}`);
   }
   disk.syncDirectory(`${target}/parts`);
+  if (disk.exists(unflushedDirectory)) linkFiles(disk, unflushedDirectory, `${target}/${unflushedDirectory}`);
   linkStates(disk, target);
   const file = disk.open(`${target}/${manifestPath}`, 'create');
   try {

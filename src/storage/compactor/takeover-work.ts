@@ -5,7 +5,7 @@
 //
 // The numbers of the lost store's deletes mean nothing here. So a part gets one of two: that which this store had before it fetched the
 // part, or 0, for which every delete hides what it matches.
-import { errorText, mib, present, type Steps, TimbalaError } from '../../base/index.ts';
+import { checked, errorText, mib, present, type Steps, TimbalaError } from '../../base/index.ts';
 import { type DigestOfPartition, type LeftWindow, liesIn, type TakeoverStore } from '../../model/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { type BucketPort, unavailable } from '../bucket/layout.ts';
@@ -32,7 +32,7 @@ import { groupsOf } from '../partitions/part-groups.ts';
 import { Deletions } from '../reader/deletions.ts';
 import { alignedWindow, type Window, windowWidthsMs } from '../windows.ts';
 import { partPath } from './catalog.ts';
-import { checked, runWithPauses } from './merge-pauses.ts';
+import { runWithPauses } from './merge-pauses.ts';
 import type { MoveWork } from './move-work.ts';
 import { entryOf } from './part-recovery.ts';
 import type { PieceCommits } from './piece-commits.ts';

@@ -4,11 +4,14 @@
 // clear each entry after a start. So the loss of the file costs only the time until a query or a check finds the part again.
 import { errorMessage, reportIfBug, utf8Text } from '../../base/index.ts';
 import type { Disk, Log } from '../../ports/index.ts';
-import type { UnreadablePart } from '../contracts.ts';
+import type { DamagedPart } from '../contracts.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { StateFiles } from '../state/state-files.ts';
 
-export type PartFinding = Pick<UnreadablePart, 'cause' | 'reason'>;
+export interface PartFinding extends Pick<DamagedPart, 'cause' | 'reason'> {
+  /** Set if the blocks are whole: those whose samples are not the ones of their digests. */
+  readonly partitions?: readonly number[];
+}
 
 export interface UnreadablePartsOptions {
   readonly disk: Disk;
@@ -49,13 +52,17 @@ export class UnreadableParts {
     return this.#findings.get(id)?.cause;
   }
 
+  wrongPartitionsOf(id: number): PartFinding['partitions'] {
+    return this.#findings.get(id)?.partitions;
+  }
+
   /** The oldest first. */
-  list(): UnreadablePart[] {
-    const found = [...this.#findings].flatMap(([id, finding]) => {
+  list(): DamagedPart[] {
+    const found = [...this.#findings].flatMap(([id, { cause, reason }]) => {
       const part = this.#options.parts().get(id);
       if (!part) return [];
       const { startMs, endMs, minTimeMs, maxTimeMs, samplesCount } = part;
-      return { id, startMs, endMs, minTimeMs, maxTimeMs, samplesCount, ...finding };
+      return { id, startMs, endMs, minTimeMs, maxTimeMs, samplesCount, cause, reason };
     });
     return found.sort((a, b) => a.minTimeMs - b.minTimeMs || a.id - b.id);
   }

@@ -5,7 +5,14 @@
 // only one kind of job: flushes at the usual priority, because writes may wait for them, and merges at a low one.
 import { errorMessage, hasCode, minuteMs, RpcPeer, TimbalaError } from '../../base/index.ts';
 import type { Channel, Clock, Timer, WorkerHandle } from '../../ports/index.ts';
-import { type PartJob, stopping, type WriterEvents, type WriterHandlers } from './writer-protocol.ts';
+import {
+  type JobOrder,
+  type JobResult,
+  type PartJob,
+  stopping,
+  type WriterEvents,
+  type WriterHandlers,
+} from './writer-protocol.ts';
 
 export interface WriterPoolOptions {
   readonly clock: Clock;
@@ -37,7 +44,7 @@ export class WriterPool {
     this.#compactor = new RpcPeer<WriterEvents>(compactor, handlers);
   }
 
-  async #write(order: Parameters<WriterHandlers['write']>[0]): Promise<string[]> {
+  async #write(order: JobOrder): Promise<JobResult> {
     if (this.#isClosed) throw stopping();
     const writer = this.#take(order.job.kind);
     try {

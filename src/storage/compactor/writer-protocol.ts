@@ -1,8 +1,9 @@
-// The jobs that write parts: the flush of a frozen generation, and one range of a merge. A job is plain data with all that it needs to know
-// of MANIFEST, so any thread can run it. The compactor makes the same calls to the pool of writers as the pool to each writer.
+// The jobs that write parts: the flush of a frozen generation or of its records, and one range of a merge. A job is plain data with
+// all that it needs to know of MANIFEST, so any thread can run it. The compactor makes the same calls to the pool of writers as
+// the pool to each writer.
 import { TimbalaError } from '../../base/index.ts';
 import type { PartitionDrop, Tombstone } from '../manifest/manifest-edit.ts';
-import type { LabelRange } from '../part/index.ts';
+import type { LabelRange, MismatchFacts, RewriteTerms } from '../part/index.ts';
 import type { HeadHandle } from '../protocol.ts';
 import type { Window } from '../windows.ts';
 
@@ -19,6 +20,12 @@ export interface FlushJob extends Deleted {
   readonly generation: number;
 }
 
+/** Writes series that a flush has left out (unflushed/records.ts). */
+export interface RecordsJob {
+  readonly kind: 'flush';
+  readonly records: Uint8Array;
+}
+
 export interface MergeJob extends Deleted {
   readonly kind: 'merge';
   readonly window: Window;
@@ -31,11 +38,26 @@ export interface MergeJob extends Deleted {
   readonly hull: LabelRange;
 }
 
-export type PartJob = FlushJob | MergeJob;
+export type PartJob = FlushJob | RecordsJob | MergeJob;
+
+export interface JobOrder {
+  readonly jobId: number;
+  readonly job: PartJob;
+  readonly terms: RewriteTerms;
+}
+
+export interface Written {
+  /** Of the job's parts; none if there are no samples. */
+  readonly directories: readonly string[];
+  /** Of a merge: by partition, the sum of the hashes of the samples that were deleted, or have lost against others. */
+  readonly leftOut: ReadonlyMap<number, bigint>;
+}
+
+export type JobResult = Written | { readonly mismatch: MismatchFacts };
 
 export type WriterHandlers = {
-  /** Resolves to the directories of the job's parts. When it has resolved or rejected, nothing writes to them any more. */
-  readonly write: (argument: { readonly jobId: number; readonly job: PartJob }) => Promise<string[]>;
+  /** When it has resolved or rejected, nothing writes to the job's directories any more. */
+  readonly write: (order: JobOrder) => Promise<JobResult>;
 };
 
 export type WriterEvents = {

@@ -9,8 +9,9 @@ import type { WriterEvents, WriterHandlers } from './writer-protocol.ts';
 export function serveWriter(channel: Channel, options: PartJobsOptions): void {
   const jobs = new PartJobs(options, new PagesKernel(options.modules.pages));
   const handlers: WriterHandlers = {
-    write: ({ jobId, job }) => {
-      const steps = jobs.run(jobId, job, (samplesCount) => pool.notify('progress', { jobId, samplesCount }));
+    write: (order) => {
+      const { jobId } = order;
+      const steps = jobs.run(order, (samplesCount) => pool.notify('progress', { jobId, samplesCount }));
       // The pauses let others run if they share the thread, as in tests.
       return runWithPauses(options.clock, steps);
     },

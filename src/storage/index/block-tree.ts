@@ -1,6 +1,6 @@
 // Search trees over blocks, which are written once (docs/formats/index.md, "Trees"). Leaves hold the entries. The fences above them store
 // the first ordinal of each child, and in some trees its first key. The root is in the part's footer, which stays in memory.
-import { ByteReader, ByteWriter, present, type TimbalaError } from '../../base/index.ts';
+import { ByteReader, ByteWriter, errorMessage, present, reportIfBug, type TimbalaError } from '../../base/index.ts';
 import type { Cached, Holder, PartCaches } from './block-cache.ts';
 import { type BlockFile, type BlockFileWriter, blockKind, type BlockPointer } from './block-file.ts';
 
@@ -170,10 +170,20 @@ export class BlockTree<L extends Leaf> implements Holder {
   readonly #kind: number;
   readonly #decode: LeafDecoder<L>;
   readonly #root: Fences;
+  readonly #readRoot: () => Uint8Array;
   /** The leaf that was read last, because scans use the same leaf many times in a row. */
   #last: L | undefined;
 
-  constructor(leafFile: BlockFile, fencesFile: BlockFile, kind: number, root: Uint8Array, decode: LeafDecoder<L>) {
+  /** `readRoot` reads `root` from the file again. */
+  constructor(
+    leafFile: BlockFile,
+    fencesFile: BlockFile,
+    kind: number,
+    root: Uint8Array,
+    decode: LeafDecoder<L>,
+    readRoot = () => root,
+  ) {
+    this.#readRoot = readRoot;
     this.#leafFile = leafFile;
     this.#fencesFile = fencesFile;
     this.#kind = kind;
@@ -198,13 +208,29 @@ export class BlockTree<L extends Leaf> implements Holder {
   leafAt(ordinal: number): L {
     const last = this.#last;
     if (last && ordinal >= last.firstOrdinal && ordinal < last.firstOrdinal + last.count) return last;
-    const leaf = this.#readLeaf(this.#descend((fences) => fences.indexOfOrdinal(ordinal)));
+    const fence = this.#descend((fences) => fences.indexOfOrdinal(ordinal));
+    const leaf = this.#readLeaf(fence);
     if (ordinal < leaf.firstOrdinal || ordinal >= leaf.firstOrdinal + leaf.count) {
-      throw this.corrupt(ordinal, `entry ${ordinal} of section ${this.#kind} is missing`);
+      const found = `in memory: ${describe(fence, leaf)}; read afresh: ${this.#describeAfresh(ordinal)}`;
+      throw this.corrupt(ordinal, `entry ${ordinal} of section ${this.#kind} is missing (${found})`);
     }
     if (!last) this.#leafFile.caches.hold(this, leaf.sizeBytes);
     this.#last = leaf;
     return leaf;
+  }
+
+  /** Reads the way to an entry once more, from the footer on and past the cache. The difference tells a wrong file from wrong memory. */
+  #describeAfresh(ordinal: number): string {
+    try {
+      const read = (pointer: BlockPointer): Fences => new Fences(this.#fencesFile.readBlock(blockKind.fences, pointer));
+      const fence = this.#descend((fences) => fences.indexOfOrdinal(ordinal), new Fences(this.#readRoot()), read);
+      return describe(
+        fence,
+        this.#decode(this.#leafFile.readBlock(this.#kind, fence), fence.firstOrdinal, () => undefined),
+      );
+    } catch (error) {
+      return reportIfBug(error) ?? errorMessage(error);
+    }
   }
 
   letGo(): void {
@@ -248,13 +274,16 @@ export class BlockTree<L extends Leaf> implements Holder {
   }
 
   /** Follows the fences from the root to a leaf, as `choose` decides on each level. */
-  #descend(choose: (fences: Fences) => number): LeafPointer {
-    let fences = this.#root;
-    for (;;) {
+  #descend(
+    choose: (fences: Fences) => number,
+    root = this.#root,
+    read?: (pointer: BlockPointer) => Fences,
+  ): LeafPointer {
+    for (let fences = root; ;) {
       const index = choose(fences);
       const pointer = pointerAt(fences, index);
       if (fences.level === 0) return { ...pointer, firstOrdinal: present(fences.ordinals[index], 'fence') };
-      fences = this.#readFences(pointer);
+      fences = read ? read(pointer) : this.#readFences(pointer);
     }
   }
 
@@ -288,6 +317,10 @@ export class BlockTree<L extends Leaf> implements Holder {
     return leaf;
   }
 }
+
+const describe = (fence: LeafPointer, { firstOrdinal, count }: Leaf): string =>
+  `a fence for entry ${fence.firstOrdinal} at offset ${fence.offset} with ${fence.bytesCount} bytes, ` +
+  `and a leaf of ${count} entries from ${firstOrdinal} on`;
 
 function pointerAt(fences: Fences, index: number): BlockPointer {
   return {

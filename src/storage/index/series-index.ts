@@ -1,6 +1,6 @@
 // Finds the series of a part that match given matchers, and reads their labels (docs/formats/index.md). It reads blocks through the shared
 // cache, and keeps more only until that cache is trimmed. Positions are ranks in label order.
-import { ByteReader, ByteWriter, kib } from '../../base/index.ts';
+import { ByteReader, ByteWriter, kib, TimbalaError } from '../../base/index.ts';
 import { Labels, type Matcher } from '../../model/index.ts';
 import { listedBytes } from '../label-memory.ts';
 import type { Cached, Holder, PartCaches } from './block-cache.ts';
@@ -394,6 +394,33 @@ export class SeriesIndex implements Holder {
     return used;
   }
 
+  /**
+   * Compares the postings with the rows of the series, by a sum of hashes of each pair with each position. Also looks up the first pair of
+   * each leaf. Returns what is wrong. Works in steps, which yield 0.
+   */
+  *wrongPostings(): Generator<number, string | undefined, undefined> {
+    let sum = 0;
+    for (const leaf of this.#trees.series.leaves(0, this.#counts.series)) {
+      sum = (sum + sumOfRows(leaf)) | 0;
+      yield 0;
+    }
+    for (const leaf of this.#trees.pairs.leaves(0, this.#counts.pairs)) {
+      const [name, value] = this.#pair(leaf.firstOrdinal);
+      const range = this.#nameRange(name);
+      if (!range || this.#lowerBound(range, value) !== leaf.firstOrdinal)
+        return `its index does not find the label ${name}`;
+      try {
+        for (let index = 0; index < leaf.count; index++)
+          sum = (sum - sumOfRuns(leaf.firstOrdinal + index, this.#runsOfPair(leaf, index))) | 0;
+      } catch (error) {
+        if (!(error instanceof TimbalaError) || !error.code.startsWith('DECODE_')) throw error;
+        return `its index has a malformed list of series (${error.message})`;
+      }
+      yield 0;
+    }
+    return sum === 0 ? undefined : 'its index lists other series under a label than have it';
+  }
+
   /** For each value of a label, the number of series that have it. */
   labelValueCounts(name: string): Map<string, number> {
     const counts = new Map<string, number>();
@@ -405,4 +432,25 @@ export class SeriesIndex implements Holder {
     }
     return counts;
   }
+}
+
+function hashOf(pair: number, position: number): number {
+  const mixed = Math.imul(Math.imul(pair + 1, 0x9e3779b1) ^ position, 0x85ebca6b);
+  return Math.imul(mixed ^ (mixed >>> 15), 0xc2b2ae35);
+}
+
+function sumOfRows({ firstOrdinal, count, ends, pairs }: SeriesLeaf): number {
+  let sum = 0;
+  for (let row = 0, i = 0; row < count; row++)
+    for (const end = ends[row] as number; i < end; i++)
+      sum = (sum + hashOf(pairs[i] as number, firstOrdinal + row)) | 0;
+  return sum;
+}
+
+function sumOfRuns(pair: number, runs: Runs): number {
+  let sum = 0;
+  for (let i = 0; i < runs.length; i += 2)
+    for (let position = runs[i] as number; position < (runs[i + 1] as number); position++)
+      sum = (sum + hashOf(pair, position)) | 0;
+  return sum;
 }

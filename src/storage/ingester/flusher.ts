@@ -1,5 +1,7 @@
 // Has the compactor write frozen generations to parts, in order, and then removes their WAL files.
 //
+// If a flush has to leave series out, their samples are taken from the WAL, and kept in another way before it is removed.
+//
 // A drop of partitions waits for the flush of all earlier generations, and later generations wait for the drop. If one were flushed before,
 // the drop would hide its samples too.
 import { hasCode, reportIfBug, type RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
@@ -7,7 +9,8 @@ import { type Clock, type Disk, type Log, sleep } from '../../ports/index.ts';
 import { type Generation, type Generations, handlesOf } from '../head/generations.ts';
 import { listSegments } from '../log/log-reader.ts';
 import { noteProgress, removeSegment } from '../log/segment-notes.ts';
-import type { CompactorForIngester } from '../protocol.ts';
+import type { CompactorForIngester, FlushRequest } from '../protocol.ts';
+import { recordsFromLog } from '../unflushed/from-log.ts';
 
 export interface FlusherOptions {
   readonly ingester: number;
@@ -17,11 +20,15 @@ export interface FlusherOptions {
   readonly compactor: RpcPeer<CompactorForIngester>;
   readonly generations: Generations;
   readonly isClosing: () => boolean;
+  /** Resolves when all that was logged so far is on disk. */
+  readonly commitLog: () => Promise<void>;
   /** Saves what only the WAL of a generation shows. Called before that WAL is removed. */
   readonly saveMarks: () => Promise<void>;
 }
 
 const retryMs = 10 * secondMs;
+/** The longest time for which reading the WAL delays new writes. */
+const sliceMs = 10;
 
 export class Flusher {
   readonly #options: FlusherOptions;
@@ -29,6 +36,9 @@ export class Flusher {
   catalogVersionMin = 0;
   /** Resolves when all flushes so far are done. They run in order. */
   #done: Promise<void> = Promise.resolve();
+  /** The groups of partitions that flushes have left out, and whose samples are only in the WAL. */
+  readonly #leftOut = new Set<number>();
+  #flushedGeneration = 0;
 
   constructor(options: FlusherOptions) {
     this.#options = options;
@@ -91,28 +101,70 @@ export class Flusher {
 
   /** Resolves when the generation is in parts. `final`: these WAL generations hold nothing else, so their files can be removed. */
   async flush(generation: Generation, final: boolean): Promise<void> {
-    const { ingester, compactor, generations, log, isClosing, saveMarks } = this.#options;
+    const { ingester, generations, saveMarks } = this.#options;
     const { number, slot, live } = generation;
-    const stats = live.head.generationStats(slot);
-    const request = { ingester, generation: number, final, lanes: handlesOf(live), slot, stats };
-    for (;;) {
-      if (isClosing()) return;
-      try {
-        if (final) await saveMarks();
-        const { catalogVersion } = await compactor.call('flush', request);
-        this.catalogVersionMin = catalogVersion;
-        break;
-      } catch (error) {
-        reportIfBug(error);
-        if (hasCode(error, 'RPC_CLOSED', 'STORAGE_CLOSED') || isClosing()) return;
-        if (hasCode(error, 'WRITER_DIED')) generations.readerDied();
-        log.error('flush-failed', { generation: number, reason: String(error), retryMs });
-        await this.#rest();
-      }
-    }
+    const request = {
+      ingester,
+      generation: number,
+      slot,
+      lanes: handlesOf(live),
+      stats: live.head.generationStats(slot),
+    };
+    const isWritten = await this.#untilDone(number, async () => {
+      if (final) await saveMarks();
+      await this.#write({ ...request, final: final && this.#leftOut.size === 0, mayLeaveOut: !generation.isUnlogged });
+    });
+    if (!isWritten) return;
+    if (final && this.#leftOut.size > 0 && !(await this.#untilDone(number, () => this.#keepLeftOut(request)))) return;
     generation.flushed = true;
     generations.dropObsolete();
     if (final) this.removeLog(number);
+  }
+
+  async #write(request: FlushRequest): Promise<void> {
+    const { catalogVersion, leftOut } = await this.#options.compactor.call('flush', request);
+    this.catalogVersionMin = catalogVersion;
+    for (const group of leftOut) this.#leftOut.add(group);
+  }
+
+  /** Has the compactor keep the series that were left out, and then ends the flush. */
+  async #keepLeftOut(request: Omit<FlushRequest, 'final' | 'mayLeaveOut'>): Promise<void> {
+    const { disk, clock, ingester, compactor, generations, commitLog } = this.#options;
+    await commitLog();
+    const segments = listSegments(disk, ingester).filter(
+      ({ generation }) => generation > this.#flushedGeneration && generation <= request.generation,
+    );
+    const source = {
+      ...this.#options,
+      decodeSamples: (record: Uint8Array) => generations.current.head.decodeSamples(record),
+    };
+    let pausedMs = clock.monotonicMs();
+    for (const records of recordsFromLog(source, segments, this.#leftOut)) {
+      if (records) await compactor.call('keepUnflushed', { records });
+      if (clock.monotonicMs() - pausedMs < sliceMs) continue;
+      await sleep(clock, 0);
+      pausedMs = clock.monotonicMs();
+    }
+    await this.#write({ ...request, lanes: [], final: true, mayLeaveOut: false });
+    this.#leftOut.clear();
+  }
+
+  /** Repeats a step of a flush until it succeeds. Returns false if the node stops before. */
+  async #untilDone(generation: number, step: () => Promise<void>): Promise<boolean> {
+    const { generations, log, isClosing } = this.#options;
+    while (!isClosing()) {
+      try {
+        await step();
+        return true;
+      } catch (error) {
+        reportIfBug(error);
+        if (hasCode(error, 'RPC_CLOSED', 'STORAGE_CLOSED') || isClosing()) break;
+        if (hasCode(error, 'WRITER_DIED')) generations.readerDied();
+        log.error('flush-failed', { generation, reason: String(error), retryMs });
+        await this.#rest();
+      }
+    }
+    return false;
   }
 
   #rest(): Promise<void> {
@@ -125,6 +177,7 @@ export class Flusher {
    */
   removeLog(flushedGeneration: number): void {
     const { disk, log, ingester } = this.#options;
+    this.#flushedGeneration = flushedGeneration;
     try {
       const obsolete = listSegments(disk, ingester).filter(({ generation }) => generation <= flushedGeneration);
       for (const { path } of obsolete) removeSegment(disk, path);

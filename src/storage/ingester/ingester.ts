@@ -21,7 +21,7 @@ import { type Generation, Generations, type LiveHead } from '../head/generations
 import { LaneThreads } from '../head/lane-threads.ts';
 import { firstSequence } from '../log/frame.ts';
 import { listSegments, type LogSegment, readSegmentHeader } from '../log/log-reader.ts';
-import { logFailure, LogWriter } from '../log/log-writer.ts';
+import { ensureLogDirectory, logFailure, LogWriter } from '../log/log-writer.ts';
 import { type MissingSegment, missingSegments } from '../log/segment-notes.ts';
 import type { CompactorForIngester, IngesterForCompactor, Policy } from '../protocol.ts';
 import { Horizons } from '../retention/horizons.ts';
@@ -33,6 +33,7 @@ import { type TombstoneIndex, unsettledIndex } from '../tombstones.ts';
 import { ActiveGeneration } from './active-generation.ts';
 import { BusyShare } from './busy-share.ts';
 import { Decoder } from './decoder.ts';
+import { DirectoryWatch } from './directory-watch.ts';
 import { Flusher } from './flusher.ts';
 import type { SentRequest } from './front.ts';
 import { CompanionAllowance } from './companion-allowance.ts';
@@ -77,6 +78,7 @@ export class Ingester {
   readonly #laneThreads: LaneThreads | undefined;
   readonly #flusher: Flusher;
   readonly #room: DiskRoom;
+  readonly #directory: DirectoryWatch;
   /** The last generation recovered from the WAL; it is flushed before any new one. */
   #replayTarget: Generation | undefined;
   #replaying = true;
@@ -100,11 +102,7 @@ export class Ingester {
     };
     const compactor = new RpcPeer<CompactorForIngester>(options.compactor, handlers);
     const hello = await compactor.call('hello', { ingester });
-    const { disk } = options;
-    if (!disk.exists('log')) {
-      disk.makeDirectory('log');
-      disk.syncDirectory('.');
-    }
+    ensureLogDirectory(options.disk);
     received.ingester = new Ingester(options, ingester, compactor, {
       ...hello,
       policy: received.policy ?? hello.policy,
@@ -148,6 +146,7 @@ export class Ingester {
     });
     const { segmentBytesMax, lingerMs } = this.#limits;
     this.#room = new DiskRoom(options);
+    this.#directory = new DirectoryWatch(options);
     this.#log = new LogWriter({
       disk,
       clock,
@@ -267,6 +266,7 @@ export class Ingester {
   #withActive<Result>(work: (active: Generation) => Result): Result {
     if (this.#closing) throw this.#busy('the node is stopping');
     if (this.#log.pendingBytes > this.#limits.pendingBytesMax) throw this.#busy('the disk is slower than the writers');
+    this.#directory.assert();
     this.#room.assert();
     const active = this.#activeOrBusy();
     try {
@@ -342,6 +342,7 @@ export class Ingester {
       compactor: this.#compactor,
       generations: this.#generations,
       isClosing: () => this.#closing,
+      commitLog: () => this.#log.commit(),
       saveMarks: () => this.#saveMarks(),
     });
   }
@@ -548,7 +549,7 @@ export class Ingester {
 }
 
 function isRefusedByDisk(error: unknown): boolean {
-  return hasCode(error, 'DISK_FULL', 'DISK_UNAVAILABLE', 'DISK_IO');
+  return hasCode(error, 'DISK_FULL', 'DISK_UNAVAILABLE', 'DISK_IO', 'DISK_NOT_FOUND');
 }
 
 function laneThreadsOf(

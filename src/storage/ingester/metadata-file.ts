@@ -22,6 +22,7 @@ export class MetadataFile {
   readonly #store: MetadataStore;
   readonly #ports: Ports;
   readonly #files: StateFiles;
+  readonly #isReplaceable: boolean;
   /** Set while the file lacks a change. */
   #due: { readonly timer: Timer; readonly delayMs: number } | undefined;
 
@@ -30,7 +31,8 @@ export class MetadataFile {
     this.#store = store;
     this.#ports = ports;
     this.#files = new StateFiles(ports.disk, onFatal, '.');
-    if (!this.#load()) return;
+    this.#isReplaceable = this.#load();
+    if (!this.#isReplaceable) return;
     store.onChange = (isOfTexts) =>
       this.#saveWithin(isOfTexts ? delayMsMin + Math.floor(store.bytes / mib) * delayMsPerMib : longDelayMs);
   }
@@ -77,6 +79,13 @@ export class MetadataFile {
 
   /** Adds entries, and saves them at once. Throws METADATA_NOT_SAVED, and the errors of `merge`. */
   restore(entries: Uint8Array): void {
+    if (!this.#isReplaceable) {
+      const remedy = 'See metadata-not-read in the log. Mend or remove the file, and start the node again';
+      throw new TimbalaError(
+        'METADATA_NOT_SAVED',
+        `the file metadata could not be read at the start, so it is not replaced. ${remedy}`,
+      );
+    }
     this.#store.merge(entries);
     this.save();
     if (this.#due)

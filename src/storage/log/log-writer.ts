@@ -6,8 +6,8 @@
 // - A frame is only written when every frame before it is durable.
 // - The name and the header of a new segment are durable before its first frame is written.
 //
-// A failed write ends the generation: its waiting frames fail, and the ingester begins a new generation (`onGenerationFailed`). A failed
-// sync is fatal, and the process must end.
+// A failed write ends the generation, and so does the removal of its file: its waiting frames fail, and the ingester begins a new
+// generation (`onGenerationFailed`). A failed sync is fatal, and the process must end.
 //
 // The writer regularly stores in the segment's header how far its frames are durable. This shows later if the file was cut.
 //
@@ -111,6 +111,7 @@ export class LogWriter {
   /** Begins a generation. When this returns, its first segment and the name of that file are durable. Throws disk errors. */
   beginGeneration(generation: number, version: LogVersion = 1): void {
     this.#finishSegment();
+    ensureLogDirectory(this.#options.disk);
     this.#segmentNumber = 0;
     this.#segment = this.#createSegment(generation, 0, version);
     this.#sequence = firstSequence(generation);
@@ -300,7 +301,7 @@ export class LogWriter {
     for (let group = this.#groups[0]; group; group = this.#groups[0]) {
       this.#inFlight = group;
       const startMs = clock.monotonicMs();
-      if ((await this.#write(group)) && (await this.#sync(group))) {
+      if ((await this.#write(group)) && (await this.#sync(group)) && this.#isNamed(group)) {
         this.#finishGroup(group);
         this.commitSeconds += (clock.monotonicMs() - startMs) / 1000;
       }
@@ -341,6 +342,20 @@ export class LogWriter {
     } catch (cause) {
       reportIfBug(cause);
       this.#failSync(group.segment.file.path, cause);
+      return false;
+    }
+  }
+
+  /** The next start would not find frames in a file that somebody has removed. */
+  #isNamed(group: Group): boolean {
+    const { file, generation } = group.segment;
+    try {
+      if (!file.hasItsName())
+        throw new TimbalaError('DISK_NOT_FOUND', `${file.path} was removed while the node wrote to it`);
+      return true;
+    } catch (error) {
+      reportIfBug(error);
+      this.#failGeneration(generation, error, group);
       return false;
     }
   }
@@ -387,4 +402,10 @@ export function logFailure(cause: unknown): TimbalaError {
     : new TimbalaError('LOG_FAILED', `the WAL could not be written (${errorMessage(cause)}); ${consequence}`, {
         cause,
       });
+}
+
+export function ensureLogDirectory(disk: Disk): void {
+  if (disk.exists('log')) return;
+  disk.makeDirectory('log');
+  disk.syncDirectory('.');
 }

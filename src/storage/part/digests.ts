@@ -19,10 +19,12 @@ export class DigestTable {
   /** The low and the high 64 bits of each sum. */
   readonly #sums = new BigUint64Array(2 * partitionsCount);
   readonly #words = new Uint32Array(this.#sums.buffer);
+  /** Small parts have few of the partitions. */
+  readonly #used = new Set<number>();
 
   add(partition: number, count: number, sum: bigint): void {
     assert(partition >= 0 && partition < partitionsCount, 'a partition is 16 bits');
-    this.#counts[partition] = (this.#counts[partition] as number) + count;
+    this.#count(partition, count);
     const total = this.#sumOf(partition) + sum;
     // The array keeps the lowest 64 bits of what it is given.
     this.#sums[2 * partition] = total;
@@ -31,12 +33,27 @@ export class DigestTable {
 
   /** Like `add`, with the sum as in `PagesKernel.digestWords`. */
   addWords(partition: number, count: number, words: Uint32Array): void {
-    this.#counts[partition] = (this.#counts[partition] as number) + count;
+    this.#count(partition, count);
     for (let i = 0, carry = 0; i < 4; i++) {
       const total = (this.#words[4 * partition + i] as number) + (words[i] as number) + carry;
       this.#words[4 * partition + i] = total;
       carry = total > 0xffff_ffff ? 1 : 0;
     }
+  }
+
+  #count(partition: number, count: number): void {
+    if (this.#counts[partition] === 0) this.#used.add(partition);
+    this.#counts[partition] = (this.#counts[partition] as number) + count;
+  }
+
+  /** The partitions whose digests are not these. */
+  differingFrom(digests: readonly PartitionDigest[]): number[] {
+    const unlisted = new Set(this.#used);
+    const differing = digests.filter(({ partition, count, sum }) => {
+      unlisted.delete(partition);
+      return count !== this.#counts[partition] || sum !== this.#sumOf(partition);
+    });
+    return [...differing.map(({ partition }) => partition), ...unlisted];
   }
 
   #sumOf(partition: number): bigint {
@@ -45,7 +62,7 @@ export class DigestTable {
 
   /** The digests of partitions with samples, ascending. */
   *entries(): Generator<PartitionDigest> {
-    for (let partition = 0; partition < partitionsCount; partition++) {
+    for (const partition of Uint16Array.from(this.#used).sort()) {
       const count = this.#counts[partition] as number;
       if (count > 0) yield { partition, count, sum: this.#sumOf(partition) };
     }

@@ -90,7 +90,7 @@ for (const name of ['v1', 'v1-partitions']) {
     assert.equal(part.meta.format, 1);
     assert.deepEqual(plainPart(part), goldenSeries());
     assert.deepEqual(part.labelNames(), ['Zone', '__name__', 'instance']);
-    assert.deepEqual(part.digests(), part.recomputeDigests().digests);
+    assert.equal(part.verify().derived, undefined);
     const partitions = part.digests().map(({ partition }) => partition);
     const positions = part.positionsOf(Uint32Array.from(partitions));
     if (name === 'v1') assert.equal(positions, undefined);

@@ -1,6 +1,6 @@
 // Writes the histograms of one series as columns. What neighbouring histograms have in common is written once, and the counts of each
 // bucket are written together as differences. They compress to about half the size of Prometheus's chunks. Exemplars have nothing in
-// common, and are written one after another. See docs/formats/part.md, "Histograms".
+// common, and are written one after another. So are histograms that share few buckets. See docs/formats/part.md, "Histograms".
 import { ByteReader, ByteWriter, TimbalaError } from '../../base/index.ts';
 import {
   areExemplars,
@@ -20,12 +20,15 @@ export interface HistogramRun {
 
 const f64Bytes = 8;
 
-/** Writes histograms in time order. A new run begins whenever their shape changes. Exemplars make a single run. */
-export function writeHistogramRuns(writer: ByteWriter, { timestampsMs, encoded }: HistogramRun): void {
+/** A column has a count for each histogram of its run, also if few of them have that bucket. This bounds the empty cells. */
+const cellsPerBucketMax = 16;
+
+/** Writes histograms in time order. A new run begins whenever their shape changes. Exemplars and plain histograms make a single run. */
+export function writeHistogramRuns(writer: ByteWriter, { timestampsMs, encoded }: HistogramRun, isPlain = false): void {
   const [first] = encoded;
-  if (first && areExemplars(first)) {
+  if (isPlain || (first && areExemplars(first))) {
     writer.uvarint(1);
-    writeExemplars(writer, { timestampsMs, encoded });
+    writeAsTheyAre(writer, { timestampsMs, encoded });
     return;
   }
   const histograms = encoded.map(decodeHistogram);
@@ -35,12 +38,23 @@ export function writeHistogramRuns(writer: ByteWriter, { timestampsMs, encoded }
   });
   writer.uvarint(starts.length);
   for (const [i, start] of starts.entries()) {
-    writeRun(writer, timestampsMs.slice(start, starts[i + 1]), histograms.slice(start, starts[i + 1]));
+    const [times, run] = [timestampsMs.slice(start, starts[i + 1]), histograms.slice(start, starts[i + 1])];
+    const shape = {
+      positive: indexesOf(run.map(({ positive }) => positive)),
+      negative: indexesOf(run.map(({ negative }) => negative)),
+    };
+    const bucketsCount = run.reduce(
+      (sum, { positive, negative }) => sum + 1 + positive.indexes.length + negative.indexes.length,
+      0,
+    );
+    const cellsCount = run.length * (shape.positive.length + shape.negative.length);
+    if (cellsCount <= cellsPerBucketMax * bucketsCount) writeRun(writer, times, run, shape);
+    else writeAsTheyAre(writer, { timestampsMs: times, encoded: encoded.slice(start, starts[i + 1]) });
   }
 }
 
-/** Exemplars are a run with an empty shape. */
-function writeExemplars(writer: ByteWriter, { timestampsMs, encoded }: HistogramRun): void {
+/** A run with an empty shape. */
+function writeAsTheyAre(writer: ByteWriter, { timestampsMs, encoded }: HistogramRun): void {
   writer.uvarint(0);
   writer.uvarint(encoded.length);
   writeTimes(writer, timestampsMs);
@@ -50,22 +64,27 @@ function writeExemplars(writer: ByteWriter, { timestampsMs, encoded }: Histogram
   }
 }
 
+/** 0 and −0 differ: the checksum in a stand-in covers the sign. */
 function hasSameShape(a: NativeHistogram, b: NativeHistogram): boolean {
   return (
     a.schema === b.schema &&
     a.hasFloatCounts === b.hasFloatCounts &&
     a.isGauge === b.isGauge &&
     a.isReset === b.isReset &&
-    a.zeroThreshold === b.zeroThreshold &&
+    Object.is(a.zeroThreshold, b.zeroThreshold) &&
     a.customBounds.length === b.customBounds.length &&
-    a.customBounds.every((bound, i) => bound === b.customBounds[i])
+    a.customBounds.every((bound, i) => Object.is(bound, b.customBounds[i]))
   );
 }
 
-function writeRun(writer: ByteWriter, timestampsMs: readonly number[], run: readonly NativeHistogram[]): void {
+/** `positive`, `negative`: the indexes of all buckets of the run. */
+function writeRun(
+  writer: ByteWriter,
+  timestampsMs: readonly number[],
+  run: readonly NativeHistogram[],
+  { positive, negative }: Record<'positive' | 'negative', number[]>,
+): void {
   const [first] = run as readonly [NativeHistogram];
-  const positive = indexesOf(run.map((histogram) => histogram.positive));
-  const negative = indexesOf(run.map((histogram) => histogram.negative));
   // The shape is written as a histogram that has all buckets of the run, with all counts zero.
   const shape = encodeHistogram({
     ...first,

@@ -34,14 +34,21 @@ export class HistogramWriter {
     this.#tree = new BlockTreeWriter(file, kind);
   }
 
-  /** Adds the histograms or exemplars of a series, or those at `indexes`. Series must come in ascending order of position. */
-  add(position: number, samples: SampleBuffer, indexes?: readonly number[]): void {
+  /**
+   * Adds the histograms or exemplars of a series, or those at `indexes`. Series must come in ascending order of position. A sample
+   * without its body stays so; the balance of a rewrite tells whether it had none before.
+   */
+  add(
+    position: number,
+    samples: SampleBuffer,
+    { indexes, isPlain = false }: { indexes?: readonly number[]; isPlain?: boolean },
+  ): void {
     const { bodies, timestampsMs, count } = samples;
     if (!bodies) return;
     let times: number[] = [];
     let encoded: Uint8Array[] = [];
     const put = (): void => {
-      if (encoded.length > 0) this.#put(position, { timestampsMs: times, encoded });
+      if (encoded.length > 0) this.#put(position, { timestampsMs: times, encoded }, isPlain);
       times = [];
       encoded = [];
     };
@@ -59,10 +66,10 @@ export class HistogramWriter {
     put();
   }
 
-  #put(position: number, run: HistogramRun): void {
+  #put(position: number, run: HistogramRun, isPlain: boolean): void {
     if (this.#seriesInLeaf === 0) this.#firstKey = keyOf(position, run.timestampsMs[0] as number);
     this.#entries.uvarint(position);
-    writeHistogramRuns(this.#entries, run);
+    writeHistogramRuns(this.#entries, run, isPlain);
     this.#seriesInLeaf++;
     this.#countInLeaf += run.encoded.length;
   }

@@ -1,5 +1,6 @@
 export { PartCaches, type PartCachesOptions } from '../index/block-cache.ts';
-export { mergeParts } from './merge.ts';
+export { Balance, readProved } from './balance.ts';
+export { mergeParts, removeInterval } from './merge.ts';
 export { damagedPartId, isLostObject, isPartDamage, unreadablePartId } from './damage.ts';
 export type { CopySource } from './encoded-series.ts';
 export { partitionOf } from './digests.ts';
@@ -23,9 +24,21 @@ export {
   readWholeMeta,
   writeMeta,
 } from './meta.ts';
+export {
+  asMismatch,
+  Attempts,
+  Mismatch,
+  type MismatchFacts,
+  nameOf,
+  namesText,
+  plainTestOf,
+  type RewriteTerms,
+} from './mismatch.ts';
 export { openPart, Part } from './part.ts';
+export { type Flaws, logLacking, WrongSamples } from './part-check.ts';
 export { PartCopy, type PartCopyOptions } from './part-copy.ts';
 export { PartWriter } from './part-writer.ts';
 export { getsRollups } from './rollup-writer.ts';
 export type { Moved, PartMeta, PartOptions, PartSeries, PartSummary, SeriesSource, TimeInterval } from './types.ts';
 export { removeUnfinishedParts, unfinishedDirectory } from './unfinished.ts';
+export { type PartsOptions, type PartsTarget, writeParts } from './write-parts.ts';

@@ -76,7 +76,7 @@ test('a merge gives the union by the merge order, whatever the inputs and their 
         const merged = open(disk, `out-${order[0]}-${order.length}`);
         assert.deepEqual(plainPart(merged), expected);
         merged.verify();
-        assert.deepEqual(merged.digests(), merged.recomputeDigests().digests);
+        assert.equal(merged.verify().derived, undefined);
         if (names.length === 1) break;
         disk.removeTree(`out-${order[0]}-${order.length}`);
       }

@@ -1,16 +1,23 @@
 // Merges parts: series in label order, samples by time. If two samples have the same timestamp, the merge order decides which one stays.
-// Deleted samples are left out.
+// Deleted samples are left out. What it reads and leaves out, it adds to a balance.
 import { present } from '../../base/index.ts';
 import { compareValueBits, type Labels, SampleBuffer, uniteBodies } from '../../model/index.ts';
 import { compareLabelBytes } from '../index/label-rows.ts';
+import type { Balance } from './balance.ts';
 import { isPartDamage } from './damage.ts';
+import { partitionOf } from './digests.ts';
 import type { Part } from './part.ts';
 import { lowerBound } from './slots.ts';
 import type { MergeOptions, PartSeries, SeriesSource, TimeInterval } from './types.ts';
 
 interface PartMergeOptions extends MergeOptions {
-  /** A series that can't be read in one of these inputs is left out of it. In any other input, that is an error. */
-  readonly damaged?: ReadonlySet<Part>;
+  /**
+   * A series that can't be read in one of these inputs is left out of it, and so are the given partitions, whose samples are wrong. In any
+   * other input, that is an error.
+   */
+  readonly damaged?: ReadonlyMap<Part, ReadonlySet<number>>;
+  /** Gets the samples that are deleted, or lose against others. */
+  readonly balance?: Balance;
 }
 
 /**
@@ -39,6 +46,7 @@ class PartMerger implements SeriesSource {
   #samples = new SampleBuffer();
   #other = new SampleBuffer();
   #merged = new SampleBuffer();
+  readonly #leftOut = new SampleBuffer();
 
   constructor(inputs: readonly Part[], options: PartMergeOptions) {
     this.#options = options;
@@ -95,7 +103,9 @@ class PartMerger implements SeriesSource {
     const lastMs = samples.count > 0 ? present(samples.timestampsMs[samples.count - 1], 'sample') : -Infinity;
     const { startMs, endMs } = this.#options.range ?? allTime;
     const following = part.meta.moved && (() => positionsFrom(position + 1, end));
-    const isDamaged = this.#options.damaged?.has(part) ?? false;
+    const wrong = this.#options.damaged?.get(part);
+    if (wrong?.has(partitionOf(fingerprint))) return;
+    const isDamaged = wrong !== undefined;
     if (!isDamaged && deleted.length === 0 && lastMs < part.timeRange(position).minTimeMs) {
       part.read(position, startMs, endMs, samples, undefined, following);
       return;
@@ -107,8 +117,10 @@ class PartMerger implements SeriesSource {
       if (isDamaged && isPartDamage(error)) return;
       throw error;
     }
-    for (const interval of deleted) removeInterval(this.#other, interval);
-    unite(samples, this.#other, this.#merged);
+    this.#leftOut.clear();
+    for (const interval of deleted) removeInterval(this.#other, interval, this.#leftOut);
+    unite(samples, this.#other, this.#merged, this.#leftOut);
+    this.#options.balance?.addSamples(part.kernel, fingerprint, this.#leftOut);
     [this.#samples, this.#merged] = [this.#merged, samples];
   }
 }
@@ -122,8 +134,9 @@ function compareCursors(a: Cursor, b: Cursor): number {
   return Buffer.compare(a.labelBytes, b.labelBytes) === 0 ? 0 : compareLabelBytes(a.labelBytes, b.labelBytes);
 }
 
-/** Merges two buffers into a third. Of two samples with the same timestamp, the greater in the merge order stays. */
-export function unite(a: SampleBuffer, b: SampleBuffer, into: SampleBuffer): void {
+/** Merges two buffers. Of two samples with the same timestamp, the greater in the merge order stays, and the other goes to `losers`. */
+function unite(a: SampleBuffer, b: SampleBuffer, into: SampleBuffer, losers: SampleBuffer): void {
+  losers.reserve(Math.min(a.count, b.count));
   into.clear();
   into.reserve(a.count + b.count);
   let i = 0;
@@ -134,10 +147,9 @@ export function unite(a: SampleBuffer, b: SampleBuffer, into: SampleBuffer): voi
     if (aMs < bMs) copySample(a, i++, into);
     else if (bMs < aMs) copySample(b, j++, into);
     else {
-      if (compareSamples(a, i, b, j) >= 0) copySample(a, i, into);
-      else copySample(b, j, into);
-      i++;
-      j++;
+      const isFirstKept = compareSamples(a, i, b, j) >= 0;
+      copySample(a, i++, isFirstKept ? into : losers);
+      copySample(b, j++, isFirstKept ? losers : into);
     }
   }
   while (i < a.count) copySample(a, i++, into);
@@ -165,12 +177,14 @@ function copySample(from: SampleBuffer, index: number, into: SampleBuffer): void
   into.valueHalves[2 * at + 1] = from.valueHalves[2 * index + 1] as number;
 }
 
-/** Removes the samples within an interval. */
-export function removeInterval(samples: SampleBuffer, { startMs, endMs }: TimeInterval): void {
+/** Moves the samples within an interval to the end of `removed`. */
+export function removeInterval(samples: SampleBuffer, { startMs, endMs }: TimeInterval, removed: SampleBuffer): void {
   const { timestampsMs, values, count } = samples;
   const from = lowerBound(timestampsMs, 0, count, startMs);
   const to = lowerBound(timestampsMs, from, count, endMs + 1);
   if (from === to) return;
+  removed.reserve(to - from);
+  for (let i = from; i < to; i++) copySample(samples, i, removed);
   timestampsMs.copyWithin(from, to, count);
   values.copyWithin(from, to, count);
   samples.count = count - (to - from);

@@ -7,6 +7,7 @@
 // used after that check.
 import { type Steps, TimbalaError } from '../../base/index.ts';
 import { SampleBuffer } from '../../model/index.ts';
+import type { Balance } from './balance.ts';
 import { DigestTable, partitionOf } from './digests.ts';
 import type { CopiedSeries, CopySource } from './encoded-series.ts';
 import { removeInterval } from './merge.ts';
@@ -17,6 +18,8 @@ import type { MergeOptions, PartitionDigest, PartSeries } from './types.ts';
 export interface PartCopyOptions extends Pick<MergeOptions, 'deletedIntervals'> {
   /** Ascending. */
   readonly partitions: Uint32Array;
+  /** Gets the deleted samples. */
+  readonly balance?: Balance;
 }
 
 export class PartCopy implements CopySource {
@@ -29,15 +32,14 @@ export class PartCopy implements CopySource {
   /** The positions of the encoded series in the part that is being written. */
   #copied: number[] = [];
   readonly #samples = new SampleBuffer();
+  readonly #deleted = new SampleBuffer();
 
   /** This and all methods throw what `Part.read` throws. */
   constructor(part: Part, options: PartCopyOptions) {
     this.#part = part;
     this.#options = options;
     this.#rest = new Map(part.digestsOf(options.partitions).map((digest) => [digest.partition, digest]));
-    this.#positions =
-      part.positionsOf(Uint32Array.from(this.#rest.keys())) ??
-      part.select([]).filter((position) => this.#rest.has(partitionOf(part.fingerprint(position))));
+    this.#positions = part.positionsIn(Uint32Array.from(this.#rest.keys()));
   }
 
   next(): PartSeries | CopiedSeries | undefined {
@@ -56,7 +58,9 @@ export class PartCopy implements CopySource {
       return { labelBytes, fingerprint, encoded };
     }
     this.#decode(position, following);
-    for (const interval of deleted) removeInterval(this.#samples, interval);
+    this.#deleted.clear();
+    for (const interval of deleted) removeInterval(this.#samples, interval, this.#deleted);
+    this.#options.balance?.addSamples(part.kernel, fingerprint, this.#deleted);
     return { labelBytes, fingerprint, samples: this.#samples };
   }
 

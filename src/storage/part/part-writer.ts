@@ -11,6 +11,7 @@ import type { CopiedSeries, CopySource } from './encoded-series.ts';
 import { HistogramWriter } from './histograms.ts';
 import { storedRange } from './label-range.ts';
 import { indexMagic, pagesMagic, partFile, partFormat, writeFooter, writeMeta } from './meta.ts';
+import type { Suspect } from './mismatch.ts';
 import { PartitionColumn, writePartitions } from './partitions.ts';
 import { getsRollups, RollupWriter } from './rollup-writer.ts';
 import { stripeOf, stripeWidthMs } from './slots.ts';
@@ -42,6 +43,9 @@ export class PartWriter {
   readonly #rollups: RollupWriter | undefined;
   readonly #digests = new DigestTable();
   readonly #partitions = new PartitionColumn();
+  /** The series that is being added, and the partition of the one before it. */
+  #adding: PartSeries | CopiedSeries | undefined;
+  #lastPartition: number | undefined;
   #samplesCount = 0;
   #minTimeMs = Number.POSITIVE_INFINITY;
   #maxTimeMs = Number.NEGATIVE_INFINITY;
@@ -85,6 +89,17 @@ export class PartWriter {
     return this.#rows.sizeBytes;
   }
 
+  /** After an exception in `writeAll`. Labels that are out of order may be the fault of the series before. */
+  get suspect(): Suspect | undefined {
+    const series = this.#adding;
+    return (
+      series && {
+        labelBytes: series.labelBytes,
+        partitions: [partitionOf(series.fingerprint), this.#lastPartition ?? []].flat(),
+      }
+    );
+  }
+
   /** Statistics for benchmarks. */
   get pageStatistics(): TileWriter['statistics'] {
     return this.#tiles.statistics;
@@ -101,8 +116,11 @@ export class PartWriter {
       let series = source.next();
       while (series) {
         check?.();
+        this.#adding = series;
         if ('encoded' in series) this.#copy(series);
         else this.add(series);
+        this.#adding = undefined;
+        this.#lastPartition = partitionOf(series.fingerprint);
         if (this.indexMemoryBytes >= indexMemoryBytesMax) break;
         yield;
         series = source.next();
@@ -127,9 +145,11 @@ export class PartWriter {
     const firstMs = present(timestampsMs[0], 'timestamp');
     const lastMs = present(timestampsMs[count - 1], 'timestamp');
     assert(firstMs >= startMs && lastMs < endMs, 'samples lie in the window of their part');
-    const timeline = this.#timelines.timelineOf(samples);
-    if (samples.bodies) this.#histograms.add(this.#rows.count, samples);
-    this.#rollups?.add(this.#rows.count, timeline.id, series);
+    const partition = partitionOf(fingerprint);
+    const isPlain = this.#options.isPlain?.(partition) ?? false;
+    const timeline = isPlain ? this.#timelines.ownTimelineOf(samples) : this.#timelines.timelineOf(samples);
+    if (samples.bodies) this.#histograms.add(this.#rows.count, samples, { isPlain });
+    if (!isPlain) this.#rollups?.add(this.#rows.count, timeline.id, series);
     this.#rows.add(series.labelBytes, timeline.id);
     const kernel = this.#kernel;
     kernel.beginDigest(fingerprint);
@@ -138,10 +158,9 @@ export class PartWriter {
       kernel.setTimes(timestampsMs, page.from, page.to);
       kernel.setValues(values, page.from, page.to);
       kernel.addDigest(page.to - page.from);
-      this.#tiles.addPage(stripeOf(page.slotStartMs, startMs, this.#stripeMs), page);
+      this.#tiles.addPage(stripeOf(page.slotStartMs, startMs, this.#stripeMs), page, isPlain);
     }
-    const partition = partitionOf(fingerprint);
-    this.#digests.add(partition, count, kernel.endDigest());
+    this.#digests.addWords(partition, count, kernel.digestWords);
     this.#partitions.add(partition);
     this.#samplesCount += count;
     this.#extendTimeRange(firstMs, lastMs);

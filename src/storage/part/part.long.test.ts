@@ -314,7 +314,7 @@ test('stored digests match the samples, and those of single partitions can be fo
   writeTestPart(disk, 'plain', twoHours, sourceOf(series));
   const plain = openPart(disk, 'plain', kernel, new PartCaches());
   const digests = plain.digests();
-  assert.deepEqual(digests, plain.recomputeDigests().digests);
+  assert.equal(plain.verify().derived, undefined);
   assert.equal(
     digests.reduce((sum, { count }) => sum + count, 0),
     plain.meta.samplesCount,

@@ -1,13 +1,13 @@
 // Reads a part. Opening it reads only meta.json and the footer of the index. The fences in the footer stay in memory (at most 64 KiB);
 // everything else is read block by block through the shared cache. See docs/formats/part.md.
-import { assert, hasCode, reportIfBug, type Steps } from '../../base/index.ts';
+import { assert, hasCode, present, reportIfBug, type Steps } from '../../base/index.ts';
 import {
   addBodies,
   type Labels,
   Matcher,
   type RollupField,
   type Rollups,
-  SampleBuffer,
+  type SampleBuffer,
   valueKindLabel,
 } from '../../model/index.ts';
 import type { Disk } from '../../ports/index.ts';
@@ -20,8 +20,9 @@ import { type KeepsTimeline, SeriesIndex } from '../index/series-index.ts';
 import { decodeNamesLeaf, decodePairsLeaf, decodePostingsLeaf, decodeSeriesLeaf } from '../index/series-leaves.ts';
 import { findBorrowedColumns } from './borrowed-columns.ts';
 import type { EncodedSeries } from './encoded-series.ts';
-import { decodeDigestsLeaf, type DigestsLeaf, DigestTable, findDigests, partitionOf, readDigests } from './digests.ts';
-import { decodePartitionsLeaf, findPositions, PartitionColumn, type PartitionsLeaf } from './partitions.ts';
+import { decodeDigestsLeaf, type DigestsLeaf, findDigests, partitionOf, readDigests } from './digests.ts';
+import { checkSamples, type Flaws } from './part-check.ts';
+import { decodePartitionsLeaf, findPositions, type PartitionsLeaf } from './partitions.ts';
 import { decodeHistogramsLeaf, findHistograms, type HistogramsLeaf } from './histograms.ts';
 import { type CountedTree, decodeEntriesLeaf, RollupReader } from './rollup-reader.ts';
 import { type Footer, type LaterTreeName, partFile, readFooter, readMeta, type TreeName } from './meta.ts';
@@ -56,11 +57,9 @@ export function openPart(disk: Disk, directory: string, kernel: PagesKernel, cac
   }
 }
 
-/** Series in one step of a check, which then takes its thread for about a millisecond. */
-const seriesPerStep = 16;
-const partitionsPerStep = 64;
 /** Reading ahead in a moved part looks at no more series than this. */
 const aheadSeriesMax = 16_384;
+const allTime: TimeInterval = { startMs: -Infinity, endMs: Infinity };
 
 /** An open part, which never changes. A series' *position* is its rank in label order: 0 to seriesCount − 1. */
 export class Part implements Holder, Disposable {
@@ -110,22 +109,22 @@ export class Part implements Holder, Disposable {
     const trees: BlockTree<Leaf>[] = [];
     const open = <L extends Leaf>(
       file: BlockFile,
-      kind: number,
-      root: Uint8Array,
+      name: TreeName | LaterTreeName,
       decode: LeafDecoder<L>,
     ): BlockTree<L> => {
-      const opened = new BlockTree(file, index, kind, root, decode);
+      const rootIn = (read: Footer): Uint8Array => present(read.trees[name], 'a tree of the footer').root;
+      const opened = new BlockTree(file, index, blockKind[name], rootIn(footer), decode, () =>
+        rootIn(readFooter(index)),
+      );
       trees.push(opened);
       return opened;
     };
-    const tree = <L extends Leaf>(file: BlockFile, name: TreeName, decode: LeafDecoder<L>): BlockTree<L> =>
-      open(file, blockKind[name], footer.trees[name].root, decode);
     this.#series = new SeriesIndex(
       {
-        names: tree(index, 'names', decodeNamesLeaf),
-        pairs: tree(index, 'pairs', decodePairsLeaf),
-        postings: tree(index, 'postings', decodePostingsLeaf),
-        series: tree(index, 'series', decodeSeriesLeaf),
+        names: open(index, 'names', decodeNamesLeaf),
+        pairs: open(index, 'pairs', decodePairsLeaf),
+        postings: open(index, 'postings', decodePostingsLeaf),
+        series: open(index, 'series', decodeSeriesLeaf),
       },
       {
         series: footer.trees.series.entriesCount,
@@ -133,27 +132,27 @@ export class Part implements Holder, Disposable {
         pairs: footer.trees.pairs.entriesCount,
       },
     );
-    const timelines = tree(index, 'timelines', (...leaf) => new TimelinesLeaf(...leaf, footer));
+    const timelines = open(index, 'timelines', (...leaf) => new TimelinesLeaf(...leaf, footer));
     let borrowed: ReadonlyMap<number, number> | undefined;
     this.#timelines = new TimelineReader(
       timelines,
-      tree(pages, 'columns', decodeColumnsLeaf),
+      open(pages, 'columns', decodeColumnsLeaf),
       { timelines: footer.trees.timelines.entriesCount, series: meta.seriesCount },
       () => (meta.columnsBySlot ? undefined : (borrowed ??= findBorrowedColumns(timelines, footer))),
       kernel,
       pages.caches,
     );
-    this.#tiles = new TileReader(pages, tree(pages, 'tiles', decodeTilesLeaf), kernel, (position) =>
+    this.#tiles = new TileReader(pages, open(pages, 'tiles', decodeTilesLeaf), kernel, (position) =>
       this.#timelines.pagesOf(this.#series.timelineId(position)),
     );
-    this.#digests = tree(index, 'digests', decodeDigestsLeaf);
+    this.#digests = open(index, 'digests', decodeDigestsLeaf);
     const later = <L extends Leaf>(
       file: BlockFile,
       name: LaterTreeName,
       decode: LeafDecoder<L>,
     ): CountedTree<L> | undefined => {
       const found = footer.trees[name];
-      return found && { tree: open(file, blockKind[name], found.root, decode), entriesCount: found.entriesCount };
+      return found && { tree: open(file, name, decode), entriesCount: found.entriesCount };
     };
     this.#partitions = later(index, 'partitions', decodePartitionsLeaf)?.tree;
     this.#histograms = later(pages, 'histograms', decodeHistogramsLeaf);
@@ -198,6 +197,14 @@ export class Part implements Holder, Disposable {
    */
   positionsOf(partitions: Uint32Array): Uint32Array | undefined {
     return this.#partitions && findPositions(this.#partitions, partitions);
+  }
+
+  /** Like `positionsOf`. For a part of an earlier version it reads all labels. */
+  positionsIn(partitions: Uint32Array): Uint32Array {
+    const listed = this.positionsOf(partitions);
+    if (listed) return listed;
+    const wanted = new Set(partitions);
+    return this.select([]).filter((position) => wanted.has(partitionOf(this.fingerprint(position))));
   }
 
   /** Returns the same object again while it is cached. */
@@ -253,7 +260,7 @@ export class Part implements Holder, Disposable {
     const view = this.#timelines.view(timelineId, startMs, endMs);
     if (view.count === 0) return;
     if (this.#moved) this.#moved.ahead = undefined;
-    if (this.#histograms && this.#hasHistograms(position)) {
+    if (this.#histograms && this.hasBodies(position)) {
       try {
         addBodies(into, findHistograms(this.#histograms, position, startMs, endMs));
       } catch (error) {
@@ -310,7 +317,7 @@ export class Part implements Holder, Disposable {
     this.#checkPosition(position);
     const timelineId = this.#series.timelineId(position);
     const timeline = this.#timelines.pagesOf(timelineId);
-    if ((this.#histograms && this.#hasHistograms(position)) || this.#timelines.borrows(timeline)) return undefined;
+    if (this.hasBodies(position) || this.#timelines.borrows(timeline)) return undefined;
     if (this.#moved) this.#moved.ahead = this.#framesOf.bind(this, position, following, -Infinity, Infinity);
     return {
       position,
@@ -354,14 +361,37 @@ export class Part implements Holder, Disposable {
     this.#rollups.read({ position, timelineId: () => this.#series.timelineId(position) }, range, field, into);
   }
 
-  #hasHistograms(position: number): boolean {
-    if (!this.#companions) {
-      this.#companions = new Float64Array(
-        this.#series.select([new Matcher(valueKindLabel, '=~', 'histogram|exemplar')]),
-      );
-      this.#pages.caches.hold(this, this.#companions.byteLength);
-    }
-    return this.#companions[lowerBound(this.#companions, 0, this.#companions.length, position)] === position;
+  /** Whether the samples of a series stand for histograms or exemplars. */
+  hasBodies(position: number): boolean {
+    const companions = this.#companions ?? this.#findCompanions();
+    return companions[lowerBound(companions, 0, companions.length, position)] === position;
+  }
+
+  #findCompanions(): Float64Array {
+    this.#companions = new Float64Array(this.#series.select([new Matcher(valueKindLabel, '=~', 'histogram|exemplar')]));
+    this.#pages.caches.hold(this, this.#companions.byteLength);
+    return this.#companions;
+  }
+
+  /** Of the stored histograms and exemplars. */
+  get bodiesCount(): number {
+    return this.#histograms?.entriesCount ?? 0;
+  }
+
+  /** The number of samples whose histogram or exemplars are not stored. Reads only the index and timestamps. */
+  lackingCount(): number {
+    const standInsCount = this.#findCompanions().reduce((sum, position) => sum + this.countOf(position, allTime), 0);
+    return standInsCount - this.bodiesCount;
+  }
+
+  /** The partitions of the series with such samples. */
+  partitionsWithLacking(): number[] {
+    const bodiesCountOf = (position: number): number =>
+      this.#histograms ? [...findHistograms(this.#histograms, position, -Infinity, Infinity)].length : 0;
+    const positions = this.#findCompanions().filter(
+      (position) => bodiesCountOf(position) < this.countOf(position, allTime),
+    );
+    return [...new Set(Array.from(positions, (position) => partitionOf(this.fingerprint(position))))];
   }
 
   letGo(): void {
@@ -404,34 +434,53 @@ export class Part implements Holder, Disposable {
     return findDigests(this.#digests, this.#footer.trees.digests.entriesCount, partitions);
   }
 
-  /** Checks the whole part. Throws PART_CORRUPT. */
-  verify(): void {
+  /** Like `verifying`, in one step. */
+  verify(): Flaws {
     let bytes = 0;
-    for (const read of this.verifying()) bytes += read;
-    assert(bytes <= this.sizeBytes, 'no block is read twice');
+    for (const steps = this.verifying(); ;) {
+      const { done, value } = steps.next();
+      if (done) return value;
+      bytes += value;
+      assert(bytes <= this.sizeBytes, 'no block is read twice');
+    }
   }
 
   /**
-   * Checks every checksum and every page, and recomputes digests and counts. Works in steps; each returns the number of bytes that it has
-   * read for the first time. Throws PART_CORRUPT.
+   * Checks every checksum, and then every sample (part-check.ts). Works in steps; each returns the number of bytes that it has read for
+   * the first time. Throws PART_CORRUPT.
    */
-  *verifying(): Generator<number, void, undefined> {
+  *verifying(): Generator<number, Flaws, undefined> {
     for (const { file, kind, pointer } of this.#blocks()) {
       // Frames are decompressed below, when their pages are read.
       if (kind === blockKind.frame && !this.#moved) file.checkBlock(kind, pointer);
       else file.readBlock(kind, pointer);
       yield pointer.bytesCount;
     }
-    const { digests, samplesCount } = yield* this.#recomputing();
-    if (samplesCount !== this.meta.samplesCount) {
-      throw this.#pages.corrupt(0, `${samplesCount} samples, meta.json says ${this.meta.samplesCount}`);
-    }
-    const stored = this.digests();
-    const isEqual = ({ partition, count, sum }: PartitionDigest, index: number): boolean =>
-      stored[index]?.partition === partition && stored[index].count === count && stored[index].sum === sum;
-    if (stored.length !== digests.length || !digests.every(isEqual)) {
-      throw this.#pages.corrupt(0, 'the digests of its pages are not those that it says');
-    }
+    return yield* checkSamples(this);
+  }
+
+  /** Whether each page with a stale marker says so. `samples`: all of the series. */
+  flagsAllStale(position: number, samples: SampleBuffer): boolean {
+    if (!samples.holdsStale(0, samples.count)) return true;
+    const timelineId = this.#series.timelineId(position);
+    const timeline = this.#timelines.pagesOf(timelineId);
+    let to = 0;
+    return this.#timelines.view(timelineId, -Infinity, Infinity).pieces.every(({ page, samplesCount }) => {
+      to += samplesCount;
+      return (
+        !samples.holdsStale(to - samplesCount, to) || this.#tiles.decode({ position, timeline, page }, samplesCount)
+      );
+    });
+  }
+
+  /** PART_CORRUPT, for what only the caller could find. */
+  corrupt(what: string): Error {
+    return this.#pages.corrupt(0, what);
+  }
+
+  /** See SeriesIndex.wrongPostings. */
+  wrongPostings(): Generator<number, string | undefined, undefined> {
+    return this.#series.wrongPostings();
   }
 
   /**
@@ -465,76 +514,6 @@ export class Part implements Holder, Disposable {
     for (const tree of this.#trees) yield* tree.blocks();
     for (const pointer of this.#tiles.frames(this.meta.seriesCount)) {
       yield { file: this.#pages, kind: blockKind.frame, pointer };
-    }
-  }
-
-  /** Computes the digests from the pages, without using the stored ones. */
-  recomputeDigests(): { readonly digests: PartitionDigest[]; readonly samplesCount: number } {
-    const steps = this.#recomputing();
-    for (;;) {
-      const step = steps.next();
-      if (step.done) return step.value;
-    }
-  }
-
-  *#recomputing(): Generator<number, { digests: PartitionDigest[]; samplesCount: number }, undefined> {
-    const { kernel } = this;
-    const table = new DigestTable();
-    const partitions = new PartitionColumn();
-    const samples = new SampleBuffer();
-    let samplesCount = 0;
-    for (let position = 0; position < this.meta.seriesCount; position++) {
-      if (position % seriesPerStep === seriesPerStep - 1) yield 0;
-      if (this.#histograms && this.#hasHistograms(position)) this.#checkHistograms(position, samples);
-      // A view of the kernel's result, which the digest replaces.
-      const fingerprint = kernel.fingerprint(this.#series.labelBytes(position));
-      const partition = partitionOf(fingerprint);
-      partitions.add(partition);
-      kernel.beginDigest(fingerprint);
-      const count = this.#digestPages(position);
-      table.addWords(partition, count, kernel.digestWords);
-      samplesCount += count;
-    }
-    yield* this.#checkingPartitions(partitions);
-    return { digests: [...table.entries()], samplesCount };
-  }
-
-  /** Adds a series to the kernel's digest, each page where it was decoded. Returns the number of its samples. */
-  #digestPages(position: number): number {
-    const timelineId = this.#series.timelineId(position);
-    const { count, pieces } = this.#timelines.view(timelineId, -Infinity, Infinity);
-    const timeline = this.#timelines.pagesOf(timelineId);
-    if (this.#moved) this.#moved.ahead = this.#framesOf.bind(this, position, undefined, -Infinity, Infinity);
-    for (const piece of pieces) {
-      this.kernel.times.set(this.#timelines.timesOf(timeline, piece));
-      this.#tiles.decode({ position, timeline, page: piece.page }, piece.samplesCount);
-      this.kernel.addDigest(piece.samplesCount);
-    }
-    return count;
-  }
-
-  /** Goes by partitions, so that each leaf is decoded once. In the order of series, a large part's leaves would not stay in the cache. */
-  *#checkingPartitions(found: PartitionColumn): Generator<number, void, undefined> {
-    if (!this.#partitions) return;
-    for (const { partition, positions } of found.groups()) {
-      if (partition % partitionsPerStep === 0) yield 0;
-      const listed = findPositions(this.#partitions, Uint32Array.of(partition));
-      if (listed.length !== positions.length || listed.some((position, index) => position !== positions[index])) {
-        throw this.#index.corrupt(0, `other series are listed under partition ${partition} than belong to it`);
-      }
-    }
-  }
-
-  /** Every sample that stands for a histogram must have one. */
-  #checkHistograms(position: number, samples: SampleBuffer): void {
-    samples.clear();
-    this.read(position, -Infinity, Infinity, samples);
-    const { bodies, timestampsMs, count } = samples;
-    if (!bodies) return;
-    for (let i = 0; i < count; i++) {
-      if (!bodies.of(samples, i)) {
-        throw this.#pages.corrupt(0, `series ${position} lacks its histogram at ${timestampsMs[i]}`);
-      }
     }
   }
 

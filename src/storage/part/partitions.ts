@@ -7,6 +7,7 @@ import { boundedCount } from '../index/series-leaves.ts';
 import type { TreeRoot } from './meta.ts';
 
 const leafBytesMax = 16 * kib;
+const countedSeriesMin = 2048;
 
 /** The partition of each series of a part, by position. */
 export class PartitionColumn {
@@ -35,8 +36,15 @@ export class PartitionColumn {
     }
   }
 
-  /** By partition, with a counting sort. */
+  /** By partition. A counting sort walks over all partitions, which pays only for many series. */
   #sortedPositions(): Uint32Array {
+    if (this.#count < countedSeriesMin) {
+      const keys = Uint32Array.from(
+        this.#partitions.subarray(0, this.#count),
+        (partition, position) => (partition << 16) | position,
+      );
+      return keys.sort().map((key) => key & 0xffff);
+    }
     const next = new Uint32Array(partitionsCount + 1);
     for (let position = 0; position < this.#count; position++) {
       const after = (this.#partitions[position] as number) + 1;

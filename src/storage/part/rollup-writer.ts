@@ -114,7 +114,7 @@ export class RollupWriter {
     } else if (kind === 'histogram') {
       const { flags, ends } = steadyHours(samples, bounds);
       this.#rollups.set(position, this.#encode([entryKind.histograms], [flags]));
-      this.#histograms.add(position, samples, ends);
+      this.#histograms.add(position, samples, { indexes: ends });
     }
     this.#sizeBytes += this.#file.sizeBytes - before;
   }
@@ -248,7 +248,7 @@ function courseOf(
  * The compensated sum. Undefined if it has swallowed small values, as 1e100 swallows 1: they would matter if another hour
  * cancels the large ones.
  */
-function sumOf(values: Float64Array, from: number, to: number): number | undefined {
+export function sumOf(values: Float64Array, from: number, to: number): number | undefined {
   let sum = 0;
   let compensation = 0;
   let smallest = Infinity;

@@ -151,8 +151,10 @@ export class TileWriter {
   }
 
   /** Adds a page with the values that are set in the kernel. Stripes must not descend. */
-  addPage(stripe: number, cut: PageCut): void {
-    this.#addValues(this.#frameFor(stripe), cut);
+  addPage(stripe: number, cut: PageCut, isPlain = false): void {
+    const frame = this.#frameFor(stripe);
+    if (isPlain) this.#put(frame, this.#kernel.encodePlainValues(cut.to - cut.from), cut);
+    else this.#addValues(frame, cut);
   }
 
   /** Like `addPage`. Decodes the page only if it depends on one that is not where it would have to be. */

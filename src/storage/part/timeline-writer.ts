@@ -114,7 +114,17 @@ export class TimelineWriter {
 
   /** Returns the timeline of these samples. Writes it if it is new. */
   timelineOf({ timestampsMs, count }: SampleBuffer): Timeline {
-    return this.#timelines.get(timestampsMs, count) ?? this.#addTimeline(timestampsMs.subarray(0, count));
+    const known = this.#timelines.get(timestampsMs, count);
+    if (known) return known;
+    const timestamps = timestampsMs.subarray(0, count);
+    const timeline = this.#addTimeline(timestamps, (column, startMs) => this.#columnOf(column, startMs));
+    this.#timelines.set(timestamps, timeline);
+    return timeline;
+  }
+
+  /** Like `timelineOf`, but it shares nothing with other series. */
+  ownTimelineOf({ timestampsMs, count }: SampleBuffer): Timeline {
+    return this.#addTimeline(timestampsMs.subarray(0, count), (column, startMs) => this.#addColumn(column, startMs));
   }
 
   /** Like `timelineOf`. The slots stay as they are, because a column counts from the start of its slot. */
@@ -134,30 +144,35 @@ export class TimelineWriter {
     return { id, pages };
   }
 
-  #addTimeline(timestamps: Float64Array<ArrayBuffer>): Timeline {
+  #addTimeline(
+    timestamps: Float64Array<ArrayBuffer>,
+    columnOf: (timestamps: Float64Array<ArrayBuffer>, startMs: number) => number,
+  ): Timeline {
     const widthIndex = chooseSlotWidth(timestamps, timestamps.length, this.#windowMs);
     const widthMs = present(slotWidthsMs[widthIndex], 'slot width');
     const pages: PageCut[] = [];
     for (let from = 0; from < timestamps.length;) {
       const startMs = slotStartMs(timestamps[from] as number, widthMs);
       const to = lowerBound(timestamps, from + 1, timestamps.length, startMs + widthMs);
-      const columnId = this.#columnOf(timestamps.subarray(from, to), startMs);
+      const columnId = columnOf(timestamps.subarray(from, to), startMs);
       pages.push({ slotStartMs: startMs, from, to, columnId });
       from = to;
     }
-    const timeline = { id: this.#writeTimeline(widthIndex, pages), pages };
-    this.#timelines.set(timestamps, timeline);
-    return timeline;
+    return { id: this.#writeTimeline(widthIndex, pages), pages };
   }
 
   #columnOf(timestamps: Float64Array<ArrayBuffer>, startMs: number): number {
     const known = this.#columns.get(timestamps);
     // A column counts from the start of its slot. The same timestamps may also fill a wider slot, of a series that has no others.
     if (known?.startMs === startMs) return known.id;
-    this.#kernel.setTimes(timestamps, 0, timestamps.length);
-    const id = this.#writeColumn(timestamps.length, this.#kernel.encodeTimes(timestamps.length, startMs));
+    const id = this.#addColumn(timestamps, startMs);
     this.#columns.set(timestamps, { id, startMs });
     return id;
+  }
+
+  #addColumn(timestamps: Float64Array, startMs: number): number {
+    this.#kernel.setTimes(timestamps, 0, timestamps.length);
+    return this.#writeColumn(timestamps.length, this.#kernel.encodeTimes(timestamps.length, startMs));
   }
 
   /** Returns its id. */

@@ -42,6 +42,11 @@ export interface PartOptions {
   readonly compressionLevel?: number;
   /** Limit for the memory of the index, which is kept until the part is complete. The part ends with the series that reaches it. */
   readonly indexMemoryBytesMax?: number;
+  /**
+   * Chooses series that are written *plainly*, because the usual way has failed: with timestamps of their own, values and histograms as
+   * they are, and no rollups. Every release reads that.
+   */
+  readonly isPlain?: ((partition: number) => boolean) | undefined;
 }
 
 /** The description of a part (meta.json). */

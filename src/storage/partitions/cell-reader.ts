@@ -14,6 +14,7 @@ import {
   type SamplesPayload,
 } from '../../model/index.ts';
 import { SeriesRecordWriter } from '../log/series-record.ts';
+import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { partitionOf } from '../part/index.ts';
 import type { ReplicaSeries } from '../reader/merged-series.ts';
 import type { Reader } from '../reader/reader.ts';
@@ -22,6 +23,7 @@ import type { ScannedBody, ScannedSeries } from '../protocol.ts';
 import { digestTotals } from './digest-totals.ts';
 import { partitionsOfBitmap } from '../reader/partition-index.ts';
 import { chunkPartitions, piecesOf } from './pieces.ts';
+import { Witnesses } from './witnesses.ts';
 
 /** Samples in a payload, about 64 KiB. */
 const payloadSamplesMax = 8192;
@@ -34,9 +36,11 @@ const sumMask = (1n << 128n) - 1n;
 
 export class CellReader {
   readonly #reader: Reader;
+  readonly #witnesses: Witnesses;
 
   constructor(reader: Reader) {
     this.#reader = reader;
+    this.#witnesses = new Witnesses(reader);
   }
 
   /** For each partition, the digests of all windows that have samples, ascending. Throws STORAGE_REPLAYING, PART_CORRUPT, LOG_FAILED. */
@@ -64,7 +68,7 @@ export class CellReader {
 
   /** The samples, in payloads of limited size. Each payload is made when the caller asks for it. Throws what `digests` throws. */
   scan(extent: Extent): AsyncGenerator<SamplesPayload, void, undefined> {
-    return this.#payloads(this.#series(extent));
+    return this.#payloads(this.#series(extent, this.#witnesses));
   }
 
   async *#payloads(batches: AsyncIterable<readonly ReplicaSeries[]>): AsyncGenerator<SamplesPayload, void, undefined> {
@@ -96,7 +100,10 @@ export class CellReader {
    * The series of some partitions, one chunk of partitions and one piece of time after another. Series may be read until the next batch is
    * requested.
    */
-  async *#series({ partitions, startMs, endMs, range }: Extent): AsyncGenerator<ReplicaSeries[], void, undefined> {
+  async *#series(
+    { partitions, startMs, endMs, range }: Extent,
+    witnesses?: Witnesses,
+  ): AsyncGenerator<ReplicaSeries[], void, undefined> {
     for (let from = 0; from < partitions.length;) {
       // Each chunk has its own session. The caller may be slow, and a session keeps memory of the head from being freed.
       const session = this.#reader.openSession();
@@ -104,7 +111,10 @@ export class CellReader {
         const chunk = partitions.subarray(from, from + chunkPartitions(await session.seriesCountMax()));
         from += chunk.length;
         for (const piece of await piecesOf(session, { startMs, endMs: endMs - 1 })) {
-          const selected = await session.selectPartitions(chunk, piece, unlimited);
+          using opened = new DisposableStack();
+          const witnessOf =
+            witnesses && (async (entry: PartEntry) => opened.use(await witnesses.open(entry, chunk.toSorted())));
+          const selected = await session.selectPartitions(chunk, piece, unlimited, 'all', witnessOf);
           // This covers all samples that the session has shown.
           if (session.hasReadHead) await this.#reader.ingester.call('sync', {});
           yield selected.filter(({ fingerprint }) => isWithin(fingerprint, range));

@@ -1,16 +1,22 @@
-// Checks the parts of a piece that has arrived, and gives them descriptions of this store.
-import { type Steps, TimbalaError } from '../../base/index.ts';
+// Checks the parts of a piece that has arrived, and gives them descriptions of this store. A part in which only derived data is wrong is
+// written again from its samples.
+import { type Steps, TimbalaError, uncounted } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { CheckedPiece, PieceExtent } from '../../model/index.ts';
-import type { PagesKernel } from '../../wasm/index.ts';
-import { indexMagic, openPart, pagesMagic, PartCaches, partFile, type PartMeta, writeMeta } from '../part/index.ts';
+import {
+  indexMagic,
+  logLacking,
+  mergeParts,
+  openPart,
+  pagesMagic,
+  type Part,
+  PartCaches,
+  partFile,
+  type PartMeta,
+  writeMeta,
+} from '../part/index.ts';
 import { levelOfWindow } from '../windows.ts';
-
-export interface PieceCheckOptions {
-  readonly disk: Disk;
-  readonly kernel: PagesKernel;
-  readonly cacheBytesMax: number;
-}
+import { type PiecePartsOptions, type PieceTarget, placeOf, rewriteIntoPiece } from './piece-parts.ts';
 
 export interface ArrivedPiece {
   readonly directories: readonly string[];
@@ -25,9 +31,12 @@ export interface ArrivedPiece {
  * PART_CORRUPT, PART_VERSION, PIECE_INVALID and the disk's errors.
  */
 export function* checkPiece(
-  { disk, kernel, cacheBytesMax }: PieceCheckOptions,
+  options: PiecePartsOptions,
   { directories, extent, tombstoneSeq }: ArrivedPiece,
+  target: PieceTarget,
 ): Steps<CheckedPiece> {
+  const { disk, log, kernel, cacheBytesMax } = options;
+  const sound: string[] = [];
   const caches = new PartCaches({ bytesMax: cacheBytesMax });
   const asked = new Set(extent.partitions);
   const partitions = new Set<number>();
@@ -41,15 +50,38 @@ export function* checkPiece(
       if (!asked.has(partition)) throw invalid(`partition ${partition}`);
       partitions.add(partition);
     }
-    for (const _ of part.verifying()) yield;
+    const flaws = yield* uncounted(part.verifying());
     samplesCount += part.meta.samplesCount;
+    if (flaws.derived) {
+      log.error('derived-data-wrong', {
+        fromMs: part.meta.startMs,
+        toMs: part.meta.endMs - 1,
+        reason: flaws.derived.reason,
+      });
+      sound.push(...(yield* writeAgain(options, target, part)));
+      continue;
+    }
+    logLacking(log, part.meta, flaws);
+    sound.push(directory);
     // Generations and the numbers of parts are the sender's. A start would take them for this store's.
     const { generation: _generation, ...meta } = part.meta;
     disk.removeFile(partFile.meta(directory));
     writeMeta(disk, directory, { ...meta, tombstoneSeq, replaces: [] });
     disk.syncDirectory(directory);
   }
-  return { directories, partitions: Uint32Array.from(partitions), samplesCount };
+  return { directories: sound, partitions: Uint32Array.from(partitions), samplesCount };
+}
+
+function writeAgain(options: PiecePartsOptions, target: PieceTarget, { directory, meta }: Part): Steps<string[]> {
+  return rewriteIntoPiece(options, target, {
+    inputs: [directory],
+    place: placeOf(meta),
+    isReadBack: true,
+    *begin(inputs, balance) {
+      for (const part of inputs) yield balance.takeInput(part, part.digests());
+      return mergeParts(inputs, { balance });
+    },
+  });
 }
 
 /** No checksum covers the first bytes of a file. */

@@ -11,19 +11,20 @@ import type { Catalog } from '../protocol.ts';
 import type { Reader } from '../reader/reader.ts';
 import { hasRoom } from '../space/reserve.ts';
 import { writeLarge } from '../write-large.ts';
+import { CutSums } from './cut-sums.ts';
 import { checkPiece } from './piece-check.ts';
 import { damagedPartId, removeUnfinishedParts, unfinishedDirectory } from '../part/index.ts';
 import { filesOfPart, filesPerPart } from './piece-paths.ts';
 import { type PieceHost, shareOf } from './piece-share.ts';
 import { type PieceSieve, type SiftedPiece, siftPiece } from './piece-sieve.ts';
 import { type PieceTotals, totalsOfPiece } from './piece-totals.ts';
-import { PieceWriter } from './piece-writer.ts';
+import { PieceWriter, type PieceWriterOptions } from './piece-writer.ts';
 
 export interface PieceFilesOptions extends StoragePorts {
   readonly reader: Reader;
   /** Limit for the index of one part while it is written. */
   readonly indexMemoryBytesMax: number;
-  /** Limit for decoded blocks of a piece that is checked. */
+  /** Limit for decoded blocks of a piece that is made or checked. */
   readonly cacheBytesMax: number;
 }
 
@@ -43,14 +44,21 @@ interface OpenPiece {
 }
 
 export class PieceFiles {
-  readonly #options: PieceFilesOptions & { readonly kernel: PagesKernel };
+  readonly #options: PieceWriterOptions;
   readonly #open = new Map<number, OpenPiece>();
   /** Ends with the last work that waits for its turn. */
   #turns: Promise<unknown> = Promise.resolve();
   #roomCheckDueMs = 0;
 
   constructor(options: PieceFilesOptions) {
-    this.#options = { ...options, kernel: new PagesKernel(options.modules.pages) };
+    const [kernel, checker] = [new PagesKernel(options.modules.pages), new PagesKernel(options.modules.pages)];
+    this.#options = {
+      ...options,
+      kernel,
+      checker,
+      cutSums: new CutSums(),
+      suspect: (path) => options.reader.suspect(path),
+    };
   }
 
   /**
@@ -147,7 +155,8 @@ export class PieceFiles {
   check(pieceId: number, extent: PieceExtent, tombstoneSeq: number): Promise<CheckedPiece> {
     const piece = this.#piece(pieceId);
     const { directories } = piece;
-    return this.#whenSynced(piece, checkPiece(this.#options, { directories, extent, tombstoneSeq }));
+    const target = { ...this.#hostOf(pieceId), directories: [...directories], tombstoneSeq };
+    return this.#whenSynced(piece, checkPiece(this.#options, { directories, extent, tombstoneSeq }, target));
   }
 
   /** Like `check`, for a piece of a restore: the result has only the chosen samples of the extent. See `siftPiece`. */

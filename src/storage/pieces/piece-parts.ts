@@ -1,27 +1,40 @@
-// Writes further parts of a piece from a merge or a copy: one, unless its index would take too much memory.
-import type { Steps } from '../../base/index.ts';
-import type { Disk, Random } from '../../ports/index.ts';
-import type { PagesKernel } from '../../wasm/index.ts';
+// Writes further parts of a piece from a merge or a copy, and proves them: like the compactor, it settles their balance, and takes the
+// same steps after a mismatch (part/mismatch.ts).
+import { checked, reportIfBug, type Steps } from '../../base/index.ts';
+import { PagesKernel } from '../../wasm/index.ts';
+import { remotePages } from '../bucket/page-cache.ts';
 import { compressionLevelOf } from '../compactor/part-jobs.ts';
+import type { StoragePorts } from '../contracts.ts';
 import {
+  Attempts,
+  Balance,
   type CopySource,
   labelRangeOf,
+  openPart,
   type Part,
+  PartCaches,
   PartCopy,
   type PartCopyOptions,
+  type PartMeta,
   type PartOptions,
-  PartWriter,
+  plainTestOf,
+  readMeta,
+  type RewriteTerms,
   type SeriesSource,
-  unfinishedDirectory,
+  writeParts,
 } from '../part/index.ts';
 import { levelOfWindow } from '../windows.ts';
 
-export interface PiecePartsOptions {
-  readonly disk: Disk;
-  readonly random: Random;
+export interface PiecePartsOptions extends StoragePorts {
   readonly kernel: PagesKernel;
+  /** Reads new parts back. */
+  readonly checker: PagesKernel;
   /** Limit for the index of one part while it is written. Further series go into another part. */
   readonly indexMemoryBytesMax: number;
+  /** Limit for decoded blocks of the parts that are read. */
+  readonly cacheBytesMax: number;
+  /** Has a part of this store checked. Gets its directory, or a path in it. */
+  readonly suspect: (path: string) => void;
 }
 
 export interface PieceTarget {
@@ -33,52 +46,111 @@ export interface PieceTarget {
   readonly check: () => void;
 }
 
+export interface PieceRewrite {
+  /** Their directories. */
+  readonly inputs: readonly string[];
+  readonly place: Pick<PartOptions, 'startMs' | 'endMs' | 'labelRange' | 'compressionLevel'>;
+  /** False if the new parts are checked where they arrive. */
+  readonly isReadBack: boolean;
+  /** Takes the inputs off the balance, and returns a source that adds what it leaves out. Called for each attempt. */
+  begin(inputs: readonly Part[], balance: Balance): Steps<SeriesSource | CopySource>;
+}
+
 /**
  * At the level of merges, zstd would take five times as long as at 2, to save up to 4 % of a copy's size. The senders of a fill are short
  * of CPU time. A restore sends all shares from one node, so there the bytes count more.
  */
 export const copyCompressionLevels = { fill: 2, restore: 4 } as const;
 
-/** The copy keeps the window and the range of labels, so that the receiver need not merge what the sender has merged. */
+/** The window and the range of labels of a part. */
+export const placeOf = (meta: PartMeta): PieceRewrite['place'] => ({
+  startMs: meta.startMs,
+  endMs: meta.endMs,
+  labelRange: labelRangeOf(meta),
+});
+
+/** The copy keeps the place of the part, so that the receiver need not merge what the sender has merged. The receiver checks it. */
 export function copyIntoPiece(
   options: PiecePartsOptions,
   target: PieceTarget,
-  part: Part,
+  directory: string,
   choice: PartCopyOptions,
   compressionLevel: number,
-): Steps<number> {
-  const { startMs, endMs } = part.meta;
-  const place = { startMs, endMs, labelRange: labelRangeOf(part.meta), compressionLevel };
-  return writePieceParts({ ...options, kernel: part.kernel }, target, place, new PartCopy(part, choice));
+): Steps<string[]> {
+  return rewriteIntoPiece(options, target, {
+    inputs: [directory],
+    place: { ...placeOf(readMeta(options.disk, directory).meta), compressionLevel },
+    isReadBack: false,
+    *begin(inputs, balance) {
+      const [part] = inputs as readonly [Part];
+      balance.takeInput(part, part.digestsOf(choice.partitions));
+      yield;
+      return new PartCopy(part, { ...choice, balance });
+    },
+  });
 }
 
-/** Returns the number of the written samples. */
-export function* writePieceParts(
-  { disk, random, kernel, indexMemoryBytesMax }: PiecePartsOptions,
-  { pieceId, directories, tombstoneSeq, check }: PieceTarget,
-  {
-    startMs,
-    endMs,
-    labelRange,
-    compressionLevel,
-  }: Pick<PartOptions, 'startMs' | 'endMs' | 'labelRange' | 'compressionLevel'>,
-  source: SeriesSource | CopySource,
-): Steps<number> {
-  const level = levelOfWindow({ startMs, endMs });
-  const fixed = { startMs, endMs, level, tombstoneSeq, replaces: [], indexMemoryBytesMax };
-  let samplesCount = 0;
-  for (let isCut = true, left = labelRange; isCut;) {
-    const directory = unfinishedDirectory(pieceId, directories.length);
-    const contentHashKey = new Uint8Array(16);
-    random.fill(contentHashKey);
-    const options = { ...fixed, contentHashKey, compressionLevel: compressionLevel ?? compressionLevelOf(level) };
-    const writer = new PartWriter(disk, directory, { ...options, ...(left && { labelRange: left }) }, kernel);
-    const summary = yield* writer.writeAll(source, check);
-    if (!summary) break;
-    directories.push(directory);
-    samplesCount += summary.meta.samplesCount;
-    isCut = summary.isCut;
-    left &&= { ...left, after: labelRangeOf(summary.meta).through };
+/** Returns the new directories. Throws REWRITE_MISMATCH, PART_CORRUPT and the disk's errors. */
+export function* rewriteIntoPiece(
+  options: PiecePartsOptions,
+  target: PieceTarget,
+  rewrite: PieceRewrite,
+): Steps<string[]> {
+  const { disk } = options;
+  const { directories } = target;
+  const samplesCount = rewrite.inputs.reduce((sum, directory) => sum + readMeta(disk, directory).meta.samplesCount, 0);
+  const attempts = new Attempts({ ...options, work: 'copy', samplesCount });
+  for (const first = directories.length; ;) {
+    try {
+      yield* attempt(options, target, rewrite, attempts.terms);
+      attempts.passed();
+      return directories.slice(first);
+    } catch (error) {
+      reportIfBug(error);
+      if (attempts.terms.isRepeated) for (const directory of rewrite.inputs) options.suspect(`${directory}/`);
+      attempts.failed(error);
+      for (const directory of directories.splice(first)) disk.removeTree(directory);
+    }
   }
-  return samplesCount;
+}
+
+function* attempt(
+  options: PiecePartsOptions,
+  target: PieceTarget,
+  rewrite: PieceRewrite,
+  terms: RewriteTerms,
+): Steps<void> {
+  const { disk, modules, cacheBytesMax, indexMemoryBytesMax, suspect } = options;
+  const { pieceId, directories, tombstoneSeq } = target;
+  const { kernel, checker } = terms.isRepeated
+    ? { kernel: new PagesKernel(modules.pages), checker: new PagesKernel(modules.pages) }
+    : options;
+  const caches = new PartCaches({ bytesMax: cacheBytesMax, remote: remotePages(options), onCorrupt: suspect });
+  using opened = new DisposableStack();
+  const open = (directory: string): Part => opened.use(openPart(disk, directory, kernel, caches));
+  const balance = new Balance();
+  const source = yield* checked(rewrite.begin(rewrite.inputs.map(open), balance), target.check);
+  const level = levelOfWindow(rewrite.place);
+  const first = directories.length;
+  yield* writeParts(
+    {
+      ...options,
+      ...target,
+      kernel,
+      checker: rewrite.isReadBack ? checker : undefined,
+      owner: pieceId,
+      indexBytesMax: () => indexMemoryBytesMax,
+    },
+    {
+      compressionLevel: compressionLevelOf(level),
+      ...rewrite.place,
+      level,
+      tombstoneSeq,
+      replaces: [],
+      isPlain: plainTestOf(terms),
+    },
+    source,
+  );
+  for (const directory of directories.slice(first)) balance.addOutput(open(directory));
+  balance.settle();
 }

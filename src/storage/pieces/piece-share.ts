@@ -1,7 +1,6 @@
 // Takes the share of one member, all samples of its partitions, out of a piece of a restore.
 import type { Steps } from '../../base/index.ts';
 import { openPart, PartCaches } from '../part/index.ts';
-import type { PieceCheckOptions } from './piece-check.ts';
 import { copyCompressionLevels, copyIntoPiece, type PiecePartsOptions, type PieceTarget } from './piece-parts.ts';
 
 export interface PieceHost extends Pick<PieceTarget, 'pieceId' | 'check'> {
@@ -14,7 +13,7 @@ export interface PieceHost extends Pick<PieceTarget, 'pieceId' | 'check'> {
  * checked. Throws PART_CORRUPT, PART_VERSION, PIECE_INVALID and the disk's errors.
  */
 export function* shareOf(
-  options: PieceCheckOptions & PiecePartsOptions,
+  options: PiecePartsOptions,
   directories: readonly string[],
   partitions: Uint32Array,
   target: PieceHost & PieceTarget,
@@ -28,7 +27,7 @@ export function* shareOf(
     if (samplesCount === part.meta.samplesCount) whole.push(directory);
     else {
       target.reserve((part.sizeBytes * samplesCount) / part.meta.samplesCount);
-      yield* copyIntoPiece(options, target, part, { partitions }, copyCompressionLevels.restore);
+      yield* copyIntoPiece(options, target, directory, { partitions }, copyCompressionLevels.restore);
     }
   }
   return [...whole, ...target.directories.slice(copiesFrom)];

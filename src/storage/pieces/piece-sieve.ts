@@ -1,5 +1,6 @@
 // Prepares the pieces of a restore for their commit. A member keeps the chosen samples of its own partitions. If all samples are chosen,
-// it takes its share, which may be all that it has got, and checks that. Otherwise it merges the parts into new ones.
+// it takes its share, which may be all that it has got, and checks that. Otherwise it merges the parts into new ones. It then reads
+// all samples of its partitions, also those that are not chosen, because only all of them can be compared with the digests.
 import type { Steps } from '../../base/index.ts';
 import {
   type CheckedPiece,
@@ -9,10 +10,18 @@ import {
   tenantLabel,
   valueKindLabel,
 } from '../../model/index.ts';
-import { mergeParts, openPart, type Part, PartCaches, partitionOf, type TimeInterval } from '../part/index.ts';
+import {
+  type Balance,
+  mergeParts,
+  openPart,
+  type Part,
+  PartCaches,
+  partitionOf,
+  type TimeInterval,
+} from '../part/index.ts';
 import { decodeSelectors, isSelected } from '../selectors.ts';
-import { type ArrivedPiece, checkPiece, type PieceCheckOptions, refuseOtherTime } from './piece-check.ts';
-import { type PiecePartsOptions, writePieceParts } from './piece-parts.ts';
+import { type ArrivedPiece, checkPiece, refuseOtherTime } from './piece-check.ts';
+import { type PiecePartsOptions, rewriteIntoPiece } from './piece-parts.ts';
 import { type PieceHost, shareOf } from './piece-share.ts';
 
 /** Selectors are encoded (selectors.ts). */
@@ -28,11 +37,9 @@ export interface SiftedPiece extends CheckedPiece {
   readonly hasTenants: boolean;
 }
 
-type Options = PieceCheckOptions & PiecePartsOptions;
-
 /** Throws PART_CORRUPT, PART_VERSION, PIECE_INVALID and the disk's errors. */
 export function* siftPiece(
-  options: Options,
+  options: PiecePartsOptions,
   arrived: ArrivedPiece,
   sieve: PieceSieve,
   host: PieceHost,
@@ -47,22 +54,25 @@ export function* siftPiece(
   const target = { ...host, directories, tombstoneSeq: arrived.tombstoneSeq };
   if (inputs.every((part) => passesWhole(part, sieve))) {
     const share = yield* shareOf(options, arrived.directories, extent.partitions, target);
-    return { ...(yield* checkPiece(options, { ...arrived, directories: share })), ...reservedIn(share.map(open)) };
+    const checked = yield* checkPiece(options, { ...arrived, directories: share }, target);
+    return { ...checked, ...reservedIn(checked.directories.map(open)) };
   }
   host.reserve(inputs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
-  const samplesCount = yield* writePieceParts(
-    options,
-    target,
-    extent,
-    chosenOf(inputs, new Set(extent.partitions), sieve),
-  );
-  const written = directories.slice(inputs.length);
+  const written = yield* rewriteIntoPiece(options, target, {
+    inputs: arrived.directories,
+    place: { startMs: extent.startMs, endMs: extent.endMs },
+    isReadBack: true,
+    *begin(parts, balance) {
+      for (const part of parts) yield balance.takeInput(part, part.digestsOf(extent.partitions));
+      return chosenOf(parts, new Set(extent.partitions), sieve, balance);
+    },
+  });
   const outputs = written.map(open);
   const partitions = new Set(outputs.flatMap((part) => part.digests().map(({ partition }) => partition)));
   return {
     directories: written,
     partitions: Uint32Array.from(partitions),
-    samplesCount,
+    samplesCount: outputs.reduce((sum, { meta }) => sum + meta.samplesCount, 0),
     ...reservedIn(outputs),
   };
 }
@@ -88,14 +98,22 @@ function chosenOf(
   parts: readonly Part[],
   partitions: ReadonlySet<number>,
   sieve: PieceSieve,
+  balance: Balance,
 ): ReturnType<typeof mergeParts> {
   const selectors = decodeSelectors(sieve.selectors);
   const leftOut = sieve.leftOut.map((each) => ({ ...each, selectors: decodeSelectors(each.selectors) }));
   const isChosen = (labels: () => Labels): boolean =>
     (selectors.length === 0 || isSelected(selectors, labels())) && (sieve.withOwnMetrics || !isOwnMetric(labels()));
+  const outside = [
+    { startMs: -Infinity, endMs: sieve.startMs - 1 },
+    { startMs: sieve.endMs + 1, endMs: Infinity },
+  ];
   return mergeParts(parts, {
-    range: sieve,
-    isDropped: (fingerprint, _seq, labels) => !partitions.has(partitionOf(fingerprint)) || !isChosen(labels),
-    deletedIntervals: (_fingerprint, labels) => leftOut.filter((each) => isSelected(each.selectors, labels())),
+    balance,
+    isDropped: (fingerprint) => !partitions.has(partitionOf(fingerprint)),
+    deletedIntervals: (_fingerprint, labels) =>
+      isChosen(labels)
+        ? [...outside, ...leftOut.filter((each) => isSelected(each.selectors, labels()))]
+        : [{ startMs: -Infinity, endMs: Infinity }],
   });
 }

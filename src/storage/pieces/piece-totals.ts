@@ -3,7 +3,7 @@ import type { Steps } from '../../base/index.ts';
 import { type Digest, type LocalShare, localShareOf, localShares, SampleBuffer } from '../../model/index.ts';
 import { openPart, PartCaches } from '../part/index.ts';
 import { DigestSums } from '../partitions/correction.ts';
-import type { PieceCheckOptions } from './piece-check.ts';
+import type { PiecePartsOptions } from './piece-parts.ts';
 
 export interface PieceTotals {
   readonly all: Digest;
@@ -15,7 +15,7 @@ export interface PieceTotals {
 
 /** Reads only the samples of these two shares. Throws PART_CORRUPT. */
 export function* totalsOfPiece(
-  { disk, kernel, cacheBytesMax }: PieceCheckOptions,
+  { disk, kernel, cacheBytesMax }: PiecePartsOptions,
   directories: readonly string[],
 ): Steps<PieceTotals> {
   const caches = new PartCaches({ bytesMax: cacheBytesMax });

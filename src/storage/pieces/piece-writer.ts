@@ -10,10 +10,12 @@ import { isMoved, type PartEntry } from '../manifest/manifest-edit.ts';
 import { isPartDamage, mergeParts, type Part, type PartCopyOptions, partitionOf } from '../part/index.ts';
 import type { Catalog } from '../protocol.ts';
 import type { Reader } from '../reader/reader.ts';
-import { copyCompressionLevels, copyIntoPiece, type PiecePartsOptions, writePieceParts } from './piece-parts.ts';
+import { type CutSums, sumOfReadable } from './cut-sums.ts';
+import { copyCompressionLevels, copyIntoPiece, type PiecePartsOptions, rewriteIntoPiece } from './piece-parts.ts';
 
 export interface PieceWriterOptions extends PiecePartsOptions {
   readonly reader: Reader;
+  readonly cutSums: CutSums;
 }
 
 export class PieceWriter {
@@ -26,7 +28,9 @@ export class PieceWriter {
   readonly #wanted = new Uint8Array(partitionsCount);
   readonly #copied: PartEntry[] = [];
   readonly #inputs: PartEntry[] = [];
-  readonly #damaged = new Set<Part>();
+  /** By the number of each damaged input, the partitions whose samples are wrong. */
+  readonly #damaged = new Map<number, ReadonlySet<number>>();
+  #isMerged = false;
 
   /** The caller keeps the catalog's parts on disk until the piece has been read. */
   constructor(options: PieceWriterOptions, catalog: Catalog, extent: PieceExtent) {
@@ -44,13 +48,14 @@ export class PieceWriter {
   *choose(isMerged: boolean, unreadableIds: readonly number[]): Steps<number> {
     const { reader } = this.#options;
     const { fromMs, endMs } = this.#extent;
+    this.#isMerged = isMerged;
     let writtenBytes = 0;
     const whole: PartEntry[] = [];
     for (const entry of this.#catalog.parts) {
       if (entry.maxTimeMs < fromMs || entry.minTimeMs >= endMs) continue;
       const isUnreadable = unreadableIds.includes(entry.id);
       if (isUnreadable && !(yield* this.#hasOnlyValuesDamaged(entry))) continue;
-      if (isUnreadable) this.#damaged.add(reader.part(entry));
+      if (isUnreadable) this.#damaged.set(entry.id, this.#wrongPartitionsOf(entry));
       const drops = reader.deletions(this.#catalog).drops(entry.tombstoneSeq);
       let samplesCount = 0;
       for (const { partition, count } of reader.part(entry).digests()) {
@@ -85,6 +90,11 @@ export class PieceWriter {
     }
   }
 
+  #wrongPartitionsOf({ id }: PartEntry): Set<number> {
+    const partitions = this.#catalog.doubts.find((doubt) => doubt.id === id)?.partitions;
+    return new Set(partitions === 'all' ? [] : partitions);
+  }
+
   #isInside(part: PartEntry): boolean {
     const { startMs, fromMs, endMs } = this.#extent;
     return part.startMs >= startMs && part.endMs <= endMs && part.minTimeMs >= fromMs;
@@ -98,9 +108,9 @@ export class PieceWriter {
     return pending.length === 0 || deletions.hiddenIn(reader.part(part), pending).length === 0;
   }
 
-  /** Writes the other parts. `check` is called before each series, and may throw. Throws PART_CORRUPT and the disk's errors. */
+  /** Writes the other parts. `check` is called before each series, and may throw. Throws what `rewriteIntoPiece` throws. */
   *write(pieceId: number, check: () => void): Steps<void> {
-    const { reader } = this.#options;
+    const { reader, cutSums } = this.#options;
     const { partitions, startMs, fromMs, endMs } = this.#extent;
     const deletions = reader.deletions(this.#catalog);
     const deletedIntervals: PartCopyOptions['deletedIntervals'] = (fingerprint, labels, input) =>
@@ -112,21 +122,35 @@ export class PieceWriter {
       yield* copyIntoPiece(
         this.#options,
         target,
-        reader.part(entry),
+        partPath(entry.id),
         { partitions: shown, deletedIntervals },
         copyCompressionLevels.fill,
       );
     }
     if (this.#inputs.length === 0) return;
-    const merged = mergeParts(
-      this.#inputs.map((entry) => reader.part(entry)),
-      {
-        range: { startMs: fromMs, endMs: endMs - 1 },
-        damaged: this.#damaged,
-        deletedIntervals,
-        isDropped: (fingerprint) => this.#wanted[partitionOf(fingerprint)] !== 1,
+    const range = { startMs: fromMs, endMs: endMs - 1 };
+    const wrongOf = this.#inputs.map(({ id }) => this.#damaged.get(id));
+    const isDropped = (fingerprint: Uint8Array): boolean => this.#wanted[partitionOf(fingerprint)] !== 1;
+    yield* rewriteIntoPiece(this.#options, target, {
+      inputs: this.#inputs.map(({ id }) => partPath(id)),
+      place: { startMs, endMs },
+      isReadBack: this.#isMerged,
+      *begin(inputs, balance) {
+        const damaged = new Map<Part, ReadonlySet<number>>();
+        for (const [index, part] of inputs.entries()) {
+          const wrong = wrongOf[index];
+          if (wrong) damaged.set(part, wrong);
+          const sum = yield* wrong
+            ? sumOfReadable(
+                part,
+                partitions.filter((partition) => !wrong.has(partition)),
+                range,
+              )
+            : cutSums.of(part, partitions, range);
+          balance.takeInput(part, [{ partition: 0, sum }]);
+        }
+        return mergeParts(inputs, { range, damaged, balance, deletedIntervals, isDropped });
       },
-    );
-    yield* writePieceParts(this.#options, target, { startMs, endMs }, merged);
+    });
   }
 }

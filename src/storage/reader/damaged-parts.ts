@@ -5,10 +5,13 @@
 import { errorMessage, hasCode } from '../../base/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { damagedPartId, isPartDamage } from '../part/index.ts';
+import { DoubtedSamples } from './sources.ts';
 
 export class DamagedParts {
-  readonly #reasons = new Map<number, string>();
-  readonly #entries = new Map<number, PartEntry>();
+  /** By part. */
+  readonly #warnings = new Map<number, string>();
+  /** Warnings of other samples that are known to be missing. */
+  readonly lacks = new Set<string>();
   /** Parts that the query leaves out completely. */
   readonly #left = new Set<number>();
   /** One warning for all moved parts: they fail together. */
@@ -27,8 +30,9 @@ export class DamagedParts {
       return;
     }
     if (!isPartDamage(error)) throw error;
-    this.#entries.set(entry.id, entry);
-    if (!this.#reasons.has(entry.id)) this.#reasons.set(entry.id, errorMessage(error));
+    if (this.#warnings.has(entry.id)) return;
+    const what = `${missing(entry)}${error instanceof DoubtedSamples ? ' or wrong' : ''}`;
+    this.#warnings.set(entry.id, `data file ${entry.id} is damaged; ${what} (${errorMessage(error)})`);
   }
 
   /** Leaves out the part that the error names. Throws the error if it names none of `parts`, or one that is left out already. */
@@ -41,16 +45,13 @@ export class DamagedParts {
   }
 
   warnings(): string[] {
-    const damaged = Array.from(
-      this.#entries.values(),
-      (entry) => `data file ${entry.id} is damaged; ${missing(entry)} (${this.#reasons.get(entry.id)})`,
-    );
+    const damaged = [...this.#warnings.values(), ...this.lacks];
     const away = this.#away;
     return away ? [...damaged, `the bucket can't be read; ${missing(away)} (${away.reason})`] : damaged;
   }
 }
 
-function missing({ minTimeMs, maxTimeMs }: Pick<PartEntry, 'minTimeMs' | 'maxTimeMs'>): string {
+export function missing({ minTimeMs, maxTimeMs }: Pick<PartEntry, 'minTimeMs' | 'maxTimeMs'>): string {
   const [from, to] = [minTimeMs, maxTimeMs].map((timeMs) => new Date(timeMs).toISOString());
   return `samples from ${from} to ${to} may be missing`;
 }

@@ -19,7 +19,16 @@ const window = { startMs: 0, endMs: 2 * hourMs };
 const counts = { seriesCount: 1, samplesCount: 1, sizeBytes: 1 };
 const entry: PartEntry = { ...window, ...counts, id: 1, level: 0, minTimeMs: 0, maxTimeMs: 0, tombstoneSeq: 0 };
 const ageLimit = { sizeHorizonMs: -Infinity, storedUntilMs: -Infinity, retentionMs: Infinity };
-const catalog: Catalog = { ...ageLimit, version: 1, parts: [entry], drops: [], tombstones: [], horizons: [] };
+const catalog: Catalog = {
+  ...ageLimit,
+  version: 1,
+  parts: [entry],
+  drops: [],
+  tombstones: [],
+  horizons: [],
+  doubts: [],
+  unflushed: [],
+};
 
 function openStore(): OpenStore {
   const disk = new SimDisk();

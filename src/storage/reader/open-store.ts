@@ -28,6 +28,7 @@ const partitionsBytesMax = 64 * mib;
 const listsShare = 1 / 4;
 const headLabelsShare = 1 / 12;
 const cacheBytesUsual = 256 * mib;
+const freshCacheBytes = 4 * mib;
 /** The longest time for which a query may hold up other work of the thread. */
 const sliceMs = 10;
 
@@ -143,13 +144,23 @@ export class OpenStore {
     return part;
   }
 
+  /** Another object for the same part, which shares no cache with any other. The caller closes it. Throws PART_CORRUPT. */
+  openAfresh({ id }: PartEntry): Part {
+    const caches = new PartCaches({
+      bytesMax: freshCacheBytes,
+      remote: remotePages(this.#options),
+      onCorrupt: (path) => this.suspect(path),
+    });
+    return openPart(this.#options.disk, `parts/${id}`, this.#kernel, caches);
+  }
+
   /**
    * Asks the compactor to check a part in which something could not be read. The part is opened again for the next read. If only its copy
    * in memory is wrong, the compactor finds nothing to mend, and that copy would fail each read until a restart.
    */
   suspect(path: string): void {
     const id = Number(/^parts\/(\d+)\//.exec(path)?.[1]);
-    if (this.#suspects.has(id)) return;
+    if (Number.isNaN(id) || this.#suspects.has(id)) return;
     this.#suspects.add(id);
     this.#compactor.notify('suspect', { partId: id });
     const part = this.#parts.get(id);

@@ -3,17 +3,18 @@
 //
 // A session pins the generations of the head *before* it takes the catalog. A flush between the two can then only make samples appear
 // twice, and merging removes duplicates. In the other order, the session could miss a generation.
-import { addPartition, assert, holdsPartition, partitionsBytes, reportIfBug } from '../../base/index.ts';
-import { type Labels, type Matcher, TimestampKeys } from '../../model/index.ts';
+import { addPartition, assert, holdsPartition, partitionsBytes, reportIfBug, TimbalaError } from '../../base/index.ts';
+import { decodeLabels, type Labels, type Matcher, TimestampKeys } from '../../model/index.ts';
 import type { HeadFrame } from '../../wasm/index.ts';
 import type { HeadExtent } from '../head/head-postings.ts';
 import { labelsBytesUsual, longTextBytes } from '../label-memory.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
-import { isPartDamage, partitionOf, type TimeInterval } from '../part/index.ts';
+import { isPartDamage, type Part, partitionOf, type TimeInterval } from '../part/index.ts';
+import { isSelected } from '../selectors.ts';
 import type { Catalog, GenerationView, HeadSnapshot } from '../protocol.ts';
 import type { HorizonKind } from '../retention/horizons.ts';
 import { horizonOf } from '../retention/retention.ts';
-import type { DamagedParts } from './damaged-parts.ts';
+import { type DamagedParts, missing } from './damaged-parts.ts';
 import type { DeletedIntervals, Deletions } from './deletions.ts';
 import { type HeadView, lookUpInHead, lookUpInPart, type MemberLookup } from './member-lookup.ts';
 import { type MergedSeries, type ReplicaSeries, SelectionReader } from './merged-series.ts';
@@ -23,7 +24,7 @@ import { membersOfBoth, partitionsOfBitmap, refsInPartitions } from './partition
 import type { OpenStore } from './open-store.ts';
 import { type SeriesList, uniteFingerprints, uniteSeries } from './series-list.ts';
 import { ShownLabels } from './shown-labels.ts';
-import { ActiveSource, FrozenSource, PartSource, seriesPerFrame, type Source } from './sources.ts';
+import { ActiveSource, FrozenSource, PartSource, seriesPerFrame, type Source, WitnessedSource } from './sources.ts';
 
 /** After this many lookups, other queries of the thread may run. */
 const seriesPerBreath = 1024;
@@ -96,6 +97,20 @@ export class ReadSession {
     return this.#damaged?.warnings() ?? [];
   }
 
+  /** Adds a warning of samples that are known to be missing. Throws PART_CORRUPT in a session that takes damage for an error. */
+  noteLack(warning: string): void {
+    if (!this.#damaged) throw new TimbalaError('PART_CORRUPT', warning);
+    this.#damaged.lacks.add(warning);
+  }
+
+  #noteUnflushed({ unflushed }: Catalog, { matchers, startMs, endMs }: ReadRequest): void {
+    for (const entry of unflushed) {
+      if (entry.maxTimeMs < startMs || entry.minTimeMs > endMs) continue;
+      if (entry.labelBytes?.some((bytes) => isSelected([matchers], decodeLabels(bytes))) ?? true)
+        this.noteLack(`some series could not be written to a data file; ${missing(entry)}`);
+    }
+  }
+
   /** Calls `read`. If a part turns out to be damaged, calls it again without that part. */
   async #readWhole<Result>(
     view: View,
@@ -144,9 +159,10 @@ export class ReadSession {
     return Promise.all(requests.map((request) => this.#select(view, request, control)));
   }
 
-  #select(view: View, request: ReadRequest, control: ReadControl): Promise<{ series: MergedSeries[] }> {
+  async #select(view: View, request: ReadRequest, control: ReadControl): Promise<{ series: MergedSeries[] }> {
     const startMs = Math.max(request.startMs, view.horizonMs);
     const range = { startMs, endMs: request.endMs };
+    this.#noteUnflushed(view.catalog, { ...request, startMs });
     return this.#readWhole(view, range, (overlap) => this.#selectOf(view, overlap, { ...request, startMs }, control));
   }
 
@@ -216,13 +232,14 @@ export class ReadSession {
 
   /**
    * All series of some partitions that may have samples in the range, for replicas to compare or copy. Series without samples read as
-   * empty. `of`: the sources to read.
+   * empty. `of`: the sources to read. `witnessOf`: see WitnessedSource.
    */
   async selectPartitions(
     partitions: Uint32Array,
     range: TimeInterval,
     control: ReadControl,
     of: 'all' | 'head' | 'parts' = 'all',
+    witnessOf?: (entry: PartEntry) => Promise<Part>,
   ): Promise<ReplicaSeries[]> {
     const view = await this.#open();
     const startMs = Math.max(range.startMs, view.horizonMs);
@@ -235,7 +252,16 @@ export class ReadSession {
       members.push(this.#store.partitionsOfHead(headId).members(partitions));
     }
     control.check();
-    const sources = await this.#sources(view, this.#store.deletions(view.catalog), overlap, members, control);
+    const witnesses: (Part | undefined)[] = [];
+    for (const [i, entry] of overlap.parts.entries())
+      witnesses.push(members[i]?.length && witnessOf ? await witnessOf(entry) : undefined);
+    const sources = await this.#sources(
+      view,
+      this.#store.deletions(view.catalog),
+      { ...overlap, witnesses },
+      members,
+      control,
+    );
     const list = uniteFingerprints(sources);
     const fingerprintOf = (series: number): Uint8Array => list.fingerprints[series] as Uint8Array;
     return new SelectionReader({ sources, places: list, range: { ...range, startMs }, fingerprintOf }).replicaSeries(
@@ -328,9 +354,9 @@ export class ReadSession {
 
   /** The sources in the order of `members`: first parts, then generations. */
   async #sources(
-    { snapshot }: View,
+    { snapshot, catalog }: View,
     deletions: Deletions,
-    { parts, generations }: Overlap,
+    { parts, generations, witnesses }: Overlap & { readonly witnesses?: readonly (Part | undefined)[] },
     members: readonly Uint32Array<ArrayBufferLike>[],
     control: ReadControl,
   ): Promise<Source[]> {
@@ -338,7 +364,10 @@ export class ReadSession {
       const deleted = deletions.ofPart(entry);
       const damaged = this.#damaged;
       const onDamage = damaged && ((error: unknown) => damaged.add(entry, error));
-      return new PartSource(this.#store.part(entry), members[i] as Uint32Array, deleted, onDamage);
+      const doubt = catalog.doubts.find(({ id }) => id === entry.id);
+      const options = { part: this.#store.part(entry), positions: members[i] as Uint32Array, deleted, doubt, onDamage };
+      const witness = witnesses?.[i];
+      return witness ? new WitnessedSource(options, witness) : new PartSource(options);
     });
     const deleted = deletions.ofHead;
     const ofHeads = generations.map((generation, i) => {

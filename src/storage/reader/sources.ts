@@ -1,10 +1,19 @@
 // The sources of a selection's samples: parts, frozen generations of the head, and the active generation up to what was written when the
 // query began. Each source numbers its own series, and appends their samples in time order.
-import { hasCode } from '../../base/index.ts';
-import { addBodies, type Labels, type RollupField, type Rollups, type SampleBuffer } from '../../model/index.ts';
+import { hasCode, TimbalaError } from '../../base/index.ts';
+import {
+  addBodies,
+  type Labels,
+  type RollupField,
+  type Rollups,
+  SampleBuffer,
+  uniteBodies,
+} from '../../model/index.ts';
 import type { HeadFrame, HeadReader } from '../../wasm/index.ts';
 import type { HeadIndex } from '../head/head-postings.ts';
-import { isPartDamage, type Part, type TimeInterval } from '../part/index.ts';
+import { isPartDamage, type Part, partitionOf, type TimeInterval } from '../part/index.ts';
+import { lowerBound } from '../part/slots.ts';
+import type { PartDoubt } from '../protocol.ts';
 import type { DeletedIntervals } from './deletions.ts';
 
 type ReadRollups = (index: number, range: TimeInterval, field: RollupField, into: Rollups) => void;
@@ -34,6 +43,22 @@ export interface Source {
 
 const noIntervals: readonly TimeInterval[] = [];
 
+export interface PartSourceOptions {
+  readonly part: Part;
+  readonly positions: Uint32Array;
+  readonly deleted: DeletedIntervals;
+  readonly doubt: PartDoubt | undefined;
+  /** Is called for everything that cannot be read, which is then left out, or that may be wrong. It throws all other errors. */
+  readonly onDamage: ((error: unknown) => void) | undefined;
+}
+
+/** The series of a doubted partition may be right. So a query gets them, with a warning. */
+export class DoubtedSamples extends TimbalaError {
+  constructor({ directory }: Part) {
+    super('PART_CORRUPT', `${directory}: a check has found wrong data in it; see docs/operating/integrity.md`);
+  }
+}
+
 export class PartSource implements Source {
   readonly minMs: number;
   readonly maxMs: number;
@@ -44,11 +69,12 @@ export class PartSource implements Source {
   readonly #positions: Uint32Array;
   readonly #deleted: DeletedIntervals;
   readonly #onDamage: ((error: unknown) => void) | undefined;
+  readonly #doubted: PartDoubt['partitions'] | undefined;
   /** The bucket has failed, and is not asked again for each further series. */
   #isAway = false;
 
-  /** `onDamage` is called for everything that cannot be read, which is then left out. It throws errors that do not mean damage. */
-  constructor(part: Part, positions: Uint32Array, deleted: DeletedIntervals, onDamage?: (error: unknown) => void) {
+  constructor({ part, positions, deleted, doubt, onDamage }: PartSourceOptions) {
+    this.#doubted = doubt?.partitions;
     this.#part = part;
     this.#positions = positions;
     this.#deleted = deleted;
@@ -60,7 +86,7 @@ export class PartSource implements Source {
       });
     this.minMs = part.meta.minTimeMs;
     this.maxMs = part.meta.maxTimeMs;
-    this.readRollups = part.hasRollups ? this.#readRollups.bind(this) : undefined;
+    this.readRollups = part.hasRollups && !doubt ? this.#readRollups.bind(this) : undefined;
   }
 
   /** Damaged rollups cost only time, because the samples are read in their place. The part reports the damage itself. */
@@ -91,13 +117,22 @@ export class PartSource implements Source {
 
   read(index: number, startMs: number, endMs: number, into: SampleBuffer): void {
     if (this.#isAway) return;
+    const before = into.count;
     const following = this.#part.meta.moved && this.#after.bind(this, index);
     try {
       this.#part.read(this.#positions[index] as number, startMs, endMs, into, this.#onDamage, following);
+      if (this.#doubted && into.count > before && this.#isDoubted(index)) throw new DoubtedSamples(this.#part);
     } catch (error) {
       if (!this.#onDamage) throw error;
       this.#onDamage(error);
     }
+  }
+
+  #isDoubted(index: number): boolean {
+    const doubted = this.#doubted ?? [];
+    if (doubted === 'all') return true;
+    const partition = partitionOf(this.fingerprint(index));
+    return doubted[lowerBound(doubted, 0, doubted.length, partition)] === partition;
   }
 
   #after(index: number): Uint32Array {
@@ -114,6 +149,39 @@ export class PartSource implements Source {
       // Without the labels, it is unknown which samples are deleted, so none are shown.
       return [{ startMs: Number.NEGATIVE_INFINITY, endMs: Number.POSITIVE_INFINITY }];
     }
+  }
+}
+
+/** Reads everything twice, and throws PART_CORRUPT if the readings differ. `witness`: the same part, with caches of its own. */
+export class WitnessedSource extends PartSource {
+  readonly #options: PartSourceOptions;
+  readonly #witness: Part;
+  readonly #samples = new SampleBuffer();
+
+  constructor(options: PartSourceOptions, witness: Part) {
+    super(options);
+    this.#options = options;
+    this.#witness = witness;
+  }
+
+  override read(index: number, startMs: number, endMs: number, into: SampleBuffer): void {
+    const { part, positions } = this.#options;
+    const [position, before, seen] = [positions[index] as number, into.count, this.#samples];
+    super.read(index, startMs, endMs, into);
+    seen.clear();
+    this.#witness.read(position, startMs, endMs, seen, undefined, () => positions.subarray(index + 1));
+    const isEqual = (column: 'timestampsMs' | 'values'): boolean =>
+      Buffer.from(into[column].buffer, 8 * before, 8 * (into.count - before)).equals(
+        Buffer.from(seen[column].buffer, 0, 8 * seen.count),
+      );
+    if (
+      !isEqual('timestampsMs') ||
+      !isEqual('values') ||
+      Buffer.compare(this.labelBytes(index), this.#witness.labelBytes(position)) !== 0
+    )
+      throw part.corrupt(`two readings of series ${position} differ`);
+    // Each body is chosen by its checksum, so one right copy is enough.
+    uniteBodies(into, seen);
   }
 }
 

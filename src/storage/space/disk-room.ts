@@ -22,8 +22,9 @@ export class DiskRoom {
   assert(): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#lookedMs >= lookMs) {
-      this.#lookedMs = nowMs;
       this.#look();
+      // Not before: a look that fails must be repeated for the next write.
+      this.#lookedMs = nowMs;
     }
     if (this.#isFull) throw diskFull();
   }

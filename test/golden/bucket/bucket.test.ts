@@ -36,7 +36,7 @@ test('a moved part opens with its objects, which also make a local part, and its
       new PartCaches({ remote: remotePages({ disk, bucket }) }),
     );
     part.verify();
-    assert.equal(part.recomputeDigests().samplesCount, 63);
+    assert.deepEqual([part.verify().derived, part.meta.samplesCount], [undefined, 63]);
   }
   const ownObjects = new OwnObjects({
     disk,

@@ -34,6 +34,7 @@ export default function StoragePage() {
 
 function Store({ status }: { readonly status: StorageStatusPage }) {
   const { instance, nowMs, disk, parts, head, windows, work, deletes, deletesCount } = status;
+  const unavailableCount = parts.unreadable.filter(({ cause }) => cause !== 'damaged' && cause !== 'unflushed').length;
   return (
     <>
       <p class="quiet-text storage-subject">
@@ -50,11 +51,8 @@ function Store({ status }: { readonly status: StorageStatusPage }) {
           Data files could not be read. The node&apos;s log names them (part-damaged). The page Status says what to do.
         </Notice>
       )}
-      {parts.unreadable.length > parts.damagedCount && (
-        <Notice
-          kind="warning"
-          title={`${(parts.unreadable.length - parts.damagedCount).toLocaleString('en')} unavailable in the bucket`}
-        >
+      {unavailableCount > 0 && (
+        <Notice kind="warning" title={`${unavailableCount.toLocaleString('en')} unavailable in the bucket`}>
           The values of these data files can&apos;t be read. The page Status says what to do.
         </Notice>
       )}
