@@ -115,3 +115,20 @@ test('free space is counted in blocks, also where the file system prefers larger
   `);
   assert.deepEqual(found, [40_960, 5120]);
 });
+
+test('without flock, a process holds the lock only while it has the file open', { skip: !isLinux }, () => {
+  const found = run(`
+    const { spawn } = await import('node:child_process');
+    process.env.PATH = '';
+    const descriptor = fs.openSync(root + '/lock', 'w');
+    const [holder, other] = [descriptor, 'ignore'].map((file) => spawn('/bin/sleep', ['60'], { stdio: [file] }));
+    fs.writeSync(descriptor, String(other.pid));
+    fs.closeSync(descriptor);
+    const whileOpen = codeOf(() => disk.lock('lock'));
+    holder.kill();
+    await new Promise((resolve) => holder.on('exit', resolve));
+    console.log(JSON.stringify([whileOpen, codeOf(() => disk.lock('lock'))]));
+    other.kill();
+  `);
+  assert.deepEqual(found, ['DIRECTORY_LOCKED', 'done']);
+});

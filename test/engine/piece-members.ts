@@ -107,8 +107,8 @@ export class Member implements World {
   }
 
   /** As a restore does for one day. */
-  async restore(files: readonly Uint8Array[], dayStartMs: number): Promise<void> {
-    const piece = await this.expect();
+  async restore(files: readonly Uint8Array[], dayStartMs: number, extent = wholeWindow): Promise<void> {
+    const piece = await this.expect(extent);
     const { directories } = await this.check(piece, files);
     await this.run(this.storage.compactor.pieces.commitRestored(directories, dayStartMs));
     await this.run(piece.release());

@@ -1,14 +1,15 @@
 // Which requests the coordinator sends. test/long-range/aggregations.long.test.ts tests the results.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hourMs, minuteMs, TimbalaError } from '../../base/index.ts';
-import { companionOf, Labels } from '../../model/index.ts';
+import { hourMs, minuteMs, SeededRandom, TimbalaError } from '../../base/index.ts';
+import { addBodies, companionOf, isCompanion, Labels, standInBitsOf } from '../../model/index.ts';
+import { countingBytes } from '../../model/test-histograms.ts';
 import { PromqlEngine } from '../engine.ts';
 import { KnownSelectors } from '../known-selectors.ts';
 import { MemoryQueryable } from '../memory-queryable.ts';
 import { ReplicaLabels } from '../pairs/replica-labels.ts';
 import { LimitedQueryControl } from '../query-control.ts';
-import type { Queryable } from '../queryable.ts';
+import type { Queryable, SelectedSeries } from '../queryable.ts';
 import { seriesView } from '../series-view.ts';
 import { evaluateFragment } from './evaluate-fragment.ts';
 import { decodeFragmentRequest } from './fragment-request.ts';
@@ -18,10 +19,25 @@ const control = new LimitedQueryControl();
 const timesMs = Float64Array.from({ length: 120 }, (_, i) => i * minuteMs);
 const m = (labels: Readonly<Record<string, string>>): Labels => Labels.of({ __name__: 'm', ...labels });
 
-function stored(series: readonly Labels[]): MemoryQueryable {
+const [histogram = new Uint8Array()] = countingBytes(new SeededRandom(1), 1, 9);
+const standIns = new Float64Array(new BigUint64Array(timesMs.length).fill(standInBitsOf(histogram)).buffer);
+const bodies = Array.from(timesMs, (timestampMs) => ({ timestampMs, encoded: histogram }));
+
+const withBodies = (series: SelectedSeries): SelectedSeries => ({
+  labels: series.labels,
+  read(into, range) {
+    series.read(into, range);
+    addBodies(into, bodies);
+  },
+});
+
+function stored(series: readonly Labels[]): Pick<Queryable, 'select'> {
   const queryable = new MemoryQueryable();
-  for (const labels of series) queryable.append(labels, timesMs, timesMs);
-  return queryable;
+  for (const labels of series) queryable.append(labels, timesMs, isCompanion(labels) ? standIns : timesMs);
+  return {
+    select: async (requests) =>
+      (await queryable.select(requests, control)).map((selection) => ({ series: selection.series.map(withBodies) })),
+  };
 }
 
 /** What two equal queries ask of nodes that have one of these series each. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberHealth } from '../../cluster/index.ts';
-import { mayStop } from './may-stop.ts';
+import { mayStop, whyNeededByPeers } from './may-stop.ts';
 import type { ClusterStatusPage } from './status.ts';
 
 const other = { state: 'active', presence: 'away', isSelf: false };
@@ -22,4 +22,20 @@ test('in a cluster in trouble, only a node that takes no part anyway may stop', 
 
 test('the only member may stop', () => {
   assert.equal(mayStopAs({ presence: 'here' }, [{ ...other, state: 'removed' }]), true);
+});
+
+test('a node is needed while it can read a time that another member cannot', () => {
+  const [day, week] = [1, 7].map((endMs) => ({ startMs: 0, endMs }));
+  const statusOf = (own: unknown[], others: unknown[]): ClusterStatusPage => {
+    const members = [own, others, []].map((unreadable, index) => {
+      return { name: `node${index}`, state: 'active', presence: 'here', isSelf: index === 0, report: { unreadable } };
+    });
+    return { members, tolerance: { level: 'full' } } as unknown as ClusterStatusPage;
+  };
+  assert.equal(mayStop(statusOf([], [])), true);
+  assert.equal(mayStop(statusOf([], [day])), false);
+  assert.match(String(whyNeededByPeers(statusOf([], [day]))), /^node1 can't read/);
+  assert.equal(mayStop(statusOf([day], [week])), false);
+  assert.equal(mayStop(statusOf([week], [day])), true, 'it has nothing to give');
+  assert.equal(mayStop(statusOf([day], [])), true);
 });

@@ -118,6 +118,26 @@ test('a tree finds entries by ordinal and by key with any number of fence levels
   }
 });
 
+test('the error for a missing entry tells a wrong leaf in memory from a wrong file', () => {
+  const disk = new SimDisk();
+  const writer = new BlockFileWriter(disk, 'tree', 'magic__1', 1);
+  const tree = new BlockTreeWriter(writer, blockKind.names);
+  for (const ordinal of [0, 3]) tree.addLeaf(Uint8Array.of(3), ordinal);
+  const root = tree.finish(writer);
+  writer.finish();
+  const file = new BlockFile(disk, 'tree', new PartCaches());
+  const decode = (payload: Uint8Array, firstOrdinal: number) => ({
+    firstOrdinal,
+    count: payload[0] as number,
+    sizeBytes: 1,
+  });
+  const reader = new BlockTree(file, file, blockKind.names, root, decode);
+  reader.leafAt(3).count = 1;
+  const way = (count: number): string =>
+    `a fence for entry 3 at offset \\d+ with \\d+ bytes, and a leaf of ${count} entries from 3 on`;
+  assert.throws(() => reader.leafAt(5), new RegExp(`in memory: ${way(1)}; read afresh: ${way(3)}`));
+});
+
 test('caches respect their limits for bytes and open files', () => {
   const disk = new SimDisk();
   const caches = new PartCaches({ bytesMax: 1000, openFilesMax: 2 });

@@ -78,6 +78,7 @@ test('a file of a later version is reported and stays as it is', () => {
   const opened = new Opened(disk);
   assert.deepEqual(opened.warnings, ['metadata-not-read: a later release wrote it']);
   opened.send('a');
+  assert.throws(() => opened.file.restore(new Uint8Array()), { code: 'METADATA_NOT_SAVED' });
   opened.file.close();
   assert.deepEqual(readFile(disk, 'metadata'), before);
   assert.equal(opened.store.of(['a']).length, 1);

@@ -20,6 +20,7 @@ export class Balance {
   lackingCount = 0;
   /** The partitions of such samples in the outputs. */
   readonly withLacking: number[] = [];
+  #isByPartition = true;
 
   add(partition: number, sum: bigint): void {
     this.sums.set(partition, (this.sums.get(partition) ?? 0n) + sum);
@@ -45,9 +46,12 @@ export class Balance {
     if (lackingCount > 0) this.withLacking.push(...part.partitionsWithLacking());
   }
 
-  /** `digests`: of those samples of the part that were to be rewritten. */
-  takeInput(part: Part, digests: Iterable<{ readonly partition: number; readonly sum: bigint }>): void {
-    for (const { partition, sum } of digests) this.add(partition, -sum);
+  /** `digests`: of those samples of the part that were to be rewritten, or only their total. */
+  takeInput(part: Part, digests: bigint | Iterable<{ readonly partition: number; readonly sum: bigint }>): void {
+    if (typeof digests === 'bigint') {
+      this.#isByPartition = false;
+      this.add(0, -digests);
+    } else for (const { partition, sum } of digests) this.add(partition, -sum);
     this.lackingCount -= part.lackingCount();
   }
 
@@ -58,18 +62,18 @@ export class Balance {
     );
   }
 
-  /** Throws Mismatch. It looks for the names of the series in `named`. Leave that out unless all inputs were taken by partition. */
-  settle(named?: readonly Part[]): void {
+  /** Throws Mismatch. It looks for the names of the series in `named`. */
+  settle(named: readonly Part[]): void {
     const isEven = this.total === 0n;
     if (isEven && this.lackingCount <= 0) return;
     const uneven = [...this.sums].flatMap(([partition, sum]) =>
-      named && BigInt.asUintN(128, sum) !== 0n ? partition : [],
+      this.#isByPartition && BigInt.asUintN(128, sum) !== 0n ? partition : [],
     );
     const partitions = isEven ? this.withLacking : uneven;
     const what = isEven
       ? 'histograms or exemplars got lost'
       : 'the new data files have other samples than their inputs';
-    throw new Mismatch('source', what + namesIn(named ?? [], partitions), partitions);
+    throw new Mismatch('source', what + namesIn(named, partitions), partitions);
   }
 }
 

@@ -68,6 +68,16 @@ export interface RangeView extends Cached {
   readonly key: TimestampsKey;
 }
 
+/** A wrong writer may share a column between slots. The cache must not hide that from a check, and leave it to a later query. */
+class CachedColumn extends CachedNumbers {
+  readonly baseMs: number;
+
+  constructor(timesMs: Float64Array, baseMs: number) {
+    super(timesMs);
+    this.baseMs = baseMs;
+  }
+}
+
 export class TimelineReader {
   readonly #timelines: BlockTree<TimelinesLeaf>;
   readonly #columns: BlockTree<ColumnsLeaf>;
@@ -214,22 +224,27 @@ export class TimelineReader {
   /** Valid until the cache of samples gets another entry, or the kernel decodes timestamps. */
   #column(timeline: TimelinePages, page: number, uncachedMax = shortColumnMax): Float64Array {
     const key = this.#columnsSerial * 2 ** 32 + present(timeline.columnIds[page], 'page');
-    const cached = this.#caches.samples.get(key) as CachedNumbers | undefined;
-    if (cached) return cached.numbers;
+    const cached = this.#caches.samples.get(key) as CachedColumn | undefined;
+    const baseMs = this.#baseOf(timeline, page);
+    if (cached?.baseMs === baseMs) return cached.numbers;
     const decoded = this.#decode(timeline, page);
     if (decoded.length <= uncachedMax) return decoded;
     const timesMs = decoded.slice();
-    this.#caches.samples.set(key, new CachedNumbers(timesMs));
+    this.#caches.samples.set(key, new CachedColumn(timesMs, baseMs));
     return timesMs;
+  }
+
+  /** The time from which the column of a page counts. */
+  #baseOf({ columnIds, slotStartsMs }: TimelinePages, page: number): number {
+    return this.#borrowed()?.get(present(columnIds[page], 'page')) ?? present(slotStartsMs[page], 'page');
   }
 
   /** A view of the kernel's timestamps. */
   #decode(timeline: TimelinePages, page: number): Float64Array {
     const id = present(timeline.columnIds[page], 'page');
-    const baseMs = this.#borrowed()?.get(id) ?? present(timeline.slotStartsMs[page], 'page');
     const { samplesCount: count, bytes } = this.encodedColumn(id);
     try {
-      this.#kernel.decodeTimes(bytes, count, baseMs);
+      this.#kernel.decodeTimes(bytes, count, this.#baseOf(timeline, page));
     } catch (cause) {
       if (hasCode(cause, 'PAGE_CORRUPT'))
         throw this.#columns.corrupt(id, `column ${id}, ${errorMessage(cause)}`, cause);

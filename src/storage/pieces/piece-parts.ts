@@ -129,7 +129,8 @@ function* attempt(
   using opened = new DisposableStack();
   const open = (directory: string): Part => opened.use(openPart(disk, directory, kernel, caches));
   const balance = new Balance();
-  const source = yield* checked(rewrite.begin(rewrite.inputs.map(open), balance), target.check);
+  const inputs = rewrite.inputs.map(open);
+  const source = yield* checked(rewrite.begin(inputs, balance), target.check);
   const level = levelOfWindow(rewrite.place);
   const first = directories.length;
   yield* writeParts(
@@ -152,5 +153,5 @@ function* attempt(
     source,
   );
   for (const directory of directories.slice(first)) balance.addOutput(open(directory));
-  balance.settle();
+  balance.settle(inputs);
 }

@@ -147,7 +147,7 @@ export class PieceWriter {
                 range,
               )
             : cutSums.of(part, partitions, range);
-          balance.takeInput(part, [{ partition: 0, sum }]);
+          balance.takeInput(part, sum);
         }
         return mergeParts(inputs, { range, damaged, balance, deletedIntervals, isDropped });
       },

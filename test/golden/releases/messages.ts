@@ -168,6 +168,7 @@ const ofProtocols: Readonly<Record<string, Example>> = {
     heldCount: 40_000,
     backlog: { dueCount: 3, doneCount: 4, leftMs: 5000 },
     fill: undefined,
+    unreadable: undefined,
     vitals: {
       version: '1.2.3',
       webUrl: 'http://a:9080',
