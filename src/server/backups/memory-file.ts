@@ -3,7 +3,7 @@
 import { type BackupMemory, fromJson, toJson } from '../../backup/index.ts';
 import { errorMessage, hasCode, mib, utf8Text } from '../../base/index.ts';
 import type { Disk, Log } from '../../ports/index.ts';
-import { backupMemoryStateName, StateFiles } from '../../storage/index.ts';
+import { stateFiles, StateFiles } from '../../storage/index.ts';
 
 const placesMax = 1000;
 /** Some 10,000 deletes. Every list of a backup has them all. */
@@ -33,13 +33,13 @@ export class MemoryFile {
         .sort((a, b) => b.endMs - a.endMs)
         .filter((each) => (sizeBytes += toJson(each).length) <= deletesBytesMax),
     };
-    this.#files.save(backupMemoryStateName, Buffer.from(toJson(memory)));
+    this.#files.save(stateFiles.backupMemory.name, Buffer.from(toJson(memory)));
     return (this.#memory = memory);
   }
 
   #load(): BackupMemory {
     try {
-      const bytes = this.#files.load(backupMemoryStateName);
+      const bytes = this.#files.load(stateFiles.backupMemory.name);
       if (bytes) return fromJson(utf8Text(bytes)) as BackupMemory;
     } catch (error) {
       if (!hasCode(error, 'STATE_CORRUPT')) throw error;

@@ -5,11 +5,7 @@
 // higher number than its own as soon as the other has made a backup.
 import { hasCode, utf8Text } from '../../base/index.ts';
 import { type Disk, type Random, randomHex } from '../../ports/index.ts';
-import { StateFiles } from '../../storage/index.ts';
-
-/** Release 0.3.0 takes all of this file for the id, so the rest has its own. */
-const idName = 'backup-id';
-const runsName = 'backup-runs';
+import { stateFiles, StateFiles } from '../../storage/index.ts';
 
 export interface SingleRuns {
   readonly id: string;
@@ -34,13 +30,13 @@ export class SingleIdentity {
 
   /** For the start. A directory of release 0.3.0 notes where it is, so that copies from now on can tell. */
   settle(): void {
-    if (this.#disk.exists(idName)) this.current();
+    if (this.#disk.exists(stateFiles.backupId.name)) this.current();
   }
 
   /** Throws STATE_CORRUPT, and the errors of the disk. */
   current(): SingleRuns {
     const directory = this.#disk.identity();
-    const bytes = this.#files.load(idName);
+    const bytes = this.#files.load(stateFiles.backupId.name);
     const id = bytes ? utf8Text(bytes) : this.#drawId();
     const noted = this.#load();
     if (noted?.id !== id) return this.#save({ id, directory, runsCount: 0 });
@@ -56,14 +52,14 @@ export class SingleIdentity {
 
   #drawId(): string {
     const id = randomHex(this.#random, 16);
-    this.#files.save(idName, Buffer.from(id));
+    this.#files.save(stateFiles.backupId.name, Buffer.from(id));
     return id;
   }
 
   /** Without the file the node has begun no run, so it takes itself for a clone. That is the safe mistake. */
   #load(): SingleRuns | undefined {
     try {
-      const bytes = this.#files.load(runsName);
+      const bytes = this.#files.load(stateFiles.backupRuns.name);
       return bytes && (JSON.parse(utf8Text(bytes)) as SingleRuns);
     } catch (error) {
       if (hasCode(error, 'STATE_CORRUPT')) return undefined;
@@ -72,7 +68,7 @@ export class SingleIdentity {
   }
 
   #save(runs: SingleRuns): SingleRuns {
-    this.#files.save(runsName, Buffer.from(JSON.stringify(runs)));
+    this.#files.save(stateFiles.backupRuns.name, Buffer.from(JSON.stringify(runs)));
     return runs;
   }
 }

@@ -3,7 +3,7 @@
 import { writtenNamesIn } from '../../documents/index.ts';
 import { present, RpcPeer } from '../../base/index.ts';
 import { serveReplicaCompactor } from '../../distributed/index.ts';
-import { Compactor, documentsStateName, StateFiles } from '../../storage/index.ts';
+import { Compactor, stateFiles, StateFiles } from '../../storage/index.ts';
 import { bucketOf } from './bucket-client.ts';
 import type { CompactorHandlers, CompactorEvents } from './ingester-protocol.ts';
 import { ReaderConnections } from './readers.ts';
@@ -18,7 +18,7 @@ export async function startCompactorRole(role: RoleContext): Promise<void> {
     ...ports,
     bucket: bucketOf(role),
     ruleNames: () => {
-      const saved = new StateFiles(ports.disk, role.fail, '.').load(documentsStateName);
+      const saved = new StateFiles(ports.disk, role.fail, '.').load(stateFiles.documents.name);
       return saved ? writtenNamesIn(saved) : [];
     },
     isScraping: start.memory.scrapeBytesMax > 0,

@@ -6,9 +6,8 @@ import type { Timer } from '../../ports/index.ts';
 import type { StoragePorts } from '../contracts.ts';
 import { hasRoom } from '../space/reserve.ts';
 import { StateFiles } from '../state/state-files.ts';
+import { stateFiles } from '../state/state-names.ts';
 import type { ActiveSeries } from './active-series.ts';
-
-const activeSeriesStateName = 'active-series';
 
 const lookMs = 5 * secondMs;
 /** The file is saved every second round, and when this share of the series is not in it. */
@@ -32,11 +31,11 @@ export class ActiveSeriesFile {
     this.#ports = ports;
     this.#files = new StateFiles(ports.disk, onFatal, '.');
     try {
-      const content = this.#files.load(activeSeriesStateName);
+      const content = this.#files.load(stateFiles.activeSeries.name);
       if (content) series.restore(content);
     } catch (error) {
       reportIfBug(error);
-      ports.log.warn('active-series-not-read', { file: activeSeriesStateName, reason: errorMessage(error) });
+      ports.log.warn('active-series-not-read', { file: stateFiles.activeSeries.name, reason: errorMessage(error) });
     }
   }
 
@@ -64,15 +63,15 @@ export class ActiveSeriesFile {
     this.#saved = this.#series.progress;
     try {
       if (!isWanted) {
-        if (disk.exists(activeSeriesStateName)) disk.removeFile(activeSeriesStateName);
+        if (disk.exists(stateFiles.activeSeries.name)) disk.removeFile(stateFiles.activeSeries.name);
       } else if (hasRoom(disk)) {
         const content = this.#series.encode();
-        await this.#files.saveAsync(activeSeriesStateName, content);
+        await this.#files.saveAsync(stateFiles.activeSeries.name, content);
         discard(content);
       }
     } catch (error) {
       reportIfBug(error);
-      log.warn('active-series-not-saved', { file: activeSeriesStateName, reason: errorMessage(error) });
+      log.warn('active-series-not-saved', { file: stateFiles.activeSeries.name, reason: errorMessage(error) });
     }
   }
 

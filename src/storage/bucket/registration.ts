@@ -7,6 +7,7 @@
 import { hasCode, hourMs, utf8Text } from '../../base/index.ts';
 import { type Clock, type Disk, getIfThere, type Log, type Random, randomHex } from '../../ports/index.ts';
 import { StateFiles } from '../state/state-files.ts';
+import { stateFiles } from '../state/state-names.ts';
 import { storedIdentity } from '../state/store-identity.ts';
 import { type BucketPort, registrationKey, registrationsPrefix, storeOf, storePrefix, unavailable } from './layout.ts';
 
@@ -14,7 +15,6 @@ import { type BucketPort, registrationKey, registrationsPrefix, storeOf, storePr
 export const lookIntervalMs = 3 * hourMs;
 /** ...and objects rest much longer than that before they are removed. */
 export const objectRestMs = 12 * hourMs;
-export const bucketStateName = 'bucket';
 
 export interface StoreRegistration {
   readonly version: 1;
@@ -109,7 +109,7 @@ export class OwnRegistration {
   /** Without its file the directory is a new store, as a copy is. */
   #load(): Saved | undefined {
     try {
-      const bytes = this.#files.load(bucketStateName);
+      const bytes = this.#files.load(stateFiles.bucket.name);
       return bytes && (JSON.parse(utf8Text(bytes)) as Saved);
     } catch (error) {
       if (hasCode(error, 'STATE_CORRUPT')) return undefined;
@@ -192,14 +192,14 @@ export class OwnRegistration {
 
   #save(change: Partial<Saved>): void {
     const saved = { ...this.#saved, ...change };
-    this.#files.save(bucketStateName, new TextEncoder().encode(JSON.stringify(saved)));
+    this.#files.save(stateFiles.bucket.name, new TextEncoder().encode(JSON.stringify(saved)));
     this.#saved = saved;
   }
 
   /** For a store that has no objects any more. */
   async remove(): Promise<void> {
     await this.#options.bucket.objects.remove(registrationKey(this.store));
-    if (this.#options.disk.exists(bucketStateName)) this.#options.disk.removeFile(bucketStateName);
+    if (this.#options.disk.exists(stateFiles.bucket.name)) this.#options.disk.removeFile(stateFiles.bucket.name);
     this.#saved = { ...this.#saved, heldIn: undefined };
   }
 }

@@ -31,6 +31,7 @@ import {
 import { SendersTime } from '../retention/senders.ts';
 import { SizeRest } from '../retention/size-rest.ts';
 import { StateFiles } from '../state/state-files.ts';
+import { stateFiles } from '../state/state-names.ts';
 import { isPending, isSettled, deleteIdOf } from '../tombstones.ts';
 import { partPath } from './catalog.ts';
 import { tombstonesOfDeletes } from './deletes.ts';
@@ -56,8 +57,6 @@ export interface ExpiryOptions {
   readonly moves: () => { leaving(): readonly PartEntry[]; readonly isFailing: boolean };
 }
 
-/** Name of the state file in the data directory. */
-export const retentionStateName = 'retention';
 const saveIntervalMs = hourMs;
 /** After a shorter run than this, nothing is saved. Expired parts then only rest longer by the same time. */
 const runWorthSavingMs = 10 * minuteMs;
@@ -163,7 +162,7 @@ export class Expiry {
 
   #load(): RestingHorizon {
     try {
-      const bytes = this.#files.load(retentionStateName);
+      const bytes = this.#files.load(stateFiles.retention.name);
       return bytes ? RestingHorizon.decode(bytes) : new RestingHorizon();
     } catch (error) {
       reportIfBug(error);
@@ -346,7 +345,7 @@ export class Expiry {
     if (this.#resting.latestMs === undefined) return;
     this.#savedMs = this.#options.clock.monotonicMs();
     try {
-      this.#files.save(retentionStateName, this.#resting.encode());
+      this.#files.save(stateFiles.retention.name, this.#resting.encode());
     } catch (error) {
       reportIfBug(error);
       this.#options.log.warn('retention-state-not-saved', { reason: String(error) });

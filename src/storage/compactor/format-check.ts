@@ -2,13 +2,11 @@
 // they are read, which is also before the first change.
 import { reportIfBug } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
-import { bucketStateName } from '../bucket/registration.ts';
 import { parseSegmentName } from '../log/frame.ts';
 import { readSegmentHeader } from '../log/log-reader.ts';
 import { isNewerFormat } from '../newer-format.ts';
 import { StateFiles } from '../state/state-files.ts';
-import { retentionStateName } from './expiry.ts';
-import { horizonsStateName } from './horizon-work.ts';
+import { stateFiles } from '../state/state-names.ts';
 
 /** Throws LOG_VERSION and STATE_VERSION. Ignores damage, which the readers of these files report. */
 export function refuseNewerFormats(disk: Disk): void {
@@ -18,7 +16,7 @@ export function refuseNewerFormats(disk: Disk): void {
   const ofCluster = new StateFiles(disk, () => undefined);
   for (const name of ofCluster.names()) refuseNewerState(ofCluster, name);
   const own = new StateFiles(disk, () => undefined, '.');
-  for (const name of [retentionStateName, horizonsStateName, bucketStateName]) refuseNewerState(own, name);
+  for (const { name, refusesNewer } of Object.values(stateFiles)) if (refusesNewer) refuseNewerState(own, name);
 }
 
 function refuseNewerState(files: StateFiles, name: string): void {

@@ -22,6 +22,7 @@ import { isPartDamage, openPart, PartCaches } from '../part/index.ts';
 import { Deletions } from '../reader/deletions.ts';
 import { matchersOfEntry, tombstonesOfHorizons } from '../retention/horizons.ts';
 import { StateFiles } from '../state/state-files.ts';
+import { stateFiles } from '../state/state-names.ts';
 import { partPath } from './catalog.ts';
 import type { PartChecks } from './part-checks.ts';
 
@@ -34,8 +35,6 @@ export interface HorizonWorkOptions {
   readonly isReplica?: boolean;
 }
 
-/** Name of a single node's state file in the data directory. */
-export const horizonsStateName = 'horizons';
 const cacheBytes = 8 * mib;
 
 export class HorizonWork {
@@ -53,7 +52,7 @@ export class HorizonWork {
     this.#files = new StateFiles(options.disk, options.onFatal, '.');
     this.#sinceMs = options.clock.monotonicMs();
     try {
-      const bytes = options.isReplica ? undefined : this.#files.load(horizonsStateName);
+      const bytes = options.isReplica ? undefined : this.#files.load(stateFiles.horizons.name);
       if (bytes) this.#current = decodeRetention(bytes);
     } catch (error) {
       reportIfBug(error);
@@ -98,7 +97,7 @@ export class HorizonWork {
     const next = this.#wanted && nextRetention(this.#current, this.#wanted, time);
     if (!next) return false;
     try {
-      this.#files.save(horizonsStateName, encodeRetention(next));
+      this.#files.save(stateFiles.horizons.name, encodeRetention(next));
     } catch (error) {
       reportIfBug(error);
       log.warn('retention-state-not-saved', { reason: errorMessage(error) });

@@ -17,7 +17,6 @@ import {
 import type { Timer } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { type BucketPort, storeOf, unavailable } from '../bucket/layout.ts';
-import { bucketStateName } from '../bucket/registration.ts';
 import { type CacheUsage, trimCache } from '../bucket/page-cache.ts';
 import { bringBack, moveOut, type PartTransfer } from '../bucket/part-transfer.ts';
 import { isMisplaced, movedUntilMs } from '../bucket/placement.ts';
@@ -32,6 +31,7 @@ import {
   type PartEntry,
 } from '../manifest/manifest-edit.ts';
 import { isPartDamage, readMeta, removeUnfinishedParts, unfinishedDirectory } from '../part/index.ts';
+import { stateFiles } from '../state/state-names.ts';
 import { partPath } from './catalog.ts';
 import type { Expiry } from './expiry.ts';
 import type { MergeChoice } from './merge-choice.ts';
@@ -213,7 +213,7 @@ export class MoveWork {
 
   get #isEmpty(): boolean {
     const { disk, state } = this.#options;
-    return !disk.exists(bucketStateName) && !state.parts.values().some(isMoved);
+    return !disk.exists(stateFiles.bucket.name) && !state.parts.values().some(isMoved);
   }
 
   get #bucket(): BucketPort {

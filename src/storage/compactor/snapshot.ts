@@ -5,15 +5,13 @@
 // The node never reads, merges or removes snapshots. Only unfinished ones are removed, after a crash.
 import { reportIfBug } from '../../base/index.ts';
 import { type Clock, type Disk, type Log, type Random, randomHex } from '../../ports/index.ts';
-import { metadataStateName } from '../ingester/metadata-file.ts';
 import { manifestPath } from '../manifest/manifest-reader.ts';
 import type { Manifest } from '../manifest/manifest-file.ts';
-import { backupMemoryStateName, documentsStateName, StateFiles } from '../state/state-files.ts';
+import { StateFiles } from '../state/state-files.ts';
+import { stateFiles } from '../state/state-names.ts';
 import { storeStateName } from '../state/store-identity.ts';
 import { unflushedDirectory } from '../unflushed/unflushed-files.ts';
 import { partPath } from './catalog.ts';
-import { retentionStateName } from './expiry.ts';
-import { horizonsStateName } from './horizon-work.ts';
 
 export interface SnapshotPorts {
   readonly disk: Disk;
@@ -100,15 +98,8 @@ function linkFiles(disk: Disk, from: string, to: string): void {
  * the snapshot is a new store.
  */
 function linkStates(disk: Disk, target: string): void {
-  for (const name of [
-    retentionStateName,
-    horizonsStateName,
-    metadataStateName,
-    documentsStateName,
-    backupMemoryStateName,
-  ]) {
-    if (disk.exists(name)) disk.link(name, `${target}/${name}`);
-  }
+  for (const { name, isInSnapshots } of Object.values(stateFiles))
+    if (isInSnapshots && disk.exists(name)) disk.link(name, `${target}/${name}`);
   const ofCluster = new StateFiles(disk, () => undefined);
   const names = ofCluster.names().filter((name) => name !== storeStateName);
   if (names.length === 0) return;

@@ -7,6 +7,7 @@ import type { Disk, Log } from '../../ports/index.ts';
 import type { DamagedPart } from '../contracts.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { StateFiles } from '../state/state-files.ts';
+import { stateFiles } from '../state/state-names.ts';
 
 export interface PartFinding extends Pick<DamagedPart, 'cause' | 'reason'> {
   /** Set if the blocks are whole: those whose samples are not the ones of their digests. */
@@ -19,8 +20,6 @@ export interface UnreadablePartsOptions {
   /** The present parts. */
   readonly parts: () => ReadonlyMap<number, PartEntry>;
 }
-
-const stateName = 'unreadable';
 
 export class UnreadableParts {
   /** Parts that were found damaged since the start. */
@@ -39,7 +38,7 @@ export class UnreadableParts {
 
   #load(): Map<number, PartFinding> {
     try {
-      const bytes = this.#files.load(stateName);
+      const bytes = this.#files.load(stateFiles.unreadable.name);
       return new Map(bytes ? (JSON.parse(utf8Text(bytes)) as [number, PartFinding][]) : []);
     } catch (error) {
       reportIfBug(error);
@@ -93,8 +92,8 @@ export class UnreadableParts {
     const text = JSON.stringify(lasting);
     if (text === this.#savedText) return;
     try {
-      if (lasting.length > 0) this.#files.save(stateName, new TextEncoder().encode(text));
-      else if (disk.exists(stateName)) disk.removeFile(stateName);
+      if (lasting.length > 0) this.#files.save(stateFiles.unreadable.name, new TextEncoder().encode(text));
+      else if (disk.exists(stateFiles.unreadable.name)) disk.removeFile(stateFiles.unreadable.name);
       this.#savedText = text;
     } catch (error) {
       reportIfBug(error);

@@ -6,9 +6,8 @@ import type { StoragePorts } from '../contracts.ts';
 import { isNewerFormat } from '../newer-format.ts';
 import { hasRoom } from '../space/reserve.ts';
 import { StateFiles } from '../state/state-files.ts';
+import { stateFiles } from '../state/state-names.ts';
 import type { MetadataStore } from './metadata-store.ts';
-
-export const metadataStateName = 'metadata';
 
 const delayMsMin = secondMs;
 /** A save holds up writes, so a large file is saved less often. */
@@ -40,7 +39,7 @@ export class MetadataFile {
   /** Returns whether the file may be replaced. Only a damaged one is of no use to any later start. */
   #load(): boolean {
     try {
-      const content = this.#files.load(metadataStateName);
+      const content = this.#files.load(stateFiles.metadata.name);
       if (content) this.#store.merge(content);
       return true;
     } catch (error) {
@@ -49,7 +48,7 @@ export class MetadataFile {
       const isNewer = isNewerFormat(error) || hasCode(error, 'METADATA_VERSION');
       const reason = isDamaged ? 'it is damaged' : isNewer ? 'a later release wrote it' : errorMessage(error);
       const consequence = isDamaged ? 'it will be replaced' : 'it stays as it is, and metadata is kept in memory only';
-      this.#ports.log.warn('metadata-not-read', { file: metadataStateName, reason, consequence });
+      this.#ports.log.warn('metadata-not-read', { file: stateFiles.metadata.name, reason, consequence });
       return isDamaged;
     }
   }
@@ -68,11 +67,11 @@ export class MetadataFile {
     try {
       // The reserve of a full disk is for more important files.
       if (hasRoom(disk) && disk.freeBytes() > this.#store.bytes) {
-        return this.#files.save(metadataStateName, this.#store.encode());
+        return this.#files.save(stateFiles.metadata.name, this.#store.encode());
       }
     } catch (error) {
       reportIfBug(error);
-      log.warn('metadata-not-saved', { file: metadataStateName, reason: errorMessage(error) });
+      log.warn('metadata-not-saved', { file: stateFiles.metadata.name, reason: errorMessage(error) });
     }
     this.#saveWithin(longDelayMs);
   }

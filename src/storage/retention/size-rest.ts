@@ -6,6 +6,7 @@
 import { errorMessage, hourMs, reportIfBug, utf8Text } from '../../base/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import { StateFiles } from '../state/state-files.ts';
+import { stateFiles } from '../state/state-names.ts';
 import { restMs } from './retention.ts';
 
 /** What decides how much a size deletes. Each is infinite if it is not set. */
@@ -30,7 +31,6 @@ export interface SizeRestOptions {
   readonly isNew: boolean;
 }
 
-const stateName = 'retention-size';
 const noLimit: SizeTerms = { sizeBytes: Infinity, afterMs: Infinity };
 
 const isStricter = (terms: SizeTerms, other: SizeTerms): boolean =>
@@ -47,7 +47,7 @@ export class SizeRest {
     this.#options = options;
     this.#files = new StateFiles(options.disk, () => undefined, '.');
     try {
-      const bytes = this.#files.load(stateName);
+      const bytes = this.#files.load(stateFiles.retentionSize.name);
       this.#saved = bytes && (JSON.parse(utf8Text(bytes), (_key, value: unknown) => value ?? Infinity) as Saved);
     } catch (error) {
       reportIfBug(error);
@@ -94,9 +94,10 @@ export class SizeRest {
     [this.#saved, this.#savedMs] = [next, clock.monotonicMs()];
     if (isSame) return;
     try {
-      if (next.given.sizeBytes < Infinity) this.#files.save(stateName, new TextEncoder().encode(text));
-      else if (disk.exists(stateName)) {
-        disk.removeFile(stateName);
+      if (next.given.sizeBytes < Infinity)
+        this.#files.save(stateFiles.retentionSize.name, new TextEncoder().encode(text));
+      else if (disk.exists(stateFiles.retentionSize.name)) {
+        disk.removeFile(stateFiles.retentionSize.name);
         // If the file came back after a loss of power, the next size would get only what was left of this day.
         disk.syncDirectory('.');
       }

@@ -9,10 +9,6 @@ import { withReserve } from '../space/reserve.ts';
 
 /** For the files of the replication protocols. */
 const clusterDirectory = 'cluster';
-/** The state file with the cluster documents (docs/formats/documents.md). */
-export const documentsStateName = 'documents';
-/** The state file with what a node remembers for backups and restores (docs/formats/state.md). */
-export const backupMemoryStateName = 'backup-memory';
 const magic = new Uint8Array([0x54, 0x4d, 0x42, 0x4c, 0x53, 0x54, 0x41, 1]); // TMBLSTA, version 1
 const headerBytes = 16;
 

@@ -9,11 +9,11 @@ import { stateSamplesOf, storedAlerts, storedIdsOf } from '../../../src/rules/al
 import { partitionOf, slotsOf, withGlobal } from '../../../src/rules/definitions.ts';
 import { parseGroup, type RuleSample } from '../../../src/rules/index.ts';
 import { usualGlobal } from '../../../src/rules/settings/index.ts';
-import { documentsStateName, StateFiles } from '../../../src/storage/index.ts';
+import { stateFiles, StateFiles } from '../../../src/storage/index.ts';
 import { loadDisk } from '../releases/disk-files.ts';
 
 const disk = loadDisk(join(import.meta.dirname, 'files'));
-const content = new StateFiles(disk, assert.ifError, '.').load(documentsStateName) ?? assert.fail('no file');
+const content = new StateFiles(disk, assert.ifError, '.').load(stateFiles.documents.name) ?? assert.fail('no file');
 const saved: Uint8Array[] = [];
 const documents = new DocumentSet(content, async (bytes) => void saved.push(bytes));
 

@@ -5,14 +5,13 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { encode } from '../../../src/cluster/codec.ts';
 import { metadataReply, metadataRequest } from '../../../src/cluster/messages.ts';
-import { defaultIngesterLimits, StateFiles } from '../../../src/storage/index.ts';
-import { metadataStateName } from '../../../src/storage/ingester/metadata-file.ts';
+import { defaultIngesterLimits, stateFiles, StateFiles } from '../../../src/storage/index.ts';
 import { MetadataStore } from '../../../src/storage/ingester/metadata-store.ts';
 import { readFile } from '../../../src/storage/read-file.ts';
 import { loadDisk } from '../releases/disk-files.ts';
 
 const disk = loadDisk(join(import.meta.dirname, 'files'));
-const content = new StateFiles(disk, assert.ifError, '.').load(metadataStateName) ?? assert.fail('no file');
+const content = new StateFiles(disk, assert.ifError, '.').load(stateFiles.metadata.name) ?? assert.fail('no file');
 const store = new MetadataStore(defaultIngesterLimits);
 const noDigests = store.digests();
 store.merge(content);
