@@ -48,7 +48,7 @@ export const importTable = {
   documents: { modules: ['base', 'model', 'promql'], types: [] },
   limits: { modules: ['base', 'model', 'promql', 'documents'], types: [] },
   relabel: { modules: ['base', 'model', 'documents'], types: ['ports'] },
-  targets: { modules: ['base', 'model', 'documents'], types: ['ports'] },
+  targets: { modules: ['base', 'ports', 'model', 'documents'], types: [] },
   rules: { modules: ['base', 'ports', 'model', 'promql', 'documents', 'relabel', 'targets'], types: ['api'] },
   scrape: {
     modules: ['base', 'ports', 'model', 'wasm', 'wire', 'promql', 'documents', 'relabel', 'targets'],

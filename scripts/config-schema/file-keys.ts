@@ -6,12 +6,10 @@ import { limitKeys, limitsSection } from '../../src/limits/parse.ts';
 import { relabelStep } from '../../src/relabel/index.ts';
 import { alertingSection } from '../../src/rules/settings/alerting.ts';
 import { globalKeys } from '../../src/rules/settings/global.ts';
-import { discoveries } from '../../src/scrape/settings/discoveries.ts';
 import { inheritedKeys, jobShape } from '../../src/scrape/settings/job-shape.ts';
 import { scrapeFileKeys } from '../../src/scrape/settings/jobs.ts';
-import { logInKeys } from '../../src/scrape/settings/log-in.ts';
 import { placeKeys, ruleFileKeys, timbalaKeys } from '../../src/server/config-files/node-file.ts';
-import { clientKeys } from '../../src/targets/index.ts';
+import { clientKeys, discoveries, logInKeys } from '../../src/targets/index.ts';
 
 type Keys = Readonly<Record<string, z.core.$ZodType>>;
 

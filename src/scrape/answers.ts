@@ -13,10 +13,10 @@ import type {
 import { mib, secondMs } from '../base/index.ts';
 import { defaultTenant, hasTenant, Labels } from '../model/index.ts';
 import { sleep } from '../ports/index.ts';
+import { maskedLabels, maskedSettings, maskedUrl } from '../targets/index.ts';
 import type { ScrapePool } from './pool.ts';
 import { seriesOfMetric } from './reading/series-labels.ts';
 import type { Scraper } from './scraper.ts';
-import { maskedLabels, maskedSettings, maskedUrl } from './settings/index.ts';
 import type { LastScrape, RunContext, TargetRun } from './target-run.ts';
 import type { ScrapeWatch } from './watch.ts';
 

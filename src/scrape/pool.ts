@@ -2,7 +2,7 @@
 // which are most of a cluster of Kubernetes, only the number is kept.
 import { kib, type Steps } from '../base/index.ts';
 import type { Labels } from '../model/index.ts';
-import { type DiscoveryMemory, type FoundGroup, type TargetSource, textBytes } from './discovery/index.ts';
+import { type DiscoveryMemory, type FoundGroup, type TargetSource, textBytes } from '../targets/discovery/index.ts';
 import type { NoTarget, PreparedJob, ScrapeTarget } from './target.ts';
 
 export interface DroppedTarget extends NoTarget {

@@ -4,9 +4,8 @@ import { secondMs } from '../base/index.ts';
 import { Labels } from '../model/index.ts';
 import { sleep } from '../ports/index.ts';
 import type { ScrapePorts } from './contracts.ts';
-import { Discoveries, DiscoveryMemory } from './discovery/index.ts';
+import { Discoveries, DiscoveryMemory, WorkPacer } from '../targets/discovery/index.ts';
 import { ScrapeOutbox } from './outbox.ts';
-import { WorkPacer } from './pacer.ts';
 import { ScrapePool } from './pool.ts';
 import { ScrapeReader } from './reading/scrape-reader.ts';
 import { SharedRoom } from './reading/room.ts';
@@ -51,6 +50,7 @@ export class Scraper {
       pacer: this.#pacer,
       memory: this.memory,
       onChange: () => void this.#updateSoon(),
+      onFailure: (reason) => ports.log.warn('targets-not-discovered', { reason }),
     });
     const team = new ScrapeTeam(ports, {
       brief: () => ({
@@ -115,7 +115,7 @@ export class Scraper {
       if (before && isDeepStrictEqual([before.job.settings, before.job.around], [settings, around])) return before;
       return new ScrapePool(
         new PreparedJob(settings, around, this.#ports),
-        this.#discoveries.sourcesOf(settings),
+        this.#discoveries.sourcesOf(settings, settings.path),
         before,
         this.memory,
       );

@@ -3,10 +3,10 @@
 import { errorText, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
 import { type Labels, metricNameLabel } from '../model/index.ts';
 import { sleep } from '../ports/index.ts';
+import type { WorkPacer } from '../targets/discovery/index.ts';
 import { type LayoutEntry, layoutEntries } from '../wasm/index.ts';
 import type { ScrapePorts } from './contracts.ts';
 import { StaleMarkers } from './markers.ts';
-import type { WorkPacer } from './pacer.ts';
 import type { ScrapeBatch } from './reading/batch.ts';
 import { entryOfStored } from './reading/series-labels.ts';
 import { TargetSlots } from './sharing/slots.ts';

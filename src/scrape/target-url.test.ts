@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels } from '../model/index.ts';
-import { redirectedUrl, targetUrlOf } from './target-url.ts';
+import { redirectedUrl } from '../targets/client/written-host.ts';
+import { targetUrlOf } from './target-url.ts';
 
 const urlOf = (address: string) =>
   targetUrlOf(

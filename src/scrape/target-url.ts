@@ -1,7 +1,9 @@
 // The URL of a target. Browsers, and so the class URL, read a host in their own way: they refuse `web.1` and the zone of an IPv6 address,
 // and take 10.0.0.010 for 10.0.0.8. Here a host is what the operator has written, as in Prometheus.
 import { compareUtf8, type Labels } from '../model/index.ts';
-import { maskedUrl, type ScrapeJob } from './settings/index.ts';
+import { withHostname } from '../targets/client/index.ts';
+import { maskedUrl } from '../targets/index.ts';
+import type { ScrapeJob } from './settings/index.ts';
 
 export const parameterPrefix = '__param_';
 
@@ -11,22 +13,6 @@ export interface TargetUrl {
   readonly address: string;
   /** Why no request can be sent to it. Empty if one can. */
   readonly mistake: string;
-}
-
-/** The properties that have the host give `hostname` in its place. The result must not be changed. */
-function withHostname(url: URL, hostname: string): URL {
-  const host = hostname + (url.port && `:${url.port}`);
-  const origin = `${url.protocol}//${host}`;
-  const values = Object.entries({ hostname, host, origin, href: origin + url.pathname + url.search });
-  return Object.defineProperties(url, Object.fromEntries(values.map(([name, value]) => [name, { value }])));
-}
-
-/** Where a redirect leads. Undefined if that is no URL. */
-export function redirectedUrl(location: string, from: URL): URL | undefined {
-  // `toString` gives the URL as the class has it.
-  const base = new URL(URL.prototype.toString.call(from));
-  const next = URL.parse(location, base.href) ?? undefined;
-  return next?.hostname === base.hostname && base.hostname !== from.hostname ? withHostname(next, from.hostname) : next;
 }
 
 /** Why a host that the class URL has `read` is doubtful. */

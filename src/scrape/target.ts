@@ -3,7 +3,7 @@ import { errorMessage, hashText, reportIfBug } from '../base/index.ts';
 import { defaultTenant, isTenantName, Labels, tenantLabel, tenantNameExpected } from '../model/index.ts';
 import { formatDuration, parseDuration } from '../promql/numbers/index.ts';
 import { type Relabeling, relabelingOfStep } from '../relabel/index.ts';
-import { type ClientPorts, JobClient } from './client.ts';
+import { type ClientPorts, JobClient } from '../targets/client/index.ts';
 import type { ScrapePorts } from './contracts.ts';
 import { intervalMsMin, type ScrapeJob } from './settings/index.ts';
 import { parameterPrefix, targetUrlOf } from './target-url.ts';

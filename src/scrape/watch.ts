@@ -5,7 +5,7 @@ import { fallBackTo, hourMs, minuteMs, secondMs } from '../base/index.ts';
 import { isOwnMetric } from '../model/index.ts';
 import type { Timer } from '../ports/index.ts';
 import type { ScrapePorts } from './contracts.ts';
-import type { DiscoveryMemory } from './discovery/index.ts';
+import type { DiscoveryMemory } from '../targets/discovery/index.ts';
 import type { ScrapePool } from './pool.ts';
 import type { MemberBrief } from './sharing/team.ts';
 import type { RunContext, TargetRun } from './target-run.ts';

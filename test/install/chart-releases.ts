@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
-import { objectKinds } from '../../src/scrape/discovery/kubernetes/objects.ts';
+import { objectKinds } from '../../src/targets/discovery/kubernetes/objects.ts';
 import { eventually } from '../scrape/support.ts';
 import { lastReleaseVersion, type ReleaseVersion, unpackRelease } from '../support/last-release.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';

@@ -3,7 +3,7 @@ import { fallBackTo } from '../../base/index.ts';
 import { defaultTenant, Labels } from '../../model/index.ts';
 import type { Hashes, Timer } from '../../ports/index.ts';
 import { relabelingOf } from '../../relabel/index.ts';
-import { TargetDiscovery } from '../../targets/index.ts';
+import { TargetDiscovery } from '../../targets/discovery/index.ts';
 import type { AlertNotice, Delivery } from '../contracts.ts';
 import type { AlertingSettings, AlertmanagerSettings } from '../settings/index.ts';
 import { MergedAlerts } from './merged-alerts.ts';

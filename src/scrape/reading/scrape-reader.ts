@@ -1,12 +1,12 @@
 // Makes the samples of one scrape: those of the answer, stale markers, and `up` with its siblings. A scrape is stored whole or not at all.
 import { discardUnlessPooled, errorText, hashText, mib, reportIfBug, secondMs, type Steps } from '../../base/index.ts';
 import { schemaMax, schemaMin } from '../../model/index.ts';
+import type { WorkPacer } from '../../targets/discovery/index.ts';
 import { ScrapeKernel, scrapeKeyBytes } from '../../wasm/index.ts';
 import { ExposedSamples, readComments, readProtobuf, readTextLines } from '../../wire/exposition/index.ts';
 import { encodeLabelFields } from '../../wire/index.ts';
 import { inQuotes } from '../../wire/text/index.ts';
 import type { ScrapePorts } from '../contracts.ts';
-import type { WorkPacer } from '../pacer.ts';
 import { protocolTypes } from '../settings/index.ts';
 import { limitRemedy, type ScrapeTarget } from '../target.ts';
 import { ScrapeBatch } from './batch.ts';

@@ -13,8 +13,7 @@ import {
   wholeNumber,
 } from '../../documents/yaml/index.ts';
 import { relabelStep } from '../../relabel/index.ts';
-import { discoveries } from './discoveries.ts';
-import { logInKeys } from './log-in.ts';
+import { discoveries, logInKeys } from '../../targets/index.ts';
 
 export const intervalMsMin = 100;
 

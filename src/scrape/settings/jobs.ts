@@ -4,10 +4,8 @@ import * as z from 'zod';
 import { beside, editDistance, errorText, minuteMs, reportIfBug, secondMs } from '../../base/index.ts';
 import { anyText, ConfigFile, list, printYaml, section } from '../../documents/yaml/index.ts';
 import type { FilesAtHand, SettingChecks } from '../../ports/index.ts';
-import { clientSettingsOf } from '../../targets/index.ts';
+import { clientSettingsOf, type LogInSettings, maskedSettings } from '../../targets/index.ts';
 import { inheritedKeys, jobShape, protocolNames } from './job-shape.ts';
-import type { LogInSettings } from './log-in.ts';
-import { maskedSettings } from './secrets.ts';
 
 type Defaults = z.output<z.ZodObject<typeof inheritedKeys>>;
 type GivenJob = z.output<typeof jobShape>;

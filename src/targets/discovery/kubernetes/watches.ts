@@ -5,11 +5,10 @@ import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { errorText, mib, minuteMs, reportIfBug, secondMs } from '../../../base/index.ts';
 import { sleep, type Timer } from '../../../ports/index.ts';
-import { hostAndPort } from '../../../targets/index.ts';
-import { JobClient, parseJson, StatusError } from '../../client.ts';
-import { logInKeys, type LogInSettings } from '../../settings/index.ts';
+import { JobClient, parseJson, StatusError } from '../../client/job-client.ts';
+import { logInKeys, type LogInSettings } from '../../log-in.ts';
 import { NoDiscoveryMemory, textBytes } from '../memory.ts';
-import type { SourcePorts } from '../source.ts';
+import { hostAndPort, type SourcePorts } from '../source.ts';
 import { HeldObject, objectKey, type ObjectKind, objectKinds } from './objects.ts';
 
 const accountFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -123,7 +122,7 @@ export class ObjectWatch {
     if (isExpired || error instanceof NoDiscoveryMemory) this.#dropPartial();
     if (count > busy.refusalsMax || !(isBusy || status === expiredStatus)) {
       const failure = `${objectKinds[this.order.kind].plural} of Kubernetes: ${errorText(error)}`;
-      if (failure !== this.failure) this.#ports.log.warn('targets-not-discovered', { reason: failure });
+      if (failure !== this.failure) this.#ports.onFailure(failure);
       this.failure = failure;
       this.#tell();
     }

@@ -1,11 +1,10 @@
 // What all discoveries share. A source that fails keeps its last targets.
 import { errorText, reportIfBug } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
-import { sleep } from '../../ports/index.ts';
-import type { ClientPorts } from '../client.ts';
-import type { ScrapePorts } from '../contracts.ts';
-import type { WorkPacer } from '../pacer.ts';
-import type { ScrapeJob } from '../settings/index.ts';
+import { type DnsAddress, type Random, sleep } from '../../ports/index.ts';
+import type { ClientPorts } from '../client/job-client.ts';
+import type { WorkPacer } from './pacer.ts';
+import type { DiscoveriesSettings } from '../discovery-keys.ts';
 import { type DiscoveryMemory, textBytes } from './memory.ts';
 
 /** Targets that are found together. Their labels are many times larger than what they are made of, so they are made only on demand. */
@@ -21,10 +20,13 @@ export interface TargetSource {
   stop?(): void;
 }
 
-export interface SourcePorts extends ClientPorts, Pick<ScrapePorts, 'log' | 'random'> {
+export interface SourcePorts extends ClientPorts {
+  readonly random: Random;
   readonly memory: DiscoveryMemory;
   readonly pacer: WorkPacer;
   onChange(): void;
+  /** Is called when a discovery begins to fail, or fails for another reason. */
+  onFailure(reason: string): void;
 }
 
 /** Addresses with common labels. */
@@ -47,7 +49,7 @@ export class ListedGroup implements FoundGroup {
 }
 
 export const listedGroups = (
-  groups: ScrapeJob['static_configs'],
+  groups: DiscoveriesSettings['static_configs'],
   origin: Readonly<Record<string, string>> = {},
 ): ListedGroup[] =>
   groups.map(({ targets, labels }) => new ListedGroup(targets, Labels.of([...labels, ...Object.entries(origin)])));
@@ -82,7 +84,7 @@ export class PolledSource implements TargetSource {
     this.#memory.set(this, 0);
   }
 
-  async #run(name: string, everyMs: number, poll: Poll, { clock, log, onChange }: SourcePorts): Promise<void> {
+  async #run(name: string, everyMs: number, poll: Poll, { clock, onChange, onFailure }: SourcePorts): Promise<void> {
     const { signal } = this.#stop;
     while (!signal.aborted) {
       let failure = '';
@@ -93,7 +95,7 @@ export class PolledSource implements TargetSource {
       const isNew = found !== undefined && this.#take(found);
       if (this.#refused) fail(this.#memory.shortage);
       const hasChanged = isNew || failure !== this.failure;
-      if (failure && failure !== this.failure) log.warn('targets-not-discovered', { reason: failure });
+      if (failure && failure !== this.failure) onFailure(failure);
       this.failure = failure;
       if (hasChanged) onChange();
       await sleep(clock, failure ? Math.min(everyMs, repeatMsMax) : everyMs);
@@ -113,3 +115,12 @@ export class PolledSource implements TargetSource {
     return true;
   }
 }
+
+export const hostAndPort = (host: string, port: number): string => `${host.includes(':') ? `[${host}]` : host}:${port}`;
+
+export const dnsTarget = (name: string, { host, port }: DnsAddress, usualPort: number): Labels =>
+  Labels.of({
+    __address__: hostAndPort(host, port ?? usualPort),
+    __meta_dns_name: name,
+    ...(port !== undefined && { __meta_dns_srv_record_target: `${host}.`, __meta_dns_srv_record_port: String(port) }),
+  });

@@ -3,7 +3,7 @@
 import { secondMs, type Steps } from '../../../base/index.ts';
 import type { Labels } from '../../../model/index.ts';
 import { sleep } from '../../../ports/index.ts';
-import type { KubernetesSettings } from '../../settings/index.ts';
+import type { KubernetesSettings } from '../../discovery-keys.ts';
 import type { FoundGroup, SourcePorts, TargetSource } from '../source.ts';
 import { type HeldObject, type KubernetesObject, objectKey, type ObjectKind, objectKinds } from './objects.ts';
 import { type RelatedObjects, targetsOfObject } from './roles.ts';

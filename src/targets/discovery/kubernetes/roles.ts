@@ -1,9 +1,8 @@
 // The targets of an object of Kubernetes in each of the six roles, with the labels that Prometheus gives them. Here their names lack the
 // prefix __meta_kubernetes_, which is added last.
 import { Labels } from '../../../model/index.ts';
-import { hostAndPort } from '../../../targets/index.ts';
-import type { KubernetesRole } from '../../settings/index.ts';
-import { sanitized } from '../source.ts';
+import type { KubernetesRole } from '../../discovery-keys.ts';
+import { hostAndPort, sanitized } from '../source.ts';
 import type { KubernetesObject, ObjectKind } from './objects.ts';
 
 export interface RelatedObjects {

@@ -3,10 +3,19 @@ import { resolve } from 'node:path';
 import * as z from 'zod';
 import { errorText, reportIfBug } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
-import { hostAndPort } from '../../targets/index.ts';
-import { JobClient } from '../client.ts';
-import { type ConsulSettings, type LogInSettings, maskedUrl } from '../settings/index.ts';
-import { ListedGroup, type Poll, PolledSource, sanitized, type SourcePorts, type TargetSource } from './source.ts';
+import { JobClient } from '../client/job-client.ts';
+import type { ConsulSettings } from '../discovery-keys.ts';
+import type { LogInSettings } from '../log-in.ts';
+import { maskedUrl } from '../secrets.ts';
+import {
+  hostAndPort,
+  ListedGroup,
+  type Poll,
+  PolledSource,
+  sanitized,
+  type SourcePorts,
+  type TargetSource,
+} from './source.ts';
 
 const text = z.string().catch('');
 const texts = z.record(z.string(), z.string()).nullish();

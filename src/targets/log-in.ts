@@ -1,8 +1,8 @@
 // The keys of Prometheus's HTTP clients, for jobs and for their discoveries. The files that they name are read when they are used, because
 // tokens rotate.
 import type * as z from 'zod';
-import { anyText, list, oneOf, optionalText, section, textMap } from '../../documents/yaml/index.ts';
-import { clientKeys } from '../../targets/index.ts';
+import { anyText, list, oneOf, optionalText, section, textMap } from '../documents/yaml/index.ts';
+import { clientKeys } from './client-settings.ts';
 
 export const httpUrl = anyText.refine(
   (given) => /^https?:\/\//.test(given) && URL.canParse(given),

@@ -1,13 +1,24 @@
 // The requests of a job or of a discovery: log-in, certificates, proxy and redirects. No error has a secret, or a parameter of the URL.
-import { beside, errorText, mib, minuteMs, secondMs, utf8Text } from '../base/index.ts';
-import { type AnswerListener, withFiles } from '../ports/index.ts';
-import { type ClientSettings, clientSettingsOf } from '../targets/index.ts';
-import type { ScrapePorts } from './contracts.ts';
-import { SharedToken } from './oauth2.ts';
-import type { LogInSettings } from './settings/index.ts';
-import { redirectedUrl } from './target-url.ts';
+import { beside, errorText, mib, minuteMs, secondMs, utf8Text } from '../../base/index.ts';
+import {
+  type AnswerListener,
+  type HttpClient,
+  type OperatorFiles,
+  type StreamingClient,
+  withFiles,
+} from '../../ports/index.ts';
+import { type ClientSettings, clientSettingsOf } from '../client-settings.ts';
+import type { LogInSettings } from '../log-in.ts';
+import { SharedToken, type TokenPorts } from './oauth2.ts';
+import { redirectedUrl } from './written-host.ts';
 
-export type ClientPorts = Pick<ScrapePorts, 'client' | 'clock' | 'files' | 'userAgent' | 'memoryBytes'>;
+export interface ClientPorts extends Omit<TokenPorts, 'read'> {
+  readonly client: HttpClient & StreamingClient;
+  readonly files: OperatorFiles;
+  /** A list of targets may have a quarter of this. */
+  readonly memoryBytes: number;
+}
+
 type Headers = Readonly<Record<string, string>>;
 
 /** Files with tokens and certificates are read again after this time. */

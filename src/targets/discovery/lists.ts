@@ -2,11 +2,19 @@
 import * as z from 'zod';
 import { beside, errorText, hasCode, reportIfBug, secondMs } from '../../base/index.ts';
 import { ConfigFile, list, mapOf, section } from '../../documents/yaml/index.ts';
-import { dnsTarget } from '../../targets/index.ts';
-import { JobClient, parseJson } from '../client.ts';
-import { maskedUrl, type ScrapeJob, targetGroups } from '../settings/index.ts';
+import { JobClient, parseJson } from '../client/job-client.ts';
+import { type DiscoveriesSettings, targetGroups } from '../discovery-keys.ts';
+import { maskedUrl } from '../secrets.ts';
 import { type DiscoveryMemory, NoDiscoveryMemory } from './memory.ts';
-import { ListedGroup, listedGroups, type Poll, PolledSource, type SourcePorts, type TargetSource } from './source.ts';
+import {
+  dnsTarget,
+  ListedGroup,
+  listedGroups,
+  type Poll,
+  PolledSource,
+  type SourcePorts,
+  type TargetSource,
+} from './source.ts';
 
 /** Prometheus notices a change at once, and `refresh_interval` is only its fallback. */
 const fileLookMs = 2 * secondMs;
@@ -51,7 +59,7 @@ function groupsOfFile(path: string, text: string, memory: DiscoveryMemory): List
 
 /** A file with a mistake keeps its own last targets. One that does not exist has none. */
 export function fileSource(
-  { files: patterns }: ScrapeJob['file_sd_configs'][number],
+  { files: patterns }: DiscoveriesSettings['file_sd_configs'][number],
   jobPath: string,
   ports: SourcePorts,
 ): TargetSource {
@@ -98,7 +106,7 @@ export function fileSource(
 }
 
 export function httpSource(
-  given: ScrapeJob['http_sd_configs'][number],
+  given: DiscoveriesSettings['http_sd_configs'][number],
   jobPath: string,
   ports: SourcePorts,
 ): TargetSource {
@@ -112,7 +120,7 @@ export function httpSource(
 
 /** A name without records has no targets, as that of a service without pods. */
 export function dnsSource(
-  given: ScrapeJob['dns_sd_configs'][number],
+  given: DiscoveriesSettings['dns_sd_configs'][number],
   _jobPath: string,
   ports: SourcePorts,
 ): TargetSource {

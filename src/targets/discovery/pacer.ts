@@ -1,6 +1,6 @@
 // Lets long work share the thread with the scrapes of other targets, and with the notes on which takeovers depend.
-import type { Steps } from '../base/index.ts';
-import { type Clock, sleep } from '../ports/index.ts';
+import type { Steps } from '../../base/index.ts';
+import { type Clock, sleep } from '../../ports/index.ts';
 
 const sliceMs = 20;
 /** Reading the clock costs as much as a short step. */

@@ -1,6 +1,7 @@
-// The sections of a job that say where its targets come from, with Prometheus's keys.
+// The sections that say where targets come from, with Prometheus's keys. They are apart from the code of their discoveries, which the main
+// thread never loads.
 import * as z from 'zod';
-import { minuteMs, secondMs } from '../../base/index.ts';
+import { minuteMs, secondMs } from '../base/index.ts';
 import {
   anyText,
   duration,
@@ -11,8 +12,8 @@ import {
   optionalText,
   section,
   textMap,
-} from '../../documents/yaml/index.ts';
-import { discoveryKeys } from '../../targets/index.ts';
+  wholeNumber,
+} from '../documents/yaml/index.ts';
 import { httpUrl, logInKeys } from './log-in.ts';
 
 const off = flag.default(false);
@@ -87,10 +88,20 @@ const consul = section({
 });
 export type ConsulSettings = z.output<typeof consul>;
 
+const dnsNames = section({
+  names: list(anyText),
+  type: anyText
+    .toUpperCase()
+    .pipe(z.enum(['SRV', 'A', 'AAAA'], 'expected SRV, A or AAAA'))
+    .default('SRV'),
+  port: wholeNumber.default(0),
+  refresh_interval: durationOr(30 * secondMs),
+}).refine(({ type, port }) => type === 'SRV' || (port > 0 && port < 65_536), 'this type needs a port');
+
 /** Also the form of the files, and of the answers over HTTP. */
 export const targetGroups = list(section({ targets: list(anyText), labels: textMap }));
 
-/** To be spread into a job. */
+/** To be spread into a job. Each kind has its source in the table of discovery/discoveries.ts. */
 export const discoveries = {
   static_configs: targetGroups,
   file_sd_configs: list(
@@ -100,8 +111,10 @@ export const discoveries = {
       refresh_interval: duration.optional(),
     }),
   ),
-  dns_sd_configs: discoveryKeys.dns_sd_configs,
+  dns_sd_configs: list(dnsNames),
   http_sd_configs: list(section({ url: httpUrl, refresh_interval: durationOr(minuteMs), ...logInKeys })),
   kubernetes_sd_configs: list(kubernetes),
   consul_sd_configs: list(consul),
 };
+
+export type DiscoveriesSettings = z.output<z.ZodObject<typeof discoveries>>;

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
-import { SimClock } from '../../sim/clock.ts';
-import { jobsOf } from '../../sim/scrape/written.ts';
-import { serve } from '../../test/scrape/support.ts';
-import { dayMs, secondMs } from '../base/index.ts';
-import { NodeHttpClient } from '../node/index.ts';
-import type { HttpClient } from '../ports/index.ts';
+import { SimClock } from '../../../sim/clock.ts';
+import { jobsOf } from '../../../sim/scrape/written.ts';
+import { serve } from '../../../test/scrape/support.ts';
+import { dayMs, secondMs } from '../../base/index.ts';
+import { NodeHttpClient } from '../../node/index.ts';
+import type { HttpClient } from '../../ports/index.ts';
 import { SharedToken } from './oauth2.ts';
 
 type Reply = [status: number, body: string | object, headers?: Record<string, string>];

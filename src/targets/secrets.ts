@@ -1,6 +1,6 @@
 // Masks what must not leave a node: passwords, keys, headers, and the values of URL parameters, in which tokens are common.
-import { withoutPassword } from '../../base/index.ts';
-import type { Labels } from '../../model/index.ts';
+import { withoutPassword } from '../base/index.ts';
+import type { Labels } from '../model/index.ts';
 
 const hiddenText = '<secret>';
 

@@ -1,28 +1,20 @@
 // Finds the targets of a client: fixed addresses, and those that DNS gives. A target is a set of labels with `__address__`.
 import * as z from 'zod';
-import { errorMessage, reportIfBug, secondMs } from '../base/index.ts';
-import { anyText, durationOr, list, section, textMap, wholeNumber } from '../documents/yaml/index.ts';
+import { errorMessage, reportIfBug } from '../base/index.ts';
+import { anyText, list, section, textMap } from '../documents/yaml/index.ts';
 import { Labels } from '../model/index.ts';
 import type { DnsAddress, HttpClient } from '../ports/index.ts';
+import { discoveries } from './discovery-keys.ts';
+import { dnsTarget } from './discovery/source.ts';
 
 const address = anyText.refine(
   (given) => /^[^/@?#\s]+$/.test(given) && URL.canParse(`http://${given}`),
   'expected HOST:PORT, without http://',
 );
-const dnsNames = section({
-  names: list(anyText),
-  type: anyText
-    .toUpperCase()
-    .pipe(z.enum(['SRV', 'A', 'AAAA'], 'expected SRV, A or AAAA'))
-    .default('SRV'),
-  port: wholeNumber.default(0),
-  refresh_interval: durationOr(30 * secondMs),
-}).refine(({ type, port }) => type === 'SRV' || (port > 0 && port < 65_536), 'this type needs a port');
-
 /** To be spread into the section that has the targets. */
 export const discoveryKeys = {
   static_configs: list(section({ targets: list(address), labels: textMap })),
-  dns_sd_configs: list(dnsNames),
+  dns_sd_configs: discoveries.dns_sd_configs,
 };
 
 export type DiscoverySettings = z.output<z.ZodObject<typeof discoveryKeys>>;
@@ -70,12 +62,3 @@ export class TargetDiscovery {
     return (this.#found.get(key) ?? []).map((found) => dnsTarget(name, found, usualPort));
   }
 }
-
-export const hostAndPort = (host: string, port: number): string => `${host.includes(':') ? `[${host}]` : host}:${port}`;
-
-export const dnsTarget = (name: string, { host, port }: DnsAddress, usualPort: number): Labels =>
-  Labels.of({
-    __address__: hostAndPort(host, port ?? usualPort),
-    __meta_dns_name: name,
-    ...(port !== undefined && { __meta_dns_srv_record_target: `${host}.`, __meta_dns_srv_record_port: String(port) }),
-  });

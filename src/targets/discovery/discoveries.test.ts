@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { kib, minuteMs } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import type { AnswerListener } from '../../ports/index.ts';
-import { answerQuestion } from '../answers.ts';
-import { ScrapeBench } from '../test-bench.ts';
+import { answerQuestion } from '../../scrape/answers.ts';
+import { ScrapeBench } from '../../scrape/test-bench.ts';
 
 const send = (listener: AnswerListener, content: unknown): void =>
   listener.onData(Buffer.from(`${JSON.stringify(content)}\n`));

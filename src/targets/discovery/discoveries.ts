@@ -1,0 +1,55 @@
+// The running discoveries of all jobs, or of all Alertmanagers. Equal settings share one, also across a reload, so a changed job keeps
+// its targets.
+import { isDeepStrictEqual } from 'node:util';
+import type { DiscoveriesSettings } from '../discovery-keys.ts';
+import { consulSource } from './consul.ts';
+import { KubernetesSource } from './kubernetes/source.ts';
+import { ObjectWatches } from './kubernetes/watches.ts';
+import { dnsSource, fileSource, httpSource } from './lists.ts';
+import { listedGroups, type SourcePorts, type TargetSource } from './source.ts';
+
+type Kind = Exclude<keyof DiscoveriesSettings, 'static_configs'>;
+type Start<Given> = (given: Given, path: string, ports: SourcePorts, watches: ObjectWatches) => TargetSource;
+
+const sources: { readonly [Name in Kind]: Start<DiscoveriesSettings[Name][number]> } = {
+  file_sd_configs: fileSource,
+  dns_sd_configs: dnsSource,
+  http_sd_configs: httpSource,
+  kubernetes_sd_configs: (...all) => new KubernetesSource(...all),
+  consul_sd_configs: consulSource,
+};
+
+export class Discoveries {
+  readonly #ports: SourcePorts;
+  readonly #watches: ObjectWatches;
+  /** Each with its settings, and the folder from which their paths count. */
+  readonly #running = new Map<TargetSource, unknown>();
+
+  constructor(ports: SourcePorts) {
+    this.#ports = ports;
+    this.#watches = new ObjectWatches(ports);
+  }
+
+  /** Starts those that do not run yet. `path`: of the file that has the settings. */
+  sourcesOf(settings: DiscoveriesSettings, path: string): TargetSource[] {
+    const shared = <Name extends Kind>(kind: Name): TargetSource[] =>
+      settings[kind].map((given) => {
+        const key = [given, path.replace(/[^\\/]*$/, '')];
+        const [source = sources[kind](given, path, this.#ports, this.#watches)] =
+          this.#running.entries().find(([, other]) => isDeepStrictEqual(key, other)) ?? [];
+        this.#running.set(source, key);
+        return source;
+      });
+    return [
+      { found: listedGroups(settings.static_configs), failure: '' },
+      ...(Object.keys(sources) as Kind[]).flatMap(shared),
+    ];
+  }
+
+  keepOnly(used: readonly TargetSource[]): void {
+    for (const source of new Set(this.#running.keys()).difference(new Set(used))) {
+      source.stop?.();
+      this.#running.delete(source);
+    }
+  }
+}
