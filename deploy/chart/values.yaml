@@ -44,6 +44,9 @@ scrape:
   enabled: false
   # Lets the pods discover targets in all namespaces, and read the metrics of kubelets and of the API server. It needs serviceAccount.
   clusterRole: true
+alerting:
+  # Lets the pods discover Alertmanagers by kubernetes_sd_configs, in all namespaces. It needs serviceAccount.
+  clusterRole: false
 # Rule files by name, as maps or as text. `rule_files: [/etc/timbala-rules/*]` in config names them all.
 ruleFiles: {}
 # Further options of the nodes, without dashes in front, such as `replica-labels: prometheus_replica`.

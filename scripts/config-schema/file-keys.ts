@@ -48,6 +48,9 @@ export function keysOf(schema: z.core.$ZodType): Keys {
   return first instanceof z.ZodObject ? first.shape : {};
 }
 
+/** Alertmanagers have their own `static_configs`. */
+const { static_configs: _fixed, ...found } = discoveries;
+
 /** Under which heading the reference has which keys. Other keys are in the table of the key above them, as `tls_config.ca_file`. */
 const tables: readonly (readonly [heading: string, keys: Keys])[] = [
   ['Sections', fileShape.shape],
@@ -55,6 +58,7 @@ const tables: readonly (readonly [heading: string, keys: Keys])[] = [
   ['Defaults for jobs', inheritedKeys],
   ['scrape_configs', jobShape.shape],
   ['Discovery', discoveries],
+  ['Discovery', found],
   ['dns_sd_configs', keysOf(discoveries.dns_sd_configs)],
   ['kubernetes_sd_configs', keysOf(discoveries.kubernetes_sd_configs)],
   ['consul_sd_configs', keysOf(discoveries.consul_sd_configs)],

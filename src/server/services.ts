@@ -172,7 +172,12 @@ export class NodeServices {
       ...ports,
       tenantSwitch,
       documents,
-      start: { logLevel, replicaLabels, rulesBytesMax: start.memory.rulesBytesMax },
+      start: {
+        logLevel,
+        replicaLabels,
+        rulesBytesMax: start.memory.rulesBytesMax,
+        userAgent: `Timbala/${facts.version}`,
+      },
       queries: this.queries,
       queue: this.queue,
       keptOf: (tenant) => this.retention.keptOf(tenant),

@@ -211,5 +211,13 @@ suite('releases in an API server', { skip: withoutHelm || withoutApiServer }, ()
     await eventually(async () =>
       assert.deepEqual([await hasToken(release), await release.may('list', '', 'pods')], [false, false]),
     );
+    release.apply({ ...scraping, scrape: { enabled: false }, alerting: { clusterRole: true } });
+    await eventually(async () =>
+      assert.deepEqual([await hasToken(release), await release.may('watch', '', 'pods')], [true, true]),
+    );
+    await release.assertRefuses(
+      { alerting: { clusterRole: true }, serviceAccount: {} },
+      /alerting.clusterRole: all pods/,
+    );
   });
 });

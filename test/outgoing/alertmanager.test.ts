@@ -10,7 +10,12 @@ import { demandingTls, filesOf, pathOf, proxyLogIn, skip, startProxy, startServe
 
 function settingsOf(entry: object) {
   const file = new ConfigFile(JSON.stringify({ alerting: { alertmanagers: [entry] } }), 'p.yml', 'CONFIG_FILE');
-  return alertingAt(file, (path) => readFileSync(path, 'utf8')).alertmanagers[0];
+  const files = {
+    readText: (path: string) => readFileSync(path, 'utf8'),
+    findFiles: () => [],
+    variable: () => undefined,
+  };
+  return alertingAt(file, 'p.yml', { ...files, checkTls() {} }).alertmanagers[0];
 }
 
 const post = async (url: string, entry: object, timeoutMs = 20_000): Promise<number> =>

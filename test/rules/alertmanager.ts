@@ -25,6 +25,7 @@ export interface Notified {
 export interface TestAlertmanager {
   /** An entry of `alertmanagers` that reaches it. */
   readonly entry: object;
+  readonly address: string;
   readonly notified: readonly Notified[];
   stop(): Promise<void>;
 }
@@ -88,6 +89,7 @@ export async function startAlertmanager(
       tls_config: { ca_file: caFile },
       basic_auth: { username: 'timbala', password_file: scratch.write('password', 'pass wörd\n') },
     },
+    address,
     notified,
     async stop() {
       await server.kill();

@@ -77,7 +77,7 @@
   {{- fail "scrape: there is no job. Add scrape_configs to config" }}
 {{- end }}
 {{- if and (include "timbala.hasRole" .) (not (include "timbala.plainFields" . | fromJson).serviceAccountName) }}
-  {{- fail "scrape.clusterRole: all pods of the namespace would get the role. Set serviceAccount.create, or turn it off if no job asks Kubernetes" }}
+  {{- fail (printf "%s.clusterRole: all pods of the namespace would get the role. Set serviceAccount.create, or turn it off if nothing asks Kubernetes" (ternary "alerting" "scrape" (empty (include "timbala.hasScrapeRole" .)))) }}
 {{- end }}
 {{- if and .Values.ruleFiles (not (toJson .Values.config | contains "rule_files")) }}
   {{- fail "ruleFiles: no node would read them. Add `rule_files: [/etc/timbala-rules/*]` to config" }}

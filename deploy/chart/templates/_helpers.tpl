@@ -51,8 +51,12 @@ app.kubernetes.io/name: {{ include "timbala.name" . }}
 {{- end }}
 {{- end }}
 
-{{/* Not empty if the pods may discover targets. With --reuse-values, an earlier release has no defaults for `scrape`. */}}
+{{/* Not empty if the pods may discover targets or Alertmanagers. With --reuse-values, an earlier release has no defaults for `scrape`. */}}
 {{- define "timbala.hasRole" -}}
+{{- if or (.Values.alerting).clusterRole (include "timbala.hasScrapeRole" .) }}true{{ end }}
+{{- end }}
+
+{{- define "timbala.hasScrapeRole" -}}
 {{- if and (.Values.scrape).enabled (ne (toString (.Values.scrape).clusterRole) "false") }}true{{ end }}
 {{- end }}
 

@@ -15,11 +15,13 @@ rules:
     resources: [{{ $resource }}]
     verbs: [list, watch]
   {{- end }}
+  {{- if include "timbala.hasScrapeRole" . }}
   - apiGroups: ['']
     resources: [nodes/metrics]
     verbs: [get]
   - nonResourceURLs: [/metrics]
     verbs: [get]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

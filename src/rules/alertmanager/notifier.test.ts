@@ -1,17 +1,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SimRandom } from '../../../sim/random.ts';
 import { SimWorld } from '../../../sim/world.ts';
 import { ConfigFile } from '../../documents/yaml/index.ts';
 import { Labels } from '../../model/index.ts';
 import { NodeHashes } from '../../node/index.ts';
-import type { DnsAddress, HttpClient } from '../../ports/index.ts';
+import { type DnsAddress, type HttpClient, sleep, type StreamingClient } from '../../ports/index.ts';
 import { TestLog } from '../../server/test-node.ts';
 import type { AlertNotice } from '../contracts.ts';
 import { alertingAt } from '../settings/index.ts';
 import { Notifier } from './notifier.ts';
 
+const files = { readText: (path: string) => `text of ${path}\n`, findFiles: () => [], variable: () => undefined };
 const settingsOf = (alerting: object) =>
-  alertingAt(new ConfigFile(JSON.stringify({ alerting }), 'p.yml', 'CONFIG_FILE'), (path) => `text of ${path}\n`);
+  alertingAt(new ConfigFile(JSON.stringify({ alerting }), 'p.yml', 'CONFIG_FILE'), 'p.yml', {
+    ...files,
+    checkTls() {},
+  });
 const at = (...targets: string[]): object => ({ static_configs: [{ targets }] });
 
 const noticeWith = (labels: Record<string, string>): AlertNotice => ({
@@ -23,11 +28,18 @@ const noticeWith = (labels: Record<string, string>): AlertNotice => ({
 });
 
 /** Each Alertmanager answers with its port as the status, after a second. */
-function site(alerting: object) {
+function site(alerting: object, terms: { alertsMax?: number } = {}) {
   const world = new SimWorld(1);
   const posts: { url: string; headers: unknown; labels: unknown[] }[] = [];
   const dns: { addresses?: DnsAddress[] } = {};
-  const client: HttpClient = {
+  /** By the host of an `http_sd_configs`. Others never respond. */
+  const lists = new Map<string, string[]>();
+  const client: HttpClient & StreamingClient = {
+    async get({ hostname }, _options, _signal, listener) {
+      while (!lists.has(hostname)) await sleep(world.clock, 1000);
+      listener.onHead(200, () => '');
+      listener.onData(Buffer.from(JSON.stringify([{ targets: lists.get(hostname) }])));
+    },
     async post(url, _type, body, _timeoutMs, options) {
       posts.push({
         url,
@@ -39,14 +51,24 @@ function site(alerting: object) {
     },
     lookUp: async () => dns.addresses ?? Promise.reject(new Error('no answer')),
   };
-  const notifier = new Notifier({ clock: world.clock, log: new TestLog(), client, hashes: new NodeHashes() });
+  const notifier = new Notifier({
+    clock: world.clock,
+    log: new TestLog(),
+    client,
+    hashes: new NodeHashes(),
+    random: new SimRandom(1),
+    files,
+    userAgent: 'test',
+    memoryBytes: 1e6,
+    ...terms,
+  });
   notifier.configure(settingsOf(alerting));
   const pass = (ms: number): Promise<boolean> => world.runSettledUntil(() => false, ms);
   const notify = async (...all: Record<string, string>[]): Promise<string> => {
     const notices = all.map(noticeWith);
     return (await Promise.all([notifier.notify(notices, 5000), pass(60_000)]))[0];
   };
-  return { notifier, posts, dns, notify, pass };
+  return { notifier, posts, dns, lists, notify, pass };
 }
 
 test('every Alertmanager gets every alert, and one that takes them is enough', async () => {
@@ -127,6 +149,49 @@ test('addresses follow DNS, and stay if it fails', async () => {
   );
 });
 
+const listedAt = (host: string): object => ({ http_sd_configs: [{ url: `http://${host}` }] });
+const hostsOf = (posts: readonly { url: string }[]): string[] => posts.map(({ url }) => new URL(url).hostname);
+
+test('an Alertmanager that is known gets alerts at once, while another discovery hangs', async () => {
+  const { notifier, posts } = site({ alertmanagers: [{ ...at('a:200'), ...listedAt('silent') }, listedAt('silent')] });
+  void notifier.notify([noticeWith({ a: '1' })], 5000);
+  assert.deepEqual(hostsOf(posts), ['a']);
+});
+
+test('alerts wait for the first Alertmanager, within the bounds of a queue', async () => {
+  const { notifier, posts, lists, pass } = site({ alertmanagers: [listedAt('list')] }, { alertsMax: 2 });
+  const send = (n: string): Promise<string> => notifier.notify([noticeWith({ n })], 30_000);
+  void send('too old');
+  await pass(61_000);
+  const sent = ['surplus', 'first', 'second'].map(send);
+  await pass(5000);
+  lists.set('list', ['a:200', 'with/a/path']);
+  await pass(5000);
+  assert.deepEqual(await Promise.all(sent), ['failed', 'taken', 'taken']);
+  assert.deepEqual(
+    posts.flatMap(({ labels }) => labels),
+    [{ n: 'first' }, { n: 'second' }],
+  );
+});
+
+test('a reload keeps the last addresses, with their own password, until the new list has come', async () => {
+  const { notifier, posts, lists, notify, pass } = site({
+    alertmanagers: [{ ...listedAt('old'), bearer_token: 'old' }],
+  });
+  lists.set('old', ['a:200']);
+  await pass(2000);
+  notifier.configure(settingsOf({ alertmanagers: [{ ...listedAt('new'), bearer_token: 'new' }] }));
+  assert.equal(await notify({ a: '1' }), 'taken');
+  lists.set('new', ['b:200']);
+  await pass(2000);
+  assert.equal(await notify({ a: '1' }), 'taken');
+  assert.deepEqual(hostsOf(posts), ['a', 'b']);
+  assert.deepEqual(
+    posts.map(({ headers }) => headers),
+    [{ authorization: 'Bearer old' }, { authorization: 'Bearer new' }],
+  );
+});
+
 test('each action of relabeling', async () => {
   const given = { a: 'Foo', b: 'bar', c: 'bar' };
   const cases: [step: object, expected: object | undefined][] = [
@@ -173,7 +238,8 @@ test('each action of relabeling', async () => {
 
 test('a setting that would have no effect, or would break a request, is refused without showing secrets', () => {
   const wrong: [entry: object, expected: RegExp][] = [
-    [{ kubernetes_sd_configs: [] }, /kubernetes_sd_configs/],
+    [{ ec2_sd_configs: [] }, /ec2_sd_configs/],
+    [{ http_sd_configs: [{ url: 'http://a', bearer_token: 'secret\n' }] }, /http_sd_configs.*no header can carry/],
     [at('http://a:1'), /HOST:PORT/],
     [{ basic_auth: { username: 'a' }, bearer_token: 'secret' }, /only one of/],
     [{ bearer_token: 'secret\r\nHost: b' }, /no header can carry/],

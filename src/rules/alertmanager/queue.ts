@@ -42,6 +42,7 @@ const lengthOf = ({ labels, annotations, generatorUrl }: AlertNotice): number =>
   [...labels.pairs, ...annotations.flat(), generatorUrl].reduce((sum, { length }) => sum + length, 0);
 
 export class AlertQueue {
+  /** Empty: the alerts only wait, until `handOver`. */
   readonly url: string;
   /** Alerts since the start. */
   readonly counts = { sent: 0, failed: 0, dropped: 0 };
@@ -73,9 +74,12 @@ export class AlertQueue {
   }
 
   /** `notices`: by the key of their labels; at least one. Resolves to whether the Alertmanager has got all of them. */
-  add(tenant: string, notices: ReadonlyMap<string, AlertNotice>): Promise<boolean> {
-    const { clock, alertsMax = 10_000 } = this.#ports;
-    const sinceMs = clock.monotonicMs();
+  add(
+    tenant: string,
+    notices: ReadonlyMap<string, AlertNotice>,
+    sinceMs = this.#ports.clock.monotonicMs(),
+  ): Promise<boolean> {
+    const { alertsMax = 10_000 } = this.#ports;
     const { promise, resolve } = Promise.withResolvers<boolean>();
     let [openCount, areTaken] = [notices.size, true];
     const end = (isTaken: boolean): void => {
@@ -83,9 +87,25 @@ export class AlertQueue {
       if (--openCount === 0) resolve(areTaken);
     };
     for (const [key, notice] of notices) this.#waiting.add(tenant, key, { notice, sinceMs, end })?.end(false);
-    if (!this.#isSending) void this.#sendAll();
+    if (this.url === '') this.#dropOld();
+    else if (!this.#isSending) void this.#sendAll();
     this.#drop(this.#waiting.takeSurplus(tenant, alertsMax));
     return promise;
+  }
+
+  /** Gives all its alerts to what `add` stands for. */
+  handOver(add: AlertQueue['add']): void {
+    this.#dropOld();
+    for (let batch = this.#takeBatch(); batch; batch = this.#takeBatch()) {
+      const { tenant, alerts } = batch;
+      const notices = new Map(alerts.map(({ notice }) => [notice.labels.key(), notice]));
+      const sinceMs = Math.max(...alerts.map((alert) => alert.sinceMs));
+      void add(tenant, notices, sinceMs).then((isTaken) => alerts.forEach(({ end }) => end(isTaken)));
+    }
+  }
+
+  #dropOld(): void {
+    this.#drop(this.#waiting.takeOlderThan(this.#ports.clock.monotonicMs() - ageMsMax));
   }
 
   #drop(alerts: readonly WaitingAlert[]): void {
@@ -111,7 +131,7 @@ export class AlertQueue {
       // After 400 it has the valid alerts, and would refuse the others from every node.
       for (const { end } of alerts) end(!failure || failure.status === 400);
       if (failure?.status === 400) await this.#findRefused(tenant, alerts);
-      this.#drop(this.#waiting.takeOlderThan(this.#ports.clock.monotonicMs() - ageMsMax));
+      this.#dropOld();
     }
     this.#isSending = false;
   }

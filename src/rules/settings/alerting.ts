@@ -1,19 +1,37 @@
 // The section `alerting` of a configuration file, with Prometheus's keys. It has addresses and secrets, so it stays on its node and never
 // becomes a document. The result is plain data, which a worker can receive.
 import type * as z from 'zod';
-import { secondMs } from '../../base/index.ts';
-import { type ConfigFile, durationOr, list, oneOf, optionalText, section } from '../../documents/yaml/index.ts';
+import { beside, secondMs } from '../../base/index.ts';
+import {
+  anyText,
+  type ConfigFile,
+  durationOr,
+  list,
+  oneOf,
+  optionalText,
+  section,
+  textMap,
+} from '../../documents/yaml/index.ts';
 import { type RelabelStep, relabelStep } from '../../relabel/index.ts';
 import {
+  checkLogIns,
   clientKeys,
   type ClientSettings,
   clientSettingsOf,
-  discoveryKeys,
-  type DiscoverySettings,
+  discoveries,
+  type DiscoveriesSettings,
+  type FilesAndChecks,
+  type RefuseKeys,
 } from '../../targets/index.ts';
 
+const address = anyText.refine(
+  (given) => /^[^/@?#\s]+$/.test(given) && URL.canParse(`http://${given}`),
+  'expected HOST:PORT, without http://',
+);
+
 const alertmanagerShape = section({
-  ...discoveryKeys,
+  ...discoveries,
+  static_configs: list(section({ targets: list(address), labels: textMap })),
   scheme: oneOf('http', 'https').default('http'),
   path_prefix: optionalText,
   timeout: durationOr(10 * secondMs),
@@ -30,34 +48,43 @@ export const alertingSection = section({
 type Given = z.output<typeof alertmanagerShape>;
 
 export interface AlertmanagerSettings
-  extends DiscoverySettings, ClientSettings, Pick<Given, 'scheme' | 'relabel_configs' | 'alert_relabel_configs'> {
+  extends DiscoveriesSettings, ClientSettings, Pick<Given, 'scheme' | 'relabel_configs' | 'alert_relabel_configs'> {
   readonly path: string;
   readonly timeoutMs: number;
 }
 
 export interface AlertingSettings {
+  /** Of the file. */
+  readonly path: string;
   readonly relabeling: readonly RelabelStep[];
   readonly alertmanagers: readonly AlertmanagerSettings[];
 }
 
-/** `readNamed` reads a file that the section names. Throws the errors of both files. */
-export function alertingAt(file: ConfigFile, readNamed: (path: string) => string): AlertingSettings {
+/** `path`: of `file`. Throws its errors, and those of the files that an Alertmanager names. Those of a discovery are read when it runs. */
+export function alertingAt(file: ConfigFile, path: string, around: FilesAndChecks): AlertingSettings {
   const { alert_relabel_configs: relabeling, alertmanagers } = file.parseLaxly(alertingSection, ['alerting']);
   const settingsOf = (given: Given, index: number): AlertmanagerSettings => {
-    const refuse = (key: string, what: string): never => {
-      throw file.mistake(['alerting', 'alertmanagers', String(index), key], what);
+    const refuse: RefuseKeys = (keys, what) => {
+      throw file.mistake(['alerting', 'alertmanagers', String(index), ...keys], what);
     };
-    const { static_configs, dns_sd_configs, scheme, relabel_configs, alert_relabel_configs } = given;
+    const { scheme, relabel_configs, alert_relabel_configs } = given;
+    const sources = Object.fromEntries(
+      Object.entries(given).filter(([key]) => key in discoveries),
+    ) as DiscoveriesSettings;
+    checkLogIns(sources, path, around, refuse, () => undefined);
     return {
-      static_configs,
-      dns_sd_configs,
+      ...sources,
       scheme,
       relabel_configs,
       alert_relabel_configs,
       path: `/${given.path_prefix}/api/v2/alerts`.replaceAll(/\/+/g, '/'),
       timeoutMs: given.timeout,
-      ...clientSettingsOf(given, readNamed, refuse),
+      ...clientSettingsOf(
+        given,
+        (named) => around.readText(beside(path, named)),
+        (key, what) => refuse([key], what),
+      ),
     };
   };
-  return { relabeling, alertmanagers: alertmanagers.map(settingsOf) };
+  return { path, relabeling, alertmanagers: alertmanagers.map(settingsOf) };
 }

@@ -1,18 +1,15 @@
 // Reads `scrape_configs` and `scrape_config_files`. Jobs have addresses and secrets, so they stay on their node and never become a
 // document. An unsupported key is a mistake: a skipped job would have no `up`, so no alert would notice.
 import * as z from 'zod';
-import { beside, editDistance, errorText, minuteMs, reportIfBug, secondMs } from '../../base/index.ts';
+import { beside, editDistance, errorText, minuteMs, secondMs } from '../../base/index.ts';
 import { anyText, ConfigFile, list, printYaml, section } from '../../documents/yaml/index.ts';
-import type { FilesAtHand, SettingChecks } from '../../ports/index.ts';
-import { clientSettingsOf, type LogInSettings, maskedSettings } from '../../targets/index.ts';
+import { checkLogIns, type FilesAndChecks, maskedSettings, type RefuseKeys } from '../../targets/index.ts';
 import { inheritedKeys, jobShape, protocolNames } from './job-shape.ts';
 
 type Defaults = z.output<z.ZodObject<typeof inheritedKeys>>;
 type GivenJob = z.output<typeof jobShape>;
-type Surroundings = FilesAtHand & Pick<SettingChecks, 'checkTls'>;
 /** Takes the error for a file of secrets or certificates. */
 type Tolerate = (error: unknown) => void;
-type Refuse = (keys: readonly string[], what: string) => never;
 
 /** Plain data with its defaults filled in, which a worker can receive. */
 export interface ScrapeJob extends GivenJob {
@@ -39,7 +36,7 @@ const jobLists = { scrape_configs: list(z.unknown()) };
 export const scrapeFileKeys = { scrape_config_files: list(anyText) };
 
 /** `path`: of `file`. Throws CONFIG_FILE. */
-export function scrapingAt(file: ConfigFile, path: string, around: Surroundings): ScrapeSettings {
+export function scrapingAt(file: ConfigFile, path: string, around: FilesAndChecks): ScrapeSettings {
   const defaults = file.parseLaxly(z.object(inheritedKeys), ['global']);
   if (defaults.scrape_timeout > (defaults.scrape_interval || minuteMs))
     throw file.mistake(['global', 'scrape_timeout'], 'must not be longer than scrape_interval');
@@ -82,34 +79,20 @@ function jobAt(
   path: string,
   at: readonly string[],
   { file: mainFile, defaults }: { readonly file: ConfigFile; readonly defaults: Defaults },
-  around: Surroundings,
+  around: FilesAndChecks,
   tolerate: Tolerate,
 ): ScrapeJob {
   const name = `job ${String(file.valueAt([...at, 'job_name']) || 'without a name')}`;
   const subjectOf = (names: readonly string[]): string =>
     [name, names.slice(at.length).join('.')].filter(Boolean).join(': ');
-  const refuse: Refuse = (keys, what) => {
+  const refuse: RefuseKeys = (keys, what) => {
     throw file.mistake([...at, ...keys], what, subjectOf([...at, ...keys]));
   };
   const written = file.valueAt(at);
   for (const key of typeof written === 'object' ? Object.keys(written ?? {}) : []) checkKey(key, refuse);
   const given = file.parseLaxly(jobShape, at, subjectOf);
   const job = withDefaults(given, defaults, refuse);
-  const check = (logIn: LogInSettings, refuseKey: Refuse): void => {
-    try {
-      checkLogIn(logIn, path, around, refuseKey);
-    } catch (error) {
-      reportIfBug(error);
-      // An error that comes with any files is a mistake of the configuration.
-      checkLogIn(logIn, path, withAnyFiles(around), refuseKey);
-      tolerate(error);
-    }
-  };
-  check(job, refuse);
-  for (const kind of ['http_sd_configs', 'kubernetes_sd_configs', 'consul_sd_configs'] as const) {
-    for (const [index, each] of job[kind].entries())
-      check(each, (keys, what) => refuse([kind, `${index}`, ...keys], what));
-  }
+  checkLogIns(job, path, around, refuse, tolerate);
   // With relabeling, a target may be anything, such as the URL for a probe.
   const withPath = job.static_configs.findIndex(({ targets }) => targets.some((address) => address.includes('/')));
   if (withPath >= 0 && job.relabel_configs.length === 0)
@@ -135,7 +118,7 @@ function jobAt(
 }
 
 /** A job has too many keys to list them in an error. */
-function checkKey(key: string, refuse: Refuse): void {
+function checkKey(key: string, refuse: RefuseKeys): void {
   const known = Object.keys(jobShape.shape);
   if (known.includes(key)) return;
   if (key.endsWith('_sd_configs')) {
@@ -147,7 +130,7 @@ function checkKey(key: string, refuse: Refuse): void {
   refuse([key], `is unknown; ${near ? `write ${near}` : 'docs/operating/configuration.md lists the keys of a job'}`);
 }
 
-function withDefaults(given: GivenJob, defaults: Defaults, refuse: Refuse): GivenJob {
+function withDefaults(given: GivenJob, defaults: Defaults, refuse: RefuseKeys): GivenJob {
   const inherited = Object.entries(defaults).filter(([key]) =>
     [undefined, 0].some((unset) => given[key as keyof Defaults] === unset),
   );
@@ -165,33 +148,4 @@ function withDefaults(given: GivenJob, defaults: Defaults, refuse: Refuse): Give
     refuse(['metric_name_escaping_scheme'], 'needs metric_name_validation_scheme: utf8');
   job.metric_name_escaping_scheme = escaping ?? (isLegacy ? 'underscores' : 'allow-utf-8');
   return job;
-}
-
-/** Every file is there, and fits. */
-function withAnyFiles(around: Surroundings): Surroundings {
-  const content = 'any';
-  return {
-    ...around,
-    readText: () => content,
-    checkTls: (tls) => ([tls.ca, tls.cert, tls.key].includes(content) ? undefined : around.checkTls(tls)),
-  };
-}
-
-function checkLogIn(given: LogInSettings, path: string, around: Surroundings, refuse: Refuse): void {
-  const attempt = <Result>(keys: readonly string[], work: () => Result): Result => {
-    try {
-      return work();
-    } catch (error) {
-      reportIfBug(error);
-      return refuse(keys, errorText(error));
-    }
-  };
-  const read = (named: string): string => attempt([], () => around.readText(beside(path, named)));
-  const { tls, headers } = clientSettingsOf(given, read, (key, what) => refuse([key], what));
-  if (tls) attempt(['tls_config'], () => around.checkTls(tls));
-  const { oauth2 } = given;
-  if (!oauth2) return;
-  if (headers['authorization']) refuse(['oauth2'], 'only one of basic_auth, authorization and oauth2 can be set');
-  if (oauth2.client_secret_file) read(oauth2.client_secret_file);
-  checkLogIn(oauth2, path, around, (keys, what) => refuse(['oauth2', ...keys], what));
 }

@@ -146,7 +146,7 @@ export function parseNodeFile(path: string, files: FilesAtHand, readScraping?: S
     },
     limits: timbala?.limits === undefined ? undefined : limitsAt(file, ['timbala', 'limits']),
     ruleFiles: patterns === undefined ? undefined : ruleFiles,
-    alerting: alerting === undefined ? undefined : alertingAt(file, (other) => readText(beside(path, other))),
+    alerting: alerting === undefined ? undefined : alertingAt(file, path, { ...files, checkTls() {} }),
     scraping: readScraping?.(file, path, files),
     backup: backup ? settingsOf(backup, path) : undefined,
     bucket: bucket ? { place: placeOf(bucket, path), afterMs: bucket.after } : undefined,

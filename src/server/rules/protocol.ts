@@ -10,7 +10,7 @@ import type { StorageStart } from '../role.ts';
 import type { BackfillOrder } from './backfill-calls.ts';
 
 export type RulesStart = Pick<StorageStart, 'logLevel' | 'replicaLabels'> &
-  Pick<StorageStart['memory'], 'rulesBytesMax'>;
+  Pick<StorageStart['memory'], 'rulesBytesMax'> & { readonly userAgent: string };
 
 export interface RulesState {
   /** All that are not removed. */
@@ -26,6 +26,8 @@ export interface RulesState {
 export interface AlertDelivery {
   /** Whether the tenants that were asked about have any. */
   readonly hasAlertingRules: boolean;
+  /** One for each entry of `alertmanagers`. `failure`: of its discovery, or empty. */
+  readonly entries: readonly { readonly isEmpty: boolean; readonly failure: string }[];
   /** One for each Alertmanager. `isTried` is false, and there is no failure, if it has lately been sent nothing. */
   readonly queues: readonly (Pick<AlertQueue, 'url' | 'failure'> & { readonly isTried: boolean })[];
 }

@@ -35,6 +35,8 @@ const reportShareOfRoom = 1 / 12;
 const reportLengthMax = 32 * mib;
 /** No alert takes less. So a queue holds all alerts that the rules of a tenant can have. */
 const alertBytesMin = kib;
+/** For the discovery of Alertmanagers, beside the room of rules. The heap has a third more than that room. */
+const discoveryShare = 0.2;
 
 /** A firing alert is sent again after a minute, at the next evaluation of its group. */
 const triedMsMin = 3 * minuteMs;
@@ -59,7 +61,7 @@ class RulesRole {
   readonly #handlers: RulesHandlers = {
     follow: ({ documents, addedNames, alerting, externalUrl, storesExternalLabels }) => {
       [this.#storesExternalLabels, this.#warnings] = [storesExternalLabels, undefined];
-      this.#notifier.configure(alerting ?? { relabeling: [], alertmanagers: [] });
+      this.#notifier.configure(alerting ?? { path: '', relabeling: [], alertmanagers: [] });
       this.#manager.follow(this.#fitting(documents), externalUrl, new Set(addedNames));
       this.#room.keepOnly(this.#groups);
     },
@@ -92,10 +94,15 @@ class RulesRole {
     },
   };
 
-  constructor(channel: Channel, ports: ThreadPorts, { rulesBytesMax, replicaLabels = [] }: RulesStart) {
+  constructor(channel: Channel, ports: ThreadPorts, { rulesBytesMax, userAgent, replicaLabels = [] }: RulesStart) {
     this.#replicaLabels = replicaLabels;
     const { clock, log } = ports;
-    const notifier = new Notifier({ ...ports, alertsMax: rulesBytesMax / alertBytesMin });
+    const notifier = new Notifier({
+      ...ports,
+      userAgent,
+      memoryBytes: discoveryShare * rulesBytesMax,
+      alertsMax: rulesBytesMax / alertBytesMin,
+    });
     const main = new RpcPeer<RulesListener>(channel, this.#handlers);
     this.#notifier = notifier;
     this.#room = new RuleRoom(rulesBytesMax);
@@ -145,6 +152,7 @@ class RulesRole {
     const recentMs = alerting.reduce((longest, { intervalMs }) => Math.max(longest, 2 * intervalMs), triedMsMin);
     return {
       hasAlertingRules: alerting.some(({ tenant }) => hasTenant(tenants, tenant)),
+      entries: this.#notifier.sets.map(({ queues, failure }) => ({ isEmpty: queues.length === 0, failure })),
       queues: this.#notifier.queues.map(({ url, failure, triedMs }) => {
         const isTried = this.#clock.monotonicMs() - triedMs < recentMs;
         return { url, isTried, failure: isTried ? failure : undefined };
@@ -164,7 +172,7 @@ class RulesRole {
 
   #report(isForPeer: boolean): RuleReport {
     const runners = [...this.#manager.runners].filter(([, { last }]) => last !== undefined || !isForPeer).sort(byName);
-    const { queues, droppedUrls: dropped } = this.#notifier;
+    const { queues, sets } = this.#notifier;
     const shown = runners.map(([, runner]) => runner);
     const listed = listedAlerts(shown, Math.min(reportLengthMax, reportShareOfRoom * this.#room.bytesMax));
     const hasRefused = (tenant: string, name: string): boolean =>
@@ -173,7 +181,7 @@ class RulesRole {
     return {
       groups: shown.map((runner) => groupReport(runner, { listed, hasRefused, warnings })),
       active: queues.map(({ url }) => url),
-      dropped,
+      dropped: sets.flatMap(({ dropped }) => dropped),
     };
   }
 }

@@ -183,7 +183,7 @@ export class RuleService {
 
   /** `problems` tells of a worker that has ended. */
   delivery(tenants: Tenants): Promise<AlertDelivery> {
-    const none: AlertDelivery = { hasAlertingRules: false, queues: [] };
+    const none: AlertDelivery = { hasAlertingRules: false, entries: [], queues: [] };
     return this.#ask(none, (peer) => peer.call('delivery', tenants)).catch(fallBackTo(none));
   }
 

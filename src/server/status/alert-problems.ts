@@ -33,11 +33,15 @@ export function alertProblems(delivery: AlertDelivery, file: FileInForce, isForO
     ];
   }
   const place = file.placeOf(['alerting', 'alertmanagers']);
-  if (state === 'failing' && delivery.queues.length === 0) {
-    const remedy = `Check the targets, DNS names and relabel_configs in ${place}.`;
-    return [{ ...common, what: 'The section alerting leads to no Alertmanager.', remedy }];
-  }
-  return delivery.queues.flatMap(({ url, failure }) => {
+  const unfound = (state === 'unneeded' ? [] : delivery.entries).flatMap(({ isEmpty, failure }, index) => {
+    if (!isEmpty && !failure) return [];
+    const what = isEmpty
+      ? 'An entry of the section alerting leads to no Alertmanager yet, so its alerts wait'
+      : 'The discovery of Alertmanagers fails, so alerts go to those that are known';
+    const remedy = `Check the targets, the discovery and relabel_configs in ${file.placeOf(['alerting', 'alertmanagers', `${index}`])}.`;
+    return { ...common, what: `${what}${failure && isForOperator ? `: ${failure}` : ''}.`, remedy };
+  });
+  const unsent = delivery.queues.flatMap(({ url, failure }) => {
     if (!failure) return [];
     // The error of a connection begins with a code and the URL.
     const cause = failure.status === 0 ? failure.text.split(`${url}: `).at(-1) : failure.text;
@@ -46,4 +50,5 @@ export function alertProblems(delivery: AlertDelivery, file: FileInForce, isForO
     const remedy = `${check}, or correct its settings in ${place}. The node tries again by itself.`;
     return { ...common, what: `Sending to the Alertmanager ${url} fails: ${reason}.`, remedy };
   });
+  return [...unfound, ...unsent];
 }
