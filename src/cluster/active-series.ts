@@ -1,10 +1,9 @@
-// What limits of series need from the other members (docs/formats/active-series.md): whether a series is active at its owners, the active
-// series of this node's partitions after a start or a change of owners, and each member's report. Only storage reads series and reports.
-// Members of earlier versions are not asked.
-import { errorMessage, reportIfBug, settleAll } from '../base/index.ts';
-import type { Tenants } from '../model/index.ts';
+// What limits of series need from the other members (docs/formats/active-series.md): whether a series is active at its owners, and the
+// active series of this node's partitions after a start or a change of owners. Only storage reads series. Members of earlier versions are
+// not asked.
+import { errorMessage, reportIfBug } from '../base/index.ts';
 import { type Timer, waitAtMost } from '../ports/index.ts';
-import { bytes, type Encoded, list, optional, struct, text, uvarint } from './codec.ts';
+import { bytes, type Encoded, list, struct, uvarint } from './codec.ts';
 import type { Liveness, NodeName } from './contracts.ts';
 import { defineQuestion } from './exchange.ts';
 import { formatsOf } from './formats.ts';
@@ -14,15 +13,12 @@ import type { PartitionOrder } from './topology.ts';
 
 const keysRequest = struct({ keys: list(uvarint) });
 const shareRequest = struct({ index: uvarint, count: uvarint, partitions: bytes });
-const reportRequest = struct({ tenants: optional(list(text)) });
 const bytesReply = struct({ content: bytes });
-const textReply = struct({ content: text });
 
 type ShareRequest = Encoded<typeof shareRequest>;
 
 const keysQuestion = defineQuestion('write', 'series-active', keysRequest, bytesReply);
 const shareQuestion = defineQuestion('compare', 'series-share', shareRequest, bytesReply);
-const reportQuestion = defineQuestion('read', 'series-report', reportRequest, textReply);
 
 /** A share of ten million series then has 5 MB. */
 const sharesCount = 16;
@@ -34,7 +30,6 @@ export interface LocalActiveSeries {
   areActive(keys: Float64Array): Promise<Uint8Array>;
   share(request: ShareRequest): Promise<Uint8Array>;
   merge(share: Uint8Array): Promise<void>;
-  report(tenants: Tenants): Promise<string>;
 }
 
 type Context = SpreadContext & { readonly isAlive: Liveness };
@@ -55,9 +50,6 @@ export class MemberForLimits {
       body: { content: await local.areActive(Float64Array.from(body.keys)) },
     }));
     exchange.answer(shareQuestion, async ({ body }) => ({ body: { content: await local.share(body) } }));
-    exchange.answer(reportQuestion, async ({ body }) => ({
-      body: { content: await local.report(body.tenants ?? 'all') },
-    }));
     this.#tick();
   }
 
@@ -73,24 +65,12 @@ export class MemberForLimits {
     });
   }
 
-  /** The other active members, divided by whether their version counts series. */
-  #others(): Record<'able' | 'older', NodeName[]> {
-    const { state, toldFormats } = this.#context;
-    const others = state.clusterState.actives.filter(({ name }) => name !== state.name);
-    const able = others.filter((member) => formatsOf(member, state.name, toldFormats).has('limits'));
-    return {
-      able: able.map(({ name }) => name),
-      older: others.filter((each) => !able.includes(each)).map(({ name }) => name),
-    };
-  }
-
   get #askable(): NodeName[] {
-    return this.#others().able.filter((name) => this.#context.isAlive(name) !== false);
-  }
-
-  /** The members that accept what limits would refuse. */
-  get olderMembers(): NodeName[] {
-    return this.#others().older;
+    const { state, toldFormats, isAlive } = this.#context;
+    const able = state.clusterState.actives.filter((member) =>
+      formatsOf(member, state.name, toldFormats).has('limits'),
+    );
+    return able.map(({ name }) => name).filter((name) => name !== state.name && isAlive(name) !== false);
   }
 
   /** Resolves when this node knows the series that became active while it was away, or when it has waited long enough. */
@@ -146,15 +126,5 @@ export class MemberForLimits {
     };
     await Promise.all(this.#askable.map(ask));
     return told;
-  }
-
-  /** The reports of the other members that answer. */
-  async gather(visible: Tenants): Promise<string[]> {
-    const { exchange, timing } = this.#context;
-    const request = { tenants: visible === 'all' ? undefined : [...visible] };
-    const answers = await settleAll(
-      this.#askable.map((peer) => exchange.ask(peer, reportQuestion, request, timing.askDeadlineMs)),
-    );
-    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value.body.content : []));
   }
 }

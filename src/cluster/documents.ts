@@ -1,6 +1,6 @@
 // Makes the cluster documents the same on all members (docs/formats/documents.md). Each second, a node that has documents compares one
 // hash with a random member. If the hashes differ, each gets the other's newer documents.
-import { errorMessage, fallBackTo, mib, reportIfBug, TimbalaError } from '../base/index.ts';
+import { errorMessage, mib, reportIfBug, TimbalaError } from '../base/index.ts';
 import {
   type ClusterDocument,
   decodeDocuments,
@@ -9,7 +9,6 @@ import {
   encodeDocuments,
   isNewer,
 } from '../documents/index.ts';
-import type { FileLines } from '../model/index.ts';
 import type { Timer } from '../ports/index.ts';
 import { bytes, list, optional, struct, text, uvarint } from './codec.ts';
 import type { NodeName } from './contracts.ts';
@@ -26,7 +25,6 @@ const swapReply = struct({ documents: bytes });
 
 const compare = defineQuestion('marks', 'documents', compareRequest, compareReply);
 const swap = defineQuestion('copy', 'document-texts', swapRequest, swapReply);
-const fileLines = defineQuestion('copy', 'file-lines', struct({}), struct({ json: optional(text) }));
 
 /** One message has documents of this size, and one more. */
 const messageBytes = 2 * mib;
@@ -61,20 +59,6 @@ export class DocumentExchange implements DocumentSpread {
 
   stop(): void {
     this.#timer?.cancel();
-  }
-
-  answerWith(own: () => FileLines | undefined): void {
-    this.#context.exchange.answer(fileLines, async () => ({ body: { json: JSON.stringify(own()) } }));
-  }
-
-  /** Where the other members have their settings. Earlier releases do not know the question. */
-  async gatherFiles(): Promise<FileLines[]> {
-    const { exchange, timing } = this.#context;
-    const ask = async (member: NodeName): Promise<FileLines[]> => {
-      const { json } = (await exchange.ask(member, fileLines, {}, timing.askDeadlineMs)).body;
-      return json === undefined ? [] : [{ ...(JSON.parse(json) as FileLines), member }];
-    };
-    return (await Promise.all(this.#others(true).map((member) => ask(member).catch(fallBackTo([]))))).flat();
   }
 
   /** The other members, by whether they read documents. */

@@ -45,5 +45,4 @@ export type { Place } from './topology.ts';
 export type { MemberForBackups } from './backups.ts';
 export type { MemberForLimits } from './active-series.ts';
 export { Clocks } from './clocks.ts';
-export type { ScrapeAnswerer } from './scraping.ts';
 export type { RepairFailure } from './repair/index.ts';

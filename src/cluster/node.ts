@@ -18,15 +18,14 @@ import { HorizonMover } from './horizons.ts';
 import { MetadataPuller } from './metric-metadata.ts';
 import { type ClusterNodeOptions, type ClusterPorts, decisionsOf, timingOf } from './options.ts';
 import {
+  type Assessment,
+  assessmentOf,
   Backlog,
   farewellEvent,
   fillLines,
   type Heard,
-  MemberForProblems,
   type MemberHealth,
   type MemberReport,
-  type Assessment,
-  assessmentOf,
   Reports,
   seemsUp,
   type Tolerance,
@@ -54,11 +53,10 @@ import {
 } from './repair/index.ts';
 import { type WriteCounters, Writer } from './replicate/index.ts';
 import { applyRetention } from './retention.ts';
-import { MemberForRules } from './rules.ts';
-import { MemberForScraping } from './scraping.ts';
 import { NodeState } from './node-state.ts';
 import { clusterStatus, type ClusterStatus, notesOf } from './status.ts';
 import type { ClusterTiming } from './timing.ts';
+import { WorkShares } from './work-shares.ts';
 
 /** How often the node determines again which formats all members read. */
 const formatsMs = secondMs;
@@ -74,9 +72,7 @@ export class ClusterNode {
   readonly backups: MemberForBackups;
   readonly documents: DocumentExchange | undefined;
   readonly horizons: HorizonMover | undefined;
-  readonly rules: MemberForRules;
-  readonly scraping: MemberForScraping;
-  readonly problems: MemberForProblems;
+  readonly shares: WorkShares;
   readonly limits: MemberForLimits | undefined;
   readonly repairer: Repairer;
   readonly dropper: Dropper;
@@ -154,9 +150,8 @@ export class ClusterNode {
     this.documents = ports.documents && new DocumentExchange(spread, ports.documents);
     const { wantedRetention } = ports;
     this.horizons = this.documents && wantedRetention && new HorizonMover(spread, this.documents, wantedRetention);
-    this.rules = new MemberForRules(spread);
-    this.scraping = new MemberForScraping(spread);
-    this.problems = new MemberForProblems(spread);
+    this.shares = new WorkShares(spread);
+    ports.members?.connect(spread);
     this.limits = ports.activeSeries && new MemberForLimits(spread, ports.activeSeries);
     this.#vitals = ports.vitals ?? (() => undefined);
     this.#reports = new Reports(this.state, this.#exchange, this.#toldFormats, timing.askDeadlineMs, () =>

@@ -9,6 +9,7 @@ import type { WantedNow } from './horizons.ts';
 import type { LocalActiveSeries } from './active-series.ts';
 import type { LocalMetadata } from './metric-metadata.ts';
 import type { MemberVitals } from './health/index.ts';
+import type { Members } from './members/index.ts';
 import type { Obstacle } from './peers/index.ts';
 import type { RetentionWish } from './retention.ts';
 import { type ClusterTiming, defaultClusterTiming } from './timing.ts';
@@ -53,6 +54,8 @@ export interface ClusterPorts {
   readonly metricMetadata?: LocalMetadata;
   /** Without it, the node takes no part in limits of series. */
   readonly activeSeries?: LocalActiveSeries;
+  /** Gets its connection when the node has found its cluster. */
+  readonly members?: Members;
   /** Left out: the node does not exchange cluster documents. */
   readonly documents?: DocumentSet;
   /** The entries of retention by selector in those documents. Left out: the node does not move horizons. */

@@ -2,6 +2,7 @@
 // of backups is loaded only when it is used, so that a single node starts faster.
 import type { DocumentSet } from '../documents/index.ts';
 import { present, TimbalaError, yearMs } from '../base/index.ts';
+import { Members } from '../cluster/members/index.ts';
 import type { BugTally, Disk, Network, OpenObjectStore, ProcessUsage, Threads } from '../ports/index.ts';
 import type { ReplayReport } from '../storage/index.ts';
 import { BackupService } from './backups/service.ts';
@@ -73,6 +74,7 @@ export class NodeServices {
   readonly retention: RetentionService;
   readonly series: SeriesService;
   readonly tenantSwitch: TenantSwitch;
+  readonly #members = new Members();
   readonly #config: NodeConfig;
   readonly #ports: NodePorts;
   readonly #progress: NodeProgress;
@@ -147,9 +149,10 @@ export class NodeServices {
         suspectOwn: () => this.joinedMember().suspectOwn(),
       },
     });
+    const members = this.#members;
     const limits = new FollowedLimits(documents, log);
-    const sources = new SettingSources(clock, documents);
-    this.series = new SeriesService(ingester, limits, sources, () => this.#member?.forLimits);
+    const sources = new SettingSources(clock, documents, members);
+    this.series = new SeriesService(ingester, limits, sources, members);
     this.retention = new RetentionService({
       clock,
       log,
@@ -180,6 +183,7 @@ export class NodeServices {
       },
       queries: this.queries,
       queue: this.queue,
+      members,
       keptOf: (tenant) => this.retention.keptOf(tenant),
       member: config.cluster && (() => this.joinedMember()),
     });
@@ -197,7 +201,8 @@ export class NodeServices {
       },
       queries: this.queries,
       queue: this.queue,
-      members: () => this.#member?.forScraping,
+      members,
+      shares: () => this.#member?.shares,
       onSkipped: (rejections) =>
         this.writeReport.skipped({ clientAddress: scrapeSender.address, header: () => undefined }, rejections),
       limitPresent: (timeMs) => compactor.notify('limitPresent', timeMs),
@@ -207,7 +212,7 @@ export class NodeServices {
       log,
       documents,
       sources,
-      others: config.cluster && (() => present(this.joinedMember().forRules.documents, 'the exchange of documents')),
+      others: config.cluster && (() => present(this.joinedMember().documents, 'the exchange of documents')),
       checkRules: (all) => this.rules.check(all),
       reviewLimits: (text) => this.retention.review(text),
     });
@@ -238,6 +243,7 @@ export class NodeServices {
       usage: ports.usage,
       bugs: ports.bugs,
       failingWork,
+      members,
       threads: ports.threads,
       condition: () => ({
         isReady: this.isReady,
@@ -308,9 +314,7 @@ export class NodeServices {
         documents: this.documents.own,
         wantedRetention: () => this.retention.wanted,
         onTenants: () => this.tenantSwitch.noteHeard(),
-        reportRules: () => this.rules.reportForPeer(),
-        scraping: this.scraping,
-        reportProblems: (question) => this.reporter.problems.answer(question),
+        members: this.#members,
       },
       this.#ports,
     );

@@ -11,5 +11,4 @@ export {
   type Tolerance,
 } from './assessment.ts';
 export { seemsUp } from './obstacles.ts';
-export { MemberForProblems } from './problems.ts';
 export { type Heard, type MemberReport, Reports, type MemberVitals } from './reports.ts';

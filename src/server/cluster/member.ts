@@ -8,6 +8,9 @@ import {
   type ClusterState,
   type DeleteRequest,
   hostOfName,
+  type MemberForBackups,
+  type MemberForLimits,
+  type MemberVitals,
   nameOfStore,
   type Obstacle,
   ownFormats,
@@ -16,15 +19,12 @@ import {
   type Place,
   Placement,
   type ReadOptions,
-  type ReadStream,
   type ReadSelection,
+  type ReadStream,
   type RepairFailure,
-  type MemberForBackups,
-  type MemberForLimits,
-  type MemberVitals,
   whyAlone,
-  type ScrapeAnswerer,
 } from '../../cluster/index.ts';
+import type { Members } from '../../cluster/members/index.ts';
 import type { Clock, Log, Network, Random, Timer, Workers } from '../../ports/index.ts';
 import type { WriteOutcome } from '../../storage/index.ts';
 import type { WriteVersion } from '../../wire/index.ts';
@@ -62,10 +62,7 @@ export interface ClusterMemberOptions {
   readonly wantedRetention: () => WantedRetention | undefined;
   /** Called with each cluster state in which tenants are on. */
   readonly onTenants: () => void;
-  /** What this node tells others about its rules. */
-  readonly reportRules: () => Promise<Uint8Array>;
-  readonly scraping: ScrapeAnswerer;
-  readonly reportProblems: (question: string) => Promise<string>;
+  readonly members: Members;
   /** Answers what the node that serves a backup or a restore asks of this one. */
   readonly answerShareCall: (message: Uint8Array) => Promise<Uint8Array>;
 }
@@ -247,9 +244,6 @@ export class ClusterMember {
         }
         this.#node = node;
         node.backups.answerWith(this.#options.answerShareCall);
-        node.rules.answerWith(this.#options.reportRules);
-        node.scraping.answerWith(this.#options.scraping);
-        node.problems.answerWith(this.#options.reportProblems);
         this.#ports.log.info('cluster-joined', { clusterId: node.state.clusterState.clusterId, node: this.#name });
         this.#noteActive();
         this.#noteFixed(node);
@@ -288,6 +282,7 @@ export class ClusterMember {
         visitors: () => this.#gossip.members().flatMap((each) => (each.isAlive && each.metadata?.peerAddress) || []),
         vitals: this.#options.vitals,
         documents: this.#options.documents,
+        members: this.#options.members,
         wantedRetention: this.#options.wantedRetention,
         metricMetadata: {
           digests: () => ingester.call('metadataDigests', undefined),
@@ -298,7 +293,6 @@ export class ClusterMember {
           areActive: (keys) => ingester.call('areSeriesActive', keys),
           share: (request) => ingester.call('seriesShare', request),
           merge: (share) => ingester.call('mergeSeriesShare', share),
-          report: async (tenants) => JSON.stringify(await ingester.call('seriesReport', tenants)),
         },
         onClusterState: (clusterState) => this.#onClusterState(clusterState),
       },
@@ -399,8 +393,8 @@ export class ClusterMember {
   }
 
   /** Throws CLUSTER_NOT_JOINED. */
-  get forRules(): Pick<ClusterNode, 'documents' | 'rules'> {
-    return this.#joinedNode();
+  get documents(): ClusterNode['documents'] {
+    return this.#joinedNode().documents;
   }
 
   /** Undefined until the cluster has been found. */
@@ -409,13 +403,8 @@ export class ClusterMember {
   }
 
   /** Undefined until the cluster has been found. */
-  get forScraping(): ClusterNode['scraping'] | undefined {
-    return this.#node?.scraping;
-  }
-
-  /** Undefined until the cluster has been found. */
-  get forProblems(): ClusterNode['problems'] | undefined {
-    return this.#node?.problems;
+  get shares(): ClusterNode['shares'] | undefined {
+    return this.#node?.shares;
   }
 
   /** Name of this node in the cluster. */

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { SimClock } from '../../../sim/clock.ts';
 import { minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
+import { Members } from '../../cluster/members/index.ts';
 import { DocumentSet, groupOfName } from '../../documents/index.ts';
 import { settingChecks } from '../../node/index.ts';
 import { documentsOfFiles } from '../../rules/index.ts';
@@ -51,14 +52,13 @@ class Host {
       if (this.isCutOff) throw new TimbalaError('DOCUMENTS_UNAVAILABLE', 'no other member responds');
       await levelAll().then(change).then(levelAll);
     };
-    const others =
-      this.#cluster && (() => ({ levelAll, spread, answerWith: () => undefined, gatherFiles: async () => [] }));
+    const others = this.#cluster && (() => ({ levelAll, spread }));
     const checks = { checkRules: async () => [], reviewLimits: async () => [] };
     this.documents = new DocumentService({
       clock,
       log,
       documents: own,
-      sources: new SettingSources(clock, own),
+      sources: new SettingSources(clock, own, new Members()),
       others,
       ...checks,
     });

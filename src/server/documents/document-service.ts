@@ -23,7 +23,7 @@ import {
 } from '../../documents/index.ts';
 import { defaultTenant, placeIn } from '../../model/index.ts';
 import { type Clock, type Log, StartGrace, type Timer } from '../../ports/index.ts';
-import { entryFor, type MemberFiles, type SettingSources } from './setting-sources.ts';
+import { entryFor, type SettingSources } from './setting-sources.ts';
 
 const retryMs = secondMs;
 /** Files may differ from the documents for this long without a warning, as during a rollout. */
@@ -35,7 +35,7 @@ export interface DocumentServiceOptions {
   readonly documents: DocumentSet;
   readonly sources: SettingSources;
   /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
-  readonly others: (() => DocumentSpread & MemberFiles & { levelAll(): Promise<boolean> }) | undefined;
+  readonly others: (() => DocumentSpread & { levelAll(): Promise<boolean> }) | undefined;
   /** Checks all documents but `limits`, and gives the form in which they are stored. */
   checkRules(documents: DocumentsWish['documents']): Promise<DocumentChange[]>;
   /** What a new text of `limits` would hide. Throws if this node can't apply it. */
@@ -79,7 +79,7 @@ export class DocumentService implements DocumentControl {
     if (this.#state === 'closed') return;
     this.#state = 'running';
     const others = this.#options.others?.();
-    if (others) this.sources.start(others);
+    if (others) this.sources.start();
     if (!this.own.isEmpty) await others?.levelAll();
     await this.#publish();
   }

@@ -2,6 +2,7 @@
 // from a file. If this node's file has the section, a change there takes effect. Otherwise the node asks the other members for theirs.
 // It also asks if its file has other limits than those in force: a mistake in them is then in the file of another member.
 import { secondMs } from '../../base/index.ts';
+import { type Members, optional, struct, text as textCodec } from '../../cluster/members/index.ts';
 import { type DocumentSet, globalName, limitsName } from '../../documents/index.ts';
 import { type FileLines, hasEntry, limitsSection, type SettingSource } from '../../model/index.ts';
 import type { Clock, Timer } from '../../ports/index.ts';
@@ -12,11 +13,15 @@ const askAgainMs = 30 * secondMs;
 const askSoonMs = 2 * secondMs;
 const soonCountMax = 5;
 
-/** The other members, as `DocumentExchange` offers them. */
-export interface MemberFiles {
-  answerWith(own: () => FileLines | undefined): void;
-  gatherFiles(): Promise<FileLines[]>;
-}
+/** Where a member has its settings. Release 0.3.0 reads the format, but refuses the question. */
+const linesQuestion = {
+  kind: 'copy',
+  topic: 'file-lines',
+  format: 'documents',
+  isSlow: false,
+  request: struct({}),
+  reply: struct({ json: optional(textCodec) }),
+} as const;
 
 /** The entry of this file that makes a document. A file with `rule_files` also sets `global`, to its defaults. */
 export function entryFor(name: string, file: FileLines): readonly string[] | undefined {
@@ -31,25 +36,27 @@ export class SettingSources {
   readonly #listeners: (() => void)[] = [];
   #own: FileLines | undefined;
   #others: readonly FileLines[] = [];
-  #members: MemberFiles | undefined;
+  readonly #members: Members;
+  #isStarted = false;
   #timer: Timer | undefined;
   #missesCount = 0;
 
-  constructor(clock: Clock, documents: DocumentSet) {
+  constructor(clock: Clock, documents: DocumentSet, members: Members) {
+    this.#members = members;
+    members.answer(linesQuestion, async () => ({ json: JSON.stringify(this.#own) }));
     this.#clock = clock;
     this.#documents = documents;
     documents.onChange(() => this.#changed());
   }
 
   /** To be called when a member has joined. */
-  start(members: MemberFiles): void {
-    this.#members = members;
-    members.answerWith(() => this.#own);
+  start(): void {
+    this.#isStarted = true;
     this.#changed();
   }
 
   close(): void {
-    this.#members = undefined;
+    this.#isStarted = false;
     this.#timer?.cancel();
   }
 
@@ -90,9 +97,12 @@ export class SettingSources {
 
   async #ask(): Promise<void> {
     this.#timer?.cancel();
-    if (!this.#members || !this.#needsOthers) return;
-    const others = await this.#members.gatherFiles();
-    if (!this.#members) return;
+    if (!this.#isStarted || !this.#needsOthers) return;
+    const { replies } = await this.#members.gather(linesQuestion, {});
+    if (!this.#isStarted) return;
+    const others = replies.flatMap(([member, { json }]) =>
+      json ? { ...(JSON.parse(json) as FileLines), member } : [],
+    );
     if (JSON.stringify(others) !== JSON.stringify(this.#others)) {
       this.#others = others;
       for (const listener of this.#listeners) listener();

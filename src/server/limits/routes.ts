@@ -9,7 +9,9 @@ export interface LimitRouteDependencies {
 
 export function limitRoutes({ series }: LimitRouteDependencies): NodeRoute[] {
   // An operator who is not bound can't choose, and must find a flood in any tenant.
-  const page = statusHandler((request) => series.page(request.isBound ? tenantsOf(request) : overseenBy(request)));
+  const page = statusHandler(
+    async (request) => (await series.gather(request.isBound ? tenantsOf(request) : overseenBy(request))).page,
+  );
   return [
     route('read', 'GET /api/v1/status/limits', 'Active series, their limits, and the metrics that grow fastest', page, {
       tenancy: 'own',

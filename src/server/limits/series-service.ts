@@ -2,6 +2,7 @@
 import type { LimitsPage, Problem } from '../../api/index.ts';
 import { present, type RpcPeer } from '../../base/index.ts';
 import type { MemberForLimits } from '../../cluster/index.ts';
+import { list, type Members, optional, struct, text } from '../../cluster/members/index.ts';
 import { limitsName, ruleSeriesNames } from '../../documents/index.ts';
 import type { Tenants } from '../../model/index.ts';
 import type { SeriesReport } from '../../storage/index.ts';
@@ -11,6 +12,15 @@ import type { IngesterHandlers, IngesterQuestions } from '../storage/ingester-pr
 import type { FollowedLimits } from './followed-limits.ts';
 import { limitsPage } from './limits-page.ts';
 import { limitProblems } from './problems.ts';
+
+const reportQuestion = {
+  kind: 'read',
+  topic: 'series-report',
+  format: 'limits',
+  isSlow: false,
+  request: struct({ tenants: optional(list(text)) }),
+  reply: struct({ content: text }),
+} as const;
 
 /** The ingester asks only while it decodes a write, and a member takes none before it has found its cluster. */
 export function questionsTo(member: () => MemberForLimits | undefined): IngesterQuestions {
@@ -26,19 +36,16 @@ export class SeriesService {
   readonly #ingester: RpcPeer<IngesterHandlers>;
   readonly #limits: FollowedLimits;
   readonly #sources: SettingSources;
-  readonly #member: () => MemberForLimits | undefined;
+  readonly #members: Members;
 
-  /** `member` returns undefined on a single node, and until the cluster is found. */
-  constructor(
-    ingester: RpcPeer<IngesterHandlers>,
-    limits: FollowedLimits,
-    sources: SettingSources,
-    member: () => MemberForLimits | undefined,
-  ) {
+  constructor(ingester: RpcPeer<IngesterHandlers>, limits: FollowedLimits, sources: SettingSources, members: Members) {
     this.#ingester = ingester;
     this.#limits = limits;
     this.#sources = sources;
-    this.#member = member;
+    this.#members = members;
+    members.answer(reportQuestion, async ({ tenants }) => ({
+      content: JSON.stringify(await ingester.call('seriesReport', tenants ?? 'all')),
+    }));
     // Without its progress and completions, a rule would be evaluated again and again. And a flood must not keep alerts from firing.
     const { slotName, completionName, ...ofAlerts } = ruleSeriesNames;
     const ruleNames = { ofAlerts: Object.values(ofAlerts), ofEvaluations: [slotName, completionName] };
@@ -52,22 +59,23 @@ export class SeriesService {
     });
   }
 
-  async page(tenants: Tenants): Promise<LimitsPage> {
-    const [own, others = []] = await Promise.all([
+  /** `older`: the members that accept what limits would refuse. */
+  async gather(tenants: Tenants): Promise<{ page: LimitsPage; older: readonly string[] }> {
+    const [own, { replies, older }] = await Promise.all([
       this.#ingester.call('seriesReport', tenants),
-      this.#member()?.gather(tenants),
+      this.#members.gather(
+        reportQuestion,
+        { tenants: tenants === 'all' ? undefined : [...tenants] },
+        ({ state }) => state === 'active',
+      ),
     ]);
-    return limitsPage([own, ...others.map((json) => JSON.parse(json) as SeriesReport)]);
+    return { page: limitsPage([own, ...replies.map(([, { content }]) => JSON.parse(content) as SeriesReport)]), older };
   }
 
   async problems(tenants: Tenants): Promise<Problem[]> {
-    const olderMembers = this.#limits.current && this.#member()?.olderMembers;
-    return limitProblems(
-      await this.page(tenants),
-      olderMembers ?? [],
-      this.#limits.current,
-      this.#sources.of(limitsName),
-    );
+    const { page, older } = await this.gather(tenants);
+    const { current } = this.#limits;
+    return limitProblems(page, current ? older : [], current, this.#sources.of(limitsName));
   }
 
   /** They name no tenant and no metric, because every reader may see them. */

@@ -2,6 +2,7 @@
 // worker runs only while there are groups or Alertmanagers. If it dies, another one goes on from the stored state.
 import type { BackfillCall, BackfillPart, GatheredReports, PreviewedPart, Problem } from '../../api/index.ts';
 import { fallBackTo, minuteMs, reportIfBug, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
+import { bytes, type Members, struct } from '../../cluster/members/index.ts';
 import { type DocumentChange, type DocumentSet, globalName, groupOfName } from '../../documents/index.ts';
 import { defaultTenant, type Tenants } from '../../model/index.ts';
 import type { Clock, Log, Workers } from '../../ports/index.ts';
@@ -27,9 +28,19 @@ export interface RuleServiceOptions {
   readonly queue: BodyQueue;
   readonly tenantSwitch: TenantSwitch;
   readonly keptOf: (tenant: string) => BackfillOrder['kept'];
+  readonly members: Members;
   /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
   readonly member: (() => ClusterMember) | undefined;
 }
+
+const reportQuestion = {
+  kind: 'read',
+  topic: 'rules',
+  format: 'documents',
+  isSlow: false,
+  request: struct({}),
+  reply: struct({ report: bytes }),
+} as const;
 
 const respawnDelayMs = secondMs;
 const noReport = '{"groups":[],"active":[],"dropped":[]}';
@@ -61,7 +72,7 @@ export class RuleService {
         if (tenant !== defaultTenant) await options.tenantSwitch.turnOn();
         return queue.append(body, tenant);
       },
-      duty: (partition) => (member ? member().forRules.rules.dutyOf(partition) : { rank: 0, areDead: [false] }),
+      duty: (partition) => (member ? member().shares?.dutyOf(partition) : { rank: 0, areDead: [false] }),
     };
     const spawn = (): StartedWorker => ({ worker: workers.spawn('rules', start), listener });
     this.#worker = new OnDemandWorker({
@@ -77,6 +88,7 @@ export class RuleService {
     this.#checker = new RequestWorker({ name: 'worker that checks rules', clock, start: spawn });
     this.#backfiller = new RequestWorker({ name: 'worker of backfills', clock, start: spawn });
     documents.onChange(() => this.#follow());
+    options.members.answer(reportQuestion, async () => ({ report: Buffer.from(await this.#report(true)) }));
   }
 
   /** To be called when the node is ready. `documentsFetched` resolves when it has those of the cluster, and must not reject. */
@@ -150,22 +162,25 @@ export class RuleService {
       throw new TimbalaError('RULES_UNAVAILABLE', 'this node is starting; ask again');
   }
 
-  async reportForPeer(): Promise<Uint8Array> {
-    return Buffer.from(await this.#ask(noReport, (peer) => peer.call('report', { isForPeer: true })));
+  #report(isForPeer: boolean): Promise<string> {
+    return this.#ask(noReport, (peer) => peer.call('report', { isForPeer }));
   }
 
   async gatherReports(): Promise<GatheredReports> {
     await this.#demandStarted();
     const member = this.#externalUrl === undefined ? undefined : this.#options.member?.();
-    const [json, others = []] = await Promise.all([
-      this.#ask(noReport, (peer) => peer.call('report', { isForPeer: false })),
-      member?.forRules.rules.gather(),
+    const [json, { replies, unheard }] = await Promise.all([
+      this.#report(false),
+      this.#options.members.gather(reportQuestion, {}, () => member !== undefined),
     ]);
-    const heard = others.flatMap(([node, report]) => (report ? { node, json: utf8Text(report) } : []));
-    const unheard = this.#isAtWork ? others.filter(([, report]) => !report) : [];
     return {
-      reports: [{ node: member?.name ?? '', json }, ...heard],
-      warnings: unheard.map(([node]) => `no answer from ${node}; its latest evaluations may be missing`),
+      reports: [
+        { node: member?.name ?? '', json },
+        ...replies.map(([node, { report }]) => ({ node, json: utf8Text(report) })),
+      ],
+      warnings: (this.#isAtWork ? unheard : []).map(
+        (node) => `no answer from ${node}; its latest evaluations may be missing`,
+      ),
     };
   }
 

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { jobsOf } from '../../../sim/scrape/written.ts';
 import { SimWorld } from '../../../sim/world.ts';
 import { minuteMs } from '../../base/index.ts';
+import { Members } from '../../cluster/members/index.ts';
 import { createInlineChannel } from '../../ports/index.ts';
 import { TestLog } from '../test-node.ts';
 import { ScrapeService, type ScrapeServiceOptions } from './service.ts';
@@ -16,7 +17,14 @@ test('a worker that keeps dying is a problem, until it has lived for ten minutes
     terminate: async () => {},
   });
   const documents = { onChange() {}, get() {} };
-  const options = { clock: world.clock, log: new TestLog(), workers: { spawn }, documents, limitPresent() {} };
+  const options = {
+    clock: world.clock,
+    log: new TestLog(),
+    workers: { spawn },
+    documents,
+    members: new Members(),
+    limitPresent() {},
+  };
   const service = new ScrapeService(options as unknown as ScrapeServiceOptions);
   const problemsAfter = async (durationMs: number): Promise<string> => {
     await world.runSettledUntil(() => false, durationMs);

@@ -11,6 +11,7 @@ import {
   type RpcPeer,
   secondMs,
 } from '../../base/index.ts';
+import { type Members, struct, text } from '../../cluster/members/index.ts';
 import { type DocumentSet, globalName } from '../../documents/index.ts';
 import { defaultTenant, type Labels } from '../../model/index.ts';
 import { type Clock, type Log, waitAtMost, type Workers } from '../../ports/index.ts';
@@ -42,10 +43,30 @@ export interface ScrapeServiceOptions {
   readonly queue: BodyQueue;
   readonly tenantSwitch: TenantSwitch;
   /** Undefined on a single node, and until the cluster has been found. */
-  members(): ClusterMember['forScraping'];
+  shares(): ClusterMember['shares'];
+  readonly members: Members;
   onSkipped(rejections: readonly WriteRejection[]): void;
   limitPresent(timeMs: number): void;
 }
+
+const asJson = struct({ json: text });
+// Of the kind `marks`, so that they never wait behind samples. Nothing is repeated: the next notes follow within a second.
+const notesQuestion = {
+  kind: 'marks',
+  topic: 'scrape-notes',
+  format: 'scraping',
+  isSlow: false,
+  request: asJson,
+  reply: struct({}),
+} as const;
+const targetsQuestion = {
+  kind: 'read',
+  topic: 'targets',
+  format: 'scraping',
+  isSlow: true,
+  request: asJson,
+  reply: asJson,
+} as const;
 
 const alone = { hash: 'alone', self: '', orders: [['']] };
 const noReport = '{"rows":[],"warnings":[]}';
@@ -75,14 +96,17 @@ export class ScrapeService {
   #followed: Promise<unknown> = Promise.resolve();
 
   constructor(options: ScrapeServiceOptions) {
-    const { clock, log, workers, start, documents, queries, members, limitPresent } = options;
+    const { clock, log, workers, start, documents, queries, shares, members, limitPresent } = options;
     this.#options = options;
     const listener: ScrapeListener = {
       append: ({ tenant, body, upsCount }) => this.#append(tenant, body, upsCount),
       query: async ({ tenant, query }) => present((await queries.evaluate([query], tenant))[0], 'a result'),
       view: (knownHash) =>
-        members()?.view(knownHash) ?? { topology: knownHash === alone.hash ? undefined : alone, aheadMs: 0 },
-      tell: (messages) => members()?.tell(messages),
+        shares()?.view(knownHash) ?? { topology: knownHash === alone.hash ? undefined : alone, aheadMs: 0 },
+      tell(messages) {
+        for (const [to, notes] of messages)
+          void members.gather(notesQuestion, { json: notes }, ({ name }) => name === to);
+      },
       limitPresent,
     };
     this.#worker = new OnDemandWorker({
@@ -97,6 +121,14 @@ export class ScrapeService {
       },
     });
     documents.onChange(() => this.#follow());
+    members.answer(targetsQuestion, async (asked) => ({
+      json: await this.#report(JSON.parse(asked.json) as TargetQuestion),
+    }));
+    members.answer(notesQuestion, async ({ json: notes }, from) => {
+      this.#heardMs = clock.monotonicMs();
+      this.#peer?.notify('hear', { from, notes });
+      return {};
+    });
   }
 
   async #append(tenant: string, body: Uint8Array, upsCount: number): Promise<string[]> {
@@ -106,7 +138,7 @@ export class ScrapeService {
       .appendFor({ ...scrapeSender, upsCount }, body, tenant)
       .finally(() => discardIfLarge(body));
     onSkipped(rejections);
-    return rejections.map(({ reason, text }) => `${reason}: ${text}`);
+    return rejections.map((each) => `${each.reason}: ${each.text}`);
   }
 
   /** To be called when the node takes writes, and has the documents of its cluster. */
@@ -133,27 +165,22 @@ export class ScrapeService {
     if (this.#peer) this.#followed = this.#peer.call('follow', { jobs: this.#jobs, global }).catch(reportIfBug);
   }
 
-  readonly hear = (from: string, notes: string): void => {
-    this.#heardMs = this.#options.clock.monotonicMs();
-    this.#peer?.notify('hear', { from, notes });
-  };
-
-  readonly report = async (question: string): Promise<string> => {
+  async #report(question: TargetQuestion): Promise<string> {
     await this.#followed;
-    return (await this.#peer?.call('report', JSON.parse(question) as TargetQuestion)) ?? noReport;
-  };
+    return (await this.#peer?.call('report', question)) ?? noReport;
+  }
 
   async ask(question: TargetQuestion): Promise<TargetReport[]> {
     const knownPools = this.#peer ? namesOf(this.#jobs) : [];
-    const [own, others = []] = await Promise.all([
-      this.report(JSON.stringify(question)),
-      this.#options.members()?.gather(JSON.stringify({ ...question, knownPools })),
+    const [own, { replies, unheard }] = await Promise.all([
+      this.#report(question),
+      this.#options.members.gather(targetsQuestion, { json: JSON.stringify({ ...question, knownPools }) }),
     ]);
-    const reports = [own, ...others.flatMap(([, json]) => json ?? [])].map((json) => JSON.parse(json) as TargetReport);
-    const unheard = reports.some(({ rows }) => rows.length > 0) ? others.filter(([, json]) => !json) : [];
+    const reports = [own, ...replies.map(([, reply]) => reply.json)].map((each) => JSON.parse(each) as TargetReport);
+    const missed = reports.some(({ rows }) => rows.length > 0) ? unheard : [];
     return [
       ...reports,
-      { rows: [], warnings: unheard.map(([node]) => `no answer from ${node}; its latest scrapes may be missing`) },
+      { rows: [], warnings: missed.map((node) => `no answer from ${node}; its latest scrapes may be missing`) },
     ];
   }
 

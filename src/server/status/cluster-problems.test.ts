@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimWorld } from '../../../sim/world.ts';
 import type { Problem } from '../../api/index.ts';
+import { Members } from '../../cluster/members/index.ts';
 import type { AlertingState } from './alert-problems.ts';
 import { ClusterProblems, type MemberProblems, problemsPage } from './cluster-problems.ts';
 
@@ -71,6 +72,7 @@ test('readers with the same rights share an answer for two seconds, and others n
   const asked: unknown[] = [];
   const problems = new ClusterProblems({
     clock: world.clock,
+    members: new Members(),
     member: () => undefined,
     own: async (tenants) => {
       asked.push(tenants);

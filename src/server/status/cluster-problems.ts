@@ -4,6 +4,7 @@
 // for the whole cluster is worked out once, by the node that is asked.
 import type { LimitsPage, ListedProblem, Problem, ProblemsPage } from '../../api/index.ts';
 import { secondMs } from '../../base/index.ts';
+import { type Members, struct, text } from '../../cluster/members/index.ts';
 import type { Tenants } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
@@ -13,6 +14,16 @@ import { jobProblems } from './job-problems.ts';
 import { bySeverity, eventProblems } from './problems.ts';
 
 const freshMs = 2 * secondMs;
+
+const asJson = struct({ json: text });
+const problemsQuestion = {
+  kind: 'read',
+  topic: 'problems',
+  format: 'problems',
+  isSlow: true,
+  request: asJson,
+  reply: asJson,
+} as const;
 
 /** What a member tells. Members of later releases read it too, so fields may only be added. */
 export interface OwnProblems {
@@ -35,6 +46,7 @@ export interface ProblemReader {
 
 export interface ClusterProblemSources {
   readonly clock: Clock;
+  readonly members: Members;
   /** Undefined on a single node. */
   member(): ClusterMember | undefined;
   own(tenants: Tenants): Promise<OwnProblems>;
@@ -52,12 +64,10 @@ export class ClusterProblems {
 
   constructor(sources: ClusterProblemSources) {
     this.#sources = sources;
-  }
-
-  /** Answers the question of another member. */
-  async answer(question: string): Promise<string> {
-    const { tenants } = JSON.parse(question) as Pick<ProblemReader, 'tenants'>;
-    return JSON.stringify(await this.#sources.own(tenants));
+    sources.members.answer(problemsQuestion, async ({ json }) => {
+      const { tenants } = JSON.parse(json) as Pick<ProblemReader, 'tenants'>;
+      return { json: JSON.stringify(await sources.own(tenants)) };
+    });
   }
 
   page(reader: ProblemReader): Promise<ProblemsPage> {
@@ -77,20 +87,19 @@ export class ClusterProblems {
     const member = this.#sources.member();
     const cluster = await member?.status();
     // The events tell of the members that are down or starting, so nothing waits for those.
-    const others = (cluster?.members ?? []).flatMap(({ name, isSelf, presence }) =>
-      !isSelf && presence === 'here' ? name : [],
-    );
-    const earlierNodes = others.filter((name) => member?.forProblems?.isEarlier(name));
-    const ask = async (name: string): Promise<MemberProblems> => {
-      const json = await member?.forProblems?.ask(name, JSON.stringify({ tenants }));
-      return [name, json === undefined ? undefined : (JSON.parse(json) as OwnProblems)];
-    };
-    const [ofSeries, own, ...ofOthers] = await Promise.all([
+    const here = (cluster?.members ?? []).flatMap(({ name, presence }) => (presence === 'here' ? name : []));
+    const [ofSeries, own, others] = await Promise.all([
       this.#sources.ofSeries(reader),
       this.#sources.own(tenants),
-      ...others.filter((name) => !earlierNodes.includes(name)).map(ask),
+      this.#sources.members.gather(problemsQuestion, { json: JSON.stringify({ tenants }) }, ({ name }) =>
+        here.includes(name),
+      ),
     ]);
-    const members = [[member?.name ?? '', own] as const, ...ofOthers];
+    const members: MemberProblems[] = [
+      [member?.name ?? '', own],
+      ...others.replies.map(([name, { json }]) => [name, JSON.parse(json) as OwnProblems] as const),
+      ...others.unheard.map((name) => [name, undefined] as const),
+    ];
     const told = new Map(members);
     const actives = (cluster?.members ?? []).flatMap(({ name, state, zone }) =>
       state === 'active' ? { name, zone, jobs: told.get(name)?.jobs } : [],
@@ -99,7 +108,7 @@ export class ClusterProblems {
       ...(reader.seesNodes ? [...eventProblems(cluster?.events ?? []), ...jobProblems(actives)] : []),
       ...ofSeries,
     ];
-    return problemsPage(shared, members, earlierNodes, reader.seesNodes);
+    return problemsPage(shared, members, others.older, reader.seesNodes);
   }
 }
 

@@ -10,6 +10,7 @@ import {
 } from '../../api/index.ts';
 import type { ScheduleStatus } from '../../backup/index.ts';
 import type { RpcPeer } from '../../base/index.ts';
+import type { Members } from '../../cluster/members/index.ts';
 import type { Tenants } from '../../model/index.ts';
 import type { BugTally, Clock, ProcessUsage, Threads } from '../../ports/index.ts';
 import type { CompactorReport, IngesterStatus, ReplayReport } from '../../storage/index.ts';
@@ -70,6 +71,7 @@ export interface ReporterSources {
   readonly series: SeriesService;
   readonly limits: FollowedLimits;
   readonly writeRoom: BodyRoom;
+  readonly members: Members;
   readonly threads: Threads;
   readonly failingWork: FailingWork;
   usage(): ProcessUsage;
@@ -90,6 +92,7 @@ export class NodeReporter {
     this.vitals = new Vitals(facts.version, startMs);
     this.problems = new ClusterProblems({
       clock,
+      members: sources.members,
       member: () => sources.condition().member,
       own: (tenants) => this.#ownProblems(tenants),
       ofSeries: (reader) => this.#seriesProblems(reader),
@@ -267,7 +270,7 @@ export class NodeReporter {
     const { series } = this.#sources;
     const found = seesNodes
       ? series.problems(tenants).then((problems) => this.#withNotes(problems))
-      : series.page(tenants).then(refusalsForTenants);
+      : series.gather(tenants).then(({ page }) => refusalsForTenants(page));
     return found.catch(fallBackTo([]));
   }
 

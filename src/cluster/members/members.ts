@@ -1,0 +1,70 @@
+// Questions that a feature of the node asks of all other members. It has none on a single node, and until the cluster has been found. A
+// single node loads this folder, so that imports little of the cluster.
+import { reportIfBug } from '../../base/index.ts';
+import type { Member } from '../cluster-state/index.ts';
+import type { Liveness, NodeName } from '../contracts.ts';
+import type { Question } from '../exchange.ts';
+import { formatsOf } from '../formats.ts';
+import type { SpreadContext } from '../metric-metadata.ts';
+
+export interface MemberQuestion<Request, Reply> extends Question<Request, Reply> {
+  /** Only members that read this are asked (formats.ts). */
+  readonly format: string;
+  /** True if a member asks its threads, which may be busy. It then has three times as long. */
+  readonly isSlow: boolean;
+}
+
+export interface Gathered<Reply> {
+  readonly replies: readonly (readonly [NodeName, Reply])[];
+  /** They were asked, and have not answered. */
+  readonly unheard: readonly NodeName[];
+  /** They do not know the question. */
+  readonly older: readonly NodeName[];
+}
+
+type Context = SpreadContext & { readonly isAlive: Liveness };
+
+export class Members {
+  readonly #answers: ((context: Context) => void)[] = [];
+  #context: Context | undefined;
+
+  /** To be called when the node has found its cluster. */
+  connect(context: Context): void {
+    this.#context = context;
+    for (const register of this.#answers) register(context);
+  }
+
+  /** To be called before `connect`. */
+  answer<Request, Reply>(
+    question: Question<Request, Reply>,
+    handler: (request: Request, from: NodeName) => Promise<Reply>,
+  ): void {
+    this.#answers.push(({ exchange }) =>
+      exchange.answer(question, async ({ body, from }) => ({ body: await handler(body, from) })),
+    );
+  }
+
+  /** Never rejects. The members are in the order of their names. */
+  async gather<Request, Reply>(
+    question: MemberQuestion<Request, Reply>,
+    request: Request,
+    isAsked: (member: Member) => boolean = () => true,
+  ): Promise<Gathered<Reply>> {
+    if (!this.#context) return { replies: [], unheard: [], older: [] };
+    const { state, exchange, timing, toldFormats, isAlive } = this.#context;
+    const { able = [], older = [] } = Object.groupBy(state.otherMembers.filter(isAsked), (member) =>
+      formatsOf(member, state.name, toldFormats).has(question.format) ? 'able' : 'older',
+    );
+    const ask = async ({ name }: Member) => {
+      const usualMs = (question.isSlow ? 3 : 1) * timing.askDeadlineMs;
+      const deadlineMs = isAlive(name) === false ? timing.briefAskDeadlineMs : usualMs;
+      return { name, answer: await exchange.ask(name, question, request, deadlineMs).catch(reportIfBug) };
+    };
+    const all = await Promise.all(able.map(ask));
+    return {
+      replies: all.flatMap(({ name, answer }) => (answer ? [[name, answer.body] as const] : [])),
+      unheard: all.flatMap(({ name, answer }) => (answer ? [] : name)),
+      older: older.map(({ name }) => name),
+    };
+  }
+}
