@@ -4,10 +4,11 @@ import { PieceFiles, Reader } from '../../storage/index.ts';
 import { bucketOf } from './bucket-client.ts';
 import { type RoleContext, storagePorts, type StorageStart } from '../role.ts';
 
-export function openRoleReader({ ports, start, channels }: RoleContext, cacheBytesMax: number): Promise<Reader> {
+export function openRoleReader(role: RoleContext, cacheBytesMax: number, bucket = bucketOf(role)): Promise<Reader> {
+  const { ports, start, channels } = role;
   return Reader.open({
     ...storagePorts(ports, start as StorageStart),
-    bucket: bucketOf({ ports, channels }),
+    bucket,
     ingester: present(channels['ingester'], 'channel to the ingester'),
     compactor: present(channels['compactor'], 'channel to the compactor'),
     caches: { bytesMax: cacheBytesMax },
@@ -17,9 +18,10 @@ export function openRoleReader({ ports, start, channels }: RoleContext, cacheByt
 export async function openRolePieces(role: RoleContext): Promise<{ reader: Reader; files: PieceFiles }> {
   const start = role.start as StorageStart;
   const { pieceIndexBytesMax: indexMemoryBytesMax, pieceCacheBytesMax: cacheBytesMax } = start.memory;
-  const reader = await openRoleReader(role, cacheBytesMax);
+  const bucket = bucketOf(role);
+  const reader = await openRoleReader(role, cacheBytesMax, bucket);
   return {
     reader,
-    files: new PieceFiles({ ...storagePorts(role.ports, start), reader, indexMemoryBytesMax, cacheBytesMax }),
+    files: new PieceFiles({ ...storagePorts(role.ports, start), bucket, reader, indexMemoryBytesMax, cacheBytesMax }),
   };
 }

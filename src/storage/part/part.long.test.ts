@@ -504,5 +504,5 @@ test('a check finds a series that is listed under another partition', () => {
     },
   });
   using part = openPart(disk, 'part', kernel, new PartCaches());
-  assert.throws(() => part.verify(), /PART_CORRUPT.*listed under partition/);
+  assert.match(String(part.verify().derived?.reason), /listed under partition/);
 });
