@@ -131,6 +131,23 @@ function* importProblems(file, module, text) {
   }
 }
 
+const featureFile = /^src\/server\/(scrape|rules|backups|bucket|limits)\/(.*)/;
+const featureBlind = /^src\/server\/(?:status\/reporter\.ts|routes\.ts|config-files\/|cluster\/member\.ts)/;
+
+/** A feature joins the node through the two lists (src/server/feature.ts). Code that serves all features must know none of them. */
+export function* featureProblems(file, text) {
+  for (const [, path] of text.matchAll(/(?:from |import\()'(\.[^']+)'/g)) {
+    const target = normalize(join(dirname(file), path));
+    const [, feature, name] = featureFile.exec(target) ?? [];
+    if (!feature || feature === featureFile.exec(file)?.[1]) continue;
+    const isDoor =
+      ['index.ts', 'section.ts'].includes(name) || (file === 'src/server/roles.ts' && name.endsWith('-role.ts'));
+    if (featureBlind.test(file))
+      yield `TIDY_FEATURE: ${file}: imports ${target}; use a member of NodeFeature or FileSection`;
+    else if (!isDoor) yield `TIDY_FEATURE: ${file}: imports ${target}; others import only its index.ts and section.ts`;
+  }
+}
+
 const isTestFile = (file) => /\.(?:test|bench)\.ts$|\/test-[^/]+\.ts$/.test(file) || moduleOf(file) === 'test';
 
 function* fileProblems(file) {
@@ -149,6 +166,7 @@ function* fileProblems(file) {
   if (!isTest) yield* importProblems(file, module, text);
   if (file.startsWith('src/') && !isTest) {
     yield* catchProblems(file, lines);
+    yield* featureProblems(file, text);
     for (const { pattern, modules, what } of bannedOutside) {
       if (modules.includes(module)) continue;
       const at = lines.findIndex((line) => pattern.test(line.replace(/\/\/.*$/, '')));

@@ -11,9 +11,8 @@ import { referenceRows, referenceText } from '../scripts/config-schema/reference
 import { parseLimits } from '../src/limits/index.ts';
 import type { FilesAtHand } from '../src/ports/index.ts';
 import { parseGlobal } from '../src/rules/settings/index.ts';
-import { scrapingAt } from '../src/scrape/settings/index.ts';
 import { parseNodeFile } from '../src/server/config-files/node-file.ts';
-import { readSections, scrapeSections } from '../src/server/config-files/section-names.ts';
+import { keysAt } from '../src/server/sections.ts';
 import { blocksOf, pages } from './support/documented-commands.ts';
 
 /** What a node makes of a file, without the parts that only repeat its text. Throws its mistake. */
@@ -23,14 +22,14 @@ function settingsOf(yaml: string) {
     findFiles: () => [],
     variable: () => undefined,
   };
-  const read = parseNodeFile('timbala.yml', files, (file, path) => scrapingAt(file, path, { ...files, checkTls() {} }));
-  if (read.mistake) throw read.mistake;
-  const jobs = read.scraping?.jobs.map(({ places: _places, shownYaml: _shown, ...job }) =>
+  const { settings: read, mistake, ignored } = parseNodeFile('timbala.yml', { ...files, checkTls() {} }, true);
+  if (mistake) throw mistake;
+  const jobs = read.scraping.jobs.map(({ places: _places, shownYaml: _shown, ...job }) =>
     // A flag that may be inherited stays undefined, which counts as false.
     Object.fromEntries(Object.entries(job).filter(([, value]) => value !== undefined && value !== false)),
   );
-  const { alerting, backup, bucket, ignored } = read;
-  const [global, limits] = [parseGlobal(read.global ?? '', 'global'), parseLimits(read.limits ?? '', 'limits')];
+  const [{ backup, bucket }, { alerting }] = [read, read.rules];
+  const [global, limits] = [parseGlobal(read.rules.global ?? '', 'global'), parseLimits(read.limits ?? '', 'limits')];
   return { global, limits, jobs, alerting, backup, bucket, ignored };
 }
 
@@ -92,7 +91,7 @@ test('the reference has each key that a node reads, and no other', () => {
   const { ignored } = settingsOf(sections.map((name) => `${name}: null\n`).join(''));
   assert.deepEqual(
     new Set(sections.filter((name) => !ignored.includes(name))),
-    new Set([...readSections, ...scrapeSections]),
+    new Set(['timbala', 'global', ...Object.keys(keysAt('top'))]),
   );
 });
 

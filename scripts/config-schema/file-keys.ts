@@ -1,14 +1,13 @@
 // All keys of the configuration file, from the zod schemas with which a node reads it, each with the table of the reference that must
-// describe it. A node reads the sections one by one, so only this file puts them together.
+// describe it.
 import * as z from 'zod';
-import { list, section } from '../../src/documents/yaml/index.ts';
+import { section } from '../../src/documents/yaml/index.ts';
 import { limitKeys, limitsSection } from '../../src/limits/parse.ts';
 import { relabelStep } from '../../src/relabel/index.ts';
 import { alertingSection } from '../../src/rules/settings/alerting.ts';
-import { globalKeys } from '../../src/rules/settings/global.ts';
 import { inheritedKeys, jobShape } from '../../src/scrape/settings/job-shape.ts';
-import { scrapeFileKeys } from '../../src/scrape/settings/jobs.ts';
-import { placeKeys, ruleFileKeys, timbalaKeys } from '../../src/server/config-files/node-file.ts';
+import { placeKeys } from '../../src/server/object-places.ts';
+import { keysAt } from '../../src/server/sections.ts';
 import { clientKeys, discoveries, logInKeys } from '../../src/targets/index.ts';
 
 type Keys = Readonly<Record<string, z.core.$ZodType>>;
@@ -16,13 +15,12 @@ type Keys = Readonly<Record<string, z.core.$ZodType>>;
 /** Keys of Prometheus that a node ignores. An editor must not mark them. */
 const ignored = (...names: string[]): Keys => Object.fromEntries(names.map((name) => [name, z.unknown().optional()]));
 
+const timbalaKeys = keysAt('timbala');
+
 export const fileShape = section({
-  global: section({ ...globalKeys, ...inheritedKeys, ...ignored('query_log_file') }).optional(),
-  ...ruleFileKeys,
-  alerting: alertingSection.optional(),
-  scrape_configs: list(jobShape),
-  ...scrapeFileKeys,
-  timbala: section({ ...timbalaKeys, limits: limitsSection.optional() }).optional(),
+  global: section({ ...keysAt('global'), ...ignored('query_log_file') }).optional(),
+  ...keysAt('top'),
+  timbala: section(timbalaKeys).optional(),
   ...ignored('remote_write', 'remote_read', 'storage', 'otlp', 'tracing', 'runtime'),
 });
 
@@ -64,8 +62,8 @@ const tables: readonly (readonly [heading: string, keys: Keys])[] = [
   ['consul_sd_configs', keysOf(discoveries.consul_sd_configs)],
   ['alerting', alertingSection.shape],
   ['An Alertmanager', keysOf(alertingSection.shape.alertmanagers)],
-  ['timbala.backup', keysOf(timbalaKeys.backup)],
-  ['timbala.bucket', keysOf(timbalaKeys.bucket)],
+  ['timbala.backup', keysOf(timbalaKeys['backup'] ?? z.never())],
+  ['timbala.bucket', keysOf(timbalaKeys['bucket'] ?? z.never())],
   ['Locations', placeKeys],
   ['timbala.limits', keysOf(limitsSection)],
   ['timbala.limits', limitKeys],

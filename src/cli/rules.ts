@@ -8,7 +8,7 @@ import { findFiles, operatorFiles, readTextSync, settingChecks } from '../node/i
 import { changeOf, documentsOfFiles, externalLabelHazards, groupsOfFile, parseRuleFile } from '../rules/index.ts';
 import { storedLabelsOf } from '../rules/settings/index.ts';
 import { runUnitTests } from '../rules/unit/index.ts';
-import { loadNodeFile, loadScrapingReader, type NodeFile } from '../server/index.ts';
+import { loadNodeFile, type NodeFile } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
 import { changeDocuments } from './change-documents.ts';
 import type { ConfirmPorts } from './confirm.ts';
@@ -42,13 +42,13 @@ async function check({ words }: RuleCommand, { print, tell }: Ports): Promise<vo
     throw new TimbalaError('RULES_INVALID', `${wrongCount} of ${count(words.length, 'file')} can't be used`);
 }
 
-function tellHazards({ ruleFiles = [], externalLabels }: NodeFile, { tell }: Ports): void {
+function tellHazards({ rules: { ruleFiles = [] }, scraping }: NodeFile['settings'], { tell }: Ports): void {
   const placed = ruleFiles.flatMap((file) =>
     groupsOfFile(file).flatMap(({ group, rules }) => rules.map((rule) => ({ path: file.path, group, rule }))),
   );
   const hazards = externalLabelHazards(
     placed.map(({ rule }) => rule),
-    storedLabelsOf(externalLabels.labels, []),
+    storedLabelsOf(scraping.externalLabels, []),
   );
   for (const { path, group, rule } of placed.filter((each) => hazards.has(each.rule))) {
     const place = `${path}, group ${JSON.stringify(group)}, rule ${JSON.stringify(rule.name)}`;
@@ -58,17 +58,21 @@ function tellHazards({ ruleFiles = [], externalLabels }: NodeFile, { tell }: Por
 
 async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: Ports): Promise<void> {
   const { parseNodeFile, checkNodeFile } = await loadNodeFile();
-  const readScraping =
-    options.choice('scrape', ['on', 'off']) === 'on' ? await loadScrapingReader(settingChecks) : undefined;
-  const file = parseNodeFile(path, { ...operatorFiles, readText: read, findFiles }, readScraping);
+  const isScraping = options.choice('scrape', ['on', 'off']) === 'on';
+  const file = parseNodeFile(
+    path,
+    { ...operatorFiles, readText: read, findFiles, checkTls: settingChecks.checkTls },
+    isScraping,
+  );
   const { mistake, warnings } = await checkNodeFile(file, {
     settingChecks,
     readRuleFiles: async (files) => documentsOfFiles(files),
   });
   if (mistake) throw mistake;
-  const { ruleFiles = [], ignored, scraping } = file;
-  if (scraping?.unusable.length) throw new TimbalaError('CONFIG_FILE', scraping.unusable.join('\n'));
-  const jobs = scraping ? `${count(scraping.jobs.length, 'job')}, ` : '';
+  const { settings, ignored } = file;
+  const [{ ruleFiles = [] }, scraping] = [settings.rules, settings.scraping];
+  if (scraping.unusable.length) throw new TimbalaError('CONFIG_FILE', scraping.unusable.join('\n'));
+  const jobs = isScraping ? `${count(scraping.jobs.length, 'job')}, ` : '';
   ports.print(
     `${path}: ${jobs}${count(ruleFiles.length, 'rule file')}${ignored.length > 0 ? `; ignored: ${ignored.join(', ')}` : ''}\n`,
   );
@@ -79,8 +83,8 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
         `${each.path} is empty. A node that has rules from it refuses that; to remove them, write groups: [] into it.\n`,
       );
   }
-  for (const warning of [...warnings, ...(scraping?.idle ?? [])]) ports.tell(`A setting has no effect: ${warning}.\n`);
-  if (scraping?.jobs.length && file.externalLabels.areStored) tellHazards(file, ports);
+  for (const warning of [...warnings, ...scraping.idle]) ports.tell(`A setting has no effect: ${warning}.\n`);
+  if (scraping.jobs.length > 0 && scraping.storesExternalLabels) tellHazards(settings, ports);
 }
 
 async function test({ words, options }: RuleCommand, { print, clock }: Ports): Promise<void> {

@@ -23,8 +23,8 @@ export {
 } from './options.ts';
 export type { StorageStart, ThreadPorts } from './role.ts';
 
-export { loadNodeFile, loadScrapingReader } from './config-files/configuration.ts';
-export type { ListedStore } from './bucket/routes.ts';
+export { loadNodeFile } from './config-files/configuration.ts';
+export type { ListedStore } from './bucket/index.ts';
 export type { RemovedStore, WriteRejection } from '../storage/index.ts';
 export { profileSecondsMax } from './bounds.ts';
 export { withSettingNotes } from './setting-notes.ts';

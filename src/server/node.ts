@@ -12,10 +12,12 @@ import type { NodeModules } from './role.ts';
 import { logRetentionChange } from './storage/retention-log.ts';
 import { openDocuments } from './documents/document-file.ts';
 import { type NodePorts, type NodeProgress, NodeServices } from './services.ts';
-import { connectedRoutes } from './connected-routes.ts';
+import type { NodeRoute } from './route.ts';
+import { nodeRoutes } from './routes.ts';
 
 export interface StartedNode {
   readonly address: HttpServer['address'];
+  readonly routes: readonly NodeRoute[];
   /** Rejects if the node can't continue because its ingester or its compactor has ended. Never resolves. */
   readonly failed: Promise<never>;
   /** Resolves when the WAL of earlier runs is in the head and the node answers queries. */
@@ -79,6 +81,7 @@ class Node implements StartedNode, NodeProgress {
   readonly ready: Promise<ReplayReport>;
   readonly failed: Promise<never>;
   readonly startMs: number;
+  routes: readonly NodeRoute[] = [];
   front: HttpFront | undefined;
   replay: ReplayReport | undefined;
   isClosing = false;
@@ -164,34 +167,24 @@ class Node implements StartedNode, NodeProgress {
       nameInCluster: () => services.member?.name,
     });
     this.front = front;
-    await services.series.opened;
+    await services.limits.series.opened;
     await services.configuration.start();
     await services.openMember();
     services.member?.failed.catch((error: unknown) => this.#memberFailed.reject(error));
     // Both answer once they have opened their files. If they can't, the node must not open its port.
     await services.storage.ingester.call('status', undefined);
     if (mayHoldTenants(this.#ports.disk)) services.tenantSwitch.noteSaved();
-    await services.retention.start();
+    await services.limits.retention.start();
     logRetentionChange(this.#config, this.#ports.disk, log);
     // Not earlier: the first write does not need this thread, and would wait for a processor while it loads its code.
     services.queries.start();
-    const routes = connectedRoutes({
-      config: this.#config,
-      ports: this.#ports,
-      facts: this.#facts,
-      services,
-      front,
-      reload: () => this.reload(),
-    });
-    await front.listen(routes, {
+    this.routes = nodeRoutes(services, front, () => this.reload());
+    await front.listen(this.routes, {
       metrics: services.reporter.metrics,
       tenantSwitch: services.tenantSwitch,
       writeRoom: services.queue.room,
       isReady: () => services.isReady,
     });
-    // Not earlier: a member must know its store, which it names in the bucket.
-    const nodeName = services.member?.name ?? `${hostName} ${formatHostPort(this.address)}`;
-    services.bucket.begin(nodeName, (settings) => services.storage.compactor.notify('setBucket', settings));
     const { here, elsewhere } = front.urls;
     services.reporter.vitals.setWebUrl(elsewhere);
     log.info('node-started', {
@@ -207,12 +200,14 @@ class Node implements StartedNode, NodeProgress {
     // A single node stores its own metrics from now on, and a member as soon as it is active. `failed` reports errors.
     const active = services.member?.active ?? Promise.resolve();
     active.then(() => services.selfScrape.start()).catch(reportIfBug);
-    void Promise.all([this.ready, active]).then(() => {
-      log.info('node-ready', { durationMs: Math.round(clock.nowMs() - this.startMs), open: here });
-      const fetched = services.documents.start();
-      void fetched.then(() => services.scraping.start());
-      return services.rules.start(elsewhere.replace(/\/$/, ''), fetched);
-    }, reportIfBug);
+    const ready = Promise.all([this.ready, active]).then(
+      () => log.info('node-ready', { durationMs: Math.round(clock.nowMs() - this.startMs), open: here }),
+      (error: unknown) => reportIfBug(error) ?? new Promise<never>(() => {}),
+    );
+    const informed = ready.then(() => services.documents.start());
+    // Not earlier: a member must know its store, which it names in the bucket.
+    const name = services.member?.name ?? `${hostName} ${formatHostPort(this.address)}`;
+    for (const feature of Object.values(services.features)) feature.start({ name, url: elsewhere, ready, informed });
   }
 
   async close(): Promise<void> {

@@ -5,8 +5,7 @@ import { type IncomingMessage, request as httpRequest } from 'node:http';
 import { test } from 'node:test';
 import type { Http } from '../ports/index.ts';
 import type { Access, NodeRoute, RouteTenancy } from './route.ts';
-import { nodeRoutes, type RouteDependencies } from './routes.ts';
-import { startTestNode } from './test-node.ts';
+import { routesOfNode, startTestNode } from './test-node.ts';
 
 const ofMimir = (...ends: readonly string[]): string[] =>
   ['/config/v1/rules', '/prometheus/config/v1/rules'].flatMap((path) => ends.map((end) => path + end));
@@ -64,9 +63,8 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
 /** They need `admin`, but change nothing. */
 const adminReads = ['/debug/pprof/heap', '/debug/pprof/profile'];
 
-const interfaceFiles = new Map([['pages.json', new TextEncoder().encode('["query"]')]]);
 /** The handlers are created, but not called. */
-const routes: readonly NodeRoute[] = nodeRoutes({ flags: {}, interfaceFiles } as unknown as RouteDependencies);
+const routes: readonly NodeRoute[] = await routesOfNode();
 const changing = routes.filter(({ access }) => access !== 'public' && access !== 'read');
 
 interface Answer {

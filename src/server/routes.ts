@@ -1,62 +1,38 @@
-// The HTTP interface of a node: the routes of all its subjects.
-import { type BackupRouteDependencies, backupRoutes } from './backups/routes.ts';
-import { type BucketRouteDependencies, bucketRoutes } from './bucket/routes.ts';
-import { type ClusterRouteDependencies, clusterRoutes } from './cluster/routes.ts';
-import { type ReloadRouteDependencies, reloadRoutes } from './config-files/routes.ts';
-import { type DocumentRouteDependencies, documentRoutes } from './documents/routes.ts';
+// The HTTP interface of a node: the routes of all its subjects and features.
+import { clusterRoutes } from './cluster/routes.ts';
+import { reloadRoutes } from './config-files/routes.ts';
+import { documentRoutes } from './documents/routes.ts';
+import type { HttpFront } from './http/front.ts';
 import { openApiHandler } from './http/openapi.ts';
-import { type PageRouteDependencies, pageRoutes } from './http/routes.ts';
-import { type LimitRouteDependencies, limitRoutes } from './limits/routes.ts';
-import { type ProfileRouteDependencies, profileRoutes } from './profiles/routes.ts';
-import { type QueryRouteDependencies, queryRoutes } from './query/routes.ts';
+import { pageRoutes } from './http/routes.ts';
+import { profileRoutes } from './profiles/routes.ts';
+import { queryRoutes } from './query/routes.ts';
 import { type NodeRoute, route } from './route.ts';
-import { type RuleRouteDependencies, ruleRoutes } from './rules/routes.ts';
-import { type ScrapeRouteDependencies, scrapeRoutes } from './scrape/routes.ts';
-import { type StatusRouteDependencies, statusRoutes } from './status/routes.ts';
-import { type StorageRouteDependencies, storageRoutes } from './storage/routes.ts';
-import { type WriteRouteDependencies, writeRoutes } from './write/routes.ts';
+import type { NodeServices } from './services.ts';
+import { statusRoutes } from './status/routes.ts';
+import { storageRoutes } from './storage/routes.ts';
+import { writeRoutes } from './write/routes.ts';
 
-export type RouteDependencies = BackupRouteDependencies &
-  BucketRouteDependencies &
-  ClusterRouteDependencies &
-  DocumentRouteDependencies &
-  LimitRouteDependencies &
-  PageRouteDependencies &
-  ProfileRouteDependencies &
-  QueryRouteDependencies &
-  ReloadRouteDependencies &
-  RuleRouteDependencies &
-  ScrapeRouteDependencies &
-  StatusRouteDependencies &
-  StorageRouteDependencies &
-  WriteRouteDependencies & { readonly externalUrl: URL | undefined };
-
-const subjects = [
-  writeRoutes,
-  queryRoutes,
-  documentRoutes,
-  ruleRoutes,
-  scrapeRoutes,
-  reloadRoutes,
-  statusRoutes,
-  limitRoutes,
-  storageRoutes,
-  backupRoutes,
-  bucketRoutes,
-  clusterRoutes,
-  profileRoutes,
-  pageRoutes,
-];
-
-export function nodeRoutes(dependencies: RouteDependencies): NodeRoute[] {
-  const routes = subjects.flatMap((routesOf) => routesOf(dependencies));
-  const { version, externalUrl, logIn } = dependencies;
-  const document = openApiHandler(routes, { version, externalUrl, isLogInOn: () => logIn.isOn() });
-  routes.push(
-    route('read', 'GET /api/v1/openapi.yaml', 'This document', document, {
-      answerType: 'application/yaml',
-      tenancy: 'none',
-    }),
-  );
+export function nodeRoutes(
+  services: NodeServices,
+  { pageControls }: HttpFront,
+  reload: () => Promise<void>,
+): NodeRoute[] {
+  const { config, facts, ports } = services;
+  const routes = [
+    ...writeRoutes(services),
+    ...queryRoutes(services.queries),
+    ...documentRoutes(services.documents, services.tenantSwitch),
+    ...reloadRoutes(reload),
+    ...statusRoutes(services),
+    ...storageRoutes(services),
+    ...Object.values(services.features).flatMap((feature) => feature.routes()),
+    ...clusterRoutes(services),
+    ...profileRoutes(ports.threads, ports.clock),
+    ...pageRoutes(facts.interfaceFiles, pageControls),
+  ];
+  const about = { version: facts.version, externalUrl: config.externalUrl, isLogInOn: () => pageControls.logIn.isOn() };
+  const details = { answerType: 'application/yaml', tenancy: 'none' } as const;
+  routes.push(route('read', 'GET /api/v1/openapi.yaml', 'This document', openApiHandler(routes, about), details));
   return routes;
 }

@@ -3,32 +3,40 @@
 import type { DocumentSet } from '../documents/index.ts';
 import { present, TimbalaError, yearMs } from '../base/index.ts';
 import { Members } from '../cluster/members/index.ts';
-import type { BugTally, Disk, Network, OpenObjectStore, ProcessUsage, Threads } from '../ports/index.ts';
-import type { ReplayReport } from '../storage/index.ts';
-import { BackupService } from './backups/service.ts';
-import type { OwnBackups } from './backups/own-backups.ts';
-import { BucketService } from './bucket/service.ts';
+import type { Matcher } from '../model/index.ts';
+import {
+  type BugTally,
+  type Disk,
+  type Network,
+  type OpenObjectStore,
+  type ProcessUsage,
+  randomHex,
+  type Threads,
+} from '../ports/index.ts';
+import { encodeSelectors, type ReplayReport } from '../storage/index.ts';
+import { BackupService } from './backups/index.ts';
+import { BucketService } from './bucket/index.ts';
 import type { BodyQueue } from './write/body-queue.ts';
 import type { ClusterMember } from './cluster/member.ts';
+import type { ClusterStatusPage } from './cluster/status.ts';
 import { ClusterWriteQueue } from './cluster/write-queue.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from './config.ts';
-import type { CheckedFile } from './config-files/checked-file.ts';
 import { type ConfigurationPorts, NodeConfiguration } from './config-files/configuration.ts';
 import { FailingWork } from './failing-work.ts';
 import type { HttpFront, HttpFrontPorts } from './http/front.ts';
 import { IngesterClient } from './write/ingester-client.ts';
 import { StorageThreads } from './storage/storage-threads.ts';
-import { FollowedLimits } from './limits/followed-limits.ts';
-import { questionsTo, SeriesService } from './limits/series-service.ts';
 import { planMemory } from './memory-plan.ts';
 import { QueryPool } from './query/pool.ts';
 import type { NodeModules, StorageStart } from './role.ts';
 import { OtlpWorker } from './write/otlp-worker.ts';
-import { RetentionService } from './limits/retention-service.ts';
 import { DocumentService } from './documents/document-service.ts';
 import { SettingSources } from './documents/setting-sources.ts';
-import { RuleService } from './rules/service.ts';
-import { ScrapeService } from './scrape/service.ts';
+import type { NodeFeature } from './feature.ts';
+import { LimitsService, questionsTo } from './limits/index.ts';
+import { RuleService } from './rules/index.ts';
+import { ScrapeService } from './scrape/index.ts';
+import type { FileSettings } from './sections.ts';
 import { scrapeSender } from './write/body-queue.ts';
 import { WriteReport } from './write/write-report.ts';
 import { SelfScrape } from './write/self-scrape.ts';
@@ -57,7 +65,14 @@ export interface NodeProgress {
 /** Longer than any retention, and exact when subtracted from a timestamp. */
 const foreverMs = 1_000 * yearMs;
 
+type Features = { readonly [Name in keyof FileSettings]: NodeFeature<FileSettings[Name]> };
+
 export class NodeServices {
+  readonly config: NodeConfig;
+  readonly ports: NodePorts;
+  readonly facts: NodeFacts;
+  /** In the order in which they get a file. The bucket comes first, because only it can still fail, as for keys of the environment. */
+  readonly features: Features;
   readonly storage: StorageThreads;
   readonly queue: BodyQueue;
   readonly otlp: OtlpWorker;
@@ -71,15 +86,11 @@ export class NodeServices {
   readonly rules: RuleService;
   readonly scraping: ScrapeService;
   readonly writeReport: WriteReport;
-  readonly retention: RetentionService;
-  readonly series: SeriesService;
+  readonly limits: LimitsService;
   readonly tenantSwitch: TenantSwitch;
   readonly #members = new Members();
-  readonly #config: NodeConfig;
-  readonly #ports: NodePorts;
   readonly #progress: NodeProgress;
   readonly #storageStart: StorageStart;
-  #ownBackups: OwnBackups | undefined;
   #member: ClusterMember | undefined;
 
   constructor(
@@ -90,15 +101,19 @@ export class NodeServices {
     documents: DocumentSet,
     progress: NodeProgress,
   ) {
-    this.#config = config;
-    this.bucket = new BucketService(ownPorts);
+    this.config = config;
+    this.facts = facts;
+    this.bucket = new BucketService(ownPorts, () => ({
+      compactor: this.storage.compactor,
+      clusterStatus: () => this.clusterStatus(),
+    }));
     const failingWork = new FailingWork(ownPorts.clock);
     const ports = {
       ...ownPorts,
       log: failingWork.watching(ownPorts.log),
       workers: failingWork.spawning(this.bucket.serving(ownPorts.workers)),
     };
-    this.#ports = ports;
+    this.ports = ports;
     this.#progress = progress;
     const { clock, log, workers } = ports;
     const { dataDirectory, logLevel, evaluationIntervalMs, replicaLabels } = config;
@@ -150,19 +165,17 @@ export class NodeServices {
       },
     });
     const members = this.#members;
-    const limits = new FollowedLimits(documents, log);
     const sources = new SettingSources(clock, documents, members);
-    this.series = new SeriesService(ingester, limits, sources, members);
-    this.retention = new RetentionService({
+    this.limits = new LimitsService({
       clock,
       log,
+      config,
       documents,
-      limits,
       sources,
+      members,
+      ingester,
       compactor,
       isConfirmed: () => this.configuration.confirmsLimits,
-      timeMs: config.retention.timeMs,
-      isTimeGiven: config.given.retention !== undefined && config.retention.namesTime,
       member: config.cluster && (() => this.#member),
     });
     const tenantSwitch = new TenantSwitch({
@@ -171,8 +184,19 @@ export class NodeServices {
       inDirectory: () => compactor.call('allowTenants', undefined),
     });
     this.tenantSwitch = tenantSwitch;
+    this.documents = new DocumentService({
+      clock,
+      log,
+      documents,
+      sources,
+      others: config.cluster && (() => present(this.joinedMember().documents, 'the exchange of documents')),
+      checkRules: (all) => this.rules.check(all),
+      reviewLimits: (text) => this.limits.retention.review(text),
+    });
     this.rules = new RuleService({
       ...ports,
+      control: this.documents,
+      storesExternalLabels: () => this.scraping.labelsSeries,
       tenantSwitch,
       documents,
       start: {
@@ -184,11 +208,12 @@ export class NodeServices {
       queries: this.queries,
       queue: this.queue,
       members,
-      keptOf: (tenant) => this.retention.keptOf(tenant),
+      keptOf: (tenant) => this.limits.retention.keptOf(tenant),
       member: config.cluster && (() => this.joinedMember()),
     });
     this.scraping = new ScrapeService({
       ...ports,
+      isOn: config.isScraping,
       tenantSwitch,
       documents,
       start: {
@@ -207,30 +232,32 @@ export class NodeServices {
         this.writeReport.skipped({ clientAddress: scrapeSender.address, header: () => undefined }, rejections),
       limitPresent: (timeMs) => compactor.notify('limitPresent', timeMs),
     });
-    this.documents = new DocumentService({
-      clock,
-      log,
-      documents,
-      sources,
-      others: config.cluster && (() => present(this.joinedMember().documents, 'the exchange of documents')),
-      checkRules: (all) => this.rules.check(all),
-      reviewLimits: (text) => this.retention.review(text),
+    this.backups = new BackupService({
+      ...ports,
+      storage: { ingester, compactor, start, workers },
+      documents: this.documents,
+      tenantSwitch,
+      isReady: () => this.isReady,
+      member: config.cluster && (() => this.joinedMember().backups),
     });
+    this.features = {
+      bucket: this.bucket,
+      backup: this.backups,
+      limits: this.limits,
+      scraping: this.scraping,
+      rules: this.rules,
+    };
     this.configuration = new NodeConfiguration(ports, {
       path: config.configFile,
       isScraping: config.isScraping,
       documents: this.documents,
       readRuleFiles: (files) => this.rules.readFiles(files),
-      apply: (file) => this.#applyFile(file),
-      followLimits: () => this.retention.follow(),
+      apply: (settings) => this.#apply(settings),
+      followLimits: () => this.limits.retention.follow(),
     });
     this.reporter = new NodeReporter({
       configuration: this.configuration,
-      rules: this.rules,
-      scraping: this.scraping,
-      series: this.series,
-      retention: this.retention,
-      limits,
+      features: Object.values(this.features),
       config,
       facts,
       clock,
@@ -245,12 +272,12 @@ export class NodeServices {
       failingWork,
       members,
       threads: ports.threads,
+      forStorage: ({ moves }) => ({ backups: this.backups.schedule, bucket: this.bucket.shown(moves) }),
+      seriesProblems: ({ tenants, seesNodes }) => this.limits.series.problems(tenants, seesNodes),
       condition: () => ({
         isReady: this.isReady,
         member: this.#member,
         replay: progress.replay,
-        backups: this.#ownBackups?.status(),
-        bucket: this.bucket.status(),
         openPort: progress.front?.openPort,
         hasAuthentication: progress.front?.hasAuthentication,
       }),
@@ -264,19 +291,11 @@ export class NodeServices {
       collect: () => this.reporter.collect(),
       askJobs: (labels) => this.scraping.healthOf(labels),
     });
-    this.backups = new BackupService({
-      ...ports,
-      storage: { ingester, compactor, start, workers },
-      documents: this.documents,
-      tenantSwitch,
-      isReady: () => this.isReady,
-      member: config.cluster && (() => this.joinedMember().backups),
-    });
   }
 
   get isReady(): boolean {
     const { replay, isClosing } = this.#progress;
-    return replay !== undefined && !isClosing && (!this.#config.cluster || (this.#member?.isReady ?? false));
+    return replay !== undefined && !isClosing && (!this.config.cluster || (this.#member?.isReady ?? false));
   }
 
   /** Undefined on a single node, and until `openMember` has resolved. */
@@ -286,14 +305,14 @@ export class NodeServices {
 
   joinedMember(): ClusterMember {
     if (this.#member) return this.#member;
-    throw this.#config.cluster
+    throw this.config.cluster
       ? new TimbalaError('CLUSTER_NOT_JOINED', 'this node is starting')
       : new TimbalaError('CLUSTER_STANDALONE', 'this node is not in a cluster; see --peers and --gossip-bind-addr');
   }
 
   /** Opens the ports for other nodes and begins to look for the cluster. */
   async openMember(): Promise<void> {
-    const { cluster, retention, given } = this.#config;
+    const { cluster, retention, given } = this.config;
     const { ingester, compactor, replicaIngester, replicaCompactor } = this.storage;
     if (!cluster || !replicaIngester || !replicaCompactor) return;
     const hasClientsWaiting = (): boolean => this.queue.room.isOverHalf;
@@ -312,26 +331,39 @@ export class NodeServices {
         vitals: () => this.reporter.vitals.current,
         answerShareCall,
         documents: this.documents.own,
-        wantedRetention: () => this.retention.wanted,
+        wantedRetention: () => this.limits.retention.wanted,
         onTenants: () => this.tenantSwitch.noteHeard(),
         members: this.#members,
       },
-      this.#ports,
+      this.ports,
     );
   }
 
-  /** The sections that stay on this node. The bucket comes first, because only it can still fail, as for keys of the environment. */
-  async #applyFile({ bucket, alerting, scraping, externalLabels, backup }: CheckedFile): Promise<void> {
-    if (backup && !this.#ownBackups) {
-      const { OwnBackups: Backups } = await import('./backups/own-backups.ts');
-      this.#ownBackups = new Backups(this.#ports, this.backups, () => this.isReady);
+  async clusterStatus(): Promise<ClusterStatusPage> {
+    if (this.config.cluster) {
+      const page = await this.joinedMember().status();
+      return { ...page, events: [...(page.events ?? []), ...this.documents.problems()] };
     }
-    await this.bucket.apply(bucket);
-    const jobs = scraping?.jobs ?? [];
-    this.rules.setFile(alerting, externalLabels.areStored && jobs.length > 0);
-    this.scraping.setJobs(jobs, externalLabels.areStored);
-    this.queries.federatedLabels = externalLabels.areStored ? [] : externalLabels.labels.pairs;
-    if (!this.#progress.isClosing) this.#ownBackups?.apply(backup);
+    const { standaloneStatus } = await import('./cluster/status.ts');
+    return standaloneStatus(this.isReady, this.reporter.vitals.current);
+  }
+
+  /** Resolves when the delete is on disk here; in a cluster, on two members. */
+  async deleteSeries(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Promise<void> {
+    const id = randomHex(this.ports.random, 16);
+    const encoded = encodeSelectors(selectors);
+    if (this.config.cluster) {
+      await this.joinedMember().delete({ id, matchers: encoded, fromMs: startMs, toMs: endMs });
+    } else {
+      await this.storage.ingester.call('delete', [{ id, selectors: encoded, startMs, endMs }]);
+      await this.backups.noteDelete({ id, selectors, startMs, endMs });
+    }
+    this.ports.log.info('series-deleted', { id, startMs, endMs });
+  }
+
+  async #apply(settings: Partial<FileSettings>): Promise<void> {
+    const apply = <Name extends keyof Features>(name: Name) => this.features[name].apply(settings[name]);
+    for (const name of Object.keys(this.features) as (keyof Features)[]) await apply(name);
   }
 
   /** Ends the work that the node does without a request. */
@@ -339,8 +371,7 @@ export class NodeServices {
     this.selfScrape.stop();
     this.configuration.close();
     this.documents.close();
-    this.#ownBackups?.apply(undefined);
-    await Promise.all([this.rules.close(), this.scraping.close()]);
+    await Promise.all(Object.values(this.features).map(async (feature) => feature.stop()));
   }
 
   /** To be called when no further request can arrive. */

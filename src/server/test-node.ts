@@ -25,6 +25,7 @@ import { parseConfig } from './config.ts';
 import { InlineWorkers } from './inline-workers.ts';
 import type { OptionName } from './options.ts';
 import { type StartedNode, startNode } from './node.ts';
+import type { NodeRoute } from './route.ts';
 
 /** Keeps its lines, so that a test can check them. */
 export class TestLog implements Log {
@@ -78,6 +79,7 @@ export async function startTestNode(
   given: Readonly<Partial<Record<OptionName, string>>> = {},
   http: (sockets: Http) => Http = (sockets) => sockets,
   clockOffsetMs = 0,
+  interfaceFiles = new Map<string, Uint8Array>(),
 ): Promise<TestNode> {
   const log = new TestLog();
   const clock = new OffsetClock(clockOffsetMs);
@@ -127,10 +129,18 @@ export async function startTestNode(
       workingDirectory: '/',
       processorsCount: 2,
       memoryBytes: config.memoryBytes ?? 2 ** 32,
-      interfaceFiles: new Map(),
+      interfaceFiles,
     },
   );
   return { node, url: `http://127.0.0.1:${node.address.port}`, disk, log };
+}
+
+/** Of a node whose web interface has the one page `query`. */
+export async function routesOfNode(): Promise<readonly NodeRoute[]> {
+  const files = new Map([['pages.json', new TextEncoder().encode('["query"]')]]);
+  const { node } = await startTestNode(undefined, {}, undefined, 0, files);
+  await node.ready.finally(() => node.close());
+  return node.routes;
 }
 
 export const isReady = async ({ url }: TestNode): Promise<boolean> => (await fetch(`${url}/-/ready`)).status === 200;

@@ -30,7 +30,12 @@ const load = {
 test('the section of the manual is read, and a wrong age is refused with its line', () => {
   const text = /```yaml\n(.*?)```/s.exec(pages.find(({ file }) => file.endsWith('bucket.md'))?.text ?? '')?.[1] ?? '';
   const parse = (given: string) =>
-    parseNodeFile('/etc/t.yml', { readText: () => given, findFiles: () => [], variable: () => undefined });
+    parseNodeFile('/etc/t.yml', {
+      readText: () => given,
+      findFiles: () => [],
+      variable: () => undefined,
+      checkTls() {},
+    }).settings;
   const { place, afterMs } = parse(text).bucket ?? assert.fail();
   assert.deepEqual([place.url, place.credentialsFile, afterMs], ['s3://metrics/old', '/etc/keys', 64 * dayMs]);
   for (const after of ['64m', '0', 'soon', ''])

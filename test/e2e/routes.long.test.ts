@@ -5,14 +5,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { parameterDescriptions } from '../../src/server/http/parameter-descriptions.ts';
-import { nodeRoutes, type RouteDependencies } from '../../src/server/routes.ts';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, routesOfNode, writeBody } from '../../src/server/test-node.ts';
 import { freePort } from '../support/ports.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
 
-const interfaceFiles = new Map([['pages.json', new TextEncoder().encode('["query"]')]]);
-const routes = nodeRoutes({ flags: {}, interfaceFiles } as unknown as RouteDependencies);
+const routes = await routesOfNode();
 /** After this one a member takes no requests. */
 const isLast = ({ path }: { path: string }): number => Number(path.endsWith('/decommission'));
 

@@ -6,8 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { secondMs } from '../../src/base/index.ts';
-import { nodeRoutes, type RouteDependencies } from '../../src/server/routes.ts';
-import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, routesOfNode, until, writeBody } from '../../src/server/test-node.ts';
 import { Browser, findChromium } from '../support/browser.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
@@ -105,9 +104,7 @@ test('a page of another origin changes nothing through a real browser', async (t
   assert.equal((await postWrite(node.url, writeBody([oneSample({ __name__: 'kept' }, nowMs, 42)]))).status, 204);
 
   const { port } = new URL(node.url);
-  const changing = nodeRoutes({ flags: {}, interfaceFiles: new Map() } as unknown as RouteDependencies).filter(
-    ({ access }) => ['write', 'admin'].includes(access),
-  );
+  const changing = (await routesOfNode()).filter(({ access }) => ['write', 'admin'].includes(access));
   const pathsOf = (method: string): string[] =>
     changing.filter(({ methods }) => methods.includes(method)).map(({ path }) => path);
   const [pageUrl, reported, pageServer] = await servePage(Number(port), (ownUrl) => ({

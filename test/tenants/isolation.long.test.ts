@@ -6,9 +6,8 @@ import { dayMs, hourMs, SeededRandom } from '../../src/base/index.ts';
 import { ClusterSession } from '../../src/distributed/read/index.ts';
 import { defaultTenants } from '../../src/model/index.ts';
 import { decodeFragmentRequest, encodeFragmentRequest } from '../../src/promql/fragments/fragment-request.ts';
-import { nodeRoutes, type RouteDependencies } from '../../src/server/routes.ts';
 import { TestCluster } from '../../src/server/test-cluster.ts';
-import { startTestNode, type TestNode, until, writeHeaders } from '../../src/server/test-node.ts';
+import { routesOfNode, startTestNode, type TestNode, until, writeHeaders } from '../../src/server/test-node.ts';
 import { encodeSymbolizedRequest } from '../../src/wasm/test-wire-symbols.ts';
 import { encodeReadRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { atMs, attributesOf, otlpJson } from '../../src/wire/otlp/test-requests.ts';
@@ -248,7 +247,7 @@ test('the word of a tenant is in no answer, error, metric or page of another', a
     },
   };
   assert.equal((await new Client(cluster.at(0).url, 'operator').setDocument('limits', limits)).status, 200);
-  const routes = nodeRoutes({ flags: {}, interfaceFiles: new Map() } as unknown as RouteDependencies);
+  const routes = await routesOfNode();
   const form = textOf({
     query: '{__name__=~".+"}',
     'match[]': '{__name__=~".+"}',

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { ActiveQueries, LimitsPage, ShownGroup, StorageStatusPage, TopQueries } from '../../src/api/index.ts';
-import { nodeRoutes, type RouteDependencies } from '../../src/server/routes.ts';
-import { startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
+import { routesOfNode, startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
 import { mayHoldTenants } from '../../src/storage/index.ts';
 import { quickGroup, Scratch } from '../rules/support.ts';
 import { type CallerName, Client, outcome, webConfig } from './support.ts';
@@ -68,7 +67,7 @@ test('the binding and the header choose the tenants', async () => {
 });
 
 test('each route refuses whom its column names', async () => {
-  const routes = nodeRoutes({ flags: {}, interfaceFiles: new Map() } as unknown as RouteDependencies);
+  const routes = await routesOfNode();
   for (const { path, methods, tenancy } of routes) {
     const ask = async (name: CallerName, header?: string): Promise<string> =>
       outcome(await as(name, header).send(`${path}?unknown=1`, { method: methods[0] ?? '' }));

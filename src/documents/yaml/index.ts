@@ -3,6 +3,7 @@ export {
   anyText,
   duration,
   durationOr,
+  filledText,
   flag,
   integer,
   list,

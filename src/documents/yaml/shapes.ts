@@ -14,6 +14,7 @@ export const list = <Item>(item: z.ZodType<Item>): z.ZodType<Item[]> =>
   z.preprocess((given) => given || [], z.array(item, 'expected a list, each item after a dash')).default([]);
 
 export const anyText = z.string('expected a text');
+export const filledText = anyText.min(1, 'is empty; fill it in, or remove the line');
 /** For texts that often begin with a brace, such as templates and selectors. YAML takes those for maps. */
 export const quotableText = z.string('expected a text; put it in quotes if it begins with { or [');
 /** Empty if it is not set. */

@@ -1,2 +1,2 @@
-export { type AlertingSettings, alertingAt, type AlertmanagerSettings } from './alerting.ts';
-export { globalAt, interval, namedTexts, parseGlobal, storedLabelsOf, usualGlobal } from './global.ts';
+export { type AlertingSettings, alertingAt, alertingSection, type AlertmanagerSettings } from './alerting.ts';
+export { globalAt, globalKeys, interval, namedTexts, parseGlobal, storedLabelsOf, usualGlobal } from './global.ts';

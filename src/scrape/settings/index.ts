@@ -1,2 +1,2 @@
-export { intervalMsMin, protocolTypes } from './job-shape.ts';
-export { type ScrapeJob, type ScrapeSettings, scrapingAt } from './jobs.ts';
+export { inheritedKeys, intervalMsMin, jobShape, protocolTypes } from './job-shape.ts';
+export { scrapeFileKeys, type ScrapeJob, type ScrapeSettings, scrapingAt } from './jobs.ts';

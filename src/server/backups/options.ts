@@ -1,6 +1,6 @@
 // What backups and restores need of the node.
 import type { MemberForBackups } from '../../cluster/index.ts';
-import type { Clock, Disk, Log, Random } from '../../ports/index.ts';
+import type { Clock, Disk, Log, OpenObjectStore, Random } from '../../ports/index.ts';
 import type { ReadStorage } from '../cluster/reading-worker.ts';
 
 export interface BackupServiceOptions {
@@ -8,6 +8,7 @@ export interface BackupServiceOptions {
   readonly log: Log;
   readonly random: Random;
   readonly disk: Disk;
+  readonly openObjects: OpenObjectStore;
   readonly storage: ReadStorage;
   readonly documents: { saved(): Promise<Uint8Array>; restore(saved: Uint8Array): Promise<number> };
   readonly tenantSwitch: { turnOn(): Promise<void> };

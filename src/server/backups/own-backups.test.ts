@@ -9,8 +9,15 @@ import { parseNodeFile } from '../config-files/node-file.ts';
 import type { StorageStatusPage } from '../../api/index.ts';
 import { oneSample, postWrite, startTestNode, until, writeBody } from '../test-node.ts';
 
-const parse = (yaml: string, path: string): ReturnType<typeof parseNodeFile> =>
-  parseNodeFile(path, { readText: () => yaml, findFiles: () => [], variable: () => undefined });
+const parse = (yaml: string, path: string) => {
+  const file = parseNodeFile(path, {
+    readText: () => yaml,
+    findFiles: () => [],
+    variable: () => undefined,
+    checkTls() {},
+  });
+  return { ...file, ...file.settings };
+};
 const withBackup = (...lines: string[]): string =>
   `timbala:\n  backup:\n${lines.map((line) => `    ${line}\n`).join('')}`;
 

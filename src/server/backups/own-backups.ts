@@ -1,7 +1,6 @@
 // The backups that this node makes by itself, as the configuration file says. The node is both their runner and their coordinator.
 import { BackupSchedule, type BackupSettings, RunningStore, type ScheduleStatus } from '../../backup/index.ts';
 import type { Clock, Log, OpenObjectStore, Random } from '../../ports/index.ts';
-import type { BackupService } from './service.ts';
 
 export interface OwnBackupsPorts {
   readonly clock: Clock;
@@ -14,7 +13,11 @@ export class OwnBackups {
   readonly #scheduleOf: (settings: BackupSettings) => BackupSchedule;
   #running: { readonly schedule: BackupSchedule; readonly settingsText: string } | undefined;
 
-  constructor(ports: OwnBackupsPorts, service: BackupService, isReady: () => boolean) {
+  constructor(
+    ports: OwnBackupsPorts,
+    service: { answer(message: Uint8Array, mayChange: boolean): Promise<Uint8Array> },
+    isReady: () => boolean,
+  ) {
     const { clock, random } = ports;
     const origin = new RunningStore({
       place: 'this cluster',

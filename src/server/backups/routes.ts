@@ -2,13 +2,9 @@
 import { type BackupAnswerer, backupHandler } from '../../api/index.ts';
 import { type NodeRoute, route } from '../route.ts';
 
-export interface BackupRouteDependencies {
-  readonly answerBackup: BackupAnswerer;
-}
-
 const calls = { bodyType: 'application/octet-stream', answerType: 'application/octet-stream' };
 
-export function backupRoutes({ answerBackup }: BackupRouteDependencies): NodeRoute[] {
+export function backupRoutes(answerBackup: BackupAnswerer): NodeRoute[] {
   const reading = 'Serves timbala backup, compare, restore and sync (docs/formats/backup.md)';
   const storing = 'Stores what timbala restore or sync has sent (docs/formats/backup.md)';
   return [

@@ -1,14 +1,24 @@
 // Where the calls of backups and restores enter a node. Their code is loaded with the first one, because a node starts faster without it.
-import type { RememberedDelete } from '../../backup/index.ts';
+import type { SettingsPage } from '../../api/index.ts';
+import type { BackupSettings, RememberedDelete, ScheduleStatus } from '../../backup/index.ts';
 import { errorMessage, reportIfBug } from '../../base/index.ts';
+import type { FeatureProblems, FileInForce, NodeFeature, NodeView } from '../feature.ts';
+import type { MetricFamily } from '../metrics/registry.ts';
+import type { NodeRoute } from '../route.ts';
 import type { BackupCoordinator } from './coordinator.ts';
+import { backupFamilies } from './metrics.ts';
 import type { BackupServiceOptions } from './options.ts';
+import type { OwnBackups } from './own-backups.ts';
+import { backupRoutes } from './routes.ts';
 import { SingleIdentity } from './single-identity.ts';
 
-export class BackupService {
+export class BackupService implements NodeFeature<BackupSettings | undefined> {
   readonly #options: BackupServiceOptions;
   readonly #identity: SingleIdentity;
   #coordinator: Promise<BackupCoordinator> | undefined;
+  #settings: BackupSettings | undefined;
+  #own: OwnBackups | undefined;
+  #isStopped = false;
 
   constructor(options: BackupServiceOptions) {
     this.#options = options;
@@ -20,6 +30,45 @@ export class BackupService {
       // The first backup tries again, and fails if the cause is still there.
       this.#warn(error);
     }
+  }
+
+  routes(): NodeRoute[] {
+    return backupRoutes((message, mayChange) => this.answer(message, mayChange));
+  }
+
+  async apply(settings: BackupSettings | undefined): Promise<void> {
+    if (settings)
+      this.#own ??= new (await import('./own-backups.ts')).OwnBackups(this.#options, this, this.#options.isReady);
+    this.#settings = settings;
+    if (!this.#isStopped) this.#own?.apply(settings);
+  }
+
+  /** The schedule waits by itself until the node is ready. */
+  start(): void {}
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#own?.apply(undefined);
+  }
+
+  /** Undefined unless this node makes backups by itself. */
+  get schedule(): ScheduleStatus | undefined {
+    return this.#own?.status();
+  }
+
+  metrics(): MetricFamily[] {
+    return this.schedule ? backupFamilies(this.schedule) : [];
+  }
+
+  problems({ file }: NodeView): FeatureProblems {
+    const { failure, problems = [] } = this.schedule ?? {};
+    const remedy = `Remove the cause, or correct ${file.placeOf(['timbala', 'backup'])}. The node tries again by itself.`;
+    const failed = failure ? [{ what: `A backup has failed: ${failure}.`, remedy }] : [];
+    return { problems: [...failed, ...problems].map((problem) => ({ level: 'warning', ...problem })) };
+  }
+
+  async shownSettings(file: FileInForce): Promise<Partial<SettingsPage>> {
+    return { backups: (await import('./section.ts')).backupGroup(file, this.#settings) };
   }
 
   #warn(error: unknown): void {

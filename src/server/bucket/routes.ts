@@ -7,16 +7,16 @@ import type { ClusterStatusPage } from '../cluster/status.ts';
 import { type NodeRoute, route } from '../route.ts';
 import type { CompactorHandlers } from '../storage/ingester-protocol.ts';
 
-export interface BucketRouteDependencies {
+export interface BucketUser {
   readonly compactor: RpcPeer<CompactorHandlers>;
-  readonly clusterStatus: () => Promise<ClusterStatusPage>;
+  clusterStatus(): Promise<ClusterStatusPage>;
 }
 
 export interface ListedStore extends Omit<StoreInBucket, 'member'> {
   readonly isMember: boolean;
 }
 
-export function bucketRoutes({ compactor, clusterStatus }: BucketRouteDependencies): NodeRoute[] {
+export function bucketRoutes({ compactor, clusterStatus }: BucketUser): NodeRoute[] {
   const memberStores = async (): Promise<string[]> => {
     const { members, state } = await clusterStatus();
     if (state === 'searching') throw new TimbalaError('CLUSTER_NOT_JOINED', 'this node has not found its cluster');

@@ -18,7 +18,7 @@ async function connected() {
     if (url === 'wrong') throw new TimbalaError('OBJECTS_INVALID', url);
     return store;
   };
-  const service = new BucketService({ clock, log, openObjects });
+  const service = new BucketService({ clock, log, openObjects }, () => assert.fail('it has not started'));
   let channel: Channel | undefined;
   const spawn = (_role: string, _start: unknown, channels?: Readonly<Record<string, Channel>>): WorkerHandle => {
     channel = channels?.['bucket'];

@@ -2,7 +2,7 @@
 //
 // A thread that reads values is blocked meanwhile, and has other work. So a read waits only a few seconds for a sign of life. After that
 // the bucket is *away*: reads fail at once, until a probe is answered.
-import type { ShownRequests } from '../../api/index.ts';
+import type { SettingsPage, ShownBucket } from '../../api/index.ts';
 import {
   errorMessage,
   hasCode,
@@ -18,7 +18,6 @@ import {
   type Clock,
   isBucketUrl,
   type Log,
-  type ObjectPlace,
   type ObjectRange,
   type ObjectStore,
   type OpenObjectStore,
@@ -26,24 +25,15 @@ import {
   type Timer,
   type Workers,
 } from '../../ports/index.ts';
-import type { BucketSettings, KeyedRange } from '../../storage/index.ts';
+import type { BucketSettings, KeyedRange, MovesStatus } from '../../storage/index.ts';
+import type { FeatureProblems, FileInForce, ListeningNode, NodeFeature, NodeView } from '../feature.ts';
+import type { MetricFamily } from '../metrics/registry.ts';
+import type { NodeRoute } from '../route.ts';
 import { answerStates, answerViews, type BucketHandlers } from '../storage/bucket-protocol.ts';
-
-/** The section `bucket` of the configuration file. */
-export interface BucketSection {
-  readonly place: ObjectPlace;
-  /** Infinite for `never`. */
-  readonly afterMs: number;
-}
-
-export interface BucketConnection {
-  /** Undefined if the node has no bucket; empty until its settings have been accepted. */
-  readonly place: string | undefined;
-  readonly afterMs: number | undefined;
-  /** Empty unless the bucket is away. */
-  readonly awayReason: string;
-  readonly requests: ShownRequests;
-}
+import { bucketFamilies } from './metrics.ts';
+import { bucketRoutes, type BucketUser } from './routes.ts';
+import type { BucketSection } from './section.ts';
+import { type BucketConnection, bucketProblems, shownBucket } from './status.ts';
 
 export interface BucketServicePorts {
   readonly clock: Clock;
@@ -56,16 +46,19 @@ const roles = new Set(['compactor', 'writer', 'query', 'replica', 'pieces', 'sha
 export const silenceMsMax = 5 * secondMs;
 const noBucket = 'this node has no bucket; give it the section timbala.bucket of --config-file';
 
-export class BucketService {
+export class BucketService implements NodeFeature<BucketSection | undefined> {
   readonly #ports: BucketServicePorts;
   readonly #requests = { get: 0, put: 0, list: 0, remove: 0, failed: 0, readBytes: 0, writtenBytes: 0 };
+  readonly #user: () => BucketUser;
   #section: BucketSection | undefined;
   #store: ObjectStore | undefined;
   /** `range`: the last one that was asked for. The probe reads it, so one bad object does not keep all others away. */
   #away: { readonly reason: string; range: KeyedRange; probe: Timer } | undefined;
   #tell: (() => void) | undefined;
 
-  constructor(ports: BucketServicePorts) {
+  /** The threads of storage need this service to start, so `user` is called only later. */
+  constructor(ports: BucketServicePorts, user: () => BucketUser) {
+    this.#user = user;
     this.#ports = ports;
   }
 
@@ -93,14 +86,38 @@ export class BucketService {
   }
 
   /** Tells the compactor the settings, now and after each change. */
-  begin(node: string, tell: (settings: BucketSettings | undefined) => void): void {
+  start({ name: node }: Pick<ListeningNode, 'name'>): void {
     const settingsOf = ({ afterMs, place: { url } }: BucketSection): BucketSettings => ({
       afterMs,
       node,
       ...(!isBucketUrl(url) && { directory: url }),
     });
-    this.#tell = () => tell(this.#section && settingsOf(this.#section));
+    this.#tell = () => this.#user().compactor.notify('setBucket', this.#section && settingsOf(this.#section));
     this.#tell();
+  }
+
+  /** Storage reads from the bucket until `close`. */
+  stop(): void {}
+
+  routes(): NodeRoute[] {
+    return bucketRoutes(this.#user());
+  }
+
+  metrics({ storage }: NodeView): MetricFamily[] {
+    return storage?.bucket ? bucketFamilies(storage.bucket) : [];
+  }
+
+  problems({ storage }: NodeView): FeatureProblems {
+    return { problems: bucketProblems(storage?.bucket) };
+  }
+
+  async shownSettings(file: FileInForce): Promise<Partial<SettingsPage>> {
+    return { bucket: (await import('./section.ts')).bucketGroup(file, this.#section) };
+  }
+
+  /** For the page Storage. */
+  shown(moves: MovesStatus): ShownBucket | null {
+    return shownBucket(this.status(), moves, this.#ports.clock.nowMs());
   }
 
   status(): BucketConnection {

@@ -1,7 +1,15 @@
 // What the pages Storage and Status say about the bucket.
-import type { Problem, ShownBucket } from '../../api/index.ts';
+import type { Problem, ShownBucket, ShownRequests } from '../../api/index.ts';
 import { movedUntilMs, type MovesStatus, waitingBytes } from '../../storage/index.ts';
-import type { BucketConnection } from './service.ts';
+
+export interface BucketConnection {
+  /** Undefined if the node has no bucket; empty until its settings have been accepted. */
+  readonly place: string | undefined;
+  readonly afterMs: number | undefined;
+  /** Empty unless the bucket is away. */
+  readonly awayReason: string;
+  readonly requests: ShownRequests;
+}
 
 /** Null if the node has no bucket, and needs none. */
 export function shownBucket(connection: BucketConnection, moves: MovesStatus, nowMs: number): ShownBucket | null {

@@ -8,13 +8,17 @@ import {
   statusHandler,
 } from '../../api/index.ts';
 import { noAnswer, type NodeRoute, plainAnswer, route } from '../route.ts';
+import type { NodeServices } from '../services.ts';
+import { mayStopCheck } from './may-stop.ts';
 
-export interface ClusterRouteDependencies {
-  readonly cluster: ClusterControl;
-  mayStop(): Promise<boolean>;
-}
-
-export function clusterRoutes({ cluster, mayStop }: ClusterRouteDependencies): NodeRoute[] {
+export function clusterRoutes(services: NodeServices): NodeRoute[] {
+  const cluster: ClusterControl = {
+    status: () => services.clusterStatus(),
+    decommission: async (isForced) => services.joinedMember().decommission(isForced),
+    recommission: async () => services.joinedMember().recommission(),
+    remove: async (target) => services.joinedMember().remove(target),
+  };
+  const mayStop = mayStopCheck(services.ports.clock, () => services.member?.freshStatus() ?? services.clusterStatus());
   const status = statusHandler(() => cluster.status());
   const change = 'POST /api/v1/admin/cluster';
   return [

@@ -5,8 +5,9 @@ import { type DocumentChange, demandRoomFor, globalName, limitsName } from '../.
 import type { FileLines } from '../../model/index.ts';
 import type { SettingChecks } from '../../ports/index.ts';
 import type { RuleFileText } from '../../rules/index.ts';
+import type { FileChecking, Guard } from '../feature.ts';
+import { fileSections, type FileSettings } from '../sections.ts';
 import type { NodeFile } from './node-file.ts';
-import { readSections } from './section-names.ts';
 
 export interface FileChecks {
   readonly settingChecks: SettingChecks;
@@ -14,10 +15,12 @@ export interface FileChecks {
   readRuleFiles(files: readonly RuleFileText[]): Promise<DocumentChange[]>;
 }
 
-export interface CheckedFile extends Pick<
-  NodeFile,
-  'alerting' | 'scraping' | 'externalLabels' | 'backup' | 'bucket' | 'declined'
-> {
+export interface CheckedFile {
+  /** Empty: the node has no file. */
+  readonly settings: Partial<FileSettings>;
+  readonly guards: readonly Guard[];
+  /** The entries of guards that say `null`. */
+  readonly declined: readonly string[];
   /** Each is undefined if the file lacks the section. */
   readonly documents: Readonly<Record<'global' | 'limits' | 'rules', readonly DocumentChange[] | undefined>>;
   /** It refuses the file, except at a start: a node that takes no writes loses more than one that lacks a setting. */
@@ -38,10 +41,11 @@ export async function checkNodeFile(
   file: NodeFile,
   { settingChecks, readRuleFiles }: FileChecks,
 ): Promise<CheckedFile> {
-  const { source, ruleFiles, alerting, scraping, externalLabels, backup, bucket, declined } = file;
+  const { source, settings } = file;
+  const { ruleFiles, global } = settings.rules;
   const documents = {
-    global: documentsOf(globalName, file.global),
-    limits: documentsOf(limitsName, file.limits),
+    global: documentsOf(globalName, global),
+    limits: documentsOf(limitsName, settings.limits),
     rules: ruleFiles?.length ? await readRuleFiles(ruleFiles) : ruleFiles && [],
   };
   const warnings = [...file.warnings];
@@ -54,30 +58,20 @@ export async function checkNodeFile(
       mistake ??= source.mistake(at, errorText(error));
     }
   };
-  for (const [name, section] of Object.entries({ bucket, backup })) {
-    if (!section) continue;
-    await attempt(['timbala', name], () => settingChecks.checkPlace(section.place));
-    const idle = await settingChecks.idleSettings(section.place);
-    if (!idle) continue;
-    const what = `${idle.folder} is a folder on this machine, so the endpoint, region and keys beside it have no effect`;
-    const error = source.mistake(['timbala', name, 'url'], `${what}. ${idle.remedy}`);
-    if (!idle.isInUse) throw error;
-    warnings.push(errorText(error));
-  }
-  for (const [index, { tls }] of alerting?.alertmanagers.entries() ?? []) {
-    if (tls) await attempt(['alerting', 'alertmanagers', `${index}`, 'tls_config'], () => settingChecks.checkTls(tls));
-  }
-  await attempt(['rule_files'], () => demandRoomFor(Object.values(documents).flatMap((each) => each ?? [])));
-  return {
-    documents,
-    alerting,
-    scraping,
-    externalLabels,
-    backup,
-    bucket,
-    declined,
-    mistake,
-    warnings,
-    lines: source.linesOf(readSections),
+  const checking: FileChecking = {
+    file: source,
+    settingChecks,
+    attempt,
+    warn: (error) => void warnings.push(errorText(error)),
   };
+  for (const [name, { check }] of fileSections) await check(settings[name], checking);
+  await attempt(['rule_files'], () => demandRoomFor(Object.values(documents).flatMap((each) => each ?? [])));
+  const guards = guardsOf(settings);
+  const declined = guards.flatMap(({ entry }) => (source.saysNull(entry.split('.')) ? entry : []));
+  // Other members ask for these lines. They need none of a job.
+  const lines = source.linesOf(['timbala', 'global', 'rule_files', 'alerting']);
+  return { settings, guards, declined, documents, mistake, warnings, lines };
 }
+
+export const guardsOf = (settings: Partial<FileSettings>): Guard[] =>
+  fileSections.flatMap(([name, { guards }]) => guards(settings[name]));

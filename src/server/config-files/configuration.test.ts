@@ -25,7 +25,7 @@ class Host {
   readonly log = new TestLog();
   readonly files = new Map<string, string>();
   readonly #cluster: Host[] | undefined;
-  applied: CheckedFile | undefined;
+  applied: CheckedFile['settings'] | undefined;
   isCutOff = false;
   documents!: DocumentService;
   configuration!: NodeConfiguration;

@@ -6,13 +6,13 @@
 import type { Problem } from '../../api/index.ts';
 import { hasCode, secondMs } from '../../base/index.ts';
 import { limitsName } from '../../documents/index.ts';
-import { type FileLines, Labels } from '../../model/index.ts';
 import type { Clock, Log, OperatorFiles, SettingChecks } from '../../ports/index.ts';
 import type { DocumentService } from '../documents/document-service.ts';
+import type { FileInForce } from '../feature.ts';
 import { type MetricFamily, single } from '../metrics/registry.ts';
 import type { CheckedFile, FileChecks } from './checked-file.ts';
 import { EndedSections } from './ended-sections.ts';
-import type { NodeFile, ScrapingReader } from './node-file.ts';
+import type { NodeFile } from './node-file.ts';
 import { openWatchedFile, type WatchedFile } from '../watched-file.ts';
 
 export interface ConfigurationPorts {
@@ -27,29 +27,10 @@ export interface ConfigurationOptions extends Pick<FileChecks, 'readRuleFiles'> 
   readonly path: string | undefined;
   readonly isScraping?: boolean;
   readonly documents: DocumentService;
-  /** Applies the sections that stay on this node. If it rejects, it must have changed nothing. */
-  apply(file: CheckedFile): Promise<void>;
+  /** If it rejects, it must have changed nothing. */
+  apply(settings: CheckedFile['settings']): Promise<void>;
   /** Called when `confirmsLimits` may have changed. Resolves when storage follows the limits. Must not reject. */
   followLimits(): Promise<void>;
-}
-
-/** The configuration file as the node applies it, for the status pages. */
-export interface FileInForce extends Pick<
-  CheckedFile,
-  'alerting' | 'externalLabels' | 'backup' | 'bucket' | 'declined'
-> {
-  /** Undefined: the node has no file. */
-  readonly path: string | undefined;
-  /** Why the file as it is now is not in force. Empty if it is. */
-  readonly mistake: string;
-  /** Where the limits in force come from. `other-file`: from that of another member, or from an earlier one of this node. */
-  readonly limitsSource: 'own-file' | 'other-file' | 'api' | 'none';
-  /** The file of another member that has set the limits, if one that responds has it. */
-  readonly otherLimitsFile: FileLines | undefined;
-  /** Whether the file sets what these keys lead to. */
-  has(keys: readonly string[]): boolean;
-  /** The path, with the line of the innermost of these keys that the file has. */
-  placeOf(keys: readonly string[]): string;
 }
 
 /** How long a rule file may be away before its groups are removed. Other changes wait as long. */
@@ -57,11 +38,8 @@ export const awayMsMax = 20 * secondMs;
 
 const noFile: CheckedFile = {
   documents: { global: undefined, limits: undefined, rules: undefined },
-  alerting: undefined,
-  scraping: undefined,
-  externalLabels: { labels: Labels.empty, areStored: true },
-  backup: undefined,
-  bucket: undefined,
+  settings: {},
+  guards: [],
   declined: [],
   mistake: undefined,
   warnings: [],
@@ -76,12 +54,6 @@ export const loadNodeFile = async () => ({
   ...(await import('./checked-file.ts')),
   ...(await import('./vanished-rules.ts')),
 });
-
-/** Nor does a node that does not scrape load this. */
-export async function loadScrapingReader({ checkTls }: SettingChecks): Promise<ScrapingReader> {
-  const { scrapingAt } = await import('../../scrape/settings/index.ts');
-  return (file, path, files) => scrapingAt(file, path, { ...files, checkTls });
-}
 
 export class NodeConfiguration {
   readonly #ports: ConfigurationPorts;
@@ -105,15 +77,15 @@ export class NodeConfiguration {
 
   /** Throws CONFIG_FILE and RULES_INVALID. */
   async start(): Promise<void> {
-    const { clock, log, files } = this.#ports;
-    const { path, followLimits } = this.#options;
-    if (path === undefined) return this.#apply(noFile);
+    const { clock, log, files, settingChecks } = this.#ports;
+    const { path, isScraping, followLimits } = this.#options;
+    if (path === undefined)
+      return this.#apply({ ...noFile, guards: this.#sections.knowsAny ? (await loadNodeFile()).guardsOf({}) : [] });
     const { parseNodeFile } = await loadNodeFile();
-    const readScraping = this.#options.isScraping ? await loadScrapingReader(this.#ports.settingChecks) : undefined;
     const watched = await openWatchedFile({
       clock,
       files,
-      parse: (atHand) => parseNodeFile(path, atHand, readScraping),
+      parse: (atHand) => parseNodeFile(path, { ...atHand, checkTls: settingChecks.checkTls }, isScraping),
       isLasting: (error) => hasCode(error, 'RULES_INVALID', 'CONFIG_FILE'),
       onMistake: (fields) => {
         this.#refusal = fields.reason;
@@ -142,7 +114,7 @@ export class NodeConfiguration {
     const { path, documents, readRuleFiles } = this.#options;
     const { checkNodeFile, vanishedRules } = await loadNodeFile();
     const isStart = this.#inForce === undefined;
-    const vanished = vanishedRules(file, documents.present());
+    const vanished = vanishedRules(file.settings.rules, documents.present());
     const nowMs = clock.monotonicMs();
     this.#awaySinceMs = vanished.isAnyAway && !vanished.mistake ? (this.#awaySinceMs ?? nowMs) : undefined;
     // A request to reload means that the files are complete.
@@ -159,7 +131,8 @@ export class NodeConfiguration {
         consequence: 'the node starts with the rest of the file',
       });
     } else {
-      const { backup, ruleFiles = [], ignored } = file;
+      const { settings, ignored } = file;
+      const [{ backup }, { ruleFiles = [] }] = [settings, settings.rules];
       log.info('config-read', { path, makesBackups: backup !== undefined, ruleFilesCount: ruleFiles.length, ignored });
     }
     if (waits) return 'later';
@@ -172,11 +145,9 @@ export class NodeConfiguration {
     const { documents, apply, followLimits } = this.#options;
     const { global, limits, rules } = file.documents;
     if (this.#isClosed) return;
-    await apply(file);
+    await apply(file.settings);
     for (const reason of file.warnings)
       if (!this.#inForce?.warnings.includes(reason)) this.#ports.log.warn('config-doubtful', { reason });
-    for (const reason of file.scraping?.unusable ?? [])
-      if (!this.#inForce?.scraping?.unusable.includes(reason)) this.#ports.log.error('job-file-unusable', { reason });
     [this.#inForce, this.#refusal] = [file, ''];
     documents.sources.setOwn(file.lines && { ...file.lines, limitsText: limits?.[0]?.text });
     await this.#sections.follow(file);
@@ -208,7 +179,7 @@ export class NodeConfiguration {
 
   get inForce(): FileInForce {
     const { path, documents } = this.#options;
-    const { alerting, externalLabels, backup, bucket, declined, documents: given } = this.#inForce ?? noFile;
+    const { declined, documents: given } = this.#inForce ?? noFile;
     const { text = '', isFromFile } = documents.own.get(limitsName) ?? {};
     const ofFile = text === given.limits?.[0]?.text ? 'own-file' : 'other-file';
     const source = this.#source;
@@ -218,10 +189,6 @@ export class NodeConfiguration {
       mistake: this.#mistake,
       limitsSource: text === '' ? 'none' : isFromFile ? ofFile : 'api',
       otherLimitsFile: typeof limitsFile !== 'string' && limitsFile.member ? limitsFile : undefined,
-      alerting,
-      externalLabels,
-      backup,
-      bucket,
       declined,
       has: (keys) => (source?.valueAt(keys) ?? null) !== null,
       placeOf: (keys) => source?.placeOf(keys) ?? path ?? 'the file of --config-file',
@@ -248,14 +215,6 @@ export class NodeConfiguration {
     }
     for (const warning of warnings)
       problems.push({ level: 'warning', what: `A setting has no effect: ${warning}.`, remedy: 'Correct the file.' });
-    for (const reason of this.#inForce?.scraping?.unusable ?? []) {
-      const remedy = 'Put the file back, or correct it. The job then recovers by itself; other jobs are not affected.';
-      problems.push({ level: 'error', what: `A job can't use one of its files: ${reason}.`, remedy });
-    }
-    if (this.#options.isScraping && this.#inForce && !this.#inForce.scraping?.jobs.length) {
-      const remedy = `Add scrape_configs to ${this.#options.path ?? 'a file, and name it in --config-file'}.`;
-      problems.push({ level: 'warning', what: 'This node has --scrape=on, but no job.', remedy });
-    }
     if (!given.rules && documents.hasRulesFromOwnFiles(given.global === undefined)) {
       problems.push({
         level: 'warning',

@@ -4,19 +4,9 @@ import type { Problem } from '../../api/index.ts';
 import { errorMessage, reportIfBug } from '../../base/index.ts';
 import type { DocumentSet } from '../../documents/index.ts';
 import type { Log } from '../../ports/index.ts';
+import type { Guard } from '../feature.ts';
 import type { CheckedFile } from './checked-file.ts';
 
-const consequences = {
-  'timbala.backup': 'this node makes no backups',
-  'timbala.bucket': "this node moves no data files to the bucket, and can't read those that are there",
-  alerting: 'this node sends no alerts',
-  rule_files: 'the rules that came from files go on',
-};
-type SectionName = keyof typeof consequences;
-
-const names = Object.keys(consequences) as SectionName[];
-/** Rules are documents, so what remains of `rule_files` shows in those. */
-const lasting: readonly SectionName[] = ['timbala.backup', 'timbala.bucket', 'alerting'];
 /** The name of the note in the file of the documents (docs/formats/documents.md). */
 const noteName = 'sections';
 
@@ -24,33 +14,31 @@ export class EndedSections {
   readonly #documents: DocumentSet;
   readonly #log: Log;
   /** Those of the file, and the ended ones. */
-  #known: readonly SectionName[];
-  #ended: readonly SectionName[] = [];
+  #known: readonly string[];
+  #ended: readonly Guard[] = [];
 
   constructor(documents: DocumentSet, log: Log) {
     this.#documents = documents;
     this.#log = log;
-    const noted = documents.seenFiles(noteName)?.split(' ') ?? [];
-    this.#known = names.filter((name) => noted.includes(name));
+    this.#known = documents.seenFiles(noteName)?.split(' ').filter(Boolean) ?? [];
+  }
+
+  /** False if no file of this node has had such a section. */
+  get knowsAny(): boolean {
+    return this.#known.length > 0;
   }
 
   get count(): number {
     return this.#ended.length;
   }
 
-  /** `file`: the one that is now in force. Never rejects. */
-  async follow({ backup, bucket, alerting, documents, declined }: CheckedFile): Promise<void> {
-    const given: Readonly<Record<SectionName, unknown>> = {
-      'timbala.backup': backup,
-      'timbala.bucket': bucket,
-      alerting: alerting?.alertmanagers.length,
-      rule_files: documents.rules,
-    };
-    const gone = this.#known.filter((name) => !given[name]);
-    for (const section of gone.filter((name) => !this.#ended.includes(name)))
-      this.#log.warn('config-section-ended', { section, consequence: consequences[section] });
-    this.#ended = gone.filter((name) => lasting.includes(name) && !declined.includes(name));
-    this.#known = names.filter((name) => given[name] || this.#ended.includes(name));
+  /** Gets the file that is now in force. Never rejects. */
+  async follow({ guards, declined }: CheckedFile): Promise<void> {
+    const gone = guards.filter(({ entry, isGiven }) => !isGiven && this.#known.includes(entry));
+    for (const { entry, whenGone } of gone.filter((guard) => !this.#ended.some((ended) => ended.entry === guard.entry)))
+      this.#log.warn('config-section-ended', { section: entry, consequence: whenGone });
+    this.#ended = gone.filter(({ entry, problem }) => problem && !declined.includes(entry));
+    this.#known = guards.flatMap((guard) => (guard.isGiven || this.#ended.includes(guard) ? guard.entry : []));
     const note = this.#known.join(' ');
     if (note === (this.#documents.seenFiles(noteName) ?? '')) return;
     await this.#documents
@@ -62,11 +50,11 @@ export class EndedSections {
   }
 
   problems(fileName: string): Problem[] {
-    return this.#ended.map((name) => ({
+    return this.#ended.map(({ entry, whenGone, problem }) => ({
       level: 'warning',
-      what: `The configuration no longer has ${name === 'alerting' ? 'an Alertmanager in alerting' : name}: ${consequences[name]}.`,
-      remedy: `Put the section back into ${fileName}. If you mean to do without it, say so in that file:`,
-      line: name.replace(/^timbala\.(\w+)$/, 'timbala: {$1: null}').replace(/^\w+$/, '$&: null'),
+      what: `The configuration no longer has ${problem?.lost}: ${whenGone}.`,
+      remedy: `Put the section back into ${fileName}${problem?.besides}. If you mean to do without it, say so in that file:`,
+      line: entry.replace(/^timbala\.(\w+)$/, 'timbala: {$1: null}').replace(/^\w+$/, '$&: null'),
     }));
   }
 }

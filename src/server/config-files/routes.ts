@@ -3,11 +3,7 @@ import { readChangeParameters, toApiError } from '../../api/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
 import { type NodeRoute, plainAnswer, route } from '../route.ts';
 
-export interface ReloadRouteDependencies {
-  reload(): Promise<void>;
-}
-
-export function reloadRoutes({ reload }: ReloadRouteDependencies): NodeRoute[] {
+export function reloadRoutes(reload: () => Promise<void>): NodeRoute[] {
   const headers = { 'content-type': 'text/plain; charset=utf-8' };
   const handler: HttpHandler = async (request) => {
     await readChangeParameters(request, {});

@@ -2,11 +2,10 @@
 // that it does not know, because most are Prometheus's. Without this, a typing error would end backups or alerts unnoticed.
 import { editDistance, type TimbalaError } from '../../base/index.ts';
 import type { ConfigFile } from '../../documents/yaml/index.ts';
+import { keysAt } from '../sections.ts';
 
-export const readSections = ['timbala', 'global', 'rule_files', 'alerting'];
-export const scrapeSections = ['scrape_configs', 'scrape_config_files'];
 /** Those below `timbala`. */
-export const ownSections = ['backup', 'bucket', 'limits'];
+export const ownSections = Object.keys(keysAt('timbala'));
 
 const keysOf = (value: unknown): string[] => (typeof value === 'object' && value !== null ? Object.keys(value) : []);
 

@@ -14,7 +14,7 @@ export interface VanishedRules {
 
 /** `inForce`: the documents that are not removed. */
 export function vanishedRules(
-  { ruleFiles = [], rulePatterns }: NodeFile,
+  { ruleFiles = [], rulePatterns }: NodeFile['settings']['rules'],
   inForce: readonly ClusterDocument[],
 ): VanishedRules {
   const before = new Set(inForce.flatMap(({ name, isFromFile }) => (isFromFile && groupOfName(name)?.namespace) || []));

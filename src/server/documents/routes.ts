@@ -5,12 +5,7 @@ import { type NodeRoute, route } from '../route.ts';
 import { documentsOf } from '../tenants/documents.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 
-export interface DocumentRouteDependencies {
-  readonly documents: DocumentControl;
-  readonly tenantSwitch: TenantSwitch;
-}
-
-export function documentRoutes({ documents, tenantSwitch }: DocumentRouteDependencies): NodeRoute[] {
+export function documentRoutes(documents: DocumentControl, tenantSwitch: TenantSwitch): NodeRoute[] {
   const show: HttpHandler = (request) => documentsHandler(documentsOf(request, documents, tenantSwitch))(request);
   const change: HttpHandler = (request) =>
     changeDocumentsHandler(documentsOf(request, documents, tenantSwitch))(request);

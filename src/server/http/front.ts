@@ -1,6 +1,7 @@
 // The HTTP server of a node. Each request passes the checks before its route: log-in, origin of web pages, limits. It
 // also starts traces, and knows the address for browsers.
-import { noLogIn } from '../../api/index.ts';
+import { type KeptTrace, type LogInControl, noLogIn } from '../../api/index.ts';
+import type { Tenants } from '../../model/index.ts';
 import type { Http, HttpClient, HttpServer } from '../../ports/index.ts';
 import type { WebAccess, WebAccessPorts } from '../access/index.ts';
 import { AuditLog } from './audit-log.ts';
@@ -10,7 +11,6 @@ import { byPath, commonHeaders, guarded, type Guards, newFormRoom } from './midd
 import { authenticates, openPort, type OpenPort } from './open-ports.ts';
 import { Origins } from '../origins.ts';
 import type { NodeRoute } from '../route.ts';
-import type { PageRouteDependencies } from './routes.ts';
 import { openTraces, type Traces } from '../tracing/index.ts';
 
 export interface HttpFrontPorts extends WebAccessPorts {
@@ -63,7 +63,7 @@ export class HttpFront {
   }
 
   /** What the routes need from this class. */
-  get dependencies(): Pick<PageRouteDependencies, 'logIn' | 'trace'> {
+  get pageControls(): { logIn: LogInControl; trace(traceId: string, tenants: Tenants): readonly KeptTrace[] } {
     const { cluster, externalUrl } = this.#config;
     const isSecure = this.#isSecure || externalUrl?.protocol === 'https:';
     const lacksSharedKey = cluster !== undefined && cluster.gossipKeyFile === undefined;

@@ -6,8 +6,7 @@ import * as z from 'zod';
 import { Parameters } from '../../api/index.ts';
 import { openApiDocument } from './openapi.ts';
 import { parameterDescriptions } from './parameter-descriptions.ts';
-import { nodeRoutes, type RouteDependencies } from '../routes.ts';
-import { startTestNode, type TestNode } from '../test-node.ts';
+import { routesOfNode, startTestNode, type TestNode } from '../test-node.ts';
 
 /** A strict schema of the parts of OpenAPI 3.1 that the document uses. */
 const schema: z.ZodType = z.lazy(() =>
@@ -71,8 +70,7 @@ before(async () => {
 });
 after(() => running.node.close());
 
-const interfaceFiles = new Map([['pages.json', new TextEncoder().encode('["query"]')]]);
-const routes = nodeRoutes({ flags: {}, interfaceFiles } as unknown as RouteDependencies);
+const routes = await routesOfNode();
 /** Routes for browsers, and routes that may change without notice. */
 const leftOut =
   /^\/(?:|query|graph|alerts|flags|config|service-discovery|tsdb-status|login|logout|assets\/.*|internal\/.*)$/;

@@ -4,8 +4,6 @@ import {
   type InterfaceFiles,
   interfacePageHandler,
   interfacePages,
-  type KeptTrace,
-  type LogInControl,
   logInHandler,
   logOutHandler,
   prometheusPages,
@@ -13,16 +11,10 @@ import {
   traceHandler,
   userHandler,
 } from '../../api/index.ts';
-import type { Tenants } from '../../model/index.ts';
 import { type NodeRoute, route, withTenancy } from '../route.ts';
+import type { HttpFront } from './front.ts';
 
-export interface PageRouteDependencies {
-  readonly interfaceFiles: InterfaceFiles;
-  readonly logIn: LogInControl;
-  trace(traceId: string, tenants: Tenants): readonly KeptTrace[];
-}
-
-export function pageRoutes({ interfaceFiles, logIn, trace }: PageRouteDependencies): NodeRoute[] {
+export function pageRoutes(interfaceFiles: InterfaceFiles, { logIn, trace }: HttpFront['pageControls']): NodeRoute[] {
   const page = interfacePageHandler(interfaceFiles);
   // Prometheus's links begin with /graph.
   const pages = ['', 'graph', ...interfacePages(interfaceFiles)];

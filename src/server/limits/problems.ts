@@ -66,3 +66,16 @@ function lineFor({ tenant, metric, activeCount, gainedCount }: MetricStatus): st
   const metrics = `metrics: {${JSON.stringify(metric)}: ${limit}}`;
   return tenant === defaultTenant ? metrics : `tenants: {${JSON.stringify(tenant)}: {${metrics}}}`;
 }
+
+/** A user of a tenant can't change the limits, and must not learn where they are set. */
+export function refusalsForTenants({ growing }: LimitsPage): Problem[] {
+  const refused = growing.filter(({ isClosed, refusedCount }) => isClosed && refusedCount > 0);
+  return Array.from(
+    Map.groupBy(refused, ({ tenant }) => tenant),
+    ([tenant, [first]]) => ({
+      level: 'warning',
+      what: `New series of the tenant ${tenant} are refused at a limit${first?.metric ? `, such as those of ${first.metric}` : ''}.`,
+      remedy: 'The page Cardinality names the sender. Correct it, or ask an operator to raise the limit.',
+    }),
+  );
+}

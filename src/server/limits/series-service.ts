@@ -11,7 +11,7 @@ import { type MetricFamily, single } from '../metrics/registry.ts';
 import type { IngesterHandlers, IngesterQuestions } from '../storage/ingester-protocol.ts';
 import type { FollowedLimits } from './followed-limits.ts';
 import { limitsPage } from './limits-page.ts';
-import { limitProblems } from './problems.ts';
+import { limitProblems, refusalsForTenants } from './problems.ts';
 
 const reportQuestion = {
   kind: 'read',
@@ -72,8 +72,9 @@ export class SeriesService {
     return { page: limitsPage([own, ...replies.map(([, { content }]) => JSON.parse(content) as SeriesReport)]), older };
   }
 
-  async problems(tenants: Tenants): Promise<Problem[]> {
+  async problems(tenants: Tenants, seesNodes: boolean): Promise<Problem[]> {
     const { page, older } = await this.gather(tenants);
+    if (!seesNodes) return refusalsForTenants(page);
     const { current } = this.#limits;
     return limitProblems(page, current ? older : [], current, this.#sources.of(limitsName));
   }

@@ -1,6 +1,5 @@
 // The metrics of a node. The main thread counts its HTTP requests. The ingester and the compactor return plain figures
 // at each collection, so that they do not depend on metrics.
-import type { ScheduleStatus } from '../../backup/index.ts';
 import { secondMs } from '../../base/index.ts';
 import type { Clock, HttpHandler, ProcessUsage } from '../../ports/index.ts';
 import {
@@ -10,7 +9,6 @@ import {
   writeRejectionReasons,
 } from '../../storage/index.ts';
 import { otlpRefusalReasons } from '../../wire/index.ts';
-import { backupFamilies } from './backup-metrics.ts';
 import { type ClusterCollected, clusterFamilies } from './cluster-metrics.ts';
 import { type Histogram, type Metric, type MetricFamily, Registry, single } from './registry.ts';
 
@@ -24,8 +22,6 @@ export interface CollectedStatus {
   readonly ingester: IngesterStatus | undefined;
   readonly compactor: CompactorStatus | undefined;
   readonly replay: ReplayReport | undefined;
-  /** Undefined unless the node makes backups by itself. */
-  readonly backups?: ScheduleStatus | undefined;
   readonly usage: ProcessUsage;
   readonly bugsCount: number;
   readonly mismatchesCount: number;
@@ -101,14 +97,13 @@ export class NodeMetrics {
   }
 
   families(collected: CollectedStatus): MetricFamily[] {
-    const { cluster, ingester, compactor, replay, backups } = collected;
+    const { cluster, ingester, compactor, replay } = collected;
     return [
       ...this.#registry.families(),
       ...this.#mainFamilies(collected),
       ...(ingester ? ingesterFamilies(ingester) : []),
       ...(compactor ? compactorFamilies(compactor) : []),
       ...(replay ? replayFamilies(replay) : []),
-      ...(backups ? backupFamilies(backups) : []),
       ...(cluster ? clusterFamilies(cluster) : []),
     ];
   }

@@ -1,14 +1,9 @@
 // The routes that take profiles, at the paths that Go's programs have.
 import { invalidParameter, readChangeParameters } from '../../api/index.ts';
 import { secondMs } from '../../base/index.ts';
-import type { HttpHandler, ProfileKind, Threads } from '../../ports/index.ts';
+import type { Clock, HttpHandler, ProfileKind, Threads } from '../../ports/index.ts';
 import { profileSecondsDefault, profileSecondsMax } from '../bounds.ts';
 import { type NodeRoute, route } from '../route.ts';
-
-export interface ProfileRouteDependencies {
-  readonly threads: Threads;
-  nowMs(): number;
-}
 
 const answerType = 'application/octet-stream';
 
@@ -18,7 +13,7 @@ function parseSeconds(text: string): number {
   throw invalidParameter('seconds', `expected a whole number from 1 to ${profileSecondsMax}`);
 }
 
-export function profileRoutes({ threads, nowMs }: ProfileRouteDependencies): NodeRoute[] {
+export function profileRoutes(threads: Threads, clock: Clock): NodeRoute[] {
   const handler =
     (kind: ProfileKind): HttpHandler =>
     async (request) => {
@@ -26,12 +21,12 @@ export function profileRoutes({ threads, nowMs }: ProfileRouteDependencies): Nod
       const disconnected = new AbortController();
       request.onDisconnect(() => disconnected.abort());
       const { encodePprof } = await import('./pprof.ts');
-      const startMs = nowMs();
+      const startMs = clock.nowMs();
       const sampled = await threads.profile(kind, seconds * secondMs, disconnected.signal);
       return {
         status: 200,
         headers: { 'content-type': answerType, 'content-disposition': `attachment; filename="${kind}.pb.gz"` },
-        body: await encodePprof({ kind, startMs, durationMs: Math.max(0, nowMs() - startMs), threads: sampled }),
+        body: await encodePprof({ kind, startMs, durationMs: Math.max(0, clock.nowMs() - startMs), threads: sampled }),
       };
     };
   const details = { parameters: 'seconds', answerType };

@@ -10,11 +10,6 @@ import type { HttpHandler } from '../../ports/index.ts';
 import { noAnswer, type NodeRoute, plainAnswer, protobufType, route, type RouteDetails } from '../route.ts';
 import type { QueryPool } from './pool.ts';
 
-export interface QueryRouteDependencies {
-  readonly queries: QueryPool;
-  readonly queryActivity: QueryPool['watched'];
-}
-
 type QueryRoute = readonly [request: string, endpoint: QueryEndpoint, text: string, parameters: string, RouteDetails?];
 
 const range = 'match[] start end limit partial_response';
@@ -97,20 +92,20 @@ const answeredByWorkers: readonly QueryRoute[] = [
   ],
 ];
 
-export function queryRoutes({ queries, queryActivity }: QueryRouteDependencies): NodeRoute[] {
+export function queryRoutes(queries: QueryPool): NodeRoute[] {
   const handlerOf = (endpoint: QueryEndpoint): HttpHandler => {
     const readTexts = endpoint === 'remote_read' ? readRemoteReadTexts : undefined;
     return (request) => queries.answer(request, endpoint, request.user ?? '', readTexts);
   };
-  const active = statusHandler(async (request) => queryActivity.active(overseenBy(request)));
-  const top = statusHandler(async (request) => queryActivity.top(overseenBy(request)));
+  const active = statusHandler(async (request) => queries.watched.active(overseenBy(request)));
+  const top = statusHandler(async (request) => queries.watched.top(overseenBy(request)));
   return [
     ...answeredByWorkers.map(([request, endpoint, text, parameters, details]) =>
       route('read', request, text, handlerOf(endpoint), { isFollowed: true, tenancy: 'own', parameters, ...details }),
     ),
     route('read', 'GET /api/v1/status/active_queries', 'Running and waiting queries', active, { tenancy: 'own' }),
     route('read', 'GET /api/v1/status/top_queries', 'The slowest queries of the last hour', top, { tenancy: 'own' }),
-    route('admin', 'POST /api/v1/admin/queries/end', 'Ends a query', endQueryHandler(queryActivity), {
+    route('admin', 'POST /api/v1/admin/queries/end', 'Ends a query', endQueryHandler(queries.watched), {
       parameters: 'id',
       tenancy: 'own',
       ...noAnswer,

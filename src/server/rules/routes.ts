@@ -1,34 +1,29 @@
 // Mimir's routes for rules, and that of a backfill. Query workers answer /api/v1/rules.
-import {
-  type BackfillCall,
-  backfillHandler,
-  type BackfillPart,
-  type DocumentControl,
-  type PreviewedPart,
-  rulerHandlers,
-} from '../../api/index.ts';
-import type { HttpHandler } from '../../ports/index.ts';
+import { backfillHandler, type DocumentControl, rulerHandlers } from '../../api/index.ts';
+import type { Clock, HttpHandler } from '../../ports/index.ts';
 import { type NodeRoute, route, withTenancy } from '../route.ts';
 import { documentsOf } from '../tenants/documents.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
-
-export interface RuleRouteDependencies {
-  readonly documents: DocumentControl;
-  readonly tenantSwitch: TenantSwitch;
-  backfill(call: BackfillCall): Promise<BackfillPart | PreviewedPart>;
-  nowMs(): number;
-}
 
 const yaml = 'application/yaml';
 /** mimirtool uses the first. Grafana uses the second, below the address of its data source. */
 const rulerPaths = ['/prometheus/config/v1/rules', '/config/v1/rules'];
 
-export function ruleRoutes({ documents, tenantSwitch, backfill, nowMs }: RuleRouteDependencies): NodeRoute[] {
+export function ruleRoutes(
+  documents: DocumentControl,
+  tenantSwitch: TenantSwitch,
+  backfill: Parameters<typeof backfillHandler>[0],
+  clock: Clock,
+): NodeRoute[] {
   const ruler =
     (name: keyof ReturnType<typeof rulerHandlers>): HttpHandler =>
     (request) =>
       rulerHandlers(documentsOf(request, documents, tenantSwitch))[name](request);
-  const fill = backfillHandler(backfill, () => import('../../promql/numbers/index.ts'), nowMs);
+  const fill = backfillHandler(
+    backfill,
+    () => import('../../promql/numbers/index.ts'),
+    () => clock.nowMs(),
+  );
   const ofMimir = rulerPaths.flatMap((path) => [
     route('read', `GET ${path}`, 'All groups of rules, as in Mimir', ruler('list'), { answerType: yaml }),
     route('read', `GET ${path}/:namespace`, 'The groups of a namespace', ruler('list'), { answerType: yaml }),

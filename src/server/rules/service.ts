@@ -1,6 +1,13 @@
 // The main thread's side of rules. It gives the rules worker the documents and the Alertmanagers, and serves its queries and writes. The
 // worker runs only while there are groups or Alertmanagers. If it dies, another one goes on from the stored state.
-import type { BackfillCall, BackfillPart, GatheredReports, PreviewedPart, Problem } from '../../api/index.ts';
+import type {
+  BackfillCall,
+  BackfillPart,
+  DocumentControl,
+  GatheredReports,
+  PreviewedPart,
+  Problem,
+} from '../../api/index.ts';
 import { fallBackTo, minuteMs, reportIfBug, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
 import { bytes, type Members, struct } from '../../cluster/members/index.ts';
 import { type DocumentChange, type DocumentSet, globalName, groupOfName } from '../../documents/index.ts';
@@ -9,14 +16,19 @@ import type { Clock, Log, Workers } from '../../ports/index.ts';
 import type { DocumentText, RuleFileText } from '../../rules/index.ts';
 import type { AlertingSettings } from '../../rules/settings/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
+import type { FeatureProblems, ListeningNode, NodeFeature, NodeView } from '../feature.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import { OnDemandWorker, type StartedWorker } from '../on-demand-worker.ts';
 import type { QueryPool } from '../query/pool.ts';
+import type { NodeRoute } from '../route.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 import type { BodyQueue } from '../write/body-queue.ts';
+import { alertingStateOf, alertProblems } from './alert-problems.ts';
 import type { BackfillOrder } from './backfill-calls.ts';
 import { RequestWorker } from './request-worker.ts';
 import type { AlertDelivery, RulesHandlers, RulesListener, RulesStart } from './protocol.ts';
+import { ruleRoutes } from './routes.ts';
+import type { RuleSettings } from './section.ts';
 
 export interface RuleServiceOptions {
   readonly clock: Clock;
@@ -24,6 +36,10 @@ export interface RuleServiceOptions {
   readonly workers: Workers;
   readonly start: RulesStart;
   readonly documents: DocumentSet;
+  /** Through which the API changes them. */
+  readonly control: DocumentControl;
+  /** Whether this node scrapes, and gives the series its external labels. */
+  readonly storesExternalLabels: () => boolean;
   readonly queries: QueryPool;
   readonly queue: BodyQueue;
   readonly tenantSwitch: TenantSwitch;
@@ -45,13 +61,12 @@ const reportQuestion = {
 const respawnDelayMs = secondMs;
 const noReport = '{"groups":[],"active":[],"dropped":[]}';
 
-export class RuleService {
+export class RuleService implements NodeFeature<RuleSettings> {
   readonly #options: RuleServiceOptions;
   readonly #worker: OnDemandWorker<RulesHandlers>;
   readonly #checker: RequestWorker;
   readonly #backfiller: RequestWorker;
   #alerting: AlertingSettings | undefined;
-  #storesExternalLabels = false;
   /** Undefined until the node is ready. */
   #externalUrl: string | undefined;
   /** True while the worker has groups or Alertmanagers. */
@@ -91,9 +106,13 @@ export class RuleService {
     options.members.answer(reportQuestion, async () => ({ report: Buffer.from(await this.#report(true)) }));
   }
 
-  /** To be called when the node is ready. `documentsFetched` resolves when it has those of the cluster, and must not reject. */
-  start(externalUrl: string, documentsFetched: Promise<void>): Promise<void> {
-    return (this.#starting = this.#start(externalUrl, documentsFetched));
+  routes(): NodeRoute[] {
+    const { control, tenantSwitch, clock } = this.#options;
+    return ruleRoutes(control, tenantSwitch, (call) => this.#backfill(call), clock);
+  }
+
+  start({ url, ready, informed }: ListeningNode): void {
+    void ready.then(() => (this.#starting = this.#start(url.replace(/\/$/, ''), informed)));
   }
 
   async #start(externalUrl: string, documentsFetched: Promise<void>): Promise<void> {
@@ -120,9 +139,8 @@ export class RuleService {
     return this.#checker.run(check, `reading ${names.join(', ')}`, remedy);
   }
 
-  setFile(alerting: AlertingSettings | undefined, storesExternalLabels: boolean): void {
-    this.#alerting = alerting;
-    this.#storesExternalLabels = storesExternalLabels;
+  apply(settings: RuleSettings | undefined): void {
+    this.#alerting = settings?.alerting;
     this.#follow();
   }
 
@@ -142,7 +160,7 @@ export class RuleService {
     this.#knownNames = new Set(documents.map(({ name }) => name));
     if (!hasWork && !this.#isAtWork) return;
     this.#isAtWork = hasWork;
-    const file = { alerting: this.#alerting, storesExternalLabels: this.#storesExternalLabels };
+    const file = { alerting: this.#alerting, storesExternalLabels: this.#options.storesExternalLabels() };
     this.#worker.peer().notify('follow', { documents, addedNames, externalUrl, ...file });
     if (hasWork) return void this.#worker.hold(this);
     // The series of the last group are ended later. If the worker dies first, they end without a marker.
@@ -188,21 +206,22 @@ export class RuleService {
     return this.#ask([], (peer) => peer.call('metrics', undefined));
   }
 
-  async problems(tenants: Tenants): Promise<Problem[]> {
-    const troubles = await this.#ask([], (peer) => peer.call('troubles', tenants)).catch(
-      fallBackTo(['The rules worker has ended.']),
-    );
-    const remedy = 'Remove the cause; the log has more. The node tries again by itself.';
-    return troubles.map((what) => ({ level: 'warning', what, remedy }));
-  }
-
-  /** `problems` tells of a worker that has ended. */
-  delivery(tenants: Tenants): Promise<AlertDelivery> {
+  async problems({ file }: NodeView, tenants: Tenants): Promise<FeatureProblems> {
     const none: AlertDelivery = { hasAlertingRules: false, entries: [], queues: [] };
-    return this.#ask(none, (peer) => peer.call('delivery', tenants)).catch(fallBackTo(none));
+    const [troubles, delivery] = await Promise.all([
+      this.#ask([], (peer) => peer.call('troubles', tenants)).catch(fallBackTo(['The rules worker has ended.'])),
+      this.#ask(none, (peer) => peer.call('delivery', tenants)).catch(fallBackTo(none)),
+    ]);
+    const remedy = 'Remove the cause; the log has more. The node tries again by itself.';
+    const problems = troubles.map((what): Problem => ({ level: 'warning', what, remedy }));
+    const alerting = alertingStateOf(delivery, file, Boolean(this.#alerting?.alertmanagers.length));
+    return { problems: [...problems, ...alertProblems(alerting, delivery, file, tenants === 'all')], alerting };
   }
 
-  async backfill(call: BackfillCall): Promise<BackfillPart | PreviewedPart> {
+  /** The page Rules shows each group. */
+  readonly shownSettings = async () => ({});
+
+  async #backfill(call: BackfillCall): Promise<BackfillPart | PreviewedPart> {
     await this.#demandStarted();
     const { clock, keptOf } = this.#options;
     const documents = this.#options.documents.present
@@ -214,7 +233,7 @@ export class RuleService {
   }
 
   /** A slot that is under way is left to the next owner, or to the next start. */
-  async close(): Promise<void> {
+  async stop(): Promise<void> {
     this.#isClosed = true;
     if (this.#isAtWork) this.#worker.peer().notify('stop', undefined);
     this.#isAtWork = false;

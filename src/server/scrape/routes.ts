@@ -2,11 +2,7 @@
 import { type AskMembers, targetHandlers } from '../../api/index.ts';
 import { type NodeRoute, route, withTenancy } from '../route.ts';
 
-export interface ScrapeRouteDependencies {
-  readonly askAboutTargets: AskMembers;
-}
-
-export function scrapeRoutes({ askAboutTargets }: ScrapeRouteDependencies): NodeRoute[] {
+export function scrapeRoutes(askAboutTargets: AskMembers): NodeRoute[] {
   const handlers = targetHandlers(askAboutTargets, async (text) =>
     (await import('../../promql/parse/index.ts')).parseSelector(text),
   );

@@ -6,7 +6,9 @@ import { SimWorld } from '../../../sim/world.ts';
 import { minuteMs } from '../../base/index.ts';
 import { Members } from '../../cluster/members/index.ts';
 import { createInlineChannel } from '../../ports/index.ts';
+import type { ListeningNode, NodeView } from '../feature.ts';
 import { TestLog } from '../test-node.ts';
+import type { ScrapingSettings } from './section.ts';
 import { ScrapeService, type ScrapeServiceOptions } from './service.ts';
 
 test('a worker that keeps dying is a problem, until it has lived for ten minutes', async () => {
@@ -22,18 +24,19 @@ test('a worker that keeps dying is a problem, until it has lived for ten minutes
     log: new TestLog(),
     workers: { spawn },
     documents,
+    queries: {},
     members: new Members(),
     limitPresent() {},
   };
   const service = new ScrapeService(options as unknown as ScrapeServiceOptions);
   const problemsAfter = async (durationMs: number): Promise<string> => {
     await world.runSettledUntil(() => false, durationMs);
-    return (await service.problems()).map(({ what }) => what).join();
+    return (await service.problems({} as NodeView, 'all')).problems.map(({ what }) => what).join();
   };
-  service.setJobs(jobsOf('scrape_configs: [{job_name: a}]'), true);
-  service.start();
+  service.apply({ jobs: jobsOf('scrape_configs: [{job_name: a}]') } as ScrapingSettings);
+  service.start({ informed: Promise.resolve() } as ListeningNode);
   assert.equal(await problemsAfter(500), '');
   assert.match(await problemsAfter(1000), /keeps dying.*out of memory/);
-  service.setJobs([], true);
+  service.apply(undefined);
   assert.equal(await problemsAfter(10 * minuteMs), '');
 });

@@ -13,31 +13,29 @@ import {
 } from '../../base/index.ts';
 import { type Members, struct, text } from '../../cluster/members/index.ts';
 import { type DocumentSet, globalName } from '../../documents/index.ts';
-import { defaultTenant, type Labels } from '../../model/index.ts';
+import { defaultTenant, type Labels, type Tenants } from '../../model/index.ts';
 import { type Clock, type Log, waitAtMost, type Workers } from '../../ports/index.ts';
 import type { ScrapeJob } from '../../scrape/settings/index.ts';
 import type { WriteRejection } from '../../storage/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
+import type { FeatureProblems, ListeningNode, MemberJobs, NodeFeature, NodeView } from '../feature.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import { OnDemandWorker } from '../on-demand-worker.ts';
 import type { QueryPool } from '../query/pool.ts';
+import type { NodeRoute } from '../route.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 import { type BodyQueue, scrapeSender } from '../write/body-queue.ts';
 import type { ScrapeHandlers, ScrapeListener, ScrapeStart } from './protocol.ts';
-
-/** The names of a member's jobs. */
-export interface MemberJobs {
-  /** Those that need a second member. */
-  readonly shared: readonly string[];
-  /** Those that have just come or gone, and those whose targets are all on this machine. */
-  readonly exempt: readonly string[];
-}
+import { scrapeRoutes } from './routes.ts';
+import type { ScrapingSettings } from './section.ts';
 
 export interface ScrapeServiceOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly workers: Workers;
   readonly start: ScrapeStart;
+  /** `--scrape` */
+  readonly isOn: boolean;
   readonly documents: DocumentSet;
   readonly queries: QueryPool;
   readonly queue: BodyQueue;
@@ -79,12 +77,13 @@ const rolloutMs = 20 * secondMs;
 
 const namesOf = (jobs: readonly ScrapeJob[]): string[] => jobs.map(({ job_name: name }) => name);
 
-export class ScrapeService {
+export class ScrapeService implements NodeFeature<ScrapingSettings> {
   readonly #options: ScrapeServiceOptions;
   readonly #worker: OnDemandWorker<ScrapeHandlers>;
   #peer: RpcPeer<ScrapeHandlers> | undefined;
   #jobs: readonly ScrapeJob[] = [];
   #storesExternalLabels = true;
+  #unusable: readonly string[] = [];
   /** The last two. `atMs` is monotonic. */
   #deaths: readonly { readonly atMs: number; readonly reason: string }[] = [];
   /** By name, when a job has come or gone. Monotonic, like the next. */
@@ -141,15 +140,29 @@ export class ScrapeService {
     return rejections.map((each) => `${each.reason}: ${each.text}`);
   }
 
-  /** To be called when the node takes writes, and has the documents of its cluster. */
-  start(): void {
-    if (this.#state === 'starting') this.#state = 'started';
-    this.#follow();
-    this.#started.resolve();
+  routes(): NodeRoute[] {
+    return scrapeRoutes((question) => this.#ask(question));
   }
 
-  setJobs(jobs: readonly ScrapeJob[], storesExternalLabels: boolean): void {
-    this.#storesExternalLabels = storesExternalLabels;
+  start({ informed }: ListeningNode): void {
+    void informed.then(() => {
+      if (this.#state === 'starting') this.#state = 'started';
+      this.#follow();
+      return this.#started.resolve();
+    });
+  }
+
+  /** Whether this node scrapes, and gives the series its external labels. */
+  get labelsSeries(): boolean {
+    return this.#storesExternalLabels && this.#jobs.length > 0;
+  }
+
+  apply(settings: ScrapingSettings | undefined): void {
+    const { log, queries } = this.#options;
+    const { jobs = [], unusable = [], externalLabels, storesExternalLabels = true } = settings ?? {};
+    for (const reason of unusable) if (!this.#unusable.includes(reason)) log.error('job-file-unusable', { reason });
+    [this.#unusable, this.#storesExternalLabels] = [unusable, storesExternalLabels];
+    queries.federatedLabels = (!storesExternalLabels && externalLabels?.pairs) || [];
     for (const name of new Set(namesOf(jobs)).symmetricDifference(new Set(namesOf(this.#jobs))))
       this.#changedMs.set(name, this.#options.clock.monotonicMs());
     this.#jobs = jobs;
@@ -170,7 +183,7 @@ export class ScrapeService {
     return (await this.#peer?.call('report', question)) ?? noReport;
   }
 
-  async ask(question: TargetQuestion): Promise<TargetReport[]> {
+  async #ask(question: TargetQuestion): Promise<TargetReport[]> {
     const knownPools = this.#peer ? namesOf(this.#jobs) : [];
     const [own, { replies, unheard }] = await Promise.all([
       this.#report(question),
@@ -184,7 +197,7 @@ export class ScrapeService {
     ];
   }
 
-  async jobs(): Promise<MemberJobs> {
+  async #memberJobs(): Promise<MemberJobs> {
     const settledMs = this.#options.clock.monotonicMs() - rolloutMs;
     for (const [name, atMs] of this.#changedMs) if (atMs < settledMs) this.#changedMs.delete(name);
     const shared = (await this.#peer?.call('sharedJobs', undefined)) ?? [];
@@ -198,7 +211,7 @@ export class ScrapeService {
   async healthOf(labels: Labels): Promise<ShownTarget['health'] | undefined> {
     if (this.#jobs.length === 0 && this.#options.clock.monotonicMs() - this.#heardMs > minuteMs) return undefined;
     await this.#started.promise;
-    const reports = await this.ask({
+    const reports = await this.#ask({
       kind: 'writer',
       tenants: [defaultTenant],
       isOperator: false,
@@ -215,7 +228,22 @@ export class ScrapeService {
     return (await this.#peer?.call('metrics', undefined)) ?? [];
   }
 
-  async problems(): Promise<Problem[]> {
+  async problems({ file }: NodeView, tenants: Tenants): Promise<FeatureProblems> {
+    const [ofWorker, jobs] =
+      tenants === 'all' ? await Promise.all([this.#workerProblems(), this.#memberJobs().catch(reportIfBug)]) : [[]];
+    const problems = this.#unusable.map((reason): Problem => ({
+      level: 'error',
+      what: `A job can't use one of its files: ${reason}.`,
+      remedy: 'Put the file back, or correct it. The job then recovers by itself; other jobs are not affected.',
+    }));
+    if (this.#options.isOn && this.#jobs.length === 0) {
+      const remedy = `Add scrape_configs to ${file.path ?? 'a file, and name it in --config-file'}.`;
+      problems.push({ level: 'warning', what: 'This node has --scrape=on, but no job.', remedy });
+    }
+    return { problems: [...problems, ...ofWorker], jobs, storesExternalLabels: this.#storesExternalLabels };
+  }
+
+  async #workerProblems(): Promise<Problem[]> {
     const problems = (await this.#peer?.call('problems', undefined).catch(fallBackTo([]))) ?? [];
     const [, death] = this.#deaths.filter(({ atMs }) => this.#options.clock.monotonicMs() - atMs < deathsMs);
     if (!death) return problems;
@@ -225,8 +253,11 @@ export class ScrapeService {
     return [{ level: 'error', what, remedy }, ...problems];
   }
 
-  /** Finishes the scrapes that are under way, so it needs storage and the cluster. */
-  async close(): Promise<void> {
+  /** The page Targets shows each job. */
+  readonly shownSettings = async () => ({});
+
+  /** Finishes the scrapes that are under way. */
+  async stop(): Promise<void> {
     this.#state = 'closed';
     if (this.#peer)
       await waitAtMost(this.#options.clock, stopMsMax, this.#peer.call('stop', undefined).catch(reportIfBug));

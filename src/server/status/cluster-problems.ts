@@ -2,14 +2,13 @@
 //
 // Every open page asks for it, so an answer serves all who ask within two seconds. Each member tells only what is its own. What holds
 // for the whole cluster is worked out once, by the node that is asked.
-import type { LimitsPage, ListedProblem, Problem, ProblemsPage } from '../../api/index.ts';
+import type { ListedProblem, Problem, ProblemsPage } from '../../api/index.ts';
 import { secondMs } from '../../base/index.ts';
 import { type Members, struct, text } from '../../cluster/members/index.ts';
 import type { Tenants } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
-import type { MemberJobs } from '../scrape/service.ts';
-import type { AlertingState } from './alert-problems.ts';
+import type { OwnProblems } from '../feature.ts';
 import { jobProblems } from './job-problems.ts';
 import { bySeverity, eventProblems } from './problems.ts';
 
@@ -24,18 +23,6 @@ const problemsQuestion = {
   request: asJson,
   reply: asJson,
 } as const;
-
-/** What a member tells. Members of later releases read it too, so fields may only be added. */
-export interface OwnProblems {
-  readonly problems: readonly Problem[];
-  readonly alerting: AlertingState;
-  /** `timbala.store_external_labels`. Release 0.4.0 does not tell it, and stores them. */
-  readonly storesExternalLabels?: boolean;
-  /** Only for a reader of all tenants. Release 0.4.0 does not tell them. */
-  readonly jobs?: MemberJobs | undefined;
-  /** Of its HTTP API. Release 0.4.0 does not tell it. */
-  readonly hasAuthentication?: boolean | undefined;
-}
 
 export interface ProblemReader {
   /** Those that the problems may name. */
@@ -124,19 +111,6 @@ const unsentForTenant: Problem = {
   what: 'Alerts reach nobody. No Alertmanager takes them.',
   remedy: 'Tell an operator, who can see the cause.',
 };
-
-/** A user of a tenant can't change the limits, and must not learn where they are set. */
-export function refusalsForTenants({ growing }: LimitsPage): Problem[] {
-  const refused = growing.filter(({ isClosed, refusedCount }) => isClosed && refusedCount > 0);
-  return Array.from(
-    Map.groupBy(refused, ({ tenant }) => tenant),
-    ([tenant, [first]]) => ({
-      level: 'warning',
-      what: `New series of the tenant ${tenant} are refused at a limit${first?.metric ? `, such as those of ${first.metric}` : ''}.`,
-      remedy: 'The page Cardinality names the sender. Correct it, or ask an operator to raise the limit.',
-    }),
-  );
-}
 
 /** If one member reaches no Alertmanager, the next one sends its alerts. So they are lost only if none has succeeded. */
 function reachNobody(members: readonly MemberProblems[]): boolean {

@@ -5,8 +5,7 @@ import type { ClusterEvent, RepairFailure } from '../../cluster/index.ts';
 import { dayMs } from '../../base/index.ts';
 import type { BugTally } from '../../ports/index.ts';
 import type { ReplayReport } from '../../storage/index.ts';
-import { bucketProblems } from '../bucket/status.ts';
-import type { FileInForce } from '../config-files/configuration.ts';
+import type { FileInForce } from '../feature.ts';
 import type { OpenPort } from '../http/open-ports.ts';
 import { sizeProblems, unreadableProblems } from './sample-problems.ts';
 
@@ -28,11 +27,8 @@ export interface ProblemSources {
   readonly memoryBytes: number;
   readonly openPort: OpenPort | undefined;
   readonly file: Pick<FileInForce, 'placeOf'>;
-  readonly configProblems?: readonly Problem[];
-  readonly ruleProblems?: readonly Problem[];
-  readonly scrapeProblems?: readonly Problem[];
-  readonly limitProblems?: readonly Problem[];
-  readonly workProblems?: readonly Problem[];
+  /** Of the configuration, of features, and of work that keeps failing. */
+  readonly others?: readonly Problem[];
 }
 
 /** Long enough to buy another disk. */
@@ -47,16 +43,10 @@ export function problemsOf(sources: ProblemSources): Problem[] {
     ...disk(sources),
     ...damage(sources),
     ...internalErrors(sources),
-    ...(sources.workProblems ?? []),
     ...repair(sources),
     ...(sources.storage ? sizeProblems(sources.storage) : []),
     ...memory(sources),
-    ...(sources.limitProblems ?? []),
-    ...backups(sources),
-    ...bucketProblems(sources.storage?.bucket),
-    ...(sources.configProblems ?? []),
-    ...(sources.ruleProblems ?? []),
-    ...(sources.scrapeProblems ?? []),
+    ...(sources.others ?? []),
     ...access(sources),
     ...pairs(sources),
   ]);
@@ -84,13 +74,6 @@ function readiness({ isReady, hindrance, storage, replay }: ProblemSources): Pro
       remedy: isReplaying ? 'Wait: it takes seconds to minutes.' : 'See the page Cluster for the reason.',
     },
   ];
-}
-
-function backups({ storage, file }: ProblemSources): Problem[] {
-  const { failure, problems = [] } = storage?.backups ?? {};
-  const remedy = `Remove the cause, or correct ${file.placeOf(['timbala', 'backup'])}. The node tries again by itself.`;
-  const failed = failure ? [{ what: `A backup has failed: ${failure}.`, remedy }] : [];
-  return [...failed, ...problems].map((problem) => ({ level: 'warning', ...problem }));
 }
 
 function disk({ storage, generationsCount }: ProblemSources): Problem[] {

@@ -8,39 +8,30 @@ import {
   type SettingsPage,
   type StorageStatusPage,
 } from '../../api/index.ts';
-import type { ScheduleStatus } from '../../backup/index.ts';
 import type { RpcPeer } from '../../base/index.ts';
 import type { Members } from '../../cluster/members/index.ts';
 import type { Tenants } from '../../model/index.ts';
 import type { BugTally, Clock, ProcessUsage, Threads } from '../../ports/index.ts';
 import type { CompactorReport, IngesterStatus, ReplayReport } from '../../storage/index.ts';
 import type { BodyRoom } from '../body-room.ts';
-import type { BucketConnection } from '../bucket/service.ts';
-import { shownBucket } from '../bucket/status.ts';
 import type { ClusterMember } from '../cluster/member.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from '../config.ts';
 import { withSettingNotes } from '../setting-notes.ts';
 import type { NodeConfiguration } from '../config-files/configuration.ts';
 import type { FailingWork } from '../failing-work.ts';
 import type { OpenPort } from '../http/open-ports.ts';
-import type { FollowedLimits } from '../limits/followed-limits.ts';
-import type { SeriesService } from '../limits/series-service.ts';
 import type { MemoryPlan } from '../memory-plan.ts';
-import { bucketFamilies } from '../metrics/bucket-metrics.ts';
+import type { NodeFeature, NodeView, OwnProblems } from '../feature.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
-import { type MetricFamily, single } from '../metrics/registry.ts';
+import type { MetricFamily } from '../metrics/registry.ts';
 import { threadFamilies } from '../metrics/thread-metrics.ts';
 import type { QueryPool } from '../query/pool.ts';
-import type { RetentionService } from '../limits/retention-service.ts';
-import type { RuleService } from '../rules/service.ts';
-import type { ScrapeService } from '../scrape/service.ts';
 import type { CompactorReports } from '../storage/compactor-reports.ts';
 import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
-import { alertingStateOf, alertProblems } from './alert-problems.ts';
-import { ClusterProblems, type OwnProblems, type ProblemReader, refusalsForTenants } from './cluster-problems.ts';
+import { ClusterProblems, type ProblemReader } from './cluster-problems.ts';
 import { nodeStatusPage } from './node-status.ts';
 import { bySeverity, eventProblems, problemsOf } from './problems.ts';
-import { storageStatusPage } from './storage-status.ts';
+import { type StorageSources, storageStatusPage } from './storage-status.ts';
 import { Vitals } from './vitals.ts';
 
 /** What changes while the node starts and runs. */
@@ -48,8 +39,6 @@ export interface NodeCondition {
   readonly isReady: boolean;
   readonly member: ClusterMember | undefined;
   readonly replay: ReplayReport | undefined;
-  readonly backups: ScheduleStatus | undefined;
-  readonly bucket: BucketConnection;
   readonly openPort: OpenPort | undefined;
   /** Undefined until the node listens. */
   readonly hasAuthentication: boolean | undefined;
@@ -65,11 +54,7 @@ export interface ReporterSources {
   readonly compactorReports: CompactorReports;
   readonly queries: QueryPool;
   readonly configuration: NodeConfiguration;
-  readonly rules: RuleService;
-  readonly scraping: ScrapeService;
-  readonly retention: RetentionService;
-  readonly series: SeriesService;
-  readonly limits: FollowedLimits;
+  readonly features: readonly NodeFeature<never>[];
   readonly writeRoom: BodyRoom;
   readonly members: Members;
   readonly threads: Threads;
@@ -77,6 +62,10 @@ export interface ReporterSources {
   usage(): ProcessUsage;
   bugs(): BugTally;
   condition(): NodeCondition;
+  /** What features add to the page Storage. */
+  forStorage(compactor: CompactorReport): Pick<StorageSources, 'backups' | 'bucket'>;
+  /** They are counted for the whole cluster. */
+  seriesProblems(reader: ProblemReader): Promise<Problem[]>;
 }
 
 export class NodeReporter {
@@ -102,22 +91,22 @@ export class NodeReporter {
   /** Leaves out threads that do not answer: metrics must be available especially when something is wrong. */
   async collect(): Promise<MetricFamily[]> {
     const { clock, compactorReports, queries, writeRoom, usage, condition } = this.#sources;
-    const [cluster, ingester, compactor, ofRules, ofScraping, ofSeries, threads] = await Promise.all([
+    const [cluster, ingester, compactor, threads] = await Promise.all([
       condition().member?.collect(),
       this.#ingesterStatus().catch(reportIfBug),
       compactorReports.latest().catch(reportIfBug),
-      this.#sources.rules.metrics().catch(fallBackTo([])),
-      this.#sources.scraping.metrics().catch(fallBackTo([])),
-      this.#sources.series.metrics().catch(fallBackTo([])),
       this.#sources.threads.usage(),
     ]);
-    const { isReady, replay, backups } = condition();
+    const view = this.#view(compactor, ingester);
+    const ofFeatures = await Promise.all(
+      this.#sources.features.map(async (feature) => Promise.resolve(feature.metrics(view)).catch(fallBackTo([]))),
+    );
+    const { isReady, replay } = condition();
     const collected = {
       cluster,
       ingester,
       compactor: compactor?.status,
       replay,
-      backups,
       usage: usage(),
       bugsCount: this.#sources.bugs().count,
       mismatchesCount: this.#sources.failingWork.totalOf('rewrite-mismatch'),
@@ -130,25 +119,17 @@ export class NodeReporter {
       writeQueueBytes: writeRoom.heldBytes,
     };
     this.vitals.note(collected, queries.callsCount, clock.monotonicMs());
-    const bucket = compactor && shownBucket(condition().bucket, compactor.moves, clock.nowMs());
-    const ofBucket = bucket ? bucketFamilies(bucket) : [];
     return [
       ...this.metrics.families(collected),
       ...threadFamilies(threads),
-      ...ofSeries,
-      ...ofBucket,
-      ...(compactor && ingester ? [this.#shortenedRetention(compactor, ingester)] : []),
       ...this.#sources.configuration.metrics(),
-      ...ofRules,
-      ...ofScraping,
+      ...ofFeatures.flat(),
     ];
   }
 
-  #shortenedRetention(compactor: CompactorReport, ingester: IngesterStatus): MetricFamily {
-    const hidings = this.#sources.retention.hidings(this.#storagePage(compactor, ingester, 'all'), ingester.headMinMs);
-    const isShortened = hidings.length > 0 || compactor.sizeExcess?.restEndMs !== undefined;
-    const help = '1 while stored samples wait for deletion because the time or size of retention was lowered.';
-    return single('timbala_retention_shortened', 'gauge', help, Number(isShortened));
+  #view(compactor: CompactorReport | undefined, ingester: IngesterStatus | undefined): NodeView {
+    const storage = compactor && ingester && this.#storagePage(compactor, ingester, 'all');
+    return { file: this.#sources.configuration.inForce, storage, headMinMs: ingester?.headMinMs };
   }
 
   #ingesterStatus(): Promise<IngesterStatus> {
@@ -177,7 +158,7 @@ export class NodeReporter {
   #storagePage(compactor: CompactorReport, ingester: IngesterStatus, tenants: Tenants): StorageStatusPage {
     const { config, clock, condition } = this.#sources;
     const { httpAdvertise, retention, cluster } = config;
-    const { member, backups, bucket } = condition();
+    const { member } = condition();
     const timeMs = cluster ? member?.retentionMs : retention.timeMs;
     return storageStatusPage({
       instance: formatHostPort(httpAdvertise),
@@ -186,8 +167,7 @@ export class NodeReporter {
       ingester,
       // A cluster without a time limit reports 0.
       retention: { timeMs: timeMs === 0 ? undefined : timeMs, sizeBytes: retention.sizeBytes },
-      backups,
-      bucket: shownBucket(bucket, compactor.moves, clock.nowMs()),
+      ...this.#sources.forStorage(compactor),
       tenants,
       isMember: cluster !== undefined,
     });
@@ -223,25 +203,22 @@ export class NodeReporter {
 
   /** Asks no other member. */
   async #ownProblems(tenants: Tenants): Promise<OwnProblems> {
-    const { config, plan, queries, configuration, rules, scraping, retention, usage, condition } = this.#sources;
-    const { clock, bugs, failingWork } = this.#sources;
-    const [storage, ingester, ruleProblems, delivery, scrapeProblems, jobs] = await Promise.all([
-      this.storageStatus().catch(reportIfBug),
+    const { config, plan, queries, configuration, features, usage, condition } = this.#sources;
+    const { clock, bugs, failingWork, compactorReports } = this.#sources;
+    const [compactor, ingester] = await Promise.all([
+      compactorReports.latest().catch(reportIfBug),
       this.#ingesterStatus().catch(reportIfBug),
-      rules.problems(tenants),
-      rules.delivery(tenants),
-      tenants === 'all' ? scraping.problems().catch(fallBackTo([])) : [],
-      tenants === 'all' ? scraping.jobs().catch(reportIfBug) : undefined,
     ]);
+    const view = this.#view(compactor, ingester);
+    const ofFeatures = await Promise.all(features.map(async (feature) => feature.problems(view, tenants)));
     const { isReady, member, replay, openPort, hasAuthentication } = condition();
-    const file = configuration.inForce;
     const problems = problemsOf({
       isReady,
       nowMs: clock.nowMs(),
       bugs: bugs(),
       hindrance: member?.hindrance,
       repairFailures: member?.repairFailures,
-      storage,
+      ...view,
       generationsCount: ingester?.generationsCount ?? 0,
       pairLabels: { found: ingester?.pairLabels ?? [], given: config.replicaLabels },
       replay,
@@ -249,29 +226,20 @@ export class NodeReporter {
       residentBytes: usage().residentBytes,
       memoryBytes: plan.memoryBytes,
       openPort,
-      file,
-      configProblems: configuration.problems(),
-      ruleProblems: [...ruleProblems, ...alertProblems(delivery, file, tenants === 'all')],
-      scrapeProblems,
-      // A reason may name a rule or a series of any tenant.
-      workProblems: tenants === 'all' ? failingWork.problems() : [],
-      limitProblems: retention.problems(storage, ingester?.headMinMs),
+      others: [
+        // A reason may name a rule or a series of any tenant.
+        ...(tenants === 'all' ? failingWork.problems() : []),
+        ...configuration.problems(),
+        ...ofFeatures.flatMap((each) => each.problems),
+      ],
     });
-    return {
+    return Object.assign({ alerting: 'unneeded', hasAuthentication }, ...ofFeatures, {
       problems: this.#withNotes(problems),
-      alerting: alertingStateOf(delivery, file),
-      hasAuthentication,
-      storesExternalLabels: file.externalLabels.areStored,
-      jobs,
-    };
+    });
   }
 
-  #seriesProblems({ tenants, seesNodes }: ProblemReader): Promise<Problem[]> {
-    const { series } = this.#sources;
-    const found = seesNodes
-      ? series.problems(tenants).then((problems) => this.#withNotes(problems))
-      : series.gather(tenants).then(({ page }) => refusalsForTenants(page));
-    return found.catch(fallBackTo([]));
+  async #seriesProblems(reader: ProblemReader): Promise<Problem[]> {
+    return this.#withNotes(await this.#sources.seriesProblems(reader).catch(fallBackTo([])));
   }
 
   #withNotes(problems: readonly Problem[]): Problem[] {
@@ -281,10 +249,8 @@ export class NodeReporter {
   }
 
   async settings(): Promise<SettingsPage> {
-    const { config, configuration, limits, condition } = this.#sources;
-    const [{ settingsPage }] = await Promise.all([import('./settings.ts'), limits.settled]);
-    // A cluster reports 0 until a member has set its retention.
-    const clusterRetentionMs = condition().member?.retentionMs || undefined;
-    return settingsPage({ file: configuration.inForce, limits: limits.current, config, clusterRetentionMs });
+    const file = this.#sources.configuration.inForce;
+    const groups = await Promise.all(this.#sources.features.map((feature) => feature.shownSettings(file)));
+    return Object.assign({ file: file.path ?? null, mistake: file.mistake || null }, ...groups);
   }
 }

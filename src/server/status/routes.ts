@@ -18,28 +18,27 @@ import {
 import { errorMessage, hasCode } from '../../base/index.ts';
 import { compileRegex } from '../../model/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
+import { hasRoom } from '../../storage/index.ts';
 import { expositionContentType, expositionText } from '../metrics/exposition.ts';
 import { selfMetrics } from '../metrics/self-metrics.ts';
+import { optionFlags } from '../options.ts';
 import { type NodeRoute, plainAnswer, route, withTenancy } from '../route.ts';
+import type { NodeServices } from '../services.ts';
 import type { NodeReporter } from './reporter.ts';
 
-export interface StatusRouteDependencies {
-  readonly version: string;
-  readonly runtimeVersion: string;
-  readonly flags: Readonly<Record<string, string>>;
-  readonly isAdminOn: boolean;
-  readonly reporter: NodeReporter;
-  isReady(): boolean;
-  /** A message if the node is ready but can't do everything, such as on a full disk. */
-  limitation(): string | undefined;
-  /** Why an active member is not ready, if it is not. */
-  hindrance(): string | undefined;
-}
-
-export function statusRoutes(dependencies: StatusRouteDependencies): NodeRoute[] {
-  const { version, runtimeVersion, flags, isAdminOn, reporter, isReady, limitation, hindrance } = dependencies;
-  const ready = readyHandler(isReady, limitation, hindrance);
-  const features = featuresHandler(isAdminOn, () => import('../../promql/parse/index.ts'));
+export function statusRoutes(services: NodeServices): NodeRoute[] {
+  const { config, facts, ports, reporter } = services;
+  const { version, runtimeVersion } = facts;
+  const flags = optionFlags(config.given);
+  // The node is still ready, because it answers queries.
+  const limitation = () =>
+    hasRoom(ports.disk) ? undefined : 'The disk is full: writes are refused until there is room.';
+  const ready = readyHandler(
+    () => services.isReady,
+    limitation,
+    () => services.member?.hindrance,
+  );
+  const features = featuresHandler(config.isHttpAdminOn, () => import('../../promql/parse/index.ts'));
   const runtimeInfo = runtimeInfoHandler(() => reporter.runtimeInfo());
   const storage = statusHandler((request) => reporter.storageStatus(overseenBy(request)));
   const node = statusHandler((request) => reporter.nodeStatus(overseenBy(request)));

@@ -4,7 +4,7 @@ import type { ShownBucket, StorageStatusPage } from '../../api/index.ts';
 import type { ScheduleStatus } from '../../backup/index.ts';
 import { hasTenant, type Tenants } from '../../model/index.ts';
 import { type CompactorReport, type IngesterStatus, restMs } from '../../storage/index.ts';
-import { shownEntries } from '../limits/retention-entries.ts';
+import { shownEntries } from '../limits/index.ts';
 import { forecastDisk } from './disk-forecast.ts';
 
 export interface StorageSources {

@@ -7,27 +7,25 @@ import {
   readChangeParameters,
   snapshotHandler,
 } from '../../api/index.ts';
-import { errorMessage, reportIfBug, type RpcPeer } from '../../base/index.ts';
+import { errorMessage, reportIfBug } from '../../base/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
 import { noAnswer, type NodeRoute, route } from '../route.ts';
-import type { CompactorHandlers, IngesterHandlers } from './ingester-protocol.ts';
+import type { NodeServices } from '../services.ts';
+import { DeleteAllowance } from '../tenants/delete-allowance.ts';
 
-export interface StorageRouteDependencies extends Omit<DeleteSeriesDependencies, 'frontEnd'> {
-  readonly ingester: RpcPeer<IngesterHandlers>;
-  readonly compactor: RpcPeer<CompactorHandlers>;
-}
-
-export function storageRoutes({
-  ingester,
-  compactor,
-  deleteSeries,
-  allowDelete,
-  nowMs,
-}: StorageRouteDependencies): NodeRoute[] {
+export function storageRoutes(services: NodeServices): NodeRoute[] {
+  const { ingester, compactor } = services.storage;
+  const { clock } = services.ports;
+  const deletes = new DeleteAllowance(clock);
   const flush = (): Promise<void> => ingester.call('flush', undefined);
   const compact = (): Promise<void> => compactor.call('compact', undefined);
   const metadata = metadataHandler((metric, tenants) => ingester.call('metadata', { metric, tenants }));
-  const remove = deleteSeriesHandler({ frontEnd, deleteSeries, allowDelete, nowMs });
+  const remove = deleteSeriesHandler({
+    frontEnd,
+    deleteSeries: (...what) => services.deleteSeries(...what),
+    allowDelete: (tenant) => deletes.take(tenant),
+    nowMs: () => clock.nowMs(),
+  });
   const clean = cleanTombstonesHandler({
     async cleanDeleted() {
       await flush();

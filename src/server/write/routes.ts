@@ -1,31 +1,17 @@
 // The routes that store samples.
-import {
-  importTextHandler,
-  otlpHandler,
-  writeHandler,
-  type WriteObserver,
-  type WriteQueue,
-  type WriteTranslator,
-} from '../../api/index.ts';
+import { importTextHandler, otlpHandler, writeHandler } from '../../api/index.ts';
 import { writeBodyBytesMax, writeRetryAfterSeconds } from '../bounds.ts';
 import { noAnswer, type NodeRoute, plainAnswer, protobufType, route, withTenancy } from '../route.ts';
-import type { UntranslatedBody } from './otlp-role.ts';
-
-export interface WriteRouteDependencies {
-  readonly queue: WriteQueue;
-  readonly otlp: WriteTranslator<UntranslatedBody>;
-  readonly writeReport: WriteObserver;
-  nowMs(): number;
-}
+import type { NodeServices } from '../services.ts';
 
 const limits = { bodyBytesMax: writeBodyBytesMax, retryAfterSeconds: writeRetryAfterSeconds };
 const remoteWrite = { isFollowed: true, bodyType: protobufType, ...noAnswer };
 const textFormat = { isFollowed: true, parameters: 'extra_label timestamp', bodyType: 'text/plain', ...noAnswer };
 
-export function writeRoutes({ queue, otlp, writeReport, nowMs }: WriteRouteDependencies): NodeRoute[] {
+export function writeRoutes({ queue, otlp, writeReport, ports }: NodeServices): NodeRoute[] {
   const write = writeHandler(queue, limits, writeReport);
   const translating = { queue, translator: otlp, limits, observer: writeReport };
-  const importText = importTextHandler(translating, nowMs);
+  const importText = importTextHandler(translating, () => ports.clock.nowMs());
   return withTenancy('one', [
     route('write', 'POST /api/v1/write', 'Stores samples: remote write 1.0 and 2.0', write, remoteWrite),
     route('write', 'POST /write', 'The same as /api/v1/write', write, remoteWrite),

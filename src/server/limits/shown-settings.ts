@@ -1,12 +1,11 @@
-// The answer of GET /api/v1/status/settings (docs/status-api.md): the limits, drops, retention, backups and bucket that are in force, where
-// each comes from, and how to change it. Keys of buckets are in files, of which it names only the path.
-import type { SettingGroup, SettingOrigin, SettingsPage, ShownSetting } from '../../api/index.ts';
+// The limits, drops and retention of GET /api/v1/status/settings (docs/status-api.md): what is in force, where each comes from, and how to
+// change it.
+import type { SettingOrigin, SettingsPage, ShownSetting } from '../../api/index.ts';
 import type { Limits, TenantLimits } from '../../limits/index.ts';
 import { Matcher, placeIn } from '../../model/index.ts';
-import type { ObjectPlace } from '../../ports/index.ts';
 import { formatDuration } from '../../promql/numbers/index.ts';
 import type { NodeConfig } from '../config.ts';
-import type { FileInForce } from '../config-files/configuration.ts';
+import type { FileInForce } from '../feature.ts';
 import { environmentName, parseDurationMs } from '../options.ts';
 
 export interface SettingsInForce {
@@ -32,7 +31,7 @@ const setting = (name: string, value: string, origin: SettingOrigin): ShownSetti
   ...origin,
 });
 
-export function settingsPage(sources: SettingsInForce): SettingsPage {
+export function limitGroups(sources: SettingsInForce): Pick<SettingsPage, 'limits' | 'drops' | 'retention'> {
   const { file } = sources;
   const ofLimits = new LimitSettings(sources);
   const numbers = ofLimits.numbers();
@@ -40,8 +39,6 @@ export function settingsPage(sources: SettingsInForce): SettingsPage {
     (key) => !numbers.some(({ name, tenant }) => name === key && tenant === null),
   );
   return {
-    file: file.path ?? null,
-    mistake: file.mistake || null,
     limits: {
       settings: [...numbers, ...unset.map((key) => setting(key, 'none', byDefault))],
       change: limitsChange(file, '`series`, `series_per_metric` or `metrics`'),
@@ -51,8 +48,6 @@ export function settingsPage(sources: SettingsInForce): SettingsPage {
       settings: [...retentionOption(sources), ...ofLimits.retention()],
       change: `${retentionChange(sources.config)} ${limitsChange(file, '`retention`')}`,
     },
-    backups: backupGroup(file),
-    bucket: bucketGroup(file),
   };
 }
 
@@ -134,61 +129,4 @@ function retentionOption({ config, clusterRetentionMs }: SettingsInForce): Shown
   const time = setting('time', formatDuration(timeMs), timeMs === retention.timeMs ? own : { ...option, place: null });
   const size = given.retention?.split(',').find((word) => parseDurationMs(word) === undefined);
   return [time, size === undefined ? setting('size', 'none', byDefault) : setting('size', size.trim(), option)];
-}
-
-/** Without a user, a password and a query. A URL with these is refused, but a node starts with such a file. */
-const withoutSecrets = (url: string): string =>
-  url.includes(':') ? url.replace(/^(\w+:\/\/)?.*@/s, '$1').replace(/\?.*/s, '') : url;
-
-/** `values`: by their keys below the section, which dots join. Undefined ones are left out. */
-function sectionSettings(
-  file: FileInForce,
-  section: string,
-  { url, endpoint, region, credentials, credentialsFile, caFile, certFile, keyFile }: ObjectPlace,
-  values: Readonly<Record<string, string>>,
-): ShownSetting[] {
-  const all = {
-    url: withoutSecrets(url),
-    ...values,
-    endpoint: endpoint && withoutSecrets(endpoint),
-    region,
-    credentials,
-    credentials_file: credentialsFile,
-    'tls_config.ca_file': caFile,
-    'tls_config.cert_file': certFile,
-    'tls_config.key_file': keyFile,
-  };
-  return Object.entries(all).flatMap(([name, value]) => {
-    const keys = ['timbala', section, ...name.split('.')];
-    if (value === undefined) return [];
-    return setting(name, value, file.has(keys) ? { source: 'file', place: file.placeOf(keys) } : byDefault);
-  });
-}
-
-function sectionChange({ path }: FileInForce, section: string, isSet: boolean): string {
-  if (path === undefined)
-    return `Write \`timbala.${section}\` into a configuration file, and restart the node with \`--config-file=FILE\`.`;
-  return `${isSet ? 'Edit' : 'Add'} \`timbala.${section}\` in \`${path}\`. ${followed}`;
-}
-
-function backupGroup(file: FileInForce): SettingGroup {
-  const change = sectionChange(file, 'backup', file.backup !== undefined);
-  if (!file.backup) return { settings: [], change };
-  const { place, everyMs, atMs, keep } = file.backup;
-  const settings = sectionSettings(file, 'backup', place, {
-    every: formatDuration(everyMs),
-    at: `${new Date(atMs).toISOString().slice(11, 16)} UTC`,
-    'keep.all': formatDuration(keep.allMs),
-    'keep.daily': formatDuration(keep.dailyMs),
-    'keep.monthly': formatDuration(keep.monthlyMs),
-  });
-  return { settings, change };
-}
-
-function bucketGroup(file: FileInForce): SettingGroup {
-  const change = sectionChange(file, 'bucket', file.bucket !== undefined);
-  if (!file.bucket) return { settings: [], change };
-  const { place, afterMs } = file.bucket;
-  const after = afterMs === Infinity ? 'never' : formatDuration(afterMs);
-  return { settings: sectionSettings(file, 'bucket', place, { after }), change };
 }

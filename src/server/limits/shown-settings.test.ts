@@ -3,25 +3,21 @@ import { test } from 'node:test';
 import { dayMs } from '../../base/index.ts';
 import { parseLimits } from '../../limits/index.ts';
 import { parseConfig } from '../config.ts';
-import { Labels } from '../../model/index.ts';
-import type { FileInForce } from '../config-files/configuration.ts';
-import { type SettingsInForce, settingsPage } from './settings.ts';
+import { bucketGroup } from '../bucket/section.ts';
+import type { FileInForce } from '../feature.ts';
+import { type SettingsInForce, limitGroups } from './shown-settings.ts';
 
 const file: FileInForce = {
   path: 'node.yml',
   mistake: '',
   limitsSource: 'none',
   otherLimitsFile: undefined,
-  alerting: undefined,
-  externalLabels: { labels: Labels.empty, areStored: true },
-  backup: undefined,
-  bucket: undefined,
   declined: [],
   has: () => true,
   placeOf: (keys) => keys.join('/'),
 };
 const pageOf = (sources: Partial<SettingsInForce>) =>
-  settingsPage({ file, limits: undefined, config: parseConfig({}, 'host'), clusterRetentionMs: undefined, ...sources });
+  limitGroups({ file, limits: undefined, config: parseConfig({}, 'host'), clusterRetentionMs: undefined, ...sources });
 
 test('limits name the file only if they come from it, and the command only if it would work', () => {
   const limits = parseLimits(`tenants: {shop: {drop: ['{a="b"}']}}`, 'limits');
@@ -60,7 +56,7 @@ test("the variable of an option is named, and so is another member's file", () =
 test('no password in an address is shown', () => {
   for (const url of ['s3://key:secret@metrics/a', 's3:key:sec/secret@metrics', 'https://metrics/?token=secret']) {
     const bucket = { place: { url, endpoint: url }, afterMs: Infinity };
-    const text = JSON.stringify(pageOf({ file: { ...file, bucket } }).bucket.settings);
+    const text = JSON.stringify(bucketGroup(file, bucket).settings);
     assert.ok(text.includes('metrics') && !text.includes('secret'), text);
   }
 });

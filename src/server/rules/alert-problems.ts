@@ -1,25 +1,27 @@
 // Whether the alerts of this node reach an Alertmanager, and the problems if they do not.
 import type { Problem } from '../../api/index.ts';
-import type { FileInForce } from '../config-files/configuration.ts';
-import type { AlertDelivery } from '../rules/protocol.ts';
+import type { AlertingState, FileInForce } from '../feature.ts';
+import type { AlertDelivery } from './protocol.ts';
 
-/**
- * `unneeded`: there is no alerting rule, or the file says `alerting: null`. `unset`: no Alertmanager is configured. `failing`: none
- * takes alerts. `untried`: one has lately been sent none.
- */
-export type AlertingState = 'unneeded' | 'unset' | 'failing' | 'untried' | 'working';
-
-export function alertingStateOf({ hasAlertingRules, queues }: AlertDelivery, file: FileInForce): AlertingState {
+export function alertingStateOf(
+  { hasAlertingRules, queues }: AlertDelivery,
+  file: FileInForce,
+  isConfigured: boolean,
+): AlertingState {
   if (!hasAlertingRules || file.declined.includes('alerting')) return 'unneeded';
-  if (!file.alerting?.alertmanagers.length) return 'unset';
+  if (!isConfigured) return 'unset';
   // An Alertmanager that responds with 400 has taken the valid alerts.
   if (queues.some(({ failure, isTried }) => (failure ? failure.status === 400 : isTried))) return 'working';
   return queues.every(({ failure }) => failure) ? 'failing' : 'untried';
 }
 
 /** The answer of an Alertmanager may quote the alerts of any tenant, so only an operator gets it. */
-export function alertProblems(delivery: AlertDelivery, file: FileInForce, isForOperator: boolean): Problem[] {
-  const state = alertingStateOf(delivery, file);
+export function alertProblems(
+  state: AlertingState,
+  delivery: AlertDelivery,
+  file: FileInForce,
+  isForOperator: boolean,
+): Problem[] {
   const common = { level: 'warning', topic: 'alerts' } as const;
   if (state === 'unset') {
     const where = file.path ?? 'a configuration file, and start the node with --config-file=FILE';

@@ -1,0 +1,1 @@
+export { BackupService } from './service.ts';

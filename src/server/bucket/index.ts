@@ -1,0 +1,2 @@
+export type { ListedStore } from './routes.ts';
+export { BucketService } from './service.ts';

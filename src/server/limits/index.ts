@@ -1,0 +1,3 @@
+export { LimitsService } from './service.ts';
+export { shownEntries } from './retention-entries.ts';
+export { questionsTo } from './series-service.ts';

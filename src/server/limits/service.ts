@@ -1,0 +1,70 @@
+// Limits of series, drops and retention as a feature of the node. They follow the document `limits`, which a file or the API sets.
+import { overseenBy, type SettingsPage, statusHandler, tenantsOf } from '../../api/index.ts';
+import { fallBackTo, type RpcPeer } from '../../base/index.ts';
+import type { Members } from '../../cluster/members/index.ts';
+import type { NodeConfig } from '../config.ts';
+import type { FeatureProblems, FileInForce, NodeFeature, NodeView } from '../feature.ts';
+import { type MetricFamily, single } from '../metrics/registry.ts';
+import { type NodeRoute, route } from '../route.ts';
+import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
+import { FollowedLimits } from './followed-limits.ts';
+import { RetentionService, type RetentionServiceOptions } from './retention-service.ts';
+import { SeriesService } from './series-service.ts';
+
+export interface LimitsServiceOptions extends Omit<RetentionServiceOptions, 'limits' | 'timeMs' | 'isTimeGiven'> {
+  readonly config: NodeConfig;
+  readonly ingester: RpcPeer<IngesterHandlers>;
+  readonly members: Members;
+}
+
+export class LimitsService implements NodeFeature<string | undefined> {
+  readonly series: SeriesService;
+  readonly retention: RetentionService;
+  readonly #options: LimitsServiceOptions;
+  readonly #limits: FollowedLimits;
+
+  constructor(options: LimitsServiceOptions) {
+    const { config, documents, log, ingester, sources, members } = options;
+    const limits = new FollowedLimits(documents, log);
+    const isTimeGiven = config.given.retention !== undefined && config.retention.namesTime;
+    this.#options = options;
+    this.#limits = limits;
+    this.series = new SeriesService(ingester, limits, sources, members);
+    this.retention = new RetentionService({ ...options, limits, timeMs: config.retention.timeMs, isTimeGiven });
+  }
+
+  routes(): NodeRoute[] {
+    // An operator who is not bound can't choose, and must find a flood in any tenant.
+    const page = statusHandler(
+      async (request) => (await this.series.gather(request.isBound ? tenantsOf(request) : overseenBy(request))).page,
+    );
+    const text = 'Active series, their limits, and the metrics that grow fastest';
+    return [route('read', 'GET /api/v1/status/limits', text, page, { tenancy: 'own' })];
+  }
+
+  // The limits must be in force before the node listens, and until its last write.
+  apply(): void {}
+  start(): void {}
+  stop(): void {}
+
+  async metrics({ storage, headMinMs }: NodeView): Promise<MetricFamily[]> {
+    const ofSeries = await this.series.metrics().catch(fallBackTo([]));
+    if (!storage) return ofSeries;
+    const isShortened =
+      this.retention.hidings(storage, headMinMs).length > 0 || Boolean(storage.retention.sizeExcess?.restEndMs);
+    const help = '1 while stored samples wait for deletion because the time or size of retention was lowered.';
+    return [...ofSeries, single('timbala_retention_shortened', 'gauge', help, Number(isShortened))];
+  }
+
+  problems({ storage, headMinMs }: NodeView): FeatureProblems {
+    return { problems: this.retention.problems(storage, headMinMs) };
+  }
+
+  async shownSettings(file: FileInForce): Promise<Partial<SettingsPage>> {
+    const { config, member } = this.#options;
+    const [{ limitGroups }] = await Promise.all([import('./shown-settings.ts'), this.#limits.settled]);
+    // A cluster reports 0 until a member has set its retention.
+    const clusterRetentionMs = member?.()?.retentionMs || undefined;
+    return limitGroups({ file, limits: this.#limits.current, config, clusterRetentionMs });
+  }
+}

@@ -1,0 +1,1 @@
+export { RuleService } from './service.ts';

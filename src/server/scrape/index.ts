@@ -1,0 +1,1 @@
+export { ScrapeService } from './service.ts';

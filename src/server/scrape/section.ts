@@ -1,0 +1,36 @@
+// `scrape_configs`, `scrape_config_files`, their defaults in `global`, and what becomes of external labels.
+// Jobs count only with --scrape=on.
+import { flag, list } from '../../documents/yaml/index.ts';
+import type { Labels } from '../../model/index.ts';
+import { globalAt, parseGlobal } from '../../rules/settings/index.ts';
+import {
+  inheritedKeys,
+  jobShape,
+  scrapeFileKeys,
+  type ScrapeSettings,
+  scrapingAt,
+} from '../../scrape/settings/index.ts';
+import type { FileSection } from '../feature.ts';
+
+export interface ScrapingSettings extends ScrapeSettings {
+  readonly externalLabels: Labels;
+  /** Whether scraped series get them. Otherwise they are added where Prometheus adds them: to alerts, and in /federate. */
+  readonly storesExternalLabels: boolean;
+}
+
+const top = { scrape_configs: list(jobShape), ...scrapeFileKeys };
+const timbala = { store_external_labels: flag.optional() };
+
+export const scrapeSection: FileSection<ScrapingSettings> = {
+  keys: { top, global: inheritedKeys, timbala },
+  read({ file, path, files, isScraping, own, ignore }) {
+    if (!isScraping) ignore(Object.keys(top));
+    return {
+      ...(isScraping ? scrapingAt(file, path, files) : { jobs: [], idle: [], unusable: [] }),
+      externalLabels: parseGlobal(globalAt(file, files.variable), path).externalLabels,
+      storesExternalLabels: own('store_external_labels', timbala.store_external_labels) ?? true,
+    };
+  },
+  check: async () => undefined,
+  guards: () => [],
+};

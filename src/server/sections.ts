@@ -1,0 +1,23 @@
+// The sections of the configuration file, by feature. They give the checks of a node and of `timbala config check`, and the JSON Schema.
+import type * as z from 'zod';
+import { backupSection } from './backups/section.ts';
+import { bucketSection } from './bucket/section.ts';
+import type { FileSection } from './feature.ts';
+import { limitsSection } from './limits/section.ts';
+import { rulesSection } from './rules/section.ts';
+import { scrapeSection } from './scrape/section.ts';
+
+const sections = {
+  backup: backupSection,
+  bucket: bucketSection,
+  limits: limitsSection,
+  rules: rulesSection,
+  scraping: scrapeSection,
+};
+
+export type FileSettings = { readonly [Name in keyof typeof sections]: ReturnType<(typeof sections)[Name]['read']> };
+
+export const fileSections = Object.entries(sections) as [keyof FileSettings, FileSection<unknown>][];
+
+export const keysAt = (place: keyof FileSection<unknown>['keys']): z.ZodRawShape =>
+  Object.fromEntries(fileSections.flatMap(([, { keys }]) => Object.entries(keys[place])));
