@@ -43,6 +43,40 @@ export function requestNode(
   return requestHttp(url + path, { ...request, headers: { ...headers, ...request.headers }, tls });
 }
 
+export interface NodeAnswer extends Pick<Response, 'ok' | 'status' | 'headers'> {
+  readonly body: Buffer;
+}
+
+export interface NodeRequest extends OutgoingRequest {
+  /** For the whole answer. Default: no limit. */
+  readonly patienceMs?: number;
+  /** The error for a request without an answer. Default: CLUSTER_NOT_REACHED. */
+  readonly failed?: (failure: RequestFailure) => Error;
+}
+
+export const notReached = (node: AskedNode, failure: RequestFailure, path = ''): TimbalaError =>
+  new TimbalaError('CLUSTER_NOT_REACHED', `${node.url}${path}: ${failureText(node, failure)}`);
+
+export const tooOld: RequestFailure = { reason: '404', remedy: 'name a node of release 0.3.0 or later' };
+
+/** Resolves with the whole answer, whatever its status. */
+export async function askNode(
+  node: AskedNode,
+  path: string,
+  { patienceMs, failed, ...request }: NodeRequest = {},
+): Promise<NodeAnswer> {
+  try {
+    const response = await requestNode(node, path, {
+      ...request,
+      ...(patienceMs && { signal: AbortSignal.timeout(patienceMs) }),
+    });
+    const { ok, status, headers } = response;
+    return { ok, status, headers, body: Buffer.from(await response.arrayBuffer()) };
+  } catch (error) {
+    throw failed?.(connectionFailure(error)) ?? notReached(node, connectionFailure(error));
+  }
+}
+
 /** Why a request has failed. */
 export interface RequestFailure {
   readonly reason: string;

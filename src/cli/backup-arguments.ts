@@ -239,9 +239,7 @@ export function placesOf(action: BackupAction): ObjectPlace[] {
   return origins.flatMap((origin) => (typeof origin === 'string' ? [] : origin.place));
 }
 
-export const backupCommandNames = Object.keys(syntaxes).filter((name) => !name.includes(' '));
-
-/** `argv` begins with one of `backupCommandNames`. Throws COMMAND_INVALID. */
+/** `argv` begins with backup, restore, compare or sync. Throws COMMAND_INVALID. */
 export function parseBackupCommand(argv: readonly string[], environment: Environment): BackupCommand | HelpCommand {
   const wordsCount = Object.hasOwn(syntaxes, argv.slice(0, 2).join(' ')) ? 2 : 1;
   const name = argv.slice(0, wordsCount).join(' ');

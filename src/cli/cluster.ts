@@ -3,16 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { reportIfBug, retentionText, secondMs, TimbalaError } from '../base/index.ts';
 import { SystemClock } from '../node/index.ts';
 import { type ClusterStatusPage, mayStop, type ProblemsPage, whyNeededByPeers } from '../server/index.ts';
-import type { ClusterCommand } from './arguments.ts';
-import {
-  answerFailure,
-  type AskedNode,
-  connectionFailure,
-  failureText,
-  logInOf,
-  nodeAt,
-  requestNode,
-} from './asked-node.ts';
+import { answerFailure, type AskedNode, askNode, failureText, logInOf, nodeAt, notReached } from './asked-node.ts';
+import type { ClusterCommand } from './cluster-arguments.ts';
 import { tableRows } from './table.ts';
 
 /** Returns the text to print. Throws CLUSTER_NOT_REACHED, CLUSTER_REFUSED, CLUSTER_NEEDS_NODE. */
@@ -101,12 +93,12 @@ function problemsText(problems: ProblemsPage['problems']): string {
 }
 
 async function ask(node: AskedNode, path: string, method: string, timeoutMs: number): Promise<string> {
-  const { url, response, body } = await request(node, `api/v1/${path}`, method, timeoutMs);
-  if (response.ok) return body;
-  const failure = answerFailure(node, response.status, body, method === 'GET' ? 'read' : 'admin');
-  if (response.status === 401 || failure.reason.startsWith('403 ROLE_MISSING'))
+  const { ok, status, body } = await request(node, `api/v1/${path}`, method, timeoutMs);
+  if (ok) return body;
+  const failure = answerFailure(node, status, body, method === 'GET' ? 'read' : 'admin');
+  if (status === 401 || failure.reason.startsWith('403 ROLE_MISSING'))
     throw new TimbalaError('CLUSTER_REFUSED', `${node.url}: ${failureText(node, failure)}`);
-  throw new TimbalaError('CLUSTER_REFUSED', jsonErrorIn(body) ?? `${url} answered ${response.status}`);
+  throw new TimbalaError('CLUSTER_REFUSED', jsonErrorIn(body) ?? `${node.url}/api/v1/${path} answered ${status}`);
 }
 
 async function request(
@@ -114,14 +106,13 @@ async function request(
   path: string,
   method: string,
   timeoutMs: number,
-): Promise<{ url: string; response: Response; body: string }> {
-  const url = `${node.url}/${path}`;
-  try {
-    const response = await requestNode(node, `/${path}`, { method, signal: AbortSignal.timeout(timeoutMs) });
-    return { url, response, body: await response.text() };
-  } catch (cause) {
-    throw new TimbalaError('CLUSTER_NOT_REACHED', `${url}: ${failureText(node, connectionFailure(cause))}`);
-  }
+): Promise<{ status: number; ok: boolean; body: string }> {
+  const answer = await askNode(node, `/${path}`, {
+    method,
+    patienceMs: timeoutMs,
+    failed: (failure) => notReached(node, failure, `/${path}`),
+  });
+  return { ...answer, body: answer.body.toString() };
 }
 
 function pageOf(answer: string, httpAddress: string): ClusterStatusPage {

@@ -29,6 +29,8 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 export const httpAddressOf = (options: CommandOptions, environment: Environment): string =>
   options.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
 
+export const isHelpOption = (argument: string | undefined): boolean => argument === '--help' || argument === '-h';
+
 export interface HelpCommand {
   readonly kind: 'help';
   readonly text: string;
@@ -56,7 +58,7 @@ export class CommandOptions {
     for (const token of tokens) {
       if (token.kind !== 'option') continue;
       const { name, value, index } = token;
-      const isHelp = argv[index] === '--help' || argv[index] === '-h';
+      const isHelp = isHelpOption(argv[index]);
       const [placeholder] = (Object.hasOwn(table, name) && table[name]) || [isHelp ? '' : undefined];
       if (placeholder === undefined) throw this.refuse(`${argv[index]} is unknown`);
       if (placeholder === '' && value !== undefined) throw this.refuse(`--${name} takes no value`);

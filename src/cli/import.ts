@@ -15,7 +15,8 @@ import {
   type Sending,
   type SendWrite,
 } from '../import/index.ts';
-import { type AskedNode, nodeAt, requestNode } from './asked-node.ts';
+import { askApi } from './ask-api.ts';
+import { type AskedNode, nodeAt } from './asked-node.ts';
 import type { ImportCommand } from './import-arguments.ts';
 import { assumptionsText, inFolder, planText, timeText } from './import-plan.ts';
 import { count, Progress, type ProgressPorts, type ProgressState } from './progress.ts';
@@ -71,9 +72,8 @@ function demandSamples(plan: ImportPlan, path: string): void {
 /** The node's `--replica-labels`. Empty if it does not tell them, as to a user who may only write. */
 async function replicaLabelsOf(node: AskedNode): Promise<string[]> {
   try {
-    const response = await requestNode(node, '/api/v1/status/flags');
-    const { data } = (await response.json()) as { readonly data?: Readonly<Record<string, string>> };
-    return data?.['replica-labels']?.match(/[^\s,]+/g) ?? [];
+    const flags = await askApi<Readonly<Record<string, string>>>(node, 'status/flags');
+    return flags['replica-labels']?.match(/[^\s,]+/g) ?? [];
   } catch {
     return [];
   }

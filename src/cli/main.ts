@@ -2,13 +2,12 @@
 // after SIGTERM or SIGINT, 1 if the node could not start or continue, 2 for invalid options.
 import { flushCompileCache } from 'node:module';
 import { extname } from 'node:path';
-import { errorMessage, gib, onBug, reportIfBug, secondMs } from '../base/index.ts';
+import { errorMessage, gib, onBug, present, reportIfBug, secondMs } from '../base/index.ts';
 import { SocketHttp } from '../node/http/index.ts';
 import {
   bugTally,
   collectBuffersWithHeap,
   collectStartGarbage,
-  NodeHttpClient,
   endOnHangUp,
   hostName,
   keepProcessAlive,
@@ -17,12 +16,11 @@ import {
   memoryBytes,
   NodeDisk,
   NodeHashes,
+  NodeHttpClient,
   NodeNetwork,
   onReloadSignal,
   onTerminationSignal,
   onUncaughtError,
-  openInputFile,
-  openObjectStore,
   openObjectStoreOfNode,
   operatorFiles,
   ownAddresses,
@@ -34,12 +32,10 @@ import {
   readFolder,
   readGossipKeys,
   readStreamSecurity,
-  scratchDisk,
   settingChecks,
   SystemClock,
   SystemRandom,
   ThreadWorkers,
-  writeTextFile,
 } from '../node/index.ts';
 import {
   type NodeConfig,
@@ -50,22 +46,12 @@ import {
   withSettingNotes,
 } from '../server/index.ts';
 import { type Command, parseArguments } from './arguments.ts';
-import { type BackupCommand, placesOf } from './backup-arguments.ts';
-import type { ConfirmPorts } from './confirm.ts';
-import type { ImportCommand } from './import-arguments.ts';
-import { checkObjectOptions } from './object-options.ts';
-import type { LostCommand } from './lost-arguments.ts';
-import type { ProgressPorts } from './progress.ts';
+import { commandNamed, kernelDirectory, terminalPorts } from './commands.ts';
 
 const packageFile = new URL('../../package.json', import.meta.url);
-const kernelDirectory = new URL('../../build/kernels/', import.meta.url);
 const interfaceDirectory = new URL('../../build/ui/', import.meta.url);
 // main.ts and worker.ts among the sources, main.js and worker.js in the bundle (scripts/bundle.mjs).
 const workerEntry = new URL(`worker${extname(import.meta.url)}`, import.meta.url);
-
-function print(text: string): void {
-  process.stdout.write(text);
-}
 
 /** Prints the error to stderr and ends the process. */
 function fail(error: unknown, status: number, variableOptions: NodeConfig['variableOptions'] = []): never {
@@ -211,65 +197,6 @@ async function stop(node: StartedNode | undefined, log: PinoLog): Promise<number
   }
 }
 
-/** Where long commands show their progress. */
-const progressPorts = (): ProgressPorts => ({
-  clock: new SystemClock(),
-  isTerminal: process.stderr.isTTY,
-  tell: (text) => process.stderr.write(text),
-});
-
-/** Resolves with the line that is typed. Ctrl-C and Ctrl-D give an empty one. */
-async function askUser(question: string): Promise<string> {
-  const { createInterface } = await import('node:readline');
-  const lines = createInterface({ input: process.stdin, output: process.stderr });
-  return new Promise<string>((resolve) => {
-    lines.once('close', () => resolve(''));
-    lines.question(question, resolve);
-  }).finally(() => lines.close());
-}
-
-const confirmPorts = (): ConfirmPorts => ({ print, ask: process.stdin.isTTY ? askUser : undefined });
-
-async function runImport(importCommand: ImportCommand): Promise<void> {
-  const [{ runTextImport }, { runImportCommand }, { BucketSource, directorySource }] = await Promise.all([
-    import('./import-text.ts'),
-    import('./import.ts'),
-    import('../import/index.ts'),
-  ]);
-  const { path, bucket } = importCommand;
-  const file = bucket ? undefined : openInputFile(path);
-  if (file) return await runTextImport(importCommand, { ...progressPorts(), print, file });
-  const source = bucket ? new BucketSource(await openObjectStore(bucket, 'read')) : directorySource(new NodeDisk(path));
-  await runImportCommand(importCommand, { ...progressPorts(), print, source });
-}
-
-async function runBackups(backupCommand: BackupCommand): Promise<void> {
-  const [{ runBackupCommand }, { connectRunning }, { PagesKernel }] = await Promise.all([
-    import('./backup-commands.ts'),
-    import('./running-store.ts'),
-    import('../wasm/index.ts'),
-  ]);
-  const ports = { ...progressPorts(), ...confirmPorts(), random: new SystemRandom(), openObjects: openObjectStore };
-  await checkObjectOptions(placesOf(backupCommand), settingChecks, ports.tell);
-  await runBackupCommand(backupCommand, {
-    ...ports,
-    connect: (httpAddress) => connectRunning(httpAddress, ports.clock, ports.random),
-    openScratch: async () => ({
-      disk: scratchDisk(),
-      kernel: new PagesKernel((await loadKernels(kernelDirectory, ['pages'])).pages),
-    }),
-  });
-}
-
-async function runLost(lostCommand: LostCommand): Promise<void> {
-  const [{ runLostCommand }, { connectRunning }] = await Promise.all([
-    import('./lost.ts'),
-    import('./running-store.ts'),
-  ]);
-  const store = connectRunning(lostCommand.httpAddress, new SystemClock(), new SystemRandom());
-  await runLostCommand(lostCommand, store, confirmPorts());
-}
-
 /** Ends the process if the command fails. */
 async function run(running: Promise<void>): Promise<void> {
   // The timers of a clock do not keep a process alive, so it would end while the command pauses before another attempt.
@@ -284,7 +211,6 @@ async function run(running: Promise<void>): Promise<void> {
   }
 }
 
-// Commands load their own code, so that a node does not keep it in memory.
 const { command, config } = readCommand();
 if (command.kind !== 'serve') {
   endOnHangUp();
@@ -292,28 +218,8 @@ if (command.kind !== 'serve') {
     process.stderr.write(`INTERNAL: this is a bug in Timbala; please report it with these lines\n${stack}\n`),
   );
 }
-if (command.kind === 'help') print(command.text);
-else if (command.kind === 'version') print(`timbala ${packageVersion(packageFile)}\n`);
-else if (command.kind === 'cluster') {
-  const { runClusterCommand } = await import('./cluster.ts');
-  await run(runClusterCommand(command).then(print));
-} else if (command.kind === 'import') await run(runImport(command));
-else if (command.kind === 'backups') await run(runBackups(command));
-else if (command.kind === 'rules') {
-  const { runRuleCommand } = await import('./rules.ts');
-  await run(runRuleCommand(command, { ...progressPorts(), ...confirmPorts() }));
-} else if (command.kind === 'bucket') {
-  const { runBucketCommand } = await import('./bucket.ts');
-  await run(runBucketCommand(command, confirmPorts()));
-} else if (command.kind === 'lost') await run(runLost(command));
-else if (command.kind === 'report') {
-  const { runReportCommand } = await import('./report.ts');
-  await run(runReportCommand(command, { ...progressPorts(), print }));
-} else if (command.kind === 'export') {
-  const { runExportCommand } = await import('./export.ts');
-  const ports = progressPorts();
-  // A progress bar would appear between the lines of the exported text.
-  const isTerminal = ports.isTerminal && !(command.output === undefined && process.stdout.isTTY);
-  const openDirectory = (path: string): NodeDisk => new NodeDisk(path);
-  await run(runExportCommand(command, { ...ports, isTerminal, writeText: writeTextFile, openDirectory }));
-} else if (config) await serve(config, command.doubtfulVariables);
+if (command.kind === 'help') process.stdout.write(command.text);
+else if (command.kind === 'version') process.stdout.write(`timbala ${packageVersion(packageFile)}\n`);
+else if (command.kind === 'serve') await serve(present(config, 'the options'), command.doubtfulVariables);
+// The same entry has parsed the command.
+else await run(present(commandNamed(process.argv[2]), 'the command').run(command as never, terminalPorts()));

@@ -8,11 +8,12 @@ import { writeTextFile } from '../node/index.ts';
 import {
   answerFailure,
   type AskedNode,
-  connectionFailure,
+  askNode,
   errorIn,
   failureText,
   nodeAt,
-  requestNode,
+  type RequestFailure,
+  tooOld,
 } from './asked-node.ts';
 import type { ProgressPorts } from './progress.ts';
 import type { ReportCommand } from './report-arguments.ts';
@@ -94,14 +95,12 @@ const profile = (file: string, name: string, seconds: number): Item => ({
 /** Throws an error that says why, and what to do. */
 async function fetchItem(node: AskedNode, { path, contentOf, seconds }: Item): Promise<Uint8Array> {
   const signal = AbortSignal.timeout(patienceMs + (seconds ?? 0) * secondMs);
-  const { status, body } = await requestNode(node, path, { signal })
-    .then(async (response) => ({ status: response.status, body: Buffer.from(await response.arrayBuffer()) }))
-    .catch((error: unknown) => {
-      throw new Error(signal.aborted ? 'no answer in time' : failureText(node, connectionFailure(error)));
-    });
+  const failed = (failure: RequestFailure) =>
+    new Error(signal.aborted ? 'no answer in time' : failureText(node, failure));
+  const { status, body } = await askNode(node, path, { signal, failed });
   if (status === 200) return contentOf(body);
   const text = body.toString();
-  if (status === 404) throw new Error('404; name a node of release 0.3.0 or later');
+  if (status === 404) throw new Error(failureText(node, tooOld));
   if (/^(?:ADMIN_DISABLED|PROFILE_RUNNING): /.test(errorIn(text))) throw new Error(errorIn(text));
   throw new Error(failureText(node, answerFailure(node, status, text, seconds === undefined ? 'read' : 'admin')));
 }

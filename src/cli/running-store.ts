@@ -2,15 +2,7 @@
 import { RunningStore } from '../backup/index.ts';
 import { TimbalaError } from '../base/index.ts';
 import type { Clock, Random } from '../ports/index.ts';
-import {
-  answerFailure,
-  codedErrorIn,
-  connectionFailure,
-  failureText,
-  nodeAt,
-  type RequestFailure,
-  requestNode,
-} from './asked-node.ts';
+import { answerFailure, askNode, codedErrorIn, nodeAt, notReached, type RequestFailure, tooOld } from './asked-node.ts';
 
 /** Throws CLUSTER_NOT_REACHED if the address is invalid. */
 export function connectRunning(httpAddress: string, clock: Clock, random: Random): RunningStore {
@@ -20,27 +12,25 @@ export function connectRunning(httpAddress: string, clock: Clock, random: Random
   const failed = (failure: RequestFailure, mayPass: boolean): TimbalaError =>
     mayPass && hasAnswered && failure.remedy === undefined
       ? new TimbalaError('SPAN_LOST', `${node.url}: ${failure.reason}`)
-      : new TimbalaError('CLUSTER_NOT_REACHED', `${node.url}: ${failureText(node, failure)}`);
+      : notReached(node, failure);
   const send = async (message: Uint8Array, isChange: boolean): Promise<Uint8Array> => {
     const headers = { 'content-type': 'application/octet-stream' };
     const path = `/api/v1/${isChange ? 'admin/restore' : 'backup'}`;
-    const { status, type, body } = await requestNode(node, path, { method: 'POST', headers, body: message })
-      .then(async (response) => ({
-        status: response.status,
-        type: response.headers.get('content-type'),
-        body: new Uint8Array(await response.arrayBuffer()),
-      }))
-      .catch((error: unknown) => {
-        throw failed(connectionFailure(error), true);
-      });
-    if (status === 200 && type === headers['content-type']) {
+    const request = {
+      method: 'POST',
+      headers,
+      body: message,
+      failed: (failure: RequestFailure) => failed(failure, true),
+    };
+    const { status, body, headers: told } = await askNode(node, path, request);
+    if (status === 200 && told.get('content-type') === headers['content-type']) {
       hasAnswered = true;
-      return body;
+      return new Uint8Array(body.buffer, body.byteOffset, body.length);
     }
-    const text = status === 200 ? 'is not the answer of a node' : Buffer.from(body).toString();
+    const text = status === 200 ? 'is not the answer of a node' : body.toString();
     const coded = codedErrorIn(status, text, `${node.url}: `);
     if (coded) throw coded;
-    if (status === 404) throw failed({ reason: '404', remedy: 'name a node of release 0.3.0 or later' }, false);
+    if (status === 404) throw notReached(node, tooOld);
     throw failed(answerFailure(node, status, text, isChange ? 'admin' : 'backup'), status >= 500 || status === 429);
   };
   return new RunningStore({ place: node.url, send, clock, random });

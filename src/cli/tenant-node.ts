@@ -2,30 +2,16 @@
 // The command would then read or change the tenant `default`. So it first asks which tenant the node has taken.
 import { TimbalaError } from '../base/index.ts';
 import { defaultTenant } from '../model/index.ts';
-import {
-  answerFailure,
-  type AskedNode,
-  connectionFailure,
-  failureText,
-  nodeAt,
-  type RequestFailure,
-  requestNode,
-} from './asked-node.ts';
+import { answerFailure, type AskedNode, askNode, nodeAt, notReached } from './asked-node.ts';
 
 const tenantHeader = 'x-scope-orgid';
 
 /** The tenants for which the node takes the requests, as its answers name them. Throws CLUSTER_NOT_REACHED. */
 export async function tenantsAt(node: AskedNode): Promise<readonly string[]> {
-  const failed = (failure: RequestFailure): never => {
-    throw new TimbalaError('CLUSTER_NOT_REACHED', `${node.url}: ${failureText(node, failure)}`);
-  };
   // Any route of tenants will do. The answer names them even if the user has no role for it.
-  const response = await requestNode(node, '/api/v1/format_query?query=1').catch((error: unknown) =>
-    failed(connectionFailure(error)),
-  );
-  const text = await response.text();
-  if (response.status === 401) failed(answerFailure(node, response.status, text, 'read'));
-  return response.headers.get(tenantHeader)?.split('|') ?? [];
+  const { status, headers, body } = await askNode(node, '/api/v1/format_query?query=1');
+  if (status === 401) throw notReached(node, answerFailure(node, status, body.toString(), 'read'));
+  return headers.get(tenantHeader)?.split('|') ?? [];
 }
 
 /** Throws CLUSTER_NOT_REACHED and TENANT_REFUSED. */

@@ -1,0 +1,122 @@
+// The arguments and the help of `timbala cluster`.
+import { TimbalaError } from '../base/index.ts';
+import { parseDurationMs } from '../server/index.ts';
+import {
+  commandHelp,
+  CommandOptions,
+  type Environment,
+  type HelpCommand,
+  httpAddressOf,
+  httpAddressOption,
+  isHelpOption,
+  type OptionTable,
+} from './command-options.ts';
+
+/** A request of an operator to a running node. */
+export interface ClusterCommand {
+  readonly kind: 'cluster';
+  readonly action: ClusterAction;
+  /** The node to remove. */
+  readonly node: string;
+  /** Address of the node that gets the request: HOST:PORT, or a URL, which may contain a user and a password. */
+  readonly httpAddress: string;
+  readonly isForced: boolean;
+  /** How long `may-stop` waits for a yes. */
+  readonly waitMs?: number;
+}
+
+interface ActionHelp {
+  /** What follows the action's name. */
+  readonly words?: string;
+  readonly summary: string;
+  readonly about: string;
+  readonly options?: OptionTable;
+}
+
+const actionHelps = {
+  status: {
+    summary: 'shows the nodes of the cluster, their state, and what they are doing',
+    about:
+      'Shows the nodes of the cluster, their state, and what they are doing, as the node at --http-addr sees them.',
+  },
+  'may-stop': {
+    summary: 'says whether it is safe to stop a node now',
+    about:
+      'Exits with status 0 if it is safe to stop the node at --http-addr now, otherwise with 1 and the reason.\n' +
+      'Run it before you restart a node.',
+    options: { wait: ['TIME', 'waits up to this long until it is safe, such as 10m'] },
+  },
+  decommission: {
+    summary: 'moves the data of a node to the others; then it leaves',
+    about:
+      'Lets the node at --http-addr move its data to the others, and leave the cluster. Wait until timbala cluster status\n' +
+      'shows it as left, and then stop it.',
+    options: { force: ['', 'goes on even if fewer than three nodes would remain'] },
+  },
+  recommission: {
+    summary: 'cancels a decommission',
+    about: 'Cancels the decommission of the node at --http-addr. This works only while its state is "leaving".',
+  },
+  remove: {
+    words: ' NODE',
+    summary: 'removes a node that will not return',
+    about:
+      'Removes a node that will not return; the others make new copies of its samples. NODE is its name in\n' +
+      'timbala cluster status. --http-addr names any other node. For a node that still runs, use decommission instead.',
+  },
+} satisfies Readonly<Record<string, ActionHelp>>;
+
+export type ClusterAction = keyof typeof actionHelps;
+
+export const clusterActions = Object.keys(actionHelps) as ClusterAction[];
+
+const helpOf = (action: ClusterAction): ActionHelp => actionHelps[action];
+
+/** The help of one action, or of all. */
+export function clusterHelp(action: ClusterAction | undefined): string {
+  const common = { 'http-addr': httpAddressOption };
+  if (action) {
+    const { words = '', about, options: own } = helpOf(action);
+    return commandHelp(`timbala cluster ${action}${words} [options]`, about, { ...own, ...common });
+  }
+  const rows = clusterActions.map((each) => {
+    const { words = '', summary } = helpOf(each);
+    return `  ${(each + words).padEnd(14)}${summary}\n`;
+  });
+  const about =
+    `Shows the cluster of a running node, or changes its members.\n\nActions\n${rows.join('')}\n` +
+    'timbala help cluster ACTION explains an action and its own options.';
+  return commandHelp('timbala cluster ACTION [options]', about, common);
+}
+
+const clusterUsage =
+  'timbala cluster status|may-stop|decommission|recommission|remove NODE [--http-addr=HOST:PORT|URL] [--wait=TIME] [--force]';
+
+/** Throws COMMAND_INVALID. */
+export function parseClusterCommand(argv: readonly string[], environment: Environment): ClusterCommand | HelpCommand {
+  const [actionText, ...rest] = argv;
+  if (actionText === 'help' || argv.some(isHelpOption)) {
+    return { kind: 'help', text: clusterHelp(clusterActions.find((each) => argv.includes(each))) };
+  }
+  const action = clusterActions.find((each) => each === actionText);
+  const table = { 'http-addr': httpAddressOption, ...(action && helpOf(action).options) };
+  const given = new CommandOptions(rest, table, clusterUsage);
+  if (!action || given.words.length !== Number(action === 'remove')) throw given.refuse(argv.join(' '));
+  const [node = ''] = given.words;
+  const httpAddress = httpAddressOf(given, environment);
+  const [isForced, waitText] = [given.has('force'), given.one('wait')];
+  return {
+    kind: 'cluster',
+    action,
+    node,
+    httpAddress,
+    isForced,
+    ...(waitText !== undefined && { waitMs: parseWait(waitText) }),
+  };
+}
+
+function parseWait(text: string): number {
+  const waitMs = text === '0' ? 0 : parseDurationMs(text);
+  if (waitMs !== undefined) return waitMs;
+  throw new TimbalaError('COMMAND_INVALID', `--wait=${text}; expected a time such as 30s or 10m`);
+}
