@@ -21,7 +21,10 @@ export const oldWindowsMs = [200, 150, 100].map((days) => alignedWindow(startMs 
 export function watchReads(context: Pick<TestContext, 'mock'>): { samplesCount: number } {
   const seen = { samplesCount: 0 };
   // The monthly search for damage reads everything, and is not what these tests count.
-  context.mock.method(Part.prototype, 'verifying', () => [].values());
+  context.mock.method(Part.prototype, 'verifying', function* () {
+    yield 0;
+    return { derived: undefined, lacking: undefined };
+  });
   const { read } = Part.prototype;
   context.mock.method(Part.prototype, 'read', function (this: Part, ...given: Parameters<Part['read']>) {
     const before = given[3].count;

@@ -85,7 +85,8 @@ test('only the series are decoded that a delete or retention by selector touches
 
 test('a part is copied as long as retention has taken none of its samples', async (t) => {
   const sender = await holding(floatsOf(0, 1));
-  for (const [index, expected] of [[], ['1']].entries()) {
+  // Once for the sum of what it must have, and once to write that.
+  for (const [index, expected] of [[], ['1', '1']].entries()) {
     const fromMs = timesMs[index] as number;
     const { receiver, decoded } = await fillFrom(t, () => sender.make({ ...extentFor(sender), fromMs }));
     assert.deepEqual([await readAll(receiver), decoded], [valuesOf(floatsOf(1).slice(index)), expected]);
@@ -113,7 +114,7 @@ test('a moved part is copied out of the bucket in a few requests, and arrives as
   const sender = await (await filled.configure()).copy();
   const { disk, clock, storage } = sender.world;
   assert.equal(sender.named().length, 1);
-  const ports = { disk, clock, log: quiet, modules, random: new SimRandom(1) };
+  const ports = { disk, clock, log: quiet, modules, random: new SimRandom(1), bucket: sender.bucket };
   const files = new PieceFiles({ ...ports, reader: storage.reader, indexMemoryBytesMax: mib, cacheBytesMax: mib });
   const requestsBefore = sender.bucket.requests.length;
   const { receiver, decoded } = await fillFrom(t, async () => {

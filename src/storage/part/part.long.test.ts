@@ -5,6 +5,7 @@ import { SimDisk } from '../../../sim/disk.ts';
 import { dayMs, hasCode, hourMs, kib, mib, secondMs } from '../../base/index.ts';
 import { Labels, Matcher, SampleBuffer } from '../../model/index.ts';
 import { openPart, PartCaches, PartWriter } from './index.ts';
+import { PartitionColumn } from './partitions.ts';
 import {
   bitsOf,
   kernel,
@@ -492,17 +493,16 @@ test('a check reads the index a few times at most, also if it is far larger than
   assert.ok(readBytes <= 3 * part.sizeBytes, `${readBytes} bytes were read of ${part.sizeBytes}`);
 });
 
-test('a check finds a series that is listed under another partition', () => {
+test('a check finds a series that is listed under another partition', (t) => {
   const disk = new SimDisk();
-  const source = sourceOf(manySeries(100));
-  let count = 0;
-  writeTestPart(disk, 'part', twoHours, {
-    next() {
-      const series = source.next();
-      if (count++ === 57) series?.fingerprint.fill(1, 0, 2);
-      return series;
-    },
-  });
+  const { add } = PartitionColumn.prototype;
+  t.mock.method(PartitionColumn.prototype, 'add').mock.mockImplementationOnce(function (
+    this: PartitionColumn,
+    partition,
+  ) {
+    add.call(this, partition ^ 1);
+  }, 57);
+  writeTestPart(disk, 'part', twoHours, sourceOf(manySeries(100)));
   using part = openPart(disk, 'part', kernel, new PartCaches());
   assert.match(String(part.verify().derived?.reason), /listed under partition/);
 });
