@@ -4,25 +4,23 @@ import { type MetricFamily, single } from '../metrics/registry.ts';
 
 export function bucketFamilies(bucket: ShownBucket): MetricFamily[] {
   const { requests } = bucket;
-  const gauge = (name: string, help: string, value: number): MetricFamily => single(name, 'gauge', help, value);
-  const counter = (name: string, help: string, value: number): MetricFamily => single(name, 'counter', help, value);
   return [
-    gauge('timbala_bucket_up', '0 while samples in the bucket cannot be read.', Number(bucket.state !== 'away')),
-    gauge('timbala_bucket_parts', 'Data files that have moved to the bucket.', bucket.partsCount),
-    gauge('timbala_bucket_parts_bytes', 'Size of the data files in the bucket.', bucket.partsBytes),
-    gauge(
+    single('timbala_bucket_up', '0 while samples in the bucket cannot be read.', Number(bucket.state !== 'away')),
+    single('timbala_bucket_parts', 'Data files that have moved to the bucket.', bucket.partsCount),
+    single('timbala_bucket_parts_bytes', 'Size of the data files in the bucket.', bucket.partsBytes),
+    single(
       'timbala_bucket_kept_bytes',
       'Size of what the data files in the bucket keep on the local disk.',
       bucket.keptBytes,
     ),
-    gauge(
+    single(
       'timbala_bucket_waiting_bytes',
       'Size of the data files that wait to move to the bucket, or back.',
       bucket.leavingBytes + bucket.returningBytes,
     ),
-    gauge('timbala_bucket_cache_bytes', 'Size of the cache on disk.', bucket.cacheBytes),
-    counter('timbala_bucket_moves_total', 'Data files that have moved to the bucket, or back.', bucket.movesTotal),
-    counter(
+    single('timbala_bucket_cache_bytes', 'Size of the cache on disk.', bucket.cacheBytes),
+    single('timbala_bucket_moves_total', 'Data files that have moved to the bucket, or back.', bucket.movesTotal),
+    single(
       'timbala_bucket_work_failures_total',
       'Failed attempts to move a data file or to remove objects.',
       bucket.failuresTotal,
@@ -37,8 +35,8 @@ export function bucketFamilies(bucket: ShownBucket): MetricFamily[] {
         value: requests[kind],
       })),
     },
-    counter('timbala_bucket_requests_failed_total', 'Requests whose attempts have all failed.', requests.failed),
-    counter('timbala_bucket_read_bytes_total', 'Bytes that were read from the bucket.', requests.readBytes),
-    counter('timbala_bucket_written_bytes_total', 'Bytes that were written to the bucket.', requests.writtenBytes),
+    single('timbala_bucket_requests_failed_total', 'Requests whose attempts have all failed.', requests.failed),
+    single('timbala_bucket_read_bytes_total', 'Bytes that were read from the bucket.', requests.readBytes),
+    single('timbala_bucket_written_bytes_total', 'Bytes that were written to the bucket.', requests.writtenBytes),
   ];
 }

@@ -196,8 +196,8 @@ export class NodeConfiguration {
   }
 
   metrics(): MetricFamily[] {
-    const valid = single('timbala_config_valid', 'gauge', validHelp, Number(this.#mistake === ''));
-    const ended = single('timbala_config_sections_ended', 'gauge', endedHelp, this.#sections.count);
+    const valid = single('timbala_config_valid', validHelp, Number(this.#mistake === ''));
+    const ended = single('timbala_config_sections_ended', endedHelp, this.#sections.count);
     return this.#options.path === undefined ? [ended] : [valid, ended];
   }
 

@@ -86,30 +86,18 @@ export class SeriesService {
       undefined,
     );
     return [
-      single(
-        'timbala_active_series',
-        'gauge',
-        'Series of the whole cluster with a sample in the last 20 minutes.',
-        activeCount,
-      ),
+      single('timbala_active_series', 'Series of the whole cluster with a sample in the last 20 minutes.', activeCount),
       single(
         'timbala_flooding_metrics',
-        'gauge',
         'Metrics with a cardinality spike: they have gained 100,000 series and doubled within an hour.',
         floodsCount,
       ),
       single(
         'timbala_series_limit_use_ratio',
-        'gauge',
         'The highest share of its limit that a tenant or a metric uses.',
         limitShareMax,
       ),
-      single(
-        'timbala_series_refused_total',
-        'counter',
-        'Times that this node has refused a new series at a limit.',
-        refusedTotal,
-      ),
+      single('timbala_series_refused_total', 'Times that this node has refused a new series at a limit.', refusedTotal),
     ];
   }
 }

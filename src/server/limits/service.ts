@@ -53,7 +53,7 @@ export class LimitsService implements NodeFeature<string | undefined> {
     const isShortened =
       this.retention.hidings(storage, headMinMs).length > 0 || Boolean(storage.retention.sizeExcess?.restEndMs);
     const help = '1 while stored samples wait for deletion because the time or size of retention was lowered.';
-    return [...ofSeries, single('timbala_retention_shortened', 'gauge', help, Number(isShortened))];
+    return [...ofSeries, single('timbala_retention_shortened', help, Number(isShortened))];
   }
 
   problems({ storage, headMinMs }: NodeView): FeatureProblems {

@@ -111,109 +111,87 @@ export class NodeMetrics {
   #mainFamilies(collected: CollectedStatus): MetricFamily[] {
     const { usage } = collected;
     return [
-      single('process_start_time_seconds', 'gauge', 'Start time, Unix seconds.', this.#startSeconds),
-      single('process_cpu_seconds_total', 'counter', 'CPU time of all threads.', usage.cpuSeconds),
-      single('process_resident_memory_bytes', 'gauge', 'Resident memory.', usage.residentBytes),
-      single('timbala_memory_limit_bytes', 'gauge', 'Memory that the node may use.', collected.memoryBytes),
-      single('timbala_ready', 'gauge', '1 if the node answers queries.', Number(collected.isReady)),
-      single('timbala_internal_errors_total', 'counter', 'Errors of programming, in all threads.', collected.bugsCount),
+      single('process_start_time_seconds', 'Start time, Unix seconds.', this.#startSeconds),
+      single('process_cpu_seconds_total', 'CPU time of all threads.', usage.cpuSeconds),
+      single('process_resident_memory_bytes', 'Resident memory.', usage.residentBytes),
+      single('timbala_memory_limit_bytes', 'Memory that the node may use.', collected.memoryBytes),
+      single('timbala_ready', '1 if the node answers queries.', Number(collected.isReady)),
+      single('timbala_internal_errors_total', 'Errors of programming, in all threads.', collected.bugsCount),
       single(
         'timbala_rewrite_mismatches_total',
-        'counter',
         'Flushes, merges and copies whose result was wrong, and was discarded.',
         collected.mismatchesCount,
       ),
-      single('timbala_queries_active', 'gauge', 'Queries being evaluated.', collected.queriesActiveCount),
-      single('timbala_queries_waiting', 'gauge', 'Queries that wait for their turn.', collected.queriesWaitingCount),
+      single('timbala_queries_active', 'Queries being evaluated.', collected.queriesActiveCount),
+      single('timbala_queries_waiting', 'Queries that wait for their turn.', collected.queriesWaitingCount),
       single(
         'timbala_query_worker_respawns_total',
-        'counter',
         'Query workers that died and were replaced.',
         collected.queryWorkerRespawnsCount,
       ),
       single(
         'timbala_query_parts_shared_total',
-        'counter',
         'Shares of large range queries that another query worker evaluated.',
         collected.queryPartsSharedCount,
       ),
-      single(
-        'timbala_write_queue_bytes',
-        'gauge',
-        'Bodies of writes that have not been answered.',
-        collected.writeQueueBytes,
-      ),
+      single('timbala_write_queue_bytes', 'Bodies of writes that have not been answered.', collected.writeQueueBytes),
     ];
   }
 }
 
 /** A time in ms as Unix seconds. Without a time, the family has no series. */
 function time(name: string, help: string, timeMs: number | undefined): MetricFamily[] {
-  return timeMs === undefined || !Number.isFinite(timeMs) ? [] : [single(name, 'gauge', help, timeMs / secondMs)];
+  return timeMs === undefined || !Number.isFinite(timeMs) ? [] : [single(name, help, timeMs / secondMs)];
 }
 
 function ingesterFamilies(ingester: IngesterStatus): MetricFamily[] {
   return [
-    single('timbala_head_series', 'gauge', 'Series in the head.', ingester.seriesCount),
-    single('timbala_head_samples', 'gauge', 'Samples in the head.', ingester.headSamplesCount),
-    single('timbala_head_bytes', 'gauge', 'Memory of the head.', ingester.headBytes),
+    single('timbala_head_series', 'Series in the head.', ingester.seriesCount),
+    single('timbala_head_samples', 'Samples in the head.', ingester.headSamplesCount),
+    single('timbala_head_bytes', 'Memory of the head.', ingester.headBytes),
     ...time('timbala_head_min_time_seconds', 'Oldest sample in the head.', ingester.headMinMs),
     ...time('timbala_head_max_time_seconds', 'Newest sample in the head.', ingester.headMaxMs),
     single(
       'timbala_head_generation',
-      'gauge',
       'Number of the head that accepts writes. It grows by one with each flush.',
       ingester.generation,
     ),
     single(
       'timbala_head_generations',
-      'gauge',
       'Heads in memory: one that accepts writes, and those that wait for their flush.',
       ingester.generationsCount,
     ),
-    single('timbala_head_lanes', 'gauge', 'Shards of the head that accepts writes.', ingester.lanesCount),
-    single('timbala_log_bytes', 'gauge', 'Size of the WAL on disk.', ingester.logBytes),
-    single('timbala_lane_pending_bytes', 'gauge', 'WAL bytes that wait for the disk.', ingester.pendingBytes),
-    single('timbala_lane_kept_requests', 'gauge', 'Writes being sent to other nodes.', ingester.keptCount),
-    single('timbala_lane_kept_bytes', 'gauge', 'Memory of the writes being sent to other nodes.', ingester.keptBytes),
-    single('timbala_ingested_samples_total', 'counter', 'Samples stored.', ingester.samplesTotal),
-    single('timbala_duplicate_samples_total', 'counter', 'Samples that were stored already.', ingester.duplicatesTotal),
+    single('timbala_head_lanes', 'Shards of the head that accepts writes.', ingester.lanesCount),
+    single('timbala_log_bytes', 'Size of the WAL on disk.', ingester.logBytes),
+    single('timbala_lane_pending_bytes', 'WAL bytes that wait for the disk.', ingester.pendingBytes),
+    single('timbala_lane_kept_requests', 'Writes being sent to other nodes.', ingester.keptCount),
+    single('timbala_lane_kept_bytes', 'Memory of the writes being sent to other nodes.', ingester.keptBytes),
+    single('timbala_ingested_samples_total', 'Samples stored.', ingester.samplesTotal),
+    single('timbala_duplicate_samples_total', 'Samples that were stored already.', ingester.duplicatesTotal),
     single(
       'timbala_conflicting_samples_total',
-      'counter',
       'Samples that met another value at their timestamp; one of the two is lost.',
       ingester.conflictsTotal,
     ),
-    single('timbala_lane_writes_total', 'counter', 'Writes that reached the ingester.', ingester.requestsTotal),
-    single('timbala_lane_busy_total', 'counter', 'Writes refused because the ingester was busy.', ingester.busyTotal),
-    single('timbala_log_commits_total', 'counter', 'Group commits of the WAL.', ingester.commitsTotal),
-    single(
-      'timbala_log_commit_seconds_total',
-      'counter',
-      'Time spent in group commits of the WAL.',
-      ingester.commitSeconds,
-    ),
+    single('timbala_lane_writes_total', 'Writes that reached the ingester.', ingester.requestsTotal),
+    single('timbala_lane_busy_total', 'Writes refused because the ingester was busy.', ingester.busyTotal),
+    single('timbala_log_commits_total', 'Group commits of the WAL.', ingester.commitsTotal),
+    single('timbala_log_commit_seconds_total', 'Time spent in group commits of the WAL.', ingester.commitSeconds),
   ];
 }
 
 function compactorFamilies(compactor: CompactorStatus): MetricFamily[] {
   return [
-    single('timbala_disk_free_bytes', 'gauge', 'Free space on the disk.', compactor.diskFreeBytes),
-    single(
-      'timbala_disk_full',
-      'gauge',
-      '1 if writes are refused because the disk is full.',
-      compactor.isDiskFull ? 1 : 0,
-    ),
-    single('timbala_parts', 'gauge', 'Data files on disk.', compactor.partsCount),
-    single('timbala_parts_bytes', 'gauge', 'Size of the data files on disk.', compactor.partsBytes),
+    single('timbala_disk_free_bytes', 'Free space on the disk.', compactor.diskFreeBytes),
+    single('timbala_disk_full', '1 if writes are refused because the disk is full.', compactor.isDiskFull ? 1 : 0),
+    single('timbala_parts', 'Data files on disk.', compactor.partsCount),
+    single('timbala_parts_bytes', 'Size of the data files on disk.', compactor.partsBytes),
     single(
       'timbala_parts_resting_bytes',
-      'gauge',
       'Size of the data files that are past retention and wait for deletion.',
       compactor.restingBytes,
     ),
-    single('timbala_parts_samples', 'gauge', 'Samples in data files.', compactor.partSamplesCount),
+    single('timbala_parts_samples', 'Samples in data files.', compactor.partSamplesCount),
     ...time('timbala_parts_min_time_seconds', 'Oldest sample in data files.', compactor.minMs),
     ...time('timbala_parts_max_time_seconds', 'Newest sample in data files.', compactor.maxMs),
     ...time(
@@ -221,38 +199,35 @@ function compactorFamilies(compactor: CompactorStatus): MetricFamily[] {
       'Cutoff time of retention, Unix seconds: older samples have expired.',
       compactor.horizonMs,
     ),
-    single('timbala_flushes_total', 'counter', 'Flushes of the head to data files.', compactor.flushesTotal),
-    single('timbala_compactions_total', 'counter', 'Merges of data files.', compactor.compactionsTotal),
-    single('timbala_parts_deleted_total', 'counter', 'Data files deleted.', compactor.partsDeletedTotal),
-    single('timbala_parts_checked_total', 'counter', 'Data files checked for damage.', compactor.partsCheckedTotal),
-    single('timbala_parts_checked_bytes_total', 'counter', 'Bytes checked for damage.', compactor.bytesCheckedTotal),
+    single('timbala_flushes_total', 'Flushes of the head to data files.', compactor.flushesTotal),
+    single('timbala_compactions_total', 'Merges of data files.', compactor.compactionsTotal),
+    single('timbala_parts_deleted_total', 'Data files deleted.', compactor.partsDeletedTotal),
+    single('timbala_parts_checked_total', 'Data files checked for damage.', compactor.partsCheckedTotal),
+    single('timbala_parts_checked_bytes_total', 'Bytes checked for damage.', compactor.bytesCheckedTotal),
     single(
       'timbala_unflushed_samples',
-      'gauge',
       'Samples that a flush could not write, and that the node keeps aside.',
       compactor.unflushedSamplesCount,
     ),
-    single('timbala_parts_damaged_total', 'counter', 'Data files found damaged.', compactor.partsDamagedTotal),
+    single('timbala_parts_damaged_total', 'Data files found damaged.', compactor.partsDamagedTotal),
     single(
       'timbala_parts_unavailable',
-      'gauge',
       'Data files whose objects in the bucket are missing or wrong.',
       compactor.partsUnavailableCount,
     ),
     single(
       'timbala_partition_drops',
-      'gauge',
       'Dropped partitions whose samples are still in data files.',
       compactor.dropsCount,
     ),
-    single('timbala_tombstones', 'gauge', 'Deletes that still hide samples.', compactor.tombstonesCount),
+    single('timbala_tombstones', 'Deletes that still hide samples.', compactor.tombstonesCount),
   ];
 }
 
 function replayFamilies(replay: ReplayReport): MetricFamily[] {
   return [
-    single('timbala_replay_samples', 'gauge', 'Samples replayed from the WAL at the start.', replay.samplesCount),
-    single('timbala_replay_duration_seconds', 'gauge', 'Duration of the replay.', replay.durationMs / secondMs),
-    single('timbala_replay_damages', 'gauge', 'Damaged ranges found in the WAL at the start.', replay.damage.length),
+    single('timbala_replay_samples', 'Samples replayed from the WAL at the start.', replay.samplesCount),
+    single('timbala_replay_duration_seconds', 'Duration of the replay.', replay.durationMs / secondMs),
+    single('timbala_replay_damages', 'Damaged ranges found in the WAL at the start.', replay.damage.length),
   ];
 }

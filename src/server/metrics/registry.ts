@@ -136,7 +136,12 @@ export class Registry {
   }
 }
 
-/** A family with one sample, which has no labels. */
-export function single(name: string, type: MetricType, help: string, value: number): MetricFamily {
-  return { name, type, help, samples: [{ suffix: '', labels: [], value }] };
+/** A family with one sample, which has no labels. It is a counter if its name ends with _total, and otherwise a gauge. */
+export function single(name: string, help: string, value: number): MetricFamily {
+  return {
+    name,
+    type: name.endsWith('_total') ? 'counter' : 'gauge',
+    help,
+    samples: [{ suffix: '', labels: [], value }],
+  };
 }

@@ -48,23 +48,8 @@ export function scrapeFamilies({
   memory.set(discovery.usedBytes, 'discovery');
   return [
     ...[targets, failing, differing, scrapes, memory].map((metric) => metric.family()),
-    single(
-      'timbala_scrape_samples_total',
-      'counter',
-      'Samples in the answers of targets that were up.',
-      counts.samples,
-    ),
-    single(
-      'timbala_scrape_takeovers_total',
-      'counter',
-      'Scrapes that another member should have made.',
-      counts.takeovers,
-    ),
-    single(
-      'timbala_scrapes_dropped_total',
-      'counter',
-      'Scrapes that storage did not take for too long.',
-      outbox.droppedCount,
-    ),
+    single('timbala_scrape_samples_total', 'Samples in the answers of targets that were up.', counts.samples),
+    single('timbala_scrape_takeovers_total', 'Scrapes that another member should have made.', counts.takeovers),
+    single('timbala_scrapes_dropped_total', 'Scrapes that storage did not take for too long.', outbox.droppedCount),
   ];
 }
