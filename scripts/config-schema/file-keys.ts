@@ -6,6 +6,7 @@ import { limitKeys, limitsSection } from '../../src/limits/parse.ts';
 import { relabelStep } from '../../src/relabel/index.ts';
 import { alertingSection } from '../../src/rules/settings/alerting.ts';
 import { inheritedKeys, jobShape } from '../../src/scrape/settings/job-shape.ts';
+import { ignoredKeys } from '../../src/server/config-files/section-names.ts';
 import { placeKeys } from '../../src/server/object-places.ts';
 import { keysAt } from '../../src/server/sections.ts';
 import { clientKeys, discoveries, logInKeys } from '../../src/targets/index.ts';
@@ -18,10 +19,10 @@ const ignored = (...names: string[]): Keys => Object.fromEntries(names.map((name
 const timbalaKeys = keysAt('timbala');
 
 export const fileShape = section({
-  global: section({ ...keysAt('global'), ...ignored('query_log_file') }).optional(),
+  global: section({ ...keysAt('global'), ...ignored(...ignoredKeys.global) }).optional(),
   ...keysAt('top'),
   timbala: section(timbalaKeys).optional(),
-  ...ignored('remote_write', 'remote_read', 'storage', 'otlp', 'tracing', 'runtime'),
+  ...ignored(...ignoredKeys.top),
 });
 
 /** The schemas that a value passes one after the other, without defaults and transformations. */

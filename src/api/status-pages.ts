@@ -238,6 +238,8 @@ export interface StorageStatusPage {
   readonly retention: {
     /** Null until the node has learnt it from its cluster. */
     readonly timeMs: number | null;
+    /** The same, or that of a shorter entry for all series of all tenants. */
+    readonly keptMs: number | null;
     readonly sizeBytes: number | null;
     /** Samples before this time are hidden or deleted. Null: there is no such time. */
     readonly horizonMs: number | null;

@@ -86,18 +86,22 @@ export interface RuntimeInfo {
   readonly corruptionsCount: number;
   readonly threadsCount: number;
   readonly retention: string;
+  /** False while the configuration file is refused. */
+  readonly isConfigValid: boolean;
+  readonly configReadMs: number;
 }
 
-export function runtimeInfoHandler(info: () => RuntimeInfo): HttpHandler {
-  return () => {
-    const { startMs, nowMs, workingDirectory, hostName, corruptionsCount, threadsCount, retention } = info();
+export function runtimeInfoHandler(read: () => Promise<RuntimeInfo>): HttpHandler {
+  return async () => {
+    const info = await read();
+    const { startMs, nowMs, workingDirectory, hostName, corruptionsCount, threadsCount, retention } = info;
     return successAnswer({
       startTime: new Date(startMs).toISOString(),
       CWD: workingDirectory,
       hostname: hostName,
       serverTime: new Date(nowMs).toISOString(),
-      reloadConfigSuccess: true,
-      lastConfigTime: new Date(startMs).toISOString(),
+      reloadConfigSuccess: info.isConfigValid,
+      lastConfigTime: new Date(info.configReadMs).toISOString(),
       corruptionCount: corruptionsCount,
       goroutineCount: threadsCount,
       GOMAXPROCS: threadsCount,
@@ -110,10 +114,10 @@ export function flagsHandler(flags: Readonly<Record<string, string>>): HttpHandl
   return () => successAnswer(flags);
 }
 
-/** There is no configuration file, so this returns the options as YAML. */
-export function configHandler(flags: Readonly<Record<string, string>>): HttpHandler {
+/** The options as YAML. An operator also gets what `settings` returns. */
+export function configHandler(flags: Readonly<Record<string, string>>, settings: () => Promise<string>): HttpHandler {
   const yaml = Object.entries(flags).map(([name, value]) => `${name}: ${JSON.stringify(value)}\n`);
-  return () => successAnswer({ yaml: yaml.join('') });
+  return async ({ isOperator }) => successAnswer({ yaml: yaml.join('') + (isOperator ? await settings() : '') });
 }
 
 const metadataIncomplete =

@@ -5,7 +5,7 @@
  * write `/`, `?` and `#` in passwords without encoding them, and mistype what comes before.
  */
 export function withoutPassword(url: string): string {
-  return url.replace(/^(\s*(?:[a-z]+:\/\/|https?:\/?)).*@/is, '$1');
+  return url.replace(/^(\s*(?:[a-z][a-z\d]*:\/\/|https?:\/?)).*@/is, '$1');
 }
 
 export const proxyUrlForm =

@@ -250,6 +250,7 @@ export class NodeServices {
     this.configuration = new NodeConfiguration(ports, {
       path: config.configFile,
       isScraping: config.isScraping,
+      declined: config.given.scrape !== undefined && !config.isScraping ? ['scrape_configs'] : [],
       documents: this.documents,
       readRuleFiles: (files) => this.rules.readFiles(files),
       apply: (settings) => this.#apply(settings),

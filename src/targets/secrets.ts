@@ -9,9 +9,16 @@ const secretKeys =
 
 /** Other texts stay as they are. */
 export function maskedUrl(text: string): string {
-  const [, start = text, query = ''] = /^((?:https?:\/)?\/[^?]*)(\?.*)$/is.exec(withoutPassword(text)) ?? [];
-  return withoutPassword(start) + query.replaceAll(/=[^&]*/g, `=${hiddenText}`);
+  const [, start = text, query = ''] = /^((?:\w+:\/)?\/[^?]*)(\?.*)$/is.exec(withoutPassword(text)) ?? [];
+  return withoutPassword(start) + maskedQuery(query);
 }
+
+/** A parameter without a value may be a token itself. */
+const maskedQuery = (query: string): string => query.replaceAll(/(?<=[?&])([^&=]*=)?[^&]+/g, `$1${hiddenText}`);
+
+/** Also for an address without a scheme. The expressions of relabeling stay as they are. */
+const maskedText = (text: string): string =>
+  maskedUrl(text.replace(/^[\w.%-]+:(?!\/\/)\S*@/, `${hiddenText}@`)).replace(/\?[\w.-]+=.*/s, maskedQuery);
 
 /** Labels that do not begin with __ are stored with each sample, and are no secrets. */
 export function maskedLabels(labels: Labels): Record<string, string> {
@@ -22,7 +29,7 @@ export function maskedLabels(labels: Labels): Record<string, string> {
 
 /** For a part of the file. */
 export function maskedSettings(value: unknown, isSecret = false): unknown {
-  if (typeof value === 'string') return isSecret ? hiddenText : maskedUrl(value);
+  if (typeof value === 'string') return isSecret ? hiddenText : maskedText(value);
   if (Array.isArray(value)) return value.map((each) => maskedSettings(each, isSecret));
   if (typeof value !== 'object' || value === null) return value;
   const setsParameter = 'target_label' in value && String(value.target_label).startsWith('__param_');

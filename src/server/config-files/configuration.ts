@@ -26,6 +26,8 @@ export interface ConfigurationOptions extends Pick<FileChecks, 'readRuleFiles'> 
   /** Undefined: the node has no file, which counts as a file without sections. */
   readonly path: string | undefined;
   readonly isScraping?: boolean;
+  /** Entries that the operator has turned off by an option. */
+  readonly declined?: readonly string[];
   readonly documents: DocumentService;
   /** If it rejects, it must have changed nothing. */
   apply(settings: CheckedFile['settings']): Promise<void>;
@@ -46,12 +48,14 @@ const noFile: CheckedFile = {
   lines: undefined,
 };
 const validHelp = '0 while the configuration file or a rule file has a mistake, so that older settings are in force.';
-const endedHelp = 'How many of the sections backup, bucket and alerting have left the configuration file.';
+const endedHelp =
+  'How many of the sections backup, bucket, alerting and scrape_configs have left the configuration file.';
 
 /** A node without a file does not load this code. */
 export const loadNodeFile = async () => ({
   ...(await import('./node-file.ts')),
   ...(await import('./checked-file.ts')),
+  ...(await import('./shown-file.ts')),
   ...(await import('./vanished-rules.ts')),
 });
 
@@ -62,7 +66,9 @@ export class NodeConfiguration {
   #watched: WatchedFile<NodeFile> | undefined;
   /** Undefined until the start has applied one. */
   #inForce: CheckedFile | undefined;
-  #source: NodeFile['source'] | undefined;
+  #file: NodeFile | undefined;
+  /** When a file was last read without a mistake. Undefined if none was. */
+  readMs: number | undefined;
   /** Why the files as they are now are not in force. Empty if they are. */
   #refusal = '';
   /** Monotonic. */
@@ -124,7 +130,8 @@ export class NodeConfiguration {
     const mistake = checked.mistake ?? vanished.mistake;
     if (mistake && !isStart) throw mistake;
     await this.#apply({ ...checked, mistake }, waits || vanished.mistake !== undefined);
-    this.#source = file.source;
+    this.#file = file;
+    if (!mistake) this.readMs = clock.nowMs();
     if (mistake) {
       log.error('config-not-read', {
         reason: mistake.message,
@@ -150,7 +157,7 @@ export class NodeConfiguration {
       if (!this.#inForce?.warnings.includes(reason)) this.#ports.log.warn('config-doubtful', { reason });
     [this.#inForce, this.#refusal] = [file, ''];
     documents.sources.setOwn(file.lines && { ...file.lines, limitsText: limits?.[0]?.text });
-    await this.#sections.follow(file);
+    await this.#sections.follow(file.guards, [...file.declined, ...(this.#options.declined ?? [])]);
     await documents.setFiles({
       global,
       limits: limits ?? (file.mistake ? undefined : 'none'),
@@ -182,7 +189,7 @@ export class NodeConfiguration {
     const { declined, documents: given } = this.#inForce ?? noFile;
     const { text = '', isFromFile } = documents.own.get(limitsName) ?? {};
     const ofFile = text === given.limits?.[0]?.text ? 'own-file' : 'other-file';
-    const source = this.#source;
+    const source = this.#file?.source;
     const limitsFile = documents.sources.of(limitsName);
     return {
       path,
@@ -193,6 +200,11 @@ export class NodeConfiguration {
       has: (keys) => (source?.valueAt(keys) ?? null) !== null,
       placeOf: (keys) => source?.placeOf(keys) ?? path ?? 'the file of --config-file',
     };
+  }
+
+  /** The file that is in force as YAML, without secrets. Empty without a file. */
+  async shown(): Promise<string> {
+    return this.#file ? (await loadNodeFile()).shownFile(this.#file) : '';
   }
 
   metrics(): MetricFamily[] {

@@ -5,7 +5,6 @@ import { errorMessage, reportIfBug } from '../../base/index.ts';
 import type { DocumentSet } from '../../documents/index.ts';
 import type { Log } from '../../ports/index.ts';
 import type { Guard } from '../feature.ts';
-import type { CheckedFile } from './checked-file.ts';
 
 /** The name of the note in the file of the documents (docs/formats/documents.md). */
 const noteName = 'sections';
@@ -32,8 +31,8 @@ export class EndedSections {
     return this.#ended.length;
   }
 
-  /** Gets the file that is now in force. Never rejects. */
-  async follow({ guards, declined }: CheckedFile): Promise<void> {
+  /** Gets those of the file that is now in force. Never rejects. */
+  async follow(guards: readonly Guard[], declined: readonly string[]): Promise<void> {
     const gone = guards.filter(({ entry, isGiven }) => !isGiven && this.#known.includes(entry));
     for (const { entry, whenGone } of gone.filter((guard) => !this.#ended.some((ended) => ended.entry === guard.entry)))
       this.#log.warn('config-section-ended', { section: entry, consequence: whenGone });

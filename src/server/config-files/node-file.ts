@@ -5,7 +5,7 @@ import { ConfigFile, section } from '../../documents/yaml/index.ts';
 import type { FilesAndChecks } from '../../targets/index.ts';
 import type { FileReading } from '../feature.ts';
 import { fileSections, type FileSettings, keysAt } from '../sections.ts';
-import { misnamedSectionIn, ownSections } from './section-names.ts';
+import { misnamedSectionIn, ownSections, unknownKeysIn } from './section-names.ts';
 
 export interface NodeFile {
   readonly settings: FileSettings;
@@ -54,11 +54,12 @@ export function parseNodeFile(path: string, files: FilesAndChecks, isScraping = 
     mistake: file.content
       ? misnamedSectionIn(file, known)
       : file.mistake([], 'the file is empty; if it should have no settings, write {} into it'),
-    warnings: later.flatMap((other) =>
-      known
-        .filter((name) => other.valueAt([name]) !== undefined)
-        .map((name) => errorText(other.mistake([name], unread))),
-    ),
+    warnings: [
+      ...unknownKeysIn(file),
+      ...later.flatMap((other) =>
+        known.filter((name) => other.valueAt([name]) !== undefined).map((name) => other.mistake([name], unread)),
+      ),
+    ].map((error) => errorText(error)),
     source: file,
   };
 }

@@ -9,6 +9,32 @@ export const ownSections = Object.keys(keysAt('timbala'));
 
 const keysOf = (value: unknown): string[] => (typeof value === 'object' && value !== null ? Object.keys(value) : []);
 
+/** Keys of Prometheus that mean nothing here. */
+export const ignoredKeys = {
+  top: ['remote_write', 'remote_read', 'storage', 'otlp', 'tracing', 'runtime'],
+  global: ['query_log_file'],
+};
+
+/** Such sections hold anchors for others. */
+const isSpare = (name: string): boolean => /^(?:x-|[._])/.test(name);
+
+/** The keys at the top and in `global` that neither Prometheus nor Timbala knows. Release 0.4.0 ignored them, so they refuse no file. */
+export function unknownKeysIn(file: ConfigFile): TimbalaError[] {
+  const top = ['timbala', 'global', ...Object.keys(keysAt('top')), ...ignoredKeys.top];
+  const global = [...Object.keys(keysAt('global')), ...ignoredKeys.global];
+  const adviceFor = (name: string, known: readonly string[]): string => {
+    if (top.includes(name)) return 'it belongs at the top, so remove its indentation';
+    if (global.includes(name)) return 'it belongs below global';
+    const near = known.find((each) => editDistance(name, each) <= 2);
+    return near ? `write ${near}` : 'docs/operating/configuration.md lists all keys';
+  };
+  const among = (at: readonly string[], known: readonly string[]): TimbalaError[] =>
+    keysOf(file.valueAt(at))
+      .filter((name) => !known.includes(name) && !isSpare(name))
+      .map((name) => file.mistake([...at, name], `is unknown here; ${adviceFor(name, known)}`));
+  return [...among([], top), ...among(['global'], global)];
+}
+
 /** The first such section. `read`: those that this node reads. */
 export function misnamedSectionIn(file: ConfigFile, read: readonly string[]): TimbalaError | undefined {
   const names = keysOf(file.content);
@@ -16,9 +42,8 @@ export function misnamedSectionIn(file: ConfigFile, read: readonly string[]): Ti
     const inner = keysOf(file.valueAt([name]));
     if (inner.includes('timbala')) return file.mistake([name, 'timbala'], 'belongs at the top; remove its indentation');
     if (read.includes(name)) continue;
-    // Two is the distance of swapped letters. Sections such as x-timbala hold anchors for the real one.
-    const isNear = (known: string): boolean =>
-      !/^(?:x-|[._])/.test(name) && editDistance(name.toLowerCase(), known) <= 2;
+    // Two is the distance of swapped letters.
+    const isNear = (known: string): boolean => !isSpare(name) && editDistance(name.toLowerCase(), known) <= 2;
     const near = [...read, ...ownSections].find(isNear);
     const hasOwnSections = !names.includes('timbala') && inner.some((each) => ownSections.includes(each));
     const meant = near ?? (hasOwnSections ? 'timbala' : undefined);

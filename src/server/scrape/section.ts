@@ -32,5 +32,12 @@ export const scrapeSection: FileSection<ScrapingSettings> = {
     };
   },
   check: async () => undefined,
-  guards: () => [],
+  guards: (settings) => [
+    {
+      entry: 'scrape_configs',
+      isGiven: Boolean(settings?.jobs.length),
+      whenGone: 'this node scrapes nothing',
+      problem: { lost: 'a job in scrape_configs, or --scrape=on', besides: ', and start the node with --scrape=on' },
+    },
+  ],
 };

@@ -25,6 +25,7 @@ import type { NodeFeature, NodeView, OwnProblems } from '../feature.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import { threadFamilies } from '../metrics/thread-metrics.ts';
+import { parseDurationMs } from '../options.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { CompactorReports } from '../storage/compactor-reports.ts';
 import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
@@ -136,8 +137,12 @@ export class NodeReporter {
     return this.#sources.ingester.call('status', undefined);
   }
 
-  runtimeInfo(): RuntimeInfo {
-    const { config, facts, startMs, clock, condition } = this.#sources;
+  async runtimeInfo(): Promise<RuntimeInfo> {
+    const { config, facts, startMs, clock, configuration, condition } = this.#sources;
+    const keptMs = (await this.storageStatus().catch(reportIfBug))?.retention.keptMs ?? config.retention.timeMs;
+    const { formatDuration } = await import('../../promql/numbers/index.ts');
+    const given = config.given.retention ?? '10y';
+    const sizes = given.split(',').filter((word) => parseDurationMs(word) === undefined);
     return {
       startMs,
       nowMs: clock.nowMs(),
@@ -145,7 +150,9 @@ export class NodeReporter {
       hostName: facts.hostName,
       corruptionsCount: condition().replay?.damage.filter(({ kind }) => kind === 'corrupt').length ?? 0,
       threadsCount: facts.processorsCount,
-      retention: config.given.retention ?? '10y',
+      retention: keptMs === config.retention.timeMs ? given : [formatDuration(keptMs), ...sizes].join(),
+      isConfigValid: configuration.inForce.mistake === '',
+      configReadMs: configuration.readMs ?? startMs,
     };
   }
 

@@ -70,7 +70,12 @@ export function statusRoutes(services: NodeServices): NodeRoute[] {
     }),
     route('read', 'GET /api/v1/status/runtimeinfo', 'The process', runtimeInfo),
     route('read', 'GET /api/v1/status/flags', 'The options', flagsHandler(flags)),
-    route('read', 'GET /api/v1/status/config', 'The options as YAML', configHandler(flags)),
+    route(
+      'read',
+      'GET /api/v1/status/config',
+      'The options as YAML; for operators, also the configuration file',
+      configHandler(flags, () => services.configuration.shown()),
+    ),
     route('read', 'GET /api/v1/status/storage', 'The disk of this node', storage),
     route('read', 'GET /api/v1/status/node', 'This node: versions, problems, memory, limits, options', node),
     route('read', 'GET /api/v1/status/problems', 'The problems of all members', problems, { tenancy: 'own' }),

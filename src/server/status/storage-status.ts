@@ -25,6 +25,9 @@ export function storageStatusPage(sources: StorageSources): StorageStatusPage {
   const { instance, nowMs, compactor, ingester, retention, isMember, bucket = null } = sources;
   const { status, usage, work, unreadable, sizeExcess, removableMs } = compactor;
   const { timeMs, sizeBytes } = retention;
+  const entries = shownEntries(compactor.horizons, sources.tenants);
+  const forAll = entries.find(({ tenant, match }) => tenant === null && match === '');
+  const keptMs = forAll ? Math.min(forAll.keepMs, timeMs ?? Infinity) : timeMs;
   return {
     instance,
     nowMs,
@@ -47,17 +50,18 @@ export function storageStatusPage(sources: StorageSources): StorageStatusPage {
     windows: usage.windows,
     retention: {
       timeMs: timeMs ?? null,
+      keptMs: keptMs ?? null,
       sizeBytes: sizeBytes ?? null,
       horizonMs: status.horizonMs === Number.MIN_SAFE_INTEGER ? null : status.horizonMs,
       removedBeforeMs: removableMs > Number.MIN_SAFE_INTEGER ? removableMs : null,
       sizeExcess: sizeExcess ? { ...sizeExcess, restEndMs: sizeExcess.restEndMs ?? null } : null,
-      entries: shownEntries(compactor.horizons, sources.tenants),
+      entries,
     },
     forecast: forecastDisk({
       nowMs,
       windows: usage.windows,
       freeBytes: status.diskFreeBytes,
-      keptMs: timeMs === undefined ? undefined : timeMs + restMs,
+      keptMs: keptMs === undefined ? undefined : keptMs + restMs,
       sizeLeftBytes: sizeBytes === undefined || isMember ? undefined : sizeBytes - status.partsBytes,
       moving: bucket?.afterMs ? { afterMs: bucket.afterMs, keptShare: keptShareOf(bucket) } : undefined,
     }),

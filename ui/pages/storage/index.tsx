@@ -162,10 +162,12 @@ function basisText(forecast: ShownForecast): string {
 }
 
 function Figures({ status: { parts, head, retention, bucket, nowMs } }: { readonly status: StorageStatusPage }) {
-  const { timeMs, sizeBytes, horizonMs } = retention;
+  const { keptMs, sizeBytes, entries } = retention;
+  const forAll = entries.find(({ tenant, match }) => tenant === null && match === '');
+  const horizonMs = Math.max(retention.horizonMs ?? 0, forAll?.hiddenBeforeMs ?? 0);
   const wholeBytes = parts.sizeBytes + (bucket ? bucket.partsBytes - bucket.keptBytes : 0);
   const kept = [
-    timeMs === null ? 'for ever' : roughSpan(timeMs),
+    keptMs === null ? 'for ever' : roughSpan(keptMs),
     sizeBytes === null ? '' : `at most ${shortNumber(sizeBytes, 'bytes', 3)}`,
   ];
   const figures: Figure[] = [
@@ -177,9 +179,7 @@ function Figures({ status: { parts, head, retention, bucket, nowMs } }: { readon
     [
       'Samples are kept',
       kept.filter(Boolean).join(', '),
-      horizonMs === null || horizonMs <= 0 || horizonMs > nowMs
-        ? ''
-        : `back to ${formatTime(horizonMs, zone.value).slice(0, 10)}`,
+      horizonMs <= 0 || horizonMs > nowMs ? '' : `back to ${formatTime(horizonMs, zone.value).slice(0, 10)}`,
     ],
     [
       'In memory',

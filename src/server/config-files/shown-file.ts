@@ -1,0 +1,18 @@
+// The settings of a file for GET /api/v1/status/config. They are written from its values, so comments and anchors are gone.
+import { printYaml } from '../../documents/yaml/index.ts';
+import { maskedSettings } from '../../targets/index.ts';
+import { keysAt } from '../sections.ts';
+import type { NodeFile } from './node-file.ts';
+
+const entriesOf = (value: unknown): [string, unknown][] => (value instanceof Object ? Object.entries(value) : []);
+
+/** Nobody has checked what an ignored entry holds, so only its name is shown. */
+export function shownFile({ source, ignored }: NodeFile): string {
+  const { read = [], unread = [] } = Object.groupBy(entriesOf(source.valueAt(['global'])), ([key]) =>
+    Object.hasOwn(keysAt('global'), key) ? 'read' : 'unread',
+  );
+  const sections = entriesOf(source.content).filter(([name]) => name !== 'global' && !ignored.includes(name));
+  const names = [...ignored, ...unread.map(([key]) => `global.${key}`)];
+  const shown = { global: Object.fromEntries(read), ...Object.fromEntries(sections) };
+  return printYaml(maskedSettings(shown)) + (names.length > 0 ? printYaml({ ignored: names }) : '');
+}
