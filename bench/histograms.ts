@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hourMs, minuteMs, secondMs, SeededRandom } from '../src/base/index.ts';
 import type { NativeHistogram } from '../src/model/index.ts';
-import { histogramScraper } from '../src/model/test-histograms.ts';
+import { histogramScraper } from '../test/fixtures/model/histograms.ts';
 import { encodeHistogramMessage } from '../src/wire/index.ts';
 import { directoryBytes } from '../test/support/usage.ts';
 import { openClient } from './load/client.ts';

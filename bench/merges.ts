@@ -2,7 +2,7 @@
 // catalog of 30 million series, and a storage in this process gets the load of S1 with a limit of ranges that is scaled down.
 import { mock } from 'node:test';
 import { dayMs, gib } from '../src/base/index.ts';
-import { LargeNode } from '../src/storage/compact/test-large-node.ts';
+import { LargeNode } from '../test/fixtures/storage/large-node.ts';
 import { sizeOf } from '../src/storage/compact/plan.ts';
 import { CellReader, type CompactorMemory } from '../src/storage/index.ts';
 import { SimClock } from '../sim/clock.ts';

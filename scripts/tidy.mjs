@@ -148,7 +148,7 @@ export function* featureProblems(file, text) {
   }
 }
 
-const isTestFile = (file) => /\.(?:test|bench)\.ts$|\/test-[^/]+\.ts$/.test(file) || moduleOf(file) === 'test';
+const isTestFile = (file) => /\.(?:test|bench)\.ts$/.test(file) || moduleOf(file) === 'test';
 
 function* fileProblems(file) {
   const text = readFileSync(join(root, file), 'utf8');

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { oneSample, postWrite, writeBody } from '../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody } from './fixtures/server/node.ts';
 import { command, type Replacements, Shell } from './support/documented-commands.ts';
 import type { ServerProcess } from './support/processes.ts';
 import { PrometheusApi } from './support/prometheus-api.ts';

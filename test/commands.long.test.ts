@@ -11,7 +11,7 @@ import { parseArguments } from '../src/cli/arguments.ts';
 import { blocksOf, command, documented, pages, type Replacements, Shell } from './support/documented-commands.ts';
 import { freeAddress, freeAddresses, freePort } from './support/ports.ts';
 import { ServerProcess } from './support/processes.ts';
-import { oneSample, postWrite, writeBody } from '../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody } from './fixtures/server/node.ts';
 import { PrometheusApi } from './support/prometheus-api.ts';
 import {
   findPrometheus,

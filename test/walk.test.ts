@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { hourMs } from '../src/base/index.ts';
-import { oneSample, until } from '../src/server/test-node.ts';
+import { oneSample, until } from './fixtures/server/node.ts';
 import { timbala, urlOf, write } from './e2e/backup-support.ts';
 import { openBrowser, WatchedPage } from './interface/watched-page.ts';
 import { LocalCluster } from './support/local-cluster.ts';

@@ -9,7 +9,7 @@ import { histogramJson } from '../promql/histograms/index.ts';
 import * as numbers from '../promql/numbers/index.ts';
 import * as parse from '../promql/parse/index.ts';
 import { TextKernel } from '../wasm/index.ts';
-import { loadTestModule } from '../wasm/test-modules.ts';
+import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
 import type { TsdbStatus } from '../storage/contracts.ts';
 import { answerCall } from './answer.ts';
 import type { ApiCall, QueryContext, QueryEndpoint } from './call.ts';

@@ -9,7 +9,7 @@ import { dayMs, SeededRandom, TimbalaError } from '../base/index.ts';
 import { findLists, readList } from './list.ts';
 import { pruneBackups } from './prune.ts';
 import { addDigests, noSamples } from './spans.ts';
-import { borderMs, scratch, TestOrigin } from './test-origin.ts';
+import { borderMs, scratch, TestOrigin } from '../../test/fixtures/backup/origin.ts';
 import { verifyBackup } from './verify.ts';
 
 // Hashes from the thread pool would arrive in another turn in every run, and a seed could not be repeated.

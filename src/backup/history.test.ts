@@ -7,7 +7,7 @@ import { chooseBackup } from './choice.ts';
 import { readHistory } from './history.ts';
 import { listKey, writeList } from './list.ts';
 import { type KeepRule, pruneBackups, usualKeepRule } from './prune.ts';
-import { TestOrigin } from './test-origin.ts';
+import { TestOrigin } from '../../test/fixtures/backup/origin.ts';
 
 const keepsNewest = { allMs: 0, dailyMs: 0, monthlyMs: 0 };
 

@@ -8,7 +8,7 @@ import { chooseBackup, openBackup } from './choice.ts';
 import { releaseBackup } from './held-backups.ts';
 import { pruneBackups } from './prune.ts';
 import { spanName } from './spans.ts';
-import { borderMs, scratch, TestOrigin } from './test-origin.ts';
+import { borderMs, scratch, TestOrigin } from '../../test/fixtures/backup/origin.ts';
 import { verifyBackup } from './verify.ts';
 
 const keepsNewest = { allMs: 0, dailyMs: 0, monthlyMs: 0 };

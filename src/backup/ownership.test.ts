@@ -6,7 +6,7 @@ import { dayMs, minuteMs, TimbalaError } from '../base/index.ts';
 import { chooseBackup } from './choice.ts';
 import { readHistory } from './history.ts';
 import { pruneBackups } from './prune.ts';
-import { borderMs, scratch, TestOrigin } from './test-origin.ts';
+import { borderMs, scratch, TestOrigin } from '../../test/fixtures/backup/origin.ts';
 import { verifyBackup } from './verify.ts';
 
 const keepsNewest = { allMs: 0, dailyMs: 0, monthlyMs: 0 };

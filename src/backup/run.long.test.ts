@@ -13,7 +13,7 @@ import type { BackupResult } from './run.ts';
 import { SavedOrigin } from './saved-origin.ts';
 import { objectBytes, PieceOpener, savePiece } from './saved-piece.ts';
 import { spanName } from './spans.ts';
-import { borderMs, scratch, TestOrigin } from './test-origin.ts';
+import { borderMs, scratch, TestOrigin } from '../../test/fixtures/backup/origin.ts';
 import { verifyBackup } from './verify.ts';
 
 const always = { startMs: -Infinity, endMs: Infinity };

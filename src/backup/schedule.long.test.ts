@@ -9,7 +9,7 @@ import type { Clock, Log } from '../ports/index.ts';
 import { findLists } from './list.ts';
 import { usualKeepRule } from './prune.ts';
 import { BackupSchedule, type BackupSettings } from './schedule.ts';
-import { borderMs, TestOrigin } from './test-origin.ts';
+import { borderMs, TestOrigin } from '../../test/fixtures/backup/origin.ts';
 
 /** Hashes are computed in real time, so virtual time moves only when every schedule waits for its timer. */
 class Members {

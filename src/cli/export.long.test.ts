@@ -9,7 +9,14 @@ import { freePort } from '../../test/support/ports.ts';
 import { dayMs, errorMessage } from '../base/index.ts';
 import { openInputFile, SystemClock, writeTextFile } from '../node/index.ts';
 import { setLimits } from '../../test/node/limits-support.ts';
-import { oneSample, postWrite, startTestNode, type TestNode, until, writeBody } from '../server/test-node.ts';
+import {
+  oneSample,
+  postWrite,
+  startTestNode,
+  type TestNode,
+  until,
+  writeBody,
+} from '../../test/fixtures/server/node.ts';
 import { parseArguments } from './arguments.ts';
 import { runExportCommand } from './export.ts';
 import { runTextImport } from './import-text.ts';

@@ -12,7 +12,7 @@ import {
   downsampledFloats,
   downsampledHistograms,
   type TestHistogram,
-} from '../import/downsampled/test-downsampling.ts';
+} from '../../test/fixtures/import/downsampling.ts';
 import { readWhole } from '../import/file-window.ts';
 import { BucketSource, directorySource } from '../import/index.ts';
 import {
@@ -26,9 +26,9 @@ import {
   type TestSample,
   walRecords,
   walSegment,
-} from '../import/test-sources.ts';
+} from '../../test/fixtures/import/sources.ts';
 import { NodeDisk, SystemClock } from '../node/index.ts';
-import { startTestNode } from '../server/test-node.ts';
+import { startTestNode } from '../../test/fixtures/server/node.ts';
 import { parseArguments } from './arguments.ts';
 import { runImportCommand } from './import.ts';
 

@@ -6,11 +6,11 @@ import fc from 'fast-check';
 import { SimDisk } from '../../sim/disk.ts';
 import { hourMs, SeededRandom } from '../base/index.ts';
 import { directorySource } from '../import/index.ts';
-import { sampleLine } from '../import/text/test-import.ts';
+import { sampleLine } from '../../test/fixtures/import/text-import.ts';
 import { isStaleMarker, Labels, SampleBuffer } from '../model/index.ts';
-import { countingHistograms } from '../model/test-histograms.ts';
+import { countingHistograms } from '../../test/fixtures/model/histograms.ts';
 import { SystemClock } from '../node/index.ts';
-import { postWrite, startTestNode, type TestNode, writeHeaders } from '../server/test-node.ts';
+import { postWrite, startTestNode, type TestNode, writeHeaders } from '../../test/fixtures/server/node.ts';
 import {
   encodeHistogramMessage,
   encodeLabelFields,

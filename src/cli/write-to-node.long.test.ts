@@ -8,8 +8,8 @@ import { suite, test, type TestContext } from 'node:test';
 import { hashSync } from 'bcryptjs';
 import { removeDirectory, temporaryDirectory } from '../../test/support/processes.ts';
 import { SystemClock } from '../node/index.ts';
-import { hasOpenssl, signsNobody, TestCertificates } from '../node/test-certificates.ts';
-import { startTestNode, writeBody } from '../server/test-node.ts';
+import { hasOpenssl, signsNobody, TestCertificates } from '../../test/fixtures/node/certificates.ts';
+import { startTestNode, writeBody } from '../../test/fixtures/server/node.ts';
 import { nodeAt } from './asked-node.ts';
 import { demandNode, writeToNode } from './write-to-node.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { commonFormats, type Formats, ownEdition, ownFormats } from './formats.ts';
 import { ClusterState } from './cluster-state/index.ts';
-import { testMember } from './cluster-state/test-member.ts';
+import { testMember } from '../../test/fixtures/cluster/member.ts';
 
 const lastRelease: Formats = new Map([['samples', 1]]);
 const allFormats = {

@@ -4,7 +4,7 @@ import type { Clock, Log } from '../ports/index.ts';
 import type { LocalStore } from './contracts.ts';
 import { decisions } from './decisions.ts';
 import { acksAlone, ClusterState, type Member, soleActive } from './cluster-state/index.ts';
-import { testMember } from './cluster-state/test-member.ts';
+import { testMember } from '../../test/fixtures/cluster/member.ts';
 import { NodeState } from './node-state.ts';
 
 const log: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {}, child: () => log };

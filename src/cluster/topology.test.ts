@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Placement } from './placement/index.ts';
 import { ClusterState } from './cluster-state/index.ts';
-import { testMember } from './cluster-state/test-member.ts';
+import { testMember } from '../../test/fixtures/cluster/member.ts';
 import { Topology } from './topology.ts';
 
 const partitionsCount = 512;

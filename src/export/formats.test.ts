@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { sampleLine, samplesOf } from '../import/text/test-import.ts';
+import { sampleLine, samplesOf } from '../../test/fixtures/import/text-import.ts';
 import { Labels, SampleBuffer } from '../model/index.ts';
 import { guardFormula, unguardFormula } from '../wire/index.ts';
 import { csvFormat } from './csv.ts';

@@ -9,7 +9,7 @@ import { importBlock } from './import-blocks.ts';
 import { Kinds } from './kinds.ts';
 import { planImport } from './plan.ts';
 import { directorySource, type ImportSource } from './source.ts';
-import { floatChunk, putBlock, type TestSample, upload } from './test-sources.ts';
+import { floatChunk, putBlock, type TestSample, upload } from '../../test/fixtures/import/sources.ts';
 
 const pageBytes = 4096;
 

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimDisk } from '../../sim/disk.ts';
 import { minuteMs } from '../base/index.ts';
-import { downsampledFloats } from './downsampled/test-downsampling.ts';
+import { downsampledFloats } from '../../test/fixtures/import/downsampling.ts';
 import { type KindChoices, Kinds } from './kinds.ts';
 import { directorySource } from './source.ts';
-import { findBlocks, putBlock, putFile, type TestSample } from './test-sources.ts';
+import { findBlocks, putBlock, putFile, type TestSample } from '../../test/fixtures/import/sources.ts';
 
 /** The value in each minute. A block has 200. */
 type Shape = (minute: number) => number;

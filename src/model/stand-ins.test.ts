@@ -5,7 +5,7 @@ import { SeededRandom } from '../base/index.ts';
 import { compareValueBits, SampleBodies, Labels, SampleBuffer, standInOf } from './index.ts';
 import { companionOf, isCompanion } from './companions.ts';
 import { encodeHistogram } from './histogram-bytes.ts';
-import { countingBytes, countingHistograms } from './test-histograms.ts';
+import { countingBytes, countingHistograms } from '../../test/fixtures/model/histograms.ts';
 
 const [plain] = countingHistograms(new SeededRandom(1), 1, 9) as [ReturnType<typeof countingHistograms>[number]];
 

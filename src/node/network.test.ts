@@ -9,7 +9,7 @@ import { startIdleMs } from '../../test/support/waiting.ts';
 import type { NetworkStream, StreamHandlers } from '../ports/index.ts';
 import { Authority, parseCertificates } from './certificates.ts';
 import { handshakeMs, NodeNetwork, type StreamSecurity } from './network.ts';
-import { hasOpenssl, signsNobody, TestCertificates } from './test-certificates.ts';
+import { hasOpenssl, signsNobody, TestCertificates } from '../../test/fixtures/node/certificates.ts';
 
 const certificates = new TestCertificates();
 const { directory } = certificates;

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Channel } from '../ports/index.ts';
 import { ThreadWorkers } from './workers.ts';
 
-const workers = new ThreadWorkers(new URL('test-worker.ts', import.meta.url));
+const workers = new ThreadWorkers(new URL('../../test/fixtures/node/worker.ts', import.meta.url));
 
 const nextMessage = (channel: Channel): Promise<unknown> => new Promise((resolve) => channel.onMessage(resolve));
 

@@ -5,7 +5,7 @@ import { hourMs, minuteMs } from '../base/index.ts';
 import { companionOf, Labels, nameMatcher, SampleBuffer } from '../model/index.ts';
 import { PromqlEngine } from './engine.ts';
 import { evaluateFragment } from './fragments/evaluate-fragment.ts';
-import { shareOf } from './fragments/test-share.ts';
+import { shareOf } from '../../test/fixtures/promql/share.ts';
 import { MemoryQueryable } from './memory-queryable.ts';
 import { ReplicaLabels } from './pairs/replica-labels.ts';
 import { LimitedQueryControl } from './query-control.ts';

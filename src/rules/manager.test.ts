@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { SimClock } from '../../sim/clock.ts';
 import { SimWorld } from '../../sim/world.ts';
 import { Labels } from '../model/index.ts';
-import { TestLog } from '../server/test-node.ts';
+import { TestLog } from '../../test/fixtures/server/node.ts';
 import type { RuleSample, RuleStorage } from './contracts.ts';
 import { RuleManager } from './manager.ts';
 import { lastingFailures } from './report.ts';

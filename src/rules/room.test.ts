@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { kib, mib } from '../base/index.ts';
 import { Labels } from '../model/index.ts';
-import { TestLog } from '../server/test-node.ts';
+import { TestLog } from '../../test/fixtures/server/node.ts';
 import { SimClock } from '../../sim/clock.ts';
 import type { RuleStorage } from './contracts.ts';
 import { type Rule, type RuleGroup, withGlobal } from './definitions.ts';

@@ -7,7 +7,7 @@ import { sleep } from '../ports/index.ts';
 import { planMemory } from '../server/memory-plan.ts';
 import type { MetricMetadata } from '../wire/index.ts';
 import { answerQuestion } from './answers.ts';
-import { ScrapeBench } from './test-bench.ts';
+import { ScrapeBench } from '../../test/fixtures/scrape/bench.ts';
 
 const fixed = (...targets: string[]) => ({ static_configs: [{ targets }] });
 

@@ -6,7 +6,7 @@ import { SimClock } from '../../sim/clock.ts';
 import { minuteMs, secondMs } from '../base/index.ts';
 import type { LogFields } from '../ports/index.ts';
 import { FailingWork, watchedWork } from './failing-work.ts';
-import { TestLog } from './test-node.ts';
+import { TestLog } from '../../test/fixtures/server/node.ts';
 
 function watch() {
   const clock = new SimClock(1_700_000_000_000);

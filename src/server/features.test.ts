@@ -10,7 +10,7 @@ import { SimDisk } from '../../sim/disk.ts';
 import { Scratch } from '../../test/rules/support.ts';
 import type { NodeStatusPage, StorageStatusPage } from '../api/index.ts';
 import { yearMs } from '../base/index.ts';
-import { startTestNode, until } from './test-node.ts';
+import { startTestNode, until } from '../../test/fixtures/server/node.ts';
 
 const scratch = new Scratch();
 const job = (address: string): string =>

@@ -5,7 +5,14 @@ import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import { encodeWriteRequest, wrapSnappy } from '../wire/index.ts';
-import { oneSample, postWrite, startTestNode, type TestNode, writeBody, writeHeaders } from './test-node.ts';
+import {
+  oneSample,
+  postWrite,
+  startTestNode,
+  type TestNode,
+  writeBody,
+  writeHeaders,
+} from '../../test/fixtures/server/node.ts';
 
 let running: TestNode;
 

@@ -5,7 +5,7 @@ import { type IncomingMessage, request as httpRequest } from 'node:http';
 import { test } from 'node:test';
 import type { Http } from '../ports/index.ts';
 import type { Access, NodeRoute, RouteTenancy } from './route.ts';
-import { routesOfNode, startTestNode } from './test-node.ts';
+import { routesOfNode, startTestNode } from '../../test/fixtures/server/node.ts';
 
 const ofMimir = (...ends: readonly string[]): string[] =>
   ['/config/v1/rules', '/prometheus/config/v1/rules'].flatMap((path) => ends.map((end) => path + end));

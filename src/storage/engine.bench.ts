@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { NodeDisk, SystemClock, SystemRandom } from '../node/index.ts';
 import { Matcher, SampleBuffer } from '../model/index.ts';
 import type { Log } from '../ports/index.ts';
-import { loadTestModule } from '../wasm/test-modules.ts';
+import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
 import { encodeWriteRequest, wrapSnappy } from '../wire/index.ts';
 import { openStorage } from './index.ts';
 

@@ -7,7 +7,7 @@ import { encodeLabels, Labels } from '../model/index.ts';
 import type { SeriesBody } from './head-contract.ts';
 import { Head, bodyBytesMax } from './head.ts';
 import { HeadReader } from './head-reader.ts';
-import { loadTestModule } from './test-modules.ts';
+import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
 
 const module = loadTestModule('head');
 

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { testRandom } from '../../test/support/seeds.ts';
 import { rejectedRef, type StagedBatch, unknownRef } from './head-contract.ts';
 import { Head } from './head.ts';
-import { loadTestModule } from './test-modules.ts';
+import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
 
 const head = Head.create(loadTestModule('head'), { bytesMax: 64 * 1024 * 1024 });
 

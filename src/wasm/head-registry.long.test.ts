@@ -6,7 +6,7 @@ import { testRandom } from '../../test/support/seeds.ts';
 import { decodeLabels, encodeLabels, Labels } from '../model/index.ts';
 import { Head } from './head.ts';
 import { HeadReader } from './head-reader.ts';
-import { loadTestModule } from './test-modules.ts';
+import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
 
 const module = loadTestModule('head');
 const mib = 1024 * 1024;

@@ -8,7 +8,7 @@ import { compareValueBits, encodeLabels, Labels, SampleBuffer } from '../model/i
 import { rejectedRef, unknownRef } from './head-contract.ts';
 import { Head } from './head.ts';
 import { HeadReader } from './head-reader.ts';
-import { loadTestModule } from './test-modules.ts';
+import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
 
 const module = loadTestModule('head');
 const windowMs = 7_200_000;

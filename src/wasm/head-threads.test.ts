@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { encodeLabels, Labels } from '../model/index.ts';
 import { Head } from './head.ts';
-import { loadTestModule } from './test-modules.ts';
+import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
 
 const module = loadTestModule('head');
 

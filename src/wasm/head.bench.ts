@@ -3,7 +3,7 @@
 import { SeededRandom } from '../base/index.ts';
 import { encodeLabels, Labels, SampleBuffer } from '../model/index.ts';
 import { Head, HeadReader } from './index.ts';
-import { loadTestModule } from './test-modules.ts';
+import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
 
 const seriesCount = Number(process.argv[2] ?? 1_000_000);
 const batchRows = 5000;

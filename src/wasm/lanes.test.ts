@@ -7,7 +7,7 @@ import { rejectedRef } from './head-contract.ts';
 import { Lanes } from './lanes.ts';
 import { LanesReader } from './lanes-reader.ts';
 import { PagesKernel } from './pages.ts';
-import { loadTestModule } from './test-modules.ts';
+import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
 
 const module = loadTestModule('head');
 const pages = new PagesKernel(loadTestModule('pages'));

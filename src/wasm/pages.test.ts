@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { testRandom } from '../../test/support/seeds.ts';
 import { PagesKernel, pageFlagBase, pageKind, pageKindMask } from './pages.ts';
-import { loadTestModule } from './test-modules.ts';
+import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
 
 const kernel = new PagesKernel(loadTestModule('pages'));
 const bitsOf = (values: Float64Array, count: number): bigint[] => [

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { wrapSnappy } from '../wire/index.ts';
-import { referenceRequest } from './test-wire-reference.ts';
+import { referenceRequest } from '../../test/fixtures/wasm/wire-reference.ts';
 import {
   bytesField,
   fixed64Field,
@@ -13,7 +13,7 @@ import {
   labelField,
   metricField,
   sampleField,
-} from './test-wire-requests.ts';
+} from '../../test/fixtures/wasm/wire-requests.ts';
 import { unknownRef } from './head-contract.ts';
 import type { WireBatch } from './wire-batch.ts';
 import {
@@ -25,7 +25,7 @@ import {
   FakeHead,
   readBatch,
   sorted,
-} from './test-wire-kernel.ts';
+} from '../../test/fixtures/wasm/wire-kernel.ts';
 
 test('several encodings of the same labels are all cached, for the same series', () => {
   const kernel = createKernel();

@@ -3,9 +3,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { wrapSnappy } from '../wire/index.ts';
-import { createKernel, decodeBody, decodeSeries, FakeHead, oneSample, readBatch } from './test-wire-kernel.ts';
-import { maxMs, minMs, writeRequest } from './test-wire-requests.ts';
-import { symbolizedRequest } from './test-wire-symbols.ts';
+import {
+  createKernel,
+  decodeBody,
+  decodeSeries,
+  FakeHead,
+  oneSample,
+  readBatch,
+} from '../../test/fixtures/wasm/wire-kernel.ts';
+import { maxMs, minMs, writeRequest } from '../../test/fixtures/wasm/wire-requests.ts';
+import { symbolizedRequest } from '../../test/fixtures/wasm/wire-symbols.ts';
 import type { WireKernel } from './wire.ts';
 import type { WireBatch } from './wire-batch.ts';
 

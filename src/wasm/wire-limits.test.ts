@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeWriteRequest, wrapSnappy } from '../wire/index.ts';
-import { referenceRequest } from './test-wire-reference.ts';
+import { referenceRequest } from '../../test/fixtures/wasm/wire-reference.ts';
 import {
   bytesField,
   fixed64Field,
@@ -13,10 +13,10 @@ import {
   nowMs,
   sampleField,
   varintField,
-} from './test-wire-requests.ts';
+} from '../../test/fixtures/wasm/wire-requests.ts';
 import { labelLimits } from './wire-rejections.ts';
 import { rejectedRef } from './head-contract.ts';
-import { createKernel, decodeBody, hex } from './test-wire-kernel.ts';
+import { createKernel, decodeBody, hex } from '../../test/fixtures/wasm/wire-kernel.ts';
 
 test('decompression bombs, long bodies and too many samples are refused, and the error has the limit', () => {
   const kernel = createKernel({ bodyBytesMax: 1 << 16, decompressedBytesMax: 1000 });

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { wrapSnappy } from '../wire/index.ts';
-import { loadTestModule } from './test-modules.ts';
-import { bytesField, nowMs, varintField } from './test-wire-requests.ts';
+import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
+import { bytesField, nowMs, varintField } from '../../test/fixtures/wasm/wire-requests.ts';
 
 interface Exports {
   initialize(bodyBytesMax: number, decompressedBytesMax: number, cacheBytesMax: number): number;

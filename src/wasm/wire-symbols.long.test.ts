@@ -6,11 +6,31 @@ import fc from 'fast-check';
 import snappy from 'snappyjs';
 import { wrapSnappy } from '../wire/index.ts';
 import { rejectedRef } from './head-contract.ts';
-import { assertDamageIsJudgedAlike } from './test-wire-damage.ts';
-import { createKernel, decodeBody, decodeSeries, FakeHead, hex, readBatch, sorted } from './test-wire-kernel.ts';
-import { referenceSymbolizedRequest } from './test-wire-reference.ts';
-import { bytesField, maxMs, minMs, nowMs, sampleField, varint, varintField } from './test-wire-requests.ts';
-import { encodeSymbolizedRequest, type SymbolizedSeries, symbolizedRequest } from './test-wire-symbols.ts';
+import { assertDamageIsJudgedAlike } from '../../test/fixtures/wasm/wire-damage.ts';
+import {
+  createKernel,
+  decodeBody,
+  decodeSeries,
+  FakeHead,
+  hex,
+  readBatch,
+  sorted,
+} from '../../test/fixtures/wasm/wire-kernel.ts';
+import { referenceSymbolizedRequest } from '../../test/fixtures/wasm/wire-reference.ts';
+import {
+  bytesField,
+  maxMs,
+  minMs,
+  nowMs,
+  sampleField,
+  varint,
+  varintField,
+} from '../../test/fixtures/wasm/wire-requests.ts';
+import {
+  encodeSymbolizedRequest,
+  type SymbolizedSeries,
+  symbolizedRequest,
+} from '../../test/fixtures/wasm/wire-symbols.ts';
 import type { WireKernel } from './wire.ts';
 import type { WireBatch } from './wire-batch.ts';
 

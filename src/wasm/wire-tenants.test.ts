@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeLabels, Labels } from '../model/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../wire/index.ts';
-import { FakeHead, hex, createKernel, oneSample, readBatch } from './test-wire-kernel.ts';
+import { FakeHead, hex, createKernel, oneSample, readBatch } from '../../test/fixtures/wasm/wire-kernel.ts';
 
 const labelsOf = (pairs: readonly string[]): Labels =>
   Labels.of(pairs.flatMap((name, at) => (at % 2 === 0 ? [[name, pairs[at + 1] ?? ''] as const] : [])));

@@ -6,8 +6,8 @@
 import snappy from 'snappyjs';
 import { SeededRandom } from '../base/index.ts';
 import { encodeWriteRequest, type WriteSeries } from '../wire/index.ts';
-import { loadTestModule } from './test-modules.ts';
-import { encodeSymbolizedRequest } from './test-wire-symbols.ts';
+import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
+import { encodeSymbolizedRequest } from '../../test/fixtures/wasm/wire-symbols.ts';
 import { WireKernel } from './wire.ts';
 import type { WriteVersion } from './wire-batch.ts';
 

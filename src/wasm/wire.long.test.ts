@@ -5,8 +5,8 @@ import fc from 'fast-check';
 import snappy from 'snappyjs';
 import { onBug } from '../base/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../wire/index.ts';
-import { assertDamageIsJudgedAlike } from './test-wire-damage.ts';
-import { Corrupt, referenceRequest, referenceSipHash } from './test-wire-reference.ts';
+import { assertDamageIsJudgedAlike } from '../../test/fixtures/wasm/wire-damage.ts';
+import { Corrupt, referenceRequest, referenceSipHash } from '../../test/fixtures/wasm/wire-reference.ts';
 import {
   bytesField,
   maxMs,
@@ -17,7 +17,7 @@ import {
   labelField,
   metricField,
   sampleField,
-} from './test-wire-requests.ts';
+} from '../../test/fixtures/wasm/wire-requests.ts';
 import { rejectedRef } from './head-contract.ts';
 import { WireKernel } from './wire.ts';
 import type { WireBatch } from './wire-batch.ts';
@@ -30,7 +30,7 @@ import {
   FakeHead,
   readBatch,
   sorted,
-} from './test-wire-kernel.ts';
+} from '../../test/fixtures/wasm/wire-kernel.ts';
 
 test('the reference SipHash gives the published test vector', () => {
   const key = Uint8Array.from({ length: 16 }, (_, i) => i);

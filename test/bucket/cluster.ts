@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import type { InstantQuery, RangeQuery } from '../../src/promql/index.ts';
 import type { ListedStore } from '../../src/server/index.ts';
-import { postWrite } from '../../src/server/test-node.ts';
+import { postWrite } from '../fixtures/server/node.ts';
 import { post, repaired, timbala, urlOf } from '../e2e/backup-support.ts';
 import { bordersMs, nowMs, randomHistory, type SeriesHistory } from '../long-range/history.ts';
 import { difference } from '../long-range/outcomes.ts';

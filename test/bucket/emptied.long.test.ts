@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeStatusPage } from '../../src/api/index.ts';
 import { openObjectStore } from '../../src/node/index.ts';
-import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, until, writeBody } from '../fixtures/server/node.ts';
 import { daysAgoMs, post, readHour, repaired, timbala, urlOf, writeHour } from '../e2e/backup-support.ts';
 import { BucketGate, bucketStatusOf } from '../support/bucket-gate.ts';
 import { command, Shell } from '../support/documented-commands.ts';

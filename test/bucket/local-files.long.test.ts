@@ -7,7 +7,7 @@ import { objectBytes } from '../../src/storage/bucket/layout.ts';
 import { fetchLocalFiles } from '../../src/storage/bucket/local-files.ts';
 import { moveOut } from '../../src/storage/bucket/part-transfer.ts';
 import type { SeriesSource } from '../../src/storage/part/index.ts';
-import { kernel, writeTestPart } from '../../src/storage/part/test-support.ts';
+import { kernel, writeTestPart } from '../fixtures/storage/parts.ts';
 import { readFile } from '../../src/storage/read-file.ts';
 import { SimBucket } from '../../sim/bucket.ts';
 import { SimClock } from '../../sim/clock.ts';

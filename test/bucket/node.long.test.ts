@@ -8,7 +8,7 @@ import { longRangeBodies, longRangeMetric } from '../../bench/load/long-range.ts
 import type { StorageStatusPage } from '../../src/api/index.ts';
 import { dayMs, minuteMs } from '../../src/base/index.ts';
 import { parseNodeFile } from '../../src/server/config-files/node-file.ts';
-import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, until, writeBody } from '../fixtures/server/node.ts';
 import { post, timbala } from '../e2e/backup-support.ts';
 import { Scratch } from '../rules/support.ts';
 import { bucketStatusOf } from '../support/bucket-gate.ts';

@@ -5,8 +5,8 @@ import { mib, partitionsCount, windowMs } from '../../src/base/index.ts';
 import { allOf, ClusterState, Placement, type LocalStore } from '../../src/cluster/index.ts';
 import { NodeDisk, SystemClock, SystemRandom } from '../../src/node/index.ts';
 import type { Log } from '../../src/ports/index.ts';
-import { openReplicaStorage } from '../../src/distributed/store/test-replica-storage.ts';
-import { loadTestModule } from '../../src/wasm/test-modules.ts';
+import { openReplicaStorage } from '../fixtures/distributed/replica-storage.ts';
+import { loadTestModule } from '../fixtures/wasm/modules.ts';
 
 /** A node whose process has ended. */
 export interface EndedNode {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dayMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
-import { countingHistograms } from '../../src/model/test-histograms.ts';
+import { countingHistograms } from '../fixtures/model/histograms.ts';
 import { LocalCluster, type LocalNode } from '../support/local-cluster.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SeededRandom, secondMs } from '../../src/base/index.ts';
-import { postWrite, startTestNode, type TestNode } from '../../src/server/test-node.ts';
+import { postWrite, startTestNode, type TestNode } from '../fixtures/server/node.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { dataBodies, dataEndMs, dataStartMs, makeData } from '../differential/data.ts';
 import { QueryGenerator } from '../differential/query-generator.ts';

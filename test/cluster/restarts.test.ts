@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { hourMs, mib, partitionsCount, secondMs } from '../../src/base/index.ts';
 import { ClusterNode, type PeerLinks, type Place, Placement } from '../../src/cluster/index.ts';
 import type { Log } from '../../src/ports/index.ts';
-import { openReplicaStorage } from '../../src/distributed/store/test-replica-storage.ts';
+import { openReplicaStorage } from '../fixtures/distributed/replica-storage.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { SimRandom } from '../../sim/random.ts';

@@ -1,6 +1,6 @@
 // Rules in a cluster whose members change their versions.
 import assert from 'node:assert/strict';
-import { until } from '../../src/server/test-node.ts';
+import { until } from '../fixtures/server/node.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import type { Fault } from './faults.ts';
 import type { FleetNode } from './fleet.ts';

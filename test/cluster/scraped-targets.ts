@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { secondMs } from '../../src/base/index.ts';
-import { until } from '../../src/server/test-node.ts';
+import { until } from '../fixtures/server/node.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import type { FleetNode } from './fleet.ts';
 import type { Journal } from './journal.ts';

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hasCode, kib, mib, partitionsCount, secondMs, yearMs } from '../../src/base/index.ts';
 import { ClusterNode, PeerConnections, type Place, Placement } from '../../src/cluster/index.ts';
-import { openReplicaStorage } from '../../src/distributed/store/test-replica-storage.ts';
+import { openReplicaStorage } from '../fixtures/distributed/replica-storage.ts';
 import { NodeNetwork, SystemClock, SystemRandom } from '../../src/node/index.ts';
 import type { Disk, Log } from '../../src/ports/index.ts';
 import type { CompactorMemory } from '../../src/storage/index.ts';
-import { loadTestModule } from '../../src/wasm/test-modules.ts';
+import { loadTestModule } from '../fixtures/wasm/modules.ts';
 
 const clock = new SystemClock();
 const random = new SystemRandom();

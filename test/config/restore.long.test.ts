@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { connectRunning } from '../../src/cli/running-store.ts';
 import { SystemClock, SystemRandom } from '../../src/node/index.ts';
-import type { TestNode } from '../../src/server/test-node.ts';
+import type { TestNode } from '../fixtures/server/node.ts';
 import { Scratch } from '../rules/support.ts';
 import { countOf, run, start, writeAged } from './support.ts';
 

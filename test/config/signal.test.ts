@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { until } from '../../src/server/test-node.ts';
+import { until } from '../fixtures/server/node.ts';
 import { Scratch } from '../rules/support.ts';
 import { ServerProcess } from '../support/processes.ts';
 import { timbalaLaunch } from '../support/servers.ts';

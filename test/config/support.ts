@@ -8,9 +8,9 @@ import { runBackupCommand } from '../../src/cli/backup-commands.ts';
 import { runRuleCommand } from '../../src/cli/rules.ts';
 import { connectRunning } from '../../src/cli/running-store.ts';
 import { openObjectStore, SystemClock, SystemRandom } from '../../src/node/index.ts';
-import { oneSample, postWrite, startTestNode, type TestNode, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, startTestNode, type TestNode, writeBody } from '../fixtures/server/node.ts';
 import { PagesKernel } from '../../src/wasm/index.ts';
-import { loadTestModules } from '../../src/wasm/test-modules.ts';
+import { loadTestModules } from '../fixtures/wasm/modules.ts';
 import { valuesAt } from '../rules/support.ts';
 
 export async function start(t: TestContext, options = {}, disk = new SimDisk()): Promise<TestNode> {

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import type { NativeHistogram } from '../../src/model/index.ts';
-import { countingHistograms } from '../../src/model/test-histograms.ts';
+import { countingHistograms } from '../fixtures/model/histograms.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { testRandom } from '../support/seeds.ts';

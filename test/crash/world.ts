@@ -25,8 +25,8 @@ import {
   type ReplicationOptions,
   serveWriter,
 } from '../../src/storage/index.ts';
-import { loadTestModule } from '../../src/wasm/test-modules.ts';
-import { bytesField } from '../../src/wasm/test-wire-requests.ts';
+import { loadTestModule } from '../fixtures/wasm/modules.ts';
+import { bytesField } from '../fixtures/wasm/wire-requests.ts';
 import { encodeHistogramMessage, encodeLabelFields, encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { nextLaneLimits } from '../support/lanes.ts';
 import { SimClock } from '../../sim/clock.ts';

@@ -1,7 +1,7 @@
 // A sender by remote write, which gives each system the same samples. As Prometheus does, it keeps them in order, and repeats a write until
 // it is taken.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { writeBody, writeHeaders } from '../../src/server/test-node.ts';
+import { writeBody, writeHeaders } from '../fixtures/server/node.ts';
 import type { Ending } from '../scrape/support.ts';
 import type { Server } from './servers.ts';
 

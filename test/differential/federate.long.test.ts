@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { minuteMs, secondMs } from '../../src/base/index.ts';
 import { type NativeHistogram, staleMarkerHigh, staleMarkerLow } from '../../src/model/index.ts';
-import { postWrite } from '../../src/server/test-node.ts';
+import { postWrite } from '../fixtures/server/node.ts';
 import { encodeHistogramMessage, encodeLabelFields, WriteRequestBuilder, wrapSnappy } from '../../src/wire/index.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { metricKey, PrometheusApi } from '../support/prometheus-api.ts';

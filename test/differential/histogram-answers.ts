@@ -6,7 +6,7 @@ import { LimitedQueryControl, PromqlEngine, type QueryResult } from '../../src/p
 import type { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import * as numbers from '../../src/promql/numbers/index.ts';
 import { HistogramsKernel, TextKernel } from '../../src/wasm/index.ts';
-import { loadTestModule } from '../../src/wasm/test-modules.ts';
+import { loadTestModule } from '../fixtures/wasm/modules.ts';
 import { metricKey } from '../support/prometheus-api.ts';
 import { endMs, startMs } from './histogram-data.ts';
 import type { HistogramQueries } from './histogram-queries.ts';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { translationStrategies } from '../../src/wire/index.ts';
 import { protobufOfJson } from '../../src/wire/otlp/index.ts';
-import { atMs, attributesOf, type Json, otlpJson, translated } from '../../src/wire/otlp/test-requests.ts';
+import { atMs, attributesOf, type Json, otlpJson, translated } from '../fixtures/wire/otlp-requests.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { metricKey, PrometheusApi } from '../support/prometheus-api.ts';
 import { testSeed as seed } from '../support/seeds.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { secondMs, SeededRandom } from '../../src/base/index.ts';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { testSeed as seed } from '../support/seeds.ts';
 import { findPrometheus, startPrometheus, startTimbala } from '../support/servers.ts';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dayMs, hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { staleMarkerHigh, staleMarkerLow } from '../../src/model/index.ts';
-import { countingHistograms } from '../../src/model/test-histograms.ts';
-import { postWrite, writeHeaders } from '../../src/server/test-node.ts';
+import { countingHistograms } from '../fixtures/model/histograms.ts';
+import { postWrite, writeHeaders } from '../fixtures/server/node.ts';
 import {
   encodeExemplarMessage,
   encodeHistogramMessage,

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import { dayMs, hourMs, minuteMs } from '../../src/base/index.ts';
-import { oneSample } from '../../src/server/test-node.ts';
+import { oneSample } from '../fixtures/server/node.ts';
 import { release } from '../support/last-release.ts';
 import { LocalNode } from '../support/local-cluster.ts';
 import { freePorts } from '../support/ports.ts';

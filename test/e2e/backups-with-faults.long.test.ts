@@ -4,7 +4,7 @@ import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { hourMs } from '../../src/base/index.ts';
-import { until } from '../../src/server/test-node.ts';
+import { until } from '../fixtures/server/node.ts';
 import { release } from '../support/last-release.ts';
 import { LocalCluster, LocalNode } from '../support/local-cluster.ts';
 import { freePorts } from '../support/ports.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hourMs } from '../../src/base/index.ts';
-import { oneSample } from '../../src/server/test-node.ts';
+import { oneSample } from '../fixtures/server/node.ts';
 import { command, Shell } from '../support/documented-commands.ts';
 import { LocalCluster } from '../support/local-cluster.ts';
 import { removeDirectory } from '../support/processes.ts';

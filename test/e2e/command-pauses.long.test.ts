@@ -6,7 +6,7 @@ import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { startTestNode, type TestNode } from '../../src/server/test-node.ts';
+import { startTestNode, type TestNode } from '../fixtures/server/node.ts';
 import { Shell } from '../support/documented-commands.ts';
 
 const shell = new Shell();

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, afterEach, before, test } from 'node:test';
 import { hourMs, minuteMs } from '../../src/base/index.ts';
 import type { ClusterStatusPage } from '../../src/server/index.ts';
-import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, until, writeBody } from '../fixtures/server/node.ts';
 import { command, Shell } from '../support/documented-commands.ts';
 import { LocalCluster, LocalNode } from '../support/local-cluster.ts';
 import { freeAddress, freePort } from '../support/ports.ts';

@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { mib, secondMs } from '../../src/base/index.ts';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
 

@@ -8,7 +8,7 @@ import { hourMs, minuteMs } from '../../src/base/index.ts';
 import { writeBlocks } from '../../src/export/tsdb/blocks.ts';
 import { SampleBuffer } from '../../src/model/index.ts';
 import { NodeDisk } from '../../src/node/index.ts';
-import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, until, writeBody } from '../fixtures/server/node.ts';
 import { FloatChunkEncoder } from '../../src/wire/prometheus-chunks/index.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { findPrometheus, startPrometheus } from '../support/servers.ts';

@@ -10,7 +10,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Flood, floodMetric, idLabel, sendFlood } from '../../bench/load/flood.ts';
 import type { LimitsPage, NodeStatusPage } from '../../src/api/index.ts';
 import { gib, mib, secondMs } from '../../src/base/index.ts';
-import { until } from '../../src/server/test-node.ts';
+import { until } from '../fixtures/server/node.ts';
 import { command, Shell } from '../support/documented-commands.ts';
 import { LocalCluster, type LocalNode } from '../support/local-cluster.ts';
 import { removeDirectory, type ServerProcess } from '../support/processes.ts';

@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, until, writeBody } from '../fixtures/server/node.ts';
 import { freePort } from '../support/ports.ts';
 import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';

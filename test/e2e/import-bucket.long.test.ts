@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { SimDisk } from '../../sim/disk.ts';
 import { hourMs } from '../../src/base/index.ts';
 import { objectPageBytes } from '../../src/import/object-window.ts';
-import { floatChunk, putBlock, type TestSample, upload } from '../../src/import/test-sources.ts';
+import { floatChunk, putBlock, type TestSample, upload } from '../fixtures/import/sources.ts';
 import { openObjectStore } from '../../src/node/index.ts';
 import { command, Shell } from '../support/documented-commands.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';

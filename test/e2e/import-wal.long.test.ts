@@ -10,7 +10,7 @@ import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { hourMs, minuteMs } from '../../src/base/index.ts';
-import { postWrite } from '../../src/server/test-node.ts';
+import { postWrite } from '../fixtures/server/node.ts';
 import { encodeHistogramMessage, encodeLabelFields, WriteRequestBuilder, wrapSnappy } from '../../src/wire/index.ts';
 import { freePort } from '../support/ports.ts';
 import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';

@@ -1,7 +1,7 @@
 // A request that is larger than a head of a small node is stored or refused for good. With 503 for ever, its sender would be stuck.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { oneSample, until, writeBody, writeHeaders } from '../../src/server/test-node.ts';
+import { oneSample, until, writeBody, writeHeaders } from '../fixtures/server/node.ts';
 import { LocalCluster } from '../support/local-cluster.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 

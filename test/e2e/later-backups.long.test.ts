@@ -5,7 +5,7 @@ import { globSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { dayMs, hourMs, SeededRandom, secondMs } from '../../src/base/index.ts';
-import { oneSample } from '../../src/server/test-node.ts';
+import { oneSample } from '../fixtures/server/node.ts';
 import { LocalCluster } from '../support/local-cluster.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';

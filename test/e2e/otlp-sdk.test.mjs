@@ -5,9 +5,9 @@ import { OTLPMetricExporter as JsonExporter } from '@opentelemetry/exporter-metr
 import { OTLPMetricExporter as ProtobufExporter } from '@opentelemetry/exporter-metrics-otlp-proto';
 import { resourceFromAttributes } from '@opentelemetry/resources';
 import { MeterProvider, PeriodicExportingMetricReader } from '@opentelemetry/sdk-metrics';
-import { startTestNode } from '../../src/server/test-node.ts';
+import { startTestNode } from '../fixtures/server/node.ts';
 
-/** @type {import('../../src/server/test-node.ts').TestNode} */
+/** @type {import('../fixtures/server/node.ts').TestNode} */
 let running;
 
 before(async () => {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { longRangeBodies, longRangeMetric } from '../../bench/load/long-range.ts';
 import { dayMs, hourMs, secondMs } from '../../src/base/index.ts';
-import { postWrite, until } from '../../src/server/test-node.ts';
+import { postWrite, until } from '../fixtures/server/node.ts';
 import { blockKind } from '../../src/storage/index/block-file.ts';
 import { release } from '../support/last-release.ts';
 import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/processes.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { parameterDescriptions } from '../../src/server/http/parameter-descriptions.ts';
-import { oneSample, postWrite, routesOfNode, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, routesOfNode, writeBody } from '../fixtures/server/node.ts';
 import { freePort } from '../support/ports.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { secondMs } from '../../src/base/index.ts';
-import { oneSample, postWrite, routesOfNode, until, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, routesOfNode, until, writeBody } from '../fixtures/server/node.ts';
 import { Browser, findChromium } from '../support/browser.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';

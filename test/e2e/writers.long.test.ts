@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { getPriority } from 'node:os';
 import { test } from 'node:test';
-import { oneSample } from '../../src/server/test-node.ts';
+import { oneSample } from '../fixtures/server/node.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { startTimbala } from '../support/servers.ts';

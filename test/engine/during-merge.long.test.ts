@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hourMs, present, secondMs, SeededRandom } from '../../src/base/index.ts';
 import { Matcher } from '../../src/model/index.ts';
-import { countingHistograms } from '../../src/model/test-histograms.ts';
+import { countingHistograms } from '../fixtures/model/histograms.ts';
 import type { Timer } from '../../src/ports/index.ts';
 import { encodeSelectors } from '../../src/storage/index.ts';
 import { SimClock } from '../../sim/clock.ts';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { hourMs, SeededRandom } from '../../src/base/index.ts';
 import { Labels, Matcher } from '../../src/model/index.ts';
 import { findExemplars, KindsQueryable, LimitedQueryControl } from '../../src/promql/index.ts';
-import { encodeSymbolizedRequest, type SymbolizedSeries } from '../../src/wasm/test-wire-symbols.ts';
+import { encodeSymbolizedRequest, type SymbolizedSeries } from '../fixtures/wasm/wire-symbols.ts';
 import { wrapSnappy } from '../../src/wire/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { labelsOf, deleteSeries, openWorld, startMs, type World } from '../crash/world.ts';

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { hourMs, mib, minuteMs, present, SeededRandom } from '../../src/base/index.ts';
 import { Labels } from '../../src/model/index.ts';
-import { countingHistograms } from '../../src/model/test-histograms.ts';
+import { countingHistograms } from '../fixtures/model/histograms.ts';
 import type { IngesterLimits } from '../../src/storage/index.ts';
 import { frameTypes } from '../../src/storage/log/frame.ts';
 import { GenerationReader, listSegments, readSegmentHeader } from '../../src/storage/log/log-reader.ts';

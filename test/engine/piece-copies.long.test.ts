@@ -5,7 +5,7 @@ import { dayMs, hourMs, mib, minuteMs, SeededRandom } from '../../src/base/index
 import { Labels, noHorizonMs, Rollups, rollupWidth, tenantLabel } from '../../src/model/index.ts';
 import { PieceFiles } from '../../src/storage/index.ts';
 import { openPart, Part, PartCaches } from '../../src/storage/part/index.ts';
-import { bitsOf, kernel, plainPart, sourceOf, writeTestPart } from '../../src/storage/part/test-support.ts';
+import { bitsOf, kernel, plainPart, sourceOf, writeTestPart } from '../fixtures/storage/parts.ts';
 import { filesOfPart } from '../../src/storage/pieces/piece-paths.ts';
 import { readFile } from '../../src/storage/read-file.ts';
 import { SimDisk } from '../../sim/disk.ts';

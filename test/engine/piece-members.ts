@@ -1,7 +1,7 @@
 // Members of a cluster over real storage on simulated disks, and the way of a piece from one to another without the protocols.
 import { dayMs, kib, mib, partitionsCount } from '../../src/base/index.ts';
 import type { DeleteRequest, IncomingPiece, LocalStore } from '../../src/cluster/index.ts';
-import { openReplicaStorage } from '../../src/distributed/store/test-replica-storage.ts';
+import { openReplicaStorage } from '../fixtures/distributed/replica-storage.ts';
 import { type CheckedPiece, Matcher, type PieceExtent } from '../../src/model/index.ts';
 import type { Log } from '../../src/ports/index.ts';
 import { type CompactorMemory, encodeSelectors } from '../../src/storage/index.ts';

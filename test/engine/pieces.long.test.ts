@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, hourMs, mib, SeededRandom } from '../../src/base/index.ts';
-import { countingHistograms } from '../../src/model/test-histograms.ts';
+import { countingHistograms } from '../fixtures/model/histograms.ts';
 import { Manifest } from '../../src/storage/manifest/manifest-file.ts';
 import { readFile } from '../../src/storage/read-file.ts';
 import { SimDisk } from '../../sim/disk.ts';

@@ -6,7 +6,7 @@ import { hasCode, hourMs, kib, mib } from '../../src/base/index.ts';
 import type { DeleteRequest, LocalStore } from '../../src/cluster/contracts.ts';
 import { Matcher } from '../../src/model/index.ts';
 import type { Log } from '../../src/ports/index.ts';
-import { openReplicaStorage } from '../../src/distributed/store/test-replica-storage.ts';
+import { openReplicaStorage } from '../fixtures/distributed/replica-storage.ts';
 import { encodeSelectors } from '../../src/storage/index.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';

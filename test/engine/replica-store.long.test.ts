@@ -20,7 +20,7 @@ import { connectPieceFiles } from '../../src/distributed/store/piece-channels.ts
 import { readerForReplica } from '../../src/distributed/read/index.ts';
 import { knownSeries } from '../../src/distributed/read/known-series.ts';
 import { encodeWanted } from '../../src/distributed/read/wanted.ts';
-import { openReplicaStorage, type ReplicaStorage } from '../../src/distributed/store/test-replica-storage.ts';
+import { openReplicaStorage, type ReplicaStorage } from '../fixtures/distributed/replica-storage.ts';
 import { encodeSelectors, openStorage } from '../../src/storage/index.ts';
 import { type Log, createInlineChannel } from '../../src/ports/index.ts';
 import { SimClock } from '../../sim/clock.ts';

@@ -18,7 +18,7 @@ import type {
 import { planMemory } from '../../src/server/memory-plan.ts';
 import type { StorageStart } from '../../src/server/role.ts';
 import type { ReplicaStore } from '../../src/distributed/index.ts';
-import { loadTestModules } from '../../src/wasm/test-modules.ts';
+import { loadTestModules } from '../fixtures/wasm/modules.ts';
 import { body } from '../crash/world.ts';
 
 const workers = new ThreadWorkers(new URL('../../src/cli/worker.ts', import.meta.url));

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, hourMs, minuteMs, present, SeededRandom, windowMs } from '../../src/base/index.ts';
 import { type KeepEntry, noHorizonMs, rollupAt, Rollups, type SelectorRetention } from '../../src/model/index.ts';
-import { countingHistograms } from '../../src/model/test-histograms.ts';
+import { countingHistograms } from '../fixtures/model/histograms.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { body, control, histogramSample, openWorld, readAll, type Sample, startMs } from '../crash/world.ts';
 import { oneLane } from '../support/lanes.ts';

@@ -5,7 +5,7 @@ import { SeededRandom } from '../../src/base/index.ts';
 import { Matcher, SampleBuffer } from '../../src/model/index.ts';
 import { KindsQueryable, LimitedQueryControl } from '../../src/promql/index.ts';
 import { encodeSelectors } from '../../src/storage/index.ts';
-import { encodeSymbolizedRequest } from '../../src/wasm/test-wire-symbols.ts';
+import { encodeSymbolizedRequest } from '../fixtures/wasm/wire-symbols.ts';
 import { wrapSnappy } from '../../src/wire/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { deleteSeries, labelsOf, openWorld, startMs, type World } from '../crash/world.ts';

@@ -5,8 +5,8 @@ import { readFileSync } from 'node:fs';
 import { type Debugger, Session } from 'node:inspector/promises';
 import { dirname } from 'node:path';
 import { present } from '../../src/base/index.ts';
-import { TestCluster } from '../../src/server/test-cluster.ts';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import { freePorts } from '../support/ports.ts';
 
 /** A function that a request reaches, and what it does there. */

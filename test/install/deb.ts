@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { hashSync } from 'bcryptjs';
-import { until } from '../../src/server/test-node.ts';
+import { until } from '../fixtures/server/node.ts';
 import { command } from '../support/documented-commands.ts';
 import { release } from '../support/last-release.ts';
 import { findProgram, repositoryRoot } from '../support/servers.ts';

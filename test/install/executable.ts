@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { before, test } from 'node:test';
 import { promisify } from 'node:util';
-import { until } from '../../src/server/test-node.ts';
+import { until } from '../fixtures/server/node.ts';
 import { command } from '../support/documented-commands.ts';
 import { freeAddress, freePort } from '../support/ports.ts';
 import { findProgram } from '../support/servers.ts';

@@ -8,7 +8,7 @@ import { delimiter, join } from 'node:path';
 import { afterEach } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import { failOnInternalErrors } from '../support/internal-errors.ts';
 import { freeAddress } from '../support/ports.ts';
 import { temporaryDirectory } from '../support/processes.ts';

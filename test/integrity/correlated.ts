@@ -14,8 +14,8 @@ import {
   storedTenant,
   tenantLabel,
 } from '../../src/model/index.ts';
-import { bitsOf, staleMarker } from '../../src/storage/part/test-support.ts';
-import { encodeSymbolizedRequest, type SymbolizedSeries } from '../../src/wasm/test-wire-symbols.ts';
+import { bitsOf, staleMarker } from '../fixtures/storage/parts.ts';
+import { encodeSymbolizedRequest, type SymbolizedSeries } from '../fixtures/wasm/wire-symbols.ts';
 import { encodeHistogramMessage, wrapSnappy } from '../../src/wire/index.ts';
 
 const seriesCount = 24;

@@ -6,7 +6,7 @@ import { Matcher, SampleBuffer } from '../../src/model/index.ts';
 import { CellReader } from '../../src/storage/index.ts';
 import { openPart, PartCaches } from '../../src/storage/part/index.ts';
 import { RollupWriter } from '../../src/storage/part/rollup-writer.ts';
-import { kernel, bitsOf, sourceOf, testOptions } from '../../src/storage/part/test-support.ts';
+import { kernel, bitsOf, sourceOf, testOptions } from '../fixtures/storage/parts.ts';
 import { PartWriter } from '../../src/storage/part/part-writer.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { body, control, labelsOf, openWorld, readAll, type World } from '../crash/world.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, hasCode, hourMs, SeededRandom } from '../../src/base/index.ts';
-import { histogramScraper } from '../../src/model/test-histograms.ts';
+import { histogramScraper } from '../fixtures/model/histograms.ts';
 import { BucketSite, windowsMs } from '../bucket/site.ts';
 import { histogramSample, labelsOf, readAll } from '../crash/world.ts';
 import { Member, oldWindow, wholeWindow } from '../engine/piece-members.ts';

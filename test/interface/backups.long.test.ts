@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
 import { openBrowser, WatchedPage } from './watched-page.ts';

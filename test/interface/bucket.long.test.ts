@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { dayMs } from '../../src/base/index.ts';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import { Scratch } from '../rules/support.ts';
 import { startTimbala } from '../support/servers.ts';
 import { openBrowser, WatchedPage } from './watched-page.ts';

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, before, test, type TestContext } from 'node:test';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, until, writeBody } from '../fixtures/server/node.ts';
 import { openBrowser, WatchedPage } from './watched-page.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import type { ServerProcess } from '../support/processes.ts';

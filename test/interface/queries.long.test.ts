@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
 import { openBrowser, WatchedPage } from './watched-page.ts';

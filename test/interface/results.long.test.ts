@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
 import type { Browser } from 'playwright-core';
 import { hourMs, minuteMs } from '../../src/base/index.ts';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import type { WriteSeries } from '../../src/wire/index.ts';
 import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, minuteMs } from '../../src/base/index.ts';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import { quickGroup, Scratch } from '../rules/support.ts';
 import { scratchFolder } from '../scrape/support.ts';
 import { startTimbala } from '../support/servers.ts';

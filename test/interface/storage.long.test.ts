@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test, type TestContext } from 'node:test';
 import type { Browser } from 'playwright-core';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
 import { openBrowser, WatchedPage } from './watched-page.ts';

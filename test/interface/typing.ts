@@ -1,7 +1,7 @@
 // `npm run trial -- typing`: how fast the web interface answers to typing, in a real browser, while a graph over 10,000 series is open,
 // and the node knows 100,000 names of metrics, among which each key searches.
 import { join } from 'node:path';
-import { postWrite, oneSample, writeBody } from '../../src/server/test-node.ts';
+import { postWrite, oneSample, writeBody } from '../fixtures/server/node.ts';
 import { machine, median } from '../../bench/report.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';

@@ -8,7 +8,7 @@ import { runLostCommand } from '../../src/cli/lost.ts';
 import { runRuleCommand } from '../../src/cli/rules.ts';
 import { connectRunning } from '../../src/cli/running-store.ts';
 import { PagesKernel } from '../../src/wasm/index.ts';
-import { loadTestModules } from '../../src/wasm/test-modules.ts';
+import { loadTestModules } from '../fixtures/wasm/modules.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { SimRandom } from '../../sim/random.ts';
 import { ObjectsClient } from './places.ts';

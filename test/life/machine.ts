@@ -3,7 +3,7 @@ import { errorMessage, gib, SeededRandom, TimbalaError } from '../../src/base/in
 import { NodeAesGcm, NodeHashes, operatorFiles, settingChecks } from '../../src/node/index.ts';
 import type { HttpClient, Log, StreamingClient } from '../../src/ports/index.ts';
 import { type NodeConfig, type StartedNode, startNode } from '../../src/server/index.ts';
-import { loadTestModules } from '../../src/wasm/test-modules.ts';
+import { loadTestModules } from '../fixtures/wasm/modules.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { SimRandom } from '../../sim/random.ts';
 import { ObjectsClient } from './places.ts';

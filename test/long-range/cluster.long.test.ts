@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { dayMs, hourMs, secondMs } from '../../src/base/index.ts';
-import { TestCluster } from '../../src/server/test-cluster.ts';
-import { postWrite, writeBody } from '../../src/server/test-node.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
+import { postWrite, writeBody } from '../fixtures/server/node.ts';
 import { freePorts } from '../support/ports.ts';
 
 const daysCount = 192;

@@ -11,7 +11,7 @@ import {
   type RangeQuery,
 } from '../../src/promql/index.ts';
 import { HistogramsKernel } from '../../src/wasm/index.ts';
-import { loadTestModule } from '../../src/wasm/test-modules.ts';
+import { loadTestModule } from '../fixtures/wasm/modules.ts';
 
 const growthKernel = new HistogramsKernel(loadTestModule('histograms'));
 

@@ -5,7 +5,7 @@ import { type Labels, Matcher } from '../../src/model/index.ts';
 import { type Queryable, ReplicaLabels, seriesView } from '../../src/promql/index.ts';
 import { setStale } from '../../src/promql/memory-queryable.ts';
 import { encodeSelectors } from '../../src/storage/index.ts';
-import { bytesField } from '../../src/wasm/test-wire-requests.ts';
+import { bytesField } from '../fixtures/wasm/wire-requests.ts';
 import { encodeHistogramMessage, encodeLabelFields, encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { parse } from 'yaml';
 import type { ProblemsPage } from '../../src/api/index.ts';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import { eventually } from '../scrape/support.ts';
 import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { timbalaLaunch } from '../support/servers.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs } from '../../src/base/index.ts';
 import type { WriteSeries } from '../../src/wire/index.ts';
-import { oneSample, postWrite, startTestNode, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, startTestNode, writeBody } from '../fixtures/server/node.ts';
 
 interface Counts {
   readonly seriesCount: number;

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
-import { startTestNode, type TestNode } from '../../src/server/test-node.ts';
+import { startTestNode, type TestNode } from '../fixtures/server/node.ts';
 
 let running: TestNode;
 

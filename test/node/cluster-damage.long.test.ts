@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { hourMs } from '../../src/base/index.ts';
-import { TestCluster } from '../../src/server/test-cluster.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
 import {
   clusterStatusOf,
   oneSample,
@@ -12,7 +12,7 @@ import {
   type TestNode,
   until,
   writeBody,
-} from '../../src/server/test-node.ts';
+} from '../fixtures/server/node.ts';
 import { freePorts } from '../support/ports.ts';
 
 const cluster = new TestCluster(await freePorts(3));

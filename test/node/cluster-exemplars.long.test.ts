@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { dayMs, minuteMs } from '../../src/base/index.ts';
-import { encodeSymbolizedRequest } from '../../src/wasm/test-wire-symbols.ts';
+import { encodeSymbolizedRequest } from '../fixtures/wasm/wire-symbols.ts';
 import { wrapSnappy } from '../../src/wire/index.ts';
-import { TestCluster } from '../../src/server/test-cluster.ts';
-import { clusterStatusOf, postWrite, until, writeHeaders } from '../../src/server/test-node.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
+import { clusterStatusOf, postWrite, until, writeHeaders } from '../fixtures/server/node.ts';
 import { freePorts } from '../support/ports.ts';
 
 const cluster = new TestCluster(await freePorts(3));

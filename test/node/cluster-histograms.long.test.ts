@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { minuteMs, SeededRandom } from '../../src/base/index.ts';
-import { countingHistograms } from '../../src/model/test-histograms.ts';
-import { bytesField } from '../../src/wasm/test-wire-requests.ts';
+import { countingHistograms } from '../fixtures/model/histograms.ts';
+import { bytesField } from '../fixtures/wasm/wire-requests.ts';
 import { encodeHistogramMessage, encodeLabelFields, wrapSnappy } from '../../src/wire/index.ts';
-import { TestCluster } from '../../src/server/test-cluster.ts';
-import { clusterStatusOf, postWrite, until } from '../../src/server/test-node.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
+import { clusterStatusOf, postWrite, until } from '../fixtures/server/node.ts';
 import { freePorts } from '../support/ports.ts';
 
 const cluster = new TestCluster(await freePorts(3));

@@ -1,8 +1,8 @@
 // Limits in a cluster of five, whose nodes estimate the counts and whose senders move.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TestCluster } from '../../src/server/test-cluster.ts';
-import { isReady, postWrite, until, writeBody } from '../../src/server/test-node.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
+import { isReady, postWrite, until, writeBody } from '../fixtures/server/node.ts';
 import type { WriteSeries } from '../../src/wire/index.ts';
 import { freePorts } from '../support/ports.ts';
 import { countOf, dataOf, limitsOf, many, setLimits, write } from './limits-support.ts';

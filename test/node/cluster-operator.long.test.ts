@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { SimDisk } from '../../sim/disk.ts';
 import { dayMs, errorMessage, hourMs } from '../../src/base/index.ts';
 import type { OptionName } from '../../src/server/options.ts';
-import { TestCluster } from '../../src/server/test-cluster.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
 import {
   clusterStatusOf,
   isReady,
@@ -15,7 +15,7 @@ import {
   type TestNode,
   until,
   writeBody,
-} from '../../src/server/test-node.ts';
+} from '../fixtures/server/node.ts';
 import { freeAddress, freePorts } from '../support/ports.ts';
 
 type Given = Readonly<Partial<Record<OptionName, string>>>;

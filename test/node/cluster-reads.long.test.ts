@@ -13,7 +13,7 @@ import {
   type TestNode,
   until,
   writeBody,
-} from '../../src/server/test-node.ts';
+} from '../fixtures/server/node.ts';
 import { freeAddresses } from '../support/ports.ts';
 
 const names = await freeAddresses(3);

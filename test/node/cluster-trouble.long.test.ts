@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SimDisk } from '../../sim/disk.ts';
-import { TestCluster } from '../../src/server/test-cluster.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
 import {
   clusterStatusOf,
   isReady,
@@ -12,7 +12,7 @@ import {
   type TestNode,
   until,
   writeBody,
-} from '../../src/server/test-node.ts';
+} from '../fixtures/server/node.ts';
 import { freePorts } from '../support/ports.ts';
 
 async function withCluster(use: (cluster: TestCluster) => Promise<void>): Promise<void> {

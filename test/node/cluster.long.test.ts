@@ -2,9 +2,9 @@
 // state, and work without one of them. Tests that need processes, faults or load are in test/cluster.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { atMs, otlpJson } from '../../src/wire/otlp/test-requests.ts';
+import { atMs, otlpJson } from '../fixtures/wire/otlp-requests.ts';
 import type { ClusterStatusPage } from '../../src/server/cluster/status.ts';
-import { TestCluster } from '../../src/server/test-cluster.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
 import {
   clusterStatusOf as status,
   oneSample,
@@ -13,7 +13,7 @@ import {
   type TestNode,
   until,
   writeBody,
-} from '../../src/server/test-node.ts';
+} from '../fixtures/server/node.ts';
 import { freePorts } from '../support/ports.ts';
 
 const gossipPorts = await freePorts(3);

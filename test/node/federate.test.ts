@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { secondMs } from '../../src/base/index.ts';
-import { oneSample, postWrite, startTestNode, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, startTestNode, writeBody } from '../fixtures/server/node.ts';
 
 test('targets that two servers scrape are federated as one series', async () => {
   const { node, url } = await startTestNode();

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { startTestNode, streamedSeries, type TestNode } from '../../src/server/test-node.ts';
+import { startTestNode, streamedSeries, type TestNode } from '../fixtures/server/node.ts';
 
 let running: TestNode;
 before(async () => {

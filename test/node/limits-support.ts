@@ -1,7 +1,7 @@
 // For tests of limits in whole nodes: writing many series, setting limits, and reading the pages.
 import assert from 'node:assert/strict';
 import type { LimitsPage, NodeStatusPage } from '../../src/api/index.ts';
-import { oneSample, postWrite, until, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, until, writeBody } from '../fixtures/server/node.ts';
 import type { WriteSeries } from '../../src/wire/index.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 

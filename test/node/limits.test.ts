@@ -1,8 +1,8 @@
 // Limits in a whole node: what senders of each protocol are told.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { postWrite, startTestNode, writeBody, writeHeaders } from '../../src/server/test-node.ts';
-import { encodeSymbolizedRequest } from '../../src/wasm/test-wire-symbols.ts';
+import { postWrite, startTestNode, writeBody, writeHeaders } from '../fixtures/server/node.ts';
+import { encodeSymbolizedRequest } from '../fixtures/wasm/wire-symbols.ts';
 import { wrapSnappy } from '../../src/wire/index.ts';
 import { countOf, many, setLimits, write } from './limits-support.ts';
 

@@ -12,7 +12,7 @@ import {
   type TestNode,
   until,
   writeBody,
-} from '../../src/server/test-node.ts';
+} from '../fixtures/server/node.ts';
 import { freeAddress } from '../support/ports.ts';
 
 const running = new Set<TestNode>();

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { SimDisk } from '../../sim/disk.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
-import { TestCluster } from '../../src/server/test-cluster.ts';
-import { postWrite, startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
+import { postWrite, startTestNode, type TestNode, until } from '../fixtures/server/node.ts';
 import { freePorts } from '../support/ports.ts';
 
 async function send({ url }: TestNode, metric: string, help: string): Promise<void> {

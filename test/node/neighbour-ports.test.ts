@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { SimDisk } from '../../sim/disk.ts';
-import { startTestNode } from '../../src/server/test-node.ts';
+import { startTestNode } from '../fixtures/server/node.ts';
 import { freePort } from '../support/ports.ts';
 
 // The clock's timers do not keep a process alive.

@@ -9,8 +9,8 @@ import {
   type TestNode,
   writeBody,
   writeHeaders,
-} from '../../src/server/test-node.ts';
-import { encodeSymbolizedRequest } from '../../src/wasm/test-wire-symbols.ts';
+} from '../fixtures/server/node.ts';
+import { encodeSymbolizedRequest } from '../fixtures/wasm/wire-symbols.ts';
 import { wrapSnappy } from '../../src/wire/index.ts';
 
 export const nowMs = Date.now();

@@ -5,8 +5,8 @@ import { gzipSync } from 'node:zlib';
 import { minuteMs } from '../../src/base/index.ts';
 import { FieldReader } from '../../src/wire/field-reader.ts';
 import { protobufOfJson } from '../../src/wire/otlp/index.ts';
-import { atMs, attributesOf, type Json, otlpJson } from '../../src/wire/otlp/test-requests.ts';
-import { startTestNode, type TestNode } from '../../src/server/test-node.ts';
+import { atMs, attributesOf, type Json, otlpJson } from '../fixtures/wire/otlp-requests.ts';
+import { startTestNode, type TestNode } from '../fixtures/server/node.ts';
 import { freeAddress } from '../support/ports.ts';
 
 const path = '/api/v1/otlp/v1/metrics';

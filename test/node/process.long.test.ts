@@ -10,7 +10,7 @@ import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { ActiveQueries } from '../../src/api/index.ts';
-import { oneSample, postWrite, until, writeBody, writeHeaders } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, until, writeBody, writeHeaders } from '../fixtures/server/node.ts';
 import { failOnInternalErrors } from '../support/internal-errors.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));

@@ -2,7 +2,7 @@
 // because a page that works with Prometheus would then show an error. Calls that change something have their own tests.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { oneSample, postWrite, startTestNode, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, startTestNode, writeBody } from '../fixtures/server/node.ts';
 
 /** Path with parameters, and the shape of `data`: the names of its fields, or `[]`. */
 const calls: readonly (readonly [call: string, data: readonly string[]])[] = [

@@ -2,7 +2,7 @@
 // them as a failure.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { encodeSymbolizedRequest, type SymbolizedSeries } from '../../src/wasm/test-wire-symbols.ts';
+import { encodeSymbolizedRequest, type SymbolizedSeries } from '../fixtures/wasm/wire-symbols.ts';
 import { wrapSnappy } from '../../src/wire/index.ts';
 import {
   oneSample,
@@ -12,7 +12,7 @@ import {
   until,
   writeBody,
   writeHeaders,
-} from '../../src/server/test-node.ts';
+} from '../fixtures/server/node.ts';
 import { freeAddress } from '../support/ports.ts';
 
 const headersOfSecond = {

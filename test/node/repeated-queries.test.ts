@@ -1,7 +1,7 @@
 // Query workers keep lists of series between queries. A repeated query must still find new series.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { oneSample, postWrite, startTestNode, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, startTestNode, writeBody } from '../fixtures/server/node.ts';
 
 test('a repeated query finds each new series that matches, among new ones that do not', async () => {
   const { node, url } = await startTestNode();

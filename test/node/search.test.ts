@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { secondMs } from '../../src/base/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
-import { oneSample, postWrite, startTestNode } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, startTestNode } from '../fixtures/server/node.ts';
 
 test('found metrics have the type, help and unit of their family', async () => {
   const { node, url } = await startTestNode();

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { dayMs, hourMs, minuteMs, windowMs } from '../../src/base/index.ts';
 import { nodeAt } from '../../src/cli/asked-node.ts';
 import { confirmRetention } from '../../src/cli/confirm-retention.ts';
-import { startTestNode, until } from '../../src/server/test-node.ts';
+import { startTestNode, until } from '../fixtures/server/node.ts';
 import { command, pages, Shell } from '../support/documented-commands.ts';
 import { data, entriesAt, fill, nowMs, oldEnvs, oldMs, setLimits, short, skippedAt } from './old-samples.ts';
 

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimDisk } from '../../sim/disk.ts';
 import { dayMs, hourMs } from '../../src/base/index.ts';
-import { TestCluster } from '../../src/server/test-cluster.ts';
-import { postWrite, startTestNode, until, writeBody } from '../../src/server/test-node.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
+import { postWrite, startTestNode, until, writeBody } from '../fixtures/server/node.ts';
 import { freePorts } from '../support/ports.ts';
 
 const seriesCount = 30;

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hourMs, TimbalaError } from '../../src/base/index.ts';
-import { oneSample, postWrite, startTestNode, until, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, startTestNode, until, writeBody } from '../fixtures/server/node.ts';
 
 test('a correction after an acknowledged delete gets 503 until it can be stored', async (t) => {
   const { node, url, disk } = await startTestNode();

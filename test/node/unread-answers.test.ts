@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { oneSample, postWrite, startTestNode, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, startTestNode, writeBody } from '../fixtures/server/node.ts';
 
 /** An answer of 9 MB, whose query holds 7 MB. A worker has 27 MB here. */
 const seriesCount = 40;

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { minuteMs } from '../../src/base/index.ts';
-import { TestCluster } from '../../src/server/test-cluster.ts';
-import { clusterStatusOf, oneSample, postWrite, type TestNode, until, writeBody } from '../../src/server/test-node.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
+import { clusterStatusOf, oneSample, postWrite, type TestNode, until, writeBody } from '../fixtures/server/node.ts';
 import { freePorts } from '../support/ports.ts';
 
 const cluster = new TestCluster(await freePorts(3), [0, 0, -11 * minuteMs]);

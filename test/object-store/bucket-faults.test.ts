@@ -12,7 +12,7 @@ import { inspect } from 'node:util';
 import { mib } from '../../src/base/index.ts';
 import type { BucketPatience } from '../../src/node/s3/bucket-client.ts';
 import { S3Objects } from '../../src/node/s3/s3-objects.ts';
-import { hasOpenssl, TestCertificates } from '../../src/node/test-certificates.ts';
+import { hasOpenssl, TestCertificates } from '../fixtures/node/certificates.ts';
 import type { ObjectPlace, ObjectStore } from '../../src/ports/index.ts';
 import { freePort } from '../support/ports.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';

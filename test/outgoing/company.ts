@@ -7,7 +7,7 @@ import { type AddressInfo, connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { after } from 'node:test';
-import { hasOpenssl, signsNobody, TestCertificates } from '../../src/node/test-certificates.ts';
+import { hasOpenssl, signsNobody, TestCertificates } from '../fixtures/node/certificates.ts';
 
 export const skip = !hasOpenssl && 'SKIPPED, NOT PROVED: no openssl';
 

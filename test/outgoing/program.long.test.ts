@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
 import { nodeAt, requestNode } from '../../src/cli/asked-node.ts';
-import { until } from '../../src/server/test-node.ts';
+import { until } from '../fixtures/server/node.ts';
 import { ServerProcess } from '../support/processes.ts';
 import { repositoryRoot, timbalaLaunch } from '../support/servers.ts';
 import { demandingTls, filesOf, pathOf, type Side, skip, startProxy, startServer, tlsOf } from './company.ts';

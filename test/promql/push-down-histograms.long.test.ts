@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../src/base/index.ts';
-import { shareOf } from '../../src/promql/fragments/test-share.ts';
+import { shareOf } from '../fixtures/promql/share.ts';
 import { evaluateFragment, LimitedQueryControl, type Queryable } from '../../src/promql/index.ts';
 import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import { endMs, loadHistograms, makeHistogramData, startMs } from '../differential/histogram-data.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorMessage, SeededRandom, TimbalaError } from '../../src/base/index.ts';
 import { Labels } from '../../src/model/index.ts';
-import { shareOf } from '../../src/promql/fragments/test-share.ts';
+import { shareOf } from '../fixtures/promql/share.ts';
 import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import {
   evaluateFragment,

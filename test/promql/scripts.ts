@@ -4,7 +4,7 @@ import type { TestContext } from 'node:test';
 import { present } from '../../src/base/index.ts';
 import { PromqlEngine } from '../../src/promql/index.ts';
 import { HistogramsKernel } from '../../src/wasm/index.ts';
-import { loadTestModule } from '../../src/wasm/test-modules.ts';
+import { loadTestModule } from '../fixtures/wasm/modules.ts';
 import { promqlScripts } from '../support/promql-scripts.ts';
 import { runScript, type ScriptStorage } from './runner.ts';
 

@@ -5,7 +5,7 @@ import { errorMessage, hourMs } from '../../src/base/index.ts';
 import { parseArguments } from '../../src/cli/arguments.ts';
 import { runRuleCommand } from '../../src/cli/rules.ts';
 import { SystemClock } from '../../src/node/index.ts';
-import { postWrite, startTestNode, writeBody } from '../../src/server/test-node.ts';
+import { postWrite, startTestNode, writeBody } from '../fixtures/server/node.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 
 export const hoursCount = 240;

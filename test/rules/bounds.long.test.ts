@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { test } from 'node:test';
 import type { ShownAlertingRule, ShownGroup } from '../../src/api/index.ts';
-import { oneSample, until, writeBody, writeHeaders } from '../../src/server/test-node.ts';
+import { oneSample, until, writeBody, writeHeaders } from '../fixtures/server/node.ts';
 import { ServerProcess } from '../support/processes.ts';
 import { timbalaLaunch } from '../support/servers.ts';
 import { Client, outcome, webConfig } from '../tenants/support.ts';

@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test';
 import { parse } from 'yaml';
 import * as z from 'zod';
 import { minuteMs } from '../../src/base/index.ts';
-import { startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
+import { startTestNode, type TestNode, until } from '../fixtures/server/node.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { groupsAt, promtool, Scratch, withoutPromtool } from './support.ts';
 

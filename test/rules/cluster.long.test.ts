@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { oneSample, until } from '../../src/server/test-node.ts';
+import { oneSample, until } from '../fixtures/server/node.ts';
 import { post, timbala, urlOf, write } from '../e2e/backup-support.ts';
 import { LocalCluster, type LocalNode } from '../support/local-cluster.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';

@@ -1,7 +1,7 @@
 // A node that does not scrape finds real Alertmanagers through a real API server of Kubernetes, as the chart of Prometheus sets it up.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startTestNode, until } from '../../src/server/test-node.ts';
+import { startTestNode, until } from '../fixtures/server/node.ts';
 import { ApiServer, withoutApiServer } from '../install/api-server.ts';
 import { startAlertmanager, withoutAlertmanager } from './alertmanager.ts';
 import { quickGroup, Scratch } from './support.ts';

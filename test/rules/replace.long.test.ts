@@ -2,7 +2,7 @@
 // seconds than the slots, as by a Prometheus.
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { until } from '../../src/server/test-node.ts';
+import { until } from '../fixtures/server/node.ts';
 import { hoursCount, PastNode } from './backfill-support.ts';
 
 const total = { __name__: 'shop:total' };

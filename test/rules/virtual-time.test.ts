@@ -8,7 +8,7 @@ import { Labels } from '../../src/model/index.ts';
 import { slotsOf } from '../../src/rules/definitions.ts';
 import { type AlertNotice, groupReport, type GroupRunner, RuleManager } from '../../src/rules/index.ts';
 import { MemoryStorage } from '../../src/rules/unit/memory-storage.ts';
-import { TestLog } from '../../src/server/test-node.ts';
+import { TestLog } from '../fixtures/server/node.ts';
 
 /** By the label `id` of the metric `load`. */
 type Loads = Readonly<Record<string, (minute: number) => number>>;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { TargetsPage } from '../../src/api/index.ts';
 import { present } from '../../src/base/index.ts';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import { LocalCluster, type LocalNode } from '../support/local-cluster.ts';
 import { dataAt, eventually, scratchFolder, serve, textType } from './support.ts';
 

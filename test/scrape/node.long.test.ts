@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import type { MetricFate, TargetsPage } from '../../src/api/index.ts';
 import { gib, mib, present } from '../../src/base/index.ts';
-import { TestCertificates } from '../../src/node/test-certificates.ts';
+import { TestCertificates } from '../fixtures/node/certificates.ts';
 import { run } from '../config/support.ts';
 import { valuesAt } from '../rules/support.ts';
 import { command, pages, Shell } from '../support/documented-commands.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { utf8Text } from '../../src/base/index.ts';
 import { Labels, SampleBuffer } from '../../src/model/index.ts';
-import { writeHeaders } from '../../src/server/test-node.ts';
+import { writeHeaders } from '../fixtures/server/node.ts';
 import { encodeReadRequest, readChunkFrames, wrapSnappy } from '../../src/wire/index.ts';
 import {
   chunkEncoding,

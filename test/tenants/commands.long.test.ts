@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { until } from '../../src/server/test-node.ts';
+import { until } from '../fixtures/server/node.ts';
 import { timbala } from '../e2e/backup-support.ts';
 import { Scratch } from '../rules/support.ts';
 import { command, Shell } from '../support/documented-commands.ts';

@@ -9,7 +9,7 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ShownGroup } from '../../src/api/index.ts';
 import { gib, mib, secondMs } from '../../src/base/index.ts';
-import { oneSample, until, writeBody, writeHeaders } from '../../src/server/test-node.ts';
+import { oneSample, until, writeBody, writeHeaders } from '../fixtures/server/node.ts';
 import { startAlertmanager, type TestAlertmanager, withoutAlertmanager } from '../rules/alertmanager.ts';
 import { LocalCluster, type LocalNode } from '../support/local-cluster.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { ActiveQueries, LimitsPage, ShownGroup, StorageStatusPage, TopQueries } from '../../src/api/index.ts';
-import { routesOfNode, startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
+import { routesOfNode, startTestNode, type TestNode, until } from '../fixtures/server/node.ts';
 import { mayHoldTenants } from '../../src/storage/index.ts';
 import { quickGroup, Scratch } from '../rules/support.ts';
 import { type CallerName, Client, outcome, webConfig } from './support.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { hashSync } from 'bcryptjs';
-import { oneSample, writeBody, writeHeaders } from '../../src/server/test-node.ts';
+import { oneSample, writeBody, writeHeaders } from '../fixtures/server/node.ts';
 
 const member = ['read', 'write', 'rules'];
 /** Each is a token, whose secret is its name, and a user with this password. */

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { dayMs, hourMs, minuteMs, secondMs } from '../../src/base/index.ts';
-import { TestCluster } from '../../src/server/test-cluster.ts';
-import { clusterStatusOf, startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
-import type { SymbolizedSeries } from '../../src/wasm/test-wire-symbols.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
+import { clusterStatusOf, startTestNode, type TestNode, until } from '../fixtures/server/node.ts';
+import type { SymbolizedSeries } from '../fixtures/wasm/wire-symbols.ts';
 import { encodeHistogramMessage } from '../../src/wire/index.ts';
 import { difference } from '../long-range/outcomes.ts';
 import { freePorts } from '../support/ports.ts';

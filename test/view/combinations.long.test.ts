@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { dayMs, hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
-import { TestCluster } from '../../src/server/test-cluster.ts';
-import { clusterStatusOf, startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
+import { clusterStatusOf, startTestNode, type TestNode, until } from '../fixtures/server/node.ts';
 import { freePorts } from '../support/ports.ts';
 import { casesCount, testSeed } from '../support/seeds.ts';
 import { isSample, united, valueAt } from './model.ts';

@@ -5,8 +5,8 @@ import { freePorts } from '../support/ports.ts';
 import type { Scrape } from './model.ts';
 import { sentSeries, write } from './targets.ts';
 import { minuteMs } from '../../src/base/index.ts';
-import { TestCluster } from '../../src/server/test-cluster.ts';
-import { clusterStatusOf, startTestNode, type TestNode, until } from '../../src/server/test-node.ts';
+import { TestCluster } from '../fixtures/server/cluster.ts';
+import { clusterStatusOf, startTestNode, type TestNode, until } from '../fixtures/server/node.ts';
 
 const firstMs = Date.now() - 30 * minuteMs;
 const cluster = new TestCluster(await freePorts(3));

@@ -1,7 +1,7 @@
 // Asks a node about targets in every way in which series can be read, and compares its answers with the model.
 import assert from 'node:assert/strict';
 import { minuteMs, type SeededRandom } from '../../src/base/index.ts';
-import { streamedSeries, until } from '../../src/server/test-node.ts';
+import { streamedSeries, until } from '../fixtures/server/node.ts';
 import { isSample, type Scrape, united, valueAt } from './model.ts';
 import { pick, scrapesCount, selectorOf, sendUntilAccepted, type Target } from './targets.ts';
 

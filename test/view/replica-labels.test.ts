@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { secondMs } from '../../src/base/index.ts';
 import type { NodeStatusPage } from '../../src/api/index.ts';
-import { startTestNode, type TestNode } from '../../src/server/test-node.ts';
+import { startTestNode, type TestNode } from '../fixtures/server/node.ts';
 import type { Scrape } from './model.ts';
 import { ask } from './readers.ts';
 import { sentSeries, write } from './targets.ts';

@@ -3,10 +3,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hourMs, minuteMs, secondMs, type SeededRandom } from '../../src/base/index.ts';
 import { type NativeHistogram, staleMarkerHigh, staleMarkerLow } from '../../src/model/index.ts';
-import { varintField } from '../../src/wasm/test-wire-requests.ts';
-import { encodeSymbolizedRequest, type SymbolizedSeries } from '../../src/wasm/test-wire-symbols.ts';
+import { varintField } from '../fixtures/wasm/wire-requests.ts';
+import { encodeSymbolizedRequest, type SymbolizedSeries } from '../fixtures/wasm/wire-symbols.ts';
 import { encodeHistogramMessage, wrapSnappy } from '../../src/wire/index.ts';
-import { postWrite, writeHeaders } from '../../src/server/test-node.ts';
+import { postWrite, writeHeaders } from '../fixtures/server/node.ts';
 import type { Scrape, Sent } from './model.ts';
 
 export const intervalsMs = [

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { minuteMs, secondMs } from '../../src/base/index.ts';
-import { oneSample, postWrite, writeBody } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { groupsAt, Scratch, valuesAt } from '../rules/support.ts';
 import { LocalCluster } from '../support/local-cluster.ts';

@@ -8,7 +8,7 @@ import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { hashSync } from 'bcryptjs';
-import { oneSample, postWrite, writeBody, writeHeaders } from '../../src/server/test-node.ts';
+import { oneSample, postWrite, writeBody, writeHeaders } from '../fixtures/server/node.ts';
 import { timbala } from '../e2e/backup-support.ts';
 import { command, Shell } from '../support/documented-commands.ts';
 import { freeAddress } from '../support/ports.ts';

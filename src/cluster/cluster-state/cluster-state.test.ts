@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { hasCode, hashBytes, TimbalaError } from '../../base/index.ts';
 import { ClusterState, type MemberState } from './index.ts';
 import { encodeExtensions } from './extensions.ts';
-import { testMember as member } from './test-member.ts';
+import { testMember as member } from '../../../test/fixtures/cluster/member.ts';
 
 const empty = ClusterState.empty('c1');
 

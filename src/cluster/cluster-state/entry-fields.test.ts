@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ClusterState } from './cluster-state.ts';
 import { entryFields } from './entry-fields.ts';
 import { encodeExtensions } from './extensions.ts';
-import { testMember } from './test-member.ts';
+import { testMember } from '../../../test/fixtures/cluster/member.ts';
 
 const { proposals, fences, wantsToLeave, ignoredRetentionMs } = entryFields;
 const proposal = {

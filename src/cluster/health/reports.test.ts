@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { TimbalaError } from '../../base/index.ts';
 import { ownFormats } from '../formats.ts';
 import { helloQuestion } from '../hello.ts';
-import { type TestOwner, TestOwners } from '../repair/test-owners.ts';
+import { type TestOwner, TestOwners } from '../../../test/fixtures/cluster/owners.ts';
 import { type MemberReport, Reports } from './reports.ts';
 
 const deadlineMs = 2_000;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { decodeMessage } from './messages.ts';
 import { confirmSuspicion, startSuspicion } from './suspicion.ts';
-import { hostOf, about, Bench, streamMessage } from './test-membership.ts';
+import { hostOf, about, Bench, streamMessage } from '../../../test/fixtures/cluster/membership.ts';
 
 suite('probing', () => {
   test('an answer in time ends the probe, and improves the health of the node', () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { wireAddressOf } from './address.ts';
 import type { Message } from './messages.ts';
-import { hostOf, networkAddress, about, Bench } from './test-membership.ts';
+import { hostOf, networkAddress, about, Bench } from '../../../test/fixtures/cluster/membership.ts';
 
 suite('news about other members', () => {
   test('a new member is reported and passed on, and old news is ignored', () => {

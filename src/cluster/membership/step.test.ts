@@ -8,7 +8,15 @@ import { wireAddressOf } from './address.ts';
 import type { Alive, Message, StreamMessage } from './messages.ts';
 import { nextWakeMs } from './state.ts';
 import { memberSummary, summaryBytes, summaryOf } from './summary.ts';
-import { hostOf, networkAddress, nothing, about, Bench, reportOf, streamMessage } from './test-membership.ts';
+import {
+  hostOf,
+  networkAddress,
+  nothing,
+  about,
+  Bench,
+  reportOf,
+  streamMessage,
+} from '../../../test/fixtures/cluster/membership.ts';
 
 suite('missed news', () => {
   /** Lets the next probed member answer with this payload. Returns the streams that the node then opens. */

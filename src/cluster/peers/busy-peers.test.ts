@@ -6,7 +6,17 @@ import { SimNetwork } from '../../../sim/network.ts';
 import { SimWorld } from '../../../sim/world.ts';
 import type { PeerFrame, PeerWork } from '../contracts.ts';
 import { classLimits, connectionClasses, limitsAmong } from './classes.ts';
-import { hello, pair, pass, rejectsWith, settled, simulatedNode, text, textOf, write } from './test-peers.ts';
+import {
+  hello,
+  pair,
+  pass,
+  rejectsWith,
+  settled,
+  simulatedNode,
+  text,
+  textOf,
+  write,
+} from '../../../test/fixtures/cluster/peers.ts';
 
 suite('work that is no longer needed', () => {
   /** Node b works on each request until its signal aborts. `inHand` has these requests. */

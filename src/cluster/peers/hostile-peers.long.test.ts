@@ -30,7 +30,7 @@ import {
   text,
   textOf,
   write,
-} from './test-peers.ts';
+} from '../../../test/fixtures/cluster/peers.ts';
 
 suite('hostile peers', () => {
   const openingOf = (fields: Partial<PeerOpening>): Uint8Array =>

@@ -11,11 +11,11 @@ import { join } from 'node:path';
 import { present } from '../../base/index.ts';
 import { NodeDisk, NodeNetwork, SystemClock, SystemRandom } from '../../node/index.ts';
 import { type InlineStorage, openStorage } from '../../storage/index.ts';
-import { loadTestModule } from '../../wasm/test-modules.ts';
+import { loadTestModule } from '../../../test/fixtures/wasm/modules.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../wire/index.ts';
 import type { PeerFrame } from '../contracts.ts';
 import { PeerConnections } from './index.ts';
-import { identityOf, silentLog } from './test-peers.ts';
+import { identityOf, silentLog } from '../../../test/fixtures/cluster/peers.ts';
 
 const isChild = process.argv[2] === 'child';
 const seriesCount = Number((isChild ? undefined : process.argv[2]) ?? 20_000);

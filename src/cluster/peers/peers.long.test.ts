@@ -21,7 +21,7 @@ import {
   text,
   textOf,
   write,
-} from './test-peers.ts';
+} from '../../../test/fixtures/cluster/peers.ts';
 
 suite('requests', () => {
   test('get their own answers, in any order', async () => {

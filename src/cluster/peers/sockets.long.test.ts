@@ -12,7 +12,7 @@ import { controlFrame, encodePeerFrame, encodePeerOpening, peerFrameTypes } from
 import type { PeerHandler } from '../contracts.ts';
 import { classLimits } from './classes.ts';
 import { PeerConnections } from './index.ts';
-import { echoOf, identityOf, silentLog, TestStore, text, textOf } from './test-peers.ts';
+import { echoOf, identityOf, silentLog, TestStore, text, textOf } from '../../../test/fixtures/cluster/peers.ts';
 
 suite('peer connections on sockets', () => {
   const opened: PeerConnections[] = [];
@@ -68,7 +68,7 @@ suite('peer connections on sockets', () => {
   test('a paused process delays no requests to other nodes, takes little memory, and is reached when it continues', async () => {
     const a = await node('a', 1_000);
     const b = await node('b', 2_000);
-    const stuck = fork(new URL('test-peer-process.ts', import.meta.url), ['stuck'], {
+    const stuck = fork(new URL('../../../test/fixtures/cluster/peer-process.ts', import.meta.url), ['stuck'], {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     });
     try {

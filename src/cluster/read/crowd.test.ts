@@ -6,9 +6,9 @@ import { SimNetwork } from '../../../sim/network.ts';
 import { SimWorld } from '../../../sim/world.ts';
 import type { PeerFrame } from '../contracts.ts';
 import type { Question } from '../exchange.ts';
-import { pass, settled, simulatedNode } from '../peers/test-peers.ts';
+import { pass, settled, simulatedNode } from '../../../test/fixtures/cluster/peers.ts';
 import { type ReadPiece, readMoreQuestion, readQuestion } from './serve.ts';
-import { detachedReadServer } from './test-read-server.ts';
+import { detachedReadServer } from '../../../test/fixtures/cluster/read-server.ts';
 
 /** A node at `s` that serves reads of so many frames, as the exchange would let it. */
 async function server(world: SimWorld, network: SimNetwork, framesCount: number) {

@@ -5,7 +5,7 @@ import { SimClock } from '../../../sim/clock.ts';
 import { mib, TimbalaError } from '../../base/index.ts';
 import { defaultClusterTiming } from '../timing.ts';
 import type { OwnShare, ReadPiece } from './serve.ts';
-import { detachedReadServer } from './test-read-server.ts';
+import { detachedReadServer } from '../../../test/fixtures/cluster/read-server.ts';
 
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

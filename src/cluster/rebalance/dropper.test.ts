@@ -5,7 +5,7 @@ import { partitionsCount, type Sample } from '../../../sim/cluster/data.ts';
 import { matchersOf } from '../../../sim/cluster/model-store.ts';
 import { dayMs, hourMs, minuteMs, secondMs, windowMs } from '../../base/index.ts';
 import { windowStartOf } from '../contracts.ts';
-import { type TestOwner, TestOwners } from '../repair/test-owners.ts';
+import { type TestOwner, TestOwners } from '../../../test/fixtures/cluster/owners.ts';
 import { defaultClusterTiming } from '../timing.ts';
 import { Dropper } from './dropper.ts';
 

@@ -4,7 +4,7 @@ import { dayMs, TimbalaError } from '../../base/index.ts';
 import { Auditor } from './audit.ts';
 import { Backoff } from './backoff.ts';
 import { OwnerSession } from './session.ts';
-import { TestOwners } from './test-owners.ts';
+import { TestOwners } from '../../../test/fixtures/cluster/owners.ts';
 
 test('if an owner misses the deadline, the daily comparison asks about fewer partitions, and more often', async (context) => {
   const owners = await TestOwners.start(['a', 'b', 'c'], { auditPeriodMs: dayMs, repairBackoffMs: 1 });

@@ -5,7 +5,7 @@ import { partitionOf, partitionsCount, type Sample, seriesCount } from '../../..
 import { mib, minuteMs, secondMs, TimbalaError, windowMs } from '../../base/index.ts';
 import { allOf, type NodeName, windowStartOf } from '../contracts.ts';
 import { BatchPicker } from './batch.ts';
-import { type TestOwner, TestOwners } from './test-owners.ts';
+import { type TestOwner, TestOwners } from '../../../test/fixtures/cluster/owners.ts';
 
 const copyDeadlineMs = 30 * secondMs;
 const timing = {

@@ -8,7 +8,7 @@ import { allFingerprints, allOf } from '../contracts.ts';
 import type { Question } from '../exchange.ts';
 import { checkQuestion, compareQuestion, copyQuestion } from './questions.ts';
 import { wholeSamplesMax } from './session.ts';
-import { type TestOwner, TestOwners } from './test-owners.ts';
+import { type TestOwner, TestOwners } from '../../../test/fixtures/cluster/owners.ts';
 
 const all = allOf(Array.from({ length: partitionsCount }, (_, partition) => partition));
 

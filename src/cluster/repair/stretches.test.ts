@@ -6,7 +6,7 @@ import { dayMs, hourMs, minuteMs, windowMs } from '../../base/index.ts';
 import type { Extent } from '../../model/index.ts';
 import { windowStartOf } from '../contracts.ts';
 import { partMsMax, roundedDown } from './stretches.ts';
-import { type TestOwner, TestOwners } from './test-owners.ts';
+import { type TestOwner, TestOwners } from '../../../test/fixtures/cluster/owners.ts';
 
 /** A sample in each partition at each of these times. */
 const samplesAt = (timesMs: readonly number[]): Sample[] =>

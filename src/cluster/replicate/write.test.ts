@@ -6,7 +6,7 @@ import { matchersOf } from '../../../sim/cluster/model-store.ts';
 import { hasCode, TimbalaError } from '../../base/index.ts';
 import type { NodeName } from '../contracts.ts';
 import type { ClusterState } from '../cluster-state/index.ts';
-import { type TestOwner, TestOwners } from '../repair/test-owners.ts';
+import { type TestOwner, TestOwners } from '../../../test/fixtures/cluster/owners.ts';
 import { Writer } from './write.ts';
 
 const five = ['a', 'b', 'c', 'd', 'e'];

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import { secondMs, TimbalaError } from '../../base/index.ts';
 import { type FragmentRequest, LimitedQueryControl, PromqlEngine, type Queryable } from '../../promql/index.ts';
-import { shareOf } from '../../promql/fragments/test-share.ts';
+import { shareOf } from '../../../test/fixtures/promql/share.ts';
 import { MemoryQueryable } from '../../promql/memory-queryable.ts';
 import { fragmentEvaluator } from './fragment-evaluator.ts';
 

@@ -5,7 +5,7 @@ import { SimDisk } from '../../../sim/disk.ts';
 import { type ErrorCode, hourMs, TimbalaError } from '../../base/index.ts';
 import { Block } from '../../import/block.ts';
 import { directorySource } from '../../import/source.ts';
-import { findBlocks } from '../../import/test-sources.ts';
+import { findBlocks } from '../../../test/fixtures/import/sources.ts';
 import { SampleBuffer } from '../../model/index.ts';
 import type { StreamedSeries } from '../../wire/index.ts';
 import { FloatChunkEncoder } from '../../wire/prometheus-chunks/index.ts';

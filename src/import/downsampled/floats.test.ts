@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { SampleBuffer } from '../../model/index.ts';
-import type { TestSample } from '../test-sources.ts';
+import type { TestSample } from '../../../test/fixtures/import/sources.ts';
 import { AggregateReader, type FloatAggregates } from './aggregates.ts';
 import { appendFloats } from './floats.ts';
-import { downsampledFloats, increasesOf } from './test-downsampling.ts';
+import { downsampledFloats, increasesOf } from '../../../test/fixtures/import/downsampling.ts';
 
 const reader = new AggregateReader();
 

@@ -12,7 +12,7 @@ import {
   sumOf,
   type TestHistogram,
   withoutResets,
-} from './test-downsampling.ts';
+} from '../../../test/fixtures/import/downsampling.ts';
 
 const reader = new AggregateReader();
 const read = ({ data }: PrometheusChunk) => histogramsOf(reader.read(data) as HistogramAggregates);

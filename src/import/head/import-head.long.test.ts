@@ -13,7 +13,7 @@ import {
   type TestSample,
   walRecords,
   walSegment,
-} from '../test-sources.ts';
+} from '../../../test/fixtures/import/sources.ts';
 import { HeadFiles } from './files.ts';
 import { type ImportedHead, importHead } from './import-head.ts';
 

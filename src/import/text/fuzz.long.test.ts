@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { mib, TimbalaError } from '../../base/index.ts';
 import { translateText } from '../../wire/text/index.ts';
-import { samplesIn, samplesOf } from './test-import.ts';
+import { samplesIn, samplesOf } from '../../../test/fixtures/import/text-import.ts';
 
 const metric = { __name__: 'up', job: 'ä"\\' };
 const result = [

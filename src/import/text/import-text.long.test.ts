@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { importOf, samplesOf, type TestFile } from './test-import.ts';
+import { importOf, samplesOf, type TestFile } from '../../../test/fixtures/import/text-import.ts';
 
 const one = '3ff0000000000000';
 const half = '3ff8000000000000';

@@ -7,7 +7,7 @@ import { before, suite, test, type TestContext } from 'node:test';
 import { connect as connectSecurely } from 'node:tls';
 import { minuteMs, secondMs } from '../../base/index.ts';
 import type { HttpServer, HttpTls, Log } from '../../ports/index.ts';
-import { hasOpenssl, signsNobody, TestCertificates } from '../test-certificates.ts';
+import { hasOpenssl, signsNobody, TestCertificates } from '../../../test/fixtures/node/certificates.ts';
 import { SocketHttp } from './server.ts';
 
 suite('HTTPS', { skip: hasOpenssl ? false : 'SKIPPED, NOT PROVED: no openssl' }, () => {

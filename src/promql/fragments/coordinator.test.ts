@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hourMs, minuteMs, SeededRandom, TimbalaError } from '../../base/index.ts';
 import { addBodies, companionOf, isCompanion, Labels, standInBitsOf } from '../../model/index.ts';
-import { countingBytes } from '../../model/test-histograms.ts';
+import { countingBytes } from '../../../test/fixtures/model/histograms.ts';
 import { PromqlEngine } from '../engine.ts';
 import { KnownSelectors } from '../known-selectors.ts';
 import { MemoryQueryable } from '../memory-queryable.ts';
@@ -13,7 +13,7 @@ import type { Queryable, SelectedSeries } from '../queryable.ts';
 import { seriesView } from '../series-view.ts';
 import { evaluateFragment } from './evaluate-fragment.ts';
 import { decodeFragmentRequest } from './fragment-request.ts';
-import { shareOf } from './test-share.ts';
+import { shareOf } from '../../../test/fixtures/promql/share.ts';
 
 const control = new LimitedQueryControl();
 const timesMs = Float64Array.from({ length: 120 }, (_, i) => i * minuteMs);

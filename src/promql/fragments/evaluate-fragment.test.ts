@@ -8,7 +8,7 @@ import { MemoryQueryable } from '../memory-queryable.ts';
 import { LimitedQueryControl } from '../query-control.ts';
 import type { FragmentRequest, Queryable } from '../queryable.ts';
 import { evaluateFragment } from './evaluate-fragment.ts';
-import { shareOf } from './test-share.ts';
+import { shareOf } from '../../../test/fixtures/promql/share.ts';
 
 const seriesCount = 20;
 const timeMs = 1_000_000;

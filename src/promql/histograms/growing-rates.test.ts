@@ -5,7 +5,7 @@ import { testRandom } from '../../../test/support/seeds.ts';
 import { SeededRandom } from '../../base/index.ts';
 import { type Buckets, decodeHistogram, encodeHistogram, Labels, type NativeHistogram } from '../../model/index.ts';
 import { HistogramsKernel } from '../../wasm/index.ts';
-import { loadTestModule } from '../../wasm/test-modules.ts';
+import { loadTestModule } from '../../../test/fixtures/wasm/modules.ts';
 import { PromqlEngine } from '../engine.ts';
 import { MemoryQueryable } from '../memory-queryable.ts';
 import { LimitedQueryControl } from '../query-control.ts';

@@ -10,7 +10,7 @@ import {
   GrowthDetector,
   type NativeHistogram,
 } from '../../model/index.ts';
-import { countingHistograms } from '../../model/test-histograms.ts';
+import { countingHistograms } from '../../../test/fixtures/model/histograms.ts';
 import { exponentialBound } from './bucket-bounds.ts';
 import { addCompensated, type CompensatedSum } from './compensated-sum.ts';
 import { hasAnyFallen, isReset } from './detect-reset.ts';

@@ -11,7 +11,7 @@ import {
   staleMarkerHigh,
   staleMarkerLow,
 } from '../../model/index.ts';
-import { countingBytes } from '../../model/test-histograms.ts';
+import { countingBytes } from '../../../test/fixtures/model/histograms.ts';
 import { MemoryQueryable } from '../memory-queryable.ts';
 import { LimitedQueryControl } from '../query-control.ts';
 import type { Queryable, SelectedSeries } from '../queryable.ts';

@@ -6,7 +6,7 @@ import { ConfigFile } from '../../documents/yaml/index.ts';
 import { Labels } from '../../model/index.ts';
 import { NodeHashes } from '../../node/index.ts';
 import { type DnsAddress, type HttpClient, sleep, type StreamingClient } from '../../ports/index.ts';
-import { TestLog } from '../../server/test-node.ts';
+import { TestLog } from '../../../test/fixtures/server/node.ts';
 import type { AlertNotice } from '../contracts.ts';
 import { alertingAt } from '../settings/index.ts';
 import { Notifier } from './notifier.ts';

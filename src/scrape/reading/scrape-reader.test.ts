@@ -8,7 +8,7 @@ import { testRandom } from '../../../test/support/seeds.ts';
 import { Labels } from '../../model/index.ts';
 import { layoutEntries } from '../../wasm/index.ts';
 import { StaleMarkers } from '../markers.ts';
-import { readingOf } from '../test-reading.ts';
+import { readingOf } from '../../../test/fixtures/scrape/reading.ts';
 
 for (const [stream, format] of (['text', 'openmetrics', 'protobuf'] as const).entries()) {
   test(`${format}, also damaged, gives the same with the layout of an earlier answer as without`, async () => {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { SimRandom } from '../../../sim/random.ts';
 import { SimWorld } from '../../../sim/world.ts';
 import { quietLog } from '../../../test/crash/world.ts';
-import { readingOf, targetOf } from '../test-reading.ts';
+import { readingOf, targetOf } from '../../../test/fixtures/scrape/reading.ts';
 import { TargetSlots } from './slots.ts';
 import { ScrapeTeam } from './team.ts';
 

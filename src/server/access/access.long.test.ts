@@ -8,8 +8,16 @@ import { suite, test } from 'node:test';
 import { hashSync } from 'bcryptjs';
 import { Agent, request } from 'undici';
 import { freeAddress } from '../../../test/support/ports.ts';
-import { hasOpenssl, signsNobody, TestCertificates } from '../../node/test-certificates.ts';
-import { oneSample, postWrite, startTestNode, type TestNode, until, writeBody, writeHeaders } from '../test-node.ts';
+import { hasOpenssl, signsNobody, TestCertificates } from '../../../test/fixtures/node/certificates.ts';
+import {
+  oneSample,
+  postWrite,
+  startTestNode,
+  type TestNode,
+  until,
+  writeBody,
+  writeHeaders,
+} from '../../../test/fixtures/server/node.ts';
 
 /** The lowest cost that bcrypt allows, to be fast. */
 const hashOf = (password: string): string => hashSync(password, 4);

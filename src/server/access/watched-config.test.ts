@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import { secondMs } from '../../base/index.ts';
 import { operatorFiles } from '../../node/index.ts';
-import { TestLog } from '../test-node.ts';
+import { TestLog } from '../../../test/fixtures/server/node.ts';
 import { openWebConfig } from './watched-config.ts';
 
 const hash = '$2y$10$X0h1gDsPszWURQaxFh.zoubFi6DXncSjhoQNJgRrnGs7EsimhC7zG';

@@ -7,7 +7,7 @@ import { removeDirectory, temporaryDirectory } from '../../../test/support/proce
 import { dayMs, hourMs } from '../../base/index.ts';
 import { parseNodeFile } from '../config-files/node-file.ts';
 import type { StorageStatusPage } from '../../api/index.ts';
-import { oneSample, postWrite, startTestNode, until, writeBody } from '../test-node.ts';
+import { oneSample, postWrite, startTestNode, until, writeBody } from '../../../test/fixtures/server/node.ts';
 
 const parse = (yaml: string, path: string) => {
   const file = parseNodeFile(path, {

@@ -7,7 +7,7 @@ import { hashSync } from 'bcryptjs';
 import { removeDirectory, temporaryDirectory } from '../../../test/support/processes.ts';
 import { encodeShareMessage } from '../../backup/index.ts';
 import { dayMs } from '../../base/index.ts';
-import { startTestNode, type TestNode } from '../test-node.ts';
+import { startTestNode, type TestNode } from '../../../test/fixtures/server/node.ts';
 
 const directory = temporaryDirectory('backup-service');
 const job = { job: '0'.repeat(32), members: ['the node'] };

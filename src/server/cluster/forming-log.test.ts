@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimWorld } from '../../../sim/world.ts';
 import { secondMs } from '../../base/index.ts';
-import { TestLog } from '../test-node.ts';
+import { TestLog } from '../../../test/fixtures/server/node.ts';
 import { FormingLog } from './forming-log.ts';
 
 function begin() {

@@ -18,7 +18,7 @@ import { GossipClient, type GossipClientOptions, type GossipMember, goneShownMax
 import type { GossipListener } from './gossip-protocol.ts';
 import { InlineWorkers } from '../inline-workers.ts';
 import type { ThreadPorts } from '../role.ts';
-import { TestLog } from '../test-node.ts';
+import { TestLog } from '../../../test/fixtures/server/node.ts';
 
 const clusterId = 'c'.repeat(32);
 const metadataOf = (fields: Partial<NodeMetadata> = {}): NodeMetadata => ({
@@ -201,9 +201,13 @@ test('a port in use gives a typed error', async () => {
 
 test('a node with a busy main thread is not taken for dead', async () => {
   const observer = await start('observer');
-  const busy = fork(new URL('test-gossip-process.ts', import.meta.url), ['busy', `${observer.address.port}`], {
-    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-  });
+  const busy = fork(
+    new URL('../../../test/fixtures/server/gossip-process.ts', import.meta.url),
+    ['busy', `${observer.address.port}`],
+    {
+      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+    },
+  );
   try {
     await once(busy, 'message');
     await observer.heard('joined', 'busy');

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import { minuteMs } from '../../base/index.ts';
 import { NodeNetwork } from '../../node/index.ts';
-import { TestLog } from '../test-node.ts';
+import { TestLog } from '../../../test/fixtures/server/node.ts';
 import { OwnAddress } from './own-address.ts';
 
 test('a node follows its name to a new address, but not to a worse one or to none', async () => {

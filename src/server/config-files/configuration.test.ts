@@ -11,7 +11,7 @@ import { settingChecks } from '../../node/index.ts';
 import { documentsOfFiles } from '../../rules/index.ts';
 import { DocumentService } from '../documents/document-service.ts';
 import { SettingSources } from '../documents/setting-sources.ts';
-import { TestLog } from '../test-node.ts';
+import { TestLog } from '../../../test/fixtures/server/node.ts';
 import type { CheckedFile } from './checked-file.ts';
 import { awayMsMax, NodeConfiguration } from './configuration.ts';
 

@@ -7,7 +7,7 @@ import { after, before, test } from 'node:test';
 import { hashSync } from 'bcryptjs';
 import { SimDisk } from '../../../sim/disk.ts';
 import type { LogFields } from '../../ports/index.ts';
-import { startTestNode, type TestNode } from '../test-node.ts';
+import { startTestNode, type TestNode } from '../../../test/fixtures/server/node.ts';
 
 const deletePath = '/api/v1/admin/tsdb/delete_series';
 const directory = mkdtempSync(join(tmpdir(), 'timbala-audit-'));

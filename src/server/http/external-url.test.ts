@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseConfig } from '../config.ts';
 import { browserUrl } from './external-url.ts';
-import { startTestNode } from '../test-node.ts';
+import { startTestNode } from '../../../test/fixtures/server/node.ts';
 
 test('behind a proxy, every route works with the proxy’s path and without it', async () => {
   const { node, url } = await startTestNode(undefined, { 'web-external-url': 'https://metrics.example/timbala/' });

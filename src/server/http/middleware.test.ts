@@ -13,7 +13,7 @@ import { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Access } from '../route.ts';
 import { guarded, newFormRoom } from './middleware.ts';
 import { Origins } from '../origins.ts';
-import { TestLog, writeHeaders } from '../test-node.ts';
+import { TestLog, writeHeaders } from '../../../test/fixtures/server/node.ts';
 import { Traces } from '../tracing/index.ts';
 
 const clock = new SimClock(0);

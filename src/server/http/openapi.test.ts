@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { Parameters } from '../../api/index.ts';
 import { openApiDocument } from './openapi.ts';
 import { parameterDescriptions } from './parameter-descriptions.ts';
-import { routesOfNode, startTestNode, type TestNode } from '../test-node.ts';
+import { routesOfNode, startTestNode, type TestNode } from '../../../test/fixtures/server/node.ts';
 
 /** A strict schema of the parts of OpenAPI 3.1 that the document uses. */
 const schema: z.ZodType = z.lazy(() =>

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { gunzipSync, gzipSync, inflateSync } from 'node:zlib';
 import fc from 'fast-check';
 import { TextKernel } from '../../wasm/index.ts';
-import { loadTestModule } from '../../wasm/test-modules.ts';
+import { loadTestModule } from '../../../test/fixtures/wasm/modules.ts';
 import { AnswerEncoder, chooseEncoding } from './answer-encoder.ts';
 
 test('Accept-Encoding chooses the encoding, and gzip wins if deflate is equally welcome', () => {

@@ -11,14 +11,14 @@ import {
   type Workers,
   createInlineChannel,
 } from '../../ports/index.ts';
-import { loadTestModules } from '../../wasm/test-modules.ts';
+import { loadTestModules } from '../../../test/fixtures/wasm/modules.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
 import { planMemory } from '../memory-plan.ts';
 import { queriesActiveMax, queryStuckMs, queryTimeoutMs } from '../bounds.ts';
 import { QueryPool } from './pool.ts';
 import { QueryProgress } from './progress.ts';
 import type { AnswerHead, QueryCall, TypedCall } from './protocol.ts';
-import { TestLog } from '../test-node.ts';
+import { TestLog } from '../../../test/fixtures/server/node.ts';
 
 const utf8 = new TextEncoder();
 const chunk = (text: string): Uint8Array<ArrayBuffer> => utf8.encode(text);

@@ -7,7 +7,7 @@ import { minuteMs } from '../../base/index.ts';
 import { Members } from '../../cluster/members/index.ts';
 import { createInlineChannel } from '../../ports/index.ts';
 import type { ListeningNode, NodeView } from '../feature.ts';
-import { TestLog } from '../test-node.ts';
+import { TestLog } from '../../../test/fixtures/server/node.ts';
 import type { ScrapingSettings } from './section.ts';
 import { ScrapeService, type ScrapeServiceOptions } from './service.ts';
 

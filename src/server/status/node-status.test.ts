@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { memoryBytesMin } from '../memory-plan.ts';
 import type { NodeStatusPage } from '../../api/index.ts';
-import { startTestNode } from '../test-node.ts';
+import { startTestNode } from '../../../test/fixtures/server/node.ts';
 
 test('a node reports its options, memory and limits, and redirects Prometheus’s status pages to its own', async () => {
   const { node, url } = await startTestNode(undefined, {

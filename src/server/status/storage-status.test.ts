@@ -5,7 +5,7 @@ import { dayMs, hourMs } from '../../base/index.ts';
 import type { CompactorReport } from '../../storage/index.ts';
 import { CompactorReports } from '../storage/compactor-reports.ts';
 import type { StorageStatusPage } from '../../api/index.ts';
-import { postWrite, startTestNode, writeBody } from '../test-node.ts';
+import { postWrite, startTestNode, writeBody } from '../../../test/fixtures/server/node.ts';
 
 test('the page shows the disk by time, the forecast and the active deletes', async () => {
   const { node, url } = await startTestNode(undefined, { retention: '30d,20GB' });

@@ -5,7 +5,7 @@ import { SimClock } from '../../../sim/clock.ts';
 import { minuteMs, secondMs, Trace } from '../../base/index.ts';
 import { SystemRandom } from '../../node/index.ts';
 import type { HttpClient, HttpClientAnswer } from '../../ports/index.ts';
-import { TestLog } from '../test-node.ts';
+import { TestLog } from '../../../test/fixtures/server/node.ts';
 import { Collector } from './collector.ts';
 
 /** Collects `tracesCount` traces, and lets ten minutes pass. After the `answers`, the collector accepts everything. */

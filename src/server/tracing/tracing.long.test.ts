@@ -6,8 +6,16 @@ import { test } from 'node:test';
 import { freePorts } from '../../../test/support/ports.ts';
 import type { TopQueries } from '../../api/index.ts';
 import type { HttpRequest } from '../../ports/index.ts';
-import { TestCluster } from '../test-cluster.ts';
-import { clusterStatusOf, oneSample, postWrite, startTestNode, until, writeBody, writeHeaders } from '../test-node.ts';
+import { TestCluster } from '../../../test/fixtures/server/cluster.ts';
+import {
+  clusterStatusOf,
+  oneSample,
+  postWrite,
+  startTestNode,
+  until,
+  writeBody,
+  writeHeaders,
+} from '../../../test/fixtures/server/node.ts';
 import { traceContextOf } from './trace-context.ts';
 
 interface SentSpan {

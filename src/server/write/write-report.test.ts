@@ -1,7 +1,14 @@
 // Rejected samples are counted and logged, and senders get an answer that lets them continue.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { oneSample, postWrite, startTestNode, type TestNode, writeBody, writeHeaders } from '../test-node.ts';
+import {
+  oneSample,
+  postWrite,
+  startTestNode,
+  type TestNode,
+  writeBody,
+  writeHeaders,
+} from '../../../test/fixtures/server/node.ts';
 
 let running: TestNode;
 

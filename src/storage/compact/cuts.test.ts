@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { gib, hourMs, runWithoutPause } from '../../base/index.ts';
 import { decodeLabels, encodeLabels, Labels } from '../../model/index.ts';
 import { mergeParts, type Part } from '../part/index.ts';
-import { partOf } from '../part/test-support.ts';
+import { partOf } from '../../../test/fixtures/storage/parts.ts';
 import { chooseCuts, probeParts, type RangeLimits } from './cuts.ts';
 
 const labelsOf = (series: number): Labels =>

@@ -7,7 +7,7 @@ import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { cutsRange, hullOfRanges, type LabelRange } from '../part/index.ts';
 import { alignedWindow, catalogWindow, catalogWindows } from '../windows.ts';
 import { type MergePlan, planMerges, type PlanOptions, sizeOf } from './plan.ts';
-import { LargeNode } from './test-large-node.ts';
+import { LargeNode } from '../../../test/fixtures/storage/large-node.ts';
 
 const nowMs = Date.UTC(2026, 10, 24, 7, 30);
 let lastId = 0;

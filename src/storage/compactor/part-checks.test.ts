@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, hourMs, minuteMs, TimbalaError } from '../../base/index.ts';
 import type { Log } from '../../ports/index.ts';
-import { loadTestModule } from '../../wasm/test-modules.ts';
+import { loadTestModule } from '../../../test/fixtures/wasm/modules.ts';
 import { SimClock } from '../../../sim/clock.ts';
 import { SimDisk } from '../../../sim/disk.ts';
 import { SimRandom } from '../../../sim/random.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { Labels } from '../../model/index.ts';
-import { bitsOf, sourceOf, writeTestPart } from '../part/test-support.ts';
+import { bitsOf, sourceOf, writeTestPart } from '../../../test/fixtures/storage/parts.ts';
 import { PartChecks } from './part-checks.ts';
 
 const log: Log = {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { encodeLabels, Labels, Matcher, type MatchOperator } from '../../model/index.ts';
 import { Head, HeadReader } from '../../wasm/index.ts';
-import { loadTestModule } from '../../wasm/test-modules.ts';
+import { loadTestModule } from '../../../test/fixtures/wasm/modules.ts';
 import { HeadIndex } from './head-postings.ts';
 
 const module = loadTestModule('head');

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { hourMs, mib } from '../../base/index.ts';
 import { compareUtf8, Labels, Matcher, type MatchOperator } from '../../model/index.ts';
 import { type Part, PartCaches } from '../part/index.ts';
-import { partOf } from '../part/test-support.ts';
+import { partOf } from '../../../test/fixtures/storage/parts.ts';
 
 const window = { startMs: 0, endMs: 2 * hourMs };
 

@@ -6,13 +6,13 @@ import { SimClock } from '../../../sim/clock.ts';
 import { SimRandom } from '../../../sim/random.ts';
 import { kib, minuteMs, secondMs } from '../../base/index.ts';
 import type { Log } from '../../ports/index.ts';
-import { loadTestModules } from '../../wasm/test-modules.ts';
-import { oneSample } from '../../wasm/test-wire-kernel.ts';
-import { encodeSymbolizedRequest } from '../../wasm/test-wire-symbols.ts';
+import { loadTestModules } from '../../../test/fixtures/wasm/modules.ts';
+import { oneSample } from '../../../test/fixtures/wasm/wire-kernel.ts';
+import { encodeSymbolizedRequest } from '../../../test/fixtures/wasm/wire-symbols.ts';
 import { wrapSnappy } from '../../wire/index.ts';
 import { Decoder } from './decoder.ts';
 import type { SentRequest } from './front.ts';
-import { HeldFronts } from './test-fronts.ts';
+import { HeldFronts } from '../../../test/fixtures/storage/fronts.ts';
 
 function requestOf(metric: string, count = 300): SentRequest {
   const metadata = { type: 1, help: `About ${metric}.`, unit: '' };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { customBoundsSchema, encodeHistogram, type NativeHistogram } from '../../model/index.ts';
-import { applyDamage, bytesField, damage, varintField } from '../../wasm/test-wire-requests.ts';
+import { applyDamage, bytesField, damage, varintField } from '../../../test/fixtures/wasm/wire-requests.ts';
 import { encodeHistogramMessage } from '../../wire/index.ts';
 import { readSentHistogram } from './sent-histogram.ts';
 

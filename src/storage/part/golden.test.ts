@@ -20,7 +20,7 @@ import {
   sourceOf,
   staleMarker,
   testOptions,
-} from './test-support.ts';
+} from '../../../test/fixtures/storage/parts.ts';
 
 const golden = join(import.meta.dirname, '../../../test/golden/part');
 const startMs = 1_700_000_000_000 - (1_700_000_000_000 % (24 * hourMs));

@@ -12,10 +12,10 @@ import {
   SampleBuffer,
   standInOf,
 } from '../../model/index.ts';
-import { countingHistograms } from '../../model/test-histograms.ts';
+import { countingHistograms } from '../../../test/fixtures/model/histograms.ts';
 import { readHistogramRuns, writeHistogramRuns } from './histogram-columns.ts';
 import { mergeParts, openPart, type Part, PartCaches, type PartSeries, type SeriesSource } from './index.ts';
-import { kernel, writeTestPart } from './test-support.ts';
+import { kernel, writeTestPart } from '../../../test/fixtures/storage/parts.ts';
 
 const startMs = Date.UTC(2026, 0, 5);
 const intervalMs = 15 * secondMs;

@@ -12,7 +12,7 @@ import { decodeDigestsLeaf } from './digests.ts';
 import { Part, PartCaches } from './index.ts';
 import { partFile, readFooter, readMeta } from './meta.ts';
 import { decodePartitionsLeaf } from './partitions.ts';
-import { bitsOf, kernel, sourceOf, writeTestPart } from './test-support.ts';
+import { bitsOf, kernel, sourceOf, writeTestPart } from '../../../test/fixtures/storage/parts.ts';
 import { decodeTilesLeaf } from './tile-reader.ts';
 import { ColumnsLeaf, TimelinesLeaf } from './timeline-leaves.ts';
 

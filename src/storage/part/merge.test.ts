@@ -14,7 +14,7 @@ import {
   sourceOf,
   staleMarker,
   writeTestPart,
-} from './test-support.ts';
+} from '../../../test/fixtures/storage/parts.ts';
 
 const startMs = Date.UTC(2026, 0, 5);
 const oneDay = { startMs, endMs: startMs + dayMs };

@@ -20,7 +20,7 @@ import {
   staleMarker,
   testOptions,
   writeTestPart,
-} from './test-support.ts';
+} from '../../../test/fixtures/storage/parts.ts';
 
 const day = { startMs: 20_000 * dayMs, endMs: 20_001 * dayMs };
 

@@ -9,7 +9,7 @@ import { ByteReader, dayMs, hourMs } from '../../base/index.ts';
 import { encodeLabels, Labels, SampleBuffer } from '../../model/index.ts';
 import { NodeDisk } from '../../node/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
-import { loadTestModule } from '../../wasm/test-modules.ts';
+import { loadTestModule } from '../../../test/fixtures/wasm/modules.ts';
 import { mergeParts, openPart, PartCaches, PartWriter, type PartOptions, type PartSeries } from './index.ts';
 
 interface CapturedSeries {

@@ -18,7 +18,7 @@ import {
   staleMarker,
   testOptions,
   writeTestPart,
-} from './test-support.ts';
+} from '../../../test/fixtures/storage/parts.ts';
 
 const startMs = Date.UTC(2026, 0, 5);
 const twoHours = { startMs, endMs: startMs + 2 * hourMs };

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { hourMs, RpcPeer } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import { createInlineChannel } from '../../ports/index.ts';
-import { loadTestModules } from '../../wasm/test-modules.ts';
+import { loadTestModules } from '../../../test/fixtures/wasm/modules.ts';
 import { SimClock } from '../../../sim/clock.ts';
 import { SimDisk } from '../../../sim/disk.ts';
 import { SimRandom } from '../../../sim/random.ts';
@@ -11,7 +11,7 @@ import { silentLog } from '../../../sim/silent-log.ts';
 import type { Cached } from '../index/block-cache.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { Part, PartCaches } from '../part/index.ts';
-import { bitsOf, sourceOf, writeTestPart } from '../part/test-support.ts';
+import { bitsOf, sourceOf, writeTestPart } from '../../../test/fixtures/storage/parts.ts';
 import type { Catalog } from '../protocol.ts';
 import { OpenStore } from './open-store.ts';
 

@@ -5,7 +5,7 @@ import { kib, minuteMs } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import type { AnswerListener } from '../../ports/index.ts';
 import { answerQuestion } from '../../scrape/answers.ts';
-import { ScrapeBench } from '../../scrape/test-bench.ts';
+import { ScrapeBench } from '../../../test/fixtures/scrape/bench.ts';
 
 const send = (listener: AnswerListener, content: unknown): void =>
   listener.onData(Buffer.from(`${JSON.stringify(content)}\n`));

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { kib, mib } from '../../base/index.ts';
 import { protobufOfJson } from './json.ts';
 import { LabelCache } from './label-cache.ts';
-import { atMs, attributesOf, otlpJson, samplesIn } from './test-requests.ts';
+import { atMs, attributesOf, otlpJson, samplesIn } from '../../../test/fixtures/wire/otlp-requests.ts';
 import { translateOtlp } from './translate.ts';
 
 test('cached attributes give the right labels for each target and kind of metric, also when the cache is full', () => {

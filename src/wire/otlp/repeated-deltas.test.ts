@@ -4,7 +4,14 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { mib } from '../../base/index.ts';
 import { usualOtlpSettings } from './settings.ts';
-import { atMs, attributesOf, type Json, otlpJson, samplesIn, translated } from './test-requests.ts';
+import {
+  atMs,
+  attributesOf,
+  type Json,
+  otlpJson,
+  samplesIn,
+  translated,
+} from '../../../test/fixtures/wire/otlp-requests.ts';
 
 const settings = { ...usualOtlpSettings, storesDeltas: true };
 const samplesOf = (request: Uint8Array): string[] => samplesIn(translated(request, undefined, settings));

@@ -5,7 +5,14 @@ import fc from 'fast-check';
 import { kib, mib } from '../../base/index.ts';
 import { protobufOfJson } from './json.ts';
 import { LabelCache } from './label-cache.ts';
-import { atMs, attributesOf, type Json, otlpJson, samplesIn, translated } from './test-requests.ts';
+import {
+  atMs,
+  attributesOf,
+  type Json,
+  otlpJson,
+  samplesIn,
+  translated,
+} from '../../../test/fixtures/wire/otlp-requests.ts';
 import { translateOtlp } from './translate.ts';
 
 const shop = { 'service.name': 'shop', 'service.instance.id': '1' };

@@ -6,7 +6,7 @@ import { damaged, RandomExporter } from '../../../test/scrape/random-answers.ts'
 import { testRandom } from '../../../test/support/seeds.ts';
 import { mib } from '../../base/index.ts';
 import { scrapeKeyBytes } from '../../wasm/index.ts';
-import { loadTestModule } from '../../wasm/test-modules.ts';
+import { loadTestModule } from '../../../test/fixtures/wasm/modules.ts';
 import { FieldReader } from '../field-reader.ts';
 import { unwrapSnappy } from '../snappy.ts';
 import { KnownTexts } from './known-texts.ts';

@@ -11,7 +11,7 @@ import {
   spanName,
   verifyBackup,
 } from '../../../src/backup/index.ts';
-import { borderMs, scratch, TestOrigin } from '../../../src/backup/test-origin.ts';
+import { borderMs, scratch, TestOrigin } from '../../fixtures/backup/origin.ts';
 import { dayMs } from '../../../src/base/index.ts';
 import { Matcher } from '../../../src/model/index.ts';
 import { openObjectStore } from '../../../src/node/index.ts';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { hourMs, secondMs } from '../../../src/base/index.ts';
 import { customBoundsSchema, Matcher, type NativeHistogram } from '../../../src/model/index.ts';
-import { startTestNode } from '../../../src/server/test-node.ts';
+import { startTestNode } from '../../fixtures/server/node.ts';
 import { encodeSelectors } from '../../../src/storage/index.ts';
-import { encodeSymbolizedRequest, type SymbolizedSeries } from '../../../src/wasm/test-wire-symbols.ts';
+import { encodeSymbolizedRequest, type SymbolizedSeries } from '../../fixtures/wasm/wire-symbols.ts';
 import { encodeHistogramMessage, wrapSnappy } from '../../../src/wire/index.ts';
 import { SimClock } from '../../../sim/clock.ts';
 import { SimDisk } from '../../../sim/disk.ts';

@@ -23,7 +23,7 @@ import {
 } from '../../../src/model/index.ts';
 import { NodeDisk } from '../../../src/node/index.ts';
 import { openPart, PartCaches, PartWriter } from '../../../src/storage/part/index.ts';
-import { kernel, testOptions } from '../../../src/storage/part/test-support.ts';
+import { kernel, testOptions } from '../../fixtures/storage/parts.ts';
 
 const startMs = 20_000 * dayMs;
 const range = { startMs, endMs: startMs + dayMs };

@@ -11,7 +11,7 @@ import {
   Labels,
   standInBitsOf,
 } from '../../../src/model/index.ts';
-import { fillBuffer, plainSamples, type PlainSeries, staleMarker } from '../../../src/storage/part/test-support.ts';
+import { fillBuffer, plainSamples, type PlainSeries, staleMarker } from '../../fixtures/storage/parts.ts';
 import { decodeRecords, encodeRecords } from '../../../src/storage/unflushed/records.ts';
 
 const labels = Labels.of({ __name__: 'größe', job: 'a' });

@@ -1,7 +1,7 @@
 // A step with a failing disk: a node is filled while one of its senders has damaged pages that nobody has noticed yet.
 import { errorMessage, hourMs, secondMs, type SeededRandom } from '../../../src/base/index.ts';
 import { isPartDamage, openPart, pagesMagic, PartCaches, partFile } from '../../../src/storage/part/index.ts';
-import { kernel, plainPart } from '../../../src/storage/part/test-support.ts';
+import { kernel, plainPart } from '../../fixtures/storage/parts.ts';
 import { readFile } from '../../../src/storage/read-file.ts';
 import { pick } from '../life.ts';
 import type { Machine } from '../machine.ts';

@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { minuteMs, secondMs, SeededRandom } from '../../../src/base/index.ts';
-import { oneSample } from '../../../src/server/test-node.ts';
+import { oneSample } from '../../fixtures/server/node.ts';
 import { write } from '../../e2e/backup-support.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/processes.ts';
 import { absent, type Course, Ruler } from './ruler.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { suite, test, type TestContext } from 'node:test';
 import { SimDisk } from '../../../sim/disk.ts';
 import { minuteMs, secondMs } from '../../../src/base/index.ts';
-import { startTestNode, type TestNode, until } from '../../../src/server/test-node.ts';
+import { startTestNode, type TestNode, until } from '../../fixtures/server/node.ts';
 import { post, timbala } from '../../e2e/backup-support.ts';
 import { Scratch, valuesAt } from '../support.ts';
 import { movingGroups, watchingGroup, watchMove } from './watch.ts';

@@ -16,7 +16,7 @@ import {
   type RuleStorage,
   type SampleSearch,
 } from '../../../src/rules/index.ts';
-import { TestLog } from '../../../src/server/test-node.ts';
+import { TestLog } from '../../fixtures/server/node.ts';
 
 /** By `namespace/group`: its rules, or all its keys. */
 export type Groups = Readonly<Record<string, readonly object[] | object>>;

@@ -1,7 +1,7 @@
 // Groups for a test to move on real nodes, and the check that nothing shows it.
 import assert from 'node:assert/strict';
 import { secondMs } from '../../../src/base/index.ts';
-import { until } from '../../../src/server/test-node.ts';
+import { until } from '../../fixtures/server/node.ts';
 import { PrometheusApi } from '../../support/prometheus-api.ts';
 import { valuesAt } from '../support.ts';
 
