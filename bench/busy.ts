@@ -9,7 +9,7 @@ import { loadDefaults, type LoadOptions } from './load/generator.ts';
 import { quantile, send } from './load/sender.ts';
 import { withSteadyLoad } from './load/steady-thread.ts';
 import { seriesPerTarget } from './load/target.ts';
-import type { Peer } from './peers.ts';
+import type { Peer } from './peer.ts';
 import { benchQueries, pathOf, queryHeaders } from './query.ts';
 import { progress } from './report.ts';
 import {

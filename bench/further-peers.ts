@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { freeAddresses, freePorts } from '../test/support/ports.ts';
 import type { LaunchOptions } from '../test/support/processes.ts';
 import { post } from './node-calls.ts';
-import type { Peer } from './peers.ts';
+import type { Peer } from './peer.ts';
 
 const host = '127.0.0.1';
 const hundredYears = '876000h';

@@ -4,7 +4,7 @@ import { dayMs, secondMs } from '../src/base/index.ts';
 import type { ServerProcess } from '../test/support/processes.ts';
 import { openClient } from './load/client.ts';
 import { send } from './load/sender.ts';
-import type { Peer } from './peers.ts';
+import type { Peer } from './peer.ts';
 import { type BenchQuery, pathOf, timedRequest } from './query.ts';
 import { median } from './report.ts';
 import {

@@ -7,7 +7,7 @@ import { onCores } from '../test/support/processes.ts';
 import type { LoadBody, PreparedLoad } from './load/generator.ts';
 import { type SendReport, sendTo } from './load/sender.ts';
 import { seriesPerTarget } from './load/target.ts';
-import type { Peer } from './peers.ts';
+import type { Peer } from './peer.ts';
 import { progress } from './report.ts';
 import {
   type BenchOptions,

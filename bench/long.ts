@@ -9,7 +9,7 @@ import { longRangeBodies, longRangeMetric } from './load/long-range.ts';
 import { openClient } from './load/client.ts';
 import { sendBody } from './load/sender.ts';
 import { highestBytes } from './memory.ts';
-import type { Peer } from './peers.ts';
+import type { Peer } from './peer.ts';
 import { extent, type NamedClient, pathOf, timedRequest } from './query.ts';
 import { progress, type Row } from './report.ts';
 import { type BenchOptions, loadEndMs, Measurements, rotated, scaled } from './run.ts';

@@ -1,32 +1,9 @@
 // The servers under comparison: this repository's node, an earlier version of it on request, and the peers whose binaries are
 // found. Each run starts them on fresh directories.
-import type { LaunchOptions } from '../test/support/processes.ts';
-import {
-  findProgram,
-  prometheusLaunch,
-  type ServerOptions,
-  timbalaLaunch,
-  victoriaMetricsLaunch,
-} from '../test/support/servers.ts';
+import { findProgram, prometheusLaunch, timbalaLaunch, victoriaMetricsLaunch } from '../test/support/servers.ts';
 import { mimir, thanos } from './further-peers.ts';
 import { post } from './node-calls.ts';
-
-export interface Peer {
-  readonly name: string;
-  /** True for all versions of this repository's node. */
-  readonly isOurs?: boolean;
-  /** True for those that take part only in `ingest`, `query` and `storage`. */
-  readonly isFurther?: boolean;
-  launch(options: ServerOptions): Promise<LaunchOptions>;
-  /** Makes the server write out what it holds in memory, where it has a way to be told. */
-  flush?(url: string): Promise<void>;
-  /** Brings the data on disk into its final form; may go on in the background when it returns. */
-  compact(url: string): Promise<void>;
-  /** Whether it replays a log of acknowledged samples after a crash. */
-  readonly keepsLog: boolean;
-  /** Sizes are of files below the run's directory: those of values and timestamps alone, and all that make them findable. */
-  readonly disk: { readonly samples: (path: string) => boolean; readonly withIndex: (path: string) => boolean };
-}
+import type { Peer } from './peer.ts';
 
 export const timbala = (name: string, checkout?: string): Peer => ({
   name,

@@ -9,7 +9,7 @@ import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import { directoryBytes } from '../test/support/usage.ts';
 import { openClient } from './load/client.ts';
 import { sendTo } from './load/sender.ts';
-import type { Peer } from './peers.ts';
+import type { Peer } from './peer.ts';
 import { geometricMean, progress, type Row } from './report.ts';
 import {
   type BenchOptions,

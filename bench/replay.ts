@@ -9,7 +9,7 @@ import { secondMs } from '../src/base/index.ts';
 import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import type { LoadBody } from './load/generator.ts';
 import { send, sendBody } from './load/sender.ts';
-import type { Peer } from './peers.ts';
+import type { Peer } from './peer.ts';
 import { type BenchOptions, loadOf, manySeries, Measurements, turns } from './run.ts';
 
 const writePollMs = 10;

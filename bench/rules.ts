@@ -10,7 +10,7 @@ import { dashboardsCount, liveLoad, lookAtDashboards } from './busy.ts';
 import { loadDefaults, prepareLoad } from './load/generator.ts';
 import { send } from './load/sender.ts';
 import { withSteadyLoad } from './load/steady-thread.ts';
-import type { Peer } from './peers.ts';
+import type { Peer } from './peer.ts';
 import { type BenchOptions, Measurements, scrapeIntervalMs, turns, withServer } from './run.ts';
 
 const groupsCount = 50;

@@ -6,7 +6,7 @@ import { minuteMs, secondMs, windowMs } from '../src/base/index.ts';
 import { loadDefaults, prepared, type PreparedLoad, prepareLoad } from './load/generator.ts';
 import { secondLoadBodies } from './load/second-load.ts';
 import { seriesPerTarget } from './load/target.ts';
-import type { Peer } from './peers.ts';
+import type { Peer } from './peer.ts';
 import { median, progress, type Row } from './report.ts';
 
 export interface BenchOptions {

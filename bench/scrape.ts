@@ -10,7 +10,7 @@ import { startNodeExporter } from '../test/scrape/node-exporter.ts';
 import { type Ending, serve, textType, withEnding } from '../test/scrape/support.ts';
 import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import { PrometheusApi } from '../test/support/prometheus-api.ts';
-import type { Peer } from './peers.ts';
+import type { Peer } from './peer.ts';
 import { progress, type Row } from './report.ts';
 import { type BenchOptions, Measurements, scaled, turns, withServer } from './run.ts';
 

@@ -1,7 +1,7 @@
 // Versions of our node take a load side by side, in alternating slices, because the speed of a shared machine changes within seconds.
 import type { ServerProcess } from '../test/support/processes.ts';
 import { quantile, type SendReport } from './load/sender.ts';
-import type { Peer } from './peers.ts';
+import type { Peer } from './peer.ts';
 import { type BenchOptions, rotated, withServer } from './run.ts';
 
 const slicesCount = 40;

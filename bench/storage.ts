@@ -7,7 +7,7 @@ import { hourMs, secondMs } from '../src/base/index.ts';
 import { directoryBytes } from '../test/support/usage.ts';
 import { type LoadBody, loadDefaults, prepareLoad } from './load/generator.ts';
 import { sendTo } from './load/sender.ts';
-import type { Peer } from './peers.ts';
+import type { Peer } from './peer.ts';
 import { progress } from './report.ts';
 import { type BenchOptions, loadEndMs, Measurements, scaled, withServer } from './run.ts';
 

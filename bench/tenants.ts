@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { timbalaLaunch } from '../test/support/servers.ts';
 import { measureScenario } from './ingest.ts';
 import type { LoadBody } from './load/generator.ts';
-import { type Peer, timbala } from './peers.ts';
+import type { Peer } from './peer.ts';
+import { timbala } from './peers.ts';
 import { type BenchOptions, loadOf, Measurements } from './run.ts';
 
 const scenario = {

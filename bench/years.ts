@@ -14,7 +14,7 @@ import { openClient } from './load/client.ts';
 import { sendBody } from './load/sender.ts';
 import { highestBytes } from './memory.ts';
 import { partitionReadsMs } from './partition-reads.ts';
-import type { Peer } from './peers.ts';
+import type { Peer } from './peer.ts';
 import { extent, type NamedClient, pathOf, timedRequest } from './query.ts';
 import { progress, type Row } from './report.ts';
 import { type BenchOptions, loadEndMs, Measurements, rotated, scaled } from './run.ts';

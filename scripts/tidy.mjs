@@ -175,9 +175,9 @@ function* fileProblems(file) {
   }
 }
 
-/** The imports of each file of the product and of the simulator within this repository, those of types too. Tests are left out. */
+/** The imports of each file of the product, the simulator and the benchmarks, those of types too. Tests are left out. */
 function ownImports(files) {
-  const own = files.filter((file) => /^(?:src|ui|sim|kernels)\//.test(file) && !isTestFile(file));
+  const own = files.filter((file) => /^(?:src|ui|sim|bench|kernels)\//.test(file) && !isTestFile(file));
   const importsOf = (file) =>
     Array.from(
       readFileSync(join(root, file), 'utf8').matchAll(/^(?:import|export)\s[^;]*?from '(\.[^']+)'/gm),

@@ -30,7 +30,7 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
     'timbala lost give-up',
     'timbala restore --from=s3://backups/',
   ],
-  'test/commands-of-backups.long.test.ts': [
+  'test/backups/commands.long.test.ts': [
     'timbala backup --to=/mnt/backups/timbala --http-addr',
     'timbala backup list ',
     'timbala backup prune ',
@@ -42,7 +42,7 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
     'timbala compare site-a',
     'timbala backup --to=/mnt/backups/timbala --take-over',
   ],
-  'test/e2e/backups.long.test.ts': ['timbala backup --to=s3:'],
+  'test/backups/processes.long.test.ts': ['timbala backup --to=s3:'],
   'test/e2e/copies.long.test.ts': [
     'cp -a /mnt/backup/node-1 ',
     'timbala --data-directory=/var/tmp/timbala-copy',

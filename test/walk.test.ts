@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { hourMs } from '../src/base/index.ts';
 import { oneSample, until } from './fixtures/server/node.ts';
-import { timbala, urlOf, write } from './e2e/backup-support.ts';
+import { timbala, urlOf, write } from './backups/support.ts';
 import { openBrowser, WatchedPage } from './interface/watched-page.ts';
 import { LocalCluster } from './support/local-cluster.ts';
 import { removeDirectory, type ServerProcess, temporaryDirectory } from './support/processes.ts';

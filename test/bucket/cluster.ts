@@ -8,7 +8,7 @@ import { hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import type { InstantQuery, RangeQuery } from '../../src/promql/index.ts';
 import type { ListedStore } from '../../src/server/index.ts';
 import { postWrite } from '../fixtures/server/node.ts';
-import { post, repaired, timbala, urlOf } from '../e2e/backup-support.ts';
+import { post, repaired, timbala, urlOf } from '../backups/support.ts';
 import { bordersMs, nowMs, randomHistory, type SeriesHistory } from '../long-range/history.ts';
 import { difference } from '../long-range/outcomes.ts';
 import { randomQuery } from '../long-range/queries.ts';

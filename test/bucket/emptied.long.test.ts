@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeStatusPage } from '../../src/api/index.ts';
 import { openObjectStore } from '../../src/node/index.ts';
 import { oneSample, postWrite, until, writeBody } from '../fixtures/server/node.ts';
-import { daysAgoMs, post, readHour, repaired, timbala, urlOf, writeHour } from '../e2e/backup-support.ts';
+import { daysAgoMs, post, readHour, repaired, timbala, urlOf, writeHour } from '../backups/support.ts';
 import { BucketGate, bucketStatusOf } from '../support/bucket-gate.ts';
 import { command, Shell } from '../support/documented-commands.ts';
 import { LocalCluster } from '../support/local-cluster.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { SeededRandom } from '../../src/base/index.ts';
-import { post, repaired, urlOf } from '../e2e/backup-support.ts';
+import { post, repaired, urlOf } from '../backups/support.ts';
 import { bordersMs, nowMs, randomHistory } from '../long-range/history.ts';
 import { bucketStatusOf } from '../support/bucket-gate.ts';
 import { lastReleaseVersion, release } from '../support/last-release.ts';

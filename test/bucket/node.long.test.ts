@@ -9,7 +9,7 @@ import type { StorageStatusPage } from '../../src/api/index.ts';
 import { dayMs, minuteMs } from '../../src/base/index.ts';
 import { parseNodeFile } from '../../src/server/config-files/node-file.ts';
 import { oneSample, postWrite, until, writeBody } from '../fixtures/server/node.ts';
-import { post, timbala } from '../e2e/backup-support.ts';
+import { post, timbala } from '../backups/support.ts';
 import { Scratch } from '../rules/support.ts';
 import { bucketStatusOf } from '../support/bucket-gate.ts';
 import { pages } from '../support/documented-commands.ts';

@@ -8,7 +8,7 @@ import type { NodeStatusPage, StorageStatusPage } from '../../src/api/index.ts';
 import { dayMs } from '../../src/base/index.ts';
 import { TestCluster } from '../fixtures/server/cluster.ts';
 import { startTestNode, type TestNode, until } from '../fixtures/server/node.ts';
-import { timbala } from '../e2e/backup-support.ts';
+import { timbala } from '../backups/support.ts';
 import { entriesAt } from '../node/old-samples.ts';
 import { groupsAt, Scratch } from '../rules/support.ts';
 import { freePorts } from '../support/ports.ts';

@@ -7,7 +7,7 @@ import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { startTimbala } from '../support/servers.ts';
 import { threadsOf } from '../support/usage.ts';
-import { daysAgoMs, post, write } from './backup-support.ts';
+import { daysAgoMs, post, write } from '../backups/support.ts';
 
 const skip = process.platform !== 'linux' && 'only Linux has a priority for each thread';
 const timesMs = [daysAgoMs(3), daysAgoMs(3) + 1];

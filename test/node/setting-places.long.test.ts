@@ -11,7 +11,7 @@ import { test, type TestContext } from 'node:test';
 import { runClusterCommand } from '../../src/cli/cluster.ts';
 import { TestCluster } from '../fixtures/server/cluster.ts';
 import { oneSample, postWrite, startTestNode, until, writeBody } from '../fixtures/server/node.ts';
-import { timbala } from '../e2e/backup-support.ts';
+import { timbala } from '../backups/support.ts';
 import { freeAddress, freePorts } from '../support/ports.ts';
 import { timbalaLaunch } from '../support/servers.ts';
 import { ServerProcess } from '../support/processes.ts';

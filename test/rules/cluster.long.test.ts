@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { oneSample, until } from '../fixtures/server/node.ts';
-import { post, timbala, urlOf, write } from '../e2e/backup-support.ts';
+import { post, timbala, urlOf, write } from '../backups/support.ts';
 import { LocalCluster, type LocalNode } from '../support/local-cluster.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { startTimbala } from '../support/servers.ts';

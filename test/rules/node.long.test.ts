@@ -10,7 +10,7 @@ import { countingHistograms } from '../fixtures/model/histograms.ts';
 import { oneSample, postWrite, startTestNode, type TestNode, until, writeBody } from '../fixtures/server/node.ts';
 import { bytesField } from '../fixtures/wasm/wire-requests.ts';
 import { encodeHistogramMessage, encodeLabelFields, wrapSnappy } from '../../src/wire/index.ts';
-import { post, timbala } from '../e2e/backup-support.ts';
+import { post, timbala } from '../backups/support.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { groupsAt, quickGroup, Scratch, valuesAt } from './support.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { timbala } from '../e2e/backup-support.ts';
+import { timbala } from '../backups/support.ts';
 import { Scratch, sharedRules, withoutSharedRules } from './support.ts';
 
 const scratch = new Scratch();

@@ -4,7 +4,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
-import { timbala } from '../e2e/backup-support.ts';
+import { timbala } from '../backups/support.ts';
 import { testRandom } from '../support/seeds.ts';
 import { promtool, Scratch, sharedRules, withoutPromtool, withoutSharedRules } from './support.ts';
 

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { until } from '../fixtures/server/node.ts';
-import { timbala } from '../e2e/backup-support.ts';
+import { timbala } from '../backups/support.ts';
 import { Scratch } from '../rules/support.ts';
 import { command, Shell } from '../support/documented-commands.ts';
 import { release } from '../support/last-release.ts';

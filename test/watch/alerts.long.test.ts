@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { minuteMs } from '../../src/base/index.ts';
 import { parseDurationMs } from '../../src/server/index.ts';
-import { timbala } from '../e2e/backup-support.ts';
+import { timbala } from '../backups/support.ts';
 import { promtool, Scratch, withoutPromtool } from '../rules/support.ts';
 import { repositoryRoot } from '../support/servers.ts';
 import { alertCases, instance, type Series } from './alert-cases.ts';

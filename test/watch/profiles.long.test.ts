@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { hashSync } from 'bcryptjs';
 import { oneSample, postWrite, writeBody, writeHeaders } from '../fixtures/server/node.ts';
-import { timbala } from '../e2e/backup-support.ts';
+import { timbala } from '../backups/support.ts';
 import { command, Shell } from '../support/documented-commands.ts';
 import { freeAddress } from '../support/ports.ts';
 import { type ServerProcess } from '../support/processes.ts';

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { minuteMs, secondMs, SeededRandom } from '../../../src/base/index.ts';
 import { oneSample } from '../../fixtures/server/node.ts';
-import { write } from '../../e2e/backup-support.ts';
+import { write } from '../../backups/support.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/processes.ts';
 import { absent, type Course, Ruler } from './ruler.ts';
 import { type Change, hosts, Team } from './team.ts';

@@ -4,7 +4,7 @@ import { suite, test, type TestContext } from 'node:test';
 import { SimDisk } from '../../../sim/disk.ts';
 import { minuteMs, secondMs } from '../../../src/base/index.ts';
 import { startTestNode, type TestNode, until } from '../../fixtures/server/node.ts';
-import { post, timbala } from '../../e2e/backup-support.ts';
+import { post, timbala } from '../../backups/support.ts';
 import { Scratch, valuesAt } from '../support.ts';
 import { movingGroups, watchingGroup, watchMove } from './watch.ts';
 

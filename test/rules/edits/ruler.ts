@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { secondMs } from '../../../src/base/index.ts';
-import { post } from '../../e2e/backup-support.ts';
+import { post } from '../../backups/support.ts';
 import type { ServerProcess } from '../../support/processes.ts';
 import { metricKey, PrometheusApi } from '../../support/prometheus-api.ts';
 import { findPrometheus, startPrometheus, startTimbala } from '../../support/servers.ts';

@@ -9,7 +9,7 @@ import { release } from '../support/last-release.ts';
 import { LocalCluster, LocalNode } from '../support/local-cluster.ts';
 import { freePorts } from '../support/ports.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
-import { dayName, daysAgoMs, post, readHour, repaired, timbala, urlOf, writeHour } from './backup-support.ts';
+import { dayName, daysAgoMs, post, readHour, repaired, timbala, urlOf, writeHour } from './support.ts';
 
 const hoursMs = Array.from({ length: 8 }, (_, index) => daysAgoMs(3 + index) + hourMs);
 const root = temporaryDirectory('backups-with-faults');

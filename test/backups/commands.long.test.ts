@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { oneSample, postWrite, writeBody } from './fixtures/server/node.ts';
-import { command, type Replacements, Shell } from './support/documented-commands.ts';
-import type { ServerProcess } from './support/processes.ts';
-import { PrometheusApi } from './support/prometheus-api.ts';
-import { startTimbala } from './support/servers.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
+import { command, type Replacements, Shell } from '../support/documented-commands.ts';
+import type { ServerProcess } from '../support/processes.ts';
+import { PrometheusApi } from '../support/prometheus-api.ts';
+import { startTimbala } from '../support/servers.ts';
 
 const sampleMs = Date.parse('2024-01-31T13:00:00Z');
 const shell = new Shell();

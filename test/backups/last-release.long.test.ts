@@ -15,7 +15,7 @@ import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/p
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { timbalaLaunch } from '../support/servers.ts';
 import { directoryBytes } from '../support/usage.ts';
-import { dayName, daysAgoMs, post, readHour, timbala, write, writeHour } from './backup-support.ts';
+import { dayName, daysAgoMs, post, readHour, timbala, write, writeHour } from './support.ts';
 
 const root = temporaryDirectory('last-backups');
 const place = join(root, 'backups');

@@ -12,7 +12,7 @@ import { removeDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { startS3Server, withoutS3 } from '../support/s3-server.ts';
 import { startTimbala } from '../support/servers.ts';
-import { dayName, daysAgoMs, readHour, repaired, timbala, urlOf, write, writeHour } from './backup-support.ts';
+import { dayName, daysAgoMs, readHour, repaired, timbala, urlOf, write, writeHour } from './support.ts';
 
 const tillsCount = 30;
 const roundsMax = 2000;

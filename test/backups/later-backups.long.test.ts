@@ -9,7 +9,7 @@ import { oneSample } from '../fixtures/server/node.ts';
 import { LocalCluster } from '../support/local-cluster.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
-import { dayName, daysAgoMs, post, repaired, timbala, urlOf, write } from './backup-support.ts';
+import { dayName, daysAgoMs, post, repaired, timbala, urlOf, write } from './support.ts';
 
 const seriesCount = 60;
 const intervalMs = 15 * secondMs;

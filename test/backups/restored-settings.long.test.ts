@@ -6,7 +6,7 @@ import { connectRunning } from '../../src/cli/running-store.ts';
 import { SystemClock, SystemRandom } from '../../src/node/index.ts';
 import type { TestNode } from '../fixtures/server/node.ts';
 import { Scratch } from '../rules/support.ts';
-import { countOf, run, start, writeAged } from './support.ts';
+import { countOf, run, start, writeAged } from '../config/support.ts';
 
 const scratch = new Scratch();
 const groupsOf = (...names: string[]): object => ({ groups: names.map((name) => ({ name, rules: [] })) });
