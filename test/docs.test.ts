@@ -96,7 +96,7 @@ test('every folder of the tree has its place in the architecture', () => {
 });
 
 test('every warning and error of the log is explained to operators', () => {
-  const files = globSync('src/**/*.ts', { cwd: repositoryRoot }).filter((file) => !/[./]test[.-]/.test(file));
+  const files = globSync('src/**/*.ts', { cwd: repositoryRoot }).filter((file) => !/\.test\./.test(file));
   // Gossip's steps leave its warnings to who drives them.
   const warnings = /(?:log(?:\.warn|\.error|\[.*\])\(|notice\(turn, |kind: 'notice', event: )\s*'([a-z-]+)'/g;
   const events = files.flatMap((file) => {
