@@ -24,6 +24,7 @@ import { benchMemory } from './memory.ts';
 import { benchMerges } from './merges.ts';
 import type { Peer } from './peer.ts';
 import { machine, ratioTable, type Row } from './report.ts';
+import { benchRewrites } from './rewrites.ts';
 import { benchRules } from './rules.ts';
 import type { BenchOptions } from './run.ts';
 import { benchScrape } from './scrape.ts';
@@ -35,7 +36,7 @@ import { benchTenants, tenantServers } from './tenants.ts';
 import { benchYears } from './years.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape|growth|long|years|storage|replay|all [options]
-       npm run bench -- cluster|cluster-growth|fill|import|backup|merges|cores|tenants [options]
+       npm run bench -- cluster|cluster-growth|fill|import|backup|merges|rewrites|cores|tenants [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- chores [--series=N] [--scenario=STEPS] [--node-option=OPTION]…
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
@@ -145,6 +146,7 @@ const ofClusters: Readonly<
   tenants: async (options) => ({ servers: tenantServers, rows: (await benchTenants(options)).rows() }),
   cores: async (options) => ({ servers: ['timbala'], rows: await benchCores(options) }),
   merges: async (options) => ({ servers: ['timbala'], rows: await benchMerges(options) }),
+  rewrites: async (options) => ({ servers: versionNames, rows: await benchRewrites(options, versions) }),
   backup: async (options) => ({
     servers: versionNames,
     rows: await benchBackup(options, versions, new RegExp(flags.scenario, 'i')),

@@ -66,7 +66,9 @@ test('the marks that wait are shown for every other member, also if there are no
 test('every metric of a node is explained to operators', () => {
   const files = [
     'metrics/node-metrics.ts',
-    'metrics/bucket-metrics.ts',
+    'bucket/metrics.ts',
+    'backups/metrics.ts',
+    'scrape/metrics.ts',
     'metrics/thread-metrics.ts',
     'rules/metrics.ts',
     'limits/series-service.ts',
