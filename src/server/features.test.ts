@@ -75,7 +75,7 @@ test('an unknown key is named with its line, and refuses no file', async (t) => 
     'global:\n  scrape_intervall: 1s\n  query_log_file: q\n  rule_files: []\nretention: 1y\nx-spare: {}\n',
   );
   assert.deepEqual((await node.problems()).match(/line .*/g), [
-    'line 5: retention: is unknown here; docs/operating/configuration.md lists all keys.',
+    'line 5: retention: is unknown here; see docs/operating/configuration.md, or begin its name with x- if it holds anchors.',
     'line 2: global.scrape_intervall: is unknown here; write scrape_interval.',
     'line 4: global.rule_files: is unknown here; it belongs at the top, so remove its indentation.',
   ]);

@@ -26,7 +26,9 @@ export function unknownKeysIn(file: ConfigFile): TimbalaError[] {
     if (top.includes(name)) return 'it belongs at the top, so remove its indentation';
     if (global.includes(name)) return 'it belongs below global';
     const near = known.find((each) => editDistance(name, each) <= 2);
-    return near ? `write ${near}` : 'docs/operating/configuration.md lists all keys';
+    return near
+      ? `write ${near}`
+      : 'see docs/operating/configuration.md, or begin its name with x- if it holds anchors';
   };
   const among = (at: readonly string[], known: readonly string[]): TimbalaError[] =>
     keysOf(file.valueAt(at))
