@@ -82,7 +82,7 @@ test('the healthy cluster has the highest tolerance, and evaluates its alerts: o
 test('every metric of the alerts exists', async () => {
   const exposed = await (await fetch(`${api.url}/metrics`)).text();
   // This cluster has neither a bucket nor an Alertmanager, and another member may have evaluated all rules.
-  const files = globSync(join(repositoryRoot, 'src/server/{metrics/bucket-metrics,rules/metrics}.ts'));
+  const files = globSync(join(repositoryRoot, 'src/server/{bucket,rules}/metrics.ts'));
   const sources = files.map((file) => readFileSync(file, 'utf8')).join('');
   const unknown = [...alertMetrics].filter(
     (name) => !exposed.includes(`TYPE ${name} `) && !sources.includes(`'${name}'`),
