@@ -118,13 +118,14 @@ test(
     await sleep(scrapedMs);
     const endMs = Date.now();
     const query = `{job="scraped"}[${scrapedMs / 1000}s]`;
-    const expected = await new PrometheusApi(peer.url).raw(query, endMs);
-    assert.ok(expected.length > 300, `${expected.length} series`);
-    const exemplars = await exemplarsOf(peer.url, endMs - scrapedMs, endMs);
-    assert.equal(exemplars.length, 2);
+    let expected: readonly HistogramEntry[] = [];
+    let exemplars: readonly object[] = [];
     const deadlineMs = Date.now() + arrivalTimeoutMs;
     for (const url of [first, second]) {
       for (;;) {
+        // Asked anew, because a scrape that began before the end may still be under way.
+        expected = await new PrometheusApi(peer.url).raw(query, endMs);
+        exemplars = await exemplarsOf(peer.url, endMs - scrapedMs, endMs);
         const actual = await new PrometheusApi(url).raw(query, endMs);
         const difference = dataDifference(dataOf(actual), dataOf(expected), 0);
         const areHistogramsEqual = isDeepStrictEqual(histogramsOf(actual), histogramsOf(expected));
@@ -136,6 +137,8 @@ test(
         await sleep(200);
       }
     }
+    assert.ok(expected.length > 300, `${expected.length} series`);
+    assert.equal(exemplars.length, 2);
     assert.ok(histogramsOf(expected).size > 0, 'Prometheus has native histograms of its own');
 
     for (const queue of ['first', 'second']) {
