@@ -3,18 +3,20 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { removeDirectory, temporaryDirectory } from '../test/support/processes.ts';
-import { repositoryRoot } from '../test/support/servers.ts';
+import { findProgram, repositoryRoot } from '../test/support/servers.ts';
 import { benchBackup } from './backup.ts';
 import { benchChores, choresColumns } from './chores.ts';
 import { benchCluster } from './cluster.ts';
 import { benchClusterGrowth } from './cluster-growth.ts';
 import { benchBusyServer } from './busy.ts';
 import { benchCapacity, benchCores } from './capacity.ts';
+import { benchDay } from './day.ts';
 import { benchFill } from './fill.ts';
 import { benchGrowth } from './growth.ts';
 import { benchHistograms } from './histograms.ts';
 import { benchImport } from './import.ts';
 import { benchIngest } from './ingest.ts';
+import { benchLastHour } from './last-hour.ts';
 import { findPeers } from './peers.ts';
 import { benchLongRanges } from './long.ts';
 import { benchPlacement } from './placement.ts';
@@ -37,6 +39,7 @@ import { benchYears } from './years.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape|growth|long|years|storage|replay|all [options]
        npm run bench -- cluster|cluster-growth|fill|import|backup|merges|rewrites|cores|tenants [options]
+       npm run bench -- day [--scenario=large] [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- chores [--series=N] [--scenario=STEPS] [--node-option=OPTION]…
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
@@ -112,7 +115,10 @@ const withFurtherPeers = new Set(['ingest', 'query', 'storage']);
 
 const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Row[]>>> = {
   ingest: async (options) => (await benchIngest(options, new RegExp(flags.scenario, 'i'))).rows(),
-  query: (options) => benchQueryLatency(options, new RegExp(flags.scenario, 'i')),
+  async query(options) {
+    const names = new RegExp(flags.scenario, 'i');
+    return [...(await benchQueryLatency(options, names)), ...(names.test('Q1h') ? await benchLastHour(options) : [])];
+  },
   busy: async (options) => (await benchBusyServer(options)).rows(),
   rules: async (options) => (await benchRules(options)).rows(),
   scrape: (options) => benchScrape(options, new RegExp(flags.scenario, 'i')),
@@ -124,10 +130,15 @@ const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Ro
   replay: async (options) => (await benchReplay(options)).rows(),
 };
 
-/** Benchmarks without peers: what they start stands in their table's columns, the first compared with the others. */
+/** Benchmarks that choose their own servers: what they start stands in their table's columns, the first compared with the others. */
 const ofClusters: Readonly<
   Record<string, (options: BenchOptions) => Promise<{ readonly servers: readonly string[]; readonly rows: Row[] }>>
 > = {
+  async day(options) {
+    const prometheus = findProgram(flags.prometheus);
+    const rows = await benchDay(options, versions, prometheus, flags.scenario === 'large' ? 'large' : 'small');
+    return { servers: [...versionNames, 'prometheus'], rows };
+  },
   async cluster(options) {
     const { vminsert, vmstorage, vmselect } = flags;
     const stores = findStores({ vminsert, vmstorage, vmselect }, before);

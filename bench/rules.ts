@@ -1,13 +1,13 @@
-// A1: 1,000 rules in 50 groups, every 30 s, over 100,000 series that are being written. What do they cost, and is each slot evaluated,
-// also while people look at dashboards?
+// A1: 1,000 rules in 50 groups, every 30 s, over 100,000 series that have been written for an hour. What do they cost, and is each slot
+// evaluated, also while people look at dashboards?
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { minuteMs, secondMs } from '../src/base/index.ts';
+import { hourMs, minuteMs, secondMs } from '../src/base/index.ts';
 import type { ServerProcess } from '../test/support/processes.ts';
 import { PrometheusApi } from '../test/support/prometheus-api.ts';
 import { dashboardsCount, liveLoad, lookAtDashboards } from './busy.ts';
-import { loadDefaults, prepareLoad } from './load/generator.ts';
+import { historyOf } from './load/generator.ts';
 import { send } from './load/sender.ts';
 import { withSteadyLoad } from './load/steady-thread.ts';
 import type { Peer } from './peer.ts';
@@ -15,7 +15,6 @@ import { type BenchOptions, Measurements, scrapeIntervalMs, turns, withServer } 
 
 const groupsCount = 50;
 const intervalMs = 30 * secondMs;
-const historyMs = 5 * minuteMs;
 /** A slot counts as missed if it has no result after this time. */
 const graceMs = 10 * secondMs;
 
@@ -79,14 +78,7 @@ async function measure(
 ): Promise<void> {
   const add = (what: string, unit: string, value: number): void => into.add(`A1 ${what}`, unit, peer.name, value);
   const { load } = liveLoad(options);
-  const history = {
-    ...load,
-    ...loadDefaults,
-    seed: load.seed,
-    startMs: load.startMs - historyMs,
-    durationMs: historyMs,
-  };
-  await send(server.url, prepareLoad(history).bodies);
+  await send(server.url, historyOf({ ...load, startMs: load.startMs - hourMs, durationMs: hourMs }));
   await server.quiet(minuteMs, 0.1);
   await withSteadyLoad({ url: server.url, ...liveLoad(options) }, async () => {
     const writing = await cpuDuring(server, scrapeIntervalMs);

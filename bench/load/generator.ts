@@ -120,6 +120,33 @@ export function* generateLoad(options: LoadOptions): Generator<LoadBody> {
   yield* full;
 }
 
+/** The same series, punctual and with one body for each target. That is much quicker to make and to send. */
+export function historyOf({
+  seed,
+  labelPadding,
+  targetsCount,
+  startMs,
+  durationMs,
+  intervalsMs,
+}: LoadOptions): LoadBody[] {
+  const [intervalMs = 15_000] = intervalsMs;
+  const timesMs = Array.from({ length: durationMs / intervalMs }, (_, scrape) => startMs + scrape * intervalMs);
+  const columns = Array.from({ length: seriesPerTarget }, () => new Float64Array(timesMs.length));
+  const builder = new WriteRequestBuilder();
+  return Array.from({ length: targetsCount }, (_, index) => {
+    const target = new Target({ seed, labelPadding, index, generation: 0 });
+    const { labelFields, offsets, values } = target;
+    for (const scrape of timesMs.keys()) {
+      columns.forEach((column, i) => (column[scrape] = values[i] as number));
+      target.advance();
+    }
+    columns.forEach((column, i) =>
+      builder.addSeries(labelFields.subarray(offsets[i], offsets[i + 1]), timesMs, column),
+    );
+    return { shard: 0, samplesCount: builder.samplesCount, body: builder.finish() };
+  });
+}
+
 export interface PreparedLoad {
   readonly bodies: readonly LoadBody[];
   readonly samplesCount: number;

@@ -77,13 +77,17 @@ export class Day {
   static async begin(setting: Setting, options: DayOptions): Promise<Day> {
     const { t, folder, names, checkout, findings } = setting;
     const load = await Load.start(options.size, names);
-    const room = new ServerRoom(t, folder, names);
+    const room = new ServerRoom(t, folder);
     const nodes: NodeSettings = { checkout, shiftMs: options.shiftMs ?? 0, extraArguments: ['--log-level=debug'] };
     const day = new Day(
       setting,
       options,
       load,
-      await Promise.all([room.prometheus(), room.singleNode(nodes), room.cluster(nodes)]),
+      await Promise.all([
+        room.prometheus(['--scrape.discovery-reload-interval=500ms']),
+        room.singleNode(nodes),
+        room.cluster(nodes),
+      ]),
     );
     await startAll([day.prometheus, ...day.nodes], load);
     findings.note('all servers are ready');

@@ -92,7 +92,7 @@ async function followed(nodes: readonly Server[], { pods }: Load): Promise<void>
 
 export async function runLeaks({ t, folder, names, findings, checkout }: Setting): Promise<void> {
   const load = await Load.start(size, names);
-  const room = new ServerRoom(t, folder, names);
+  const room = new ServerRoom(t, folder);
   const settings = {
     checkout,
     nodeOptions: [`--import=${import.meta.resolve('./leak-probe.mjs')}`, '--disable-warning=ExperimentalWarning'],

@@ -38,6 +38,7 @@ export type Files = Readonly<Record<string, unknown>>;
 
 export const mainZone = '.main.test';
 export const branchZone = '.branch.test';
+const alertmanagerHost = `alertmanager${mainZone}`;
 const duration = (ms: number): string => `${ms / secondMs}s`;
 
 /** Results that change without an event have "rate" or "over_time" in their names. */
@@ -102,6 +103,7 @@ export class Load {
   private constructor(size: LoadSize, names: NameServer) {
     this.size = size;
     this.names = names;
+    names.addresses.set(alertmanagerHost, '127.0.0.1');
     this.groups = shopRules(size.ruleIntervalMs);
   }
 
@@ -166,7 +168,7 @@ export class Load {
    * `keepsRemovedJobs`: leaves them in the file, without targets. Prometheus writes no stale markers for a job that leaves its file, and a
    * node does (docs/operating/scraping.md). This way Prometheus shows what a node must answer.
    */
-  files(alertmanager: string, keepsRemovedJobs: boolean): Files {
+  files(alertmanagerPort: number, keepsRemovedJobs: boolean): Files {
     const { scrapeIntervalMs, ruleIntervalMs, moreRules } = this.size;
     const groups = Array.from(this.groups, ([name, rules]) => ({ name, interval: duration(ruleIntervalMs), rules }));
     const ruleFiles = {
@@ -187,7 +189,7 @@ export class Load {
           ...(keepsRemovedJobs ? this.removedJobs.map((name) => ({ job_name: name })) : []),
         ],
         rule_files: Object.keys(ruleFiles),
-        alerting: { alertmanagers: [{ static_configs: [{ targets: [alertmanager] }] }] },
+        alerting: { alertmanagers: [{ static_configs: [{ targets: [`${alertmanagerHost}:${alertmanagerPort}`] }] }] },
       },
     };
   }

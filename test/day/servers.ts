@@ -9,17 +9,15 @@ import { freeAddresses } from '../support/ports.ts';
 import { type LaunchOptions, ServerProcess } from '../support/processes.ts';
 import { findPrometheus, prometheusLaunch, timbalaLaunch } from '../support/servers.ts';
 import { type DayAlertmanager, startAlertmanager } from './alertmanager.ts';
-import { type Files, mainZone } from './load.ts';
-import type { NameServer } from './network.ts';
+import type { Files } from './load.ts';
 
 export const prometheusProgram = findPrometheus(3, false)?.path;
 
-const alertmanagerHost = `alertmanager${mainZone}`;
 /** Long enough for a busy machine that starts all servers at once. */
 const readyTimeoutMs = 180_000;
 
 export interface FileSource {
-  files(alertmanager: string, isPrometheus: boolean): Files;
+  files(alertmanagerPort: number, isPrometheus: boolean): Files;
 }
 
 export interface NodeSettings {
@@ -70,9 +68,7 @@ export class Server {
   /** Replaces the files that have changed, each in one step. A node notices that by itself; Prometheus does so only for discovery. */
   takeFiles(source: FileSource): void {
     let needsReload = false;
-    for (const [name, content] of Object.entries(
-      source.files(`${alertmanagerHost}:${this.alertmanager.port}`, this.isPrometheus),
-    )) {
+    for (const [name, content] of Object.entries(source.files(this.alertmanager.port, this.isPrometheus))) {
       const [path, text] = [
         join(this.folder, name),
         typeof content === 'string' ? content : JSON.stringify(content, undefined, 1),
@@ -123,10 +119,9 @@ export class ServerRoom {
   readonly #t: Ending;
   readonly #folder: string;
 
-  constructor(t: Ending, folder: string, names: NameServer) {
+  constructor(t: Ending, folder: string) {
     this.#t = t;
     this.#folder = folder;
-    names.addresses.set(alertmanagerHost, '127.0.0.1');
   }
 
   #folderOf(name: string): string {
@@ -141,12 +136,12 @@ export class ServerRoom {
     return server;
   }
 
-  async prometheus(): Promise<Server> {
+  async prometheus(extraArguments: readonly string[] = [], program = prometheusProgram): Promise<Server> {
     const directory = this.#folderOf('prometheus');
     const launch = await prometheusLaunch({
       directory,
-      binary: present(prometheusProgram, 'Prometheus 3'),
-      extraArguments: ['--scrape.discovery-reload-interval=500ms'],
+      binary: present(program, 'Prometheus 3'),
+      extraArguments,
     });
     return this.#server('prometheus', launch, await startAlertmanager(this.#t, directory, 0), 0);
   }

@@ -73,6 +73,11 @@ export function threadsOf(pid: number): Map<string, ThreadUsage> {
   return threads;
 }
 
+/** What a process has sent to the disk so far. */
+export function writtenBytes(pid: number): number {
+  return Number(/^write_bytes: (\d+)$/m.exec(readOrEmpty(`/proc/${pid}/io`))?.[1]);
+}
+
 function statusBytes(status: string, name: string): number {
   const match = new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(status);
   return match ? Number(match[1]) * 1024 : 0;
