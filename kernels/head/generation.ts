@@ -45,7 +45,9 @@ export const FROZEN: u32 = 2;
 /** A state begins with the first run of the series (run.ts), followed by these fields. */
 export const STATE_EXTRA: usize = RUN_BYTES;
 export const STATE_REF: usize = RUN_BYTES + 4;
-export const STATE_BYTES: u32 = <u32>RUN_BYTES + 8;
+/** The address of its restart points (points.ts), or 0. Four bytes follow, so that readers load aligned timestamps. */
+export const STATE_POINTS: usize = RUN_BYTES + 8;
+const STATE_BYTES: u32 = <u32>RUN_BYTES + 16;
 /** State pages are linked: {next u32, 12 bytes, states}. All except the last are full. */
 const STATE_PAGE_HEADER_BYTES: u32 = 16;
 const STATES_PER_PAGE: u32 = (EXTENT_BYTES - STATE_PAGE_HEADER_BYTES) / STATE_BYTES;

@@ -2,11 +2,11 @@
 //
 // Any thread reads the chunks in place, even if their generation is still active. This works because written parts of a chunk never change,
 // and an outline says how much was written. The writer makes the outlines of active generations (`writeFrame`), so they never show half an
-// append. Everything that an outline covers is visible to the thread that receives it. Addresses in outlines are only compared, never
-// followed.
+// append. Everything that an outline covers is visible to the thread that receives it.
 //
-// outline {ref u32, runs count u16, buffered count u16, runs, samples that wait to be sorted {timestamp i64, value u64}}
-// run     {open chunk u32, last offset u32, count u16, stream bytes u16, 4 bytes}: the first run, the buffer's run, the others
+// outline {ref u32, runs count u16, buffered count u16, runs, samples that wait to be sorted {timestamp i64, value u64}}. A single run
+//         is followed by its older restart point, if it has one (points.ts)
+// run     {open chunk u32, last offset u32, count u16, stream bytes u16, window i32}: the first run, the buffer's run, the others
 // frame   {outlines count u32, slot u32, offset u32 of each outline and of the end, padded to 8, outlines}
 // image   {chunks count u32, samples count u32, chunks}
 // chunk   {window i32, count u16, stream bytes u16, last offset u32, kind u32, stream padded to 8}
@@ -15,6 +15,22 @@ import { STATE_EXTRA, stateOf } from './generation';
 import { BUFFER_COUNT, BUFFER_SAMPLES, EXTRA_BUFFER, EXTRA_NEXT, SAMPLE_BYTES } from './series';
 import { sortColumns, STALE_MARKER } from './merge';
 import { CHUNK_BYTES } from './layout';
+import {
+  hasOlderPoint,
+  olderPoint,
+  POINT_BIT,
+  POINT_BIT_END,
+  POINT_BYTES,
+  POINT_BYTES_BEFORE,
+  POINT_COUNT,
+  POINT_DELTA,
+  POINT_LAST_OFFSET,
+  POINT_LEADING,
+  POINT_LENGTH,
+  POINT_SIZE,
+  POINT_SLAB,
+  POINT_VALUE,
+} from './points';
 import {
   CHUNK_COUNT,
   CHUNK_LAST_OFFSET,
@@ -41,12 +57,16 @@ const OUTLINE_RUN_BYTES: u32 = 16;
 const OUTLINE_LAST_OFFSET: usize = 4;
 const OUTLINE_COUNT: usize = 8;
 const OUTLINE_STREAM_BYTES: usize = 10;
+/** Only set if a restart point follows. */
+const OUTLINE_WINDOW: usize = 12;
 
 const IMAGE_HEADER_BYTES: u32 = 8;
 const IMAGE_CHUNK_BYTES: u32 = 16;
 const KIND_XOR: u32 = 0;
 /** Samples of the form {timestamp i64, value u64}. */
 const KIND_RAW: u32 = 1;
+/** A restart point, and the stream from its byte on. The count includes the sample of the point. */
+const KIND_RESUMED: u32 = 2;
 
 /** Memory that must follow an image, because the decoder may read this far past its end. */
 export const IMAGE_SLACK_BYTES: u32 = 32;
@@ -61,7 +81,7 @@ export function writeOutline(slot: u32, ref: u32, target: usize): u32 {
   if (state == 0) return OUTLINE_HEADER_BYTES;
   let at = addRun(target, state, OUTLINE_HEADER_BYTES);
   const firstExtra = <usize>load<u32>(state, STATE_EXTRA);
-  if (firstExtra == 0) return at;
+  if (firstExtra == 0) return addPoint(target, state, at);
   const buffer = <usize>load<u32>(firstExtra, EXTRA_BUFFER);
   at = addRun(target, buffer, at);
   for (let run = firstExtra; run != 0; run = load<u32>(run, EXTRA_NEXT)) at = addRun(target, run, at);
@@ -70,6 +90,15 @@ export function writeOutline(slot: u32, ref: u32, target: usize): u32 {
   store<u16>(target, <u16>buffered, OUTLINE_BUFFERED_COUNT);
   memory.copy(target + at, buffer + BUFFER_SAMPLES, buffered * SAMPLE_BYTES);
   return at + buffered * SAMPLE_BYTES;
+}
+
+function addPoint(outline: usize, state: usize, at: u32): u32 {
+  const point = olderPoint(state);
+  if (point == 0) return at;
+  const window = (load<i64>(state, RUN_LAST) - load<u32>(state, RUN_LAST_OFFSET)) / WINDOW_MS;
+  store<i32>(outline + OUTLINE_HEADER_BYTES, <i32>window, OUTLINE_WINDOW);
+  copyShort(outline + at, point, POINT_BYTES);
+  return at + POINT_BYTES;
 }
 
 /** `run` is 0 if the series has no such run. */
@@ -153,6 +182,7 @@ export function writeImage(slot: u32, outline: usize, start: i64, end: i64, targ
   if (state == 0 || runsCount == 0) return 0;
   if (capacity >= IMAGE_HEADER_BYTES) store<u64>(target, 0);
   let mark = outline + OUTLINE_HEADER_BYTES;
+  if (runsCount == 1 && hasPointBefore(mark, start)) return writeResumed(mark, target, capacity);
   let bytes = writeRun(state, mark, start, end, target, capacity, IMAGE_HEADER_BYTES);
   if (runsCount > 1) {
     let run = <usize>load<u32>(state, STATE_EXTRA);
@@ -196,6 +226,32 @@ function writeRun(run: usize, mark: usize, start: i64, end: i64, target: usize, 
   return bytes;
 }
 
+function hasPointBefore(mark: usize, start: i64): bool {
+  if (!hasOlderPoint(load<u16>(mark, OUTLINE_COUNT))) return false;
+  return <i64>load<i32>(mark, OUTLINE_WINDOW) * WINDOW_MS + load<u32>(mark + OUTLINE_RUN_BYTES, POINT_LAST_OFFSET) < start;
+}
+
+/** Writes an image of what follows the restart point of an outline. Returns its size. */
+function writeResumed(mark: usize, target: usize, capacity: u32): u32 {
+  const point = mark + OUTLINE_RUN_BYTES;
+  const slab = <usize>load<u32>(point, POINT_SLAB);
+  const isFirst = slab == <usize>load<u32>(mark);
+  const from = <u32>load<u16>(point, POINT_BIT) >> 3;
+  const skipped = <u32>load<u16>(point, POINT_BYTES_BEFORE) + from - (isFirst ? <u32>CHUNK_STREAM : SLAB_STREAM);
+  const rest = <u32>load<u16>(mark, OUTLINE_STREAM_BYTES) - skipped;
+  const bytes = IMAGE_HEADER_BYTES + IMAGE_CHUNK_BYTES + POINT_BYTES + ((rest + 7) & ~7);
+  if (bytes > capacity) return bytes;
+  const header = target + IMAGE_HEADER_BYTES;
+  const count = <u32>load<u16>(mark, OUTLINE_COUNT) - <u32>load<u16>(point, POINT_COUNT) + 1;
+  writeChunkHeader(target, header, load<i32>(mark, OUTLINE_WINDOW), count, POINT_BYTES + rest, 0, KIND_RESUMED);
+  const stream = header + IMAGE_CHUNK_BYTES;
+  copyShort(stream, point, POINT_BYTES);
+  const next = <usize>load<u32>(slab + (isFirst ? CHUNK_SLAB : 0));
+  const slabBytes = (<u32>load<u16>(point, POINT_BIT_END) >> 3) - from;
+  copySlabs(slab + from, slabBytes, next, <u32>load<u16>(point, POINT_SIZE) << 4, stream + POINT_BYTES, rest);
+  return bytes;
+}
+
 /** Adds the buffered samples of an outline, if one of them lies in the range. */
 function writeBuffered(outline: usize, samples: usize, start: i64, end: i64, target: usize, capacity: u32, bytes: u32): u32 {
   const count: u32 = load<u16>(outline, OUTLINE_BUFFERED_COUNT);
@@ -222,11 +278,11 @@ function writeChunkHeader(image: usize, at: usize, window: i32, count: u32, stre
 
 /** Joins the slabs of a chunk into one stream. */
 function copyStream(chunk: usize, target: usize, streamBytes: u32): void {
-  let source = chunk + CHUNK_STREAM;
-  let slabBytes = CHUNK_BYTES - <u32>CHUNK_STREAM;
-  let next = <usize>load<u32>(chunk, CHUNK_SLAB);
-  let chunkBytes = CHUNK_BYTES;
-  let rest = streamBytes;
+  copySlabs(chunk + CHUNK_STREAM, CHUNK_BYTES - <u32>CHUNK_STREAM, load<u32>(chunk, CHUNK_SLAB), CHUNK_BYTES, target, streamBytes);
+}
+
+/** Copies `rest` bytes of a stream. `slabBytes` lie at `source`, and the chunk has `chunkBytes` before the slab `next`. */
+function copySlabs(source: usize, slabBytes: u32, next: usize, chunkBytes: u32, target: usize, rest: u32): void {
   while (true) {
     const bytes = min(rest, slabBytes);
     copyShort(target, source, bytes);
@@ -277,7 +333,7 @@ export function decodeImage(
     at += IMAGE_CHUNK_BYTES;
     if (streamBytes > imageBytes - at || chunkCount > capacity - count) return DECODE_CORRUPT;
     const to = <usize>count << 3;
-    const isRaw = load<u32>(header, 12) != KIND_XOR;
+    const isRaw = load<u32>(header, 12) == KIND_RAW;
     const decoded = isRaw
       ? decodeRaw(header, chunkCount, streamBytes, start, end, timestamps + to, values + to)
       : decodeChunk(header, chunkCount, streamBytes, start, end, timestamps + to, values + to);
@@ -320,7 +376,17 @@ function decodeChunk(header: usize, chunkCount: u32, streamBytes: u32, start: i6
   let length: u32 = 1;
   let trailing: u32 = 0;
   let count: u32 = 0;
-  for (let i: u32 = 0; i < chunkCount; i++) {
+  const isResumed = load<u32>(header, 12) == KIND_RESUMED;
+  if (isResumed) {
+    timestamp = <i64>load<i32>(header) * WINDOW_MS + load<u32>(stream, POINT_LAST_OFFSET);
+    position = (POINT_BYTES << 3) + (<u32>load<u16>(stream, POINT_BIT) & 7);
+    delta = load<i32>(stream, POINT_DELTA);
+    value = load<u64>(stream, POINT_VALUE);
+    leading = load<u8>(stream, POINT_LEADING);
+    length = load<u8>(stream, POINT_LENGTH);
+    trailing = 64 - leading - length;
+  }
+  for (let i: u32 = isResumed ? 1 : 0; i < chunkCount; i++) {
     // A sample takes at most 105 bits, so with the slack all loads stay within the image.
     if (position >= bitEnd) return DECODE_CORRUPT;
     let word = bitsAt(stream, position);

@@ -18,7 +18,7 @@ const RUN_DELTA: usize = 16;
 export const RUN_LAST_OFFSET: usize = 20;
 /** The open chunk (0 in an empty run), the slab that is being written, and the oldest chunk. */
 export const RUN_CHUNK: usize = 24;
-const RUN_SLAB: usize = 28;
+export const RUN_SLAB: usize = 28;
 /** The next bit to write and the end, in bits from the start of the slab. */
 const RUN_BIT: usize = 32;
 const RUN_BIT_END: usize = 34;
@@ -27,7 +27,7 @@ export const RUN_COUNT: usize = 36;
 const RUN_BYTES_BEFORE: usize = 38;
 export const RUN_FIRST_CHUNK: usize = 40;
 /** Leading zeros and length of the last XOR that was written with them; length 0 if there was none. */
-const RUN_LEADING: usize = 44;
+export const RUN_LEADING: usize = 44;
 const RUN_LENGTH: usize = 45;
 /** Size of the open chunk's slabs / 16, including the chunk's header. */
 const RUN_SIZE: usize = 46;

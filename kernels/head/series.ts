@@ -29,6 +29,7 @@ import {
 } from './generation';
 import { CHUNK_BYTES, REF_REJECTED, RUN_BYTES, SERIES_COUNT } from './layout';
 import { compareValues } from './merge';
+import { keepPoint, POINTS_BYTES } from './points';
 import { appendToRun, beginChunk, nextByte, RUN_CHUNK, RUN_LAST, RUN_VALUE } from './run';
 import { addSample, openSums, removeSample, sumsBytesMax } from './sums';
 
@@ -46,8 +47,8 @@ const BUFFER_BYTES: u32 = <u32>BUFFER_SAMPLES + BUFFER_SAMPLES_MAX * SAMPLE_BYTE
 /** JavaScript cannot represent larger timestamps exactly. */
 const TIMESTAMP_MAX: i64 = 9007199254740991;
 
-// The most that an append may allocate, besides states. For each row: one slab, as large as earlier batches made it. For each sample: a
-// chunk and its share of slabs, in a new run. For each buffer that becomes full: a chunk for each of its samples.
+// The most that an append may allocate, besides states. For each row: its restart points, and one slab, as large as earlier batches made
+// it. For each sample: a chunk and its share of slabs, in a new run. For each buffer that becomes full: a chunk for each of its samples.
 const CHUNK_SHARE_BYTES_MAX: u32 = CHUNK_BYTES + 32;
 const SAMPLE_BYTES_MAX: u32 = CHUNK_SHARE_BYTES_MAX + EXTRA_BYTES;
 const FLUSH_BYTES_MAX: u32 = BUFFER_SAMPLES_MAX * CHUNK_SHARE_BYTES_MAX;
@@ -109,6 +110,7 @@ export function append(slot: u32, batch: Batch): u32 {
         beginChunk(generation, state, timestamp, value);
       } else if (timestamp > load<i64>(state, RUN_LAST)) {
         appendToRun(generation, state, timestamp, value);
+        keepPoint(generation, state);
       } else if (appendLate(generation, state, timestamp, value)) {
         listLateRow(batch, row);
       } else {
@@ -164,7 +166,7 @@ function allocatedMax(generation: usize, rows: u32, samples: u32): u64 {
   // A series only needs a buffer after three late samples. It then counts as crowded.
   const buffers = min(rows, load<u32>(generation, GENERATION_CROWDED)) + samples / (EXTRA_RUNS_MAX + 1);
   return (
-    <u64>rows * load<u32>(generation, GENERATION_SLAB_MAX) +
+    <u64>rows * (load<u32>(generation, GENERATION_SLAB_MAX) + POINTS_BYTES) +
     <u64>samples * SAMPLE_BYTES_MAX +
     <u64>flushes * FLUSH_BYTES_MAX +
     <u64>buffers * BUFFER_BYTES

@@ -17,7 +17,7 @@ const pieceSamplesMax = 65_536;
 const pieceChunksMin = 8;
 /** kernels/head/sums.ts has the fields. */
 const losersBytes = 24;
-const loopedCountMax = 32;
+const loopedCountMax = 64;
 /** Out of shared memory, `set` copies word by word. A Buffer is four times as fast, but needs two views. */
 const setCountMax = 200;
 
@@ -77,7 +77,7 @@ export class ChunkReader {
   ): number {
     const { address } = this.#room(0, outlineBytesMax);
     const bytes = this.#bytes;
-    // Most outlines have 24 bytes. A view of them would cost more than this loop.
+    // Most outlines have 24 or 56 bytes. A view of them would cost more than this loop.
     for (let i = from; i < to; i++) bytes[address + i - from] = frame[i] as number;
     return this.#readOutlined(slot, startMs, endMs, into);
   }

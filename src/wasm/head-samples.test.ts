@@ -511,3 +511,35 @@ test('punctual samples that seldom change are read rightly, wherever a range cut
     checkRead(model, 0, startMs, endMs, (into) => reader.readSeries(slot, 0, startMs, endMs, into));
   }
 });
+
+test('recent samples are the same from a restart point, also after the writer has overwritten it', () => {
+  const random = testRandom(7);
+  const { head, reader } = createHead(seriesCount);
+  const slot = head.openGeneration();
+  const refs = Uint32Array.from({ length: seriesCount }, (_, ref) => ref);
+  const model = new Model();
+  const bitsOf = [
+    () => 0n,
+    (timeMs: number) => BigInt(Math.abs(timeMs)) << 20n,
+    () => specialBits[random.below(specialBits.length)] as bigint,
+    () => (BigInt(random.below(2 ** 32)) << 32n) | BigInt(random.below(2 ** 32)),
+  ];
+  // Through two ends of windows, of which one is before 1970, and through chunks that become full.
+  for (let timeMs = -windowMs - 700_000; timeMs < 700_000;) {
+    const frame = reader.openFrame(head.outlineSeries(slot, refs));
+    const outlinedMs = timeMs;
+    const later: Sample[] = [];
+    for (let left = 1 + random.below(random.below(8) === 0 ? 80 : 6); left > 0; left--) {
+      const timestampMs = (timeMs += 5000 + (random.below(8) === 0 ? random.below(3000) : 0));
+      later.push(...bitsOf.map((bits, ref) => ({ ref, timestampMs, bits: bits(timestampMs) })));
+    }
+    append(head, slot, later);
+    for (const ref of refs) {
+      const recent = model.read(ref, outlinedMs - 400_000, outlinedMs);
+      const startMs = (recent[random.below(recent.length + 1)]?.[0] ?? outlinedMs) + random.below(2);
+      const endMs = random.below(2) === 0 ? timeMs : startMs + random.below(200_000);
+      checkRead(model, ref, startMs, endMs, (into) => frame.read(ref, startMs, endMs, into));
+    }
+    model.add(later);
+  }
+});
