@@ -114,3 +114,4 @@ export {
   type SettingSource,
   whereLimitsChange,
 } from './setting-places.ts';
+export { bytesOfIndexes, bytesOfLabels, derivedList, factOf, ListFacts, withFacts } from './list-facts.ts';

@@ -19,6 +19,7 @@ export class Matcher {
   /** A literal prefix of every matching value, or empty. An index can use it to narrow a scan. */
   readonly prefix: string;
   readonly #test: (value: string) => boolean;
+  #text: string | undefined;
 
   /** Throws REGEX_INVALID. */
   constructor(name: string, operator: MatchOperator, value: string) {
@@ -63,8 +64,9 @@ export class Matcher {
   }
 
   toString(): string {
+    if (this.#text !== undefined) return this.#text;
     const name = /^[a-zA-Z_][a-zA-Z0-9_]*$/.test(this.name) ? this.name : JSON.stringify(this.name);
-    return `${name}${this.operator}${JSON.stringify(this.value)}`;
+    return (this.#text = `${name}${this.operator}${JSON.stringify(this.value)}`);
   }
 }
 

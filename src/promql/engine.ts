@@ -1,22 +1,23 @@
 // The PromQL engine: text → typed tree → plan → operators → result. It has no state between queries, so one engine can run many at a time.
 // It waits for the storage once for each stretch of a range (query-evaluator.ts). The evaluation of a stretch is synchronous, and checks
 // `QueryControl` at every series.
-import { assert, hourMs, minuteMs, present } from '../base/index.ts';
+import { assert, hourMs, minuteMs, present, windowMs } from '../base/index.ts';
 import { Annotations, type ToldAnnotations } from './annotations.ts';
 import type { GrowthKernel } from './histograms/index.ts';
 import { buildVector } from './operators/build.ts';
 import type { BuildContext } from './operators/build-context.ts';
 import { buildRange } from './operators/build-range.ts';
 import { evaluateScalar } from './operators/build-scalar.ts';
-import { newEvaluation } from './operators/evaluation.ts';
+import { type Evaluation, newEvaluation } from './operators/evaluation.ts';
 import { removeMarkedNames } from './operators/series-naming.ts';
-import { formatPosition } from './parse/index.ts';
+import { type Expression, formatPosition } from './parse/index.ts';
 import { Grid, subqueryGrid } from './plan/grid.ts';
 import { isRange, planType, type RangeNode } from './plan/plan-node.ts';
-import { type Plan, planQuery } from './plan/planner.ts';
+import { type Plan, planQuery, type TimedQuery } from './plan/planner.ts';
+import { collectSelectors } from './plan/selectors.ts';
 import { cutInto, stretchMsUsual } from './plan/stretches.ts';
-import { type EvaluatorOptions, QueryEvaluator } from './query-evaluator.ts';
-import type { QueryControl, Queryable, TimeRange } from './queryable.ts';
+import { contextOf, type EvaluatorOptions, QueryEvaluator } from './query-evaluator.ts';
+import type { Queryable, QueryControl, Selection, SelectRequest, TimeRange } from './queryable.ts';
 import type { MatrixSeries, QueryResult, QueryValue } from './result.ts';
 import {
   collectGridMatrix,
@@ -45,6 +46,8 @@ export interface EngineOptions {
 
 /** Some ten milliseconds of work. */
 const sharedFromMsUsual = 1000 * hourMs;
+/** Within a window, each thread would select all series and decode the same chunks. So sharing needs so much more work to pay. */
+const shortRangeFactor = 20;
 
 export interface InstantQuery {
   readonly text: string;
@@ -55,6 +58,13 @@ export interface InstantQuery {
   readonly usesStartTimestamps?: boolean | undefined;
   /** A monotonic clock, ms. If it is given, the result explains what each part of the query did, and how long it took. */
   readonly explainWith?: (() => number) | undefined;
+}
+
+/** An instant query whose caller selects the series, so that several queries can share one read. No other node aggregates for it. */
+export interface PreparedQuery {
+  readonly requests: readonly SelectRequest[];
+  /** Takes a selection for each request. Throws as `instantQuery` does. */
+  evaluate(selections: readonly Selection[], control: QueryControl): QueryValue;
 }
 
 export interface RangeQuery {
@@ -120,6 +130,18 @@ export class PromqlEngine {
     return toResult(text, instantValue(evaluator.plan, timeMs, context), evaluator);
   }
 
+  /** `expression`: `text`, parsed. Throws PROMQL_INVALID. */
+  prepare({ text, timeMs }: Pick<InstantQuery, 'text' | 'timeMs'>, expression: Expression): PreparedQuery {
+    const timed = this.#timed({ text, startMs: timeMs, endMs: timeMs, stepMs: 0 });
+    const plan = planQuery(timed, expression);
+    const { requests, indexOf } = collectSelectors(plan.root, plan.grid, this.#lookbackDeltaMs);
+    return {
+      requests,
+      evaluate: (selections, control) =>
+        instantValue(plan, timeMs, contextOf(text, this.#newEvaluation(timed, control), { selections, indexOf })),
+    };
+  }
+
   /** Evaluates at startMs, startMs + stepMs, … up to endMs. `others` may evaluate a part of the steps. Errors as in `instantQuery`. */
   async rangeQuery(
     query: RangeQuery,
@@ -152,12 +174,20 @@ export class PromqlEngine {
   }
 
   #begin(query: RangeQuery, queryable: Queryable, control: QueryControl): QueryEvaluator {
-    const { text, startMs, endMs, stepMs, explainWith } = query;
-    const { lookbackDeltaMs = this.#lookbackDeltaMs, usesStartTimestamps = false } = query;
+    const timed = this.#timed(query);
+    const evaluation = this.#newEvaluation(query, control);
+    return new QueryEvaluator(timed, planQuery(timed), queryable, evaluation, this.#evaluatorOptions);
+  }
+
+  #timed({ text, startMs, endMs, stepMs, lookbackDeltaMs = 0 }: RangeQuery): TimedQuery {
     // A single node would answer, and only the members of a cluster would fail.
     assert([startMs, endMs, stepMs, lookbackDeltaMs].every(Number.isInteger), 'the times of a query are whole ms');
-    const timed = { text, startMs, endMs, stepMs, subqueryStepMs: this.#subqueryStepMs };
-    const evaluation = newEvaluation(
+    return { text, startMs, endMs, stepMs, subqueryStepMs: this.#subqueryStepMs };
+  }
+
+  #newEvaluation(query: RangeQuery, control: QueryControl): Evaluation {
+    const { text, explainWith, lookbackDeltaMs = this.#lookbackDeltaMs, usesStartTimestamps = false } = query;
+    return newEvaluation(
       {
         lookbackDeltaMs,
         delayedNameRemoval: this.#delayedNameRemoval,
@@ -167,7 +197,6 @@ export class PromqlEngine {
       },
       explainWith && { text, nowMs: explainWith },
     );
-    return new QueryEvaluator(timed, planQuery(timed), queryable, evaluation, this.#evaluatorOptions);
   }
 
   /** A range of several stretches. Nothing is selected yet, so it is shared if even one series would be enough work. */
@@ -181,8 +210,9 @@ export class PromqlEngine {
   async #shortRange(evaluator: QueryEvaluator, others: Others | undefined): Promise<MatrixSeries[]> {
     const { grid } = evaluator.plan;
     const { context, readMs } = await evaluator.select(grid);
+    const sharedFromMs = (grid.lastMs - grid.startMs <= windowMs ? shortRangeFactor : 1) * this.#sharedFromMs;
     // The answers of other nodes are about all steps.
-    if (!others || readMs < this.#sharedFromMs || context.pushed.size > 0) return evaluator.matrixOf(grid, context);
+    if (!others || readMs < sharedFromMs || context.pushed.size > 0) return evaluator.matrixOf(grid, context);
     return shareSteps(evaluator, others, async (steps, annotations) =>
       evaluator.matrixOf(steps, { ...context, evaluation: { ...context.evaluation, annotations } }),
     );

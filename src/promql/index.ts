@@ -3,6 +3,7 @@ export {
   type EvaluatedSteps,
   type InstantQuery,
   type Others,
+  type PreparedQuery,
   PromqlEngine,
   type RangeQuery,
 } from './engine.ts';
@@ -16,6 +17,7 @@ export { KindsQueryable } from './kinds/united-kinds.ts';
 export { KnownSelectors } from './known-selectors.ts';
 export { MemoryQueryable, setStale } from './memory-queryable.ts';
 export { ReplicaLabels } from './pairs/replica-labels.ts';
+export { requestKey } from './plan/selectors.ts';
 export { CountedControl, LimitedQueryControl, type QueryLimits } from './query-control.ts';
 export type {
   FragmentAnswer,

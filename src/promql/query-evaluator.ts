@@ -2,7 +2,7 @@
 // stretch has a selection of its own, which nothing refers to afterwards. So a series costs time and memory only in the stretches in which
 // it has samples. Within a stretch, series are in label order, as they would be in a selection for the whole range.
 import { present } from '../base/index.ts';
-import { PushDown } from './fragments/push-down.ts';
+import { PushDown, type PushedAggregations } from './fragments/push-down.ts';
 import { stitch } from './fragments/stitch.ts';
 import { samplesPerHistogram } from './histograms/index.ts';
 import { buildVector } from './operators/build.ts';
@@ -12,10 +12,10 @@ import { removeMarkedNames } from './operators/series-naming.ts';
 import type { Grid } from './plan/grid.ts';
 import { type PlanNode, planType } from './plan/plan-node.ts';
 import type { Plan, TimedQuery } from './plan/planner.ts';
-import { collectSelectors } from './plan/selectors.ts';
+import { collectSelectors, type SelectorRequests } from './plan/selectors.ts';
 import { stretchesOf } from './plan/stretches.ts';
 import { CountedControl } from './query-control.ts';
-import type { SampleSource, SelectedSeries } from './queryable.ts';
+import type { SampleSource, SelectedSeries, Selection } from './queryable.ts';
 import type { MatrixSeries } from './result.ts';
 import { collectGridMatrix, StretchedMatrix } from './result-collector.ts';
 
@@ -56,7 +56,7 @@ export class QueryEvaluator {
 
   /** Lets other nodes aggregate what they can of `steps`, and selects the series for the rest. `evaluation` counts their memory. */
   async select(steps: Grid, evaluation = this.evaluation): Promise<SelectedSteps> {
-    const { control, lookbackDeltaMs, usesStartTimestamps, stats, explanation } = evaluation;
+    const { control, lookbackDeltaMs, usesStartTimestamps, explanation } = evaluation;
     const endSelection = explanation?.beginSelection();
     const pushed = await this.#pushDown.ask(steps, evaluation);
     const remaining = new Map(Array.from(pushed, ([node, { remaining: parts }]) => [node, parts]));
@@ -68,25 +68,11 @@ export class QueryEvaluator {
     });
     const selections = asked.length > 0 ? await this.#source.select(asked, control) : [];
     endSelection?.();
-    let seriesCount = 0;
-    for (const { seriesLoadedCount } of pushed.values()) seriesCount += seriesLoadedCount;
-    for (const index of indexOf.values()) seriesCount += selections[index]?.series.length ?? 0;
-    stats.seriesLoadedCount = Math.max(stats.seriesLoadedCount, seriesCount);
-    const mayHaveHistograms =
-      [...pushed.values()].some(({ hasHistograms }) => hasHistograms) ||
-      selections.some(({ series }) => series.some((each) => each.mayHaveHistograms));
-    const context: BuildContext = {
-      text: this.#query.text,
-      evaluation: { ...evaluation, mayHaveHistograms },
-      pushed: new Map(Array.from(pushed, ([node, aggregation]) => [node, (within) => stitch(aggregation, within)])),
-      selectionOf: (node) => present(selections[present(indexOf.get(node), 'request')], 'selection'),
-      buildVector,
-    };
     const readMs = requests.reduce(
       (total, { startMs, endMs }, index) => total + (endMs - startMs) * weightOf(selections[index]?.series ?? []),
       0,
     );
-    return { context, readMs };
+    return { context: contextOf(this.#query.text, evaluation, { selections, indexOf }, pushed), readMs };
   }
 
   /** The result at `steps`, from series that are selected already. */
@@ -115,6 +101,29 @@ export class QueryEvaluator {
   async #stretch(steps: Grid, evaluation: Evaluation): Promise<MatrixSeries[]> {
     return this.matrixOf(steps, (await this.select(steps, evaluation)).context);
   }
+}
+
+/** What the operators of a query are built from. Counts the series in the statistics. */
+export function contextOf(
+  text: string,
+  evaluation: Evaluation,
+  { selections, indexOf }: Pick<SelectorRequests, 'indexOf'> & { readonly selections: readonly Selection[] },
+  pushed: PushedAggregations = new Map(),
+): BuildContext {
+  let seriesCount = 0;
+  for (const { seriesLoadedCount } of pushed.values()) seriesCount += seriesLoadedCount;
+  for (const index of indexOf.values()) seriesCount += selections[index]?.series.length ?? 0;
+  evaluation.stats.seriesLoadedCount = Math.max(evaluation.stats.seriesLoadedCount, seriesCount);
+  const mayHaveHistograms =
+    [...pushed.values()].some(({ hasHistograms }) => hasHistograms) ||
+    selections.some(({ series }) => series.some((each) => each.mayHaveHistograms));
+  return {
+    text,
+    evaluation: { ...evaluation, mayHaveHistograms },
+    pushed: new Map(Array.from(pushed, ([node, aggregation]) => [node, (within) => stitch(aggregation, within)])),
+    selectionOf: (node) => present(selections[present(indexOf.get(node), 'request')], 'selection'),
+    buildVector,
+  };
 }
 
 /** The number of series of floats that take as long to evaluate. */

@@ -142,7 +142,7 @@ export type IngesterForReader = {
   /** Fails with STORAGE_REPLAYING while the ingester reads the WAL of earlier runs. */
   readonly snapshot: (argument: { knownHeadIds: readonly number[] }) => HeadSnapshot;
   /** Returns a frame (HeadReader.openFrame) that says how far each series of an active generation is written. */
-  readonly outline: (request: OutlineRequest) => Uint8Array<ArrayBuffer>;
+  readonly outline: (requests: readonly OutlineRequest[]) => Uint8Array<ArrayBuffer>[];
   readonly release: (argument: { snapshotId: number }) => void;
   /** Resolves when everything that an earlier snapshot may show is on disk. Fails with LOG_FAILED if it could not be written. */
   readonly sync: (argument: Record<string, never>) => Promise<void>;

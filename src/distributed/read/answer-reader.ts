@@ -3,11 +3,12 @@
 // requested.
 import { mib, TimbalaError } from '../../base/index.ts';
 import type { ReadSelection } from '../../cluster/index.ts';
-import { encodeLabels, type Labels, type ReadSegment, type SampleBuffer } from '../../model/index.ts';
+import { encodeLabels, type ReadSegment } from '../../model/index.ts';
 import type { StoredShare } from '../../promql/index.ts';
 import type { ReadControl, Reader, ReadSession } from '../../storage/index.ts';
 import { readCancelled } from '../store/replica-store.ts';
-import { KnownSeries } from './known-series.ts';
+import { fingerprintsOf, partitionAt } from './fingerprints.ts';
+import { entryOf, KnownSeries } from './known-series.ts';
 import { SampleFrameWriter } from './sample-frame.ts';
 import { SegmentRanges } from './segment-ranges.ts';
 import { SegmentSession } from './segment-session.ts';
@@ -86,18 +87,21 @@ export class AnswerReader {
     const writer = new SampleFrameWriter();
     const reader = new SparingReader();
     const { samples, rollups } = reader;
+    let lookedAtCount = 0;
     for (const [request, { series }] of selections.entries()) {
+      if (series.length === 0) continue;
+      const fingerprints = fingerprintsOf(this.#reader, series);
       const knownHere = known?.[request] && new KnownSeries(known[request]);
       for (const [i, one] of series.entries()) {
         // Series that the other node knows produce no frames, so a long run of them must let other reads continue.
-        if (i % seriesPerBreath === 0) {
+        if (++lookedAtCount % seriesPerBreath === 0) {
           await this.#reader.breathe();
           control.check();
         }
-        const within = ranges.of(this.#reader.partitionOf(one.labels));
+        const within = ranges.of(partitionAt(fingerprints, i));
         if (within.length === 0) continue;
         reader.read(one, within, requests[request]?.spare);
-        if (samples.count === 0 || (knownHere && this.#isKnown(knownHere, one.labels, samples))) continue;
+        if (samples.count === 0 || knownHere?.has(entryOf(this.#reader, fingerprints, i, samples))) continue;
         const labelBytes = encodeLabels(one.labels);
         for (let from = 0; from < rollups.count;) {
           from = writer.addRollups(request, labelBytes, rollups, from);
@@ -111,11 +115,6 @@ export class AnswerReader {
     }
     if (!writer.isEmpty) yield writer.take();
     writer.close();
-  }
-
-  #isKnown(known: KnownSeries, labels: Labels, samples: SampleBuffer): boolean {
-    const fingerprint = this.#reader.fingerprint(labels);
-    return known.has(fingerprint, () => this.#reader.digestOf(fingerprint, samples, 0, samples.count));
   }
 }
 

@@ -3,11 +3,24 @@
 import { type ReadSegment, SampleBuffer } from '../../model/index.ts';
 import type { SelectedSeries } from '../../promql/index.ts';
 import type { Reader } from '../../storage/index.ts';
+import { fingerprintsOf, fingerprintWords, partitionAt } from './fingerprints.ts';
 import { keepRanges, SegmentRanges } from './segment-ranges.ts';
 
-const fingerprintBytes = 16;
-const knownSeriesBytes = 32;
-const mask64 = (1n << 64n) - 1n;
+const entryWords = 2 * fingerprintWords;
+/** The word by which entries are looked up. The one before has the partition. */
+const keyWord = 1;
+const nothingKnown = new Uint8Array();
+
+const entry = new Int32Array(entryWords);
+const fingerprintOfEntry = new Uint8Array(entry.buffer, 0, 4 * fingerprintWords);
+
+/** The entry of one series of a list. It is valid until the next call. */
+export function entryOf(reader: Reader, fingerprints: Int32Array, index: number, samples: SampleBuffer): Int32Array {
+  for (let i = 0; i < fingerprintWords; i++) entry[i] = fingerprints[fingerprintWords * index + i] as number;
+  const digest = reader.digestWordsOf(fingerprintOfEntry, samples);
+  for (let i = 0; i < fingerprintWords; i++) entry[fingerprintWords + i] = digest[i] as number;
+  return entry;
+}
 
 /** The known series of each request, with their samples in these segments. Calls `check` before each series. */
 export function knownSeries(
@@ -18,55 +31,49 @@ export function knownSeries(
 ): Uint8Array[] {
   const ranges = new SegmentRanges(segments);
   const { extent } = ranges;
-  const samples = new SampleBuffer();
+  const samples = new SampleBuffer(0);
   return requests.map((series) => {
-    const entries = new Uint8Array(series.length * knownSeriesBytes);
-    const view = new DataView(entries.buffer);
-    let length = 0;
-    for (const one of series) {
-      const within = ranges.of(reader.partitionOf(one.labels));
-      if (within.length === 0) continue;
+    if (series.length === 0) return nothingKnown;
+    const entries = new Int32Array(series.length * entryWords);
+    const fingerprints = fingerprintsOf(reader, series);
+    let count = 0;
+    series.forEach((one, index) => {
+      const within = ranges.of(partitionAt(fingerprints, index));
+      if (within.length === 0) return;
       check();
       one.read(samples, extent);
       keepRanges(samples, within);
-      if (samples.count === 0) continue;
-      const fingerprint = reader.fingerprint(one.labels);
-      const digest = reader.digestOf(fingerprint, samples, 0, samples.count);
-      entries.set(fingerprint, length);
-      view.setBigUint64(length + fingerprintBytes, digest & mask64, true);
-      view.setBigUint64(length + fingerprintBytes + 8, digest >> 64n, true);
-      length += knownSeriesBytes;
-    }
-    return entries.slice(0, length);
+      if (samples.count > 0) entries.set(entryOf(reader, fingerprints, index, samples), entryWords * count++);
+    });
+    return new Uint8Array(entries.buffer, 0, 4 * entryWords * count);
   });
 }
 
 export class KnownSeries {
-  readonly #entries: Uint8Array;
-  readonly #view: DataView;
-  /** Offset of the entry of each series, by the first 52 bits of its fingerprint. */
-  readonly #places = new Map<number, number>();
+  readonly #entries: Int32Array;
+  /** Both nodes list their series in label order, so the next entry is usually the right one. */
+  #next = 0;
+  #places: Map<number, number> | undefined;
 
   constructor(entries: Uint8Array) {
-    this.#entries = entries;
-    this.#view = new DataView(entries.buffer, entries.byteOffset, entries.byteLength);
-    for (let at = 0; at + knownSeriesBytes <= entries.length; at += knownSeriesBytes) {
-      this.#places.set(keyAt(this.#view, at), at);
-    }
+    // A copy, because words must be aligned.
+    this.#entries = new Int32Array(new Uint8Array(entries).buffer, 0, entries.length >>> 2);
   }
 
-  /** Whether the asking node has exactly the samples of this digest. There are no false positives. */
-  has(fingerprint: Uint8Array, digest: () => bigint): boolean {
-    const key = keyAt(new DataView(fingerprint.buffer, fingerprint.byteOffset), 0);
-    const at = this.#places.get(key);
+  /** Whether the asking node has sent exactly this entry. It may rarely miss one, whose samples are then sent. */
+  has(wanted: Int32Array): boolean {
+    const entries = this.#entries;
+    const key = wanted[keyWord] as number;
+    const at = entries[this.#next + keyWord] === key ? this.#next : (this.#places ??= this.#index()).get(key);
     if (at === undefined) return false;
-    for (let i = 0; i < fingerprintBytes; i++) if (this.#entries[at + i] !== fingerprint[i]) return false;
-    const low = this.#view.getBigUint64(at + fingerprintBytes, true);
-    const high = this.#view.getBigUint64(at + fingerprintBytes + 8, true);
-    return digest() === ((high << 64n) | low);
+    this.#next = at + entryWords;
+    for (let i = 0; i < entryWords; i++) if (entries[at + i] !== wanted[i]) return false;
+    return true;
   }
-}
 
-function keyAt(view: DataView, at: number): number {
-  return view.getUint32(at, true) * 2 ** 20 + (view.getUint32(at + 4, true) >>> 12);
+  #index(): Map<number, number> {
+    const places = new Map<number, number>();
+    for (let at = 0; at < this.#entries.length; at += entryWords) places.set(this.#entries[at + keyWord] as number, at);
+    return places;
+  }
 }

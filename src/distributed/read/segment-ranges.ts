@@ -3,8 +3,11 @@ import { partitionsBytes, holdsPartition } from '../../base/index.ts';
 import type { ReadSegment, SampleBuffer } from '../../model/index.ts';
 import type { TimeRange } from '../../promql/index.ts';
 
+const keyBitsMax = 16;
+
 export class SegmentRanges {
   readonly #segments: readonly ReadSegment[];
+  /** By `#keyOf`. */
   readonly #known = new Map<number, readonly TimeRange[]>();
 
   constructor(segments: readonly ReadSegment[]) {
@@ -21,6 +24,8 @@ export class SegmentRanges {
 
   /** The partitions with at least one time, as a bitmap. */
   get partitions(): Uint8Array {
+    const [first, second] = this.#segments;
+    if (first?.partitions.length === partitionsBytes && !second) return first.partitions;
     const all = new Uint8Array(partitionsBytes);
     for (const { partitions } of this.#segments) {
       for (const [i, bits] of partitions.entries()) all[i] = (all[i] ?? 0) | bits;
@@ -30,9 +35,18 @@ export class SegmentRanges {
 
   /** Ascending. Adjacent ranges are joined. */
   of(partition: number): readonly TimeRange[] {
-    let ranges = this.#known.get(partition);
-    if (!ranges) this.#known.set(partition, (ranges = this.#join(partition)));
+    const key = this.#keyOf(partition);
+    let ranges = this.#known.get(key);
+    if (!ranges) this.#known.set(key, (ranges = this.#join(partition)));
     return ranges;
+  }
+
+  /** A bit for each segment that has the partition, so that most partitions share their ranges. */
+  #keyOf(partition: number): number {
+    if (this.#segments.length > keyBitsMax) return partition;
+    let key = 0;
+    for (const { partitions } of this.#segments) key = 2 * key + Number(holdsPartition(partitions, partition));
+    return key;
   }
 
   #join(partition: number): TimeRange[] {

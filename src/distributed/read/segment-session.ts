@@ -1,6 +1,13 @@
 // A session that contains only some partitions and times of this node's storage. A share of a query is evaluated over
 // it.
-import type { Labels, ReadSegment, RollupField, Rollups, SampleBuffer } from '../../model/index.ts';
+import {
+  derivedList,
+  type Labels,
+  type ReadSegment,
+  type RollupField,
+  type Rollups,
+  type SampleBuffer,
+} from '../../model/index.ts';
 import type {
   LabelRequest,
   Queryable,
@@ -10,6 +17,7 @@ import type {
   TimeRange,
 } from '../../promql/index.ts';
 import type { ReadControl, Reader, ReadSession } from '../../storage/index.ts';
+import { fingerprintsOf, partitionAt } from './fingerprints.ts';
 import { keepRanges, SegmentRanges } from './segment-ranges.ts';
 
 export class SegmentSession implements Queryable, StoredShare {
@@ -39,7 +47,7 @@ export class SegmentSession implements Queryable, StoredShare {
       endMs: Math.min(endMs, extent.endMs),
     }));
     const selections = await this.#session.select(clipped, control);
-    return selections.map(({ series }) => ({ series: series.flatMap((one) => this.#shown(one)) }));
+    return selections.map(({ series }) => ({ series: this.#shown(series) }));
   }
 
   /** Ignores the limit, which the storage would apply before the other partitions are left out. */
@@ -63,21 +71,29 @@ export class SegmentSession implements Queryable, StoredShare {
     return { ...request, startMs: Math.max(request.startMs, this.#ranges.extent.startMs) };
   }
 
-  #shown(series: SelectedSeries): SelectedSeries[] {
-    const ranges = this.#ranges.of(this.#reader.partitionOf(series.labels));
-    return ranges.length === 0 ? [] : [new SeriesInRanges(series, ranges)];
+  #shown(series: readonly SelectedSeries[]): SelectedSeries[] {
+    const shown: SelectedSeries[] = [];
+    if (series.length === 0) return shown;
+    const fingerprints = fingerprintsOf(this.#reader, series);
+    series.forEach((one, index) => {
+      const ranges = this.#ranges.of(partitionAt(fingerprints, index));
+      if (ranges.length > 0) shown.push(new SeriesInRanges(one, ranges));
+    });
+    return shown.length === series.length ? derivedList(series, shown) : shown;
   }
 }
 
 class SeriesInRanges implements SelectedSeries {
-  readonly labels: Labels;
   readonly #series: SelectedSeries;
   readonly #ranges: readonly TimeRange[];
 
   constructor(series: SelectedSeries, ranges: readonly TimeRange[]) {
-    this.labels = series.labels;
     this.#series = series;
     this.#ranges = ranges;
+  }
+
+  get labels(): Labels {
+    return this.#series.labels;
   }
 
   read(into: SampleBuffer, range?: TimeRange): void {

@@ -18,6 +18,7 @@ export function sourcedInput(
   const isOneToOne = input.series.length === stored.length;
   const series = input.series.map((each, index) => ({
     ...each,
+    labels: each.labels,
     first: (isOneToOne ? stored[index]?.labels : undefined) ?? each.labels,
   }));
   return renamed(input, series);

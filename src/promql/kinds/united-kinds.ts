@@ -2,6 +2,8 @@
 // timestamps under companions of the series (model/companions.ts). Queries never see the companions.
 import { addPartition, partitionsBytes, partitionsCount } from '../../base/index.ts';
 import {
+  derivedList,
+  factOf,
   isCompanion,
   kindOf,
   Labels,
@@ -178,42 +180,83 @@ export function withoutKind(labels: Labels): Labels {
   return shown;
 }
 
-/** The selected series of one metric. */
-interface Kinds {
-  readonly labels: Labels;
-  floats?: SelectedSeries;
-  histograms?: SelectedSeries;
-  starts?: SelectedSeries;
-}
+/** The stored series of one series. */
+type Kinds<Stored> = Readonly<Record<'floats' | 'histograms' | 'starts', Stored | undefined>>;
 
-/** Sorted, if the stored series are. */
-export function uniteKinds(series: readonly SelectedSeries[], onLack: OnLack): readonly SelectedSeries[] {
-  if (!series.some(({ labels }) => isCompanion(labels))) return series;
-  const byKey = new Map<string, Kinds>();
-  for (const each of series) {
+const kindsBytes = 56;
+
+/** Indexes into `series`, in the order of the labels that readers see. Empty if there is no companion. */
+function findKinds(series: readonly SelectedSeries[]): Kinds<number>[] {
+  if (!series.some(({ labels }) => isCompanion(labels))) return [];
+  const byKey = new Map<string, { readonly labels: Labels; floats?: number; histograms?: number; starts?: number }>();
+  for (const [index, each] of series.entries()) {
     const labels = withoutKind(each.labels);
     let kinds = byKey.get(labels.key());
     if (!kinds) byKey.set(labels.key(), (kinds = { labels }));
     const kind = kindOf(each.labels);
-    kinds[kind === undefined ? 'floats' : kind === 'start' ? 'starts' : 'histograms'] = each;
+    kinds[kind === undefined ? 'floats' : kind === 'start' ? 'starts' : 'histograms'] = index;
   }
-  const standIns = new SampleBuffer();
-  const uniter = new RollupUniter();
-  const all = Array.from(byKey.values(), (kinds) => ({
-    labels: kinds.labels,
-    mayHaveHistograms: kinds.histograms !== undefined,
-    starts: kinds.starts,
-    read: (into: SampleBuffer, range?: TimeRange) => read(kinds, standIns, onLack, into, range),
-    readRollups: (into: Rollups, field: RollupField) =>
-      uniter.unite([kinds.floats ?? [], kinds.histograms ?? []].flat(), field, into),
-  }));
-  return all.sort((a, b) => Labels.compare(a.labels, b.labels));
+  return [...byKey.values()]
+    .sort((a, b) => Labels.compare(a.labels, b.labels))
+    .map(({ floats, histograms, starts }) => ({ floats, histograms, starts }));
+}
+
+/** What the series of a selection share. */
+interface KindsReading {
+  readonly standIns: SampleBuffer;
+  readonly uniter: RollupUniter;
+  readonly onLack: OnLack;
+}
+
+class SeriesOfKinds implements SelectedSeries {
+  readonly mayHaveHistograms: boolean;
+  readonly starts: SelectedSeries | undefined;
+  readonly #kinds: Kinds<SelectedSeries>;
+  readonly #reading: KindsReading;
+
+  constructor(kinds: Kinds<SelectedSeries>, reading: KindsReading) {
+    this.mayHaveHistograms = kinds.histograms !== undefined;
+    this.starts = kinds.starts;
+    this.#kinds = kinds;
+    this.#reading = reading;
+  }
+
+  get labels(): Labels {
+    const { floats, histograms, starts } = this.#kinds;
+    return withoutKind(((floats ?? histograms ?? starts) as SelectedSeries).labels);
+  }
+
+  read(into: SampleBuffer, range?: TimeRange): void {
+    read(this.#kinds, this.#reading, into, range);
+  }
+
+  readRollups(into: Rollups, field: RollupField): void {
+    const { floats, histograms } = this.#kinds;
+    this.#reading.uniter.unite([floats ?? [], histograms ?? []].flat(), field, into);
+  }
+}
+
+/** Sorted, if the stored series are. */
+export function uniteKinds(series: readonly SelectedSeries[], onLack: OnLack): readonly SelectedSeries[] {
+  const found = factOf(
+    series,
+    'kinds',
+    () => findKinds(series),
+    ({ length }) => kindsBytes * length,
+  );
+  if (found.length === 0) return series;
+  const reading = { standIns: new SampleBuffer(), uniter: new RollupUniter(), onLack };
+  const at = (index: number | undefined) => (index === undefined ? undefined : series[index]);
+  const united = found.map(
+    ({ floats, histograms, starts }) =>
+      new SeriesOfKinds({ floats: at(floats), histograms: at(histograms), starts: at(starts) }, reading),
+  );
+  return derivedList(series, united, 'kinds');
 }
 
 function read(
-  { floats, histograms }: Kinds,
-  standIns: SampleBuffer,
-  onLack: OnLack,
+  { floats, histograms }: Kinds<SelectedSeries>,
+  { standIns, onLack }: KindsReading,
   into: SampleBuffer,
   range?: TimeRange,
 ): void {

@@ -1,6 +1,6 @@
 // Makes the operator of a function call that returns an instant vector.
 import { AssertionFailure, TimbalaError } from '../../base/index.ts';
-import { Labels } from '../../model/index.ts';
+import { factOf, Labels } from '../../model/index.ts';
 import {
   isIntegralStrategy,
   bucketFraction,
@@ -352,8 +352,8 @@ function onResult(
 ): { onResult?: (index: number, row: Row) => void } {
   const { annotations } = evaluation;
   if (node.function === 'rate' || node.function === 'increase') {
-    const names = new Set(series.map(({ labels }) => labels.metricName));
-    if (![...names].some(isSuspiciousCounter)) return {};
+    const names = (): string[] => [...new Set(series.map(({ labels }) => labels.metricName))];
+    if (!factOf(series, 'may be no counters', () => names().some(isSuspiciousCounter))) return {};
     // As in Prometheus, the position of a subquery is the start of the query.
     const site = annotations.siteAt(argument.kind === 'subquery' ? 0 : argument.position.start);
     return {

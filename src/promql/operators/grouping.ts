@@ -1,5 +1,5 @@
 // Finds the group of each input series of an aggregation, by `by (…)` or `without (…)`.
-import type { Labels } from '../../model/index.ts';
+import { bytesOfLabels, factOf, type Labels } from '../../model/index.ts';
 import { LabelSubset } from './label-subset.ts';
 import type { OutputSeries } from './operator.ts';
 import { metadataLabels } from './label-subset.ts';
@@ -12,7 +12,15 @@ export interface Grouping {
 
 /** Groups in the order in which they first appear. */
 export function groupSeries(series: readonly OutputSeries[], names: readonly string[], without: boolean): Grouping {
-  const subset = groupLabels(names, without);
+  return factOf(
+    series,
+    `${without ? 'without' : 'by'} ${JSON.stringify(names)}`,
+    () => groupBy(series, groupLabels(names, without)),
+    ({ groups, groupOf }) => bytesOfLabels(groups) + groupOf.byteLength,
+  );
+}
+
+function groupBy(series: readonly OutputSeries[], subset: LabelSubset): Grouping {
   const groups: Labels[] = [];
   const indexByKey = new Map<string, number>();
   const groupOf = new Int32Array(series.length);

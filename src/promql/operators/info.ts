@@ -115,7 +115,7 @@ class InfoOperator implements VectorOperator {
     const target = isInfo ? undefined : targets.of(series.labels);
     if (!target) {
       const isKept = isInfo || this.#added.addTo(series.labels, []) !== undefined;
-      return isKept ? [{ ...series, inputIndex, when: undefined }] : [];
+      return isKept ? [{ ...series, labels: series.labels, inputIndex, when: undefined }] : [];
     }
     const statesByKey = new Map<string, { labels: Labels; states: number[] }>();
     const problems = new Map<number, string | Tie>();

@@ -9,6 +9,7 @@ import type { Evaluation } from './evaluation.ts';
 import { addNewerHistograms } from './histogram-lookup.ts';
 import type { SeriesHistograms } from './loaded-series.ts';
 import { InstantLookup, reachOfSteps } from './sample-lookup.ts';
+import { outputsOf } from './series-naming.ts';
 import { type RowFiller, SampleSpan } from './spans.ts';
 import { addStarts } from './start-timestamps.ts';
 
@@ -31,7 +32,7 @@ export class InstantSelectorOperator implements VectorOperator {
     evaluation: Evaluation,
     gives: SampleField = 'values',
   ) {
-    this.series = selection.series.map(({ labels }) => ({ labels, dropsName: false }));
+    this.series = outputsOf(selection.series);
     this.#node = node;
     this.#selection = selection;
     this.#evaluation = evaluation;

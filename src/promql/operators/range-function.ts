@@ -52,8 +52,8 @@ export class RangeFunctionOperator implements VectorOperator {
   readonly hasEffects: boolean;
   readonly #options: RangeFunctionOptions;
   readonly #span: SampleSpan;
-  /** The metric name of the current series. */
-  #metricName = '';
+  /** Of the current series. */
+  #index = 0;
 
   constructor(options: RangeFunctionOptions) {
     this.series = options.series;
@@ -61,17 +61,18 @@ export class RangeFunctionOperator implements VectorOperator {
     this.hasEffects =
       onResult !== undefined || source.hasEffects || evaluation.mayHaveHistograms || evaluation.usesStartTimestamps;
     this.#options = options;
+    const metricNameNow = (): string => (source.series[this.#index] as OutputSeries).labels.metricName;
     this.#span = SampleSpan.whole({
       grid,
       loaded: evaluation.loaded,
-      makeFiller: (first, end) => new WindowFiller(options, first, end, () => this.#metricName),
+      makeFiller: (first, end) => new WindowFiller(options, first, end, metricNameNow),
       reach: (steps) => (source.hasRanges ? reachOfSteps(reference, steps, rangeMs) : undefined),
     });
   }
 
   read(index: number, row: Row): void {
     const { source, onResult, growingRates } = this.#options;
-    this.#metricName = (source.series[index] as OutputSeries).labels.metricName;
+    this.#index = index;
     this.#span.fill(row, (into, range) => source.read(index, into, range, growingRates));
     if (onResult && row.presentCount > 0) onResult(index, row);
   }

@@ -1,7 +1,7 @@
 // Removes metric names from results. Most functions and operators remove the name, with the reserved labels of type and unit. Series that
 // differ only in the name then have the same labels. They become one series, and it is an error if two of them have a value at the same
 // step. With delayed name removal, a function only marks the name, and it is removed when the query ends.
-import { Labels, metricNameLabel } from '../../model/index.ts';
+import { derivedList, factOf, Labels, metricNameLabel } from '../../model/index.ts';
 import { duplicateLabelsError } from './errors.ts';
 import { metadataLabels } from './label-subset.ts';
 import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
@@ -20,15 +20,44 @@ function withoutName(labels: Labels): Labels {
   return labels.filter((name) => !name.startsWith('__') || !metadataLabels.includes(name));
 }
 
+/** Reads the labels of its input only if they are asked for. Spreading it loses them. */
+class LazySeries implements OutputSeries {
+  readonly dropsName = false;
+  readonly #input: Pick<OutputSeries, 'labels'>;
+  readonly #keepsName: boolean;
+  #labels: Labels | undefined;
+
+  constructor(input: Pick<OutputSeries, 'labels'>, keepsName: boolean) {
+    this.#input = input;
+    this.#keepsName = keepsName;
+  }
+
+  get labels(): Labels {
+    return (this.#labels ??= this.#keepsName ? this.#input.labels : withoutName(this.#input.labels));
+  }
+}
+
+/** The output series of a selector. */
+export function outputsOf(series: readonly Pick<OutputSeries, 'labels'>[]): OutputSeries[] {
+  return derivedList(
+    series,
+    series.map((each) => new LazySeries(each, true)),
+  );
+}
+
 /** The output series of a function that changes the meaning of the values. */
 export function dropNames(series: readonly OutputSeries[], evaluation: Evaluation): OutputSeries[] {
   if (evaluation.delayedNameRemoval) return series.map(({ labels }) => ({ labels, dropsName: true }));
-  return series.map(({ labels }) => ({ labels: withoutName(labels), dropsName: false }));
+  return derivedList(
+    series,
+    series.map((each) => new LazySeries(each, false)),
+    'without names',
+  );
 }
 
 /** Merges series with equal labels. Returns the same operator if there are none. */
 export function mergeDuplicates(operator: VectorOperator, stepsCount: number): VectorOperator {
-  if (isAscending(operator.series)) return operator;
+  if (factOf(operator.series, 'ascending', () => isAscending(operator.series))) return operator;
   const membersByKey = new Map<string, number[]>();
   for (const [index, { labels }] of operator.series.entries()) {
     const members = membersByKey.get(labels.key());

@@ -4,7 +4,17 @@
 // Which samples count depends on their neighbours, so copies are selected for a wider range than the query asks for. Five minutes more are
 // enough for most. Series that are scraped less often are selected again, for a range that holds their neighbours.
 import { hourMs, kib } from '../../base/index.ts';
-import { type Labels, Matcher, RollupUniter } from '../../model/index.ts';
+import {
+  bytesOfIndexes,
+  derivedList,
+  factOf,
+  type Labels,
+  Matcher,
+  type RollupField,
+  type Rollups,
+  RollupUniter,
+  type SampleBuffer,
+} from '../../model/index.ts';
 import type { Hints } from '../known-selectors.ts';
 import { sampleBytes } from '../operators/loaded-series.ts';
 import type {
@@ -25,11 +35,49 @@ import { clipped, CopiesReader, widened } from './unite-copies.ts';
 const furtherReachesMs = [hourMs, intervalMaxMs];
 const patternLengthMax = 64 * kib;
 
+/** What the pairs of a request share. */
+interface PairReading {
+  readonly asked: TimeRange;
+  readonly replica: ReplicaLabels;
+  readonly reader: CopiesReader;
+  readonly uniter: RollupUniter;
+}
+
 /** One series and its copies, which a wider selection may replace. */
-interface Pair {
-  readonly labels: Labels;
+class Pair implements SelectedSeries {
   copies: readonly SelectedSeries[];
   selected: TimeRange;
+  readonly #first: SelectedSeries;
+  readonly #reading: PairReading;
+
+  constructor(copies: readonly SelectedSeries[], selected: TimeRange, reading: PairReading) {
+    this.copies = copies;
+    this.selected = selected;
+    this.#first = copies[0] as SelectedSeries;
+    this.#reading = reading;
+  }
+
+  get labels(): Labels {
+    return this.#reading.replica.removeFrom(this.#first.labels);
+  }
+
+  get mayHaveHistograms(): boolean {
+    return this.copies.some(({ mayHaveHistograms }) => mayHaveHistograms);
+  }
+
+  get starts(): SelectedSeries['starts'] {
+    const { asked, reader } = this.#reading;
+    if (!this.copies.some(({ starts }) => starts)) return undefined;
+    return { read: (into, range = asked) => reader.readStarts(this, clipped(range, asked), into) };
+  }
+
+  read(into: SampleBuffer, range = this.#reading.asked): void {
+    this.#reading.reader.read(this, clipped(range, this.#reading.asked), into);
+  }
+
+  readRollups(into: Rollups, field: RollupField): void {
+    readPairedRollups(this, this.#reading.asked, field, this.#reading.uniter, into);
+  }
 }
 
 interface RequestedPairs {
@@ -55,10 +103,13 @@ export class PairedQueryable implements Queryable {
       ({ matchers }, index) => mayUnite[index] === true && this.#known.get(matchers.join()) === true,
     );
     const isCopy = ({ labels }: SelectedSeries): boolean => this.#replica.areOn(labels);
+    const key = `copies by ${this.#replica.names.join()}`;
     for (;;) {
       const asked = requests.map((request, index) => (isWide[index] ? widened(request, neighbourMs) : request));
       const selections = await this.#inner.select(asked, control);
-      const hasPairs = selections.map(({ series }, index) => mayUnite[index] === true && series.some(isCopy));
+      const hasPairs = selections.map(
+        ({ series }, index) => mayUnite[index] === true && factOf(series, key, () => series.some(isCopy)),
+      );
       if (hasPairs.every((has, index) => !has || isWide[index])) {
         return isWide.includes(true) ? this.#unite(requests, selections, isWide, control) : selections;
       }
@@ -75,18 +126,13 @@ export class PairedQueryable implements Queryable {
     control: QueryControl,
   ): Promise<Selection[]> {
     const reader = new CopiesReader((additional) => control.addBytes(sampleBytes * additional));
-    const all = requests.map((request, index) => {
-      const groups = isWide[index] ? this.#replica.group((selections[index] as Selection).series) : [];
-      const selected = widened(request, neighbourMs);
-      return { request, pairs: groups.map(({ labels, copies }): Pair => ({ labels, copies, selected })) };
-    });
+    const shared = { replica: this.#replica, reader, uniter: new RollupUniter() };
+    const all = requests.map((request, index) => ({
+      request,
+      pairs: isWide[index] ? pairsOf((selections[index] as Selection).series, { ...shared, asked: request }) : [],
+    }));
     await this.#selectNeighbours(all, reader, control);
-    const uniter = new RollupUniter();
-    return all.map(({ request, pairs }, index) =>
-      isWide[index]
-        ? { series: pairs.map((pair) => united(pair, request, reader, uniter)) }
-        : (selections[index] as Selection),
-    );
+    return all.map(({ pairs }, index) => (isWide[index] ? { series: pairs } : (selections[index] as Selection)));
   }
 
   /** Replaces the copies of the pairs whose scrape interval is not known yet. */
@@ -96,7 +142,8 @@ export class PairedQueryable implements Queryable {
     const needsMore = ({ copies }: Pair, range: TimeRange): boolean => {
       control.check();
       // All samples of a series without replica labels count.
-      return copies.some((copy) => this.#replica.areOn(copy.labels)) && reader.needsMore(copies, range, reachMs);
+      const isCopied = copies.length > 1 || copies.some((copy) => this.#replica.areOn(copy.labels));
+      return isCopied && reader.needsMore(copies, range, reachMs);
     };
     for (const furtherMs of furtherReachesMs) {
       lacking = lacking
@@ -154,15 +201,17 @@ export function matchersFor(series: readonly Labels[]): Matcher[] {
   });
 }
 
-function united(pair: Pair, asked: TimeRange, reader: CopiesReader, uniter: RollupUniter): SelectedSeries {
-  const { labels, copies } = pair;
-  return {
-    labels,
-    mayHaveHistograms: copies.some(({ mayHaveHistograms }) => mayHaveHistograms),
-    read: (into, range = asked) => reader.read(pair, clipped(range, asked), into),
-    readRollups: (into, field) => readPairedRollups(pair, asked, field, uniter, into),
-    starts: copies.some(({ starts }) => starts)
-      ? { read: (into, range = asked) => reader.readStarts(pair, clipped(range, asked), into) }
-      : undefined,
-  };
+function pairsOf(series: readonly SelectedSeries[], reading: PairReading): Pair[] {
+  const { replica, asked } = reading;
+  const key = `pairs by ${replica.names.join()}`;
+  const group = (): number[][] =>
+    replica
+      .group(series.map(({ labels }, index) => ({ labels, index })))
+      .map(({ copies }) => copies.map(({ index }) => index));
+  const selected = widened(asked, neighbourMs);
+  const copyAt = (index: number): SelectedSeries => series[index] as SelectedSeries;
+  const pairs = factOf(series, key, group, bytesOfIndexes).map(
+    (indexes) => new Pair(indexes.map(copyAt), selected, reading),
+  );
+  return derivedList(series, pairs, key);
 }

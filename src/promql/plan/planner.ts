@@ -22,11 +22,10 @@ export interface Plan {
 /** Step invariance comes last, because it must see folded constants. */
 const rules: readonly ((root: PlanNode) => PlanNode)[] = [foldConstants, markHistogramTotals, markStepInvariant];
 
-/** Throws PROMQL_PARSE and PROMQL_INVALID. */
-export function planQuery(query: TimedQuery): Plan {
-  const { text, startMs, endMs, stepMs } = query;
+/** Leaves `expression` as it is. Throws PROMQL_PARSE and PROMQL_INVALID. */
+export function planQuery(query: TimedQuery, expression = parseExpression(query.text)): Plan {
+  const { startMs, endMs, stepMs } = query;
   const isInstant = stepMs === 0;
-  const expression = parseExpression(text);
   if (!isInstant) requireSteppable(expression);
   const resolved = resolve(resolveDurations(expression, { stepMs, rangeMs: endMs - startMs }), query);
   const grid = isInstant ? Grid.instant(startMs) : new Grid(startMs, endMs, stepMs);

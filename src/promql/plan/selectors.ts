@@ -40,6 +40,10 @@ export function windowRead(node: InstantSelectorNode | RangeSelectorNode, lookba
   return { atMs, offsetMs: offsetMs - afterMs, rangeMs };
 }
 
+export function requestKey({ matchers, startMs, endMs, rollups }: SelectRequest): string {
+  return `${startMs} ${endMs} ${JSON.stringify(rollups)} ${matchers.join()}`;
+}
+
 /**
  * `split`: aggregations of which this node evaluates only some steps. The requests are then those of their parts, each on its own grid.
  */
@@ -61,10 +65,11 @@ export function collectSelectors(
     const narrowing = node.kind === 'instant-selector' ? node.narrowing : undefined;
     const matchers = narrowing ? [...node.matchers, ...narrowing] : node.matchers;
     const rollups = rollupWindowsOf(node, parent, over);
-    const key = `${startMs} ${endMs} ${JSON.stringify(rollups)} ${matchers.map(String).join()}`;
+    const request = { matchers, startMs, endMs, ...(rollups && { rollups }) };
+    const key = requestKey(request);
     let index = indexByKey.get(key);
     if (index === undefined) {
-      index = requests.push({ matchers, startMs, endMs, ...(rollups && { rollups }) }) - 1;
+      index = requests.push(request) - 1;
       indexByKey.set(key, index);
     }
     indexOf.set(node, index);

@@ -2,6 +2,7 @@
 // the number of those that were left out between them. The rest of the time is read as samples.
 import {
   appendSamples,
+  derivedList,
   keepUsable,
   type Labels,
   type OmittedSamples,
@@ -20,22 +21,27 @@ export function withRollups(
   request: SelectRequest,
   control: QueryControl,
 ): readonly SelectedSeries[] {
-  if (!request.rollups) return series;
+  if (!request.rollups || series.length === 0) return series;
   const reader = new RolledUpReader(request, request.rollups, control);
-  return series.map((each) => (each.readRollups ? new RolledUpSeries(each, reader) : each));
+  return derivedList(
+    series,
+    series.map((each) => (each.readRollups ? new RolledUpSeries(each, reader) : each)),
+  );
 }
 
 class RolledUpSeries implements SelectedSeries {
-  readonly labels: Labels;
   readonly mayHaveHistograms: boolean;
   readonly #series: SelectedSeries;
   readonly #reader: RolledUpReader;
 
   constructor(series: SelectedSeries, reader: RolledUpReader) {
-    this.labels = series.labels;
     this.mayHaveHistograms = series.mayHaveHistograms === true;
     this.#series = series;
     this.#reader = reader;
+  }
+
+  get labels(): Labels {
+    return this.#series.labels;
   }
 
   read(into: SampleBuffer, range?: TimeRange): void {

@@ -4,7 +4,10 @@
 // A reader of one tenant does not see the label, and gets the answers of a storage that has this tenant alone. A reader of several sees it,
 // because equal series would collide.
 import {
+  bytesOfIndexes,
   defaultTenant,
+  derivedList,
+  factOf,
   Labels,
   ofTenants,
   onlyTenant,
@@ -27,12 +30,14 @@ function withoutTenant(stored: Labels): Labels {
 }
 
 class ShownSeries implements SelectedSeries {
-  readonly labels: Labels;
   readonly #stored: SelectedSeries;
 
   constructor(stored: SelectedSeries) {
-    this.labels = withoutTenant(stored.labels);
     this.#stored = stored;
+  }
+
+  get labels(): Labels {
+    return withoutTenant(this.#stored.labels);
   }
 
   read(into: SampleBuffer, range?: TimeRange): void {
@@ -56,11 +61,22 @@ export function selectOfTenants(stored: Pick<Queryable, 'select'>, tenants: Tena
     const scoped = requests.map((request) => ({ ...request, matchers: ofTenants(request.matchers, tenants) }));
     const selections = await stored.select(scoped, control);
     if (hiddenOf(tenants) === undefined) return selections;
-    // Without the label, a set of labels may be the beginning of another one, and so come first.
-    return selections.map(({ series }) => ({
-      series: series.map((each) => new ShownSeries(each)).sort((a, b) => Labels.compare(a.labels, b.labels)),
-    }));
+    return selections.map(({ series }) => ({ series: shownSeries(series) }));
   };
+}
+
+/** Without the label, a set of labels may be the beginning of another one, and so come first. */
+function shownSeries(stored: readonly SelectedSeries[]): SelectedSeries[] {
+  const sort = (): number[] => {
+    const shown = stored.map(({ labels }) => withoutTenant(labels));
+    return [...shown.keys()].sort((a, b) => Labels.compare(shown[a] as Labels, shown[b] as Labels));
+  };
+  const order = factOf(stored, 'without the tenant', sort, (indexes) => bytesOfIndexes([indexes]));
+  return derivedList(
+    stored,
+    order.map((index) => new ShownSeries(stored[index] as SelectedSeries)),
+    'without the tenant',
+  );
 }
 
 /** All that the view reads, except fragments: their request names its tenants. */

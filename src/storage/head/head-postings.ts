@@ -5,11 +5,12 @@
 // removes label values.
 import { LRUCache } from 'lru-cache';
 import { mib } from '../../base/index.ts';
-import { Labels, type Matcher } from '../../model/index.ts';
+import { Labels, type Matcher, metricNameLabel } from '../../model/index.ts';
 import type { HeadReader, RefSet } from '../../wasm/index.ts';
 import { longTextBytes } from '../label-memory.ts';
 
-const encoder = new TextEncoder();
+const metricNameBytes = Buffer.from(metricNameLabel);
+const noRefs = new Uint32Array();
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Number of cached results, and of label pairs in all of them together. */
@@ -87,6 +88,9 @@ export class HeadIndex {
    * before the call, also while the generation is written; a range in `select` may.
    */
   selectUnended(matchers: readonly Matcher[], slot: number, startMs: number): Uint32Array<ArrayBuffer> {
+    // Many public rules ask for metrics that nobody has.
+    const metric = matchers.find(({ name, operator }) => name === metricNameLabel && operator === '=')?.value;
+    if (metric && this.#reader.findPair(metricNameBytes, Buffer.from(metric)) === undefined) return noRefs;
     return this.#withSet(matchers, undefined, (set) => {
       set.keepUnended(slot, startMs);
       return set.refs();
@@ -163,7 +167,7 @@ export class HeadIndex {
 
   /** Values of a label in the series that any selector matches, unordered. Without selectors: in all series. */
   labelValues(name: string, selectors: readonly (readonly Matcher[])[], extent?: HeadExtent): string[] {
-    const nameBytes = encoder.encode(name);
+    const nameBytes = Buffer.from(name);
     const pairs = new Set<number>();
     if (selectors.length === 0 && extent === undefined) {
       for (const pair of this.#reader.pairsOfName(nameBytes)) pairs.add(pair);
@@ -231,7 +235,7 @@ export class HeadIndex {
    */
   #terms(matcher: Matcher): Term[] {
     const include = !matcher.matchesEmpty;
-    const pairs = this.#pairsOf(matcher, encoder.encode(matcher.name), include);
+    const pairs = this.#pairsOf(matcher, Buffer.from(matcher.name), include);
     if (!include && pairs.length === 0) return [];
     // If there are many pairs, each has few series, so the number of pairs is a good enough estimate.
     let postingsCount = pairs.length;
@@ -259,7 +263,7 @@ export class HeadIndex {
   #namedPairs(name: Uint8Array, values: readonly string[]): Uint32Array {
     const pairs = new Set<number>();
     for (const value of values) {
-      const pair = value === '' ? undefined : this.#reader.findPair(name, encoder.encode(value));
+      const pair = value === '' ? undefined : this.#reader.findPair(name, Buffer.from(value));
       if (pair !== undefined) pairs.add(pair);
     }
     return Uint32Array.from(pairs);

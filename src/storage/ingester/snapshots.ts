@@ -27,9 +27,12 @@ export class ReaderService {
     this.#source = source;
     const handlers: Served<IngesterForReader> = {
       snapshot: ({ knownHeadIds }) => this.#open(knownHeadIds),
-      outline: (request) => {
-        const frame = this.#outline(request);
-        return new Transferred(frame, [frame.buffer]);
+      outline: (requests) => {
+        const frames = requests.map((request) => this.#outline(request));
+        return new Transferred(
+          frames,
+          frames.map(({ buffer }) => buffer),
+        );
       },
       release: ({ snapshotId }) => this.#release(snapshotId),
       sync: () => source.sync(),

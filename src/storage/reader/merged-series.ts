@@ -13,7 +13,8 @@ import {
 } from '../../model/index.ts';
 import type { TimeInterval } from '../part/index.ts';
 import { maskSamples, rangesOutside } from '../tombstones.ts';
-import type { FingerprintList, SeriesList, SeriesPlaces } from './series-list.ts';
+import type { LabelsOfSeries } from './list-labels.ts';
+import type { FingerprintList, SeriesPlaces } from './series-list.ts';
 import type { Source } from './sources.ts';
 
 interface SelectionOptions {
@@ -24,9 +25,9 @@ interface SelectionOptions {
   /** For deletes. Each part would have to compute the fingerprint from the labels again. */
   readonly fingerprintOf: (series: number) => Uint8Array;
   /** Undefined: timestamps of the head get no key. */
-  readonly keys?: TimestampKeys;
+  readonly keys?: TimestampKeys | undefined;
   /** Retention by selector hides the samples of a series before this time. Undefined: none in the range. */
-  readonly horizonMsOf?: (series: number) => number;
+  readonly horizonMsOf?: ((series: number) => number) | undefined;
 }
 
 /** The sources and buffers that all series of a selection share. Belongs to one thread. */
@@ -37,8 +38,9 @@ export class SelectionReader {
   readonly #fingerprintOf: (series: number) => Uint8Array;
   readonly #keys: TimestampKeys | undefined;
   readonly #horizonMsOf: SelectionOptions['horizonMsOf'];
-  readonly #other = new SampleBuffer();
-  readonly #scratch = new SampleBuffer();
+  // They begin empty, because few selections have sources that overlap.
+  readonly #other = new SampleBuffer(0);
+  readonly #scratch = new SampleBuffer(0);
   /** Undefined if no source has rollups. */
   readonly #uniter: RollupUniter | undefined;
 
@@ -52,9 +54,11 @@ export class SelectionReader {
     this.#uniter = sources.some(({ readRollups }) => readRollups) ? new RollupUniter() : undefined;
   }
 
-  series({ labels }: SeriesList): MergedSeries[] {
+  series(labelsOf: LabelsOfSeries): MergedSeries[] {
     const Series = this.#uniter ? SeriesWithRollups : MergedSeries;
-    return labels.map((own, index) => new Series(own, this, index));
+    const all: MergedSeries[] = [];
+    for (let i = 0; i < this.#places.firstPlace.length - 1; i++) all.push(new Series(labelsOf, this, i));
+    return all;
   }
 
   replicaSeries({ fingerprints }: FingerprintList): ReplicaSeries[] {
@@ -169,14 +173,19 @@ export class SelectionReader {
 }
 
 export class MergedSeries {
-  readonly labels: Labels;
+  readonly #labelsOf: LabelsOfSeries;
   protected readonly reader: SelectionReader;
   protected readonly index: number;
 
-  constructor(labels: Labels, reader: SelectionReader, index: number) {
-    this.labels = labels;
+  constructor(labelsOf: LabelsOfSeries, reader: SelectionReader, index: number) {
+    this.#labelsOf = labelsOf;
     this.reader = reader;
     this.index = index;
+  }
+
+  /** Only while the session is open. */
+  get labels(): Labels {
+    return this.#labelsOf(this.index);
   }
 
   /** `range` is clipped to the selection's range; both ends are inclusive. Samples past retention are left out. */

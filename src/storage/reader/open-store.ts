@@ -241,6 +241,11 @@ export class OpenStore {
     return this.#kernel.digestOf(fingerprint, timestampsMs.subarray(from, to), values.subarray(from, to), to - from);
   }
 
+  /** The digest of all samples in four words, which are valid until the next digest. */
+  digestWordsOf(fingerprint: Uint8Array, { timestampsMs, values, count }: SampleBuffer): Uint32Array {
+    return this.#kernel.digestWordsOf(fingerprint, timestampsMs, values, count);
+  }
+
   /** The positions of a part's series in some partitions, ascending. */
   async positionsOf(entry: PartEntry, partitions: Uint32Array): Promise<Uint32Array> {
     const part = this.part(entry);

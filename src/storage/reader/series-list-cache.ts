@@ -1,46 +1,70 @@
-// Keeps lists of series between queries. Dashboards ask for the same series again and again, and to find and sort them costs more than to
-// read a short range. The key of a list names its sources, so only new or resumed series in the head can outdate it. The least recently
-// used lists are removed when they take too much memory.
+// Keeps lists of series between queries. Rules and dashboards ask for the same series again and again, and to find and sort them costs more
+// than to read a short range. The key of a list names its sources, and it is used again only if the heads give the same references.
+//
+// Labels take twenty times the memory of a list, and a query that finds its facts (model/list-facts.ts) does not read them. So they have a
+// cache of their own, which drops them first.
 import { LRUCache } from 'lru-cache';
-import type { SeriesList } from './series-list.ts';
+import { type Labels, ListFacts } from '../../model/index.ts';
+import type { SeriesPlaces } from './series-list.ts';
 
-/** A list, and what is needed to read its series again. */
-export interface CachedSelection {
-  readonly list: SeriesList;
+/** What is needed to read the series of a list again. */
+interface FoundList {
+  readonly places: SeriesPlaces;
   /** For each source, the positions in the part or the references in the head, in the order of their labels. */
   readonly members: readonly Uint32Array<ArrayBufferLike>[];
-  /** Memory that the labels in the list take. */
-  readonly labelsBytes: number;
+  /** The members of the last sources, ascending. */
+  readonly inHeads: readonly Uint32Array[];
+}
+
+export interface CachedList extends FoundList {
+  readonly id: number;
+  readonly facts: ListFacts;
 }
 
 /** Memory of a list without series. */
 const emptyBytes = 1024;
 /** Memory for the place of a series in one source. */
-const placeBytes = 16;
+const placeBytes = 20;
+
+const bytesOf = (refs: Uint32Array): Uint8Array => new Uint8Array(refs.buffer, refs.byteOffset, refs.byteLength);
 
 export class SeriesListCache {
-  readonly #cache: LRUCache<string, CachedSelection>;
+  readonly #lists: LRUCache<string, CachedList>;
+  /** By the id of their list. */
+  readonly #labels: LRUCache<number, readonly Labels[]>;
+  #nextId = 0;
 
-  /** `bytesMax` limits all lists together. A larger list is not kept. */
+  /** `bytesMax` limits the labels. Lists and their facts take up to half as much again. A larger list is not kept. */
   constructor(bytesMax: number) {
-    this.#cache = new LRUCache({
-      maxSize: bytesMax,
-      sizeCalculation: ({ list, labelsBytes }) => emptyBytes + labelsBytes + placeBytes * list.placeSource.length,
-    });
+    this.#labels = new LRUCache({ maxSize: bytesMax });
+    this.#lists = new LRUCache({ maxSize: Math.ceil(bytesMax / 2) });
   }
 
-  /**
-   * `inHeads`: the members in the last sources, as they are now. Most servers get new series all the time, but few of them belong to a
-   * given panel. Members only grow, so their counts show whether the list is complete.
-   */
-  get(key: string, inHeads: readonly Uint32Array[]): CachedSelection | undefined {
-    const cached = this.#cache.get(key);
-    return inHeads.every(({ length }, i) => length === cached?.members.at(i - inHeads.length)?.length)
-      ? cached
-      : undefined;
+  get(key: string, inHeads: readonly Uint32Array[]): CachedList | undefined {
+    const list = this.#lists.get(key);
+    const isSame = (refs: Uint32Array, i: number): boolean =>
+      Buffer.compare(bytesOf(refs), bytesOf(inHeads[i] as Uint32Array)) === 0;
+    return list?.inHeads.every(isSame) ? list : undefined;
   }
 
-  set(key: string, selection: CachedSelection): void {
-    this.#cache.set(key, selection);
+  add(key: string, found: FoundList): CachedList {
+    const outdated = this.#lists.peek(key);
+    if (outdated) this.#labels.delete(outdated.id);
+    let size = emptyBytes + key.length + placeBytes * found.places.placeSource.length;
+    const grow = (bytes: number): void => {
+      // The cache takes a new size only with a new value.
+      if (this.#lists.peek(key)?.id === list.id) this.#lists.set(key, { ...list }, { size: (size += bytes) });
+    };
+    const list: CachedList = { ...found, id: this.#nextId++, facts: new ListFacts(grow) };
+    this.#lists.set(key, list, { size });
+    return list;
+  }
+
+  labelsOf({ id }: CachedList): readonly Labels[] | undefined {
+    return this.#labels.get(id);
+  }
+
+  keepLabels({ id }: CachedList, labels: readonly Labels[], bytes: number): void {
+    if (labels.length > 0) this.#labels.set(id, labels, { size: bytes });
   }
 }

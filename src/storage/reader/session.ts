@@ -3,8 +3,16 @@
 //
 // A session pins the generations of the head *before* it takes the catalog. A flush between the two can then only make samples appear
 // twice, and merging removes duplicates. In the other order, the session could miss a generation.
-import { addPartition, assert, holdsPartition, partitionsBytes, reportIfBug, TimbalaError } from '../../base/index.ts';
-import { decodeLabels, type Labels, type Matcher, TimestampKeys } from '../../model/index.ts';
+import {
+  addPartition,
+  assert,
+  holdsPartition,
+  minuteMs,
+  partitionsBytes,
+  reportIfBug,
+  TimbalaError,
+} from '../../base/index.ts';
+import { decodeLabels, type Labels, type Matcher, TimestampKeys, withFacts } from '../../model/index.ts';
 import type { HeadFrame } from '../../wasm/index.ts';
 import type { HeadExtent } from '../head/head-postings.ts';
 import { labelsBytesUsual, longTextBytes } from '../label-memory.ts';
@@ -16,13 +24,16 @@ import type { HorizonKind } from '../retention/horizons.ts';
 import { horizonOf } from '../retention/retention.ts';
 import { type DamagedParts, missing } from './damaged-parts.ts';
 import type { DeletedIntervals, Deletions } from './deletions.ts';
+import { labelsOfList, type LabelsOfSeries } from './list-labels.ts';
 import { type HeadView, lookUpInHead, lookUpInPart, type MemberLookup } from './member-lookup.ts';
 import { type MergedSeries, type ReplicaSeries, SelectionReader } from './merged-series.ts';
 import { Found, labelSets, texts } from './found-labels.ts';
+import { Outlines } from './outlines.ts';
 import { membersWithin, roundedRange } from './part-members.ts';
 import { membersOfBoth, partitionsOfBitmap, refsInPartitions } from './partition-index.ts';
 import type { OpenStore } from './open-store.ts';
-import { type SeriesList, uniteFingerprints, uniteSeries } from './series-list.ts';
+import type { CachedList } from './series-list-cache.ts';
+import { uniteFingerprints, uniteSeries } from './series-list.ts';
 import { ShownLabels } from './shown-labels.ts';
 import { ActiveSource, FrozenSource, PartSource, seriesPerFrame, type Source, WitnessedSource } from './sources.ts';
 
@@ -30,6 +41,8 @@ import { ActiveSource, FrozenSource, PartSource, seriesPerFrame, type Source, Wi
 const seriesPerBreath = 1024;
 /** Computing the partition of one series costs as much as reading the stored partitions of this many. */
 const lookedUpFactor = 64;
+/** In so short a range, to find the series with equal timestamps costs more than it saves. */
+const unkeyedMsMax = 15 * minuteMs;
 
 export interface ReadControl {
   check(): void;
@@ -78,6 +91,7 @@ interface LabelTexts {
 export class ReadSession {
   readonly #store: OpenStore;
   readonly #horizon: HorizonKind;
+  readonly #outlines: Outlines;
   #view: Promise<View> | undefined;
   #closed = false;
   /** Whether replicas have read samples of the head, which may not be on disk yet. */
@@ -89,6 +103,7 @@ export class ReadSession {
   constructor(store: OpenStore, horizon: HorizonKind, damaged?: DamagedParts) {
     this.#horizon = horizon;
     this.#store = store;
+    this.#outlines = new Outlines(store.ingester);
     this.#damaged = damaged;
   }
 
@@ -173,24 +188,32 @@ export class ReadSession {
     control: ReadControl,
   ): Promise<{ series: MergedSeries[] }> {
     const rounded = roundedRange({ startMs, endMs });
-    const key = selectionKey(matchers, overlap, rounded);
     const inHeads = overlap.generations.map(({ headId, slot }) => {
       control.check();
       return this.#store.head(headId).index.selectUnended(matchers, slot, rounded.startMs);
     });
-    const cached = this.#store.lists.get(key, inHeads);
+    if (overlap.parts.length === 0 && longest(inHeads) === 0) return { series: [] };
+    const key = selectionKey({ matchers, startMs, endMs }, overlap);
+    const { lists } = this.#store;
+    const cached = lists.get(key, inHeads);
+    if (cached?.places.placeSource.length === 0) return { series: [] };
     const members = cached?.members ?? this.#orderedMembers({ ...rounded, matchers }, overlap, inHeads, control);
     // The horizon of a series is looked up once, and not for each part as its deletes are.
     const horizons = this.#store.horizons(view.catalog, this.#horizon);
     const sources = await this.#sources(view, this.#store.deletions(view.catalog, 'none'), overlap, members, control);
     control.check();
-    const list = cached?.list ?? this.#listSeries(key, sources, members, control);
-    const fingerprintOf = (series: number): Uint8Array => this.#store.fingerprint(list.labels[series] as Labels);
-    const parts = { sources, places: list, range: { startMs, endMs }, fingerprintOf, keys: new TimestampKeys() };
-    const horizonMsOf = (series: number): number => horizons.of(list.labels[series] as Labels);
-    return {
-      series: new SelectionReader(startMs < horizons.latestMs ? { ...parts, horizonMsOf } : parts).series(list),
-    };
+    const { list, labelsOf } = cached
+      ? { list: cached, labelsOf: labelsOfList(lists, cached, sources, (bytes) => control.addBytes(bytes)) }
+      : this.#listSeries(key, sources, { members, inHeads }, control);
+    const reader = new SelectionReader({
+      sources,
+      places: list.places,
+      range: { startMs, endMs },
+      fingerprintOf: (series) => this.#store.fingerprint(labelsOf(series)),
+      keys: endMs - startMs > unkeyedMsMax ? new TimestampKeys() : undefined,
+      horizonMsOf: startMs < horizons.latestMs ? (series) => horizons.of(labelsOf(series)) : undefined,
+    });
+    return { series: withFacts(reader.series(labelsOf), list.facts) };
   }
 
   /** For each part and each generation, the series in label order. Counts the usual memory of the longest list. */
@@ -213,21 +236,22 @@ export class ReadSession {
   #listSeries(
     key: string,
     sources: readonly Source[],
-    members: readonly Uint32Array<ArrayBufferLike>[],
+    found: Pick<CachedList, 'members' | 'inHeads'>,
     control: ReadControl,
-  ): SeriesList {
-    let countedSeries = longest(members);
+  ): { list: CachedList; labelsOf: LabelsOfSeries } {
+    let countedSeries = longest(found.members);
     let labelsBytes = labelsBytesUsual * countedSeries;
     let previous: Labels | undefined;
-    const list = uniteSeries(sources, (labels) => {
+    const { labels: all, ...places } = uniteSeries(sources, (labels) => {
       const bytes = longTextBytes(labels, previous) + (countedSeries-- > 0 ? 0 : labelsBytesUsual);
       previous = labels;
       if (bytes === 0) return;
       control.addBytes(bytes);
       labelsBytes += bytes;
     });
-    this.#store.lists.set(key, { list, members, labelsBytes });
-    return list;
+    const list = this.#store.lists.add(key, { ...found, places });
+    this.#store.lists.keepLabels(list, all, labelsBytes);
+    return { list, labelsOf: (series) => all[series] as Labels };
   }
 
   /**
@@ -390,7 +414,7 @@ export class ReadSession {
     const outlines: Promise<Uint8Array<ArrayBuffer>>[] = [];
     for (let first = 0; first < refs.length; first += seriesPerFrame) {
       const some = refs.slice(first, first + seriesPerFrame);
-      outlines.push(this.#store.ingester.call('outline', { snapshotId, generation, headId, refs: some }));
+      outlines.push(this.#outlines.ask({ snapshotId, generation, headId, refs: some }));
     }
     const frames: HeadFrame[] = [];
     for (const bytes of await Promise.all(outlines)) {
@@ -515,14 +539,18 @@ export class ReadSession {
   }
 }
 
-/** Names the sources of a selection, and the range as far as it cuts them. */
-function selectionKey(matchers: readonly Matcher[], { parts, generations }: Overlap, range: TimeInterval): string {
-  const { startMs, endMs } = range;
-  return JSON.stringify([
-    matchers.map(({ name, operator, value }) => [name, operator, value]),
-    parts.map(({ id, minTimeMs, maxTimeMs }) => [id, Math.max(minTimeMs, startMs), Math.min(maxTimeMs, endMs)]),
-    generations.map(({ headId, generation, minMs }) => [headId, generation, Math.max(minMs, startMs)]),
-  ]);
+/**
+ * Names the sources of a selection, and the range as far as it cuts parts. For a head, it has only the magnitude of the range's age. So a
+ * rule keeps its key while time passes, and one that looks further back, and finds more series, has another.
+ */
+function selectionKey(request: ReadRequest, { parts, generations }: Overlap): string {
+  const { startMs, endMs } = roundedRange(request);
+  const ageOf = ({ maxMs }: GenerationView): number => Math.floor(Math.log2(1 + maxMs - request.startMs));
+  return [
+    parts.map(({ id, minTimeMs, maxTimeMs }) => `${id} ${Math.max(minTimeMs, startMs)} ${Math.min(maxTimeMs, endMs)}`),
+    generations.map((each) => `${each.headId} ${each.generation} ${ageOf(each)}`),
+    request.matchers,
+  ].join(';');
 }
 
 /** The sources together hold at least this many different series. */
