@@ -2,7 +2,7 @@
 // active series of this node's partitions after a start or a change of owners. Only storage reads series. Members of earlier versions are
 // not asked.
 import { errorMessage, reportIfBug } from '../base/index.ts';
-import { type Timer, waitAtMost } from '../ports/index.ts';
+import { onNextTick, type Timer, waitAtMost } from '../ports/index.ts';
 import { bytes, type Encoded, list, struct, uvarint } from './codec.ts';
 import type { Liveness, NodeName } from './contracts.ts';
 import { defineQuestion } from './exchange.ts';
@@ -59,7 +59,7 @@ export class MemberForLimits {
 
   #tick(): void {
     const { state, timing } = this.#context;
-    this.#timer = state.clock.setTimer(timing.exchangeIntervalMs, () => {
+    this.#timer = onNextTick(state.clock, timing.exchangeIntervalMs, () => {
       this.#tick();
       void this.#fetchAll();
     });

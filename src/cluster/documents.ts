@@ -1,5 +1,5 @@
 // Makes the cluster documents the same on all members (docs/formats/documents.md). Each second, a node that has documents compares one
-// hash with a random member. If the hashes differ, each gets the other's newer documents.
+// hash with a random member, unless they have just agreed. If the hashes differ, each gets the other's newer documents.
 import { errorMessage, mib, reportIfBug, TimbalaError } from '../base/index.ts';
 import {
   type ClusterDocument,
@@ -9,7 +9,8 @@ import {
   encodeDocuments,
   isNewer,
 } from '../documents/index.ts';
-import type { Timer } from '../ports/index.ts';
+import { onNextTick, type Timer } from '../ports/index.ts';
+import { Agreements } from './agreements.ts';
 import { bytes, list, optional, struct, text, uvarint } from './codec.ts';
 import type { NodeName } from './contracts.ts';
 import { type OwnerToken, ownerToken } from './decisions.ts';
@@ -39,12 +40,14 @@ export class DocumentExchange implements DocumentSpread {
   readonly #documents: DocumentSet;
   /** A member that is stuck must not keep this node from asking the others. */
   readonly #beingAsked = new Set<NodeName>();
+  readonly #agreements: Agreements;
   #timer: Timer | undefined;
 
   /** Also answers other members. Runs until `stop`. */
   constructor(context: SpreadContext, documents: DocumentSet) {
     this.#context = context;
     this.#documents = documents;
+    this.#agreements = new Agreements(context.state.clock, context.timing.agreedMs);
     context.exchange.answer(compare, async ({ body }) => ({
       body: { stamps: body.hash === documents.hash ? undefined : documents.all },
     }));
@@ -71,11 +74,11 @@ export class DocumentExchange implements DocumentSpread {
 
   #tick(): void {
     const { state, timing, random } = this.#context;
-    this.#timer = state.clock.setTimer(timing.exchangeIntervalMs, () => this.#tick());
+    this.#timer = onNextTick(state.clock, timing.exchangeIntervalMs, () => this.#tick());
     if (this.#documents.isEmpty) return;
     const others = this.#others(true).filter((name) => !this.#beingAsked.has(name));
     const peer = others[Math.floor(random() * others.length)];
-    if (peer === undefined) return;
+    if (peer === undefined || this.#agreements.holds(peer, this.#documents.hash)) return;
     this.#beingAsked.add(peer);
     void this.#level(peer).finally(() => this.#beingAsked.delete(peer));
   }
@@ -85,7 +88,9 @@ export class DocumentExchange implements DocumentSpread {
     const { state, exchange, timing } = this.#context;
     const own = this.#documents;
     try {
-      const { body, store } = await exchange.ask(peer, compare, { hash: own.hash }, timing.askDeadlineMs);
+      const { hash } = own;
+      const { body, store } = await exchange.ask(peer, compare, { hash }, timing.askDeadlineMs);
+      if (!body.stamps) this.#agreements.note(peer, hash);
       const theirs = new Map((body.stamps ?? own.all).map((stamp) => [stamp.name, stamp]));
       const unsent = own.all.filter((document) => body.stamps && isNewer(document, theirs.get(document.name)));
       const wanted = [...theirs.values()]

@@ -107,11 +107,20 @@ export class Exchange {
   >();
   /** The last hash that each peer sent. If it equals this node's, a request need not carry the cluster state. */
   readonly #hashes = new Map<NodeName, StateHash>();
+  /** When each peer was last asked with success, and the cluster state that both had then. */
+  readonly #answers = new Map<NodeName, { readonly hash: StateHash; readonly atMs: number }>();
 
   constructor(state: NodeState, links: PeerLinks) {
     this.#state = state;
     this.#links = links;
     links.onRequest = (from, frame, work) => this.#take(from, frame, work);
+  }
+
+  /** Whether a peer has answered a question within this time, under the present cluster state. A hello does not count. */
+  hasAnswered(peer: NodeName, withinMs: number): boolean {
+    const { clusterState, clock } = this.#state;
+    const last = this.#answers.get(peer);
+    return last?.hash === clusterState.hash && clock.monotonicMs() - last.atMs < withinMs;
   }
 
   /** Registers who answers a question. */
@@ -178,6 +187,7 @@ export class Exchange {
       this.#state.clocks.note(to, header.sentMs, clock.monotonicMs() - askedMs);
       if (header.status === 'done') {
         const body = question.reply.read(reader);
+        if (question.kind !== 'hello') this.#answers.set(to, { hash: sent.hash, atMs: askedMs });
         span?.end();
         if (isTraced) span.adopt(to, toldSpans.read(reader));
         discardIfLarge(frame.body);

@@ -6,7 +6,7 @@
 // than a read may. So it knows every acknowledged document: nothing is given up for an entry that has been taken back.
 import { errorMessage, reportIfBug } from '../base/index.ts';
 import { nextRetention, type SelectorRetention, type WantedRetention } from '../model/index.ts';
-import type { Timer } from '../ports/index.ts';
+import { onNextTick, type Timer } from '../ports/index.ts';
 import type { ClusterState } from './cluster-state/index.ts';
 import { type OwnerToken, ownerToken } from './decisions.ts';
 import type { DocumentExchange } from './documents.ts';
@@ -45,7 +45,7 @@ export class HorizonMover {
   #tick(): void {
     const { state, timing } = this.#context;
     if (this.#isStopped) return;
-    this.#timer = state.clock.setTimer(timing.exchangeIntervalMs, () => {
+    this.#timer = onNextTick(state.clock, timing.exchangeIntervalMs, () => {
       void this.#turn()
         .catch((error: unknown) => {
           reportIfBug(error);

@@ -1,7 +1,8 @@
 // Makes type, help and unit of metrics the same on all members (docs/formats/metadata.md). Each node regularly sends digests to a random
 // member, which answers with its entries wherever they differ. So a node that was away or is empty needs no other way to catch up.
 import { errorMessage, reportIfBug } from '../base/index.ts';
-import type { Timer } from '../ports/index.ts';
+import { onNextTick, type Timer } from '../ports/index.ts';
+import { Agreements } from './agreements.ts';
 import type { Encoded } from './codec.ts';
 import type { NodeName } from './contracts.ts';
 import { defineQuestion, type Exchange } from './exchange.ts';
@@ -38,13 +39,19 @@ export class MetadataPuller {
   readonly #local: LocalMetadata;
   /** A member that is stuck must not keep this node from asking the others. */
   readonly #beingAsked = new Set<NodeName>();
+  readonly #agreements: Agreements;
   #timer: Timer | undefined;
 
   /** Also answers other members. Runs until `stop`. */
   constructor(context: SpreadContext, local: LocalMetadata) {
     this.#context = context;
     this.#local = local;
-    context.exchange.answer(question, async ({ body }) => ({ body: await local.difference(body) }));
+    this.#agreements = new Agreements(context.state.clock, context.timing.agreedMs);
+    context.exchange.answer(question, async ({ from, body }) => {
+      // It may have news, which this node must fetch.
+      if (!this.#agreements.holds(from, body.digests.join())) this.#agreements.forget(from);
+      return { body: await local.difference(body) };
+    });
     this.#tick();
   }
 
@@ -54,7 +61,7 @@ export class MetadataPuller {
 
   #tick(): void {
     const { state, timing, toldFormats, random } = this.#context;
-    this.#timer = state.clock.setTimer(timing.exchangeIntervalMs, () => this.#tick());
+    this.#timer = onNextTick(state.clock, timing.exchangeIntervalMs, () => this.#tick());
     const others = state.otherMembers.filter(
       ({ name }) => toldFormats(name)?.has('metadata') && !this.#beingAsked.has(name),
     );
@@ -68,12 +75,17 @@ export class MetadataPuller {
     try {
       for (let firstGroup: number | undefined = 0; firstGroup !== undefined;) {
         const request: Request = { digests: await this.#local.digests(), firstGroup };
+        const digest = request.digests.join();
+        if (firstGroup === 0 && this.#agreements.holds(peer, digest)) return;
+        // Before the answer, because news of the peer may overtake it.
+        this.#agreements.note(peer, digest);
         const { body } = await exchange.ask(peer, question, request, timing.copyDeadlineMs);
         await this.#local.merge(body.entries);
         firstGroup = body.nextGroup;
       }
     } catch (error) {
       reportIfBug(error);
+      this.#agreements.forget(peer);
       state.log.debug('metadata-not-exchanged', { peer, reason: errorMessage(error) });
     } finally {
       this.#beingAsked.delete(peer);

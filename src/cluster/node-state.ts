@@ -233,7 +233,7 @@ export class NodeState {
   /** Marks the cells of synced samples that a client wrote. Must be called before the write is acknowledged. */
   noteWritten(cells: ArrayLike<CellKey>): void {
     this.held.addCells(cells);
-    this.marks.markWritten(cells);
+    this.marks.markWritten(cells, { startMs: windowStartOf(this.clock.nowMs()), owned: this.#owned });
   }
 
   noteCopied(cells: ArrayLike<CellKey>): void {

@@ -1,7 +1,7 @@
 // One node of a cluster: its state, its part in every protocol, and how it founds, joins, rejoins and leaves a cluster.
 // Everything outside is a port, so that the simulator runs whole clusters in one thread.
 import { errorMessage, reportIfBug, secondMs, type Span, TimbalaError } from '../base/index.ts';
-import type { Random, Timer } from '../ports/index.ts';
+import { onNextTick, type Random, type Timer } from '../ports/index.ts';
 import { MemberForLimits } from './active-series.ts';
 import { MemberForBackups } from './backups.ts';
 import type { DecodedWrite, DeleteRequest, Liveness, NodeName, ReadSelection, WriteOrigin } from './contracts.ts';
@@ -250,7 +250,7 @@ export class ClusterNode {
 
   #tick(): void {
     if (this.#isStopped) return;
-    this.#timer = this.state.clock.setTimer(this.#timing.exchangeIntervalMs, () => {
+    this.#timer = onNextTick(this.state.clock, this.#timing.exchangeIntervalMs, () => {
       void this.#greet().finally(() => this.#tick());
     });
   }
@@ -271,7 +271,7 @@ export class ClusterNode {
     const others = clusterState.members.filter((member) => member.name !== name);
     const peer = others[Math.floor(this.#random.float() * others.length)];
     try {
-      if (peer) await this.#greeter.greet(peer.name);
+      if (peer && this.#needsHello(peer.name)) await this.#greeter.greet(peer.name);
       await this.#activate();
       await this.#deleter.tidy();
       await this.state.settle();
@@ -280,6 +280,12 @@ export class ClusterNode {
       reportIfBug(error);
       this.state.log.debug('hello-failed', { peer: peer?.name, reason: errorMessage(error) });
     }
+  }
+
+  /** Every answer shows what a hello would. But only a hello ends a start, a join, or a pause of repair. */
+  #needsHello(peer: NodeName): boolean {
+    if (!this.#greeter.hasAnswer || this.state.self?.state === 'joining' || this.#backoff.isWaiting(peer)) return true;
+    return !this.#exchange.hasAnswered(peer, 1.5 * this.#timing.exchangeIntervalMs);
   }
 
   async #saveLives(): Promise<void> {

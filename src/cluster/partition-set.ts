@@ -29,6 +29,11 @@ export class PartitionSet {
     return this.#size;
   }
 
+  /** No partition of the set is as high. */
+  get end(): number {
+    return this.#has.length;
+  }
+
   has(partition: number): boolean {
     return this.#has[partition] === 1;
   }

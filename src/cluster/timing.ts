@@ -24,11 +24,13 @@ export const defaultClusterTiming = {
   readProbeAfterMs: secondMs,
   /** Deadline of one payload or comparison between nodes. */
   copyDeadlineMs: 30 * secondMs,
-  /** Interval of exchanges of the cluster state with a random member. */
+  /** Interval of exchanges of the cluster state with a random member, and of loops that have nothing to do. */
   exchangeIntervalMs: secondMs,
+  /** Documents and metadata are not compared for this long with a member that had the same, unless they change. */
+  agreedMs: 15 * secondMs,
   /** How often the positions of peers' WALs are saved. */
   livesIntervalMs: 10 * secondMs,
-  /** Pause of the repair loop if there is nothing to do, or no owner responds. */
+  /** Pause of the repair loop if it makes no progress. */
   repairIntervalMs: 250,
   /** Pause between batches of marks while there is progress. */
   repairPauseMs: 5,

@@ -1,7 +1,7 @@
 // The files that an operator names, and the environment. A local file is read at once. One on a share is read by a helper process,
 // so that a share that hangs holds up only those who need it.
-import { readFileSync } from 'node:fs';
-import { type ErrorCode, errorMessage, hasCode, reportIfBug, secondMs, TimbalaError } from '../base/index.ts';
+import { readFileSync, statSync } from 'node:fs';
+import { type ErrorCode, errorMessage, hasCode, kib, mib, reportIfBug, secondMs, TimbalaError } from '../base/index.ts';
 import type { OperatorFiles } from '../ports/index.ts';
 import { findFiles, hasWildcard } from './folder.ts';
 import type { BlockingCall } from './helpers/blocking-calls.ts';
@@ -59,10 +59,45 @@ export function readTextSync(path: string, code: ErrorCode): string {
   return textOf(bytes, path, code);
 }
 
+/** File systems round the time of a change, so a second change within this time may not show. */
+const restMs = 3 * secondMs;
+
+/** By path. Watched files are read every second, and seldom change. */
+const rested = new Map<string, { readonly state: string; readonly text: string }>();
+/** Of all that was added since it was last emptied. */
+let restedBytes = 0;
+const restedBytesMax = 8 * mib;
+
+/** Differs after every change of the file. Undefined if that is not sure. */
+function stateOf(path: string): string | undefined {
+  try {
+    const { dev, ino, size, mtimeMs, ctimeMs } = statSync(path);
+    return size > 0 && Math.abs(Date.now() - ctimeMs) > restMs
+      ? `${dev} ${ino} ${size} ${mtimeMs} ${ctimeMs}`
+      : undefined;
+  } catch (error) {
+    return reportIfBug(error);
+  }
+}
+
+function readLocalText(path: string, code: ErrorCode): string {
+  const [state, known] = [stateOf(path), rested.get(path)];
+  if (known && known.state === state) return known.text;
+  const text = readTextSync(path, code);
+  if (state === undefined) return text;
+  rested.set(path, { state, text });
+  restedBytes += text.length + kib;
+  if (restedBytes > restedBytesMax) {
+    rested.clear();
+    restedBytes = 0;
+  }
+  return text;
+}
+
 export const operatorFiles: OperatorFiles = {
   readText(path, code = 'CONFIG_FILE') {
     const share = shareOf(path);
-    if (share === undefined) return readTextSync(path, code);
+    if (share === undefined) return readLocalText(path, code);
     const decode = (bytes: Uint8Array): string => textOf(bytes, path, code);
     return callOnShare<Uint8Array>(share, 'readFile', path).then(decode, failing(path, code));
   },

@@ -1,6 +1,6 @@
 // Tells whether a call on a path could hang, without making such a call. It follows the path name by name, and looks at the table of mounts
 // before each step, so it touches only file systems of this machine. Outside Linux, every path counts as a share.
-import { lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync, readlinkSync, type Stats } from 'node:fs';
 import { isAbsolute, join, matchesGlob } from 'node:path';
 import { reportIfBug } from '../base/index.ts';
 
@@ -13,9 +13,13 @@ const linksMax = 40;
 /** Kept only for the calls of one moment: a share may be mounted at any time. */
 let known: ReadonlyMap<string, string> | undefined;
 
+/** For the same moment. Most files of a configuration lie in one folder. */
+const knownFolders = new Map<string, Stats>();
+
 /** By mount point. Of several mounts at one point, the last one counts. */
 function mountTypes(): ReadonlyMap<string, string> {
   if (known) return known;
+  knownFolders.clear();
   queueMicrotask(() => (known = undefined));
   const lines = unlessFailing(() => readFileSync('/proc/self/mounts', 'utf8').trim().split('\n')) ?? [];
   const entries = lines.map((line) => {
@@ -48,7 +52,8 @@ export function shareOf(path: string): string | undefined {
       const whole = join(next, ...names, '/');
       return [...types.keys()].findLast((point) => whole.startsWith(`${point}/`)) ?? next;
     }
-    const found = unlessFailing(() => lstatSync(next));
+    const found = knownFolders.get(next) ?? unlessFailing(() => lstatSync(next));
+    if (found?.isDirectory()) knownFolders.set(next, found);
     // Opening a named pipe waits for a writer.
     if (!found || found.isFIFO()) return found && 'pipes';
     const target = found.isSymbolicLink() ? unlessFailing(() => readlinkSync(next)) : undefined;

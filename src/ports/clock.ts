@@ -29,3 +29,15 @@ export function waitAtMost<Result>(
   const timer = clock.setTimer(patienceMs, () => late.resolve(undefined));
   return Promise.race([work, late.promise]).finally(() => timer.cancel());
 }
+
+/**
+ * The time until the wall clock shows a multiple of `periodMs`: between an eighth of it and nine eighths. Loops that wait for it wake their
+ * thread together, and waking costs more than most of their turns.
+ */
+export function untilTickMs(clock: Pick<Clock, 'nowMs'>, periodMs: number): number {
+  const nowMs = clock.nowMs();
+  return periodMs * Math.ceil(nowMs / periodMs + 1 / 8) - nowMs;
+}
+
+export const onNextTick = (clock: Clock, periodMs: number, callback: () => void): Timer =>
+  clock.setTimer(untilTickMs(clock, periodMs), callback);

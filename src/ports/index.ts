@@ -1,5 +1,5 @@
 export type { AesGcm } from './cipher.ts';
-export { type Clock, sleep, type Timer, waitAtMost } from './clock.ts';
+export { type Clock, onNextTick, sleep, type Timer, untilTickMs, waitAtMost } from './clock.ts';
 export type { Disk, DiskEntry, DiskFile, DiskLock } from './disk.ts';
 export type { Hashes } from './hashes.ts';
 export type {

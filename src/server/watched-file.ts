@@ -1,7 +1,14 @@
 // Reads a configuration file again while the node runs: within two seconds of a change of it, or of a file that it names, and at once on
 // request. A file with a mistake is logged once, and the old configuration stays. One reading ends before the next begins.
 import { errorMessage, reportIfBug, secondMs } from '../base/index.ts';
-import { type Clock, type FilesAtHand, type OperatorFiles, type Timer, withFiles } from '../ports/index.ts';
+import {
+  type Clock,
+  type FilesAtHand,
+  type OperatorFiles,
+  type Timer,
+  untilTickMs,
+  withFiles,
+} from '../ports/index.ts';
 
 const lookMs = secondMs;
 
@@ -87,7 +94,11 @@ class Watcher<Config> implements WatchedFile<Config> {
     // The content must be the same twice: a file that is still being written may lack its roles, which would make every user admin.
     const look = async (): Promise<void> => ((await this.#hasChanged()) ? this.#read() : this.#offer(false));
     const again = (): void => this.#lookLater();
-    this.#timer = this.#options.clock.setTimer(lookMs, () => void this.#inTurn(look).then(again, again));
+    const { clock } = this.#options;
+    this.#timer = clock.setTimer(
+      this.#pending ? lookMs : untilTickMs(clock, lookMs),
+      () => void this.#inTurn(look).then(again, again),
+    );
   }
 
   #parse(): Promise<Config> {

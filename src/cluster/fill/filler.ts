@@ -5,7 +5,7 @@
 // partitions alone, or it would send them a second time. That wait ends by itself: this node ends it if no piece has arrived for
 // a while, and other nodes end it if they no longer hear from this one.
 import { errorMessage, reportIfBug } from '../../base/index.ts';
-import type { Timer } from '../../ports/index.ts';
+import { onNextTick, type Timer } from '../../ports/index.ts';
 import type { Member } from '../cluster-state/index.ts';
 import type { Liveness, NodeName } from '../contracts.ts';
 import { commonFormats, type ToldFormats } from '../formats.ts';
@@ -96,7 +96,8 @@ export class Filler {
 
   #schedule(): void {
     const { state, timing } = this.#context;
-    this.#timer = state.clock.setTimer(timing.repairIntervalMs, () => {
+    const isIdle = state.isServing && this.#seen?.topology === state.topology && this.#lacking.length === 0;
+    this.#timer = onNextTick(state.clock, isIdle ? timing.exchangeIntervalMs : timing.repairIntervalMs, () => {
       this.#turn();
       this.#schedule();
     });

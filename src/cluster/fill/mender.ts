@@ -4,7 +4,7 @@
 // window either, nothing changes, and the loop asks again later. A bucket that is merely away is no reason to fetch anything.
 import { errorMessage, hourMs, minuteMs, reportIfBug, secondMs } from '../../base/index.ts';
 import { liesIn, type PieceWindow } from '../../model/index.ts';
-import type { Timer } from '../../ports/index.ts';
+import { onNextTick, type Timer } from '../../ports/index.ts';
 import type { UnreadableWindow } from '../contracts.ts';
 import { overlap, type Sender, withWindows } from './plan.ts';
 import type { FillContext } from './questions.ts';
@@ -46,7 +46,8 @@ export class Mender {
   start(): void {
     const { state, timing } = this.#context;
     if (this.#host.signal.aborted) return;
-    this.#timer = state.clock.setTimer(timing.repairIntervalMs, () => void this.#turn().then(() => this.start()));
+    const periodMs = this.#attempts.size > 0 ? timing.repairIntervalMs : timing.exchangeIntervalMs;
+    this.#timer = onNextTick(state.clock, periodMs, () => void this.#turn().then(() => this.start()));
   }
 
   stop(): void {

@@ -3,8 +3,12 @@
 //
 // A slot has the number of a list of owners (`OwnerLists`): 0 is not marked, 1 is marked and not confirmed, a higher number
 // lists the owners that have confirmed. `shape` is the table's count of visible changes at the last change of this layer. Two
-// layers of one table and window with equal shapes have equal marks, which is all that a reader must know.
+// layers of one table and window with equal shapes look the same to readers.
+//
+// In the current window, readers are told that all partitions which the node owns are marked. Otherwise each new series would make all
+// members plan their reads again. Repair uses the exact marks, and so compares no empty cells.
 import type { OwnerToken } from '../decisions.ts';
+import type { PartitionSet } from '../partition-set.ts';
 
 /** List numbers. */
 export const notMarked = 0;
@@ -71,6 +75,8 @@ export class MarkLayer {
   shape = 0;
   /** Position in the table's history when a client last wrote samples. */
   writtenAt = 0;
+  /** Readers are told that these are marked, with nobody listed. The set must not change. */
+  presumed: PartitionSet | undefined;
   #told: ToldLayer | undefined;
 
   constructor(windowStartMs: number | undefined) {
@@ -149,12 +155,20 @@ export class MarkLayer {
     return oldest;
   }
 
+  /** A copy of the marks as they are. */
+  exact(owners: HeardLayer['owners']): ToldLayer {
+    return { windowStartMs: this.windowStartMs, shape: this.shape, lists: this.lists.slice(), owners };
+  }
+
   /** What readers get: the same object until something changes. */
-  told(owners: readonly (readonly OwnerToken[])[]): ToldLayer {
-    if (this.#told?.shape !== this.shape) {
-      const { windowStartMs, shape } = this;
-      this.#told = { windowStartMs, shape, lists: this.lists.slice(), owners };
-    }
+  told(owners: HeardLayer['owners']): ToldLayer {
+    if (this.#told?.shape === this.shape) return this.#told;
+    const { presumed } = this;
+    if (presumed) this.reserve(presumed.end - 1);
+    const { lists } = (this.#told = this.exact(owners));
+    if (presumed)
+      for (let partition = 0; partition < presumed.end; partition++)
+        if (presumed.has(partition)) lists[partition] = nobodyListed;
     return this.#told;
   }
 }

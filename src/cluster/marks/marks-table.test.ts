@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TimbalaError, windowMs } from '../../base/index.ts';
 import { cellKey } from '../contracts.ts';
+import { PartitionSet } from '../partition-set.ts';
 import { MarksTable } from './index.ts';
 
 const scope = { partition: 7, windowStartMs: 3 * windowMs };
@@ -193,4 +194,28 @@ test('the mark of a whole partition remembers its oldest window, until it is sav
   marks.markWritten([cell]);
   marks.markPartition(7, 35 * windowMs);
   assert.equal(marks.oldestWindowMs(7), scope.windowStartMs, 'it covers the marks of cells that it replaces');
+});
+
+test('new series in the current window change nothing for readers, and repair keeps the exact marks', () => {
+  const marks = new MarksTable();
+  const { windowStartMs } = scope;
+  const current = { startMs: windowStartMs, owned: new PartitionSet([7, 8, 300]) };
+  const told = (startMs = windowStartMs) => marks.told(startMs, startMs)[0];
+  const unconfirmed = (layer = told()) => [...(layer?.lists.keys() ?? [])].filter((at) => layer?.lists[at] === 1);
+  marks.markWritten([cell, cellKey(7, 0)], current);
+  const first = told();
+  marks.markWritten([cellKey(8, windowStartMs)], current);
+  assert.equal(told(), first);
+  assert.deepEqual([unconfirmed(), unconfirmed(told(0)), marks.count], [[7, 8, 300], [7], 3]);
+
+  const saved = new MarksTable();
+  saved.load(marks.encode(''));
+  assert.equal(saved.count, 3);
+
+  marks.markWritten([cellKey(9, windowStartMs)], current);
+  assert.deepEqual(unconfirmed(), [7, 8, 9, 300], 'a hint');
+  marks.markWritten([cellKey(10, windowStartMs)], { ...current, owned: new PartitionSet([7, 10, 11]) });
+  assert.deepEqual(unconfirmed(), [7, 8, 9, 10, 11], 'other owners');
+  marks.confirm(scope, marks.get(scope)?.version ?? 0, 'b');
+  assert.deepEqual(unconfirmed(), [8, 9, 10], 'the comparison has begun');
 });

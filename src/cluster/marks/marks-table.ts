@@ -12,6 +12,7 @@ import { windowMs } from '../../base/index.ts';
 import { decode, encode, list, struct, text } from '../codec.ts';
 import { isOfWindow, type CellKey, cellPartition, cellWindowStartMs, type Scope } from '../contracts.ts';
 import type { OwnerToken } from '../decisions.ts';
+import type { PartitionSet } from '../partition-set.ts';
 import { type MarkFilter, MarkLayer, nobodyListed, notMarked, OwnerLists, type ToldLayer } from './layer.ts';
 import { layerCodec, packLayer, unpackLayer } from './told.ts';
 
@@ -38,6 +39,12 @@ export interface LayerSummary {
   readonly shape: number;
   /** Position in the table's history when a client last wrote samples. */
   readonly writtenAt: number;
+}
+
+/** The window of the present, and the partitions of this node. */
+export interface CurrentWindow {
+  readonly startMs: number;
+  readonly owned: PartitionSet;
 }
 
 const marksCodec = struct({ topologyHash: text, layers: list(layerCodec) });
@@ -103,7 +110,7 @@ export class MarksTable {
   }
 
   /** Marks the cells of samples that a client wrote. A cell may be given several times. */
-  markWritten(cells: ArrayLike<CellKey>): void {
+  markWritten(cells: ArrayLike<CellKey>, current?: CurrentWindow): void {
     const version = ++this.#history;
     let firstOfWindow = Number.NaN;
     let layer: MarkLayer | undefined;
@@ -115,15 +122,20 @@ export class MarksTable {
         if (layer) layer.writtenAt = version;
       }
       const partition = cell - firstOfWindow;
-      if (layer) this.#mark(layer, partition, version);
+      if (layer) this.#mark(layer, partition, version, current);
       else this.markPartition(partition, cellWindowStartMs(cell));
       i = layer ? layer.renew(cells, i + 1, firstOfWindow, version) : i + 1;
     }
   }
 
-  #mark(layer: MarkLayer, partition: number, version: number): void {
+  #mark(layer: MarkLayer, partition: number, version: number, current: CurrentWindow | undefined): void {
     const since = layer.isMarked(partition) ? (layer.sinces[partition] ?? version) : version;
-    if (layer.set(partition, nobodyListed, version, since)) this.#changed(layer);
+    if (!layer.set(partition, nobodyListed, version, since)) return;
+    if (current?.owned.has(partition)) {
+      if (layer.presumed === current.owned) return;
+      if (layer.windowStartMs === current.startMs) layer.presumed = current.owned;
+    }
+    this.#changed(layer);
   }
 
   /** Marks everything that the node has of a partition, from a window on. This covers the marks of its cells. */
@@ -180,6 +192,8 @@ export class MarksTable {
     const listed = this.#lists.ownersOf(layer.lists[partition] ?? notMarked);
     if (listed.includes(owner)) return;
     layer.lists[partition] = this.#lists.numberOf([...listed, owner]);
+    // Its comparison has begun, and readers gain from each confirmation.
+    if (layer.presumed?.has(partition)) layer.presumed = undefined;
     this.#changed(layer);
   }
 
@@ -272,7 +286,7 @@ export class MarksTable {
     for (const { windowStartMs } of this.#inRange(fromMs, toMs)) yield* this.marksIn(windowStartMs);
   }
 
-  /** The same for readers. A layer that has not changed since the last call is the same object. */
+  /** The same for readers, who may be told more (layer.ts). A layer that has not changed since the last call is the same object. */
   told(fromMs: number, toMs: number): ToldLayer[] {
     return this.#inRange(fromMs, toMs).map((layer) => layer.told(this.#lists.all));
   }
@@ -285,7 +299,7 @@ export class MarksTable {
   }
 
   encode(topologyHash: string): Uint8Array {
-    const layers = [...this.#layers()].map((layer) => packLayer(layer.told(this.#lists.all)));
+    const layers = [...this.#layers()].map((layer) => packLayer(layer.exact(this.#lists.all)));
     return encode(marksCodec, { topologyHash, layers });
   }
 

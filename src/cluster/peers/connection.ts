@@ -11,7 +11,14 @@ import {
   secondMs,
   TimbalaError,
 } from '../../base/index.ts';
-import type { Clock, Log, NetworkStream, StreamHandlers, Timer } from '../../ports/index.ts';
+import {
+  type Clock,
+  type Log,
+  type NetworkStream,
+  type StreamHandlers,
+  type Timer,
+  untilTickMs,
+} from '../../ports/index.ts';
 import {
   commonPeerVersion,
   controlFrame,
@@ -413,9 +420,10 @@ export class PeerConnection implements StreamHandlers {
 
   #scheduleBeat(): void {
     const { clock } = this.#options;
-    const dueMs = clock.monotonicMs() + heartbeatMs;
+    const delayMs = untilTickMs(clock, heartbeatMs);
+    const dueMs = clock.monotonicMs() + delayMs;
     this.#hasSentSinceBeat = false;
-    this.#timer = clock.setTimer(heartbeatMs, () => {
+    this.#timer = clock.setTimer(delayMs, () => {
       const nowMs = clock.monotonicMs();
       // If this process was paused, data may have arrived that it has not read yet.
       const wasPaused = nowMs - dueMs > heartbeatMs / 2;

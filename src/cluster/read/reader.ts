@@ -5,7 +5,7 @@
 import type { ReadSegment } from '../../model/index.ts';
 import { errorMessage, hasCode, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
 import type { StepReach } from '../../promql/index.ts';
-import type { NodeName, StateHash, Scope, ReadSelection } from '../contracts.ts';
+import { type NodeName, type ReadSelection, type Scope, type StateHash, windowStartOf } from '../contracts.ts';
 import type { Exchange } from '../exchange.ts';
 import { commonFormats, type ToldFormats } from '../formats.ts';
 import type { NodeState } from '../node-state.ts';
@@ -351,8 +351,10 @@ export class ClusterReader {
    */
   #hurryRepair(segments: readonly ReadSegment[]): void {
     let left = hurriedMax;
+    // Open windows are not compared, and to find their few marks would walk all partitions.
+    const openMs = windowStartOf(this.#state.clock.nowMs() - this.#timing.windowGraceMs);
     for (const { fromMs, toMs, partitions } of segments) {
-      for (const { scope } of this.#state.marks.inRange(fromMs, toMs)) {
+      for (const { scope } of this.#state.marks.inRange(fromMs, Math.min(toMs, openMs - 1))) {
         if (((partitions[scope.partition >> 3] ?? 0) & (1 << (scope.partition & 7))) === 0) continue;
         this.#hurry(scope);
         if (--left === 0) return;

@@ -45,38 +45,35 @@ function split(segment: ReadSegment, own: readonly ReadSegment[], shared: ReadSe
   for (const other of own) {
     const [beginMs, endMs] = [Math.max(fromMs, other.fromMs), Math.min(toMs, other.toMs)];
     if (beginMs > endMs) continue;
-    const both = intersection(partitions, other.partitions);
-    if (isEmpty(both)) continue;
+    const { both, onlyFirst } = divided(partitions, other.partitions);
+    if (!both) continue;
     shared.push({ fromMs: beginMs, toMs: endMs, partitions: both });
     if (fromMs < beginMs) rest.push({ fromMs, toMs: beginMs - 1, partitions: both });
     if (endMs < toMs) rest.push({ fromMs: endMs + 1, toMs, partitions: both });
-    partitions = difference(partitions, both);
+    if (!onlyFirst) return;
+    partitions = onlyFirst;
   }
-  if (!isEmpty(partitions)) rest.push({ fromMs, toMs, partitions });
+  rest.push({ fromMs, toMs, partitions });
 }
-
-// These run for every query. Plain loops are several times as fast as the methods of typed arrays that take a function.
 
 function overlap({ fromMs, toMs, partitions }: ReadSegment, other: ReadSegment): boolean {
-  if (fromMs > other.toMs || toMs < other.fromMs) return false;
-  for (let i = 0; i < partitions.length; i++)
-    if (((partitions[i] as number) & (other.partitions[i] ?? 0)) !== 0) return true;
-  return false;
+  return fromMs <= other.toMs && toMs >= other.fromMs && divided(partitions, other.partitions).both !== undefined;
 }
 
-function intersection(bitmap: Uint8Array, other: Uint8Array): Uint8Array {
-  const result = new Uint8Array(bitmap.length);
-  for (let i = 0; i < result.length; i++) result[i] = (bitmap[i] as number) & (other[i] ?? 0);
-  return result;
-}
+/** Undefined stands for no partition. */
+type Divided = Readonly<Record<'both' | 'onlyFirst', Uint8Array | undefined>>;
 
-function difference(bitmap: Uint8Array, other: Uint8Array): Uint8Array {
-  const result = new Uint8Array(bitmap.length);
-  for (let i = 0; i < result.length; i++) result[i] = (bitmap[i] as number) & ~(other[i] ?? 0);
-  return result;
-}
+/** Plans are remembered, so each query comes with the bitmaps of the one before. */
+const divisions = new WeakMap<Uint8Array, WeakMap<Uint8Array, Divided>>();
 
-function isEmpty(bitmap: Uint8Array): boolean {
-  for (let i = 0; i < bitmap.length; i++) if (bitmap[i] !== 0) return false;
-  return true;
+const unlessEmpty = (bitmap: Uint8Array): Uint8Array | undefined => (bitmap.some(Boolean) ? bitmap : undefined);
+
+function divided(first: Uint8Array, second: Uint8Array): Divided {
+  const known = divisions.get(first) ?? new WeakMap<Uint8Array, Divided>();
+  const division = known.get(second) ?? {
+    both: unlessEmpty(first.map((bits, i) => bits & (second[i] ?? 0))),
+    onlyFirst: unlessEmpty(first.map((bits, i) => bits & ~(second[i] ?? 0))),
+  };
+  divisions.set(first, known.set(second, division));
+  return division;
 }

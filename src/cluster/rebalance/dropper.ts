@@ -3,7 +3,7 @@
 // leaving node has no samples left, it becomes `left`.
 import type { PastRetention } from '../../model/index.ts';
 import { dayMs, errorMessage, reportIfBug, windowMs } from '../../base/index.ts';
-import type { Timer } from '../../ports/index.ts';
+import { onNextTick, type Timer } from '../../ports/index.ts';
 import { windowStartOf } from '../contracts.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
@@ -30,7 +30,7 @@ export class Dropper {
   }
 
   start(): void {
-    this.#timer = this.#state.clock.setTimer(this.#timing.dropIntervalMs, () => {
+    this.#timer = onNextTick(this.#state.clock, this.#timing.dropIntervalMs, () => {
       void this.#turn()
         .catch((error: unknown) => {
           reportIfBug(error);

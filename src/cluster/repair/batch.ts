@@ -69,6 +69,12 @@ export class BatchPicker {
     if (this.#urgent.length < urgentMax && !this.#isOpen(scope.windowStartMs)) this.#urgent.push(scope);
   }
 
+  /** True if the last search has found no mark that is due, and none has changed since. */
+  get isIdle(): boolean {
+    const { marks, unsettledSince } = this.#context.state;
+    return marks.layers().every(({ windowStartMs, shape }) => this.#isIdle(windowStartMs, shape, unsettledSince));
+  }
+
   dueCount(): number {
     const { marks, unsettledSince } = this.#context.state;
     let count = 0;

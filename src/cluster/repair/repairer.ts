@@ -6,7 +6,7 @@
 // One owner gets questions about one batch at a time.
 import type { Digest, Extent } from '../../model/index.ts';
 import { errorMessage, hasCode, reportIfBug, windowMs } from '../../base/index.ts';
-import type { Timer } from '../../ports/index.ts';
+import { onNextTick, type Timer } from '../../ports/index.ts';
 import { allFingerprints, digestsMax, type NodeName, type Scope, windowStartOf } from '../contracts.ts';
 import type { OwnerToken } from '../decisions.ts';
 import type { ScopedMark } from '../marks/index.ts';
@@ -73,16 +73,19 @@ export class Repairer {
     this.#failures = new RepairFailures(context.state.clock, context.state.log);
   }
 
-  start(delayMs = this.#context.timing.repairIntervalMs): void {
-    this.#timer = this.#context.state.clock.setTimer(delayMs, () => {
-      void this.#run();
-    });
+  start(): void {
+    const { state, timing } = this.#context;
+    const periodMs = this.#picker.isIdle ? timing.exchangeIntervalMs : timing.repairIntervalMs;
+    this.#timer = onNextTick(state.clock, periodMs, () => void this.#run());
   }
 
   async #run(): Promise<void> {
-    this.#context.cellDigests.forgetUnused();
+    const { state, timing, cellDigests } = this.#context;
+    cellDigests.forgetUnused();
     const hasMoved = await this.#turn();
-    if (!this.#isStopped) this.start(hasMoved ? this.#context.timing.repairPauseMs : undefined);
+    if (this.#isStopped) return;
+    if (hasMoved) this.#timer = state.clock.setTimer(timing.repairPauseMs, () => void this.#run());
+    else this.start();
   }
 
   stop(): void {

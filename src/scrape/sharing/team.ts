@@ -2,7 +2,7 @@
 // jobs it has, and sends a target's owners its note about the latest slot (docs/formats/scraping.md). Nothing is elected or acknowledged:
 // a lost note costs a second scrape, which gives the same sample.
 import { errorMessage, reportIfBug } from '../../base/index.ts';
-import { randomHex, type Timer } from '../../ports/index.ts';
+import { randomHex, type Timer, untilTickMs } from '../../ports/index.ts';
 import type { ScrapePorts, ScrapeTopology } from '../contracts.ts';
 import { loopbackHost, type ScrapeTarget } from '../target.ts';
 import { turnMsOf } from './slots.ts';
@@ -121,8 +121,9 @@ export class ScrapeTeam {
     if (shortestIntervalMs !== undefined) this.#beatMs = turnMsOf(shortestIntervalMs) / 2;
     this.#stalledMs = this.stalledMs;
     this.#timer?.cancel();
-    this.#dueMs = clock.monotonicMs() + this.#beatMs;
-    this.#timer = clock.setTimer(this.#beatMs, () => this.beat());
+    const delayMs = untilTickMs(clock, this.#beatMs);
+    this.#dueMs = clock.monotonicMs() + delayMs;
+    this.#timer = clock.setTimer(delayMs, () => this.beat());
     this.#tell();
     void this.look();
   }
